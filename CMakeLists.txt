@@ -1,6 +1,5 @@
-# Holdfast. One static library per folder; the link lines below are the rule
-# of dependencies: a folder sees the headers of what it links, and of nothing
-# else, so an include in the wrong direction does not compile.
+# Holdfast. Each top-level source directory is one static library. The hf_module lines below are the
+# dependency rule.
 cmake_minimum_required(VERSION 3.25)
 project(holdfast VERSION 0.1.0 LANGUAGES C)
 
@@ -90,32 +89,40 @@ if(HF_HAVE_ZOOKEEPER_SASL)
     target_link_libraries(hf_zookeeper INTERFACE sasl2)
 endif()
 
-# hf_module(name DEPENDS targets...): the folder NAME as the library hf_NAME.
-# Its headers are reached as "name/file.h" through a root of its own.
+# hf_module(name USES modules... PUBLIC libraries... PRIVATE libraries...) builds the directory NAME, with its
+# subdirectories, as the library hf_NAME. Each module has its own include root, so a header of a module that is
+# not below it cannot be found. tests/lint reads USES, and allows direct includes of those modules only.
 function(hf_module name)
-    cmake_parse_arguments(M "" "" "DEPENDS;PRIVATE" ${ARGN})
-    file(GLOB sources CONFIGURE_DEPENDS ${name}/*.c)
+    cmake_parse_arguments(M "" "" "USES;PUBLIC;PRIVATE" ${ARGN})
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${name}/*.c)
     list(FILTER sources EXCLUDE REGEX "/main\\.c$")
+    list(TRANSFORM M_USES PREPEND hf_)
     add_library(hf_${name} STATIC ${sources})
     file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/inc/${name})
     file(CREATE_LINK ${CMAKE_SOURCE_DIR}/${name} ${CMAKE_BINARY_DIR}/inc/${name}/${name} SYMBOLIC)
     target_include_directories(hf_${name} PUBLIC ${CMAKE_BINARY_DIR}/inc/${name})
-    target_link_libraries(hf_${name} PUBLIC ${M_DEPENDS} PRIVATE hf_flags ${M_PRIVATE})
+    target_link_libraries(hf_${name} PUBLIC ${M_USES} ${M_PUBLIC} PRIVATE hf_flags ${M_PRIVATE})
 endfunction()
 
-hf_module(base     PRIVATE PkgConfig::CRYPTO PkgConfig::YAML)
-hf_module(store    DEPENDS hf_base)
-hf_module(election DEPENDS hf_base)
-hf_module(znode    DEPENDS hf_store hf_election)
-hf_module(gc       DEPENDS hf_base)
-hf_module(alerts   DEPENDS hf_base)
-hf_module(loop     DEPENDS hf_election PkgConfig::UV PRIVATE PkgConfig::CURL PkgConfig::SSL PkgConfig::CRYPTO)
-hf_module(door     DEPENDS hf_loop hf_znode PRIVATE PkgConfig::KERBEROS)
-hf_module(backends DEPENDS hf_store hf_election hf_gc hf_loop PRIVATE hf_znode PkgConfig::CRYPTO PkgConfig::EXPAT PkgConfig::JANSSON PkgConfig::YAML hf_zookeeper)
-hf_module(collect  DEPENDS hf_gc hf_loop hf_backends PkgConfig::JANSSON)
-hf_module(rpc      DEPENDS hf_store hf_election hf_gc hf_loop PkgConfig::JANSSON PRIVATE hf_llhttp)
-hf_module(daemon   DEPENDS hf_rpc hf_door hf_backends hf_collect hf_alerts)
-hf_module(cli      DEPENDS hf_base hf_gc hf_loop hf_backends hf_collect PkgConfig::JANSSON PRIVATE PkgConfig::CRYPTO PkgConfig::CURL PkgConfig::YAML)
+hf_module(base        PRIVATE PkgConfig::CRYPTO PkgConfig::YAML)
+hf_module(store       USES base)
+hf_module(election    USES base)
+hf_module(gc          USES base)
+hf_module(alerts      USES base)
+hf_module(znode       USES base store election)
+hf_module(loop        USES base election
+                      PUBLIC PkgConfig::UV PRIVATE PkgConfig::CURL PkgConfig::SSL PkgConfig::CRYPTO)
+hf_module(door        USES base election znode loop
+                      PRIVATE PkgConfig::KERBEROS)
+hf_module(backends    USES base store election znode loop
+                      PRIVATE PkgConfig::CRYPTO PkgConfig::EXPAT PkgConfig::JANSSON PkgConfig::YAML hf_zookeeper)
+hf_module(maintenance USES base gc loop backends
+                      PUBLIC PkgConfig::JANSSON)
+hf_module(rpc         USES base store election gc loop
+                      PUBLIC PkgConfig::JANSSON PRIVATE hf_llhttp)
+hf_module(daemon      USES base store election gc alerts znode loop door backends maintenance rpc)
+hf_module(cli         USES base gc loop backends maintenance
+                      PRIVATE PkgConfig::CRYPTO PkgConfig::CURL PkgConfig::YAML)
 
 # The status page goes into the program: web/embed.cmake writes its files as C.
 set(web_files index.html app.js style.css icon.svg)

@@ -3,13 +3,13 @@
  * themselves. */
 #include "backends/registry.h"
 
-#include "backends/blob_hdfs.h"
-#include "backends/blob_memory.h"
-#include "backends/blob_oss.h"
-#include "backends/blob_s3.h"
-#include "backends/election_kubernetes.h"
+#include "backends/hdfs/blob_hdfs.h"
+#include "backends/common/blob_memory.h"
+#include "backends/oss/blob_oss.h"
+#include "backends/s3/blob_s3.h"
+#include "backends/kubernetes/election_kubernetes.h"
 #include "backends/election_standalone.h"
-#include "backends/election_zookeeper.h"
+#include "backends/zookeeper/election_zookeeper.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #ifndef HF_BACKENDS_REGISTRY_H
 #define HF_BACKENDS_REGISTRY_H
 
-#include "backends/blob_file.h"
+#include "backends/folder/blob_file.h"
 #include "base/config.h"
 #include "election/lease.h"
 #include "store/blob.h"

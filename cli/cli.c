@@ -12,7 +12,7 @@
  * is one row here, its function in a cmd_*.c, and rows for the options that are
  * new. */
 #include "cli/cli.h"
-#include "cli/contexts.h"
+#include "cli/common/contexts.h"
 
 #include "base/memory.h"
 #include "base/quantity.h"

@@ -16,10 +16,10 @@
 #ifndef HF_CLI_CLI_H
 #define HF_CLI_CLI_H
 
-#include "backends/json_buf.h"
+#include "backends/common/json_buf.h"
 #include "base/bytes.h"
 #include "base/error.h"
-#include "cli/print.h"
+#include "cli/common/print.h"
 #include "loop/clock.h"
 
 #include <jansson.h>
@@ -202,7 +202,7 @@ struct hf_cli_request {
     /* Takes an answer that is a payload; or NULL. */
     struct hf_buf *payload;
     struct hf_cli_stream *stream; /* or NULL */
-    /* Headers of a client that is no person (cli/probe.h), ended by NULL. Without
+    /* Headers of a client that is no person (cli/common/synthetic_client.h), ended by NULL. Without
      * them the daemon notes a change in its audit. */
     const char *const *headers;
     /* For the whole call to one endpoint; 0: that of --timeout. */

@@ -1,7 +1,7 @@
 /* The program `holdfast`. Folders are named by a person here, who may use any
  * symbolic link on the way; the daemon, which works without a person, follows
  * only links that it can trust (docs/decisions, 18). */
-#include "backends/files_folder.h"
+#include "maintenance/storage/files_folder.h"
 #include "base/log.h"
 #include "cli/cli.h"
 

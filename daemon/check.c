@@ -2,8 +2,8 @@
 #include "daemon/check.h"
 
 #include "backends/registry.h"
-#include "backends/trial.h"
-#include "daemon/door.h"
+#include "backends/tools/doctor_checks.h"
+#include "daemon/zookeeper_port.h"
 #include "daemon/security.h"
 #include "loop/listen.h"
 

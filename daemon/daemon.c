@@ -15,7 +15,7 @@
  */
 #include "daemon/daemon.h"
 
-#include "backends/blob_file.h"
+#include "backends/folder/blob_file.h"
 #include "backends/registry.h"
 #include "base/log.h"
 #include "base/memory.h"

@@ -10,16 +10,16 @@
 #ifndef HF_DAEMON_DAEMON_PARTS_H
 #define HF_DAEMON_DAEMON_PARTS_H
 
-#include "backends/blob_meter.h"
-#include "daemon/alert_sources.h"
+#include "backends/common/blob_meter.h"
+#include "daemon/monitor/alert_sources.h"
 #include "daemon/candidate.h"
-#include "daemon/collector.h"
-#include "daemon/door.h"
-#include "daemon/observer.h"
-#include "daemon/own_txn.h"
+#include "daemon/gc/collector.h"
+#include "daemon/zookeeper_port.h"
+#include "daemon/monitor/observer.h"
+#include "daemon/common/internal_txn.h"
 #include "daemon/purger.h"
 #include "daemon/replica.h"
-#include "daemon/scanner.h"
+#include "daemon/orphan_scanner.h"
 #include "daemon/security.h"
 #include "daemon/store_start.h"
 #include "rpc/rpc.h"

@@ -11,7 +11,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
-#include "daemon/own_txn.h"
+#include "daemon/common/internal_txn.h"
 #include "loop/clock.h"
 
 #include <inttypes.h>

@@ -13,7 +13,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
-#include "daemon/own_txn.h"
+#include "daemon/common/internal_txn.h"
 #include "store/clusters.h"
 
 #include <stdio.h>

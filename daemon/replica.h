@@ -10,7 +10,7 @@
 #ifndef HF_DAEMON_REPLICA_H
 #define HF_DAEMON_REPLICA_H
 
-#include "backends/blob_guard.h"
+#include "backends/common/blob_guard.h"
 #include "store/journal.h"
 
 #include <uv.h>
@@ -42,7 +42,7 @@ struct hf_replica *hf_replica_new(uv_loop_t *loop, struct hf_blob *blob,
                                   const struct hf_journal_options *options,
                                   const struct hf_replica_listener *listener);
 /* Has the guard check a bucket before a record is written, whenever its last answer is too
- * old (backends/blob_guard.h). The guard must outlive the replica. Without this call nothing
+ * old (backends/common/blob_guard.h). The guard must outlive the replica. Without this call nothing
  * is checked. */
 void hf_replica_guard(struct hf_replica *replica, struct hf_blob_guard *guard);
 /* The election's word. Elected starts a takeover; unelected ends a takeover or a lead. Not

@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "daemon/daemon_parts.h"
-#include "daemon/reviews.h"
+#include "daemon/token_reviews.h"
 #include "loop/clock.h"
 #include "loop/listen.h"
 

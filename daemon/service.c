@@ -7,8 +7,8 @@
  * is *pending*, to build a transaction on, or as it is *confirmed*, to be shown. */
 #include "daemon/daemon_parts.h"
 
-#include "daemon/collect_facts.h"
-#include "daemon/door_clusters.h"
+#include "daemon/gc/collect_facts.h"
+#include "daemon/zookeeper_clusters.h"
 #include "loop/clock.h"
 
 #include <string.h>

@@ -11,7 +11,7 @@
  */
 #include "daemon/store_start.h"
 
-#include "backends/blob_probe.h"
+#include "backends/common/blob_probe.h"
 #include "base/log.h"
 #include "loop/clock.h"
 

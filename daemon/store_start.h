@@ -1,8 +1,8 @@
 /* daemon/store_start.h: decides at the start whether the daemon may serve from this store.
  *
  *   mark    meta/store exists and can be read; or the place is empty, and the mark is written
- *   probe   puts, reads and lists under new names behave as the log needs (backends/blob_probe.h)
- *   guard   a bucket refuses a second put of the mark, an old name (backends/blob_guard.h)
+ *   probe   puts, reads and lists under new names behave as the log needs (backends/common/blob_probe.h)
+ *   guard   a bucket refuses a second put of the mark, an old name (backends/common/blob_guard.h)
  *
  * The first failure ends the start. In a place that is not empty and has no mark nothing is
  * changed.
@@ -10,7 +10,7 @@
 #ifndef HF_DAEMON_STORE_START_H
 #define HF_DAEMON_STORE_START_H
 
-#include "backends/blob_guard.h"
+#include "backends/common/blob_guard.h"
 #include "store/blob.h"
 #include "store/record.h"
 

@@ -1,5 +1,5 @@
 /* gc/files.h: the file system as garbage collection needs it. Mounted folders, S3, OSS
- * and HDFS implement it (backends/files_*.c). All calls block, so the daemon makes them
+ * and HDFS implement it (maintenance/storage/). All calls block, so the daemon makes them
  * on a worker thread. Paths are absolute, in the file system's own form, with '/'.
  *
  * An unreachable storage and a missing file must never be confused: HF_NOT_FOUND is the

@@ -1,5 +1,5 @@
 /* TLS by OpenSSL, without a socket: OpenSSL reads from `in` and writes to `out` through a BIO of
- * our own, and rpc/http_server.c moves the bytes.
+ * our own, and rpc/http/http_server.c moves the bytes.
  *
  * OpenSSL keeps errors in a queue for each thread, and SSL_get_error looks at it. So the queue
  * is emptied before each call: a forgotten error of one connection would otherwise end another

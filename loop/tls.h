@@ -1,5 +1,5 @@
 /* loop/tls.h: TLS 1.2 and 1.3 for the server's connections, as bytes in and bytes out: sockets
- * are the caller's (rpc/http_server.c).
+ * are the caller's (rpc/http/http_server.c).
  *
  * A context holds the certificate, and can read its files again while connections are open;
  * those keep the certificate that they began with. For each connection: feed what arrives to

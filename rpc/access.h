@@ -70,7 +70,7 @@ size_t hf_access_count(const struct hf_access *access);
  * Borrowed from `access`; NULL: no rule fits. */
 const struct hf_identity *hf_access_by_hash(const struct hf_access *access,
                                             const struct hf_hash *hash);
-/* The same for NAME@REALM, which Kerberos has proven (door/kerberos.h). */
+/* The same for NAME@REALM, which Kerberos has proven (door/server/kerberos.h). */
 const struct hf_identity *hf_access_by_principal(const struct hf_access *access,
                                                  const char *principal);
 /* `names` as hf_tls_names gives them: any of a certificate's names may fit. */

@@ -36,7 +36,7 @@ struct hf_route;
 typedef void (*hf_call_handler)(struct hf_call *call);
 
 /* What hf_http_arg of a request points to: a call, a stream (rpc/streams.c) or a payload's
- * transfer (rpc/res_payloads.c). `closed` is called when the connection ends before the answer
+ * transfer (rpc/routes/payloads.c). `closed` is called when the connection ends before the answer
  * is complete. */
 struct hf_rpc_owner {
     void (*closed)(struct hf_rpc_owner *owner, enum hf_http_end end);
@@ -211,7 +211,7 @@ typedef json_t *(*hf_clusters_view)(struct hf_call *call, struct hf_keyspace ks,
 json_t *hf_clusters_page(struct hf_call *call, const char *field, hf_clusters_next next,
                          hf_clusters_view view);
 
-/* Handlers, one file for each resource: rpc/res_*.c. The table of routes in rpc/rpc.c says which
+/* Handlers, one file for each resource: rpc/routes/. The table of routes in rpc/rpc.c says which
  * path each serves, docs/protocol.md what it takes and answers. */
 void hf_res_session_open(struct hf_call *call);
 void hf_res_session_renew(struct hf_call *call);

@@ -3,7 +3,7 @@
  *    on_request       finds the route and allocates the call
  *    hf_guard         identifies the caller, and checks the role against the route
  *    hf_call_start    checks leadership, path parameters, fence and Content-Type; reads a JSON body
- *    the handler      (rpc/res_*.c) fills the transaction and the answer, or asks for a read
+ *    the handler      (rpc/routes/) fills the transaction and the answer, or asks for a read
  *    call_submit      hands the transaction, or a barrier for a read, to the journal
  *    submission_done  the outcome is certain: sends the answer, or calls `then`
  *
@@ -630,7 +630,7 @@ static bool route_fits(const struct hf_route *route, const struct segments *segm
 }
 
 /* NULL with *out_path_known set: the path exists, but not with this method (405, not 404). HEAD
- * is served by the rows of GET; rpc/http_server.c leaves the body out. */
+ * is served by the rows of GET; rpc/http/http_server.c leaves the body out. */
 static const struct hf_route *route_find(const char *method, const struct segments *segments,
                                          bool *out_path_known)
 {

@@ -7,7 +7,7 @@
 #define HF_RPC_RPC_H
 
 #include "loop/monitor.h"
-#include "rpc/http_server.h"
+#include "rpc/http/http_server.h"
 #include "rpc/service.h"
 
 struct hf_rpc;

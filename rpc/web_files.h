@@ -1,5 +1,5 @@
 /* rpc/web_files.h: the files of the status page, which web/embed.cmake writes into the program,
- * and the part of HTTP's caching that they need. rpc/res_web.c serves them.
+ * and the part of HTTP's caching that they need. rpc/routes/web.c serves them.
  */
 #ifndef HF_RPC_WEB_FILES_H
 #define HF_RPC_WEB_FILES_H

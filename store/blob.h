@@ -11,7 +11,7 @@
  *    - after the callback has been entered the backend does not touch the request.
  *
  * The journal rests on two promises of `create`, which the start tests on every store
- * (backends/blob_probe.h): of two writers of one name a single one succeeds, and what was answered
+ * (backends/common/blob_probe.h): of two writers of one name a single one succeeds, and what was answered
  * with HF_OK is read by everybody from then on. All else may fail at any time, and is tried again
  * by the caller. An answer that may be wrong in either direction is HF_UNKNOWN, never a guess. */
 #ifndef HF_STORE_BLOB_H
@@ -95,7 +95,7 @@ struct hf_blob_ops {
 
     /* Fails requests in flight with HF_CANCELED (HF_UNKNOWN for creates that may have been carried
      * out), then frees the store and calls blob->closed once, on the loop
-     * (backends/blob_turn.h). */
+     * (backends/common/blob_deferred.h). */
     void (*close)(struct hf_blob *blob);
 
     /* Put-if-absent: creates `name` with exactly `body`, durable before HF_OK, never visible in

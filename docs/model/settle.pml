@@ -1,5 +1,5 @@
 /* The folder store when the power fails: what a takeover reads must be made durable before it seals
- * (store/journal.c: settle; backends/blob_file.c; docs/decisions/0007-settle-by-syncfs.md).
+ * (store/journal.c: settle; backends/folder/blob_file.c; docs/decisions/0007-settle-by-syncfs.md).
  *
  * Every name has what is seen in the folder (slot) and what the disk has (disk). A put makes the name
  * seen, then flushes the folder of its epoch, then answers; the process may be killed in between, and

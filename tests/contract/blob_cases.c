@@ -1,6 +1,6 @@
 #include "tests/contract/contract.h"
 
-#include "backends/blob_probe.h"
+#include "backends/common/blob_probe.h"
 #include "base/memory.h"
 
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* The backends that keep the contract of store/blob.h: a struct and a line each. */
 #include "tests/contract/contract.h"
 
-#include "backends/blob_file.h"
-#include "backends/blob_memory.h"
+#include "backends/folder/blob_file.h"
+#include "backends/common/blob_memory.h"
 
 #include <stdio.h>
 

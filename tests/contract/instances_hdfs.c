@@ -1,7 +1,7 @@
 /* The folder of a real HDFS that store.py has started; each case has a folder of its own in it. */
 #include "tests/contract/contract.h"
 
-#include "backends/blob_hdfs.h"
+#include "backends/hdfs/blob_hdfs.h"
 #include "loop/clock.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * prefix of its own. Once as OSS wants it today, and once as older private clouds do. */
 #include "tests/contract/contract.h"
 
-#include "backends/blob_oss.h"
+#include "backends/oss/blob_oss.h"
 #include "base/bytes.h"
 #include "loop/clock.h"
 

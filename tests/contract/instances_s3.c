@@ -1,7 +1,7 @@
 /* The S3 store beside a server that store.py has started; each case in a prefix of its own. */
 #include "tests/contract/contract.h"
 
-#include "backends/blob_s3.h"
+#include "backends/s3/blob_s3.h"
 #include "base/bytes.h"
 #include "loop/clock.h"
 

@@ -1,8 +1,8 @@
 #include "tests/contract/lease_instances.h"
 
-#include "backends/election_kubernetes.h"
+#include "backends/kubernetes/election_kubernetes.h"
 #include "backends/election_standalone.h"
-#include "backends/election_zookeeper.h"
+#include "backends/zookeeper/election_zookeeper.h"
 #include "base/config.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef HF_TESTS_CRASH_CALLS_H
 #define HF_TESTS_CRASH_CALLS_H
 
-#include "backends/blob_file.h"
+#include "backends/folder/blob_file.h"
 
 /* The loop of the test; a call that is not answered in GUARD_MS fails the test. */
 extern uv_loop_t calls_loop;

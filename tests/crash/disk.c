@@ -1,6 +1,6 @@
 #include "tests/crash/disk.h"
 
-#include "backends/blob_file.h"
+#include "backends/folder/blob_file.h"
 
 #include <errno.h>
 #include <fcntl.h>

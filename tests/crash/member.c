@@ -1,6 +1,6 @@
 #include "tests/crash/member.h"
 
-#include "backends/blob_file.h"
+#include "backends/folder/blob_file.h"
 #include "tests/crash/calls.h"
 #include "tests/crash/disk.h"
 #include "tests/lib/hf_test.h"

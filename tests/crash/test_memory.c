@@ -5,7 +5,7 @@
 #include "tests/crash/trial.h"
 #include "tests/lib/hf_test.h"
 
-#include "backends/blob_file.h"
+#include "backends/folder/blob_file.h"
 #include "base/memory.h"
 
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* What servers of stores and of keys answer: the first byte says which reader gets the rest. What
  * is accepted goes into headers, texts and signatures, so it must be fit for them. */
-#include "backends/blob_oss.h"
-#include "backends/oss_sign.h"
-#include "backends/s3_xml.h"
+#include "backends/oss/blob_oss.h"
+#include "backends/cloud/oss_sign.h"
+#include "backends/cloud/xml.h"
 #include "base/date.h"
 #include "tests/fuzz/fuzz.h"
 

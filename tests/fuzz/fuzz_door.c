@@ -2,7 +2,7 @@
  * each can be asked everything.
  */
 #include "door/frames.h"
-#include "door/servers.h"
+#include "door/proxy/upstream.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/memory.h"
-#include "gc/verdict.h"
+#include "gc/orphans/verdict.h"
 
 #include <string.h>
 

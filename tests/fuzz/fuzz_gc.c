@@ -2,7 +2,7 @@
  * ever to go. */
 #include "fuzz.h"
 
-#include "gc/plan.h"
+#include "gc/sweep/plan.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* Bytes of a connection against the HTTP server, over loopback. The input is cut into writes: a
  * byte n, then n bytes; 0 closes the client's sending side. */
-#include "rpc/http_server.h"
+#include "rpc/http/http_server.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdio.h>

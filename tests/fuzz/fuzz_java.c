@@ -1,5 +1,5 @@
 /* Java object streams: everything that is read can be walked. */
-#include "gc/java.h"
+#include "gc/formats/java.h"
 #include "tests/fuzz/fuzz.h"
 
 static unsigned touched;

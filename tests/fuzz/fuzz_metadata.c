@@ -1,6 +1,6 @@
 /* `_metadata`: in pieces and whole the same, and what is told lies in what was read. */
 #include "base/hash.h"
-#include "gc/metadata.h"
+#include "gc/formats/metadata.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Bytes of a connection against all routes: HTTP, path, query and JSON, on a state in memory whose
  * transactions are durable one turn later. The framing is fuzz_http's. Each input starts with an
  * empty state in which session 00…01 leads cluster default/c with fence 2. */
-#include "backends/blob_memory.h"
+#include "backends/common/blob_memory.h"
 #include "rpc/rpc.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -4,7 +4,7 @@
 #ifndef HF_TESTS_GC_WORLD_H
 #define HF_TESTS_GC_WORLD_H
 
-#include "gc/sweep.h"
+#include "gc/sweep/sweep.h"
 
 #define JOB "0123456789abcdef0123456789abcdef"
 #define OTHER "fedcba9876543210fedcba9876543210"

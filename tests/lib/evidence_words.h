@@ -18,7 +18,7 @@
 #ifndef HF_TESTS_LIB_EVIDENCE_WORDS_H
 #define HF_TESTS_LIB_EVIDENCE_WORDS_H
 
-#include "gc/verdict.h"
+#include "gc/orphans/verdict.h"
 
 #define WORDS_CLUSTER "my-app"
 #define WORDS_JOB_A "ffffffffc0bf46800000000000000000"

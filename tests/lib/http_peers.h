@@ -1,11 +1,11 @@
-/* tests/lib/http_peers.h: the HTTP server of rpc/http_server.h and peers that mean well or ill.
+/* tests/lib/http_peers.h: the HTTP server of rpc/http/http_server.h and peers that mean well or ill.
  * Server and peers are one thread: turn_reading() waits until a socket of either side has something,
  * then lets the server work. A test program includes it once, hence no source file. */
 #ifndef HF_TESTS_LIB_HTTP_PEERS_H
 #define HF_TESTS_LIB_HTTP_PEERS_H
 
 #include "base/memory.h"
-#include "rpc/http_server.h"
+#include "rpc/http/http_server.h"
 #include "tests/lib/hf_test.h"
 
 #include <arpa/inet.h>

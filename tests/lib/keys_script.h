@@ -6,7 +6,7 @@
 
 #include "tests/lib/http_script.h"
 
-#include "backends/s3_credentials.h"
+#include "backends/cloud/credentials.h"
 #include "base/bytes.h"
 
 #include <string.h>

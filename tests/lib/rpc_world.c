@@ -1,6 +1,6 @@
 #include "tests/lib/rpc_world.h"
 
-#include "backends/blob_memory.h"
+#include "backends/common/blob_memory.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "daemon/replica.h"

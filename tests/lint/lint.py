@@ -238,7 +238,7 @@ def links_in_documents_lead_somewhere(root, paths):
 @check
 def tables_in_documents_have_the_columns_of_the_command(root, paths):
     """A line of two or more headers in capitals, as `holdfast` prints them."""
-    sources = glob.glob(os.path.join(root, "cli", "*.c"))
+    sources = glob.glob(os.path.join(root, "cli", "**", "*.c"), recursive=True)
     code = [read(root, source) for source in sources]
     columns = [re.findall(r'"([^"]*)"', found) for text in code for found in re.findall(r"headers\[\] = \{(.*?)\}", text, re.S)]
     columns += [re.findall(r'\{"([^"]*)"', found) for text in code for found in re.findall(r"\.columns = \{(.*?)\}\}", text, re.S)]

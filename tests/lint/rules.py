@@ -1,27 +1,16 @@
 """What lint.py forbids. One place to read the rules of the house."""
 
-# Folder of C -> our own folders its quoted includes may name.
-# The link lines of CMakeLists.txt say the same to the compiler.
-MAY_INCLUDE = {
-    "base": {"base"},
-    "store": {"base", "store"},
-    "election": {"base", "election"},
-    "znode": {"base", "store", "election", "znode"},
-    "gc": {"base", "store", "gc"},
-    "alerts": {"base", "alerts"},
-    "loop": {"base", "election", "loop"},
-    "door": {"base", "store", "election", "znode", "loop", "door"},
-    "backends": {"base", "store", "election", "znode", "gc", "loop", "backends"},
-    "rpc": {"base", "store", "election", "gc", "loop", "rpc"},
-    "collect": {"base", "gc", "loop", "backends", "collect"},
-    "daemon": {"base", "store", "election", "gc", "loop", "backends", "collect", "rpc", "alerts", "znode", "door", "daemon"},
-    "cli": {"base", "gc", "loop", "backends", "collect", "cli"},
-}
+import re
+from pathlib import Path
+
+# Module -> the modules that its quoted includes may name, from the hf_module lines of CMakeLists.txt.
+MAY_INCLUDE = {name: {name, *uses.split()} for name, uses in re.findall(
+    r"^hf_module\((\w+)(?:\s+USES([a-z ]+))?", (Path(__file__).parents[2] / "CMakeLists.txt").read_text("utf-8"), re.M)}
 
 # Pure folders: event in, effects out. Time, randomness and bytes come with the event.
 PURE = {"store", "election", "znode", "gc", "alerts"}
 # The same for single files of other folders.
-PURE_FILES = {"door/frames.c", "door/frames.h", "door/servers.c", "door/servers.h", "door/words.c", "door/words.h"}
+PURE_FILES = {"door/frames.c", "door/frames.h", "door/proxy/upstream.c", "door/proxy/upstream.h", "door/server/four_letter_words.c", "door/server/four_letter_words.h"}
 IMPURE_HEADERS = ("uv.h", "curl/", "zookeeper", "openssl/", "time.h", "sys/time.h", "unistd.h", "pthread.h",
                   "jansson.h", "llhttp.h", "yaml.h", "sys/socket.h", "fcntl.h")
 
@@ -37,7 +26,7 @@ BANNED = {
 ALLOCATORS = ("malloc", "calloc", "realloc", "free", "strdup", "strndup", "asprintf", "vasprintf")
 ALLOCATOR_HOME = "base/memory.c"
 
-TERMINAL_HOME = "cli/print.c"
+TERMINAL_HOME = "cli/common/print.c"
 
 PYTHON_LINE_MAX = 200
 # Of flake8: where a line that goes on is indented to (E12), and blank lines (E30) between short functions that belong together.

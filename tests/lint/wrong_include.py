@@ -5,6 +5,8 @@ import shutil
 import subprocess
 import tempfile
 
+import rules
+
 # Folder of the file, header it includes, whether the compiler must accept that.
 CASES = (
     ("store", "base/status.h", True),
@@ -16,16 +18,15 @@ CASES = (
     ("backends", "rpc/rpc.h", False),
     ("rpc", "daemon/daemon.h", False),
     ("gc", "store/txn.h", False),
-    ("collect", "rpc/rpc.h", False),
+    ("maintenance", "rpc/rpc.h", False),
     ("cli", "rpc/rpc.h", False),
 )
-FOLDERS = ("base", "store", "election", "znode", "gc", "loop", "door", "backends", "collect", "rpc", "alerts", "daemon", "cli")
 
 
 def findings(root):
     with tempfile.TemporaryDirectory() as tree:
         shutil.copy(os.path.join(root, "CMakeLists.txt"), tree)
-        for folder in FOLDERS:
+        for folder in rules.MAY_INCLUDE:
             os.makedirs(os.path.join(tree, folder))
             with open(os.path.join(tree, folder, "empty.c"), "w") as file:
                 file.write("extern int hf_empty;\n")

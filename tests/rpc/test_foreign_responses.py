@@ -106,7 +106,7 @@ class Tables(unittest.TestCase):
 
     def test_cli_expects_a_required_field_of_each_route(self) -> None:
         api = yaml.safe_load((ROOT / "docs/openapi.yaml").read_text("utf-8"))
-        source = (ROOT / "cli/response.c").read_text("utf-8").replace(" CLUSTER ", "").replace(" CLUSTER,", '"",').replace('""', "/v1/clusters/*/*")
+        source = (ROOT / "cli/common/response.c").read_text("utf-8").replace(" CLUSTER ", "").replace(" CLUSTER,", '"",').replace('""', "/v1/clusters/*/*")
         fields = re.findall(r'\{"(\w+ [^",]+)"?, "([\w-]+)"\}', source)
 
         def resolved(node: dict) -> dict:

@@ -1,4 +1,4 @@
-/* What a replica answers to clients: rpc/res_*.c and rpc/streams.c without HTTP and JSON. */
+/* What a replica answers to clients: rpc/routes/ and rpc/streams.c without HTTP and JSON. */
 #include "sim.h"
 
 #include "base/memory.h"

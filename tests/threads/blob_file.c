@@ -2,7 +2,7 @@
  * lists, reads and removes, the ballast going and coming, and a close in the
  * middle. What the answers have to be is checked in tests/contract; here
  * ThreadSanitizer looks at what the workers share. */
-#include "backends/blob_file.h"
+#include "backends/folder/blob_file.h"
 
 #include "base/assert.h"
 

@@ -3,7 +3,7 @@
 #include "tests/lib/hf_test.h"
 
 #include "base/memory.h"
-#include "collect/archive.h"
+#include "maintenance/orphans/archive.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* A backup's file: what bears its name is one whole backup, whoever else writes there. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/backup_target.h"
+#include "backends/tools/backup_target.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
  * against what a fresh start finds in the folder. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/blob_file.h"
+#include "backends/folder/blob_file.h"
 
 #include <errno.h>
 #include <fcntl.h>

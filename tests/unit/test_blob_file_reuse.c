@@ -1,7 +1,7 @@
 /* Files of removed records that are written into again: when, and when not. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/blob_file.h"
+#include "backends/folder/blob_file.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Several processes, here several stores of one process, in one folder. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/blob_file.h"
+#include "backends/folder/blob_file.h"
 
 #include <dirent.h>
 #include <fcntl.h>

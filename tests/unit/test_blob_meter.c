@@ -1,6 +1,6 @@
 /* What is counted of a store's calls, and how it is told. */
-#include "backends/blob_memory.h"
-#include "backends/blob_meter.h"
+#include "backends/common/blob_memory.h"
+#include "backends/common/blob_meter.h"
 #include "tests/lib/hf_test.h"
 
 #include <stdio.h>

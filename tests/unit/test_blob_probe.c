@@ -2,9 +2,9 @@
 #include "tests/lib/blob_failure.h"
 #include "tests/lib/hf_test.h"
 
-#include "backends/blob_guard.h"
-#include "backends/blob_memory.h"
-#include "backends/blob_probe.h"
+#include "backends/common/blob_guard.h"
+#include "backends/common/blob_memory.h"
+#include "backends/common/blob_probe.h"
 
 #include <string.h>
 

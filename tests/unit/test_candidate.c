@@ -1,7 +1,7 @@
 /* Replicas on one store in memory, each with a lease that the test gives and takes. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/blob_memory.h"
+#include "backends/common/blob_memory.h"
 #include "base/log.h"
 #include "daemon/candidate.h"
 #include "loop/clock.h"

@@ -2,7 +2,7 @@
  * half of its work. */
 #include "tests/lib/catalog_world.h"
 
-#include "daemon/collect_facts.h"
+#include "daemon/gc/collect_facts.h"
 
 /* Whether the value of a key can be read, by the function for keys of its kind. */
 static bool value_is_read(const struct hf_entry *entry, const char *key)

@@ -2,7 +2,7 @@
 #include "tests/lib/hf_test.h"
 
 #include "base/memory.h"
-#include "collect/change_set.h"
+#include "maintenance/orphans/change_set.h"
 
 #include <arpa/inet.h>
 #include <pthread.h>

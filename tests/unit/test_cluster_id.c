@@ -1,7 +1,7 @@
 /* Which cluster-id a text says: one reader for the observer and the webhook. */
 #include "tests/lib/hf_test.h"
 
-#include "gc/cluster_id.h"
+#include "gc/formats/cluster_id.h"
 
 #include <stdio.h>
 #include <string.h>

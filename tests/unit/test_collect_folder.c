@@ -1,4 +1,4 @@
-#include "daemon/collect_folder.h"
+#include "daemon/gc/collect_folder.h"
 
 #include "tests/lib/hf_test.h"
 

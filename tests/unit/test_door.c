@@ -1,6 +1,6 @@
 /* The pure parts of door/: frames and the list of servers. */
 #include "door/frames.h"
-#include "door/servers.h"
+#include "door/proxy/upstream.h"
 #include "tests/lib/hf_test.h"
 #include "znode/proto.h"
 

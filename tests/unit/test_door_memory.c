@@ -2,7 +2,7 @@
  * small upstream server run on this loop. Each allocation on the way fails once.
  */
 #include "base/log.h"
-#include "door/door.h"
+#include "door/proxy/proxy.h"
 #include "tests/lib/hf_test.h"
 
 #include <arpa/inet.h>

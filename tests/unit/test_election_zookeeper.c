@@ -1,9 +1,9 @@
 /* What a candidate does when a server refuses it something. The sessions are in this file, in place
- * of backends/zookeeper_session.c; the contract itself is in tests/contract. */
+ * of backends/zookeeper/zookeeper_session.c; the contract itself is in tests/contract. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/election_zookeeper.h"
-#include "backends/zookeeper_session.h"
+#include "backends/zookeeper/election_zookeeper.h"
+#include "backends/zookeeper/zookeeper_session.h"
 #include "base/config.h"
 #include "base/memory.h"
 #include "loop/clock.h"

@@ -2,7 +2,7 @@
 #include "tests/lib/evidence_words.h"
 #include "tests/lib/hf_test.h"
 
-#include "gc/evidence.h"
+#include "gc/orphans/evidence.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* The error for a store that this user may not use: it names the owner and the remedy. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/file_owner.h"
+#include "backends/folder/file_owner.h"
 
 #include <stdio.h>
 #include <string.h>

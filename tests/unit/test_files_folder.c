@@ -1,7 +1,7 @@
 /* Files in a folder that other hosts have mounted as well. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/files_folder.h"
+#include "maintenance/storage/files_folder.h"
 #include "base/bytes.h"
 
 #include <limits.h>

@@ -2,9 +2,9 @@
  * that it does not. */
 #include "tests/lib/hf_test.h"
 
-#include "cli/doctor.h"
-#include "cli/flink_conf.h"
-#include "cli/flink_manifest.h"
+#include "cli/doctor/doctor.h"
+#include "cli/doctor/flink_conf.h"
+#include "cli/doctor/flink_manifest.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Answers of JobManagers, good, hostile and cut short. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/flink_status.h"
+#include "daemon/monitor/flink_status.h"
 #include "base/text.h"
 
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* What is told of a job graph that changes while it is looked at. The znodes are in memory here:
- * this file has the client's functions, in place of backends/zookeeper_client.c. */
+ * this file has the client's functions, in place of backends/zookeeper/zookeeper_client.c. */
 #include "tests/lib/flink_bytes.h"
 #include "tests/lib/hf_test.h"
 
-#include "backends/flink_zookeeper.h"
+#include "maintenance/sources/flink_zookeeper.h"
 
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #include "tests/lib/hf_test.h"
 
 #include "base/memory.h"
-#include "gc/plan.h"
-#include "gc/refs.h"
+#include "gc/sweep/plan.h"
+#include "gc/sweep/refs.h"
 
 #include <stdio.h>
 #include <string.h>

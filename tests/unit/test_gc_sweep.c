@@ -2,7 +2,7 @@
 #include "tests/lib/hf_test.h"
 
 #include "base/memory.h"
-#include "gc/sweep.h"
+#include "gc/sweep/sweep.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "tests/lib/hf_test.h"
 
 #include "base/memory.h"
-#include "gc/handle.h"
+#include "gc/formats/handle.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
-/* Whose TLS handshake goes on next: rpc/handshakes.h. */
-#include "rpc/handshakes.h"
+/* Whose TLS handshake goes on next: rpc/http/handshakes.h. */
+#include "rpc/http/handshakes.h"
 #include "tests/lib/hf_test.h"
 
 enum { RATE = 100, CONNS = 5 };

@@ -2,7 +2,7 @@
  * place of loop/clock.c. The contract itself is in tests/contract. */
 #include "tests/lib/http_script.h"
 
-#include "backends/blob_hdfs.h"
+#include "backends/hdfs/blob_hdfs.h"
 #include "loop/clock.h"
 #include "loop/http_client.h"
 

@@ -1,4 +1,4 @@
-/* Requests, as the HTTP server of rpc/http_server.h takes them: bodies of each form, and bytes that
+/* Requests, as the HTTP server of rpc/http/http_server.h takes them: bodies of each form, and bytes that
  * are not HTTP/1.1, which are refused before any of them can be read in two ways. */
 #include "tests/lib/http_peers.h"
 

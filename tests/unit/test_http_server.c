@@ -1,4 +1,4 @@
-/* The HTTP server of rpc/http_server.h: its answers, its limits, and how connections end. What
+/* The HTTP server of rpc/http/http_server.h: its answers, its limits, and how connections end. What
  * requests may look like is in test_http_requests.c. */
 #include "tests/lib/http_peers.h"
 

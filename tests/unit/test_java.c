@@ -3,7 +3,7 @@
 #include "tests/lib/hf_test.h"
 
 #include "base/memory.h"
-#include "gc/java.h"
+#include "gc/formats/java.h"
 
 #include <stdio.h>
 #include <string.h>

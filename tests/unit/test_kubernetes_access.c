@@ -1,5 +1,5 @@
 /* kubeconfigs and service accounts: what is taken from them, and what is refused, with its reason. */
-#include "backends/kubernetes_access.h"
+#include "backends/kubernetes/kubernetes_access.h"
 #include "tests/lib/hf_test.h"
 
 #include <stdio.h>

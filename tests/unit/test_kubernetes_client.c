@@ -1,7 +1,7 @@
 /* Calls to an API server that answers "try later", beside a clock that does not wait. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/kubernetes_client.h"
+#include "backends/kubernetes/kubernetes_client.h"
 #include "base/text.h"
 
 #include <arpa/inet.h>

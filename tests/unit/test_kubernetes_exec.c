@@ -1,6 +1,6 @@
 /* Programs that a kubeconfig names for credentials: how they are run, what is taken from them, and what is said when they fail. */
-#include "backends/kubernetes_access.h"
-#include "backends/kubernetes_exec.h"
+#include "backends/kubernetes/kubernetes_access.h"
+#include "backends/kubernetes/kubernetes_exec.h"
 #include "loop/clock.h"
 #include "tests/lib/hf_test.h"
 

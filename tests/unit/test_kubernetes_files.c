@@ -1,9 +1,9 @@
 /* Files that kubectl has written, in the forms that people save: what is in them, and what they prove. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/kubernetes_documents.h"
-#include "backends/kubernetes_files.h"
-#include "backends/kubernetes_json.h"
+#include "backends/kubernetes/kubernetes_documents.h"
+#include "backends/kubernetes/kubernetes_files.h"
+#include "backends/kubernetes/kubernetes_json.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* The record of a Lease: what is read out of it, and what replaces it. */
-#include "backends/kubernetes_lease.h"
+#include "backends/kubernetes/kubernetes_lease.h"
 #include "tests/lib/hf_test.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Names of Kubernetes' objects, and that none of them leads to another path than its own. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/kubernetes_names.h"
+#include "backends/kubernetes/kubernetes_names.h"
 #include "base/assert.h"
 
 #include <string.h>

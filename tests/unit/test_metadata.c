@@ -2,7 +2,7 @@
 #include "tests/lib/flink_bytes.h"
 #include "tests/lib/hf_test.h"
 
-#include "gc/metadata.h"
+#include "gc/formats/metadata.h"
 
 #include <stdarg.h>
 #include <stdio.h>

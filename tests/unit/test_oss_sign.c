@@ -2,7 +2,7 @@
  * and requests of our own as the vendor's SDK for Python (oss2 2.19.1) signs them. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/oss_sign.h"
+#include "backends/cloud/oss_sign.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * script. The contract itself is in tests/contract. */
 #include "tests/lib/http_script.h"
 
-#include "backends/blob_oss.h"
+#include "backends/oss/blob_oss.h"
 
 #include <string.h>
 

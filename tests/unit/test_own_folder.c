@@ -1,7 +1,7 @@
 /* The folder with plans and archives, beside the jobs' checkpoints. */
 #include "tests/lib/hf_test.h"
 
-#include "collect/own_folder.h"
+#include "maintenance/sweep/work_dir.h"
 
 #include <stdio.h>
 #include <string.h>

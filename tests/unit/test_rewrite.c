@@ -3,10 +3,10 @@
 #include "tests/lib/hf_test.h"
 
 #include "base/memory.h"
-#include "gc/handle.h"
-#include "gc/java.h"
-#include "gc/metadata.h"
-#include "gc/rewrite.h"
+#include "gc/formats/handle.h"
+#include "gc/formats/java.h"
+#include "gc/formats/metadata.h"
+#include "gc/formats/rewrite.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* The host names of AWS, as its own SDK for Python makes them (botocore 1.40). */
 #include "tests/lib/hf_test.h"
 
-#include "backends/s3_endpoint.h"
+#include "backends/cloud/s3_endpoint.h"
 #include "base/bytes.h"
 
 #include <stdlib.h>

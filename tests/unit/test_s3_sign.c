@@ -2,7 +2,7 @@
  * Authorization Header) and of the Signature Version 4 test suite. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/s3_sign.h"
+#include "backends/cloud/s3_sign.h"
 #include "base/date.h"
 
 #include <stdio.h>

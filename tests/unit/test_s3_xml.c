@@ -1,7 +1,7 @@
 /* XML as it comes, and as it must not. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/s3_xml.h"
+#include "backends/cloud/xml.h"
 
 #include <stdio.h>
 #include <stdlib.h>

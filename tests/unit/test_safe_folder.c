@@ -1,7 +1,7 @@
 /* Folders through links: whose are followed, and how far. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/safe_folder.h"
+#include "backends/common/safe_folder.h"
 
 #include <limits.h>
 #include <stdio.h>

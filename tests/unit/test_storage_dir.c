@@ -1,7 +1,7 @@
 /* What is left over in high-availability.storageDir: each rule, with the case beside it in which the file stays. */
 #include "tests/lib/hf_test.h"
 
-#include "gc/storage_dir.h"
+#include "gc/sweep/storage_dir.h"
 
 #include <string.h>
 

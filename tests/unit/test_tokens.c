@@ -1,5 +1,5 @@
-/* What daemon/tokens.h remembers of tokens, and what it forgets first. */
-#include "daemon/tokens.h"
+/* What daemon/token_cache.h remembers of tokens, and what it forgets first. */
+#include "daemon/token_cache.h"
 #include "tests/lib/hf_test.h"
 
 #include <stdio.h>

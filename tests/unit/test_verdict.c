@@ -3,7 +3,7 @@
 #include "tests/lib/evidence_words.h"
 #include "tests/lib/hf_test.h"
 
-#include "gc/verdict.h"
+#include "gc/orphans/verdict.h"
 
 #include "base/memory.h"
 

@@ -2,7 +2,7 @@
  * client hears while it is opened. */
 #include "tests/lib/hf_test.h"
 
-#include "backends/zookeeper_client.h"
+#include "backends/zookeeper/zookeeper_client.h"
 #include "base/memory.h"
 
 #include <netdb.h>

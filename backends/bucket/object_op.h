@@ -1,0 +1,247 @@
+/* backends/bucket/object_op.h: one operation on a bucket, for the files behind object_store.h.
+ *
+ * Every call of a store is one or more operations. An operation sends one kind of request until an
+ * answer settles it:
+ *
+ *   hf_object_op_start   hashes the body, once
+ *   hf_object_op_try     the bucket's check, the keys, the signature, the request
+ *   the answer           success, a refusal for good, or another try after a random pause
+ *   `done`               called once with the outcome; has to free the operation
+ *
+ * `done` may run within the call that started the operation, so the starter must not touch it
+ * afterwards. Requests of the store's user are answered through store->turn alone, so none of his
+ * callbacks runs while operations are looked through.
+ *
+ * All of it runs on the loop's thread, so nothing here is locked.
+ */
+#ifndef HF_BACKENDS_BUCKET_OBJECT_OP_H
+#define HF_BACKENDS_BUCKET_OBJECT_OP_H
+
+#include "backends/common/blob_deferred.h"
+#include "backends/bucket/object_store.h"
+#include "backends/common/retry.h"
+#include "backends/cloud/xml.h"
+#include "loop/http_client.h"
+
+#include <sys/queue.h>
+
+/* Bounds, in bytes where no other unit is given. */
+enum {
+    ANSWER_RESERVED = 2 * 1024,        /* so that the answer to a write needs no memory */
+    LIST_ANSWER_MAX = 8 * 1024 * 1024, /* a page of 1000 names, or the answer to 1000 removals */
+    BUCKET_MAX = 255,                  /* S3: 63, and 255 for old buckets in us-east-1 */
+    HOST_MAX = 512,
+    ETAG_MAX = 128,       /* of one part; a longer one fails the upload */
+    UPLOAD_ID_MAX = 1024, /* with the end; a longer one fails the upload */
+    BATCH_MAX = 1000,     /* objects in one request to remove: the limit of S3's DeleteObjects */
+};
+
+/* Whether put-if-absent can work in this bucket. Only OSS needs the question: it ignores the
+ * condition in a bucket that has, or had, versioning. Stores of other dialects begin as IS_FIT. */
+enum hf_object_fitness {
+    FITNESS_IS_UNKNOWN,
+    IS_FIT,
+    IS_UNFIT, /* final until the store is opened again: nothing is sent any more */
+};
+
+struct hf_object_store;
+struct hf_object_writer;
+STAILQ_HEAD(hf_object_ops, hf_object_op);
+
+/* One operation. Made by hf_object_op_new, freed by `done`. The dialect reads the request in it and
+ * adds headers. */
+struct hf_object_op {
+    struct hf_object_store *store;
+    enum hf_object_call call;
+    /* The caller's request, answered at the end; NULL for steps of a writer and for the store's own
+     * questions. */
+    struct hf_blob_req *req;
+    struct hf_object_writer *writer;
+    /* Takes the outcome, with its text in `error`, and frees the operation. May start others. */
+    void (*done)(struct hf_object_op *op, enum hf_status status);
+    /* Of the list in which it waits: for the bucket's check, for the next turn, or in a batch. */
+    STAILQ_ENTRY(hf_object_op) link;
+    struct hf_retry retry;
+    /* One of the tries may have been carried out by the server. A write then ends as HF_OK,
+     * HF_EXISTS or HF_UNKNOWN, never as "not written". */
+    bool maybe_done;
+    struct hf_error error;
+    struct hf_s3_wait wait;
+    /* The request that is under way. After a read its response buffer is handed to the caller. */
+    struct hf_http_request http;
+
+    /* ---- what is asked */
+    /* Without the store's prefix; "" for requests about the bucket. */
+    char name[HF_BLOB_PATH_MAX + 1];
+    struct hf_s3_pair query[6];
+    size_t query_count;
+    /* "7": the number of a part, which `query` points to. */
+    char part_text[16];
+    struct hf_bytes body;
+    /* The server has to refuse the request when the object exists: put-if-absent. */
+    bool if_absent;
+    /* "bytes=0-99"; "" for the whole object. */
+    char range[64];
+    /* Of a copy: "/bucket/key", encoded as the header carries it; "" for other calls. */
+    struct hf_buf source;
+
+    /* ---- the same as it is sent; strings */
+    /* Encoded, with a '/' in front, and with the bucket when the address has path style. */
+    struct hf_buf path;
+    /* Where the object's key begins in `path`. OSS signs the key and the bucket apart. */
+    size_t key_at;
+    struct hf_buf query_text;
+    struct hf_buf url;
+
+    /* ---- set by the dialect */
+    /* All headers of a try, Host included, since the signature covers them. */
+    struct hf_s3_pair headers[HF_OBJECT_HEADERS_MAX];
+    size_t header_count;
+    /* Once for each body, and kept from try to try: a hash of 8 MiB takes milliseconds of the
+     * loop's time. */
+    char body_hash[2 * HF_HASH_SIZE + 1];
+    char body_md5[HF_S3_MD5_TEXT_SIZE];
+    char time[40]; /* of the signature, which goes into a header as well */
+    struct hf_buf authorization;
+
+    /* ---- the answer */
+    /* The headers that are wanted. The arrays below receive their values. */
+    struct hf_http_field fields[6];
+    char etag[ETAG_MAX];
+    char content_range[96];
+    char content_length[24];
+    char request_id[64];
+    /* Not empty when the bucket keeps versions; "null" (S3) when versioning is suspended. */
+    char version_id[128];
+    /* Where the bucket really is: S3 says so when the request went to another region. */
+    char region[HF_OBJECT_REGION_MAX];
+    /* The error document of the last answer. */
+    struct hf_s3_error said;
+
+    /* ---- of a read: what the caller asked for; length 0 is all that is left, `limit` the most it
+     * takes */
+    uint64_t offset;
+    uint64_t length;
+    size_t limit;
+    /* Bytes that the answer may take time for. Of a read: those asked for. Of a copy and of a
+     * completion: an eighth of those that the server moves, since it is quicker than a transfer to
+     * here. */
+    uint64_t want;
+
+    /* ---- of a list: full keys, with the store's prefix; strings */
+    struct hf_buf prefix;
+    struct hf_buf after; /* empty: from the first name on */
+    /* Names with a '/' behind the prefix stand for their folder. */
+    bool by_folder;
+    /* Pages without a name of ours that were passed over, up to a bound. */
+    unsigned rounds;
+
+    /* ---- of the removal of many, and of a removal in it */
+    struct hf_object_ops members;
+    struct hf_buf form;
+    bool is_removed; /* the answer names this object as removed */
+};
+
+/* A store on one bucket. Made by hf_object_store_open, freed on the loop's turn after its close. */
+struct hf_object_store {
+    struct hf_blob base;
+    struct hf_blob_ops ops;
+    const struct hf_object_dialect *dialect;
+    struct hf_blob_turn turn;
+    struct hf_retries retries;
+    struct hf_http_client *client;
+    struct hf_s3_credentials *credentials;
+    /* Removals of this turn of the loop. */
+    struct hf_object_ops removals;
+    struct hf_retry removals_turn;
+    /* "https://bucket.host:port"; `host` is the same without the scheme, as the Host header has it.
+     */
+    char base_url[HOST_MAX + 16];
+    char host[HOST_MAX];
+    char bucket[BUCKET_MAX + 1];
+    char root[BUCKET_MAX + 2];             /* "/bucket" with path style, else "" */
+    char prefix[HF_OBJECT_PREFIX_MAX + 2]; /* with '/' at its end, or "" */
+    char region[HF_OBJECT_REGION_MAX];
+    bool has_old_signature;
+    uint64_t request_ms;
+    size_t part_bytes;
+    bool has_told_versioned; /* a bucket with versions has been logged once */
+    enum hf_object_fitness fitness;
+    struct hf_object_ops unchecked; /* wait for the answer: the first of them has it asked */
+    struct hf_error unfit;          /* with IS_UNFIT: the answer to every call */
+    /* The server refused a removal of many as unknown (400, 405, 411, 501): objects go one by one
+     * from then on. */
+    bool has_no_batches;
+    /* For the metrics. */
+    uint64_t requests;
+    uint64_t throttled; /* answers 429 and 503 */
+    uint64_t sent_bytes;
+    uint64_t got_bytes;
+};
+
+/* ------------------------------------------------------------------------------ object_op.c */
+
+/* The store that `blob` is the first member of. blob must come from hf_object_store_open. */
+struct hf_object_store *hf_object_store_of(const struct hf_blob *blob);
+/* Makes an operation; it does nothing until it is started. name: "" for a request about the bucket.
+ * Its `done` answers req, unless the caller sets another. NULL: no memory, which `req` is answered
+ * with by this function. */
+struct hf_object_op *hf_object_op_new(struct hf_object_store *store, enum hf_object_call call,
+                                      struct hf_blob_req *req, const char *name);
+/* Frees the operation, and leaves op->req unanswered. */
+void hf_object_op_free(struct hf_object_op *op);
+/* Hashes the body and makes the first try. The body is borrowed until `done`. */
+void hf_object_op_start(struct hf_object_op *op, struct hf_bytes body);
+/* Sends the request, or waits for the bucket's check or the keys first. */
+void hf_object_op_try(struct hf_object_op *op);
+/* Ends the operation; its text is in op->error. HF_UNKNOWN takes the place of a failure for a write
+ * that may have been carried out. */
+void hf_object_op_end(struct hf_object_op *op, enum hf_status status);
+/* The same, unless `again` is set and there is time for another try. */
+void hf_object_op_failed(struct hf_object_op *op, enum hf_status status, bool again);
+/* The same for want of memory. */
+void hf_object_op_no_memory(struct hf_object_op *op);
+/* For an answer of 2xx that cannot be the one to this request, from a proxy for example. Counts as
+ * no answer: tried again, then HF_UNAVAILABLE. `what` goes into the error's text. */
+void hf_object_op_odd_answer(struct hf_object_op *op, const char *what);
+/* Adds a parameter, whose text is borrowed until `done`. */
+void hf_object_op_ask(struct hf_object_op *op, const char *name, const char *value);
+/* Adds a header, for the dialects. */
+void hf_object_op_header(struct hf_object_op *op, const char *name, const char *value);
+/* What the dialect's signature covers, once the time and all other headers are set. */
+struct hf_s3_signing hf_object_op_signing(const struct hf_object_op *op,
+                                          const struct hf_s3_keys *keys);
+/* Reads a decimal number at the start of text, without sign or space. False when there is none, or
+ * it does not fit. */
+bool hf_object_number(const char *text, const char **out_end, uint64_t *out);
+
+/* ---------------------------------------------------------------------------- object_list.c */
+
+/* Judges the answer 200 to a list: ends the operation, or asks for the next page when this one
+ * holds no name of ours. */
+void hf_object_list_take(struct hf_object_op *op);
+/* The port's `list` (store/blob.h). */
+void hf_object_list(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
+                    const char *after);
+
+/* -------------------------------------------------------------------------- object_remove.c */
+
+/* The port's `remove`. Waits for the next turn of the loop, so that many removals share a request.
+ */
+void hf_object_remove(struct hf_blob *blob, struct hf_blob_req *req, const char *name);
+/* Marks the removals that the answer names as done, and ends the batch. */
+void hf_object_batch_take(struct hf_object_op *op);
+
+/* -------------------------------------------------------------------------- object_writer.c */
+
+/* The port's writer. Nothing is sent before a part is full or commit is called. */
+struct hf_blob_writer *hf_object_writer_open(struct hf_blob *blob, const char *name);
+/* Takes the piece into the part, and sends full parts. Answers once all of the piece is taken. */
+void hf_object_writer_write(struct hf_blob_writer *writer, struct hf_blob_req *req,
+                            struct hf_bytes piece);
+/* Both free the writer before they answer. After a failed write, commit answers with that failure.
+ */
+void hf_object_writer_commit(struct hf_blob_writer *writer, struct hf_blob_req *req);
+void hf_object_writer_abort(struct hf_blob_writer *writer, struct hf_blob_req *req);
+
+#endif

@@ -1,0 +1,455 @@
+/* Decides when a source of keys (keys.h) is asked, and which keys serve meanwhile.
+ *
+ * New keys are fetched minutes before the old ones end, and the old ones serve until the new ones
+ * are there. When the source is unreachable at that time, the old keys serve on: the clouds accept
+ * keys past their end while their own services fail to renew them. A refusal ends that, whether by
+ * the source or by the server.
+ *
+ * A refresh begins in hf_s3_credentials_now, when a request wants keys; no timer runs in between,
+ * so an idle store asks nobody. refresh_go_on asks the source for its next request until there are
+ * keys or an error, refresh_end records the outcome, and credentials_turn_cb answers the callers
+ * that wait.
+ */
+#include "backends/cloud/credentials.h"
+
+#include "backends/cloud/keys.h"
+#include "base/closed.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "base/text.h"
+#include "loop/clock.h"
+#include "loop/http_client.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    ANSWER_MAX = 64 * 1024,
+    EARLY_S = 300, /* new keys are got this long before the old ones end */
+    /* From one try to the next: */
+    RETRY_MS = 10 * 1000,
+    SERVED_RETRY_MS = 120 * 1000, /* while the old keys serve */
+    /* Longer than calls are tried, as there may be no metadata service. */
+    GUESS_RETRY_MS = 60 * 1000,
+    FILE_AGE_MS = 60 * 1000, /* keys from a file are this old at most */
+};
+
+/* In the order in which "auto" looks. */
+static const struct hf_s3_source_type *const types[] = {
+    &hf_s3_keys_static,    &hf_s3_keys_environment, &hf_s3_keys_web_identity, &hf_s3_keys_file,
+    &hf_s3_keys_container, &hf_s3_keys_instance,    &hf_s3_keys_anonymous,
+};
+
+/* The keys of one store. `keys` are those in use; a refresh fills `fresh` and then replaces them at
+ * once, so a request never sees half of each. */
+struct hf_s3_credentials {
+    struct hf_s3_source source;
+    struct hf_http_client *client; /* NULL when no server is asked */
+    /* Of 0 ms: answers `waiting` outside of the call that asked. */
+    uv_timer_t turn;
+    struct hf_s3_wait *waiting;
+    struct hf_s3_keys keys;
+    struct hf_s3_keys fresh; /* being filled in */
+    bool has_keys;
+    bool is_guess;    /* "auto" found nothing that is set up, and tries the metadata service */
+    bool is_rejected; /* the server has refused the keys since they were got */
+    bool is_away;     /* the source was unreachable at the last try, or gave keys that had ended */
+    bool refreshing;
+    bool closing;
+    uint64_t got_ms;       /* when keys were got */
+    uint64_t tried_ms;     /* when a refresh was begun; 0: never */
+    struct hf_error error; /* of the last refresh */
+    struct hf_http_request request;
+    struct hf_closed closed;
+};
+
+/* --------------------------------------------------------------------------- what holds */
+
+static bool keys_have_ended(const struct hf_s3_keys *keys)
+{
+    return keys->expires_s != 0 && keys->expires_s <= hf_clock_wall_ms() / 1000;
+}
+
+/* Keys past their end serve only while the source is unreachable and the server has not refused
+ * them. */
+static bool keys_are_usable(const struct hf_s3_credentials *c)
+{
+    return c->has_keys && (!keys_have_ended(&c->keys) || (c->is_away && !c->is_rejected));
+}
+
+/* Milliseconds that have to pass between the starts of two refreshes. Guards the source, which is
+ * often a metadata service with a limit on requests, from every request of the store asking it. */
+static uint64_t pause_ms(const struct hf_s3_credentials *c)
+{
+    if (c->is_guess && !c->has_keys)
+        return GUESS_RETRY_MS;
+    if (keys_have_ended(&c->keys) && c->error.text[0] == '\0')
+        return 0; /* no request came before the end: refresh at once */
+    return c->is_away && !c->is_rejected && keys_are_usable(c) ? SERVED_RETRY_MS : RETRY_MS;
+}
+
+/* ------------------------------------------------------------------------- a refresh */
+
+static void credentials_turn_cb(uv_timer_t *turn);
+static void credentials_timer_closed_cb(uv_handle_t *handle);
+static void refresh_go_on(struct hf_s3_credentials *c, const struct hf_http_request *answer);
+
+static void credentials_want_turn(struct hf_s3_credentials *c)
+{
+    int started = uv_timer_start(&c->turn, credentials_turn_cb, 0, 0);
+    hf_assert(started == 0);
+}
+
+/* Answers all callers that wait, unless a refresh is still under way. While closing, the last turn
+ * also closes the timer. */
+static void credentials_turn_cb(uv_timer_t *turn)
+{
+    struct hf_s3_credentials *c = turn->data;
+    struct hf_s3_wait *wait = c->waiting;
+    bool usable = keys_are_usable(c);
+    enum hf_status status = c->closing ? HF_CANCELED : usable ? HF_OK : HF_UNAVAILABLE;
+    struct hf_error error = c->error;
+
+    if (c->refreshing && !c->closing)
+        return;
+    if (c->closing)
+        hf_error_set(&error, HF_CANCELED, "credentials: closed");
+    else if (status != HF_OK && error.text[0] == '\0')
+        hf_error_set(&error, HF_UNAVAILABLE, "credentials: those of %s have expired",
+                     c->source.type->name);
+    c->waiting = NULL;
+    while (wait != NULL) {
+        struct hf_s3_wait *next = wait->next;
+        wait->cb(wait, status, status == HF_OK ? NULL : &error);
+        wait = next;
+    }
+    if (c->closing && c->client == NULL && !uv_is_closing((uv_handle_t *)&c->turn))
+        uv_close((uv_handle_t *)&c->turn, credentials_timer_closed_cb);
+}
+
+/* Takes the fresh keys over, or logs why there are none. Ends with a turn for the callers that
+ * wait. */
+static void refresh_end(struct hf_s3_credentials *c, enum hf_status status)
+{
+    const char *name = c->source.type->name;
+    const char *settings = c->source.words->settings;
+
+    c->refreshing = false;
+    if (status == HF_OK) {
+        c->keys = c->fresh;
+        c->has_keys = true;
+        c->is_rejected = false;
+        c->got_ms = hf_clock_now_ms();
+        c->error = (struct hf_error){0};
+        if (keys_have_ended(&c->keys))
+            status = hf_error_set(&c->error, HF_UNAVAILABLE,
+                                  "it gives keys that have ended; is this machine's clock right?");
+        else
+            hf_log_debug("credentials.taken", "store=%s source=%s expires=%llu", settings, name,
+                         (unsigned long long)c->keys.expires_s);
+    }
+    c->is_away = status != HF_OK && status != HF_FORBIDDEN;
+    if (status != HF_OK && !c->closing) {
+        if (c->is_guess && !c->has_keys)
+            hf_error_wrap(
+                &c->error, HF_UNAVAILABLE,
+                "no keys are configured, in %s.access-key or elsewhere; credentials of %s",
+                settings, name);
+        else
+            hf_error_wrap(&c->error, HF_UNAVAILABLE, "credentials of %s", name);
+        hf_log_warn("credentials.failed", "store=%s source=%s keys=%s error=%s", settings, name,
+                    !keys_are_usable(c)         ? "none"
+                    : keys_have_ended(&c->keys) ? "used past their end"
+                                                : "valid",
+                    hf_log_quote(c->error.text).text);
+    }
+    explicit_bzero(&c->fresh, sizeof c->fresh);
+    credentials_want_turn(c);
+}
+
+static void refresh_request_cb(struct hf_http_request *request, enum hf_status status)
+{
+    struct hf_s3_credentials *c = request->arg;
+
+    if (c->closing) {
+        refresh_end(c, HF_CANCELED);
+    } else if (status != HF_OK) {
+        c->error = request->error;
+        refresh_end(c, HF_UNAVAILABLE);
+    } else {
+        refresh_go_on(c, request);
+    }
+}
+
+/* One step of the source: keys, an error, or another request. The metadata service takes three. */
+static void refresh_go_on(struct hf_s3_credentials *c, const struct hf_http_request *answer)
+{
+    struct hf_s3_source *source = &c->source;
+    struct hf_http_request *request = &c->request;
+    enum hf_status status = source->type->next(source, answer, &c->fresh, &c->error);
+
+    if (status != HF_OK || c->fresh.access_key[0] != '\0') {
+        refresh_end(c, status);
+        return;
+    }
+    hf_buf_append_u8(&source->url, 0);
+    if (source->url.failed != HF_OK) {
+        refresh_end(c, hf_error_set(&c->error, source->url.failed, "no memory for a request"));
+        return;
+    }
+    request->arg = c;
+    request->url = (const char *)source->url.data;
+    request->method = source->method;
+    request->headers = source->headers;
+    request->header_count = source->header_count;
+    request->body = hf_buf_bytes(&source->body);
+    request->may_resend = true;
+    request->connect_ms = source->type->connect_ms;
+    request->total_ms = source->type->total_ms;
+    hf_http_start(c->client, request, refresh_request_cb);
+}
+
+static void credentials_refresh(struct hf_s3_credentials *c)
+{
+    if (c->refreshing)
+        return;
+    c->refreshing = true;
+    c->tried_ms = hf_clock_now_ms();
+    c->error = (struct hf_error){0};
+    refresh_go_on(c, NULL);
+}
+
+/* -------------------------------------------------------------------------- its users */
+
+const struct hf_s3_keys *hf_s3_credentials_now(struct hf_s3_credentials *c)
+{
+    uint64_t now_ms = hf_clock_now_ms();
+    bool ends_soon =
+        c->keys.expires_s != 0 && c->keys.expires_s < hf_clock_wall_ms() / 1000 + EARLY_S;
+    bool is_old = c->source.type == &hf_s3_keys_file && now_ms - c->got_ms > FILE_AGE_MS;
+    bool may_try = c->tried_ms == 0 || now_ms - c->tried_ms >= pause_ms(c);
+
+    if ((!c->has_keys || ends_soon || is_old || c->is_rejected) && may_try && !c->closing)
+        credentials_refresh(c);
+    return keys_are_usable(c) ? &c->keys : NULL;
+}
+
+void hf_s3_credentials_wait(struct hf_s3_credentials *c, struct hf_s3_wait *wait)
+{
+    hf_assert(!c->closing);
+    wait->next = c->waiting;
+    c->waiting = wait;
+    (void)hf_s3_credentials_now(c);
+    if (!c->refreshing)
+        credentials_want_turn(c);
+}
+
+bool hf_s3_credentials_reject(struct hf_s3_credentials *c)
+{
+    if (c->source.type->next == NULL)
+        return false;
+    c->is_rejected = true;
+    return true;
+}
+
+const char *hf_s3_credentials_source(const struct hf_s3_credentials *c)
+{
+    return c->source.type->name;
+}
+
+/* ------------------------------------------------------------------ start and the end */
+
+/* Tokens and keys are wiped before their memory goes back, so that a later leak of memory does not
+ * show them. */
+static void secret_release(struct hf_buf *buf)
+{
+    if (buf->size > 0)
+        explicit_bzero(buf->data, buf->size);
+    hf_buf_release(buf);
+}
+
+static void source_release(struct hf_s3_source *source)
+{
+    secret_release(&source->token);
+    secret_release(&source->url);
+    secret_release(&source->body);
+    hf_free(source->file);
+    hf_free(source->config_file);
+    hf_free(source->profile);
+    hf_free(source->endpoint);
+    hf_free(source->path);
+}
+
+static void credentials_free(struct hf_s3_credentials *c)
+{
+    explicit_bzero(&c->keys, sizeof c->keys);
+    secret_release(&c->request.response);
+    source_release(&c->source);
+    hf_free(c);
+}
+
+static bool text_take(char **out, const char *value)
+{
+    if (value != NULL)
+        *out = hf_strdup(value);
+    return value == NULL || *out != NULL;
+}
+
+/* The path as given, or `at_home` below $HOME; *out stays NULL when there is neither. */
+static bool file_take(char **out, const char *path, const char *at_home)
+{
+    const char *home = getenv("HOME");
+    char text[1024];
+
+    if (path == NULL && home != NULL && at_home != NULL) {
+        snprintf(text, sizeof text, "%s/%s", home, at_home);
+        path = text;
+    }
+    return text_take(out, path);
+}
+
+static bool source_take(struct hf_s3_source *source,
+                        const struct hf_s3_credentials_options *options)
+{
+    const struct hf_s3_words *w = hf_s3_words(options->vendor);
+    const char *profile = hf_sdk_setting(options->profile, w->profile_variable);
+
+    source->words = w;
+    source->options = options;
+    source->profile_is_named = profile != NULL;
+    hf_buf_init(&source->token, HF_S3_FILE_MAX);
+    hf_buf_init(&source->url, HF_HTTP_URL_MAX);
+    hf_buf_init(&source->body, HF_S3_FILE_MAX * 3 + 4096);
+    /* A credentials file that the settings name is the only one that is read. */
+    return (hf_sdk_setting(options->file, NULL) != NULL ||
+            file_take(&source->config_file, hf_sdk_setting(NULL, w->config_variable),
+                      w->config_at_home)) &&
+           file_take(&source->file, hf_sdk_setting(options->file, w->file_variable),
+                     w->file_at_home) &&
+           text_take(&source->profile, hf_text_or(profile, "default"));
+}
+
+/* "auto". A credentials file that the settings name goes before the environment, though not before
+ * keys in the settings themselves. NULL: no source is left, since the metadata service is switched
+ * off. */
+static const struct hf_s3_source_type *type_guess(const struct hf_s3_source *source)
+{
+    const struct hf_s3_credentials_options *options = source->options;
+
+    if (hf_sdk_setting(options->access_key, NULL) == NULL &&
+        hf_sdk_setting(options->file, NULL) != NULL)
+        return &hf_s3_keys_file;
+    for (size_t i = 0; i < HF_COUNT_OF(types); i++) {
+        if (types[i]->is_there != NULL && types[i]->is_there(source))
+            return types[i];
+    }
+    return NULL;
+}
+
+static enum hf_status type_choose(struct hf_s3_credentials *c, struct hf_error *err)
+{
+    struct hf_s3_source *source = &c->source;
+    const char *name = hf_text_or(source->options->source, "auto");
+    const char *settings = source->words->settings;
+
+    if (strcmp(name, "auto") == 0) {
+        source->type = type_guess(source);
+        c->is_guess = source->type == &hf_s3_keys_instance;
+        return source->type != NULL
+                   ? HF_OK
+                   : hf_error_set(err, HF_INVALID,
+                                  "%s.credentials: no keys are configured, and %s forbids to ask "
+                                  "the machine for some",
+                                  settings, source->words->metadata_off_variable);
+    }
+    for (size_t i = 0; i < HF_COUNT_OF(types); i++) {
+        if (strcmp(types[i]->name, name) == 0) {
+            source->type = types[i];
+            return HF_OK;
+        }
+    }
+    return hf_error_set(err, HF_INVALID,
+                        "%s.credentials: '%.64s' is not auto, static, environment, file, "
+                        "web-identity, container, instance or anonymous",
+                        settings, name);
+}
+
+/* Makes the client for those sources that ask a server. */
+static enum hf_status client_make(struct hf_s3_credentials *c, uv_loop_t *loop,
+                                  const struct hf_s3_credentials_options *options,
+                                  struct hf_error *err)
+{
+    struct hf_http_client_options http = {.connections_max = 1,
+                                          .may_connect = c->source.may_connect};
+    char *endpoint = c->source.endpoint;
+
+    if (c->source.type->total_ms == 0)
+        return HF_OK;
+    endpoint[hf_path_size(endpoint, 0)] = '\0';
+    if (c->source.type->is_nearby) {
+        http.proxy = "";
+    } else {
+        http.proxy = hf_sdk_setting(options->proxy, NULL);
+        http.ca_file =
+            hf_sdk_setting(options->sts_endpoint, NULL) != NULL ? options->ca_file : NULL;
+    }
+    return hf_http_client_new(&c->client, loop, &http, err);
+}
+
+static void credentials_timer_closed_cb(uv_handle_t *handle)
+{
+    struct hf_s3_credentials *c = handle->data;
+    struct hf_closed closed = c->closed;
+
+    credentials_free(c);
+    hf_closed_tell(closed);
+}
+
+static void credentials_client_closed_cb(void *arg)
+{
+    struct hf_s3_credentials *c = arg;
+
+    c->client = NULL;
+    credentials_want_turn(c);
+}
+
+enum hf_status hf_s3_credentials_new(struct hf_s3_credentials **out_credentials, uv_loop_t *loop,
+                                     const struct hf_s3_credentials_options *options,
+                                     struct hf_error *err)
+{
+    struct hf_s3_credentials *c = hf_calloc(1, sizeof *c);
+    enum hf_status status;
+
+    if (c == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for credentials");
+    hf_buf_init(&c->request.response, ANSWER_MAX);
+    if (source_take(&c->source, options))
+        status = type_choose(c, err);
+    else
+        status = hf_error_set(err, HF_NO_MEMORY, "no memory for credentials");
+    if (status == HF_OK && c->source.type->prepare != NULL)
+        status = c->source.type->prepare(&c->source, &c->keys, err);
+    if (status == HF_OK)
+        status = client_make(c, loop, options, err);
+    if (status != HF_OK) {
+        credentials_free(c);
+        return status;
+    }
+    c->has_keys = c->source.type->next == NULL;
+    uv_timer_init(loop, &c->turn);
+    c->turn.data = c;
+    *out_credentials = c;
+    return HF_OK;
+}
+
+void hf_s3_credentials_close(struct hf_s3_credentials *c, void (*closed)(void *arg), void *arg)
+{
+    hf_assert(!c->closing);
+    c->closing = true;
+    c->closed = (struct hf_closed){closed, arg};
+    if (c->client != NULL)
+        hf_http_client_close(c->client, credentials_client_closed_cb, c);
+    else
+        credentials_client_closed_cb(c);
+}

@@ -1,0 +1,43 @@
+/* backends/hdfs/blob_hdfs.h: objects as files of HDFS, through WebHDFS (or HttpFS).
+ *
+ * Put-if-absent is a file under a temporary name, complete and closed, and then a rename that
+ * refuses a name that is taken (rename2 with no options, which WebHDFS calls renameoptions=NONE). A
+ * CREATE under the final name would not do: it shows the file while it is being written, and a cut
+ * connection leaves it there in part.
+ *
+ * Only the rename can leave a create in doubt (HF_UNKNOWN). Everything before it is tried again
+ * with another temporary name. Temporary files of dead processes are removed at a start, once they
+ * are a day old.
+ */
+#ifndef HF_BACKENDS_HDFS_BLOB_HDFS_H
+#define HF_BACKENDS_HDFS_BLOB_HDFS_H
+
+#include "base/config.h"
+#include "store/blob.h"
+
+#include <uv.h>
+
+enum { HF_BLOB_HDFS_NAMENODES_MAX = 8 };
+
+/* Opens the store in `path`, an absolute folder of [A-Za-z0-9._/-], with the settings hdfs.*. They
+ * are copied and checked, and the cluster is not waited for. HF_INVALID with a text that names the
+ * setting. The store is freed by hf_blob_close.
+ *   plain  holds files of others, for garbage collection, instead of a store: the root may be "/",
+ *          nothing is swept at the start, and a temporary file lies beside the file that it becomes
+ *
+ * A keytab is set in the environment of the whole process (KRB5_CLIENT_KTNAME), where the Kerberos
+ * library looks for it. So open the store before other threads run, and all stores of a process
+ * share one keytab. */
+HF_MUST_USE enum hf_status hf_blob_hdfs_open(struct hf_blob **out_blob, uv_loop_t *loop,
+                                             const char *path, bool plain,
+                                             const struct hf_config *config, struct hf_error *err);
+
+/* Renames a file in one step and makes the folder of `to`. Not part of the port: the trash of
+ * garbage collection needs it. The request is used as in hf_blob_create, and counts as a create in
+ * the metrics. HF_EXISTS: something has that name, and all is as it was.
+ * HF_NOT_FOUND: `from` does not exist. HF_UNKNOWN: the answer was lost, and the file is at one of
+ * the two places. */
+void hf_blob_hdfs_move(struct hf_blob *blob, struct hf_blob_req *req, const char *from,
+                       const char *to, hf_blob_cb cb);
+
+#endif

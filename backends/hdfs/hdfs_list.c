@@ -1,0 +1,200 @@
+/* LISTSTATUS_BATCH of one folder after the other, in the order of names.
+ */
+#include "backends/hdfs/hdfs_op.h"
+
+#include "base/memory.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static void list_go_on(struct hf_hdfs_op *op);
+static void level_listed(struct hf_hdfs_op *op, enum hf_hdfs_answer answer);
+
+void hf_hdfs_folder_ask(struct hf_hdfs_op *op, const char *folder, const char *after,
+                        hf_hdfs_step then)
+{
+    hf_hdfs_url_begin(op, folder, "LISTSTATUS_BATCH");
+    if (after[0] != '\0') {
+        hf_hdfs_url_add(op, "&startAfter=");
+        hf_hdfs_url_add_text(op, after, "-_.");
+    }
+    hf_hdfs_namenode_call(op, "GET", then);
+}
+
+json_t *hf_hdfs_folder_take(const struct hf_hdfs_op *op, char *after, size_t size, bool *out_more)
+{
+    json_int_t left = 0;
+    json_t *entries = NULL;
+    json_t *entry;
+    size_t i;
+
+    json_unpack(op->answer, "{s:{s:{s:{s:o}}, s?I}}", "DirectoryListing", "partialListing",
+                "FileStatuses", "FileStatus", &entries, "remainingEntries", &left);
+    /* The last that fits: without a new place to go on from, this page would come for ever. */
+    json_array_foreach(entries, i, entry)
+    {
+        const char *suffix = json_string_value(json_object_get(entry, "pathSuffix"));
+        if (suffix != NULL && strlen(suffix) < size)
+            snprintf(after, size, "%s", suffix);
+    }
+    *out_more = json_array_size(entries) > 0 && left > 0;
+    return entries;
+}
+
+/* Takes one entry of a folder's listing, unless the list does not want it. False: no memory. */
+static bool level_take(struct hf_hdfs_op *op, struct hf_hdfs_level *level, const json_t *entry)
+{
+    const char *suffix = json_string_value(json_object_get(entry, "pathSuffix"));
+    const char *type = json_string_value(json_object_get(entry, "type"));
+    json_int_t size = json_integer_value(json_object_get(entry, "length"));
+    json_int_t modified = json_integer_value(json_object_get(entry, "modificationTime"));
+    char full[2 * HF_BLOB_PATH_MAX + 4];
+
+    if (suffix == NULL || type == NULL || strlen(suffix) > HF_BLOB_PATH_MAX)
+        return true;
+    bool is_folder = strcmp(type, "DIRECTORY") == 0;
+    snprintf(full, sizeof full, "%s%s", level->folder, suffix);
+    if (!hf_blob_takes_name(&op->hdfs->base, full) || strchr(suffix, '/') != NULL ||
+        strcmp(full, TEMP_FOLDER) == 0)
+        return true; /* not a name that this store gives */
+    if (is_folder)
+        snprintf(full, sizeof full, "%s%s/", level->folder, suffix);
+    return !hf_blob_is_listed(full, op->name, op->after) ||
+           hf_blob_window_add(&level->window, full, size > 0 ? (uint64_t)size : 0,
+                              modified > 0 ? (uint64_t)modified : 0);
+}
+
+/* Asks for the next page of the deepest folder. */
+static void level_fetch(struct hf_hdfs_op *op)
+{
+    const struct hf_hdfs_level *level = op->levels[op->depth - 1];
+    char folder[HF_BLOB_PATH_MAX + 2];
+
+    snprintf(folder, sizeof folder, "%s", level->folder);
+    if (folder[0] != '\0')
+        folder[strlen(folder) - 1] = '\0';
+    hf_hdfs_folder_ask(op, folder, level->start_after, level_listed);
+}
+
+/* One page of the NameNode. The pages are fetched to the end before any name is used, since the
+ * NameNode sorts a folder "a" before "a-b", and the port sorts its content "a/…" after that. */
+static void level_listed(struct hf_hdfs_op *op, enum hf_hdfs_answer answer)
+{
+    struct hf_hdfs_level *level = op->levels[op->depth - 1];
+    bool more = false;
+    json_t *entry;
+    size_t i;
+
+    if (answer != ANSWER_OK && answer != ANSWER_NOT_FOUND) {
+        hf_hdfs_op_failed(op, answer, level_fetch);
+        return;
+    }
+    json_t *entries = answer == ANSWER_OK ? hf_hdfs_folder_take(op, level->start_after,
+                                                                sizeof level->start_after, &more)
+                                          : NULL;
+    json_array_foreach(entries, i, entry)
+    {
+        if (!level_take(op, level, entry)) {
+            hf_hdfs_op_finish(op,
+                              hf_error_set(&op->error, HF_NO_MEMORY, "hdfs: no memory for a list"));
+            return;
+        }
+    }
+    if (more)
+        level_fetch(op);
+    else
+        list_go_on(op);
+}
+
+/* False: no memory, or folders lie deeper than DEPTH_MAX. */
+static bool level_enter(struct hf_hdfs_op *op, const char *folder)
+{
+    struct hf_hdfs_level *level = op->depth < DEPTH_MAX ? hf_calloc(1, sizeof *level) : NULL;
+
+    if (level == NULL)
+        return false;
+    snprintf(level->folder, sizeof level->folder, "%s", folder);
+    op->levels[op->depth++] = level;
+    return true;
+}
+
+/* The names gathered of the deepest folder are used up. If more were there than fit, they are
+ * gathered from the last one on; else the list goes on in the folder above, after everything below
+ * this one ("\xff" sorts behind any name). */
+static void level_leave(struct hf_hdfs_op *op)
+{
+    struct hf_hdfs_level *level = op->levels[op->depth - 1];
+
+    if (level->window.is_cut) { /* there is more of it, after the last that was used */
+        hf_blob_window_release(&level->window);
+        level->at = 0;
+        level->start_after[0] = '\0';
+        level_fetch(op);
+        return;
+    }
+    if (level->folder[0] != '\0')
+        snprintf(op->after, sizeof op->after, "%s\xff", level->folder);
+    hf_hdfs_level_free(level);
+    op->depth--;
+    list_go_on(op);
+}
+
+/* One entry more than a page was gathered to learn whether there are more; it is dropped. */
+static void list_end(struct hf_hdfs_op *op)
+{
+    struct hf_blob_req *req = op->req;
+
+    if (req->entry_count > HF_BLOB_LIST_PAGE_MAX) {
+        hf_free(req->entries[--req->entry_count].name);
+        req->more = true;
+    }
+    hf_hdfs_op_finish(op, HF_OK);
+}
+
+/* Uses names in order until the page is full, a folder has to be fetched, or everything is listed.
+ */
+static void list_go_on(struct hf_hdfs_op *op)
+{
+    while (op->depth > 0) {
+        struct hf_hdfs_level *level = op->levels[op->depth - 1];
+        if (level->at == level->window.count) {
+            level_leave(op);
+            return;
+        }
+        const struct hf_blob_entry *entry = &level->window.entries[level->at++];
+        bool is_folder = entry->name[strlen(entry->name) - 1] == '/';
+        if (!(is_folder ? level_enter(op, entry->name)
+                        : hf_blob_req_add(op->req, entry->name, entry->size, entry->modified_ms))) {
+            hf_hdfs_op_finish(op, hf_error_set(&op->error, HF_NO_MEMORY,
+                                               "hdfs: no memory for a list, or too deep"));
+            return;
+        }
+        if (is_folder) {
+            level_fetch(op);
+            return;
+        }
+        snprintf(op->after, sizeof op->after, "%s", entry->name);
+        if (op->req->entry_count > HF_BLOB_LIST_PAGE_MAX)
+            break;
+    }
+    list_end(op);
+}
+
+void hf_hdfs_list(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
+                  const char *after)
+{
+    struct hf_hdfs_op *op = hf_hdfs_op_new(hf_hdfs_of(blob), req, prefix);
+    char folder[HF_BLOB_PATH_MAX + 2];
+
+    if (op == NULL)
+        return;
+    snprintf(op->after, sizeof op->after, "%s", after);
+    snprintf(folder, sizeof folder, "%s", op->name);
+    char *slash = strrchr(folder, '/');
+    folder[slash != NULL ? slash - folder + 1 : 0] = '\0';
+    if (!level_enter(op, folder)) {
+        hf_hdfs_op_finish(op, hf_error_set(&op->error, HF_NO_MEMORY, "hdfs: no memory for a list"));
+        return;
+    }
+    level_fetch(op);
+}

@@ -1,0 +1,144 @@
+/* The dialect of S3 for object_store.h: put-if-absent is `If-None-Match: *`, refused with 412
+ * PreconditionFailed. And the settings of an S3 store, with the defaults that AWS's own tools take
+ * from the environment. */
+#include "backends/s3/blob_s3.h"
+
+#include "backends/bucket/object_op.h"
+#include "backends/cloud/s3_endpoint.h"
+#include "backends/cloud/sdk_variable.h"
+#include "base/text.h"
+#include "loop/clock.h"
+
+#include <string.h>
+
+/* The hash is part of the signature. DeleteObjects demands Content-MD5 on top of it. */
+static void s3_hash_body(struct hf_object_op *op)
+{
+    struct hf_hash hash = hf_hash_of(op->body);
+
+    hf_hex_encode(hash.bytes, HF_HASH_SIZE, op->body_hash);
+    if (op->call == HF_OBJECT_REMOVE_MANY)
+        (void)hf_s3_md5(op->body, op->body_md5);
+}
+
+/* All headers but Authorization are signed, so their order and case do not matter. Without an
+ * access key the request goes unsigned (credentials "anonymous"). */
+static bool s3_sign(struct hf_object_op *op, const struct hf_s3_keys *keys)
+{
+    hf_s3_time(hf_clock_wall_ms() / 1000, op->time);
+    hf_object_op_header(op, "host", op->store->host);
+    hf_object_op_header(op, "x-amz-content-sha256", op->body_hash);
+    hf_object_op_header(op, "x-amz-date", op->time);
+    if (keys->session_token[0] != '\0')
+        hf_object_op_header(op, "x-amz-security-token", keys->session_token);
+    if (op->if_absent)
+        hf_object_op_header(op, "if-none-match", "*");
+    if (op->range[0] != '\0')
+        hf_object_op_header(op, "range", op->range);
+    if (op->source.size > 0)
+        hf_object_op_header(op, "x-amz-copy-source", (char *)op->source.data);
+    if (op->body_md5[0] != '\0')
+        hf_object_op_header(op, "content-md5", op->body_md5);
+    if (op->call == HF_OBJECT_CREATE || op->call == HF_OBJECT_INITIATE)
+        hf_object_op_header(op, "content-type", "application/octet-stream");
+    if (keys->access_key[0] == '\0')
+        return true;
+    struct hf_s3_signing signing = hf_object_op_signing(op, keys);
+    if (!hf_s3_sign(&signing, &op->authorization))
+        return false;
+    hf_object_op_header(op, "Authorization", (char *)op->authorization.data);
+    return true;
+}
+
+/* The code alone, where an error follows a 200 (the completion of an upload). */
+static bool s3_is_taken(int code, const char *said)
+{
+    return code == 412 || strcmp(said, "PreconditionFailed") == 0;
+}
+
+#define NOT_A_STORE                                                       \
+    "; this server cannot be a store: it does not know conditional puts " \
+    "(If-None-Match)"
+
+/* S3's error codes first, since they say more than the HTTP codes at the end. MinIO has one of its
+ * own (XAdminUserNotFound). */
+static const struct hf_object_advice s3_advice[] = {
+    {"NoSuchBucket", 0, "; check the bucket in 'store'"},
+    {"InvalidBucketName", 0, "; check the bucket in 'store'"},
+    {"InvalidAccessKeyId", 0, "; check s3.access-key, or the source that s3.credentials names"},
+    {"XAdminUserNotFound", 0, "; check s3.access-key, or the source that s3.credentials names"},
+    {"SignatureDoesNotMatch", 0, "; check s3.secret-key and s3.region"},
+    {"AuthorizationHeaderMalformed", 0, "; check s3.region"},
+    {"IllegalLocationConstraintException", 0, "; check s3.region and s3.endpoint"},
+    {"PermanentRedirect", 0, "; check s3.region and s3.endpoint"},
+    {"TemporaryRedirect", 0, "; check s3.region and s3.endpoint"},
+    {"RequestTimeTooSkewed", 0, "; the clock of this machine is wrong"},
+    {"RequestExpired", 0, "; the clock of this machine is wrong"},
+    {"ExpiredToken", 0, "; check s3.session-token, or the source that s3.credentials names"},
+    {"InvalidToken", 0, "; check s3.session-token, or the source that s3.credentials names"},
+    {"AccessDenied", 0,
+     "; the keys may not do this: allow s3:PutObject, s3:GetObject, s3:DeleteObject, "
+     "s3:AbortMultipartUpload and s3:ListBucket"},
+    {"MethodNotAllowed", 0, "; the bucket, or something before it, is read-only"},
+    {"NotImplemented", 0, NOT_A_STORE},
+    {NULL, 301, "; check s3.region and s3.endpoint"},
+    {NULL, 307, "; check s3.region and s3.endpoint"},
+    {NULL, 501, NOT_A_STORE},
+    {NULL, 401, "; check s3.access-key and s3.secret-key"},
+    {NULL, 403, "; check s3.access-key and s3.secret-key"},
+    {"", 400, "; is s3.endpoint an S3 server?"},
+    {"", 404, "; is s3.endpoint an S3 server?"},
+    {NULL, 0, NULL},
+};
+
+static const struct hf_object_dialect s3_dialect = {
+    .name = "s3",
+    .request_id_field = "x-amz-request-id",
+    .version_field = "x-amz-version-id",
+    .region_field = "x-amz-bucket-region",
+    .copy_max = 5ull * 1024 * 1024 * 1024,
+    .hash_body = s3_hash_body,
+    .sign = s3_sign,
+    .is_taken = s3_is_taken,
+    .advice = s3_advice,
+};
+
+/* "auto" prefers the bucket in the host's name, which AWS asks for, wherever that name can work. */
+static enum hf_status style_take(struct hf_object_options *out, struct hf_error *err)
+{
+    const char *path_style = hf_text_or(out->address_style, "auto");
+    bool is_path;
+
+    if (strcmp(path_style, "auto") == 0)
+        is_path = !hf_s3_bucket_fits_host(out->bucket, out->endpoint);
+    else if (strcmp(path_style, "true") == 0 || strcmp(path_style, "false") == 0)
+        is_path = path_style[0] == 't';
+    else
+        return hf_error_set(err, HF_INVALID,
+                            "s3.path.style.access: '%.32s' is not auto, true or false", path_style);
+    out->style = is_path ? HF_OBJECT_PATH : HF_OBJECT_VIRTUAL_HOST;
+    return HF_OK;
+}
+
+enum hf_status hf_blob_s3_open(struct hf_blob **out_blob, uv_loop_t *loop,
+                               const struct hf_object_options *options, struct hf_error *err)
+{
+    struct hf_object_options objects = *options;
+    char endpoint[HF_S3_ENDPOINT_MAX];
+
+    objects.dialect = &s3_dialect;
+    objects.region = hf_sdk_setting(objects.region, "AWS_REGION");
+    if (objects.region == NULL)
+        objects.region = hf_sdk_setting(NULL, "AWS_DEFAULT_REGION");
+    if (objects.region == NULL)
+        objects.region = "us-east-1";
+    objects.endpoint = hf_sdk_setting(objects.endpoint, "AWS_ENDPOINT_URL_S3");
+    if (objects.endpoint == NULL)
+        objects.endpoint = hf_sdk_setting(NULL, "AWS_ENDPOINT_URL");
+    if (objects.endpoint == NULL) {
+        hf_s3_endpoint(HF_S3_OF_OBJECTS, objects.region, endpoint);
+        objects.endpoint = endpoint;
+    }
+    enum hf_status status = style_take(&objects, err);
+    return status == HF_OK ? hf_object_store_open(out_blob, loop, &objects, err) : status;
+}

@@ -1,0 +1,228 @@
+/* Tries a store for `holdfast doctor`, one right after the other, so that the report names the one
+ * that is missing: open, create, read, list, remove; then the promises (blob_probe.h), and on a
+ * bucket that holds a store the guard (blob_guard.h). Each call is started and then waited for, on
+ * a loop of its own. */
+#include "backends/tools/doctor_checks.h"
+
+#include "backends/common/blob_guard.h"
+#include "backends/common/blob_probe.h"
+#include "backends/common/blob_wait.h"
+#include "backends/bucket/object_store.h"
+#include "backends/registry.h"
+#include "loop/clock.h"
+#include "loop/wait.h"
+#include "store/record.h"
+
+#include <errno.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+enum { FOLDER_MAX = 2048, FOLDER_DEPTH = 4, NAME_SIZE = 64, BODY_MAX = 64, MARK_MAX = 4096 };
+
+/* One trial: the store that is open, and what is waited for. */
+struct attempt {
+    struct hf_store_trial *trial;
+    uv_loop_t loop;
+    struct hf_blob *blob;
+    struct hf_blob_waited call;
+};
+
+/* The outcome of a probe, which makes many calls. */
+struct probing {
+    bool is_done;
+    enum hf_status status;
+    struct hf_error error;
+};
+
+static void probe_cb(void *arg, enum hf_status status, const struct hf_error *err)
+{
+    struct probing *p = arg;
+
+    p->is_done = true;
+    p->status = status;
+    if (err != NULL)
+        p->error = *err;
+}
+
+/* Records the outcome of a step. True when it went well. */
+static bool trial_note(struct hf_store_trial *trial, enum hf_trial_step step, enum hf_status status,
+                       const struct hf_error *err)
+{
+    trial->steps[step] = (struct hf_trial_result){.was_tried = true, .status = status};
+    if (status != HF_OK)
+        trial->steps[step].error = *err;
+    return status == HF_OK;
+}
+
+/* Waits for the call that was started last, and records its outcome. */
+static bool attempt_finish(struct attempt *a, enum hf_trial_step step)
+{
+    struct hf_error err;
+    enum hf_status status = hf_blob_wait(&a->loop, &a->call, &err);
+
+    return trial_note(a->trial, step, status, &err);
+}
+
+static bool probe_finish(struct attempt *a, struct probing *p)
+{
+    hf_loop_run_until(&a->loop, &p->is_done);
+    return trial_note(a->trial, HF_TRIAL_PROMISES, p->status, &p->error);
+}
+
+/* Tries create, read, list and remove one by one. False when one is missing. */
+static bool try_rights(struct attempt *a, const char *name)
+{
+    struct hf_store_trial *trial = a->trial;
+    bool fine;
+
+    trial->before_ms = hf_clock_wall_ms();
+    hf_blob_create(a->blob, &a->call.req, name, HF_BYTES_OF_STRING("doctor"), hf_blob_waited_cb);
+    if (!attempt_finish(a, HF_TRIAL_CREATE))
+        return false;
+    trial->after_ms = hf_clock_wall_ms();
+    hf_blob_read(a->blob, &a->call.req, name, 0, 0, BODY_MAX, hf_blob_waited_cb);
+    fine = attempt_finish(a, HF_TRIAL_READ);
+    hf_blob_list(a->blob, &a->call.req, name, "", hf_blob_waited_cb);
+    if (!attempt_finish(a, HF_TRIAL_LIST))
+        fine = false;
+    else if (a->call.req.entry_count == 1)
+        trial->modified_ms = a->call.req.entries[0].modified_ms;
+    hf_blob_remove(a->blob, &a->call.req, name, hf_blob_waited_cb);
+    return attempt_finish(a, HF_TRIAL_REMOVE) && fine;
+}
+
+/* Only where the bucket holds a store already: an object that was written long ago must be refused
+ * too. */
+static void try_guard(struct attempt *a)
+{
+    struct hf_blob_guard_wait wait;
+    struct probing probing = {0};
+
+    hf_blob_read(a->blob, &a->call.req, HF_STORE_META_NAME, 0, 0, MARK_MAX, hf_blob_waited_cb);
+    if (hf_blob_wait(&a->loop, &a->call, NULL) != HF_OK)
+        return;
+    struct hf_blob_guard *guard = hf_blob_guard_new(a->blob, hf_buf_bytes(&a->call.req.data));
+    hf_assert(guard != NULL);
+    hf_blob_guard_ask(guard, &wait, probe_cb, &probing);
+    probe_finish(a, &probing);
+    hf_blob_guard_free(guard);
+}
+
+static void random_name(const char *before, char *out, size_t size)
+{
+    char hex[17];
+
+    hf_random_hex(hex, 8);
+    snprintf(out, size, "%s%s", before, hex);
+}
+
+static void try_store(struct hf_store_trial *trial, const struct hf_config *config, const char *url)
+{
+    const struct hf_registry_options options = {.folder.shared = true, .config = config};
+    struct attempt a = {.trial = trial};
+    struct probing probing = {0};
+    struct hf_error err = {0};
+    char name[NAME_SIZE];
+
+    if (uv_loop_init(&a.loop) != 0) {
+        hf_error_set(&err, HF_LIMIT, "no more file descriptors");
+        trial_note(trial, HF_TRIAL_OPEN, HF_LIMIT, &err);
+        return;
+    }
+    enum hf_status status = hf_registry_blob_open(&a.blob, &a.loop, url, &options, &err);
+    if (trial_note(trial, HF_TRIAL_OPEN, status, &err)) {
+        trial->is_bucket =
+            strcmp(a.blob->ops->scheme, "s3") == 0 || strcmp(a.blob->ops->scheme, "oss") == 0;
+        random_name("probe/doctor-", name, sizeof name);
+        if (try_rights(&a, name)) {
+            hf_blob_probe(a.blob, probe_cb, &probing);
+            if (probe_finish(&a, &probing) && trial->is_bucket)
+                try_guard(&a);
+            trial->has_versions = trial->is_bucket && hf_object_store_has_versions(a.blob);
+        }
+        hf_blob_req_release(&a.call.req);
+    }
+    hf_blob_loop_close(&a.loop, a.blob);
+}
+
+static int remove_cb(const char *path, const struct stat *st, int type, struct FTW *ftw)
+{
+    (void)st;
+    (void)type;
+    (void)ftw;
+    return remove(path);
+}
+
+const char *hf_trial_folder(const struct hf_config *config)
+{
+    const char *store = config->store;
+
+    if (store[0] == '/')
+        return store;
+    if (strncmp(store, "file:", 5) != 0)
+        return NULL;
+    store += 5;
+    return strncmp(store, "//", 2) == 0 ? store + 2 : store;
+}
+
+/* A folder is locked by the daemon that runs on it, so the trial opens a store in a folder of its
+ * own below. */
+void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config)
+{
+    const char *folder = hf_trial_folder(config);
+    struct hf_error err = {0};
+    char name[NAME_SIZE];
+    char own[FOLDER_MAX];
+
+    *trial = (struct hf_store_trial){0};
+    if (folder == NULL) {
+        try_store(trial, config, config->store);
+        return;
+    }
+    random_name("doctor-", name, sizeof name);
+    snprintf(own, sizeof own, "%s/%s", folder, name);
+    if (mkdir(own, 0700) != 0) {
+        hf_error_set(&err, HF_UNAVAILABLE, "make the folder '%s': %s", own, strerror(errno));
+        trial_note(trial, HF_TRIAL_OPEN, HF_OK, NULL);
+        trial_note(trial, HF_TRIAL_CREATE, HF_UNAVAILABLE, &err);
+        return;
+    }
+    try_store(trial, config, own);
+    nftw(own, remove_cb, FOLDER_DEPTH, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+}
+
+enum hf_status hf_trial_store_settings(const struct hf_config *config, struct hf_error *err)
+{
+    /* plain: without the removal of old files, which the store would begin with. */
+    const struct hf_registry_options options = {.plain = true, .config = config};
+    struct hf_blob *blob = NULL;
+    uv_loop_t loop;
+
+    if (hf_trial_folder(config) != NULL)
+        return HF_OK;
+    if (uv_loop_init(&loop) != 0)
+        return hf_error_set(err, HF_LIMIT, "no more file descriptors");
+    enum hf_status status = hf_registry_blob_open(&blob, &loop, config->store, &options, err);
+    hf_blob_loop_close(&loop, blob);
+    return status;
+}
+
+/* ---------------------------------------------------------------------------- the election */
+
+enum hf_status hf_trial_election(const struct hf_config *config, struct hf_error *err)
+{
+    /* A lease tells nothing before it stands for election, nor after it is closed. */
+    const struct hf_lease_listener listener = {0};
+    struct hf_lease *lease;
+    uv_loop_t loop;
+
+    if (uv_loop_init(&loop) != 0)
+        return hf_error_set(err, HF_LIMIT, "no more file descriptors");
+    enum hf_status status = hf_registry_election_open(&lease, &loop, config, &listener, err);
+    if (status == HF_OK)
+        hf_lease_close(lease, NULL, NULL);
+    hf_blob_loop_close(&loop, NULL);
+    return status;
+}

@@ -1,0 +1,354 @@
+/* Copies a store, in steps that make a copy cut off in the middle harmless:
+ *
+ *   1. read the mark of `from`: without one it is no store
+ *   2. each object of `to` has to exist in `from`, so nothing of another store gets mixed in
+ *   3. count, for the progress
+ *   4. copy each object with a create, read it back and compare the bytes
+ *   5. copy the mark: a daemon starts only where it finds one
+ *
+ * Objects up to PIECE go through SLOTS, 32 at a time; larger ones go alone, piece by piece, and are
+ * compared by hash. An object that exists with the same bytes is left as it is, which is how a
+ * second run continues. */
+#include "backends/tools/store_copy.h"
+
+#include "backends/common/blob_guard.h"
+#include "backends/common/blob_wait.h"
+#include "backends/registry.h"
+#include "base/hash.h"
+#include "base/memory.h"
+#include "store/record.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    PIECE = 1024 * 1024, /* larger objects go in pieces, one after the other */
+    SLOTS = 32,          /* smaller ones at a time */
+    WORKERS = 16,
+};
+
+/* One of the two stores. */
+struct side {
+    struct hf_blob *blob;
+    struct hf_blob_waited call;
+    const char *name; /* the URL, for people */
+};
+
+/* One small object on its way: read, written, read back. */
+struct slot {
+    char name[HF_BLOB_NAME_MAX + 1];
+    struct hf_blob_waited from;
+    struct hf_blob_waited to;
+    enum hf_status wrote;
+    enum hf_status status;
+    struct hf_error error;
+};
+
+struct copying {
+    struct hf_store_copy *copy;
+    struct slot slots[SLOTS];
+    size_t count; /* of the slots that are taken */
+    uv_loop_t loop;
+    struct side from;
+    struct side to;
+};
+
+/* ---------------------------------------------------------------------------- calls that wait */
+
+static enum hf_status wait_for(struct copying *c, const struct side *side,
+                               struct hf_blob_waited *call, const char *name, struct hf_error *err)
+{
+    enum hf_status status = hf_blob_wait(&c->loop, call, err);
+
+    return status == HF_OK ? HF_OK : hf_error_wrap(err, status, "%.200s: %.100s", side->name, name);
+}
+
+static enum hf_status read_piece(struct copying *c, struct side *side, const char *name,
+                                 uint64_t offset, struct hf_error *err)
+{
+    hf_blob_read(side->blob, &side->call.req, name, offset, PIECE, PIECE, hf_blob_waited_cb);
+    return wait_for(c, side, &side->call, name, err);
+}
+
+/* Hash of all bytes of an object. */
+static enum hf_status hash_of(struct copying *c, struct side *side, const char *name,
+                              struct hf_hash *out_hash, struct hf_error *err)
+{
+    enum hf_status status =
+        hf_blob_hash_wait(&c->loop, side->blob, &side->call, name, out_hash, err);
+
+    return status == HF_OK ? HF_OK : hf_error_wrap(err, status, "%.200s: %.100s", side->name, name);
+}
+
+/* ---------------------------------------------------------------------------- one object */
+
+/* The first piece is in c->from.call.req already. Any failure aborts the writer, so nothing is left
+ * in `to`. */
+static enum hf_status write_large(struct copying *c, const char *name, struct hf_error *err)
+{
+    struct side *to = &c->to;
+    uint64_t size = c->from.call.req.size;
+    uint64_t at = 0;
+    enum hf_status status = HF_OK;
+    struct hf_blob_writer *writer = hf_blob_writer_open(to->blob, name);
+
+    if (writer == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory to write %s", name);
+    while (status == HF_OK && at < size) {
+        if (at > 0)
+            status = read_piece(c, &c->from, name, at, err);
+        if (status != HF_OK || c->from.call.req.data.size == 0)
+            break;
+        at += c->from.call.req.data.size;
+        hf_blob_writer_write(writer, &to->call.req, hf_buf_bytes(&c->from.call.req.data),
+                             hf_blob_waited_cb);
+        status = wait_for(c, to, &to->call, name, err);
+    }
+    if (status == HF_OK && at != size)
+        status = hf_error_set(err, HF_CONFLICT, "%s has changed while it was read", name);
+    if (status == HF_OK) {
+        hf_blob_writer_commit(writer, &to->call.req, hf_blob_waited_cb);
+        return wait_for(c, to, &to->call, name, err);
+    }
+    hf_blob_writer_abort(writer, &to->call.req, hf_blob_waited_cb);
+    (void)!hf_blob_wait(&c->loop, &to->call, NULL);
+    return status;
+}
+
+/* The outcome of one object whose bytes were read back and compared. Counts it when they are equal.
+ */
+static enum hf_status object_judged(struct copying *c, const char *name, enum hf_status wrote,
+                                    bool equal, uint64_t size, struct hf_error *err)
+{
+    struct hf_store_copy *copy = c->copy;
+
+    if (!equal)
+        return hf_error_set(err, wrote == HF_EXISTS ? HF_EXISTS : HF_CORRUPT,
+                            wrote == HF_EXISTS
+                                ? "%.200s: %.100s is there with other bytes: name an empty place"
+                                : "%.200s: %.100s was written, and is read back as something else",
+                            c->to.name, name);
+    copy->there += wrote == HF_EXISTS;
+    copy->copied += wrote != HF_EXISTS;
+    copy->copied_bytes += wrote != HF_EXISTS ? size : 0;
+    return HF_OK;
+}
+
+/* Whether the object may exist after this outcome, written by this run or before: then its bytes
+ * decide. */
+static bool may_be_there(enum hf_status wrote)
+{
+    return wrote == HF_OK || wrote == HF_EXISTS || wrote == HF_UNKNOWN;
+}
+
+static enum hf_status copy_large(struct copying *c, const char *name, struct hf_error *err)
+{
+    struct hf_hash wanted;
+    struct hf_hash found;
+    enum hf_status wrote = read_piece(c, &c->from, name, 0, err);
+
+    if (wrote == HF_OK)
+        wrote = write_large(c, name, err);
+    if (!may_be_there(wrote))
+        return wrote;
+    enum hf_status status = hash_of(c, &c->from, name, &wanted, err);
+    if (status == HF_OK)
+        status = hash_of(c, &c->to, name, &found, err);
+    if (status != HF_OK)
+        return status;
+    return object_judged(c, name, wrote, hf_hash_equal(&wanted, &found), c->from.call.req.size,
+                         err);
+}
+
+/* ---------------------------------------------------------------------------- many at a time */
+
+/* Copies what the slots name, step by step for all of them, and empties them. */
+static enum hf_status slots_copy(struct copying *c, struct hf_error *err)
+{
+    struct slot *end = c->slots + c->count;
+    enum hf_status status = HF_OK;
+
+    c->count = 0;
+    for (struct slot *slot = c->slots; slot < end; slot++)
+        hf_blob_read(c->from.blob, &slot->from.req, slot->name, 0, PIECE, PIECE, hf_blob_waited_cb);
+    for (struct slot *slot = c->slots; slot < end; slot++) {
+        const struct hf_blob_req *read = &slot->from.req;
+        slot->status = wait_for(c, &c->from, &slot->from, slot->name, &slot->error);
+        if (slot->status == HF_NOT_FOUND ||
+            (slot->status == HF_OK && read->size != read->data.size))
+            slot->status = hf_error_set(
+                &slot->error, HF_CONFLICT,
+                "%.200s: %.100s was removed or changed meanwhile: is a daemon running?",
+                c->from.name, slot->name);
+        if (slot->status == HF_OK)
+            hf_blob_create(c->to.blob, &slot->to.req, slot->name, hf_buf_bytes(&read->data),
+                           hf_blob_waited_cb);
+    }
+    for (struct slot *slot = c->slots; slot < end; slot++) {
+        if (slot->status != HF_OK)
+            continue;
+        slot->wrote = wait_for(c, &c->to, &slot->to, slot->name, &slot->error);
+        if (may_be_there(slot->wrote))
+            hf_blob_read(c->to.blob, &slot->to.req, slot->name, 0, PIECE, PIECE, hf_blob_waited_cb);
+        else
+            slot->status = slot->wrote;
+    }
+    for (struct slot *slot = c->slots; slot < end; slot++) {
+        const struct hf_blob_req *back = &slot->to.req;
+        if (slot->status == HF_OK)
+            slot->status = wait_for(c, &c->to, &slot->to, slot->name, &slot->error);
+        if (slot->status == HF_NOT_FOUND) /* after an unknown outcome: it was not written */
+            slot->status = slot->error.status = HF_UNAVAILABLE;
+        if (slot->status == HF_OK)
+            slot->status = object_judged(
+                c, slot->name, slot->wrote,
+                back->size == back->data.size &&
+                    hf_bytes_equal(hf_buf_bytes(&slot->from.req.data), hf_buf_bytes(&back->data)),
+                back->size, &slot->error);
+        if (slot->status != HF_OK && status == HF_OK) {
+            status = slot->status;
+            *err = slot->error;
+        }
+    }
+    return status;
+}
+
+/* Small objects are gathered first. */
+static enum hf_status copy_object(struct copying *c, const char *name, uint64_t size,
+                                  struct hf_error *err)
+{
+    if (c->copy->go_on != NULL && !c->copy->go_on(c->copy->arg, c->copy))
+        return hf_error_set(err, HF_CANCELED, "ended; again it goes on from here");
+    if (size > PIECE)
+        return copy_large(c, name, err);
+    snprintf(c->slots[c->count++].name, sizeof c->slots->name, "%s", name);
+    return c->count == SLOTS ? slots_copy(c, err) : HF_OK;
+}
+
+/* ---------------------------------------------------------------------------- all of them */
+
+/* Not the probe's leftovers, nor the mark, which goes last. HF_BLOB_GUARD_FOUND_NAME speaks of the
+ * old server, and would keep daemons from serving on the new one. */
+static bool is_copied(const char *name)
+{
+    return strncmp(name, "probe/", 6) != 0 && strcmp(name, HF_STORE_META_NAME) != 0 &&
+           strcmp(name, HF_BLOB_GUARD_FOUND_NAME) != 0; /* speaks of the old server */
+}
+
+typedef enum hf_status (*visit_fn)(struct copying *c, const struct hf_blob_entry *entry,
+                                   struct hf_error *err);
+
+/* Calls visit for each object that is to be copied, page by page. */
+static enum hf_status for_each(struct copying *c, struct side *side, visit_fn visit,
+                               struct hf_error *err)
+{
+    char after[HF_BLOB_NAME_MAX + 1] = "";
+    struct hf_blob_waited call = {0};
+    const struct hf_blob_req *list = &call.req;
+    enum hf_status status;
+    size_t count;
+
+    do {
+        hf_blob_list(side->blob, &call.req, "", after, hf_blob_waited_cb);
+        status = hf_blob_wait(&c->loop, &call, err);
+        if (status != HF_OK)
+            hf_error_wrap(err, status, "%.200s: list", side->name);
+        count = status == HF_OK ? list->entry_count : 0;
+        for (size_t i = 0; i < count && status == HF_OK; i++) {
+            if (is_copied(list->entries[i].name))
+                status = visit(c, &list->entries[i], err);
+        }
+        if (count > 0)
+            snprintf(after, sizeof after, "%s", list->entries[count - 1].name);
+    } while (status == HF_OK && list->more && count > 0);
+    hf_blob_req_release(&call.req);
+    return status;
+}
+
+static enum hf_status count_one(struct copying *c, const struct hf_blob_entry *entry,
+                                struct hf_error *err)
+{
+    (void)entry;
+    (void)err;
+    c->copy->all++;
+    return HF_OK;
+}
+
+static enum hf_status copy_one(struct copying *c, const struct hf_blob_entry *entry,
+                               struct hf_error *err)
+{
+    return copy_object(c, entry->name, entry->size, err);
+}
+
+/* An object of `to` that `from` does not have belongs to something else. */
+static enum hf_status expect_ours(struct copying *c, const struct hf_blob_entry *entry,
+                                  struct hf_error *err)
+{
+    hf_blob_read(c->from.blob, &c->from.call.req, entry->name, 0, 1, 1, hf_blob_waited_cb);
+    enum hf_status status = wait_for(c, &c->from, &c->from.call, entry->name, err);
+    if (status == HF_NOT_FOUND)
+        return hf_error_set(err, HF_EXISTS, "%.200s: %.100s is there already: name an empty place",
+                            c->to.name, entry->name);
+    return status;
+}
+
+static enum hf_status copy_all(struct copying *c, struct hf_error *err)
+{
+    enum hf_status status = read_piece(c, &c->from, HF_STORE_META_NAME, 0, err);
+
+    if (status == HF_NOT_FOUND)
+        return hf_error_set(err, HF_NOT_FOUND,
+                            "%.300s is not a store of Holdfast: it has no " HF_STORE_META_NAME,
+                            c->from.name);
+    if (status == HF_OK)
+        status = for_each(c, &c->to, expect_ours, err);
+    if (status == HF_OK)
+        status = for_each(c, &c->from, count_one, err);
+    c->copy->all++; /* the mark */
+    if (status == HF_OK)
+        status = for_each(c, &c->from, copy_one, err);
+    if (status == HF_OK)
+        status = slots_copy(c, err);
+    if (status == HF_OK)
+        status = copy_object(c, HF_STORE_META_NAME, 0, err);
+    return status == HF_OK ? slots_copy(c, err) : status;
+}
+
+static enum hf_status side_open(struct copying *c, struct side *side,
+                                const struct hf_config *config, struct hf_error *err)
+{
+    /* Not shared, so that the lock of a folder shows a daemon that runs on it. */
+    const struct hf_registry_options options = {
+        .folder = {.workers = WORKERS, .ballast_bytes = config->store_ballast}, .config = config};
+
+    side->name = config->store;
+    return hf_registry_blob_open(&side->blob, &c->loop, config->store, &options, err);
+}
+
+enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err)
+{
+    if (strcmp(copy->from->store, copy->to->store) == 0)
+        return hf_error_set(err, HF_INVALID, "both are %.300s", copy->to->store);
+    hf_auto_free struct copying *c = hf_calloc(1, sizeof *c);
+    if (c == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for a copy");
+    c->copy = copy;
+    if (uv_loop_init(&c->loop) != 0)
+        return hf_error_set(err, HF_LIMIT, "no more file descriptors");
+    copy->all = copy->copied = copy->copied_bytes = copy->there = 0;
+    enum hf_status status = side_open(c, &c->from, copy->from, err);
+    if (status == HF_OK)
+        status = side_open(c, &c->to, copy->to, err);
+    if (status == HF_OK)
+        status = copy_all(c, err);
+    for (size_t i = 0; i < SLOTS; i++) {
+        hf_blob_req_release(&c->slots[i].from.req);
+        hf_blob_req_release(&c->slots[i].to.req);
+    }
+    hf_blob_req_release(&c->from.call.req);
+    hf_blob_req_release(&c->to.call.req);
+    if (c->from.blob != NULL)
+        hf_blob_close(c->from.blob, NULL, NULL);
+    hf_blob_loop_close(&c->loop, c->to.blob);
+    return status;
+}

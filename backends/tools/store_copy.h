@@ -1,0 +1,39 @@
+/* backends/tools/store_copy.h: copies all objects of one store into another, of the same kind or not: to
+ * move a store, to back it up and to bring it back. For `holdfast store copy`: blocks until the
+ * end.
+ */
+#ifndef HF_BACKENDS_TOOLS_STORE_COPY_H
+#define HF_BACKENDS_TOOLS_STORE_COPY_H
+
+#include "base/config.h"
+
+/* Order and progress of one copy. The caller fills in the first four fields; the rest counts. */
+struct hf_store_copy {
+    /* Settings of both sides; only those of the store count. */
+    const struct hf_config *from;
+    const struct hf_config *to;
+    /* Called before each object, to show the progress; false ends the copy with HF_CANCELED. Small
+     * objects go many at a time. May be NULL. */
+    bool (*go_on)(void *arg, const struct hf_store_copy *copy);
+    void *arg;
+
+    /* Objects to be copied, known before the first call of go_on. */
+    uint64_t all;
+    uint64_t copied;
+    uint64_t copied_bytes;
+    uint64_t there; /* objects that `to` had already, with the same bytes */
+};
+
+/* Each object is read back and compared. The store's mark goes last, so no daemon starts on half a
+ * copy. A copy that failed can be started again, and continues.
+ *
+ * No daemon may run on either store: a folder is locked meanwhile, a bucket cannot be.
+ *   HF_INVALID     both settings name the same store
+ *   HF_NOT_FOUND   `from` is no store of Holdfast
+ *   HF_EXISTS      `to` holds something else
+ *   HF_CORRUPT     an object is read back with other bytes than were written
+ *   HF_CONFLICT    `from` has changed meanwhile
+ * Any other status comes from one of the stores. */
+HF_MUST_USE enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err);
+
+#endif

@@ -1,0 +1,469 @@
+/* `holdfast metadata show FILE`: what a checkpoint or savepoint holds. Needs no
+ * daemon.
+ *
+ *   $ holdfast metadata show /checkpoints/0a1b…/chk-16 --summary
+ *   checkpoint 16, format version 4, 5 operator(s)
+ *   exclusive      12 reference(s), 3.1 MiB
+ *   shared         40 reference(s), 1.2 GiB
+ *
+ * The file is read twice: once to see that it is whole and to add up, once to
+ * print. So nothing is printed of a damaged file, the sums come first, and
+ * memory does not grow with the file. */
+#include "cli/checkpoints/gc.h"
+
+#include "base/bytes.h"
+#include "base/memory.h"
+#include "gc/sweep/checkpoints.h"
+#include "gc/formats/metadata.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* A table keeps all rows until it is printed. An operator with more state than
+ * this gets several tables, so that memory does not grow with the file. */
+enum { TABLE_ROWS = 4096 };
+
+/* In the order of the enums of gc/formats/metadata.h. */
+static const char *const kind_names[] = {"inline", "file", "relative", "segment"};
+static const char *const role_names[] = {"exclusive", "shared", "task-owned", "inline"};
+/* Inline state has no file that anybody could own, so it is counted as one more role. */
+enum { INLINE = HF_COUNT_OF(role_names) - 1 };
+
+/* What the first reading adds up. */
+struct totals {
+    struct hf_metadata_head head;
+    struct hf_metadata_properties properties;
+    uint64_t count[HF_COUNT_OF(role_names)];
+    uint64_t size[HF_COUNT_OF(role_names)];
+};
+
+struct show {
+    struct hf_cli *cli;
+    struct totals totals;
+    struct hf_cli_table *table;
+    /* Pieces of state of the operator so far. */
+    uint64_t rows;
+    /* Folders that the operator keeps without naming files in them. */
+    json_t *folders;
+    bool in_operator;
+    /* The next element of a JSON list is its first, and needs no comma. */
+    bool first;
+    uint64_t operators;
+    /* With `subtask`: the headings that -o tree has printed last. */
+    enum hf_metadata_part part;
+    int64_t subtask;
+};
+
+/* What the first reading is for. */
+
+static enum hf_status count_head(void *arg, const struct hf_metadata_head *head)
+{
+    struct totals *totals = arg;
+
+    totals->head = *head;
+    return HF_OK;
+}
+
+static enum hf_status count_handle(void *arg, const struct hf_metadata_handle *handle)
+{
+    struct totals *totals = arg;
+    size_t role = handle->kind == HF_METADATA_INLINE ? INLINE : handle->role;
+
+    totals->count[role]++;
+    totals->size[role] += handle->size;
+    return HF_OK;
+}
+
+static enum hf_status count_properties(void *arg, const struct hf_metadata_properties *properties)
+{
+    struct totals *totals = arg;
+
+    totals->properties = *properties;
+    return HF_OK;
+}
+
+/* Texts of the file, which may hold anything, for the screen. */
+
+static json_t *text_of(struct hf_bytes bytes)
+{
+    return bytes.size > 0 ? json_stringn((const char *)bytes.data, bytes.size) : json_string("");
+}
+
+static void print_text(FILE *out, struct hf_bytes text)
+{
+    hf_cli_print(out, "%.*s", (int)text.size, (const char *)text.data);
+}
+
+/* JSON, an operator's state one handle a line. */
+
+/* Writes an object and releases it. With JSON_EMBED its braces are left out, so
+ * that more members can follow. */
+static enum hf_status object_dump(struct show *show, json_t *object, size_t flags)
+{
+    if (object == NULL)
+        return HF_NO_MEMORY;
+    bool fine = hf_cli_dump_json(show->cli->out, object, JSON_COMPACT | flags);
+    json_decref(object);
+    return fine ? HF_OK : HF_NO_MEMORY;
+}
+
+static enum hf_status json_handle(struct show *show, const struct hf_metadata_handle *handle)
+{
+    json_t *entry = json_pack(
+        "{s:s, s:s, s:s, s:I, s:o, s:I}", "kind", kind_names[handle->kind], "owner",
+        role_names[handle->role], "part", hf_metadata_part_name(handle->part), "subtask",
+        (json_int_t)handle->subtask, handle->kind == HF_METADATA_INLINE ? "label" : "path",
+        text_of(handle->path), "size", (json_int_t)handle->size);
+
+    if (entry != NULL && handle->local_name.size > 0)
+        json_object_set_new(entry, "local_name", text_of(handle->local_name));
+    if (entry != NULL && handle->kind == HF_METADATA_SEGMENT)
+        json_object_set_new(entry, "offset", json_integer((json_int_t)handle->offset));
+    hf_cli_print(show->cli->out, show->first ? "\n    " : ",\n    ");
+    show->first = false;
+    return object_dump(show, entry, 0);
+}
+
+/* Opens an operator's object; end_operator closes it. */
+static enum hf_status json_operator(struct show *show, const struct hf_metadata_operator *op)
+{
+    char id[33];
+
+    hf_hex_encode(op->id, sizeof op->id, id);
+    json_t *object = json_pack("{s:s, s:o, s:o, s:I, s:I}", "id", id, "name", text_of(op->name),
+                               "uid", text_of(op->uid), "parallelism", (json_int_t)op->parallelism,
+                               "max_parallelism", (json_int_t)(int32_t)op->max_parallelism);
+    hf_cli_print(show->cli->out, show->operators > 1 ? ",\n  {" : "\n  {");
+    enum hf_status status = object_dump(show, object, JSON_EMBED);
+    fputs(",\"state\":[", show->cli->out);
+    return status;
+}
+
+static json_t *json_properties(const struct hf_metadata_properties *p)
+{
+    if (!p->known)
+        return json_null();
+    return json_pack("{s:s, s:b, s:b, s:b, s:b, s:b, s:b, s:b}", "type",
+                     p->savepoint ? "savepoint" : "checkpoint", "forced", p->forced, "unclaimed",
+                     p->unclaimed, "discard_subsumed", p->discard_subsumed, "discard_finished",
+                     p->discard_finished, "discard_canceled", p->discard_canceled, "discard_failed",
+                     p->discard_failed, "discard_suspended", p->discard_suspended);
+}
+
+static json_t *json_totals(const struct totals *totals)
+{
+    json_t *object = json_object();
+
+    for (size_t role = 0; role < HF_COUNT_OF(role_names); role++)
+        json_object_set_new(
+            object, role_names[role],
+            json_pack("{s:I, s:I}", role == INLINE ? "states" : "references",
+                      (json_int_t)totals->count[role], "bytes", (json_int_t)totals->size[role]));
+    return object;
+}
+
+/* Text. */
+
+/* Prints the rows that have come, if there are any. */
+static void table_flush(struct show *show)
+{
+    if (show->table == NULL)
+        return;
+    hf_cli_table_print(show->table, show->cli->out);
+    hf_cli_table_free(show->table);
+    show->table = NULL;
+}
+
+static enum hf_status table_handle(struct show *show, const struct hf_metadata_handle *handle)
+{
+    static const char *const headers[] = {"  PART", "SUBTASK", "OWNER", "SIZE", "NAME", "PATH"};
+    char part[64];
+    char subtask[32];
+    char size[32];
+    hf_auto_free char *name = hf_strndup(handle->local_name.data, handle->local_name.size);
+    hf_auto_free char *path = hf_strndup(handle->path.data, handle->path.size);
+
+    if (name == NULL || path == NULL)
+        return HF_NO_MEMORY;
+    if (show->table == NULL)
+        show->table = hf_cli_table_new(headers, HF_COUNT_OF(headers));
+    snprintf(part, sizeof part, "  %s", hf_metadata_part_name(handle->part));
+    const char *cells[] = {
+        part,
+        handle->subtask < 0 ? "-" : hf_cli_number(handle->subtask, subtask),
+        role_names[handle->role],
+        hf_cli_bytes((json_int_t)handle->size, size),
+        name,
+        handle->kind == HF_METADATA_INLINE ? "(inline)" : path,
+    };
+    hf_cli_table_row(show->table, cells);
+    if (show->rows % TABLE_ROWS == 0)
+        table_flush(show);
+    return HF_OK;
+}
+
+/* Prints the headings "part" and "subtask" only when they change. */
+static void tree_handle(struct show *show, const struct hf_metadata_handle *handle)
+{
+    FILE *out = show->cli->out;
+    char size[32];
+    bool part = show->rows == 1 || handle->part != show->part;
+
+    if (part)
+        hf_cli_print(out, "    %s\n", hf_metadata_part_name(handle->part));
+    if (handle->subtask >= 0 && (part || handle->subtask != show->subtask))
+        hf_cli_print(out, "      subtask %" PRId64 "\n", handle->subtask);
+    show->part = handle->part;
+    show->subtask = handle->subtask;
+    hf_cli_print(out, "%s%-10s  %10s  ", handle->subtask >= 0 ? "        " : "      ",
+                 role_names[handle->role], hf_cli_bytes((json_int_t)handle->size, size));
+    if (handle->local_name.size > 0) {
+        print_text(out, handle->local_name);
+        fputs("  ", out);
+    }
+    if (handle->kind == HF_METADATA_INLINE)
+        fputs("(inline)", out);
+    else
+        print_text(out, handle->path);
+    fputc('\n', out);
+}
+
+static void text_operator(struct show *show, const struct hf_metadata_operator *op)
+{
+    FILE *out = show->cli->out;
+    char id[33];
+
+    hf_hex_encode(op->id, sizeof op->id, id);
+    hf_cli_print(out, show->cli->output == HF_CLI_TREE ? "  operator %s" : "\noperator %s", id);
+    if (op->name.size > 0)
+        hf_cli_print(out, "  %.*s", (int)op->name.size, (const char *)op->name.data);
+    if (op->uid.size > 0)
+        hf_cli_print(out, "  (uid %.*s)", (int)op->uid.size, (const char *)op->uid.data);
+    hf_cli_print(out, "  parallelism %" PRIu32 " of %" PRId32 "\n", op->parallelism,
+                 (int32_t)op->max_parallelism);
+}
+
+static void text_totals(struct show *show)
+{
+    const struct totals *totals = &show->totals;
+    FILE *out = show->cli->out;
+    char size[32];
+
+    hf_cli_print(out, "%s %" PRIu64 ", format version %" PRIu32 ", %" PRIu32 " operator(s)\n",
+                 !totals->properties.known      ? "checkpoint or savepoint"
+                 : totals->properties.savepoint ? "savepoint"
+                                                : "checkpoint",
+                 totals->head.checkpoint_id, totals->head.version, totals->head.operators);
+    for (size_t role = 0; role < HF_COUNT_OF(role_names); role++)
+        hf_cli_print(out, "%-10s %6" PRIu64 " %s(s), %s\n", role_names[role], totals->count[role],
+                     role == INLINE ? "state" : "reference",
+                     hf_cli_bytes((json_int_t)totals->size[role], size));
+}
+
+/* The second reading. */
+
+/* Closes the operator that is being printed; without effect when there is none. */
+static enum hf_status end_operator(struct show *show)
+{
+    FILE *out = show->cli->out;
+    enum hf_status status = HF_OK;
+    json_t *folder;
+    size_t i;
+
+    if (!show->in_operator)
+        return HF_OK;
+    show->in_operator = false;
+    if (show->cli->output == HF_CLI_JSON) {
+        fputc(']', out);
+        if (json_array_size(show->folders) > 0) {
+            fputs(",\"folders\":", out);
+            status = object_dump(show, json_incref(show->folders), 0);
+        }
+        fputc('}', out);
+    } else if (show->cli->output != HF_CLI_NAME) {
+        table_flush(show);
+        if (show->rows == 0)
+            hf_cli_print(out, "%sno state\n", show->cli->output == HF_CLI_TREE ? "    " : "  ");
+        json_array_foreach(show->folders, i, folder)
+            hf_cli_print(out, "  keeps the folder %s (%s)\n", hf_cli_text(folder, "path", "-"),
+                         hf_cli_text(folder, "owner", "-"));
+    }
+    json_decref(show->folders);
+    show->folders = NULL;
+    return status;
+}
+
+static enum hf_status on_operator(void *arg, const struct hf_metadata_operator *op)
+{
+    struct show *show = arg;
+    enum hf_status status = end_operator(show);
+
+    show->folders = json_array();
+    show->in_operator = true;
+    show->first = true;
+    show->rows = 0;
+    show->operators++;
+    if (status == HF_OK && show->cli->output == HF_CLI_JSON)
+        status = json_operator(show, op);
+    else if (status == HF_OK && show->cli->output != HF_CLI_NAME)
+        text_operator(show, op);
+    return status;
+}
+
+static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
+{
+    struct show *show = arg;
+    enum hf_status status = HF_OK;
+
+    show->rows++;
+    if (show->cli->output == HF_CLI_JSON) {
+        status = json_handle(show, handle);
+    } else if (show->cli->output == HF_CLI_TREE) {
+        tree_handle(show, handle);
+    } else if (show->cli->output != HF_CLI_NAME) {
+        status = table_handle(show, handle);
+    } else if (handle->kind != HF_METADATA_INLINE) {
+        print_text(show->cli->out, handle->path);
+        fputc('\n', show->cli->out);
+    }
+    /* A closed pipe (`| head`) ends the reading. Other failures of the output
+     * show when main's last flush fails. */
+    return status == HF_OK && ferror(show->cli->out) ? HF_UNAVAILABLE : status;
+}
+
+static enum hf_status on_folder(void *arg, struct hf_bytes path, bool shared)
+{
+    struct show *show = arg;
+    json_t *entry =
+        json_pack("{s:o, s:s}", "path", text_of(path), "owner", shared ? "shared" : "task-owned");
+
+    return json_array_append_new(show->folders, entry) == 0 ? HF_OK : HF_NO_MEMORY;
+}
+
+/* The real path of a file as people type it. A pipe is refused, as it can be
+ * read only once. NULL: err says why. */
+static const char *whole_path(const char *name, char out[PATH_MAX], struct hf_error *err)
+{
+    if (hf_gc_target_is_bucket(name))
+        return name;
+    if (strncmp(name, "file:", 5) == 0)
+        name += 5;
+    struct stat st;
+    if (stat(name, &st) == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode)) {
+        hf_error_set(err, HF_INVALID, "%s cannot be read twice: copy it into a file", name);
+        return NULL;
+    }
+    if (realpath(name, out) != NULL)
+        return out;
+    hf_error_set(err, errno == ENOENT ? HF_NOT_FOUND : HF_INVALID, "%s: %s", name, strerror(errno));
+    return NULL;
+}
+
+/* Finds what a person names: the file, or the folder of a checkpoint, as Flink
+ * takes it for a restore. out_path: the file, as a path of the storage. */
+static enum hf_status file_find(struct hf_cli *cli, const char *name, struct hf_gc_target *target,
+                                char out_path[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+{
+    char whole[PATH_MAX];
+    struct hf_gc_entry entry;
+
+    name = whole_path(name, whole, err);
+    enum hf_status status = name != NULL ? hf_gc_add_root(cli, target, name, err) : err->status;
+    if (status != HF_OK)
+        return status;
+    struct hf_gc_files *files = target->sweep.files;
+    const char *path = target->roots[0];
+    status = files->ops->stat(files, path, &entry, err);
+    int n = snprintf(out_path, HF_GC_FILES_PATH_MAX, "%s%s", path,
+                     status == HF_OK && entry.kind == HF_GC_DIRECTORY ? "/_metadata" : "");
+    if (status == HF_OK && (n < 0 || n >= HF_GC_FILES_PATH_MAX))
+        return hf_error_set(err, HF_INVALID, "'%.100s…' is too long for a path", path);
+    return status;
+}
+
+/* The second reading: prints every operator with its state. */
+static enum hf_status print_state(struct show *show, const struct hf_metadata_source *source,
+                                  struct hf_error *err)
+{
+    const struct hf_metadata_visitor visitor = {
+        .arg = show, .operator_ = on_operator, .handle = on_handle, .folder = on_folder};
+    enum hf_status status = hf_metadata_read(source, &visitor, err);
+
+    if (status == HF_OK)
+        status = end_operator(show);
+    table_flush(show);
+    json_decref(show->folders);
+    return status;
+}
+
+static enum hf_status print_json(struct show *show, const struct hf_metadata_source *source,
+                                 bool summary, struct hf_error *err)
+{
+    FILE *out = show->cli->out;
+    json_t *root =
+        json_pack("{s:I, s:I, s:o, s:o}", "version", (json_int_t)show->totals.head.version,
+                  "checkpoint_id", (json_int_t)show->totals.head.checkpoint_id, "properties",
+                  json_properties(&show->totals.properties), "totals", json_totals(&show->totals));
+
+    fputc('{', out);
+    enum hf_status status = object_dump(show, root, JSON_EMBED);
+    if (status == HF_OK && !summary) {
+        fputs(",\"operators\":[", out);
+        status = print_state(show, source, err);
+        fputc(']', out);
+    }
+    fputs("}\n", out);
+    return status;
+}
+
+int hf_cmd_metadata(struct hf_cli *cli)
+{
+    struct show show = {.cli = cli};
+    const struct hf_metadata_visitor counting = {.arg = &show.totals,
+                                                 .head = count_head,
+                                                 .handle = count_handle,
+                                                 .properties = count_properties};
+    bool summary = hf_cli_option(cli, "summary") != NULL;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_error err = {0};
+    struct hf_gc_source file;
+
+    if (strcmp(cli->args[0], "show") != 0)
+        return hf_cli_refuse(HF_INVALID, "'metadata %s': only 'metadata show FILE' is there",
+                             cli->args[0]);
+    struct hf_gc_target *target = hf_gc_target_new();
+    enum hf_status status = target != NULL ? file_find(cli, cli->args[1], target, path, &err)
+                                           : hf_error_set(&err, HF_NO_MEMORY, "no memory");
+    if (status == HF_OK)
+        status = hf_gc_source_open(&file, target->sweep.files, path, &err);
+    if (status == HF_OK) {
+        status = hf_metadata_read(&file.source, &counting, &err);
+        if (status != HF_OK)
+            hf_error_wrap(&err, status, "%s", cli->args[1]);
+        hf_gc_source_close(&file);
+    }
+    if (status == HF_OK)
+        status = hf_gc_source_open(&file, target->sweep.files, path, &err);
+    if (status == HF_OK) {
+        if (cli->output == HF_CLI_JSON) {
+            status = print_json(&show, &file.source, summary, &err);
+        } else {
+            if (cli->output != HF_CLI_NAME)
+                text_totals(&show);
+            if (!summary)
+                status = print_state(&show, &file.source, &err);
+        }
+        hf_gc_source_close(&file);
+    }
+    hf_gc_target_free(target);
+    if (status == HF_OK)
+        return 0;
+    if (err.status == HF_OK)
+        return hf_cli_refuse(status, "%s: %s", cli->args[1],
+                             ferror(cli->out) ? "the output cannot be written" : "no memory");
+    return hf_cli_fail(&err);
+}

@@ -1,0 +1,246 @@
+/* `gc plan CLUSTER`, or with --folder: one line for each job folder, each
+ * judged as a whole by the same rules as with `gc plan CLUSTER JOB`, after one
+ * pass over the checkpoints of all (gc/sweep/sibling_jobs.h). Old folders are found as well:
+ * a job that was cancelled and submitted again has a new id, and what the former
+ * one left is in a folder that the daemon does not list.
+ *
+ * Nothing is changed. A job that cannot be judged gets its error in the column
+ * NOTE, and the others go on. */
+#include "cli/checkpoints/gc.h"
+
+#include "base/memory.h"
+
+#include <string.h>
+
+/* A folder with more is refused. */
+enum { JOBS_MAX = 10 * 1000 };
+
+/* One folder that was found. Without a plan, `err` says why. */
+struct job {
+    char id[33];
+    bool is_known; /* by the daemon, as a job of the cluster */
+    bool is_found; /* `settings` has its state */
+    struct hf_gc_plan *plan;
+    struct hf_gc_settings settings;
+    struct hf_error unreadable;
+    struct hf_error err;
+};
+
+/* The folders that were found, and the list that is made of them. */
+struct jobs {
+    struct hf_cli *cli;
+    /* The folder that holds the jobs' folders. */
+    const char *uri;
+    /* NULL: with --folder alone no daemon is asked. */
+    const char *cluster;
+    struct job *jobs;
+    size_t count;
+    /* A checkpoint is read once, and not for each job beside it. */
+    struct hf_gc_recall *recall;
+    json_t *list;
+};
+
+/* Keeps folders whose names are job ids, 32 hex digits; savepoints and others
+ * are skipped. */
+static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
+{
+    struct jobs *jobs = arg;
+
+    if (entry->kind != HF_GC_DIRECTORY || !hf_gc_job_is_valid(HF_BYTES_OF_STRING(entry->path)))
+        return HF_OK;
+    if (jobs->count == JOBS_MAX)
+        return HF_TOO_LARGE;
+    memcpy(jobs->jobs[jobs->count++].id, entry->path, 33);
+    return HF_OK;
+}
+
+/* Lists the folder, one level deep. */
+static enum hf_status find_jobs(struct jobs *jobs, struct hf_error *err)
+{
+    struct hf_gc_target *target = hf_gc_target_new();
+
+    if (target == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+    enum hf_status status = hf_gc_add_root(jobs->cli, target, jobs->uri, err);
+    if (status == HF_OK)
+        status = target->sweep.files->ops->list(target->sweep.files, target->roots[0], false,
+                                                on_entry, jobs, err);
+    if (status == HF_TOO_LARGE)
+        hf_error_set(err, status, "%s has more than %d jobs", jobs->uri, JOBS_MAX);
+    hf_gc_target_free(target);
+    return status;
+}
+
+/* Whether the daemon lists the job for the cluster. If not, the folder is of an
+ * earlier life, or of another cluster that writes to the same place. */
+static bool is_known(struct jobs *jobs, const char *job)
+{
+    char path[HF_CLI_PATH_MAX];
+    struct hf_error ignored;
+    json_auto_t *answer = NULL;
+
+    if (jobs->cluster == NULL || !hf_cli_cluster_path(jobs->cli, jobs->cluster, path, sizeof path))
+        return false;
+    return hf_cli_get_at(jobs->cli, &answer, &ignored, "%s/jobs/%s", path, job) == HF_OK;
+}
+
+/* Adds the outcome for one job to the list. */
+static void add_job(struct jobs *jobs, const char *job, const char *state,
+                    const struct hf_gc_planning *p, const char *note)
+{
+    const struct hf_gc_marks *marks = &p->marks;
+    json_t *entry = json_pack("{s:s, s:s, s:I, s:I}", "job", job, "state", state, "checkpoints",
+                              (json_int_t)marks->kept, "newest", (json_int_t)marks->newest);
+
+    hf_gc_add_sums(entry, p);
+    json_object_set_new(entry, "note", json_string(note));
+    json_array_append_new(jobs->list, entry);
+}
+
+static const char *newest_cell(const json_t *job, char *out)
+{
+    return hf_json_int(job, "checkpoints") > 0 ? hf_cli_number(hf_json_int(job, "newest"), out)
+                                               : "-";
+}
+
+/* The target of one folder, by the command line that a person would type for it:
+ * CLUSTER JOB --job-folder DIR for a job that the daemon lists, else
+ * --job-folder DIR. NULL: err says why. */
+static struct hf_gc_target *find_one(struct jobs *jobs, const struct job *job, struct hf_error *err)
+{
+    struct hf_cli one = *jobs->cli;
+    char folder[HF_GC_FILES_PATH_MAX];
+
+    snprintf(folder, sizeof folder, "%s/%s", jobs->uri, job->id);
+    if (one.option_count < HF_CLI_OPTIONS_MAX)
+        one.options[one.option_count++] = (struct hf_cli_option){"job-folder", folder};
+    one.arg_count = job->is_known ? 3 : 1;
+    one.args[1] = jobs->cluster;
+    one.args[2] = job->id;
+    return hf_gc_find(&one, err);
+}
+
+/* Reads the job's own checkpoints. The target goes, as each has a connection of its own. */
+static void mark_job(struct jobs *jobs, struct job *job)
+{
+    job->is_known = is_known(jobs, job->id);
+    struct hf_gc_target *target = find_one(jobs, job, &job->err);
+    if (target == NULL)
+        return;
+    target->sweep.recall = jobs->recall;
+    target->sweep.storage = jobs->uri;
+    if (hf_gc_sweep_mark_own(&target->sweep, &job->plan, &job->err) == HF_OK)
+        job->unreadable = target->sweep.unreadable;
+    job->settings = target->sweep.settings;
+    job->is_found = true;
+    hf_gc_target_free(target);
+}
+
+/* Reads the checkpoints of all jobs once, for the plans of all. */
+static void mark_beside(struct jobs *jobs)
+{
+    hf_auto_free struct hf_gc_plan **plans = hf_calloc(jobs->count + 1, sizeof *plans);
+    struct hf_gc_target *target = hf_gc_target_new();
+    struct hf_gc_beside beside = {
+        .recall = jobs->recall, .storage = jobs->uri, .now_ms = hf_clock_wall_ms(), .plans = plans};
+    struct hf_error err = {0};
+    char folder[HF_GC_FILES_PATH_MAX];
+
+    hf_assert(plans != NULL && target != NULL);
+    for (size_t i = 0; i < jobs->count; i++) {
+        if (jobs->jobs[i].plan != NULL)
+            plans[beside.count++] = jobs->jobs[i].plan;
+    }
+    snprintf(folder, sizeof folder, "%s/%s", jobs->uri, jobs->count > 0 ? jobs->jobs[0].id : "");
+    enum hf_status status =
+        beside.count > 0 ? hf_gc_add_root(jobs->cli, target, folder, &err) : HF_OK;
+    if (status == HF_OK && beside.count > 0) {
+        beside.files = target->sweep.files;
+        beside.root = target->roots[0];
+        status = hf_gc_beside_mark(&beside, &err);
+    }
+    for (size_t i = 0; i < jobs->count; i++) {
+        struct job *job = &jobs->jobs[i];
+        if (job->plan != NULL && status != HF_OK) {
+            hf_gc_plan_free(job->plan);
+            job->plan = NULL;
+            job->err = err;
+        } else if (job->unreadable.text[0] == '\0') {
+            job->unreadable = beside.unreadable;
+        }
+    }
+    hf_gc_target_free(target);
+}
+
+/* Judges the files of one job by its marks. */
+static void judge_job(struct jobs *jobs, struct job *job)
+{
+    static const char *const states[] = {"unknown", "running", "ended"};
+    struct hf_gc_planning p = {.marked_plan = job->plan};
+    const char *state = !job->is_found                            ? "-"
+                        : !job->is_known && jobs->cluster != NULL ? "not listed"
+                                                                  : states[job->settings.state];
+    const char *note = job->err.text;
+
+    if (job->plan != NULL)
+        p.target = find_one(jobs, job, &job->err);
+    if (p.target != NULL) {
+        p.target->sweep.settings = job->settings;
+        enum hf_status status = hf_gc_sweep_mark_borrowers(&p.target->sweep, job->plan, &job->err);
+        if (status == HF_OK)
+            status = hf_gc_planning_make(&p, &job->err);
+        if (status == HF_OK) /* "": all was read */
+            note = p.marks.unreadable > 0 ? job->unreadable.text : "";
+    }
+    add_job(jobs, job->id, state, &p, note);
+    hf_gc_target_free(p.target);
+}
+
+int hf_gc_plan_jobs(struct hf_cli *cli)
+{
+    static const struct hf_cli_list list = {
+        .name = {.key = "job"},
+        .spare = "UNCERTAIN,NEWEST,CHECKPOINTS",
+        .columns = {{"JOB", .key = "job"},
+                    {"STATE", .key = "state"},
+                    {"CHECKPOINTS", .key = "checkpoints", HF_CLI_NUMBER},
+                    {"NEWEST", .cell = newest_cell},
+                    {"KEEP", .key = "keep.bytes", HF_CLI_BYTES},
+                    {"DELETE", .key = "delete.bytes", HF_CLI_BYTES},
+                    {"UNCERTAIN", .key = "uncertain.bytes", HF_CLI_BYTES},
+                    {"NOTE", .key = "note", .none = ""}},
+    };
+    char uri[HF_GC_FILES_PATH_MAX];
+    hf_auto_free struct job *found = hf_calloc(JOBS_MAX, sizeof *found);
+    struct jobs jobs = {.cli = cli,
+                        .uri = uri,
+                        .cluster = cli->arg_count == 2 ? cli->args[1] : NULL,
+                        .jobs = found};
+    const char *folder = hf_cli_option(cli, "folder");
+    struct hf_error err = {0};
+
+    hf_assert(found != NULL);
+    enum hf_status status = HF_OK;
+    if (folder != NULL)
+        snprintf(uri, sizeof uri, "%s", folder);
+    else
+        status = hf_gc_folder_of_cluster(cli, jobs.cluster, "; give --folder", uri, &err);
+    if (status == HF_OK) {
+        uri[hf_path_size(uri, 1)] = '\0';
+        status = find_jobs(&jobs, &err);
+    }
+    if (status != HF_OK)
+        return hf_cli_end(status, &err);
+    jobs.list = json_array();
+    jobs.recall = hf_gc_recall_new(); /* NULL: each is read again */
+    for (size_t i = 0; i < jobs.count; i++)
+        mark_job(&jobs, &jobs.jobs[i]);
+    mark_beside(&jobs);
+    for (size_t i = 0; i < jobs.count; i++) {
+        judge_job(&jobs, &jobs.jobs[i]);
+        hf_gc_plan_free(jobs.jobs[i].plan);
+    }
+    hf_gc_recall_free(jobs.recall);
+    return hf_cli_list_print(cli, &list, json_pack("{s:o}", "jobs", jobs.list), "jobs",
+                             "no jobs have files in %.300s", uri);
+}

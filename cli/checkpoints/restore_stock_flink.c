@@ -1,0 +1,148 @@
+/* What to restore the jobs of a cluster from that has Flink's own high availability: for each job
+ * the newest checkpoint that its ConfigMaps or znodes name. Needs no daemon, and with -f no access
+ * to Kubernetes either. */
+#include "cli/common/ha_sources.h"
+#include "cli/checkpoints/restore.h"
+
+#include <string.h>
+
+/* Whether Flink could be given this checkpoint: it has a folder, and nothing that was looked for in
+ * it is missing. */
+static bool is_usable(const struct hf_ev_pointer *p)
+{
+    return !p->marked && p->external[0] != '\0' && p->metadata != HF_EV_MISSING &&
+           p->metadata != HF_EV_SHORT;
+}
+
+/* The newest checkpoint of a job that can be used. *out_why: why it is that one, or why there is
+ * none. */
+static const struct hf_ev_pointer *newest_usable(const struct hf_evidence *e, const char *job,
+                                                 const char **out_why)
+{
+    const struct hf_ev_pointer *found = NULL;
+    uint64_t last = 0;
+    bool any = false;
+    bool unread = false;
+    bool gone = false;
+
+    for (size_t i = 0; i < e->count_pointer; i++) {
+        const struct hf_ev_pointer *p = &e->rows_pointer[i];
+        if (p->kind != HF_EV_CHECKPOINT || strcmp(p->job, job) != 0)
+            continue;
+        any = true;
+        unread = unread || (p->external[0] == '\0' && p->file == HF_EV_NOT_LOOKED);
+        gone = gone || p->file == HF_EV_MISSING || p->metadata == HF_EV_MISSING;
+        last = p->checkpoint > last ? p->checkpoint : last;
+        if (is_usable(p) && (found == NULL || p->checkpoint > found->checkpoint))
+            found = p;
+    }
+    if (found != NULL)
+        *out_why = found->checkpoint == last ? "it is the newest one that the HA metadata names"
+                                             : "the files of newer ones are gone or cannot be read";
+    else
+        *out_why = !any     ? "the HA metadata names no checkpoint of it"
+                   : unread ? "the HA metadata names files that cannot be read here: give --config "
+                              "FILE with the settings of their storage"
+                   : gone   ? "the files of its checkpoints are gone"
+                            : "none of its checkpoints can be restored by a path";
+    return found;
+}
+
+/* Whether a JobManager led when this was seen. A killed one leaves its lease behind, which then
+ * runs out. */
+static bool is_led(const struct hf_evidence *e)
+{
+    for (size_t i = 0; i < e->count_leader; i++) {
+        const struct hf_ev_leader *leader = &e->rows_leader[i];
+        if (leader->ephemeral || (leader->holder[0] != '\0' &&
+                                  leader->renewed_ms + leader->lease_ms > e->cluster.observed_ms))
+            return true;
+    }
+    return false;
+}
+
+static json_t *job_advice(const struct hf_evidence *e, const struct hf_ev_pointer *of, bool led)
+{
+    const char *why;
+    const struct hf_ev_pointer *p = newest_usable(e, of->job, &why);
+    json_t *from = p == NULL ? json_null()
+                             : json_pack("{s:s, s:I, s:I, s:b}", "path", p->external, "id",
+                                         (json_int_t)p->checkpoint, "completed_ms",
+                                         (json_int_t)p->completed_ms, "savepoint", p->savepoint);
+    json_t *advice =
+        json_pack("{s:s, s:s, s:{s:o, s:b, s:s}}", "id", of->job, "state",
+                  led ? "running" : "no leader", "restore", "from", from, "runs", led, "why", why);
+
+    if (of->name[0] != '\0')
+        json_object_set_new(advice, "name", json_string(of->name));
+    return advice;
+}
+
+/* Whether an earlier row has the same job. Plans stand before checkpoints or behind them, and the
+ * row of a plan has the job's name: it is the one that counts, if there is one. */
+static bool is_first(const struct hf_evidence *e, size_t index)
+{
+    const struct hf_ev_pointer *p = &e->rows_pointer[index];
+
+    if (p->kind == HF_EV_POINTER_APPLICATION || p->job[0] == '\0')
+        return false;
+    for (size_t i = 0; i < e->count_pointer; i++) {
+        const struct hf_ev_pointer *other = &e->rows_pointer[i];
+        if (i == index || other->kind == HF_EV_POINTER_APPLICATION ||
+            strcmp(other->job, p->job) != 0)
+            continue;
+        bool other_is_plan = other->kind != HF_EV_CHECKPOINT;
+        bool is_plan = p->kind != HF_EV_CHECKPOINT;
+        if (other_is_plan != is_plan ? other_is_plan : i < index)
+            return false;
+    }
+    return true;
+}
+
+static void add_jobs(const struct hf_evidence *e, bool is_one_of_many, json_t *jobs)
+{
+    bool led = is_led(e);
+
+    for (size_t i = 0; i < e->count_pointer; i++) {
+        if (!is_first(e, i))
+            continue;
+        json_t *advice = job_advice(e, &e->rows_pointer[i], led);
+        if (is_one_of_many)
+            json_object_set_new(
+                advice, "cluster",
+                json_sprintf("%s%s%s", e->cluster.namespace_,
+                             e->cluster.namespace_[0] != '\0' ? "/" : "", e->cluster.id));
+        json_array_append_new(jobs, advice);
+    }
+}
+
+enum hf_status hf_restore_unmodified(struct hf_cli *cli, const char *cluster, json_t **out_answer,
+                                     struct hf_error *err)
+{
+    struct hf_ha_sources *sources = NULL;
+    const struct hf_evidence *e = NULL;
+    const char *slash = cluster != NULL ? strchr(cluster, '/') : NULL;
+    struct hf_cli one = *cli;
+    char namespace_[256];
+
+    /* On ZooKeeper a slash is part of the cluster-id. */
+    if (slash != NULL && slash > cluster && hf_cli_option(cli, "zookeeper") == NULL) {
+        snprintf(namespace_, sizeof namespace_, "%.*s", (int)(slash - cluster), cluster);
+        one.namespace_ = namespace_;
+        one.namespace_is_given = true;
+        cluster = slash + 1;
+    }
+    enum hf_status status = hf_ha_sources_observe(&one, cluster, &sources, &e, err);
+    if (status == HF_OK) {
+        const struct hf_observation *found = &sources->orphans.found;
+        json_t *jobs = json_array();
+        if (e != NULL)
+            add_jobs(e, false, jobs);
+        for (size_t i = 0; e == NULL && i < found->count; i++)
+            add_jobs(found->clusters[i], true, jobs);
+        *out_answer = json_pack("{s:s, s:o}", "flink_version", "", "jobs", jobs);
+        hf_ha_files_tell(&sources->orphans);
+    }
+    hf_ha_sources_close(sources);
+    return status;
+}

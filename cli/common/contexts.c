@@ -1,0 +1,290 @@
+#include "cli/common/contexts.h"
+
+#include "backends/kubernetes/kubernetes_config.h"
+#include "backends/kubernetes/kubernetes_documents.h"
+#include "base/memory.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { PATH_SIZE = 4096, FILE_BYTES_MAX = 1024 * 1024 };
+
+const char *const hf_contexts_keys[] = {"endpoint", "namespace",  "ca-file", "cert-file",
+                                        "key-file", "token-file", NULL};
+
+/* ------------------------------------------------------------------------------- the file */
+
+static enum hf_status folder_of(char out[PATH_SIZE], struct hf_error *err)
+{
+    const char *base = getenv("XDG_CONFIG_HOME");
+    const char *home = getenv("HOME");
+    bool given = base != NULL && base[0] == '/';
+
+    if (!given && (home == NULL || home[0] == '\0'))
+        return hf_error_set(err, HF_NOT_FOUND, "contexts: $HOME is not set");
+    int n = snprintf(out, PATH_SIZE, "%s%s/holdfast", given ? base : home, given ? "" : "/.config");
+    return n < PATH_SIZE - 32 ? HF_OK : hf_error_set(err, HF_INVALID, "$HOME is too long");
+}
+
+static enum hf_status on_document(void *arg, json_t *document)
+{
+    json_t **out = arg;
+
+    if (*out == NULL)
+        *out = json_incref(document);
+    return HF_OK;
+}
+
+/* Without a file *out stays as it is. */
+static enum hf_status read_file(const char *path, json_t **out, struct hf_error *err)
+{
+    struct hf_buf bytes;
+
+    if (access(path, F_OK) != 0 && errno == ENOENT)
+        return HF_OK;
+    if (hf_kube_file_read(&bytes, path, FILE_BYTES_MAX, err) != HF_OK)
+        return err->status;
+    enum hf_status status = hf_kube_documents(hf_buf_bytes(&bytes), on_document, out, err);
+    hf_buf_release(&bytes);
+    return status == HF_OK ? HF_OK : hf_error_wrap(err, status, "%s", path);
+}
+
+/* "~/ops.token" and "ops.token", as people write them: the second is beside the file. */
+static json_t *whole_path(const char *folder, const char *path)
+{
+    const char *home = getenv("HOME");
+    bool of_home = strncmp(path, "~/", 2) == 0 && home != NULL;
+
+    if (path[0] == '/')
+        return json_string(path);
+    return json_sprintf("%s/%s", of_home ? home : folder, of_home ? path + 2 : path);
+}
+
+static enum hf_status check_context(const char *folder, const char *name, json_t *context,
+                                    struct hf_error *err)
+{
+    const char *key;
+    json_t *value;
+    void *next;
+
+    if (!json_is_object(context))
+        return hf_error_set(err, HF_INVALID, "context '%s' has no settings", name);
+    json_object_foreach_safe(context, next, key, value)
+    {
+        size_t i = 0;
+        while (hf_contexts_keys[i] != NULL && strcmp(hf_contexts_keys[i], key) != 0)
+            i++;
+        if (hf_contexts_keys[i] == NULL)
+            return hf_error_set(err, HF_INVALID,
+                                "context '%s': '%s' is none of endpoint, namespace, ca-file, "
+                                "cert-file, key-file, token-file",
+                                name, key);
+        if (json_is_null(value))
+            json_object_del(context, key);
+        else if (!json_is_string(value))
+            return hf_error_set(err, HF_INVALID,
+                                "context '%s': %s has to be a text: put it in quotes", name, key);
+        else if (i >= 2) /* a file */
+            json_object_set_new(context, key, whole_path(folder, json_string_value(value)));
+    }
+    return HF_OK;
+}
+
+static enum hf_status check_file(const char *folder, json_t *file, struct hf_error *err)
+{
+    const json_t *current = json_object_get(file, "current");
+    const char *name;
+    json_t *context;
+
+    if (!json_is_object(file))
+        return hf_error_set(err, HF_INVALID, "it has no `contexts:`");
+    if (json_object_get(file, "contexts") == NULL ||
+        json_is_null(json_object_get(file, "contexts")))
+        json_object_set_new(file, "contexts", json_object());
+    json_t *contexts = json_object_get(file, "contexts");
+    if (!json_is_object(contexts))
+        return hf_error_set(err, HF_INVALID,
+                            "`contexts` has to have names, and below each its settings");
+    if (current != NULL && !json_is_null(current) && !json_is_string(current))
+        return hf_error_set(err, HF_INVALID,
+                            "`current` has to be the name of a context, in quotes");
+    json_object_foreach(contexts, name, context)
+    {
+        if (check_context(folder, name, context, err) != HF_OK)
+            return err->status;
+    }
+    return HF_OK;
+}
+
+enum hf_status hf_contexts_load(json_t **out_contexts, struct hf_error *err)
+{
+    char folder[PATH_SIZE] = "";
+    char path[PATH_SIZE + 32] = "";
+    json_auto_t *file = NULL;
+
+    enum hf_status status = folder_of(folder, err);
+    if (status == HF_OK) {
+        snprintf(path, sizeof path, "%s/contexts.yaml", folder);
+        status = read_file(path, &file, err);
+    }
+    if (status != HF_OK && status != HF_NOT_FOUND) /* $HOME need not be set */
+        return status;
+    if (file == NULL)
+        file = json_object();
+    if (check_file(folder, file, err) != HF_OK)
+        return hf_error_wrap(err, HF_INVALID, "%s", path);
+    *out_contexts = json_incref(file);
+    return HF_OK;
+}
+
+/* A link is followed, since people keep such files in a repository of their own. */
+enum hf_status hf_contexts_save(const json_t *contexts, struct hf_error *err)
+{
+    char folder[PATH_SIZE];
+    char path[PATH_SIZE + 32];
+    char real[PATH_MAX];
+    char fresh[PATH_MAX + 64];
+
+    enum hf_status status = folder_of(folder, err);
+    if (status != HF_OK)
+        return status;
+    char *slash = strrchr(folder, '/');
+    *slash = '\0';
+    mkdir(folder, 0700); /* ~/.config, on a new machine */
+    *slash = '/';
+    mkdir(folder, 0700);
+    snprintf(path, sizeof path, "%s/contexts.yaml", folder);
+    const char *target = realpath(path, real) != NULL ? real : path;
+    snprintf(fresh, sizeof fresh, "%s.XXXXXX", target);
+    int fd = mkostemp(fresh, O_CLOEXEC); /* mode 600 */
+    FILE *out = fd >= 0 ? fdopen(fd, "w") : NULL;
+    bool written =
+        out != NULL && hf_cli_dump_yaml(out, contexts) && fflush(out) == 0 && fsync(fd) == 0;
+    if (out != NULL)
+        written = fclose(out) == 0 && written;
+    if (!written || rename(fresh, target) != 0) {
+        status = hf_error_set(err, HF_INVALID, "%s: %s", path, strerror(errno));
+        unlink(fresh);
+    }
+    return status;
+}
+
+/* --------------------------------------------------------------------------- what is meant */
+
+/* Flink's settings have ';' between endpoints, and "host:port" is http. */
+bool hf_cli_endpoints_take(struct hf_cli *cli, const char *text)
+{
+    static const char separators[] = ",; ";
+    /* Each endpoint grows by "http://" at most, and takes three characters at
+     * least, with what is between. */
+    size_t size = strlen(text) * 4 + 16;
+    char *save = NULL;
+
+    hf_free(cli->endpoint_storage);
+    cli->endpoint_count = 0;
+    cli->endpoint_storage = hf_malloc(size);
+    char *words = hf_strdup(text);
+    char *to = cli->endpoint_storage;
+    bool fine = to != NULL && words != NULL;
+    for (char *one = fine ? strtok_r(words, separators, &save) : NULL; fine && one != NULL;
+         one = strtok_r(NULL, separators, &save)) {
+        bool is_url = strncasecmp(one, "http://", 7) == 0 || strncasecmp(one, "https://", 8) == 0;
+        size_t n = strlen(one);
+        for (char *c = one; is_url && *c != ':'; c++)
+            *c = (char)tolower((unsigned char)*c);
+        while (n > 0 && one[n - 1] == '/')
+            n--;
+        fine = cli->endpoint_count < HF_CLI_ENDPOINTS_MAX &&
+               (is_url ? n >= 8 : strstr(one, "://") == NULL && strchr(one, ':') > one);
+        if (!fine)
+            break;
+        cli->endpoints[cli->endpoint_count++] = to;
+        to += snprintf(to, size - (size_t)(to - cli->endpoint_storage), "%s%.*s",
+                       is_url ? "" : "http://", (int)n, one) +
+              1;
+    }
+    hf_free(words);
+    return fine && cli->endpoint_count > 0;
+}
+
+/* An empty variable counts as not set: `HOLDFAST_CA_FILE= holdfast …` switches
+ * it off. */
+static const char *environment_text(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value != NULL && value[0] != '\0' ? value : NULL;
+}
+
+/* *out is NULL when no context is in use. */
+static enum hf_status context_in_use(struct hf_cli *cli, const json_t **out, struct hf_error *err)
+{
+    const char *name = cli->context != NULL ? cli->context : environment_text("HOLDFAST_CONTEXT");
+
+    *out = NULL;
+    enum hf_status status = hf_contexts_load(&cli->contexts, err);
+    if (status != HF_OK)
+        return status;
+    if (name == NULL)
+        name = hf_cli_text(cli->contexts, "current", "");
+    if (name[0] == '\0')
+        return HF_OK;
+    *out = json_object_get(json_object_get(cli->contexts, "contexts"), name);
+    return *out != NULL
+               ? HF_OK
+               : hf_error_set(err, HF_NOT_FOUND,
+                              "there is no context '%s': `holdfast context` lists them", name);
+}
+
+static void take_if_missing(const char **member, const char *value)
+{
+    if (*member == NULL)
+        *member = value;
+}
+
+/* Certificates and tokens of a context go to its own endpoints only: another one, which an option
+ * or a variable names, may be anybody's. */
+enum hf_status hf_cli_installation_take(struct hf_cli *cli, struct hf_error *err)
+{
+    struct hf_cli_access *access = &cli->access;
+    const char *endpoint = environment_text("HOLDFAST_ENDPOINT");
+    const char *where = "$HOLDFAST_ENDPOINT";
+    const json_t *context;
+
+    enum hf_status status = context_in_use(cli, &context, err);
+    if (status != HF_OK)
+        return status;
+    bool is_of_context = cli->endpoint_count == 0 && endpoint == NULL;
+    if (is_of_context) {
+        endpoint = hf_cli_text(context, "endpoint", NULL);
+        where = "endpoint of the context:";
+    }
+    cli->endpoints_are_given = cli->endpoint_count > 0 || endpoint != NULL;
+    if (cli->endpoint_count == 0 &&
+        !hf_cli_endpoints_take(cli, endpoint != NULL ? endpoint : "http://127.0.0.1:7070"))
+        return hf_error_set(err, HF_INVALID, "%s '%s' is not a list of http://host:port", where,
+                            endpoint);
+    if (access->token_file == NULL)
+        access->token = environment_text("HOLDFAST_TOKEN");
+    take_if_missing(&access->ca_file, environment_text("HOLDFAST_CA_FILE"));
+    take_if_missing(&access->cert_file, environment_text("HOLDFAST_CERT_FILE"));
+    take_if_missing(&access->key_file, environment_text("HOLDFAST_KEY_FILE"));
+    take_if_missing(&access->token_file, environment_text("HOLDFAST_TOKEN_FILE"));
+    if (is_of_context) {
+        take_if_missing(&access->ca_file, hf_cli_text(context, "ca-file", NULL));
+        take_if_missing(&access->cert_file, hf_cli_text(context, "cert-file", NULL));
+        take_if_missing(&access->key_file, hf_cli_text(context, "key-file", NULL));
+        take_if_missing(&access->token_file, hf_cli_text(context, "token-file", NULL));
+    }
+    take_if_missing(&cli->namespace_, environment_text("HOLDFAST_NAMESPACE"));
+    take_if_missing(&cli->namespace_, hf_cli_text(context, "namespace", NULL));
+    cli->namespace_is_given = cli->namespace_ != NULL;
+    take_if_missing(&cli->namespace_, "default");
+    return HF_OK;
+}

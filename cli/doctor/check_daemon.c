@@ -1,0 +1,210 @@
+/* The group "daemon.": the replicas that answer at --endpoint. /v1/status is
+ * read from each; the comparisons are made between these answers. */
+#include "cli/doctor/doctor.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* `now_ms` of the answer is compared with our clock before and after the call. */
+static void check_clock(struct hf_doctor *d, const char *endpoint, const json_t *answer,
+                        uint64_t before_ms)
+{
+    json_int_t theirs_ms = hf_json_int(answer, "now_ms");
+
+    if (theirs_ms == 0)
+        hf_doctor_not_asked(d, "daemon.clock", "%s is too old to tell", endpoint);
+    else
+        hf_doctor_clock(d, "daemon.clock", endpoint, theirs_ms, before_ms, hf_clock_wall_ms());
+}
+
+/* Reads the status of each endpoint into `answers`, NULL for one that is
+ * silent, and returns how many answered. At the default address no daemon has
+ * to run, so silence there is no failure. */
+static size_t check_reachable(struct hf_doctor *d, json_t **answers)
+{
+    struct hf_cli *cli = d->cli;
+    size_t count = 0;
+
+    for (size_t i = 0; i < cli->endpoint_count; i++) {
+        struct hf_error err;
+        const char *endpoint = cli->endpoints[i];
+        uint64_t before_ms = hf_clock_wall_ms();
+        if (hf_cli_get_from(cli, endpoint, "/v1/status", &answers[i], &err) == HF_OK) {
+            const json_t *a = answers[i];
+            count++;
+            check_clock(d, endpoint, a, before_ms);
+            hf_doctor_ok(d, "daemon.reachable", "%s is %s: %s, epoch %lld, revision %lld", endpoint,
+                         hf_cli_text(a, "name", "?"), hf_cli_text(a, "state", "?"),
+                         (long long)hf_json_int(a, "epoch"), (long long)hf_json_int(a, "revision"));
+            if (hf_cli_text(a, "store_error", NULL) != NULL)
+                hf_doctor_warn(d, "daemon.store", "what the message names",
+                               "the last call of %s to its store failed: %s", endpoint,
+                               hf_cli_text(a, "store_error", NULL));
+        } else {
+            answers[i] = NULL;
+            hf_doctor_find(
+                d, "daemon.reachable",
+                cli->endpoints_are_given ? HF_DOCTOR_FAIL : HF_DOCTOR_SKIPPED,
+                "start it, or --endpoint; with TLS or an access file: --ca-file, --token-file",
+                "%s", err.text);
+        }
+    }
+    return count;
+}
+
+/* What all answers say of `field`, or NULL when they differ. Endpoints without
+ * an answer are passed over. */
+static const char *common_answer(json_t *const *answers, size_t count, const char *field)
+{
+    const char *first = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        if (answers[i] == NULL)
+            continue;
+        const char *text = hf_cli_text(answers[i], field, "");
+        if (first != NULL && strcmp(first, text) != 0)
+            return NULL;
+        first = text;
+    }
+    return first;
+}
+
+/* Replicas of two versions are normal during an upgrade, and a warning at other
+ * times. */
+static void check_version(struct hf_doctor *d, json_t *const *answers)
+{
+    const char *version = common_answer(answers, d->cli->endpoint_count, "version");
+
+    if (version == NULL)
+        hf_doctor_warn(d, "daemon.version", "install one version on all hosts (docs/operations.md)",
+                       "the replicas are of several versions");
+    else if (strcmp(version, HF_VERSION) != 0)
+        hf_doctor_warn(d, "daemon.version", "install the same version of both",
+                       "holdfastd is %s, and this program %s", version, HF_VERSION);
+    else
+        hf_doctor_ok(d, "daemon.version", "%s", version);
+}
+
+/* Two replicas may believe that they lead for a moment, when one was cut off.
+ * The store takes writes of one only, so that is a warning. No leader is a
+ * failure, unless --endpoint leaves the leader out. */
+static void check_leader(struct hf_doctor *d, json_t *const *answers)
+{
+    size_t leading = 0;
+    const char *named = "";
+
+    for (size_t i = 0; i < d->cli->endpoint_count; i++) {
+        leading += strcmp(hf_cli_text(answers[i], "state", ""), "leading") == 0;
+        named = hf_cli_text(answers[i], "leader", named);
+    }
+    if (leading == 1)
+        hf_doctor_ok(d, "daemon.leader", "%s leads", named);
+    else if (leading > 1)
+        hf_doctor_warn(
+            d, "daemon.leader", "restart the one with the lower epoch, if it stays like this",
+            "%zu replicas believe that they lead; the store takes writes of one", leading);
+    else
+        hf_doctor_fail(d, "daemon.leader",
+                       "--endpoint: all replicas; then docs/election.md, When something is wrong",
+                       "none of those that answer leads%s%s",
+                       named[0] != '\0' ? "; they name " : "", named);
+}
+
+/* Replicas of different stores (by the id in the store's mark) are separate
+ * installations that would give one cluster two leaders. */
+static void check_store(struct hf_doctor *d, json_t *const *answers)
+{
+    const char *id = common_answer(answers, d->cli->endpoint_count, "store_id");
+    const char *store = common_answer(answers, d->cli->endpoint_count, "store");
+    json_int_t made_ms = 0;
+    char age[32];
+
+    for (size_t i = 0; i < d->cli->endpoint_count && made_ms == 0; i++)
+        made_ms = hf_json_int(answers[i], "store_made_ms");
+    if (id == NULL)
+        hf_doctor_fail(d, "daemon.store",
+                       "store: the same for all replicas, or --endpoint: those of one installation",
+                       "the replicas have different stores");
+    else if (d->config_is_good && store != NULL && strcmp(store, d->config->store) != 0)
+        hf_doctor_warn(d, "daemon.store", "start the daemon again, or --config: its file",
+                       "the daemon has %s, and %s says %s", store, d->config_path,
+                       d->config->store);
+    else
+        hf_doctor_ok(d, "daemon.store", "store id %s, new and empty %s ago", id,
+                     hf_cli_age(made_ms, age));
+}
+
+/* A list is answered only after the leader has proven its leadership to the
+ * storage, so this one call tests both. Each checkpoint waits at least as long. */
+static void check_answers(struct hf_doctor *d)
+{
+    struct hf_error err;
+    json_auto_t *answer = NULL;
+    uint64_t began_ms = hf_clock_now_ms();
+
+    enum hf_status status = hf_cli_get(d->cli, "/v1/clusters?limit=1", &answer, &err);
+    uint64_t took_ms = hf_clock_now_ms() - began_ms;
+    if (status != HF_OK)
+        hf_doctor_fail(d, "daemon.answers",
+                       "what the message names; the daemon's log says what the storage answers",
+                       "%s", err.text);
+    else
+        hf_doctor_find(d, "daemon.answers", took_ms > 2000 ? HF_DOCTOR_WARN : HF_DOCTOR_OK,
+                       "a faster storage: each checkpoint waits for it", "after %" PRIu64 " ms",
+                       took_ms);
+}
+
+/* Each replica counts only the JobManagers that are connected to it, so a replica without any is
+ * normal and gets no finding. */
+static void check_probes(struct hf_doctor *d, json_t *const *answers)
+{
+    const char *id = "daemon.probes";
+    const char *change =
+        "allow connections from every replica to the JobManagers' RPC port, at the address from "
+        "which they connect; a firewall, a network policy (Helm: "
+        "networkPolicy.egress.jobManagers), "
+        "NAT or a proxy can prevent them. The log event probe.unreachable names each cluster and "
+        "address";
+
+    for (size_t i = 0; i < d->cli->endpoint_count; i++) {
+        const char *endpoint = d->cli->endpoints[i];
+        const json_t *probes = json_object_get(answers[i], "probes");
+        uint64_t reachable = (uint64_t)hf_json_int(probes, "reachable");
+        uint64_t unreachable = (uint64_t)hf_json_int(probes, "unreachable");
+
+        d->probes.reachable += reachable;
+        d->probes.unreachable += unreachable;
+        if (answers[i] == NULL)
+            hf_doctor_not_asked(d, id, "not checked: %s is unreachable", endpoint);
+        else if (!json_is_object(probes))
+            hf_doctor_not_asked(d, id,
+                                "not checked: %s reports no probes; it is an older version, or "
+                                "probing is disabled",
+                                endpoint);
+        else if (unreachable > 0)
+            hf_doctor_warn(d, id, change,
+                           "%s cannot probe %" PRIu64 " of %" PRIu64 " connected JobManagers",
+                           endpoint, unreachable, reachable + unreachable);
+        else if (reachable > 0)
+            hf_doctor_ok(d, id, "%s can probe %" PRIu64 " of %" PRIu64 " connected JobManagers",
+                         endpoint, reachable, reachable);
+    }
+    hf_doctor_skip(d, id, "not checked: no JobManager is connected");
+}
+
+void hf_doctor_daemon(struct hf_doctor *d)
+{
+    json_t *answers[HF_CLI_ENDPOINTS_MAX] = {NULL};
+
+    if (check_reachable(d, answers) == 0) {
+        hf_doctor_skip(d, "daemon.", "no daemon answers");
+        return;
+    }
+    check_version(d, answers);
+    check_leader(d, answers);
+    check_store(d, answers);
+    check_answers(d);
+    check_probes(d, answers);
+    for (size_t i = 0; i < HF_CLI_ENDPOINTS_MAX; i++)
+        json_decref(answers[i]);
+}

@@ -1,0 +1,253 @@
+/* The group "store.": whether the store can be used, whether it keeps its
+ * promises, and how much room there is. backends/tools/doctor_checks.h writes a few objects
+ * of random names for it, and removes them; --no-write leaves that out.
+ *
+ * The promise that matters is put-if-absent: of several writers of one name
+ * exactly one succeeds. All fencing rests on it. */
+#include "cli/doctor/doctor.h"
+
+#include "backends/tools/doctor_checks.h"
+#include "base/memory.h"
+
+#include <errno.h>
+#include <ftw.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+enum {
+    OUR_PATH_MAX = 2048,
+    MIB = 1024 * 1024,
+    /* Each record of the log is a file; some 10,000 are there with 100,000
+     * jobs. */
+    INODES_FAIL = 1000,
+    INODES_WARN = 100000,
+    FILES_LOOKED_AT = 1000000, /* seconds, on a disk that has none of them in memory */
+    FOLDERS_OPEN = 16,
+};
+
+/* ---------------------------------------------------------------------------- what was tried */
+
+/* The steps of a trial that need a right, with the names of the rights on S3
+ * and OSS. */
+static const struct {
+    enum hf_trial_step step;
+    const char *what;
+    const char *change;
+} rights[] = {
+    {HF_TRIAL_CREATE, "create",
+     "the right to create objects (S3: s3:PutObject, OSS: oss:PutObject; a folder: run this as "
+     "holdfastd's user), or what the message names"},
+    {HF_TRIAL_READ, "read", "the right to read objects (S3: s3:GetObject, OSS: oss:GetObject)"},
+    {HF_TRIAL_LIST, "list",
+     "the right to list the bucket (S3: s3:ListBucket, OSS: oss:ListObjects)"},
+    {HF_TRIAL_REMOVE, "remove",
+     "the right to remove objects (S3: s3:DeleteObject, OSS: oss:DeleteObject)"},
+};
+
+/* One finding for each step that was refused. A step that was not tried, as an
+ * earlier one failed, counts neither way. */
+static void tell_rights(struct hf_doctor *d, const struct hf_store_trial *trial)
+{
+    size_t fine = 0;
+
+    for (size_t i = 0; i < HF_COUNT_OF(rights); i++) {
+        const struct hf_trial_result *result = &trial->steps[rights[i].step];
+        fine += result->was_tried && result->status == HF_OK;
+        if (result->was_tried && result->status != HF_OK)
+            hf_doctor_fail(d, "store.rights", rights[i].change, "%s: %s", rights[i].what,
+                           result->error.text);
+    }
+    if (fine == HF_COUNT_OF(rights))
+        hf_doctor_ok(d, "store.rights", "create, read, list and remove");
+}
+
+/* Compares the time that the store gave to an object with ours before and after
+ * the write. */
+static void tell_clock(struct hf_doctor *d, const struct hf_store_trial *trial)
+{
+    const struct hf_trial_result *listed = &trial->steps[HF_TRIAL_LIST];
+
+    if (!listed->was_tried || listed->status != HF_OK)
+        return;
+    if (trial->modified_ms == 0)
+        hf_doctor_not_asked(d, "store.clock", "the store does not say when an object was written");
+    else
+        hf_doctor_clock(d, "store.clock", "the store", (int64_t)trial->modified_ms,
+                        trial->before_ms, trial->after_ms);
+}
+
+/* HF_INVALID means that the store took a second put of the same name: such a
+ * store must never be used. Other errors say nothing about the promise. */
+static void tell_promises(struct hf_doctor *d, const struct hf_store_trial *trial)
+{
+    const struct hf_trial_result *result = &trial->steps[HF_TRIAL_PROMISES];
+
+    if (!result->was_tried)
+        return;
+    if (result->status == HF_OK)
+        hf_doctor_ok(d, "store.probe", "one of 16 racing puts wins, a second put is refused");
+    else
+        hf_doctor_fail(d, "store.probe",
+                       result->status == HF_INVALID
+                           ? "store: another one; docs/stores.md says which keep the promise"
+                           : "what the message names; then look again",
+                       "%s", result->error.text);
+    if (!trial->is_bucket)
+        hf_doctor_not_asked(d, "store.versions", "the store is not a bucket");
+    else if (result->status != HF_OK)
+        hf_doctor_not_asked(d, "store.versions", "the probe failed");
+    else if (trial->has_versions)
+        hf_doctor_warn(d, "store.versions",
+                       "switch versioning off, or a lifecycle rule that expires noncurrent "
+                       "versions (and nothing else)",
+                       "the bucket keeps versions of what is removed");
+    else
+        hf_doctor_ok(d, "store.versions", "the bucket keeps no versions");
+}
+
+/* Writes to the store. A running daemon is not disturbed. */
+static void try_store(struct hf_doctor *d)
+{
+    struct hf_store_trial *trial = hf_calloc(1, sizeof *trial);
+
+    hf_assert(trial != NULL);
+    hf_trial_store(trial, d->config);
+    const struct hf_trial_result *opened = &trial->steps[HF_TRIAL_OPEN];
+    if (opened->status != HF_OK)
+        hf_doctor_fail(d, "store.open", "the setting that the message names", "%s",
+                       opened->error.text);
+    else
+        hf_doctor_ok(d, "store.open", "%s", d->config->store);
+    tell_rights(d, trial);
+    tell_promises(d, trial);
+    tell_clock(d, trial);
+    hf_free(trial);
+}
+
+/* ---------------------------------------------------------------------------- a folder */
+
+/* Below twice the ballast the daemon refuses most writes (docs/operations.md,
+ * "A full storage"), so that and a snapshot's 64 MiB are the least. Some file
+ * systems, btrfs for instance, make inodes when needed and report none. */
+static void check_room(struct hf_doctor *d, const char *folder)
+{
+    struct statvfs fs;
+
+    if (statvfs(folder, &fs) != 0) {
+        hf_doctor_skip(d, "store.space", strerror(errno));
+        hf_doctor_skip(d, "store.inodes", strerror(errno));
+        return;
+    }
+    uint64_t free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+    uint64_t all_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
+    uint64_t least = 2 * d->config->store_ballast + 64 * (uint64_t)MIB;
+    enum hf_doctor_state state = free_bytes < least ? HF_DOCTOR_FAIL
+                                 : free_bytes < 1024ull * MIB || free_bytes < all_bytes / 20
+                                     ? HF_DOCTOR_WARN
+                                     : HF_DOCTOR_OK;
+    hf_doctor_find(d, "store.space", state, "make room there, or store: a folder on another disk",
+                   "%" PRIu64 " of %" PRIu64 " MiB are free", free_bytes / MIB, all_bytes / MIB);
+    uint64_t inodes = fs.f_favail;
+    state = fs.f_files == 0        ? HF_DOCTOR_OK /* made as needed */
+            : inodes < INODES_FAIL ? HF_DOCTOR_FAIL
+            : inodes < INODES_WARN ? HF_DOCTOR_WARN
+                                   : HF_DOCTOR_OK;
+    hf_doctor_find(
+        d, "store.inodes", state,
+        "remove small files there, or a file system with more inodes (mkfs -N)",
+        fs.f_files == 0 ? "this file system makes them as needed" : "%" PRIu64 " inodes are free",
+        inodes);
+}
+
+/* nftw has no argument for its callback. */
+static struct {
+    uid_t owner;
+    size_t left;
+    uid_t other;
+    char path[OUR_PATH_MAX]; /* the first file of another owner */
+} owners;
+
+static int owner_look(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+    (void)at;
+    if (type == FTW_NS || st->st_uid == owners.owner)
+        return --owners.left == 0;
+    owners.other = st->st_uid;
+    snprintf(owners.path, sizeof owners.path, "%s", path);
+    return 1;
+}
+
+/* Something is of another user when that one ran the daemon, or brought back a backup, by hand. */
+static void check_owner(struct hf_doctor *d, const char *folder, uid_t owner)
+{
+    char change[OUR_PATH_MAX + 32];
+
+    owners.owner = owner;
+    owners.left = FILES_LOOKED_AT;
+    owners.path[0] = '\0';
+    nftw(folder, owner_look, FOLDERS_OPEN, FTW_PHYS);
+    snprintf(change, sizeof change, "chown -R --reference='%s' '%s'", folder, folder);
+    if (owners.path[0] != '\0')
+        hf_doctor_fail(d, "store.owner", change, "%s belongs to uid %u, and the folder to uid %u",
+                       owners.path, (unsigned)owners.other, (unsigned)owner);
+    else
+        hf_doctor_ok(d, "store.owner", "all belongs to uid %u", (unsigned)owner);
+}
+
+/* False: there is no folder to look at. A folder that is missing is made by the
+ * daemon at its first start, if it may write to the one above. */
+static bool check_folder(struct hf_doctor *d, const char *folder)
+{
+    char above[OUR_PATH_MAX];
+    struct stat st;
+
+    if (stat(folder, &st) != 0) {
+        snprintf(above, sizeof above, "%s", folder);
+        char *slash = strrchr(above, '/');
+        if (slash != NULL && slash != above)
+            *slash = '\0';
+        if (errno == ENOENT && access(above, W_OK) == 0)
+            hf_doctor_warn(d, "store.open", NULL,
+                           "%s is not there; holdfastd makes it at its first start", folder);
+        else
+            hf_doctor_fail(d, "store.open",
+                           "make the folder and give it to holdfastd's user, or store: another one",
+                           "%s: %s", folder, strerror(errno));
+        return false;
+    }
+    if (!S_ISDIR(st.st_mode)) {
+        hf_doctor_fail(d, "store.open", "store: a folder", "%s is none", folder);
+        return false;
+    }
+    char change[OUR_PATH_MAX + 32];
+    snprintf(change, sizeof change, "chmod go-rwx %s", folder);
+    hf_doctor_find(d, "store.mode", (st.st_mode & 077) != 0 ? HF_DOCTOR_WARN : HF_DOCTOR_OK, change,
+                   "%s has mode %03o", folder, (unsigned)st.st_mode & 0777u);
+    check_owner(d, folder, st.st_uid);
+    check_room(d, folder);
+    return true;
+}
+
+/* Without a folder nothing is tried: the daemon makes it at its first start, as
+ * its own user. */
+void hf_doctor_store(struct hf_doctor *d)
+{
+    const char *folder = hf_trial_folder(d->config);
+
+    if (folder == NULL) {
+        hf_doctor_skip(d, "store.space", "the store is not a folder");
+        hf_doctor_skip(d, "store.inodes", "the store is not a folder");
+        hf_doctor_skip(d, "store.mode", "the store is not a folder");
+        hf_doctor_skip(d, "store.owner", "the store is not a folder");
+    } else if (!check_folder(d, folder)) {
+        hf_doctor_skip(d, "store.", "there is no folder");
+        return;
+    }
+    if (d->writes)
+        try_store(d);
+    else
+        hf_doctor_skip(d, "store.", "--no-write");
+}

@@ -1,0 +1,172 @@
+/* cli/doctor/doctor.h: `holdfast doctor`: the checks, what each of them found, and the
+ * groups that make them. docs/doctor.md has the list for users.
+ *
+ * A check is a row of hf_doctor_checks. Its group, what stands before the dot
+ * of its id, is a function below that calls hf_doctor_find once or more for
+ * each of its checks (one finding for each certificate, say). A check without a
+ * finding is reported as skipped, with the reason, so that no check is missing
+ * from the report without a word. */
+#ifndef HF_CLI_DOCTOR_DOCTOR_H
+#define HF_CLI_DOCTOR_DOCTOR_H
+
+#include "base/config.h"
+#include "cli/cli.h"
+
+enum {
+    /* Bytes of each text of a finding. */
+    HF_DOCTOR_TEXT_MAX = 768,
+    /* Further findings are dropped. */
+    HF_DOCTOR_FINDINGS_MAX = 1000,
+};
+
+/* WARN: it works, and may cost something later. FAIL: it does not work, or will
+ * lose data or availability. SKIPPED: not looked at; `seen` says why. */
+enum hf_doctor_state { HF_DOCTOR_OK, HF_DOCTOR_WARN, HF_DOCTOR_FAIL, HF_DOCTOR_SKIPPED };
+
+/* The texts of a check, for --list and for the report. */
+struct hf_doctor_check {
+    const char *id; /* "group.name" */
+    /* What holds when it is fine: "the private key fits the certificate". */
+    const char *what;
+    /* What happens when it does not hold. */
+    const char *why;
+};
+
+/* Ends with a row without an id. A test compares it with docs/doctor.md. */
+extern const struct hf_doctor_check hf_doctor_checks[];
+
+/* A bound of a downtime that is not known. */
+#define HF_DOCTOR_NO_BOUND INT64_C(-1)
+
+/* The details of a finding of "flink.downtime". All texts are constants; NULL: does not apply. */
+struct hf_doctor_downtime {
+    /* "jobmanager-killed"; NULL in the findings of other checks. */
+    const char *loss;
+    int64_t min_ms;
+    int64_t max_ms;
+    /* What comes on top of the figure. */
+    const char *excludes;
+    /* The setting that shortens the downtime, and what changing it costs. */
+    const char *shorten;
+    const char *price;
+};
+
+/* Connected JobManagers whose RPC port the daemon can and cannot probe. */
+struct hf_doctor_probes {
+    uint64_t reachable;
+    uint64_t unreachable;
+};
+
+/* What a check found, once for each thing that it looked at. */
+struct hf_doctor_finding {
+    const struct hf_doctor_check *check;
+    enum hf_doctor_state state;
+    char seen[HF_DOCTOR_TEXT_MAX];
+    /* The setting to change or the command to run; "" when there is nothing to
+     * do. */
+    char change[HF_DOCTOR_TEXT_MAX];
+    struct hf_doctor_downtime downtime;
+};
+
+/* One run of the doctor. */
+struct hf_doctor {
+    struct hf_cli *cli;
+    /* The daemon's settings. Without a file these are the defaults, and with
+     * one that cannot be read some of them may be: look at config_is_good
+     * before anything is concluded from them. */
+    struct hf_config *config;
+    /* Of --config, else /etc/holdfast/holdfastd.yaml when that is there, else
+     * NULL. */
+    const char *config_path;
+    bool config_is_good;
+    /* The storage may be tried with objects of our own. False with --no-write. */
+    bool writes;
+    /* The text of --only, "store,tls.expiry"; NULL: all checks are made. */
+    const char *only;
+    /* The sum over all replicas, set by the group "daemon."; zero when it is not known. */
+    struct hf_doctor_probes probes;
+    /* HF_DOCTOR_FINDINGS_MAX of them, in the order in which they are reported. */
+    struct hf_doctor_finding *findings;
+    size_t count;
+};
+
+/* Whether --only takes this check. "store", "store." and "store.probe" each
+ * take store.probe. */
+bool hf_doctor_wants(const struct hf_doctor *doctor, const char *id);
+
+/* Adds a finding to the report; without effect for a check that --only leaves
+ * out. id: one of hf_doctor_checks, else the program ends. change: what to do,
+ * with the exact setting, which counts with HF_DOCTOR_WARN and HF_DOCTOR_FAIL
+ * only; NULL: nothing. seen: a format, for what was found. */
+void hf_doctor_find(struct hf_doctor *doctor, const char *id, enum hf_doctor_state state,
+                    const char *change, const char *seen, ...) HF_PRINTF(5, 6);
+
+/* The usual ways to find something, as one name for each state. */
+#define hf_doctor_ok(doctor, id, ...) hf_doctor_find(doctor, id, HF_DOCTOR_OK, NULL, __VA_ARGS__)
+#define hf_doctor_warn(doctor, id, change, ...) \
+    hf_doctor_find(doctor, id, HF_DOCTOR_WARN, change, __VA_ARGS__)
+#define hf_doctor_fail(doctor, id, change, ...) \
+    hf_doctor_find(doctor, id, HF_DOCTOR_FAIL, change, __VA_ARGS__)
+#define hf_doctor_not_asked(doctor, id, ...) \
+    hf_doctor_find(doctor, id, HF_DOCTOR_SKIPPED, NULL, __VA_ARGS__)
+
+/* Marks as skipped each check whose id begins with `group` ("store.", or a
+ * whole id) and that has no finding yet. because: the reason, for people. */
+void hf_doctor_skip(struct hf_doctor *doctor, const char *group, const char *because);
+
+/* Compares another machine's clock with ours: a warning from 2 s on, a failure
+ * above 30 s. theirs_ms: what the other clock said during a call; before_ms and
+ * after_ms: ours before and after the call, so that its duration does not count
+ * as a difference. whose: "the store", for people. All in milliseconds since
+ * 1970. */
+void hf_doctor_clock(struct hf_doctor *doctor, const char *id, const char *whose, int64_t theirs_ms,
+                     uint64_t before_ms, uint64_t after_ms);
+
+/* How long the election takes to notice that the leading replica is silent, and the setting that
+ * says so; 0 without an election. */
+uint64_t hf_doctor_lease_ms(const struct hf_config *config, const char **out_key);
+
+/* The host of "http://host:port/…", "host:port" or "host", without the brackets of IPv6. */
+void hf_doctor_host(const char *address, char *out, size_t size);
+
+/* Asks a server for `srvr`, one of ZooKeeper's four letter words (Administrator's Guide), which
+ * needs no session. The address is "host", "host:port" or "[::1]:port"; the port is 2181 by
+ * default. False: the server cannot be reached. */
+bool hf_doctor_ask_server(const char *address, long timeout_ms, char *out, size_t size);
+
+/* Copies the next server of "host:port, host:port/path", and moves *list behind it. False: there is
+ * no more. */
+bool hf_doctor_next_server(const char **list, char *out, size_t size);
+
+/* Whether a server of Flink's quorum is a door of holdfastd. It may be one on any host, and all have
+ * the same settings, so the port decides. */
+bool hf_doctor_is_door(const struct hf_doctor *doctor, const char *server);
+
+struct hf_flink_conf;
+/* The checks of one Flink's settings, each with one finding, and "flink.door…", which ask servers.
+ * flink_version: 120 for 1.20; 0: not known. */
+void hf_doctor_flink_rules(struct hf_doctor *doctor, const struct hf_flink_conf *conf,
+                           int flink_version);
+void hf_doctor_flink_door(struct hf_doctor *doctor, const struct hf_flink_conf *conf,
+                          int flink_version);
+
+struct hf_flink_deployment;
+/* "flink.downtime": four findings, for a JobManager and a TaskManager that is killed or silent. */
+void hf_doctor_flink_downtime(struct hf_doctor *doctor, const struct hf_flink_conf *conf,
+                              const struct hf_flink_deployment *deployment);
+
+/* The groups, in the order in which they are made. Each reads `config` and
+ * reports by hf_doctor_find; none returns an error, since a check that cannot
+ * be made is a finding. */
+void hf_doctor_config(struct hf_doctor *doctor);
+void hf_doctor_secrets(struct hf_doctor *doctor);
+void hf_doctor_start(struct hf_doctor *doctor); /* of the group "config." */
+void hf_doctor_tls(struct hf_doctor *doctor);
+void hf_doctor_limits(struct hf_doctor *doctor);
+void hf_doctor_store(struct hf_doctor *doctor);
+void hf_doctor_election(struct hf_doctor *doctor);
+void hf_doctor_door(struct hf_doctor *doctor);
+void hf_doctor_daemon(struct hf_doctor *doctor);
+void hf_doctor_flink(struct hf_doctor *doctor);
+
+#endif

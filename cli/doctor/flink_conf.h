@@ -1,0 +1,101 @@
+/* cli/doctor/flink_conf.h: reads Flink's settings, for `holdfast doctor --flink-conf`.
+ * Pure: bytes of a file come in; check_flink.c reads the file, and
+ * flink_rules.c finds what in it defeats high availability.
+ *
+ * A file is read as Flink itself reads it, with its oddities: a setting that
+ * Flink skips or takes in another way must not count as set here. */
+#ifndef HF_CLI_DOCTOR_FLINK_CONF_H
+#define HF_CLI_DOCTOR_FLINK_CONF_H
+
+#include "base/bytes.h"
+#include "base/error.h"
+
+#include <stdint.h>
+
+enum {
+    /* A real file has some hundred lines; more than these limits is refused. */
+    HF_FLINK_CONF_BYTES_MAX = 1024 * 1024,
+    HF_FLINK_CONF_ENTRIES_MAX = 10000,
+    HF_FLINK_CONF_KEY_MAX = 512,
+    HF_FLINK_CONF_DEPTH_MAX = 16,
+    /* The plugin rejects a holdfast.lost-node.timeout below this, except 0. */
+    HF_FLINK_LOST_NODE_MIN_MS = 1000,
+};
+
+/* The two formats of Flink's settings. Which one a file has, its name says. */
+enum hf_flink_form {
+    /* config.yaml, since Flink 1.19: real YAML, with nested or flat names. */
+    HF_FLINK_YAML,
+    /* flink-conf.yaml, up to 1.20: one `key: value` a line, which looks like
+     * YAML and is not parsed as such. Flink 2.x does not read it. */
+    HF_FLINK_FLAT,
+};
+
+/* One setting, by its full name: "high-availability.type". */
+struct hf_flink_setting {
+    char *key;
+    /* Items of a list have ';' between them, as flink-conf.yaml writes lists. */
+    char *value;
+};
+
+/* The settings of one file. Release it with hf_flink_conf_release. */
+struct hf_flink_conf {
+    enum hf_flink_form form;
+    /* In the order of the file. Of a name that stands twice the last one
+     * counts. */
+    struct hf_flink_setting *settings;
+    size_t count;
+    /* Lines of flink-conf.yaml that are no `key: value`. Flink logs a warning
+     * and starts without them. */
+    size_t skipped;
+    /* The first of them, counted from 1; 0: there is none. */
+    size_t skipped_line;
+    /* The first line of flink-conf.yaml whose value has a '#' in it, behind
+     * which Flink reads nothing, counted from 1; 0: there is none. And the
+     * position of that setting. */
+    size_t cut_line;
+    size_t cut;
+};
+
+/* spec.mode of a FlinkDeployment. */
+enum hf_flink_mode { HF_FLINK_MODE_UNKNOWN, HF_FLINK_MODE_NATIVE, HF_FLINK_MODE_STANDALONE };
+
+/* What is known about a cluster besides its settings. Zero: not known. */
+struct hf_flink_deployment {
+    /* 120 for Flink 1.20. */
+    int version;
+    enum hf_flink_mode mode;
+    /* spec.jobManager.replicas of a FlinkDeployment. */
+    int64_t jobmanagers;
+};
+
+/* HF_FLINK_FLAT for a file named flink-conf.yaml, in any folder; else
+ * HF_FLINK_YAML. */
+enum hf_flink_form hf_flink_conf_form(const char *path);
+
+/* Parses the bytes of a file. Release conf in any case, also after a failure.
+ * HF_INVALID: Flink refuses the file, or it is past a limit; err names the line.
+ * HF_NO_MEMORY. */
+HF_MUST_USE enum hf_status hf_flink_conf_parse(struct hf_flink_conf *conf, enum hf_flink_form form,
+                                               struct hf_bytes bytes, struct hf_error *err);
+void hf_flink_conf_release(struct hf_flink_conf *conf);
+
+/* The value of a setting that has had several names: of `names`, which NULL
+ * ends, the first one that is set to something. Else NULL. The text belongs to
+ * conf. */
+const char *hf_flink_conf_get(const struct hf_flink_conf *conf, const char *const *names);
+
+/* Reads a duration as Flink does: "30 s", "10min", "500 ms", a bare number of
+ * milliseconds, or ISO 8601 ("PT30S"). False: it is none. */
+bool hf_flink_duration(const char *text, uint64_t *out_ms);
+
+/* The HA type as this version of Flink reads it (0: any version); NULL: not set. */
+const char *hf_flink_ha_type(const struct hf_flink_conf *conf, int version);
+
+/* Whether high-availability.type names a class of the plugin. Its jar then has
+ * to be in Flink's lib/. */
+bool hf_flink_uses_holdfast(const struct hf_flink_conf *conf);
+/* Whether Flink elects by ZooKeeper. */
+bool hf_flink_uses_zookeeper(const struct hf_flink_conf *conf);
+
+#endif

@@ -1,0 +1,718 @@
+/* The rules of `holdfast doctor --flink-conf`: which of Flink's settings defeat
+ * high availability, and which weaken it. A rule is a row of the table at the
+ * end. Its function reads the settings by all names that they have had, and
+ * finds exactly one thing.
+ *
+ * Defaults are those of Flink's documentation. They are named in a message when
+ * a setting is missing, since a default is what most clusters run with. */
+#include "cli/doctor/doctor.h"
+#include "cli/doctor/flink_conf.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    /* Bytes of a list of names. */
+    TEXT_MAX = 700,
+    /* holdfast.session.timeout of the plugin. */
+    SESSION_DEFAULT_MS = 30000,
+    /* holdfast.lost-node.timeout of the plugin. */
+    LOST_NODE_DEFAULT_MS = 5000,
+    /* While Holdfast is away the plugin holds a completed checkpoint back for
+     * so long, before it fails. */
+    HELD_BACK_MS = 40000,
+    /* Flink's execution.checkpointing.timeout: 10 min. */
+    CHECKPOINT_TIMEOUT_DEFAULT_MS = 600000
+};
+
+#define HA_TYPE "high-availability.type"
+#define STORAGE_DIR "high-availability.storageDir"
+#define SUSPENDED "high-availability.zookeeper.client.tolerate-suspended-connections"
+
+/* What a rule looks at. */
+struct rules {
+    struct hf_doctor *d;
+    const struct hf_flink_conf *conf;
+    int flink_version; /* 119 for 1.19; 0: not known */
+    const char *id;    /* of the check */
+};
+
+/* All names that a setting has had, the present one first. */
+#define NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static const char *setting_get(const struct rules *r, const char *const *names)
+{
+    return hf_flink_conf_get(r->conf, names);
+}
+
+/* ------------------------------------------------------------------------ who elects */
+
+/* "NONE", "zookeeper", "kubernetes", or the name of a class. NULL: not set,
+ * which is NONE. */
+static const char *ha_type(const struct hf_flink_conf *conf)
+{
+    return hf_flink_conf_get(conf, NAMES(HA_TYPE, "high-availability", "recovery.mode"));
+}
+
+/* Flink reads high-availability.type since 1.17. */
+const char *hf_flink_ha_type(const struct hf_flink_conf *conf, int version)
+{
+    return version > 0 && version < 117
+               ? hf_flink_conf_get(conf, NAMES("high-availability", "recovery.mode"))
+               : ha_type(conf);
+}
+
+static bool is_none(const char *type)
+{
+    return type == NULL || strcasecmp(type, "NONE") == 0 || strcasecmp(type, "standalone") == 0;
+}
+
+/* Any class of the plugin's package counts: a misspelt one is then reported as
+ * such, and not as another kind of high availability. */
+bool hf_flink_uses_holdfast(const struct hf_flink_conf *conf)
+{
+    const char *type = ha_type(conf);
+
+    return type != NULL && strncmp(type, "io.holdfast.flink.", 18) == 0;
+}
+
+bool hf_flink_uses_zookeeper(const struct hf_flink_conf *conf)
+{
+    const char *type = ha_type(conf);
+
+    return type != NULL && strcasecmp(type, "zookeeper") == 0;
+}
+
+/* "org.example.Factory". Flink takes any other word for the name of a class too, and does not find
+ * it. */
+static bool is_class(const char *type)
+{
+    const char *dot = strrchr(type, '.');
+
+    return dot != NULL && dot > type && dot[1] != '\0' && type[strcspn(type, " \t\"'")] == '\0';
+}
+
+static void check_type(const struct rules *r)
+{
+    const char *type = ha_type(r->conf);
+
+    if (is_none(type))
+        hf_doctor_fail(r->d, r->id, HA_TYPE ": io.holdfast.flink.HoldfastHaServicesFactory",
+                       "there is no high availability: " HA_TYPE " is %s",
+                       type != NULL ? type : "not set");
+    else if (hf_flink_ha_type(r->conf, r->flink_version) == NULL)
+        hf_doctor_fail(r->d, r->id, "rename " HA_TYPE " to high-availability",
+                       "high availability is off: Flink before 1.17 does not read " HA_TYPE);
+    else if (strncmp(type, "io.holdfast.flink.", 18) == 0 &&
+             strcmp(type, "io.holdfast.flink.HoldfastHaServicesFactory") != 0)
+        hf_doctor_fail(r->d, r->id, HA_TYPE ": io.holdfast.flink.HoldfastHaServicesFactory",
+                       "%.200s is not a class of the plugin", type);
+    else if (strcasecmp(type, "zookeeper") != 0 && strcasecmp(type, "kubernetes") != 0 &&
+             !is_class(type))
+        hf_doctor_fail(r->d, r->id, HA_TYPE ": zookeeper, kubernetes or the name of a class",
+                       "'%.200s' is none of these: no JobManager starts", type);
+    else
+        hf_doctor_ok(r->d, r->id, "%.200s", type);
+}
+
+/* ------------------------------------------------------------------------ where files are */
+
+/* Where a folder can be seen: on every host, on one, or on one until its next
+ * start. */
+enum place { PLACE_SHARED, PLACE_LOCAL, PLACE_GOES };
+
+/* Any scheme but file: is taken for shared storage; a path without a scheme is
+ * on Flink's default file system. Whether a local folder is mounted on every
+ * host cannot be told from its name. */
+static enum place place_of(const struct rules *r, const char *uri)
+{
+    const char *path = strncmp(uri, "file:", 5) == 0 ? uri + 5 : uri;
+    const char *scheme = setting_get(r, NAMES("fs.default-scheme"));
+
+    if (uri[0] == '/' && scheme != NULL && strncmp(scheme, "file:", 5) != 0)
+        return PLACE_SHARED;
+    while (path[0] == '/' && path[1] == '/')
+        path++;
+    if (path[0] != '/')
+        return PLACE_SHARED;
+    if (strncmp(path, "/tmp/", 5) == 0 || strncmp(path, "/var/tmp/", 9) == 0 ||
+        strncmp(path, "/dev/shm/", 9) == 0)
+        return PLACE_GOES;
+    return PLACE_LOCAL;
+}
+
+/* A standby on another machine does not find files in a folder that only this one has. change: for
+ * a folder that goes. change_local, note: for one that may be mounted elsewhere too. */
+static void check_place(const struct rules *r, const char *dir, const char *change,
+                        const char *change_local, const char *note)
+{
+    if (place_of(r, dir) == PLACE_GOES)
+        hf_doctor_fail(r->d, r->id, change, "%.300s is emptied when the machine starts, or before",
+                       dir);
+    else if (place_of(r, dir) == PLACE_LOCAL)
+        hf_doctor_warn(r->d, r->id, change_local, "%.300s is a folder of one machine%s", dir, note);
+    else
+        hf_doctor_ok(r->d, r->id, "%.300s", dir);
+}
+
+/* Flink keeps in storageDir what HA metadata points to: job graphs,
+ * checkpoints' metadata, jars. */
+static const char *storage_dir(const struct rules *r)
+{
+    return setting_get(r, NAMES(STORAGE_DIR, "high-availability.zookeeper.storageDir",
+                                "recovery.zookeeper.storageDir"));
+}
+
+static void check_storage_dir(const struct rules *r)
+{
+    if (storage_dir(r) == NULL)
+        hf_doctor_fail(r->d, r->id, STORAGE_DIR ": s3://BUCKET/flink-ha",
+                       HA_TYPE " is set and " STORAGE_DIR " is not: no JobManager starts");
+    else
+        hf_doctor_ok(r->d, r->id, "%.300s", storage_dir(r));
+}
+
+static void check_storage_local(const struct rules *r)
+{
+    if (storage_dir(r) == NULL)
+        hf_doctor_not_asked(r->d, r->id, STORAGE_DIR " is not set");
+    else
+        check_place(
+            r, storage_dir(r), STORAGE_DIR ": a bucket, an HDFS or a folder that all hosts mount",
+            STORAGE_DIR ": a bucket or an HDFS; fine if this folder is mounted on every host", "");
+}
+
+/* Without a folder Flink keeps checkpoints in the JobManager's memory
+ * (JobManagerCheckpointStorage), where the next JobManager cannot read them. */
+static void check_checkpoint_dir(const struct rules *r)
+{
+    const char *dir = setting_get(r, NAMES("execution.checkpointing.dir", "state.checkpoints.dir"));
+    const char *storage =
+        setting_get(r, NAMES("execution.checkpointing.storage", "state.checkpoint-storage"));
+    const char *key = r->conf->form == HF_FLINK_FLAT
+                          ? "state.checkpoints.dir: s3://BUCKET/checkpoints"
+                          : "execution.checkpointing.dir: s3://BUCKET/checkpoints";
+
+    if (storage != NULL && strcasecmp(storage, "jobmanager") == 0)
+        hf_doctor_fail(r->d, r->id, key,
+                       "checkpoints are in the JobManager's memory (%.100s), and gone with it",
+                       storage);
+    else if (dir == NULL)
+        hf_doctor_fail(
+            r->d, r->id, key,
+            "no folder is set: checkpoints are in the JobManager's memory, and gone with it, "
+            "unless the job's code names one");
+    else
+        check_place(r, dir, key, key, "; fine if it is mounted on every host");
+}
+
+/* ------------------------------------------------------------------------ identity */
+
+/* Settings for YARN are there, or it is where jobs are sent. */
+static bool is_on_yarn(const struct rules *r)
+{
+    const char *target = setting_get(r, NAMES("execution.target"));
+
+    for (size_t i = 0; i < r->conf->count; i++) {
+        if (strncmp(r->conf->settings[i].key, "yarn.", 5) == 0)
+            return true;
+    }
+    return target != NULL && strncmp(target, "yarn", 4) == 0;
+}
+
+/* Two clusters of one id and one store of HA metadata take each other's jobs.
+ * On YARN all clusters read one file, and Flink takes the application's id
+ * unless the file has another one. */
+static void check_cluster_id(const struct rules *r)
+{
+    const char *id = setting_get(r, NAMES("high-availability.cluster-id", "kubernetes.cluster-id",
+                                          "high-availability.zookeeper.path.namespace"));
+
+    if (is_on_yarn(r) && id == NULL)
+        hf_doctor_ok(r->d, r->id, "on YARN, the application's id");
+    else if (is_on_yarn(r))
+        hf_doctor_warn(
+            r->d, r->id, "no high-availability.cluster-id: on YARN it is the application's id",
+            "the id is %.200s for each application that reads this file: they take each other's "
+            "jobs",
+            id);
+    else if (id == NULL || strcmp(id, "/default") == 0 || strcmp(id, "default") == 0)
+        hf_doctor_warn(r->d, r->id,
+                       "high-availability.cluster-id: a name of its own for each cluster",
+                       "the id is %s: two clusters with it take each other's jobs",
+                       id == NULL ? "the default, /default" : id);
+    else
+        hf_doctor_ok(r->d, r->id, "%.200s", id);
+}
+
+/* Whether an endpoint is on this machine, which TaskManagers on other hosts
+ * would take for theirs. */
+static bool is_loopback(const char *endpoint)
+{
+    const char *host = strstr(endpoint, "://");
+
+    host = host != NULL ? host + 3 : endpoint;
+    return strncmp(host, "127.", 4) == 0 || strncmp(host, "localhost", 9) == 0 ||
+           strncmp(host, "[::1]", 5) == 0;
+}
+
+/* "http://host:port", with ';' or ',' between. */
+static void check_endpoints(const struct rules *r)
+{
+    const char *set = "holdfast.endpoints: http://HOST1:7070;http://HOST2:7070";
+    const char *text = setting_get(r, NAMES("holdfast.endpoints"));
+    size_t count = 0;
+    bool far = false;
+
+    if (text == NULL) {
+        hf_doctor_fail(r->d, r->id, set, "holdfast.endpoints is not set");
+        return;
+    }
+    for (const char *at = text; *at != '\0'; count++) {
+        if (strncmp(at, "http://", 7) != 0 && strncmp(at, "https://", 8) != 0) {
+            hf_doctor_fail(r->d, r->id, set,
+                           "'%.200s' is not a list of http://host:port with ';' between", text);
+            return;
+        }
+        far = far || !is_loopback(at);
+        at += strcspn(at, ";,");
+        at += strspn(at, ";, ");
+    }
+    if (!far)
+        hf_doctor_warn(r->d, r->id, set, "%.200s: only this machine gets there", text);
+    else if (count == 1)
+        hf_doctor_ok(r->d, r->id, "%.200s (with replicas: name all of them)", text);
+    else
+        hf_doctor_ok(r->d, r->id, "%.300s", text);
+}
+
+/* A single door is enough where one ZooKeeper server stands behind it, or several: what counts is
+ * the ensemble, which the group "door." looks at. */
+static void check_quorum(const struct rules *r)
+{
+    const char *text =
+        setting_get(r, NAMES("high-availability.zookeeper.quorum", "recovery.zookeeper.quorum"));
+    const char *set =
+        "high-availability.zookeeper.quorum: three or five servers, host:port,…; doors of "
+        "holdfastd may be fewer";
+    const char *at = text;
+    char server[300];
+    size_t count = 0;
+    size_t doors = 0;
+
+    if (text == NULL) {
+        hf_doctor_fail(r->d, r->id, set, "no server is named");
+        return;
+    }
+    for (; hf_doctor_next_server(&at, server, sizeof server); count++)
+        doors += hf_doctor_is_door(r->d, server);
+    if (count > 0 && doors == count) {
+        hf_doctor_ok(r->d, r->id, "%.300s, behind which holdfastd has ZooKeeper", text);
+        return;
+    }
+    bool is_odd = count % 2 == 1 && count > 1;
+    hf_doctor_find(r->d, r->id, is_odd ? HF_DOCTOR_OK : HF_DOCTOR_WARN, set,
+                   "%zu server(s): %.300s%s", count, text,
+                   count == 1 && !r->d->config_is_good
+                       ? " (a door of holdfastd? --config FILE with its settings tells)"
+                       : "");
+}
+
+/* Whether a job can run out of restart attempts. Flink's default strategies have no limit. */
+static bool restarts_are_limited(const struct rules *r)
+{
+    enum { PRACTICALLY_UNLIMITED = 100000 };
+    const char *type = setting_get(r, NAMES("restart-strategy.type", "restart-strategy"));
+    const char *attempts = setting_get(r, NAMES("restart-strategy.fixed-delay.attempts"));
+
+    if (type == NULL)
+        return false;
+    if (strncasecmp(type, "fixed", strlen("fixed")) == 0)
+        return attempts == NULL || strtoll(attempts, NULL, 10) < PRACTICALLY_UNLIMITED;
+    return strncasecmp(type, "exponential", strlen("exponential")) != 0;
+}
+
+/* A client whose connection closes is back in a moment with its session, but Flink gives up its
+ * leadership unless it tolerates that (since 1.14). A leader that does tolerate it and is cut off
+ * keeps acting after its session has expired, and its job fails when the TaskManagers leave. Without
+ * a restart attempt left it then records the job as failed in storageDir, which is not fenced. */
+static void check_suspended(const struct rules *r)
+{
+    const char *text = setting_get(r, NAMES(SUSPENDED));
+    bool tolerates = text != NULL && strcasecmp(text, "true") == 0;
+    int version = r->flink_version;
+
+    if (version > 0 && version < 114)
+        hf_doctor_not_asked(r->d, r->id, "Flink %d.%d has no setting for it", version / 100,
+                            version % 100);
+    else if (tolerates && restarts_are_limited(r))
+        hf_doctor_warn(r->d, r->id, "a restart strategy without a limit, or " SUSPENDED ": false",
+                       "suspended connections are tolerated and restarts are limited: a leader "
+                       "that is cut off from ZooKeeper can fail the job for good, and the job's "
+                       "state is then deleted");
+    else if (restarts_are_limited(r))
+        hf_doctor_ok(r->d, r->id,
+                     "a closed connection restarts the jobs; with limited restarts, that is safer "
+                     "than tolerating it");
+    else if (tolerates)
+        hf_doctor_ok(r->d, r->id, "a closed connection costs nothing while the session lives");
+    else
+        hf_doctor_warn(
+            r->d, r->id, SUSPENDED ": true",
+            "whenever a connection to ZooKeeper closes, as at the restart of a server or of a "
+            "door, the JobManager gives up its leadership and all its jobs restart");
+}
+
+/* ------------------------------------------------------------------------ what survives */
+
+/* With delete-on-commit, Flink's default, a job's result goes when its clean-up
+ * is done. A JobManager that starts later finds no trace of the job, and an
+ * application runs again. */
+static void check_results(const struct rules *r)
+{
+    const char *text = setting_get(r, NAMES("job-result-store.delete-on-commit"));
+
+    if (hf_flink_uses_holdfast(r->conf))
+        hf_doctor_not_asked(r->d, r->id, "Holdfast keeps results");
+    else if (text == NULL || strcasecmp(text, "false") != 0)
+        hf_doctor_warn(
+            r->d, r->id, "job-result-store.delete-on-commit: false",
+            "delete-on-commit is %s: an application that has ended may be run again by the next "
+            "JobManager",
+            text != NULL ? text : "true, by default");
+    else
+        hf_doctor_ok(r->d, r->id, "results stay (%.20s)", text);
+}
+
+/* Without a strategy Flink restarts jobs that have checkpoints. Only an
+ * explicit "none" ends a job at its first failure. */
+static void check_restart(const struct rules *r)
+{
+    const char *text = setting_get(r, NAMES("restart-strategy.type", "restart-strategy"));
+
+    if (text != NULL && (strcasecmp(text, "none") == 0 || strcasecmp(text, "off") == 0 ||
+                         strcasecmp(text, "disable") == 0))
+        hf_doctor_fail(r->d, r->id, "restart-strategy.type: exponential-delay",
+                       "%.40s: a job ends with its first failure, and a lost TaskManager is one",
+                       text);
+    else
+        hf_doctor_ok(r->d, r->id, "%.100s",
+                     text != NULL ? text : "not set: a job with checkpoints is restarted");
+}
+
+/* A risk only: the job's own code may enable checkpoints. */
+static void check_interval(const struct rules *r)
+{
+    const char *text = setting_get(r, NAMES("execution.checkpointing.interval"));
+    uint64_t ms;
+
+    if (text == NULL)
+        hf_doctor_warn(
+            r->d, r->id, "execution.checkpointing.interval: 1 min",
+            "not set: a job whose code sets none takes no checkpoints, and starts from nothing");
+    else if (!hf_flink_duration(text, &ms) || ms == 0)
+        hf_doctor_fail(r->d, r->id, "execution.checkpointing.interval: 1 min",
+                       "'%.100s' is not a time", text);
+    else
+        hf_doctor_ok(r->d, r->id, "%.100s", text);
+}
+
+/* With one retained checkpoint there is no other to go back to when a file of
+ * it is damaged. */
+static void check_retained(const struct rules *r)
+{
+    const char *text = setting_get(
+        r, NAMES("execution.checkpointing.num-retained", "state.checkpoints.num-retained"));
+    char *end = NULL;
+    long count = text != NULL ? strtol(text, &end, 10) : 1;
+
+    if (text != NULL && (end == text || *end != '\0'))
+        hf_doctor_fail(r->d, r->id, "state.checkpoints.num-retained: 3", "'%.40s' is not a number",
+                       text);
+    else if (count <= 1)
+        hf_doctor_warn(r->d, r->id,
+                       r->conf->form == HF_FLINK_FLAT ? "state.checkpoints.num-retained: 3"
+                                                      : "execution.checkpointing.num-retained: 3",
+                       "%s: when the one checkpoint cannot be read there is no other",
+                       text != NULL ? text : "1, by default");
+    else
+        hf_doctor_ok(r->d, r->id, "%ld", count);
+}
+
+/* RETAIN_ON_CANCELLATION leaves the last checkpoints of each cancelled job on
+ * the storage, for good. */
+static void check_retention(const struct rules *r)
+{
+    const char *text =
+        setting_get(r, NAMES("execution.checkpointing.externalized-checkpoint-retention"));
+    bool cleaned = hf_flink_uses_holdfast(r->conf) && r->d->config_is_good &&
+                   strcmp(r->d->config->gc_policy, "clean") == 0;
+
+    if (text == NULL || strcasecmp(text, "RETAIN_ON_CANCELLATION") != 0)
+        hf_doctor_ok(r->d, r->id, "%.60s",
+                     text != NULL ? text : "checkpoints of a cancelled job go, by default");
+    else if (cleaned)
+        hf_doctor_ok(r->d, r->id,
+                     "RETAIN_ON_CANCELLATION, and the daemon cleans (gc.policy: clean)");
+    else
+        hf_doctor_warn(
+            r->d, r->id,
+            hf_flink_uses_holdfast(r->conf)
+                ? "holdfastd's gc.policy: clean (and --config, if it is set already)"
+                : "run `holdfast gc run` regularly, or put the cluster on Holdfast with gc.policy: "
+                  "clean",
+            "RETAIN_ON_CANCELLATION, and nobody removes what cancelled jobs leave");
+}
+
+/* ------------------------------------------------------------------------ times */
+
+/* The session has to outlast the daemon's failover: a silent leader is replaced
+ * after the election's lease, and no session can be renewed until then. */
+static void check_session(const struct rules *r)
+{
+    const struct hf_config *c = r->d->config;
+    const char *lease_key = NULL;
+    uint64_t lease_ms = hf_doctor_lease_ms(c, &lease_key);
+    const char *text = setting_get(r, NAMES("holdfast.session.timeout"));
+    const char *set = "holdfast.session.timeout: 30 s";
+    uint64_t ms = SESSION_DEFAULT_MS;
+
+    if (text != NULL && !hf_flink_duration(text, &ms))
+        hf_doctor_fail(r->d, r->id, set, "'%.100s' is not a time", text);
+    else if (!r->d->config_is_good)
+        hf_doctor_not_asked(r->d, r->id, "the daemon's settings are not known: say --config FILE");
+    else if (ms < c->session_ttl_min || ms > c->session_ttl_max)
+        hf_doctor_fail(r->d, r->id, set,
+                       "%" PRIu64 " ms is not between the daemon's session.ttl-min (%" PRIu64
+                       " ms) and session.ttl-max (%" PRIu64 " ms)",
+                       ms, c->session_ttl_min, c->session_ttl_max);
+    else if (lease_ms > 0 && ms <= lease_ms)
+        hf_doctor_fail(
+            r->d, r->id, set,
+            "%" PRIu64 " ms is not more than %s (%" PRIu64
+            " ms): when the leading replica falls silent, JobManagers give up before the next one "
+            "leads, and all jobs restart",
+            ms, lease_key, lease_ms);
+    else
+        hf_doctor_ok(r->d, r->id, "%" PRIu64 " ms", ms);
+}
+
+static void check_lost_node(const struct rules *r)
+{
+    const char *text = setting_get(r, NAMES("holdfast.lost-node.timeout"));
+    const char *set = "holdfast.lost-node.timeout: 5 s, or 0 to disable lost-node detection";
+    uint64_t ms = LOST_NODE_DEFAULT_MS;
+
+    if (text != NULL && !hf_flink_duration(text, &ms))
+        hf_doctor_fail(r->d, r->id, set, "'%.100s' is not a duration", text);
+    else if (ms == 0)
+        hf_doctor_ok(r->d, r->id, "0: lost-node detection is disabled");
+    else if (ms < HF_FLINK_LOST_NODE_MIN_MS)
+        hf_doctor_fail(r->d, r->id, set, "%" PRIu64 " ms is below the minimum of 1 s", ms);
+    else
+        hf_doctor_ok(r->d, r->id, "%" PRIu64 " ms", ms);
+}
+
+/* Flink restarts a job when more checkpoints fail than
+ * execution.checkpointing.tolerable-failed-checkpoints allows: none, by
+ * default. The plugin holds a checkpoint back for 40 s at most while Holdfast
+ * is away. An outage that is longer than that and shorter than the session
+ * would restart jobs whose leadership is untouched. */
+static void check_outage(const struct rules *r)
+{
+    const char *tolerable =
+        setting_get(r, NAMES("execution.checkpointing.tolerable-failed-checkpoints"));
+    const char *session = setting_get(r, NAMES("holdfast.session.timeout"));
+    const char *change =
+        "execution.checkpointing.tolerable-failed-checkpoints: as many as fit "
+        "into holdfast.session.timeout";
+    uint64_t ms = SESSION_DEFAULT_MS;
+
+    if (tolerable != NULL && strcmp(tolerable, "0") != 0)
+        hf_doctor_ok(r->d, r->id, "%.20s may fail", tolerable);
+    else if (setting_get(r, NAMES("holdfast.commit.timeout")) != NULL)
+        hf_doctor_warn(
+            r->d, r->id, change,
+            "holdfast.commit.timeout is set: a checkpoint that takes longer to be stored restarts "
+            "its job");
+    else if (session != NULL && hf_flink_duration(session, &ms) && ms > HELD_BACK_MS)
+        hf_doctor_warn(r->d, r->id, change,
+                       "the leadership outlives an outage of %" PRIu64
+                       " ms, but a checkpoint that cannot be stored for 40 s restarts its job",
+                       ms);
+    else
+        hf_doctor_ok(r->d, r->id, "none may fail, and none does before the leadership would end");
+}
+
+/* The daemon takes unnamed files that are older than gc.min-age for left over.
+ * A checkpoint that may take longer than that has files of that age which no
+ * _metadata names yet. */
+static void check_timeout(const struct rules *r)
+{
+    const char *text = setting_get(r, NAMES("execution.checkpointing.timeout"));
+    uint64_t ms = CHECKPOINT_TIMEOUT_DEFAULT_MS;
+
+    if (text != NULL && !hf_flink_duration(text, &ms))
+        hf_doctor_fail(r->d, r->id, "execution.checkpointing.timeout: 10 min",
+                       "'%.100s' is not a time", text);
+    else if (!r->d->config_is_good)
+        hf_doctor_not_asked(r->d, r->id, "the daemon's settings are not known: say --config FILE");
+    else if (ms >= r->d->config->gc_min_age)
+        hf_doctor_fail(r->d, r->id,
+                       "holdfastd's gc.min-age: more than execution.checkpointing.timeout",
+                       "a checkpoint may take %" PRIu64
+                       " ms, and the daemon takes files that are older than "
+                       "gc.min-age (%" PRIu64 " ms) for left over",
+                       ms, r->d->config->gc_min_age);
+    else
+        hf_doctor_ok(r->d, r->id, "%" PRIu64 " ms, gc.min-age %" PRIu64 " ms", ms,
+                     r->d->config->gc_min_age);
+}
+
+/* ------------------------------------------------------------------------ names */
+
+/* Names that no supported Flink reads. Names of 1.x that 2.x has replaced are
+ * no fault: 2.x reads them too, and config.yaml is also the file of 1.19 and
+ * 1.20, which do not know the new ones. */
+static const struct {
+    const char *old;
+    const char *now;
+} old_keys[] = {
+    {"recovery.mode", HA_TYPE},
+    {"recovery.zookeeper.quorum", "high-availability.zookeeper.quorum"},
+    {"recovery.zookeeper.storageDir", STORAGE_DIR},
+    {"recovery.zookeeper.path.root", "high-availability.zookeeper.path.root"},
+    {"high-availability.zookeeper.storageDir", STORAGE_DIR},
+    {"high-availability.zookeeper.path.namespace", "high-availability.cluster-id"},
+    {"state.backend.fs.checkpointdir", "state.checkpoints.dir"},
+};
+
+/* Lists the old names that are set, with what replaces each. */
+static void check_old(const struct rules *r)
+{
+    char change[TEXT_MAX] = "";
+    char seen[TEXT_MAX] = "";
+    size_t used = 0;
+    size_t at = 0;
+
+    for (size_t i = 0; i < HF_COUNT_OF(old_keys); i++) {
+        if (setting_get(r, NAMES(old_keys[i].old)) == NULL)
+            continue;
+        if (at < sizeof seen)
+            at += (size_t)snprintf(seen + at, sizeof seen - at, "%s%s", at > 0 ? ", " : "",
+                                   old_keys[i].old);
+        if (used < sizeof change)
+            used += (size_t)snprintf(change + used, sizeof change - used, "%s%s instead of %s",
+                                     used > 0 ? "; " : "", old_keys[i].now, old_keys[i].old);
+    }
+    if (at == 0)
+        hf_doctor_ok(r->d, r->id, "none of %zu old names is used", HF_COUNT_OF(old_keys));
+    else
+        hf_doctor_warn(r->d, r->id, change, "old names: %.600s", seen);
+}
+
+/* Names below high-availability. and holdfast. that Flink or the plugin reads.
+ * Flink says nothing about a setting that it does not know, so a misspelt one
+ * goes unnoticed. */
+static const char *const known_keys[] = {
+    HA_TYPE,
+    STORAGE_DIR,
+    "high-availability",
+    "high-availability.cluster-id",
+    "high-availability.jobmanager.port",
+    "high-availability.use-old-ha-services",
+    "high-availability.job.delay",
+    "holdfast.endpoints",
+    "holdfast.namespace",
+    "holdfast.session.timeout",
+    "holdfast.lost-node.timeout",
+    "holdfast.standby.warm-up",
+    "holdfast.request.timeout",
+    "holdfast.commit.timeout",
+    "holdfast.owner",
+    "holdfast.recovery.allow-older-checkpoint",
+    "holdfast.security.ca-file",
+    "holdfast.security.certificate-file",
+    "holdfast.security.key-file",
+    "holdfast.security.token-file",
+};
+
+/* Names of Flink's own ZooKeeper and Kubernetes HA are many, and not looked at. */
+static bool is_unknown(const char *key)
+{
+    if (strncmp(key, "high-availability.zookeeper.", 28) == 0 ||
+        strncmp(key, "high-availability.kubernetes.", 29) == 0 ||
+        (strncmp(key, "high-availability.", 18) != 0 && strncmp(key, "holdfast.", 9) != 0))
+        return false;
+    for (size_t i = 0; i < HF_COUNT_OF(known_keys); i++) {
+        if (strcmp(known_keys[i], key) == 0)
+            return false;
+    }
+    return true;
+}
+
+static void check_unknown(const struct rules *r)
+{
+    char seen[TEXT_MAX] = "";
+    size_t at = 0;
+
+    for (size_t i = 0; i < r->conf->count; i++) {
+        const char *key = r->conf->settings[i].key;
+        if (is_unknown(key) && at < sizeof seen)
+            at +=
+                (size_t)snprintf(seen + at, sizeof seen - at, "%s%.120s", at > 0 ? ", " : "", key);
+    }
+    if (at == 0)
+        hf_doctor_ok(r->d, r->id, "all names below high-availability and holdfast are known");
+    else
+        hf_doctor_warn(r->d, r->id, "the name as README.md or Flink has it", "nobody reads %.600s",
+                       seen);
+}
+
+/* ------------------------------------------------------------------------ all of them */
+
+/* What has to be in use for a rule to apply. */
+enum subject { ANY_FLINK, ANY_HA, HOLDFAST_HA, ZOOKEEPER_HA };
+
+static const struct {
+    const char *id;
+    enum subject subject;
+    void (*check)(const struct rules *r);
+} rules[] = {
+    {"flink.ha-type", ANY_FLINK, check_type},
+    {"flink.storage-dir", ANY_HA, check_storage_dir},
+    {"flink.storage-local", ANY_HA, check_storage_local},
+    {"flink.cluster-id", ANY_HA, check_cluster_id},
+    {"flink.endpoints", HOLDFAST_HA, check_endpoints},
+    {"flink.quorum", ZOOKEEPER_HA, check_quorum},
+    {"flink.suspended", ZOOKEEPER_HA, check_suspended},
+    {"flink.checkpoint-dir", ANY_FLINK, check_checkpoint_dir},
+    {"flink.checkpoint-interval", ANY_FLINK, check_interval},
+    {"flink.num-retained", ANY_FLINK, check_retained},
+    {"flink.retention", ANY_FLINK, check_retention},
+    {"flink.job-result-store", ANY_HA, check_results},
+    {"flink.restart-strategy", ANY_FLINK, check_restart},
+    {"flink.session-timeout", HOLDFAST_HA, check_session},
+    {"flink.lost-node-timeout", HOLDFAST_HA, check_lost_node},
+    {"flink.failed-checkpoints", HOLDFAST_HA, check_outage},
+    {"flink.checkpoint-timeout", ANY_FLINK, check_timeout},
+    {"flink.old-keys", ANY_FLINK, check_old},
+    {"flink.unknown-keys", ANY_FLINK, check_unknown},
+};
+
+void hf_doctor_flink_rules(struct hf_doctor *d, const struct hf_flink_conf *conf, int flink_version)
+{
+    for (size_t i = 0; i < HF_COUNT_OF(rules); i++) {
+        const struct rules r = {d, conf, flink_version, rules[i].id};
+        if (rules[i].subject == ANY_HA && is_none(ha_type(conf)))
+            hf_doctor_not_asked(d, r.id, "no high availability");
+        else if (rules[i].subject == HOLDFAST_HA && !hf_flink_uses_holdfast(conf))
+            hf_doctor_not_asked(d, r.id, "the cluster is not on Holdfast");
+        else if (rules[i].subject == ZOOKEEPER_HA && !hf_flink_uses_zookeeper(conf))
+            hf_doctor_not_asked(d, r.id, "Flink does not elect by ZooKeeper");
+        else
+            rules[i].check(&r);
+    }
+}

@@ -1,0 +1,125 @@
+/* `holdfast export ARCHIVE`: the HA state of a cluster that rests, for
+ * `holdfast import` (docs/migration.md). Changes nothing at the source.
+ *
+ *   $ holdfast export orders.export --from zookeeper --cluster-id orders --zookeeper zk1:2181
+ *   1 job(s), 2 checkpoint(s), 0 result(s), 5 file(s)
+ *   archive: /var/lib/holdfast/orders.export
+ *
+ * The manifest is written last. An archive that was cut short has none, and
+ * cannot be imported. */
+#include "cli/ha/ha_migration.h"
+#include "cli/ha/migration.h"
+
+#include <string.h>
+
+/* The part of the manifest that says where the state comes from. Job graphs are
+ * written by Flink 1.x, execution plans by 2.x: that tells the version. A
+ * cluster without any needs --flink when it is of 1.x. */
+static json_t *head_of(const struct hf_evidence *evidence)
+{
+    const char *flink = "2";
+
+    for (size_t i = 0; i < evidence->count_pointer; i++) {
+        if (evidence->rows_pointer[i].kind == HF_EV_JOB_GRAPH)
+            flink = "1";
+    }
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "backend",
+                     evidence->cluster.backend == HF_EV_ZOOKEEPER ? "zookeeper" : "kubernetes",
+                     "store", evidence->cluster.store, "namespace", evidence->cluster.namespace_,
+                     "cluster_id", evidence->cluster.id, "flink", flink, "storage",
+                     evidence->cluster.storage);
+}
+
+/* Reads the state into x, after making sure that the cluster rests: state that
+ * changes meanwhile would be half old, half new. */
+static enum hf_status state_take(struct hf_cli *cli, struct hf_ha_place *place, struct hf_export *x,
+                                 json_t **out_head, struct hf_error *err)
+{
+    const struct hf_evidence *evidence = NULL;
+
+    if (place->kind == HF_HA_HOLDFAST)
+        return hf_export_daemon(cli, place->path, x, out_head, err);
+    enum hf_status status = hf_ha_place_look(cli, place, &evidence, err);
+    if (status == HF_OK && evidence == NULL)
+        status =
+            hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'", place->cluster);
+    if (status == HF_OK)
+        status = hf_export_observed(x, evidence, err);
+    if (status == HF_OK)
+        *out_head = head_of(evidence);
+    return status;
+}
+
+/* The note at the end matters: started at both places, the jobs would run
+ * twice. */
+static void print_exported(struct hf_cli *cli, const struct hf_export *x, size_t files,
+                           const char *path)
+{
+    const json_t *job;
+    size_t i;
+    size_t checkpoints = 0;
+
+    json_array_foreach(x->jobs, i, job)
+    {
+        checkpoints += json_array_size(json_object_get(job, "checkpoints"));
+    }
+    if (cli->output == HF_CLI_JSON) {
+        hf_cli_end_json(
+            cli, json_pack("{s:s, s:I, s:I, s:I, s:I}", "archive", path, "jobs",
+                           (json_int_t)json_array_size(x->jobs), "checkpoints",
+                           (json_int_t)checkpoints, "results",
+                           (json_int_t)json_array_size(x->results), "files", (json_int_t)files));
+        return;
+    }
+    hf_cli_print(cli->out,
+                 "%zu job(s), %zu checkpoint(s), %zu result(s), %zu file(s)\narchive: %s\n",
+                 json_array_size(x->jobs), checkpoints, json_array_size(x->results), files, path);
+    hf_cli_print(cli->out,
+                 "the cluster is as it was: it must not be started where it was once it is "
+                 "imported elsewhere\n");
+}
+
+/* hf_export_release removes an archive that was not completed. */
+enum hf_status hf_export_make(struct hf_cli *cli, const char *path, bool shows,
+                              struct hf_error *err)
+{
+    struct hf_ha_place place = {0};
+    struct hf_export x = {0};
+    /* What the user says counts more than what is found. */
+    json_auto_t *told =
+        json_pack("{s:s*, s:s*, s:I}", "flink", hf_cli_option(cli, "flink"), "storage",
+                  hf_cli_option(cli, "storage-dir"), "exported_ms", (json_int_t)hf_clock_wall_ms());
+    json_auto_t *head = NULL;
+    size_t files = 0;
+
+    enum hf_status status = hf_ha_place_open(cli, "from", &place, err);
+    if (status == HF_OK)
+        status = hf_export_begin(&x, path, &place.sources->orphans.places, err);
+    if (status == HF_OK)
+        status = state_take(cli, &place, &x, &head, err);
+    if (status == HF_OK && json_array_size(x.jobs) == 0 && json_array_size(x.results) == 0)
+        status = hf_error_set(err, HF_NOT_FOUND, "the cluster '%s' has no jobs", place.cluster);
+    if (status == HF_OK && json_object_update(head, told) != 0)
+        status = hf_error_set(err, HF_NO_MEMORY, "no memory for an export");
+    if (status == HF_OK) {
+        status =
+            hf_export_end(&x, json_incref(head), hf_cli_option(cli, "with-files") != NULL, err);
+        files = json_object_size(x.known);
+    }
+    if (status == HF_OK && shows)
+        print_exported(cli, &x, files, path);
+    hf_export_release(&x);
+    hf_ha_place_close(&place);
+    return status;
+}
+
+int hf_cmd_export(struct hf_cli *cli)
+{
+    struct hf_error err = {0};
+    char path[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status = hf_ha_archive_path(cli->args[0], path, &err);
+    if (status == HF_OK)
+        status = hf_export_make(cli, path, true, &err);
+    return hf_cli_end(status, &err);
+}

@@ -1,0 +1,311 @@
+/* `holdfast repair`: lets the jobs of a cluster that rests go on from their
+ * newest checkpoint that is whole (docs/migration.md, "Broken pointers"). One
+ * pointer to a file that is gone stops a JobManager at its start, however old
+ * that checkpoint is.
+ *
+ *   $ holdfast repair --in kubernetes --cluster-id orders -n flink
+ *   job 0a1b… goes on from checkpoint 15; without:
+ *     checkpoint 16: s3://…/chk-16/_metadata is gone
+ *   Change the HA metadata like this? [y/N]
+ *
+ * On Kubernetes and ZooKeeper the broken pointers are archived and removed, and
+ * `--undo` brings them back (maintenance/migrate/repair.h). In Holdfast they are
+ * quarantined: kept, shown, and not offered for recovery. What a repair skips
+ * is lost: the job repeats the work that came after the checkpoint it goes on
+ * from. */
+#include "cli/ha/ha_migration.h"
+#include "cli/common/synthetic_client.h"
+#include "maintenance/migrate/checkpoint_files.h"
+#include "maintenance/migrate/repair.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* One run of the command. */
+struct command {
+    struct hf_cli *cli;
+    struct hf_ha_place place;
+    struct hf_repair repair;
+    /* The HA metadata of a cluster that is not in Holdfast. */
+    const struct hf_evidence *evidence;
+};
+
+static void tell_job(struct hf_cli *cli, const json_t *repair)
+{
+    const char *job = hf_cli_text(repair, "job", "?");
+    const char *newest = hf_cli_text(repair, "newest", "");
+    const json_t *broken;
+    size_t i;
+
+    if (json_is_true(json_object_get(repair, "plan_gone"))) {
+        hf_cli_print(cli->out, "the cluster starts without job %s, whose plan is gone: %s\n", job,
+                     hf_cli_text(json_array_get(json_object_get(repair, "broken"), 0), "why", "?"));
+        if (newest[0] != '\0')
+            hf_cli_print(cli->out,
+                         "  an application goes on from its newest checkpoint by itself; in a "
+                         "session submit the job with -s %s\n",
+                         newest);
+        return;
+    }
+    hf_cli_print(cli->out, "job %s goes on from checkpoint %" JSON_INTEGER_FORMAT "; without:\n",
+                 job, hf_json_int(repair, "keep"));
+    json_array_foreach(json_object_get(repair, "broken"), i, broken)
+    {
+        hf_cli_print(cli->out, "  checkpoint %" JSON_INTEGER_FORMAT ": %s\n",
+                     hf_json_int(broken, "id"), hf_cli_text(broken, "why", "?"));
+    }
+}
+
+/* Prints what is to be done ("planned") or was done. repairs may be NULL when
+ * the plan was printed before the question. */
+static int print_repairs(struct hf_cli *cli, const char *what, uint64_t objects,
+                         const json_t *repairs, const char *archive)
+{
+    const json_t *repair;
+    size_t i;
+
+    if (cli->output == HF_CLI_JSON)
+        return hf_cli_end_json(
+            cli, json_pack("{s:s, s:I, s:O, s:s}", "result", what, "objects", (json_int_t)objects,
+                           "repairs", repairs, "archive", archive));
+    json_array_foreach(repairs, i, repair)
+    {
+        tell_job(cli, repair);
+    }
+    if (strcmp(what, "planned") == 0 && json_array_size(repairs) == 0)
+        hf_cli_print(cli->out, "nothing to repair: every file is there\n");
+    if (strcmp(what, "planned") != 0)
+        hf_cli_print(cli->out, "%s: %" PRIu64 " object(s)\n", what, objects);
+    if (archive[0] != '\0')
+        hf_cli_print(cli->out, "archive: %s\n", archive);
+    return 0;
+}
+
+/* ---------------------------------------------------------------------------- Holdfast */
+
+/* Finds the checkpoints of one job that cannot be restored, and the newest that
+ * can ("keep"; checkpoints come in ascending order). One without a pointer is
+ * stored in Holdfast itself, and whole. A storage that does not answer is an
+ * error, not a broken checkpoint. HF_CONFLICT: no checkpoint is whole; the job
+ * is left alone. */
+static enum hf_status plan_daemon_job(struct hf_ha_place *place, const char *job,
+                                      const json_t *checkpoints, json_t *repairs,
+                                      struct hf_error *err)
+{
+    json_auto_t *repair = json_pack("{s:s, s:i, s:[]}", "job", job, "keep", 0, "broken");
+    json_t *broken = json_object_get(repair, "broken");
+    const json_t *entry;
+    size_t i;
+    enum hf_status status = HF_OK;
+
+    json_array_foreach(checkpoints, i, entry)
+    {
+        const char *pointer = hf_cli_text(entry, "pointer", NULL);
+        struct hf_error why = {0};
+        if (status != HF_OK || !json_is_null(json_object_get(entry, "quarantined")))
+            continue;
+        enum hf_status seen =
+            pointer != NULL ? hf_checkpoint_is_whole(&place->sources->orphans.places, pointer, &why)
+                            : HF_OK;
+        if (seen == HF_OK)
+            json_object_set(repair, "keep", json_object_get(entry, "id"));
+        else if (seen == HF_NOT_FOUND || seen == HF_CORRUPT)
+            json_array_append_new(broken, json_pack("{s:O, s:s}", "id",
+                                                    json_object_get(entry, "id"), "why", why.text));
+        else
+            status = hf_error_set(err, seen, "job %s: %.1000s", job, why.text);
+    }
+    if (status == HF_OK && json_array_size(broken) > 0) {
+        if (hf_json_int(repair, "keep") == 0)
+            status = hf_error_set(err, HF_CONFLICT, "job %s has no checkpoint that is whole: %s",
+                                  job, hf_cli_text(json_array_get(broken, 0), "why", "?"));
+        else
+            json_array_append(repairs, repair);
+    }
+    return status;
+}
+
+/* All jobs of the cluster. Reads the _metadata of every checkpoint, and looks
+ * for each file that it names. */
+static enum hf_status plan_daemon(struct hf_cli *cli, struct hf_ha_place *place, json_t *repairs,
+                                  struct hf_error *err)
+{
+    json_auto_t *jobs = NULL;
+    const json_t *job;
+    size_t i;
+
+    enum hf_status status = hf_cli_get_at(cli, &jobs, err, "%s/jobs", place->path);
+    json_array_foreach(json_object_get(jobs, "jobs"), i, job)
+    {
+        json_auto_t *answer = NULL;
+        const char *id = hf_cli_text(job, "id", "");
+        if (status != HF_OK)
+            break;
+        status = hf_cli_get_at(cli, &answer, err, "%s/jobs/%s/checkpoints", place->path, id);
+        if (status == HF_OK)
+            status =
+                plan_daemon_job(place, id, json_object_get(answer, "checkpoints"), repairs, err);
+    }
+    return status;
+}
+
+/* Quarantines one checkpoint, with the reason that `holdfast checkpoints list`
+ * shows. */
+static enum hf_status checkpoint_quarantine(struct hf_probe *probe, const char *job,
+                                            const json_t *broken, uint64_t *objects,
+                                            struct hf_error *err)
+{
+    char path[128];
+    char reason[256];
+
+    snprintf(path, sizeof path, "/jobs/%s/checkpoints/%" JSON_INTEGER_FORMAT "/quarantine", job,
+             hf_json_int(broken, "id"));
+    snprintf(reason, sizeof reason, "%.250s", hf_cli_text(broken, "why", "?"));
+    enum hf_status status =
+        hf_probe_send(probe, "POST", path, json_pack("{s:s}", "reason", reason), err);
+    *objects += status == HF_OK;
+    return status;
+}
+
+/* Leads the cluster meanwhile (cli/common/synthetic_client.h), so that no JobManager recovers
+ * from a list that is half repaired. */
+static enum hf_status run_daemon(struct hf_cli *cli, struct hf_ha_place *place,
+                                 const json_t *repairs, uint64_t *objects, struct hf_error *err)
+{
+    struct hf_probe *probe;
+    const json_t *repair;
+    const json_t *broken;
+    size_t i;
+    size_t j;
+    enum hf_status status = hf_probe_open(&probe, cli, place->path, "holdfast repair", err);
+
+    if (status != HF_OK)
+        return status;
+    json_array_foreach(repairs, i, repair)
+    {
+        json_array_foreach(json_object_get(repair, "broken"), j, broken)
+        {
+            if (status == HF_OK)
+                status = checkpoint_quarantine(probe, hf_cli_text(repair, "job", ""), broken,
+                                               objects, err);
+        }
+    }
+    return hf_probe_leave(probe, status, err);
+}
+
+/* ----------------------------------------------------------------------------- all places */
+
+static enum hf_status repair_plan(struct command *c, struct hf_error *err)
+{
+    if (c->place.kind == HF_HA_HOLDFAST) {
+        enum hf_status rests = hf_ha_daemon_rests(c->cli, c->place.path, NULL, err);
+        c->repair.repairs = json_array();
+        return rests == HF_OK ? plan_daemon(c->cli, &c->place, c->repair.repairs, err) : rests;
+    }
+    enum hf_status status = hf_ha_place_look(c->cli, &c->place, &c->evidence, err);
+    if (status == HF_OK && c->evidence == NULL)
+        status =
+            hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'", c->place.cluster);
+    return status == HF_OK ? hf_repair_plan(&c->repair, c->evidence, err) : status;
+}
+
+/* Each pointer is removed in the version that was looked at: when the cluster has started since,
+ * nothing goes. */
+static enum hf_status repair_carry_out(struct command *c, struct hf_error *err)
+{
+    if (c->place.kind == HF_HA_HOLDFAST)
+        return run_daemon(c->cli, &c->place, c->repair.repairs, &c->repair.cleanup.objects, err);
+    enum hf_status status = hf_orphans_store_open(&c->place.sources->orphans, err);
+    return status == HF_OK ? hf_repair_run(&c->repair, c->evidence, err) : status;
+}
+
+/* With -o json there is one answer: the plan when nothing is changed, else what was done. */
+static int repair_run(struct command *c)
+{
+    struct hf_cli *cli = c->cli;
+    struct hf_error err = {0};
+    bool shows = cli->output != HF_CLI_JSON;
+    int code = 0;
+
+    if (repair_plan(c, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    const json_t *repairs = c->repair.repairs;
+    bool changes = json_array_size(repairs) > 0 && hf_cli_option(cli, "dry-run") == NULL;
+    if (shows || !changes)
+        code = print_repairs(cli, "planned", 0, repairs, "");
+    if (!changes)
+        return code;
+    if (!hf_cli_confirm(cli, "Change the HA metadata like this?"))
+        return hf_status_exit(HF_INVALID);
+    if (repair_carry_out(c, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    return print_repairs(cli, "repaired", c->repair.cleanup.objects, shows ? NULL : repairs,
+                         c->repair.cleanup.archive.path);
+}
+
+/* The cluster has to rest again: a JobManager reads its pointers at its start
+ * only, so one that runs would not see those that come back. */
+static int repair_undo(struct command *c, const char *archive)
+{
+    struct hf_cli *cli = c->cli;
+    struct hf_error err = {0};
+    bool dry = hf_cli_option(cli, "dry-run") != NULL;
+
+    if (hf_ha_place_look(cli, &c->place, &c->evidence, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (!dry && !hf_cli_confirm(cli, "Bring the pointers back?"))
+        return hf_status_exit(HF_INVALID);
+    c->repair.cleanup.look_only = dry;
+    enum hf_status status = hf_orphans_store_open(&c->place.sources->orphans, &err);
+    if (status == HF_OK)
+        status = hf_repair_undo(&c->repair, archive, &err);
+    if (status != HF_OK)
+        return hf_cli_fail(&err);
+    return print_repairs(cli, dry ? "would restore" : "restored", c->repair.cleanup.objects,
+                         cli->output == HF_CLI_JSON ? c->repair.repairs : NULL, "");
+}
+
+/* Connects, and lends the repair the connections of the place. */
+static enum hf_status command_open(struct command *c, struct hf_error *err)
+{
+    enum hf_status status = hf_ha_place_open(c->cli, "in", &c->place, err);
+
+    if (status != HF_OK)
+        return status;
+    struct hf_orphans *o = &c->place.sources->orphans;
+    c->repair.cleanup.store = &o->store;
+    c->repair.cleanup.places = &o->places;
+    c->repair.cleanup.kube = c->place.kind == HF_HA_KUBERNETES ? o->kube : NULL;
+    c->repair.cleanup.zookeeper = c->place.kind == HF_HA_ZOOKEEPER ? o->zk : NULL;
+    return HF_OK;
+}
+
+int hf_cmd_repair(struct hf_cli *cli)
+{
+    struct command c = {.cli = cli};
+    struct hf_error err = {0};
+    char archive[HF_GC_FILES_PATH_MAX];
+    bool undo = hf_cli_option(cli, "undo") != NULL;
+
+    enum hf_status status = hf_cli_option(cli, "dry-run") != NULL && !undo
+                                ? HF_OK
+                                : hf_ha_files_refuse(cli, "repair without --dry-run", &err);
+    if (status == HF_OK)
+        status = command_open(&c, &err);
+    if (status == HF_OK && undo != (cli->arg_count == 1))
+        status = hf_error_set(&err, HF_INVALID, "repair ARCHIVE --undo, or repair");
+    if (status == HF_OK && undo && c.place.kind == HF_HA_HOLDFAST)
+        status = hf_error_set(
+            &err, HF_INVALID,
+            "what Holdfast has put into quarantine is kept there, and not undone: if the "
+            "files are back, start the job from that checkpoint, whose folder `holdfast "
+            "checkpoints` shows");
+    if (status == HF_OK && undo)
+        status = hf_ha_archive_path(cli->args[0], archive, &err);
+    int code = status != HF_OK ? hf_cli_fail(&err)
+               : undo          ? repair_undo(&c, archive)
+                               : repair_run(&c);
+    hf_repair_release(&c.repair);
+    hf_ha_place_close(&c.place);
+    return code;
+}

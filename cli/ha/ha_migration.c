@@ -1,0 +1,209 @@
+/* Finds the cluster that `export`, `import` and `repair` are about, and makes
+ * sure that it rests.
+ *
+ *   hf_ha_place_open   options -> settings -> clients that are connected
+ *   hf_ha_place_look   observes once; gc/orphans/verdict.h judges; with --wait again,
+ *                      until it rests or 10 minutes have passed
+ *
+ * "Rests" is weaker than "is left over" (`orphans clean`): the user has named
+ * the cluster, so neither its age nor its owner matters. What matters is that
+ * no JobManager runs, and that none could run unseen. */
+#include "cli/ha/ha_migration.h"
+
+#include "cli/checkpoints/gc.h"
+#include "cli/common/settings.h"
+#include "gc/orphans/verdict.h"
+
+#include <string.h>
+#include <time.h>
+
+/* Half of HF_GC_FILES_PATH_MAX is the limit, so that names of files in the
+ * archive fit behind it. */
+enum hf_status hf_ha_archive_path(const char *argument, char out[HF_GC_FILES_PATH_MAX],
+                                  struct hf_error *err)
+{
+    if (!hf_cli_absolute(argument, out, HF_GC_FILES_PATH_MAX / 2))
+        return hf_error_set(err, HF_INVALID, "%.200s…: the path is too long", argument);
+    out[hf_path_size(out, 1)] = '\0';
+    return HF_OK;
+}
+
+const char *const hf_ha_kinds[HF_HA_KIND_COUNT] = {"holdfast", "kubernetes", "zookeeper"};
+
+/* Adds an option behind those that were typed, so that it counts in their place. */
+static void option_add(struct hf_cli *cli, const char *name, const char *value)
+{
+    if (cli->option_count < HF_CLI_OPTIONS_MAX)
+        cli->options[cli->option_count++] = (struct hf_cli_option){name, value};
+}
+
+/* "HOSTS/ROOT" becomes --zookeeper and --zookeeper-root, and a context --context. */
+static enum hf_status take_where(struct hf_cli *cli, struct hf_ha_place *p, const char *where,
+                                 struct hf_error *err)
+{
+    char *root;
+
+    if (where[0] == '\0' || p->kind == HF_HA_HOLDFAST || strlen(where) + 2 > sizeof p->where)
+        return hf_error_set(err, HF_INVALID,
+                            "'%.200s': there are zookeeper:HOST:PORT,… and kubernetes:CONTEXT; "
+                            "--endpoint says where Holdfast is",
+                            where);
+    snprintf(p->where, sizeof p->where, "%s", where);
+    if (p->kind == HF_HA_KUBERNETES) {
+        option_add(cli, "context", p->where);
+        return HF_OK;
+    }
+    root = strchr(p->where, '/');
+    if (root != NULL) { /* moved by one, so that the hosts end before it */
+        memmove(root + 1, root, strlen(root) + 1);
+        *root++ = '\0';
+        option_add(cli, "zookeeper-root", root);
+    }
+    option_add(cli, "zookeeper", p->where);
+    return HF_OK;
+}
+
+static enum hf_status take_kind(struct hf_cli *cli, const char *option, struct hf_ha_place *p,
+                                struct hf_error *err)
+{
+    const char *name = hf_cli_option(cli, option);
+    size_t size = name != NULL ? strcspn(name, ":") : 0;
+
+    for (size_t i = 0; name != NULL && i < HF_HA_KIND_COUNT; i++) {
+        if (strlen(hf_ha_kinds[i]) == size && strncasecmp(name, hf_ha_kinds[i], size) == 0) {
+            p->kind = (enum hf_ha_kind)i;
+            return name[size] == ':' ? take_where(cli, p, name + size + 1, err) : HF_OK;
+        }
+    }
+    return hf_error_set(err, HF_INVALID, "--%s is holdfast, kubernetes or zookeeper%s%s", option,
+                        name != NULL ? ", not " : "", name != NULL ? name : "");
+}
+
+/* ZooKeeper has no list of processes. With --kubeconfig beside it, Kubernetes
+ * is asked for the cluster's owner; without, the lack of a session has to be
+ * enough (`standalone`). */
+enum hf_status hf_ha_place_open(struct hf_cli *cli, const char *option, struct hf_ha_place *p,
+                                struct hf_error *err)
+{
+    *p = (struct hf_ha_place){.cluster = hf_cli_option(cli, "cluster-id")};
+    enum hf_status status = take_kind(cli, option, p, err);
+    if (status != HF_OK)
+        return status;
+    if (p->cluster == NULL || p->cluster[strspn(p->cluster, "/")] == '\0')
+        return hf_error_set(err, HF_INVALID, "say --cluster-id");
+    /* Flink's default is "/default". The slash is no part of the id in paths of
+     * the daemon and in names of ConfigMaps. */
+    p->cluster += strspn(p->cluster, "/");
+    if (p->kind == HF_HA_ZOOKEEPER && hf_cli_option(cli, "zookeeper") == NULL)
+        return hf_error_set(err, HF_INVALID, "say --zookeeper HOSTS");
+    if (p->kind == HF_HA_HOLDFAST &&
+        (strchr(p->cluster, '/') != NULL ||
+         !hf_cli_cluster_path(cli, p->cluster, p->path, sizeof p->path)))
+        return hf_error_set(err, HF_INVALID, "'%.200s' is not a cluster-id", p->cluster);
+    status = hf_ha_sources_new(cli, &p->sources, err);
+    if (status != HF_OK)
+        return status;
+    struct hf_orphans_settings *s = &p->sources->settings;
+    s->kubernetes = p->kind == HF_HA_KUBERNETES ||
+                    (p->kind == HF_HA_ZOOKEEPER && hf_cli_option(cli, "kubeconfig") != NULL);
+    s->namespace_ = cli->namespace_;
+    s->of_context = p->kind == HF_HA_KUBERNETES && !cli->namespace_is_given && s->file_count == 0;
+    if (p->kind != HF_HA_ZOOKEEPER)
+        s->zookeeper = NULL;
+    s->standalone = !s->kubernetes;
+    s->cluster = p->cluster;
+    s->storage = hf_cli_option(cli, "storage-dir");
+    s->reads_all = true;
+    return hf_orphans_open(&p->sources->orphans, s, err);
+}
+
+void hf_ha_place_close(struct hf_ha_place *p)
+{
+    hf_ha_sources_close(p->sources);
+    p->sources = NULL;
+}
+
+/* Whether a reason could hide a running JobManager: something could not be seen
+ * or understood, or processes are on their way out. Other reasons, such as
+ * "seen once" or "young", protect a cluster that nobody named, and do not count
+ * here. */
+static bool reason_forbids(enum hf_verdict_code code)
+{
+    switch (code) {
+    case HF_VERDICT_FOR_FAILED:
+    case HF_VERDICT_FOR_INCOMPLETE:
+    case HF_VERDICT_FOR_NOT_UNDERSTOOD:
+    case HF_VERDICT_FOR_BEING_DELETED:
+    case HF_VERDICT_FOR_POD_LOST:
+    case HF_VERDICT_FOR_TASK_MANAGERS:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* Judges one observation. HF_CONFLICT: a JobManager runs, is starting, or may
+ * be hidden; err has the first such reason. The time by which clocks may differ
+ * (--skew) lengthens each lease: too short a time would take a living
+ * JobManager for dead. */
+static enum hf_status cluster_rests(const struct hf_cli *cli, const struct hf_evidence *evidence,
+                                    struct hf_error *err)
+{
+    struct hf_verdict_settings settings = {0};
+    struct hf_verdict verdict;
+
+    if (hf_cli_time(cli, "skew", "5s", &settings.skew_ms, err) != HF_OK)
+        return err->status;
+    enum hf_status status = hf_verdict_of(evidence, NULL, &settings, &verdict);
+    if (status != HF_OK)
+        return hf_error_set(err, status, "no memory for a verdict");
+    bool busy = verdict.living || verdict.kind == HF_VERDICT_LIVE ||
+                verdict.kind == HF_VERDICT_STARTING || verdict.kind == HF_VERDICT_ZOMBIE_PAIR;
+    const char *why = verdict.reason_count > 0 ? verdict.reasons[0].text : "";
+    for (size_t i = 0; !busy && i < verdict.reason_count; i++) {
+        if (reason_forbids(verdict.reasons[i].code)) {
+            busy = true;
+            why = verdict.reasons[i].text;
+        }
+    }
+    if (busy)
+        status = hf_error_set(err, HF_CONFLICT, "the cluster is not known to rest (%s): %.400s",
+                              hf_verdict_name(verdict.kind), why);
+    hf_verdict_free(&verdict);
+    return status;
+}
+
+/* *out NULL with HF_OK: there is no HA metadata of the cluster, so nothing runs
+ * on it. */
+static enum hf_status look_once(const struct hf_cli *cli, struct hf_ha_place *p,
+                                const struct hf_evidence **out, struct hf_error *err)
+{
+    struct hf_orphans *seen = &p->sources->orphans;
+    enum hf_status status = hf_orphans_observe(seen, err);
+
+    *out = NULL;
+    if (status != HF_OK)
+        return status;
+    *out = hf_observation_find(
+        &seen->found, p->kind == HF_HA_ZOOKEEPER ? "" : seen->settings.namespace_, p->cluster);
+    return *out != NULL ? cluster_rests(cli, *out, err) : HF_OK;
+}
+
+/* Prints the reason once when it begins to wait. */
+enum hf_status hf_ha_place_look(struct hf_cli *cli, struct hf_ha_place *p,
+                                const struct hf_evidence **out_evidence, struct hf_error *err)
+{
+    uint64_t end = hf_clock_wall_ms() + HF_HA_WAIT_MAX_MS;
+    enum hf_status status = look_once(cli, p, out_evidence, err);
+    bool told = false;
+
+    while (status == HF_CONFLICT && hf_cli_option(cli, "wait") != NULL &&
+           hf_clock_wall_ms() < end) {
+        if (!told)
+            hf_cli_print(stderr, "holdfast: %s; looks again\n", err->text);
+        told = true;
+        nanosleep(&(struct timespec){0, HF_HA_WAIT_STEP_MS * 1000000L}, NULL);
+        status = look_once(cli, p, out_evidence, err);
+    }
+    return status;
+}

@@ -1,0 +1,60 @@
+/* cli/ha/ha_migration.h: where `export`, `import` and `repair` find a cluster's HA
+ * state, and whether the cluster rests. All three are for clusters without a
+ * running JobManager: one that runs would write its own state in between. */
+#ifndef HF_CLI_HA_HA_MIGRATION_H
+#define HF_CLI_HA_HA_MIGRATION_H
+
+#include "cli/common/ha_sources.h"
+#include "maintenance/migrate/import.h"
+
+/* --wait: the lease or session of a killed JobManager has to run out. It is
+ * looked for every 0.5 s, for 10 minutes at most. */
+enum { HF_HA_WAIT_STEP_MS = 500, HF_HA_WAIT_MAX_MS = 10 * 60 * 1000 };
+
+/* The values of --from, --to and --in, which archives have too. */
+extern const char *const hf_ha_kinds[HF_HA_KIND_COUNT];
+
+/* One cluster in one store of HA state. */
+struct hf_ha_place {
+    enum hf_ha_kind kind;
+    /* --cluster-id, without the slashes that Flink's default ("/default")
+     * begins with. */
+    const char *cluster;
+    /* HF_HA_HOLDFAST: "/v1/clusters/<ns>/<cluster>". */
+    char path[HF_CLI_PATH_MAX];
+    /* The part behind the colon in "zookeeper:HOSTS/ROOT" or "kubernetes:CONTEXT". */
+    char where[HF_CONFIG_TEXT_MAX];
+    /* Clients for Kubernetes or ZooKeeper, and places to read files from. For
+     * HF_HA_HOLDFAST only the places are open. */
+    struct hf_ha_sources *sources;
+};
+
+/* Takes the kind of store from `option` ("from", "to" or "in") and the cluster
+ * from --cluster-id, and connects. Hosts or a context behind the kind count as
+ * further options, which borrow from the place. Close the place in any case.
+ * HF_INVALID: an option is missing or wrong. */
+HF_MUST_USE enum hf_status hf_ha_place_open(struct hf_cli *cli, const char *option,
+                                            struct hf_ha_place *place, struct hf_error *err);
+void hf_ha_place_close(struct hf_ha_place *place);
+
+/* Looks at a cluster on Kubernetes or ZooKeeper; with --wait again and again
+ * while it seems to run. HF_OK: the cluster rests, or *out_evidence is NULL and
+ * no HA metadata of it is there. HF_CONFLICT: it runs, is about to, or that
+ * cannot be told. The evidence belongs to the place, until the next look or its
+ * end. */
+HF_MUST_USE enum hf_status hf_ha_place_look(struct hf_cli *cli, struct hf_ha_place *place,
+                                            const struct hf_evidence **out_evidence,
+                                            struct hf_error *err);
+
+/* The same of a cluster in Holdfast. HF_CONFLICT: it has a leader, or a
+ * JobManager waits to lead it. HF_NOT_FOUND: no such cluster. *out_cluster is what the daemon says
+ * of it, the caller's; or out_cluster is NULL. */
+HF_MUST_USE enum hf_status hf_ha_daemon_rests(struct hf_cli *cli, const char *path,
+                                              json_t **out_cluster, struct hf_error *err);
+
+/* The name of an archive, as typed, as an absolute path. HF_INVALID: it is too
+ * long, or the working folder has no path. */
+HF_MUST_USE enum hf_status hf_ha_archive_path(const char *argument, char out[HF_GC_FILES_PATH_MAX],
+                                              struct hf_error *err);
+
+#endif

@@ -1,0 +1,149 @@
+/* The order is that of gc/sweep/sibling_jobs.c: each job's own checkpoints first, then those of all jobs in
+ * the folder. It may take minutes, and the last task may run hours after the marks, which then
+ * still are right: what no checkpoint names is never named again.
+ *
+ * Pins are looked for only where the pass has seen a folder .holdfast. A task whose checkpoint
+ * turns out to be pinned is marked anew, with that one as a checkpoint that stays. */
+#include "daemon/gc/collect_pass.h"
+
+#include "base/memory.h"
+#include "daemon/gc/collect_zookeeper.h"
+#include "loop/clock.h"
+
+#include <string.h>
+
+static void pass_run(struct hf_job *job);
+
+void hf_collect_pass_init(struct hf_collect_pass *pass)
+{
+    *pass = (struct hf_collect_pass){.job.run = pass_run};
+    STAILQ_INIT(&pass->tasks);
+}
+
+/* ---------------------------------------------------------------------------- on the worker */
+
+/* Whether two jobs' folders lie in one. */
+static bool are_beside(const char *a, const char *b)
+{
+    size_t size_a = (size_t)(strrchr(a, '/') - a);
+    size_t size_b = (size_t)(strrchr(b, '/') - b);
+
+    return size_a == size_b && memcmp(a, b, size_a) == 0;
+}
+
+static void task_give_up(struct hf_collect_task *task, enum hf_status status,
+                         const struct hf_error *err)
+{
+    hf_gc_plan_free(task->plan);
+    task->plan = NULL;
+    task->status = status;
+    task->err = *err;
+}
+
+static void task_put_off(struct hf_collect_task *task)
+{
+    hf_gc_plan_free(task->plan);
+    task->plan = NULL;
+    task->is_put_off = true;
+}
+
+/* Marks what the jobs beside each other name, in all plans of `only`: all tasks, or those that
+ * were marked anew. */
+static bool mark_beside(struct hf_collect_pass *pass, bool only_anew)
+{
+    hf_auto_free struct hf_gc_plan **plans = hf_calloc(pass->count, sizeof *plans);
+    const struct hf_collect_task *first = NULL;
+    struct hf_collect_task *task;
+    char storage[HF_COLLECT_STORAGE_SIZE];
+    struct hf_gc_beside beside = {.recall = pass->recall, .plans = plans, .storage = storage};
+    struct hf_error err = {0};
+    enum hf_status status = HF_OK;
+
+    if (plans == NULL)
+        status = hf_error_set(&err, HF_NO_MEMORY, "no memory");
+    STAILQ_FOREACH(task, &pass->tasks, next) {
+        if (plans == NULL || task->plan == NULL || (only_anew && !task->is_anew))
+            continue;
+        if (first == NULL)
+            first = task;
+        else if (!are_beside(first->path, task->path)) {
+            task_put_off(task);
+            continue;
+        }
+        plans[beside.count++] = task->plan;
+    }
+    if (first != NULL) {
+        hf_collect_storage(first->root, storage);
+        beside.files = hf_collect_task_files(first);
+        beside.root = first->path;
+        beside.now_ms = first->settings.now_ms;
+        beside.go_on = hf_collect_task_goes_on;
+        beside.arg = STAILQ_FIRST(&pass->tasks);
+        status = hf_gc_beside_mark(&beside, &err);
+        if (status != HF_OK && err.status == HF_OK)
+            hf_error_set(&err, status, "no memory for the jobs in the folder of %.300s",
+                         first->root);
+    }
+    STAILQ_FOREACH(task, &pass->tasks, next) {
+        if (task->plan == NULL || (only_anew && !task->is_anew))
+            continue;
+        if (status != HF_OK)
+            task_give_up(task, status, &err);
+        else if (task->unreadable.text[0] == '\0')
+            task->unreadable = beside.unreadable;
+    }
+    return beside.has_store;
+}
+
+/* Marks each job's own checkpoints, as far as there is room for the names. One connection to a
+ * bucket is open at a time, so jobs on another storage wait for a pass of their own. */
+static void mark_own(struct hf_collect_pass *pass)
+{
+    char storage[HF_COLLECT_STORAGE_SIZE] = "";
+    char other[HF_COLLECT_STORAGE_SIZE];
+    size_t names = 0;
+    struct hf_collect_task *task;
+
+    /* All first: Flink deletes the files of retained checkpoints while others are marked. */
+    STAILQ_FOREACH(task, &pass->tasks, next) {
+        if (task->status == HF_OK && task->is_on_door)
+            hf_door_task_find(task);
+    }
+    STAILQ_FOREACH(task, &pass->tasks, next) {
+        if (task->status != HF_OK || task->root == NULL)
+            continue;
+        hf_collect_storage(task->root, other);
+        if (storage[0] == '\0')
+            memcpy(storage, other, sizeof storage);
+        if (names > HF_COLLECT_NAMES_MAX || strcmp(storage, other) != 0) {
+            task_put_off(task);
+            continue;
+        }
+        hf_collect_task_mark(task, pass->recall);
+        if (task->plan != NULL)
+            names += hf_gc_plan_size(task->plan) +
+                     (task->found.inside.size + task->found.owned.size) / 32;
+    }
+}
+
+static void pass_run(struct hf_job *job)
+{
+    struct hf_collect_pass *pass = HF_CONTAINER_OF(job, struct hf_collect_pass, job);
+    struct hf_collect_task *task;
+    bool is_anew = false;
+
+    mark_own(pass);
+    if (!mark_beside(pass, false))
+        return;
+    STAILQ_FOREACH(task, &pass->tasks, next) {
+        if (task->plan == NULL || task->what != HF_COLLECT_DISCARDS ||
+            !hf_collect_task_heed_pins(task))
+            continue;
+        if (task->status == HF_OK && task->discard_count > 0)
+            hf_collect_task_mark(task, pass->recall);
+        task->is_anew = task->plan != NULL;
+        is_anew = is_anew || task->is_anew;
+    }
+    if (is_anew)
+        mark_beside(pass, true);
+}

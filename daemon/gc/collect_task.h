@@ -1,0 +1,184 @@
+/* daemon/gc/collect_task.h: one piece of garbage collection on a worker thread: finishes the
+ * recorded deletions of a job, or judges or sweeps its checkpoint folder, by the code of
+ * maintenance/.
+ *
+ * The loop fills a task in (daemon/gc/collect_facts.h), hands it to the worker, and reads the
+ * results when it comes back. In between the worker sees the task and the storage, nothing of
+ * the daemon. The two threads share three atomics: one to stop it, two to show its progress.
+ *
+ *   loop     hf_collect_task_new, hf_collect_task_fill: which checkpoints are retained, which go
+ *   worker   hf_collect_task_mark, for many tasks in one pass (daemon/gc/collect_pass.h): what the
+ *            checkpoints name
+ *   worker   `job`: judges the files, writes the plan down, deletes
+ *   loop     strikes finished deletions off the state, hf_collect_task_free
+ *
+ * The second and third step may lie hours apart, while other tasks have their turn.
+ */
+#ifndef HF_DAEMON_GC_COLLECT_TASK_H
+#define HF_DAEMON_GC_COLLECT_TASK_H
+
+#include "base/config.h"
+#include "gc/sweep/sweep.h"
+#include "loop/worker.h"
+#include "store/borrowed.h"
+
+#include <stdatomic.h>
+
+/* What a task does. The collector counts runs by these numbers. */
+enum hf_collect_what {
+    HF_COLLECT_DISCARDS, /* deletes what recorded deletions name */
+    HF_COLLECT_PLAN,     /* judges the folder and counts; changes nothing */
+    HF_COLLECT_SWEEP,    /* judges the folder and deletes, or moves to the trash */
+};
+
+/* Files named by checkpoints that a task holds in memory at a time, some 32 bytes each. A job
+ * whose checkpoints name more is not collected by the daemon; `holdfast gc` can hold 64
+ * million. */
+enum { HF_COLLECT_NAMES_MAX = 4 * 1024 * 1024 };
+
+/* A checkpoint, a folder or a file that a task has to know of. What a field means in which list,
+ * struct hf_collect_task says. */
+struct hf_collect_place {
+    char *uri;     /* "" for a checkpoint without files, whose state is in the store */
+    char *cluster; /* path of another cluster that has it; "": the task's own */
+    uint64_t id;   /* of the checkpoint */
+    /* When it was triggered, by the JobManager's clock: younger files may belong to a later one. */
+    uint64_t started_ms;
+    uint64_t size;
+    bool quarantined; /* recovery leaves it out, but its files stay for a person to look at */
+    char job[HF_JOB_ID_SIZE];
+    bool is_gone;
+};
+
+struct hf_collect_places {
+    struct hf_collect_place *at;
+    size_t count;
+};
+
+/* What a task has done, and what it has found. */
+struct hf_collect_result {
+    /* Files were moved to the trash, not deleted. Sweeps do that, in a bucket only with
+     * gc.state-dir: without the plan, which is kept there, nobody could bring them back. */
+    bool trash;
+    char plan_id[40]; /* for `holdfast gc undo`; "" when no plan was kept */
+    uint64_t files;   /* deleted or moved */
+    uint64_t bytes;   /* of those files */
+    uint64_t to_go;   /* files that the plan names for deletion */
+    uint64_t to_go_bytes;
+    uint64_t kept;
+    uint64_t uncertain; /* files that stay because it is not certain what they are */
+    /* Files that only discarded checkpoints share, and that are too young to go. While there is
+     * one, no discard of the task is carried out. */
+    uint64_t waiting;
+    uint64_t reasons[HF_GC_REASON_COUNT]; /* files by the reason of their verdict */
+};
+
+/* Filled by the loop before hf_worker_submit, out fields written by the worker. No field but
+ * the atomics may be touched by the loop while the worker has the task. */
+struct hf_collect_task {
+    struct hf_job job; /* `run` is set by hf_collect_task_new, `done` by the caller */
+    enum hf_collect_what what;
+    const struct hf_config *config;
+    const char *state_dir; /* folder for plans and audits of buckets; borrowed */
+    /* The connection to a bucket, NULL in it: none is open. It is the collector's and goes from
+     * task to task, since opening one may mean fetching credentials. The worker replaces it when
+     * the root is in another bucket. */
+    struct hf_gc_files **bucket;
+    char cluster[HF_PATH_MAX]; /* "/clusters/<ns>/<cluster>" */
+    char id[HF_JOB_ID_SIZE];
+    char *root; /* URI of the job's folder, "s3://bucket/checkpoints/<job>"; NULL: nothing to do */
+    /* State and ages of the job, from the loop. The worker sets now_ms and what it finds out by
+     * reading, and these values then hold for the judgement too. */
+    struct hf_gc_settings settings;
+    /* Of a job on door.listen: the worker reads these files first, and fills `root`, `listed` and
+     * `others` by them (daemon/gc/collect_zookeeper.h). */
+    bool is_on_door;
+    struct hf_collect_places handles;
+    /* Checkpoints that the job retains: whatever their _metadata names stays. */
+    struct hf_collect_places listed;
+    /* Folders of other jobs that were started from one of this job's checkpoints and may go on
+     * using its files (Flink's claim mode CLAIM). What their own checkpoints name stays, too.
+     * is_gone, out: the folder does not exist, so the borrowing can be struck off. */
+    struct hf_collect_places borrowers;
+    /* Folders of jobs with the same id in other clusters. Ids of applications follow from the
+     * cluster-id, and clusters may share a checkpoint folder, so the two jobs may share one folder.
+     * `id`: of a checkpoint that is retained there; 0: the job writes there. */
+    struct hf_collect_places others;
+    char shared_with
+        [2 * HF_NAME_MAX +
+         2]; /* another cluster that uses the same folder; meant for the log, not for all readers */
+    /* Ids of checkpoints whose deletion is recorded and due. After the run: those whose files
+     * are gone, so that the records can be struck off; none after a failure. */
+    uint64_t *discards;
+    size_t discard_count;
+    size_t discards_given; /* how many there were before the run */
+    /* Between the two steps on the worker; the plan is NULL when there is nothing to judge. */
+    struct hf_gc_plan *plan;
+    struct hf_gc_found found; /* files of the discards, where the storage need not be listed */
+    char **borrower_paths;
+    size_t borrower_path_count;
+    char *path;                 /* of the root, on its storage */
+    struct hf_error unreadable; /* a checkpoint that keeps everything; "": none */
+    bool is_gone;               /* the job's folder does not exist */
+    uint64_t marked_at;         /* monotonic */
+    uint64_t marks_ms;          /* the task's part of the time that the marks took */
+    /* For the collector. */
+    STAILQ_ENTRY(hf_collect_task) next;
+    bool is_asked;   /* by a person */
+    bool is_put_off; /* left for a later pass, as it was */
+    bool is_anew;    /* the pass has marked it twice */
+    /* Shared by the threads. `stop` ends the run before the next file, with HF_CANCELED;
+     * `planned` and `done` count files, for GET /v1/gc. */
+    atomic_bool stop;
+    _Atomic uint64_t planned;
+    _Atomic uint64_t done;
+    /* Results. The loop may set a status as well: then the task is not run. HF_CORRUPT: a
+     * checkpoint could not be read, so nothing was deleted. HF_CONFLICT: another cluster uses the
+     * folder or the checkpoint, or checkpoints came and went too fast. HF_CANCELED: it was told to
+     * stop, and what was deleted by then is counted below. */
+    enum hf_status status;
+    struct hf_error err;
+    struct hf_collect_result result;
+};
+
+STAILQ_HEAD(hf_collect_tasks, hf_collect_task);
+
+/* Zeroed, with `job.run` set. NULL: no memory. */
+struct hf_collect_task *hf_collect_task_new(void);
+void hf_collect_task_free(struct hf_collect_task *task);    /* NULL is fine */
+void hf_collect_tasks_free(struct hf_collect_tasks *tasks); /* all of them, but not the list */
+/* Adds a place, with copies of the texts; the caller sets what else there is to say. NULL: no
+ * memory, and the task has to be freed. */
+struct hf_collect_place *hf_collect_add(struct hf_collect_places *places, const char *cluster,
+                                        struct hf_bytes uri, uint64_t id, uint64_t started_ms);
+/* Adds to what is retained; in ascending order of ids. False: no memory, as in the next two. */
+bool hf_collect_task_list(struct hf_collect_task *task, const struct hf_checkpoint_info *info);
+bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id);
+/* Sets the job's folder, in the place of the one before. */
+bool hf_collect_task_root(struct hf_collect_task *task, struct hf_bytes root);
+
+/* Tells storages apart: the bucket of a URI, or "file". The first two letters name the protocol,
+ * since s3: and s3a: are one. */
+enum { HF_COLLECT_STORAGE_SIZE = 320 };
+void hf_collect_storage(const char *root, char out[HF_COLLECT_STORAGE_SIZE]);
+
+/* On the worker: reads the job's own checkpoints. task->status and task->plan have the
+ * outcome; recall: see struct hf_gc_beside. */
+void hf_collect_task_mark(struct hf_collect_task *task, struct hf_gc_recall *recall);
+/* On the worker: asked with the task while files are read. False: the lead is lost, and the work ends
+ * with HF_CANCELED. */
+bool hf_collect_task_goes_on(void *task);
+/* On the worker: the storage that the marked job is on. Borrowed until the next task is marked or
+ * run, which may open another bucket. */
+struct hf_gc_files *hf_collect_task_files(const struct hf_collect_task *task);
+/* On the worker: takes checkpoints that a person has pinned (`holdfast checkpoints pin`) out of
+ * the discards; their deletion stays recorded. True: the marks are no longer right and are gone,
+ * because there was one or it is not known. */
+bool hf_collect_task_heed_pins(struct hf_collect_task *task);
+
+/* The job's folder from the pointer to one of its checkpoints: "s3://b/cp/<job>" of
+ * "s3://b/cp/<job>/chk-7". False: the pointer has another form, a savepoint's for example,
+ * and it is not known whose files are beside it. out_root borrows from the pointer. */
+bool hf_collect_root(struct hf_bytes pointer, const char *job, struct hf_bytes *out_root);
+
+#endif

@@ -1,0 +1,63 @@
+/* daemon/gc/collector.h: garbage collection by the leading replica. The loop goes through all
+ * jobs, a few hundred a second, and notes what is due; one worker thread carries it out, one
+ * job at a time.
+ *
+ *   discard   the recorded deletion of a checkpoint. Its JobManager is expected to finish it. When
+ *             it has not done so after gc.discard-grace, the daemon deletes the files and strikes
+ *             the record off. Also with gc.policy: report, since the deletion was ordered.
+ *   sweep     of a job's folder, every gc.interval, and gc.min-age after a failover or the job's
+ *             end, because files that those leave behind have to reach that age first. With
+ *             gc.policy: report the garbage is counted, with clean it is deleted.
+ *
+ * A failed task is tried again for ever, with pauses that grow from 5 s to 10 min. When the
+ * lead is lost the worker stops between two files. docs/gc.md has the rules.
+ */
+#ifndef HF_DAEMON_GC_COLLECTOR_H
+#define HF_DAEMON_GC_COLLECTOR_H
+
+#include "base/config.h"
+#include "daemon/monitor/alerts.h"
+#include "rpc/service.h"
+
+#include <uv.h>
+
+/* Jobs in the collector's table. Further ones wait until jobs in it have disappeared from the
+ * store. */
+enum { HF_COLLECTOR_JOBS_MAX = 50 * 1000 };
+
+struct hf_collector;
+
+/* NULL: no memory or no thread. Everything that is passed in must outlive the collector. */
+struct hf_collector *hf_collector_new(uv_loop_t *loop, const struct hf_config *config,
+                                      struct hf_service *service);
+/* The replica leads: begins to look through the jobs. */
+void hf_collector_lead(struct hf_collector *collector);
+/* Stops the worker before its next file and forgets the jobs. What the task has deleted by
+ * then stays deleted; its records are struck off by the next leader. */
+void hf_collector_lost_lead(struct hf_collector *collector);
+/* Call this after all transactions have come back. Stops the worker, calls closed and frees
+ * the collector. With NULL, closed runs at once. */
+void hf_collector_close(struct hf_collector *collector, void (*closed)(void *arg), void *arg);
+
+/* For the routes under /v1/gc, as in struct hf_service_ops; the answers are new references. */
+json_t *hf_collector_status(struct hf_service *service);
+/* One page. clusters: patterns as in hf_identity, others are left out. after: "next" of the
+ * page before, or "". */
+json_t *hf_collector_jobs(struct hf_service *service, const char *clusters, const char *after,
+                          uint64_t limit);
+/* False: the job is not in the table (yet). out_job may be NULL. */
+bool hf_collector_job(struct hf_service *service, const char *cluster_path, const char *job,
+                      json_t **out_job);
+/* Has one job judged (run false) or swept (run true) as soon as the worker is free, whatever
+ * is due. HF_CONFLICT: a sweep was asked for and gc.policy is not clean. HF_NOT_FOUND: the
+ * job is not in the table yet; try again in a moment. */
+enum hf_status hf_collector_ask(struct hf_service *service, const char *cluster_path,
+                                const char *job, bool run, struct hf_error *err);
+
+/* Raises and clears gc-failing and discards-stuck. Does nothing before all jobs have been looked at
+ * since the lead began: until then the absence of a job means nothing. */
+void hf_collector_alert(const struct hf_collector *collector, struct hf_alerts *alerts);
+/* Appends Prometheus text, holdfast_gc_*. The sums are of all clusters. */
+void hf_collector_metrics(const struct hf_collector *collector, struct hf_buf *out);
+
+#endif

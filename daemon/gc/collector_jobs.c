@@ -1,0 +1,315 @@
+/* The jobs that are looked after, and what is due for each: a table, and a round over the durable
+ * state that fills it, some hundred jobs in each tick. */
+#include "daemon/gc/collector_parts.h"
+
+#include "base/memory.h"
+#include "base/text.h"
+#include "daemon/gc/collect_zookeeper.h"
+#include "daemon/gc/collect_facts.h"
+#include "daemon/gc/collect_folder.h"
+#include "loop/clock.h"
+#include "store/clusters.h"
+#include "store/times.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    LOOKS_MAX = 300,      /* jobs in one tick */
+    STEPS_MAX = 2000,     /* keys in one tick, for jobs with many discards */
+    NOTE_MS = 600 * 1000, /* between notes of the time, with gc.discard-grace: 0 */
+    /* Added to gc.min-age after a failover, so that files written in its last moment are old
+     * enough, too. */
+    SLACK_MS = 1000,
+};
+
+/* ---------------------------------------------------------------------------- the table */
+
+/* names: of the cluster and of the job. */
+static int by_names(const void *names, const void *watched)
+{
+    const char *const *key = names;
+    const struct hf_watched *w = *(struct hf_watched *const *)watched;
+    int order = strcmp(key[0], w->cluster);
+
+    return order != 0 ? order : strcmp(key[1], w->id);
+}
+
+size_t hf_collector_place(const struct hf_collector *c, const char *cluster, const char *id,
+                          bool *out_is)
+{
+    const char *const names[] = {cluster, id};
+    size_t at = hf_search(names, c->jobs, c->count, sizeof *c->jobs, by_names);
+
+    *out_is = at < c->count && by_names(names, &c->jobs[at]) == 0;
+    return at;
+}
+
+struct hf_watched *hf_collector_find(const struct hf_collector *c, const char *cluster,
+                                     const char *id)
+{
+    bool is;
+    size_t at = hf_collector_place(c, cluster, id, &is);
+
+    return is ? c->jobs[at] : NULL;
+}
+
+static void watched_free(struct hf_watched *w)
+{
+    hf_free(w->last[0]);
+    hf_free(w->last[1]);
+    hf_free(w->cluster);
+    hf_free(w);
+}
+
+/* Finds the job or adds it. NULL: no memory, or the table is full; then the job is met again
+ * in the next round. */
+static struct hf_watched *job_watch(struct hf_collector *c, const char *cluster, const char *id)
+{
+    bool is;
+    size_t at = hf_collector_place(c, cluster, id, &is);
+
+    if (is)
+        return c->jobs[at];
+    if (c->count == HF_COLLECTOR_JOBS_MAX)
+        return NULL;
+    struct hf_watched **jobs = hf_grow(c->jobs, c->count, sizeof *jobs);
+    if (jobs == NULL)
+        return NULL;
+    c->jobs = jobs;
+    struct hf_watched *w = hf_calloc(1, sizeof *w);
+    if (w == NULL)
+        return NULL;
+    w->cluster = hf_strdup(cluster);
+    if (w->cluster == NULL) {
+        hf_free(w);
+        return NULL;
+    }
+    snprintf(w->id, sizeof w->id, "%s", id);
+    memmove(c->jobs + at + 1, c->jobs + at, (c->count - at) * sizeof *c->jobs);
+    c->jobs[at] = w;
+    c->count++;
+    return w;
+}
+
+/* After a whole round: jobs that it has not met are not in the state. */
+static void forget_gone(struct hf_collector *c)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < c->count; i++) {
+        if (c->jobs[i]->round == c->round)
+            c->jobs[kept++] = c->jobs[i];
+        else
+            watched_free(c->jobs[i]);
+    }
+    c->count = kept;
+}
+
+void hf_collector_forget_all(struct hf_collector *c)
+{
+    hf_collect_tasks_free(&c->ready);
+    c->round++;
+    forget_gone(c);
+    c->cursor[0] = '\0';
+    c->part = HF_ROUND_JOBS;
+    c->has_all = false;
+    c->newest_discard = 0;
+    c->next = 0;
+}
+
+/* ---------------------------------------------------------------------------- looking */
+
+/* A part of `range` that depends on the folder only, whose jobs are swept together. Without it
+ * all folders would be swept at once after each change of leader. */
+static uint64_t folder_offset(const struct hf_watched *w, uint64_t range)
+{
+    return range > 0 ? w->folder % range : 0;
+}
+
+/* Files in the job's folder, as far as the last sweep has seen them. */
+static uint64_t files_of(const struct hf_watched *w)
+{
+    const struct hf_outcome *last = w->last[1];
+
+    return last != NULL ? last->result.kept + last->result.to_go + last->result.uncertain : 0;
+}
+
+/* Counts the recorded deletions below a prefix. They are sorted by checkpoint id, so the
+ * first one is the oldest, and it decides whether any is due. */
+static uint64_t look_at_discards(struct hf_collector *c, struct hf_keyspace ks, const char *prefix,
+                                 bool *due, uint64_t *oldest_ms, uint64_t *steps)
+{
+    struct hf_walk walk;
+    uint64_t count = 0;
+
+    hf_walk_init(&walk, ks, prefix, "");
+    while (hf_walk_step(&walk)) {
+        if (count == 0) {
+            uint64_t wall_ms = c->service->ops->wall_ms(c->service);
+            uint64_t recorded_ms = hf_times_of(ks, walk.entry.mod_revision, wall_ms);
+            *due = *due || hf_collect_is_due(ks, &walk.entry, c->config->gc_grace, wall_ms);
+            if (recorded_ms != 0 && (*oldest_ms == 0 || recorded_ms < *oldest_ms))
+                *oldest_ms = recorded_ms;
+        }
+        if (walk.entry.mod_revision > c->newest_discard)
+            c->newest_discard = walk.entry.mod_revision;
+        count++;
+    }
+    *steps += count;
+    return count;
+}
+
+bool hf_collector_met_on_door(const struct hf_collector *c, const struct hf_watched *w)
+{
+    return w->door_round != 0 && w->door_round + 1 >= c->round;
+}
+
+static void due_sooner(uint64_t *at, uint64_t than)
+{
+    if (than < *at)
+        *at = than;
+}
+
+/* Notes what is due for one job. */
+static void job_look(struct hf_collector *c, struct hf_keyspace ks, const char *cluster,
+                     const char *id, uint64_t *steps)
+{
+    struct hf_watched *w = job_watch(c, cluster, id);
+    struct hf_leader_info leader = {0};
+    struct hf_cluster_info info = {0};
+    struct hf_cluster_ref ref;
+    char path[HF_KEY_SIZE_MAX];
+    uint64_t now = hf_clock_now_ms();
+    bool due = false;
+
+    if (w == NULL)
+        return;
+    snprintf(ref.path, sizeof ref.path, "%s", cluster);
+    if (!hf_cluster_get(ks, &ref, &info))
+        info.checkpoint_dir[0] = '\0';
+    w->folder = hf_collect_folder(info.checkpoint_dir);
+    w->requests = hf_collect_requests(info.checkpoint_dir, files_of(w));
+    if (w->round == 0)
+        w->sweep_at = now + c->config->gc_min_age + folder_offset(w, c->config->gc_interval);
+    w->round = c->round;
+    hf_collect_discards_path(cluster, id, path);
+    w->oldest_ms = 0;
+    w->discards = look_at_discards(c, ks, path, &due, &w->oldest_ms, steps);
+    hf_handed_path(cluster, id, path);
+    w->discards += look_at_discards(c, ks, path, &due, &w->oldest_ms, steps);
+    w->discards_due = due;
+    bool led = hf_leader_get(ks, cluster, &leader);
+    bool ended = hf_job_state_get(ks, &ref, id) == HF_JOB_ENDED;
+    /* A failover and the end of a job leave files behind that no checkpoint names. They have
+     * to reach gc.min-age before a sweep may take them. */
+    if ((led && w->fence != 0 && leader.fence != w->fence) || (ended && !w->ended))
+        due_sooner(&w->sweep_at, now + c->config->gc_min_age + SLACK_MS);
+    if (led)
+        w->fence = leader.fence;
+    w->ended = ended;
+    w->is_led = led;
+    w->is_on_door = !led && hf_collector_met_on_door(c, w);
+}
+
+static void door_look(struct hf_collector *c, const struct hf_door_job *job)
+{
+    struct hf_watched *w = job_watch(c, job->cluster, job->id);
+    uint64_t now = hf_clock_now_ms();
+
+    if (w == NULL)
+        return;
+    bool is_new = w->round == 0;
+    bool is_on_holdfast = w->round == c->round;
+    w->round = w->door_round = c->round;
+    if (is_new)
+        w->sweep_at = now + c->config->gc_min_age + folder_offset(w, c->config->gc_interval);
+    if (!is_on_holdfast) {
+        w->discards = w->oldest_ms = 0;
+        w->discards_due = w->ended = w->is_led = false;
+    }
+    w->is_on_door = !w->is_led;
+    if (w->is_led || job->led_since == 0)
+        return;
+    if (w->fence != 0 && w->fence != job->led_since)
+        due_sooner(&w->sweep_at, now + c->config->gc_min_age + SLACK_MS);
+    w->fence = job->led_since;
+}
+
+/* Looks at the next job of the part at hand. False: the part is done, or enough steps were made. */
+static bool look_at_next(struct hf_collector *c, struct hf_keyspace ks, uint64_t *steps)
+{
+    char cluster[HF_PATH_MAX];
+    char id[HF_JOB_ID_SIZE];
+    struct hf_door_job job;
+
+    if (c->part == HF_ROUND_DOOR) {
+        if (!hf_door_job_next(ks, c->config, c->cursor, steps, STEPS_MAX, &job))
+            return false;
+        door_look(c, &job);
+        return true;
+    }
+    if (!hf_job_next(ks, c->part == HF_ROUND_HANDED, c->cursor, steps, STEPS_MAX, cluster, id))
+        return false;
+    job_look(c, ks, cluster, id, steps);
+    return true;
+}
+
+void hf_collector_look_on(struct hf_collector *c)
+{
+    uint64_t steps = 0;
+    struct hf_keyspace ks = c->service->ops->confirmed(c->service, NULL);
+
+    for (int i = 0; i < LOOKS_MAX && steps < STEPS_MAX; i++) {
+        if (look_at_next(c, ks, &steps) || c->cursor[0] != '\0')
+            continue;
+        if (c->part == HF_ROUND_JOBS) {
+            c->part = HF_ROUND_HANDED;
+        } else if (c->part == HF_ROUND_HANDED && hf_door_has_jobs(c->config)) {
+            c->part = HF_ROUND_DOOR;
+        } else {
+            forget_gone(c);
+            c->round++;
+            c->part = HF_ROUND_JOBS;
+            c->has_all = true;
+            return;
+        }
+    }
+}
+
+/* A note that was not written is made again with the next tick. */
+static void note_done(struct hf_own_txn *note, enum hf_status status)
+{
+    (void)status;
+    HF_CONTAINER_OF(note, struct hf_collector, note)->notes = false;
+}
+
+/* Writes down which revision is the newest at this time. The age of a recorded deletion is
+ * known from these notes alone, so one is needed whenever there are newer deletions, but not
+ * more often than an eighth of the grace period. Notes that are older than any deletion needs
+ * are dropped. */
+void hf_collector_note_time(struct hf_collector *c)
+{
+    uint64_t grace = c->config->gc_grace;
+    uint64_t step = grace > 0 ? grace / 8 : NOTE_MS;
+    uint64_t needed = grace + c->config->alerts_discards_age;
+    uint64_t now = c->service->ops->wall_ms(c->service);
+    uint64_t revision;
+    uint64_t last;
+    uint64_t last_ms;
+    struct hf_keyspace ks = c->service->ops->confirmed(c->service, &revision);
+
+    if (c->notes || c->newest_discard == 0 || hf_times_of(ks, c->newest_discard, now) != 0)
+        return;
+    if (hf_times_last(ks, &last, &last_ms) && now >= last_ms && now - last_ms < step)
+        return;
+    hf_own_txn_init(&c->note);
+    hf_times_note(ks, revision, now, now > needed ? now - needed : 0, &c->note.txn);
+    c->notes = true;
+    hf_own_txn_submit(&c->note, c->service, note_done);
+}
+
+bool hf_collector_is_off(const struct hf_collector *c)
+{
+    return strcmp(c->config->gc_policy, "off") == 0;
+}

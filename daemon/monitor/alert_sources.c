@@ -1,0 +1,602 @@
+/* Looks at the parts of the daemon and at the state, and raises what is wrong. The order of a
+ * tick:
+ *
+ *   every LOOK_MS    look_at_replica: store, certificate, leader, lease (each replica for itself)
+ *   every tick       look_at_clusters: a part of the round over all clusters (leader only)
+ *   every SLOW_MS    leader changes, lost sessions, grants, garbage, orphans (leader only)
+ *
+ * Conditions are raised as soon as they are seen. How long one has to last before people are
+ * told is in alerts/rules.h.
+ */
+#include "daemon/monitor/alert_sources.h"
+
+#include "base/memory.h"
+#include "base/text.h"
+#include "daemon/daemon_parts.h"
+#include "loop/clock.h"
+#include "store/clusters.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    LOOK_MS = 1000,          /* between looks at what concerns this replica */
+    SLOW_MS = 5000,          /* between looks that walk over a list */
+    ROUND_MS = 2000,         /* least time between the beginnings of two rounds over all clusters */
+    CLUSTERS_MAX = 200,      /* looked at in one tick, so that the loop is not held up */
+    STUCK_MS = 30 * 1000,    /* no call to the storage has ended for so long */
+    BUCKETS = 30,            /* parts of alerts.window in which lost sessions are counted */
+    FLAPPING_MAX = 4096,     /* clusters whose grants are counted at a time */
+    SEEN_COUNT = 16384,      /* jobs whose checkpoints' intervals are known; a power of 2 */
+    SEEN_PROBES = 8,         /* places in which a job is looked for */
+    AGE_MS_MIN = 60 * 1000,  /* no checkpoint counts as old before */
+    NAMESPACES_MAX = 64,     /* with orphans, in one look */
+    QUOTA_NEAR_PERCENT = 80, /* of a limit: quota-near is raised */
+};
+
+/* When the leadership of a cluster was granted. */
+struct flapping {
+    char cluster[HF_PATH_MAX];
+    struct hf_alert_times granted;
+};
+
+/* The newest checkpoint seen of a job, and the interval in which they come. In a hash table,
+ * which forgets jobs that were not met for two rounds. */
+struct seen {
+    uint64_t key; /* hash of cluster and job; 0: free */
+    uint64_t id;
+    uint64_t completed_ms;
+    uint64_t gap_ms; /* mean time between checkpoints; 0: not known yet */
+    uint64_t round;  /* in which the job was last met */
+};
+
+struct hf_alert_sources {
+    struct hf_daemon *d;
+    uint64_t look_at_ms;
+    uint64_t slow_at_ms;
+    /* Calls to the storage as they were counted at the last look, by outcome. */
+    uint64_t good;
+    uint64_t bad;
+    uint64_t full;
+    uint64_t written;
+    bool is_bad;
+    bool is_full;
+    uint64_t moved_ms; /* monotonic; when a call last ended, or none was under way */
+    /* Lost sessions, in a ring of spans of time. lost_at has the span that a place counts
+     * for. */
+    uint64_t lost[BUCKETS];
+    uint64_t lost_at[BUCKETS];
+    struct flapping flapping[FLAPPING_MAX];
+    size_t flapping_count;
+    /* The round over all clusters: `at` is the cluster that was looked at last. */
+    struct seen seen[SEEN_COUNT];
+    uint64_t round;
+    uint64_t round_at_ms;
+    bool in_round;
+    struct hf_cluster_ref at;
+};
+
+/* Whether this leader may clear a condition that is counted since the lead began. An alert that
+ * another leader has raised is left to the engine, which ends it when it was not raised again for a
+ * whole window: this leader has not counted for long enough to know. */
+static bool has_counted(struct hf_alert_sources *s, enum hf_alert_rule rule,
+                        const struct hf_alert_labels *labels)
+{
+    const struct hf_alert *alert = hf_alerts_find(s->d->alerts, rule, labels);
+
+    return alert != NULL && !alert->unconfirmed;
+}
+
+/* ---------------------------------------------------------------------------- this replica */
+
+/* Outcomes that show a storage that does not serve us. NOT_FOUND and EXISTS are answers. */
+static bool is_harm(enum hf_status status)
+{
+    return status == HF_UNAVAILABLE || status == HF_UNKNOWN || status == HF_TIMEOUT ||
+           status == HF_INTERNAL || status == HF_FORBIDDEN || status == HF_UNAUTHENTICATED ||
+           status == HF_LIMIT || status == HF_FULL;
+}
+
+/* From the meter's counts: calls failed and none succeeded since the last look, or none has
+ * ended for STUCK_MS. Without a call nothing new is known, so the last finding stays. A store
+ * is full until a write succeeds: reads say nothing about room. */
+static void look_at_store(struct hf_alert_sources *s, uint64_t now)
+{
+    const struct hf_blob_meter *m = &s->d->meter;
+    uint64_t good = 0;
+    uint64_t bad = 0;
+    uint64_t full = 0;
+    uint64_t written = 0;
+    uint64_t begun = 0;
+
+    for (int call = 0; call < HF_BLOB_CALLS; call++) {
+        begun += m->calls[call].begun;
+        for (int status = 0; status < HF_STATUS_COUNT; status++) {
+            uint64_t n = m->calls[call].ended[status];
+            if (status == HF_FULL)
+                full += n;
+            else if (is_harm((enum hf_status)status))
+                bad += n;
+            else
+                good += n;
+            if (status == HF_OK && (call == HF_BLOB_CREATE || call == HF_BLOB_COMMIT))
+                written += n;
+        }
+    }
+    if (good != s->good || bad != s->bad || full != s->full || begun == good + bad + full)
+        s->moved_ms = now;
+    bool stuck = now - s->moved_ms >= STUCK_MS;
+    if (good != s->good)
+        s->is_bad = false;
+    else if (bad != s->bad)
+        s->is_bad = true;
+    if (written != s->written)
+        s->is_full = false;
+    else if (full != s->full)
+        s->is_full = true;
+    s->good = good;
+    s->bad = bad;
+    s->full = full;
+    s->written = written;
+    hf_alerts_set(s->d->alerts, s->is_bad || stuck, HF_ALERT_STORE_UNREACHABLE, NULL,
+                  HF_ALERT_CRITICAL,
+                  "Calls to the store (%.100s) fail or have no answer; nothing is acknowledged "
+                  "meanwhile, running jobs go on",
+                  s->d->config->store);
+    hf_alerts_set(s->d->alerts, s->is_full, HF_ALERT_STORE_FULL, NULL, HF_ALERT_CRITICAL,
+                  "The store (%.100s) takes no more: checkpoints cannot be recorded",
+                  s->d->config->store);
+}
+
+/* A warning before the certificate ends, critical once it has: then clients refuse to
+ * connect. */
+static void look_at_certificate(struct hf_alert_sources *s)
+{
+    int64_t ends_s = hf_security_certificate_ends_s(s->d->security);
+    int64_t left_s = ends_s - (int64_t)(hf_clock_wall_ms() / 1000);
+    bool is = ends_s != 0 && left_s < (int64_t)(s->d->config->alerts_certificate_left / 1000);
+
+    if (is && left_s <= 0)
+        hf_alerts_set(s->d->alerts, true, HF_ALERT_CERTIFICATE, NULL, HF_ALERT_CRITICAL,
+                      "The certificate of listen.tls.certificate-file has run out");
+    else
+        hf_alerts_set(s->d->alerts, is, HF_ALERT_CERTIFICATE, NULL, HF_ALERT_WARNING,
+                      "The certificate of listen.tls.certificate-file runs out in %" PRId64
+                      " days and %" PRId64 " hours",
+                      left_s / 86400, left_s % 86400 / 3600);
+}
+
+/* What each replica sees for itself, whether it leads or not. */
+static void look_at_replica(struct hf_alert_sources *s, uint64_t now)
+{
+    struct hf_service *service = &s->d->service;
+    bool leads = service->ops->leads(service);
+
+    look_at_store(s, now);
+    look_at_certificate(s);
+    hf_alerts_set(s->d->alerts, service->ops->leader(service) == NULL, HF_ALERT_NO_LEADER, NULL,
+                  HF_ALERT_CRITICAL,
+                  "This replica sees none that leads: JobManagers cannot register, fail over or "
+                  "complete checkpoints");
+    hf_alerts_set(s->d->alerts, leads && !hf_candidate_holds_lease(s->d->candidate),
+                  HF_ALERT_ELECTION_AWAY, NULL, HF_ALERT_WARNING,
+                  "This replica leads without a lease, since the election backend does not answer: "
+                  "all is served, but nobody could take over");
+}
+
+/* ---------------------------------------------------------------------------- counts */
+
+/* Every change of leader interrupts checkpoints for a moment; many of them show a replica
+ * that fails again and again. */
+static void look_at_leads(struct hf_alert_sources *s)
+{
+    const struct hf_config *c = s->d->config;
+    size_t leads = hf_alerts_leads_within(s->d->alerts, c->alerts_window);
+
+    hf_alerts_set(s->d->alerts, leads > c->alerts_leader_changes, HF_ALERT_LEADER_CHANGES, NULL,
+                  HF_ALERT_WARNING, "%zu replicas began to lead in the last %" PRIu64 " s", leads,
+                  c->alerts_window / 1000);
+}
+
+/* The number of the span that a moment lies in. */
+static uint64_t span_of(const struct hf_alert_sources *s, uint64_t now)
+{
+    uint64_t span_ms = s->d->config->alerts_window / BUCKETS;
+
+    return now / (span_ms > 0 ? span_ms : 1);
+}
+
+void hf_alert_sources_session_lost(struct hf_alert_sources *s)
+{
+    uint64_t span = span_of(s, hf_clock_now_ms());
+    size_t at = (size_t)(span % BUCKETS);
+
+    if (s->lost_at[at] != span) {
+        s->lost_at[at] = span;
+        s->lost[at] = 0;
+    }
+    s->lost[at]++;
+}
+
+/* Sums the spans that lie within the window. */
+static void look_at_sessions(struct hf_alert_sources *s, uint64_t now)
+{
+    uint64_t span = span_of(s, now);
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < BUCKETS; i++)
+        sum += s->lost_at[i] + BUCKETS > span ? s->lost[i] : 0;
+    bool is = sum >= s->d->config->alerts_sessions_lost;
+    if (is || has_counted(s, HF_ALERT_SESSION_CHURN, NULL))
+        hf_alerts_set(s->d->alerts, is, HF_ALERT_SESSION_CHURN, NULL, HF_ALERT_WARNING,
+                      "%" PRIu64 " sessions of JobManagers were lost in the last %" PRIu64 " s",
+                      sum, s->d->config->alerts_window / 1000);
+}
+
+/* Without room the cluster is not counted. */
+void hf_alert_sources_granted(struct hf_alert_sources *s, const char *cluster_path)
+{
+    struct flapping *f = NULL;
+
+    for (size_t i = 0; i < s->flapping_count && f == NULL; i++) {
+        if (strcmp(s->flapping[i].cluster, cluster_path) == 0)
+            f = &s->flapping[i];
+    }
+    if (f == NULL) {
+        if (s->flapping_count == FLAPPING_MAX)
+            return;
+        f = &s->flapping[s->flapping_count++];
+        f->granted.count = 0;
+        snprintf(f->cluster, sizeof f->cluster, "%s", cluster_path);
+    }
+    hf_alert_times_add(&f->granted, hf_clock_now_ms());
+}
+
+/* Clusters without a grant in the window are forgotten. */
+static void look_at_grants(struct hf_alert_sources *s, uint64_t now)
+{
+    const struct hf_config *c = s->d->config;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < s->flapping_count; i++) {
+        struct flapping *f = &s->flapping[i];
+        const struct hf_alert_labels labels = {.path = f->cluster};
+        size_t recent = hf_alert_times_within(&f->granted, c->alerts_window, now);
+        bool is = recent > c->alerts_jobmanager_changes;
+        if (is || has_counted(s, HF_ALERT_JOBMANAGER_FLAPPING, &labels))
+            hf_alerts_set(s->d->alerts, is, HF_ALERT_JOBMANAGER_FLAPPING, &labels, HF_ALERT_WARNING,
+                          "Its leadership went to a JobManager %zu times in the last %" PRIu64 " s",
+                          recent, c->alerts_window / 1000);
+        if (recent > 0)
+            s->flapping[kept++] = *f;
+    }
+    s->flapping_count = kept;
+}
+
+/* ---------------------------------------------------------------------------- checkpoints */
+
+/* Two jobs with the same hash would share an interval, which costs an alert
+ * that comes early or late. */
+static uint64_t key_of(const char *cluster_path, const char *job)
+{
+    uint64_t hash = hf_text_hash(HF_TEXT_HASH, cluster_path, strlen(cluster_path));
+
+    hash = hf_text_hash(hash, job, strlen(job));
+    return hash != 0 ? hash : 1;
+}
+
+/* Learns from the checkpoints that are seen in which interval they come; 0: only one was seen
+ * so far. A longer gap counts at once, a shorter one bit by bit (a quarter each time), so
+ * that a job that is slow now and then raises no alert. */
+static uint64_t interval_of(struct hf_alert_sources *s, const char *cluster_path, const char *job,
+                            const struct hf_checkpoint_info *newest)
+{
+    uint64_t key = key_of(cluster_path, job);
+    struct seen *slot = NULL;
+
+    for (size_t i = 0; i < SEEN_PROBES; i++) {
+        struct seen *at = &s->seen[(key + i) & (SEEN_COUNT - 1)];
+        if (at->key == key) {
+            slot = at;
+            break;
+        }
+        if (slot == NULL && (at->key == 0 || at->round + 2 < s->round))
+            slot = at;
+    }
+    if (slot == NULL)
+        return 0;
+    if (slot->key != key)
+        *slot = (struct seen){.key = key, .id = newest->id, .completed_ms = newest->completed_ms};
+    slot->round = s->round;
+    if (newest->id > slot->id && newest->completed_ms > slot->completed_ms) {
+        uint64_t gap_ms = (newest->completed_ms - slot->completed_ms) / (newest->id - slot->id);
+        uint64_t before_ms = slot->gap_ms - slot->gap_ms / 4;
+        slot->gap_ms = gap_ms > before_ms ? gap_ms : before_ms;
+        slot->id = newest->id;
+        slot->completed_ms = newest->completed_ms;
+    }
+    return slot->gap_ms;
+}
+
+/* Raises checkpoint-old when the newest checkpoint is older than alerts.checkpoint-intervals
+ * times the learned interval, but not before AGE_MS_MIN (or alerts.checkpoint-age, if that is
+ * shorter). While the interval is not known, alerts.checkpoint-age counts. */
+static void look_at_job(struct hf_alert_sources *s, struct hf_keyspace ks, const char *cluster_path,
+                        const char *job, uint64_t led_ms)
+{
+    const struct hf_config *c = s->d->config;
+    struct hf_checkpoint_info newest;
+    const struct hf_alert_labels labels = {.path = cluster_path, .job = job};
+
+    /* Savepoints are made by people, not by the interval. */
+    if (hf_checkpoints_of(ks, cluster_path, job, false, &newest) == 0)
+        return;
+    uint64_t wall = hf_clock_wall_ms();
+    uint64_t gap_ms = interval_of(s, cluster_path, job, &newest);
+    uint64_t limit_ms = c->alerts_checkpoint_age;
+    if (gap_ms > 0 && gap_ms < UINT64_MAX / 1000) {
+        limit_ms = gap_ms * c->alerts_checkpoint_intervals;
+        if (limit_ms < AGE_MS_MIN && limit_ms < c->alerts_checkpoint_age)
+            limit_ms =
+                AGE_MS_MIN < c->alerts_checkpoint_age ? AGE_MS_MIN : c->alerts_checkpoint_age;
+    }
+    /* After a failover the job has to start first, so its time begins with the new
+     * JobManager's lead. */
+    uint64_t from_ms = newest.completed_ms > led_ms ? newest.completed_ms : led_ms;
+    bool old = wall > from_ms && wall - from_ms > limit_ms;
+    const struct hf_alert *told = hf_alerts_find(s->d->alerts, HF_ALERT_CHECKPOINT_OLD, &labels);
+    /* A new leader does not know the interval yet. An alert that is firing stays until a
+     * checkpoint has come since it was raised. */
+    if (!old && told != NULL && told->state == HF_ALERT_FIRING && gap_ms == 0 &&
+        newest.completed_ms < told->since_ms)
+        old = true;
+    if (old)
+        hf_alerts_set(s->d->alerts, true, HF_ALERT_CHECKPOINT_OLD, &labels, HF_ALERT_WARNING,
+                      "Checkpoint %" PRIu64 " was completed %" PRIu64 " s ago; %s%" PRIu64 " s",
+                      newest.id, (wall - newest.completed_ms) / 1000,
+                      gap_ms > 0 ? "they used to come every " : "the limit is ",
+                      (gap_ms > 0 ? gap_ms : limit_ms) / 1000);
+}
+
+/* Raises application-two-jobs if `job` runs next to `first`, the first running job found in the
+ * same application cluster. A stored graph is not enough: a job runs once its JobMaster has
+ * published an address. The jobs of a Flink 2.3 multi-job application count as one. */
+static void look_at_application_job(struct hf_alert_sources *s, struct hf_keyspace ks,
+                                    const char *path, const char *job, char first[HF_JOB_ID_SIZE])
+{
+    struct hf_address_info address;
+    char component[HF_JOB_ID_SIZE + 4];
+
+    snprintf(component, sizeof component, "job-%.32s", job);
+    if (!hf_address_get(ks, path, component, &address))
+        return;
+    if (first[0] == '\0')
+        snprintf(first, HF_JOB_ID_SIZE, "%.32s", job);
+    else if (!hf_job_ids_are_related(first, job))
+        hf_alerts_set(s->d->alerts, true, HF_ALERT_APPLICATION_TWO_JOBS,
+                      &(struct hf_alert_labels){.path = path}, HF_ALERT_CRITICAL,
+                      "Jobs %s and %.32s both run in this application cluster and may write to the "
+                      "same sinks. Cancel the job that does not belong to the current deployment",
+                      first, job);
+}
+
+/* Jobs run while their graph is there and no end is recorded. Without a leading JobManager
+ * none of them makes progress. */
+static void look_at_cluster(struct hf_alert_sources *s, struct hf_keyspace ks, const char *path)
+{
+    struct hf_cluster_ref ref;
+    struct hf_leader_info leader;
+    struct hf_deployment_info deployment;
+    struct hf_walk walk;
+    char first[HF_JOB_ID_SIZE] = "";
+    size_t running = 0;
+    bool led = hf_leader_get(ks, path, &leader);
+
+    snprintf(ref.path, sizeof ref.path, "%s", path);
+    bool is_application = hf_deployment_get(ks, &ref, &deployment);
+    hf_walk_init(&walk, ks, path, "/graphs/");
+    while (hf_walk_step(&walk)) {
+        if (!hf_job_id_is_valid(walk.rest) ||
+            hf_job_state_get(ks, &ref, walk.rest) != HF_JOB_RUNNING)
+            continue;
+        running++;
+        if (led)
+            look_at_job(s, ks, path, walk.rest, leader.granted_ms);
+        if (is_application)
+            look_at_application_job(s, ks, path, walk.rest, first);
+    }
+    if (running > 0 && !led)
+        hf_alerts_set(s->d->alerts, true, HF_ALERT_CLUSTER_NO_LEADER,
+                      &(struct hf_alert_labels){.path = path}, HF_ALERT_CRITICAL,
+                      "%zu job(s) of it have not ended, and no JobManager leads it", running);
+}
+
+/* The conditions under which look_at_cluster and look_at_job come to a finding. */
+bool hf_alert_sources_judge(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                            const char *job)
+{
+    struct hf_checkpoint_info newest;
+    struct hf_leader_info leader;
+
+    return hf_leader_get(ks, ref->path, &leader) &&
+           hf_job_state_get(ks, ref, job) == HF_JOB_RUNNING &&
+           hf_checkpoints_of(ks, ref->path, job, false, &newest) > 0;
+}
+
+/* Raises quota-near for each quota of a namespace; path NULL: of the whole installation. */
+static void look_at_quotas(struct hf_alert_sources *s, struct hf_keyspace ks, const char *path)
+{
+    struct hf_quota_use uses[HF_QUOTA_MAX];
+    char ns[HF_NAME_MAX + 1] = "";
+    char name[HF_NAME_MAX + 1];
+
+    hf_quota_uses(ks, &s->d->service.quotas, path, uses);
+    if (path != NULL && !hf_cluster_ref_names(path, ns, name, sizeof ns))
+        return;
+    for (size_t i = 0; i < HF_QUOTA_MAX; i++) {
+        const struct hf_quota_use *use = &uses[i];
+        uint64_t percent = use->limit > 0 ? use->used * 100 / use->limit : 0;
+        if (percent >= QUOTA_NEAR_PERCENT)
+            hf_alerts_set(s->d->alerts, true, HF_ALERT_QUOTA,
+                          &(struct hf_alert_labels){.ns = ns, .job = use->what},
+                          percent >= 100 ? HF_ALERT_CRITICAL : HF_ALERT_WARNING,
+                          "%" PRIu64 " of %" PRIu64
+                          " are in use (limit.%s%s): at the limit new "
+                          "clusters and job graphs are refused",
+                          use->used, use->limit, path != NULL ? "namespace." : "", use->what);
+    }
+}
+
+/* A part of the round over all clusters. Conditions that were not raised within a round are
+ * cleared by its end, so a round that is left in the middle clears nothing. */
+static void look_at_clusters(struct hf_alert_sources *s, uint64_t now)
+{
+    struct hf_keyspace ks = s->d->service.ops->confirmed(&s->d->service, NULL);
+
+    if (!s->in_round) {
+        if (now < s->round_at_ms)
+            return;
+        s->round_at_ms = now + ROUND_MS;
+        s->in_round = true;
+        s->round++;
+        s->at.path[0] = '\0';
+        hf_alerts_begin(s->d->alerts, HF_ALERT_CLUSTER_NO_LEADER);
+        hf_alerts_begin(s->d->alerts, HF_ALERT_APPLICATION_TWO_JOBS);
+        hf_alerts_begin(s->d->alerts, HF_ALERT_CHECKPOINT_OLD);
+        hf_alerts_begin(s->d->alerts, HF_ALERT_QUOTA);
+        look_at_quotas(s, ks, NULL);
+    }
+    for (int i = 0; i < CLUSTERS_MAX; i++) {
+        struct hf_cluster_ref before = s->at;
+        if (!hf_cluster_next(ks, &s->at)) {
+            hf_alerts_end(s->d->alerts, HF_ALERT_QUOTA);
+            hf_alerts_end(s->d->alerts, HF_ALERT_CLUSTER_NO_LEADER);
+            hf_alerts_end(s->d->alerts, HF_ALERT_APPLICATION_TWO_JOBS);
+            hf_observer_alert_old(s->d->observer);
+            hf_alerts_end(s->d->alerts, HF_ALERT_CHECKPOINT_OLD);
+            s->in_round = false;
+            return;
+        }
+        if (!hf_bytes_equal(hf_cluster_namespace(s->at.path), hf_cluster_namespace(before.path)))
+            look_at_quotas(s, ks, s->at.path);
+        look_at_cluster(s, ks, s->at.path);
+    }
+}
+
+/* ---------------------------------------------------------------------------- orphans */
+
+/* Orphans of one namespace, which share an alert. */
+struct leftovers {
+    const char *ns;
+    size_t count;
+    size_t harmful;  /* a new cluster of the same name would act upon them */
+    char names[200]; /* cut when there are more */
+};
+
+/* Adds an orphan to its namespace. The last element takes all namespaces for which there is
+ * no room. */
+static void leftover_add(struct leftovers *list, size_t *count, json_t *cluster)
+{
+    const char *ns;
+    const char *name;
+    const char *verdict;
+    size_t at = 0;
+
+    if (json_unpack(cluster, "{s:s, s:s, s:s}", "namespace", &ns, "cluster", &name, "verdict",
+                    &verdict) != 0)
+        return;
+    while (at < *count && strcmp(list[at].ns, ns) != 0)
+        at++;
+    if (at == NAMESPACES_MAX)
+        at--; /* the last one stands for the rest */
+    else if (at == *count)
+        list[(*count)++] = (struct leftovers){.ns = ns};
+    struct leftovers *l = &list[at];
+    size_t used = strlen(l->names);
+    snprintf(l->names + used, sizeof l->names - used, "%s%s", used > 0 ? ", " : "", name);
+    l->count++;
+    l->harmful += strcmp(verdict, "leftover-would-revive") == 0 ||
+                  strcmp(verdict, "leftover-would-override") == 0;
+}
+
+/* Only from a complete and fresh look: a missing cluster would else clear its alert. */
+static void look_at_orphans(struct hf_alert_sources *s)
+{
+    struct leftovers list[NAMESPACES_MAX];
+    size_t count = 0;
+    json_t *item;
+    size_t i;
+
+    if (!hf_scanner_knows(s->d->scanner))
+        return;
+    json_auto_t *report = hf_scanner_report(s->d->scanner);
+    if (report == NULL)
+        return;
+    hf_alerts_begin(s->d->alerts, HF_ALERT_ORPHANS);
+    hf_alerts_begin(s->d->alerts, HF_ALERT_ZOMBIE_PAIR);
+    json_array_foreach(json_object_get(report, "clusters"), i, item)
+    {
+        if (json_is_true(json_object_get(item, "orphan")))
+            leftover_add(list, &count, item);
+    }
+    for (i = 0; i < count; i++)
+        hf_alerts_set(s->d->alerts, true, HF_ALERT_ORPHANS,
+                      &(struct hf_alert_labels){.ns = list[i].ns},
+                      list[i].harmful > 0 ? HF_ALERT_CRITICAL : HF_ALERT_WARNING,
+                      "%zu cluster(s), of which %zu would revive or override jobs: %s. See: "
+                      "holdfast orphans list",
+                      list[i].count, list[i].harmful, list[i].names);
+    json_array_foreach(json_object_get(report, "pairs"), i, item)
+    {
+        hf_alerts_set(s->d->alerts, true, HF_ALERT_ZOMBIE_PAIR,
+                      &(struct hf_alert_labels){.job = json_string_value(item)}, HF_ALERT_CRITICAL,
+                      "%s", json_string_value(item));
+    }
+    hf_alerts_end(s->d->alerts, HF_ALERT_ORPHANS);
+    hf_alerts_end(s->d->alerts, HF_ALERT_ZOMBIE_PAIR);
+}
+
+/* ---------------------------------------------------------------------------- turns */
+
+void hf_alert_sources_tick(struct hf_alert_sources *s)
+{
+    uint64_t now = hf_clock_now_ms();
+
+    if (now >= s->look_at_ms) {
+        s->look_at_ms = now + LOOK_MS;
+        look_at_replica(s, now);
+    }
+    if (!s->d->service.ops->leads(&s->d->service))
+        return;
+    look_at_clusters(s, now);
+    if (now < s->slow_at_ms)
+        return;
+    s->slow_at_ms = now + SLOW_MS;
+    look_at_leads(s);
+    look_at_sessions(s, now);
+    look_at_grants(s, now);
+    hf_collector_alert(s->d->collector, s->d->alerts);
+    look_at_orphans(s);
+}
+
+void hf_alert_sources_reset(struct hf_alert_sources *s)
+{
+    s->flapping_count = 0;
+    memset(s->lost, 0, sizeof s->lost);
+    memset(s->seen, 0, sizeof s->seen);
+    s->in_round = false;
+    s->round_at_ms = 0;
+    s->slow_at_ms = 0;
+}
+
+struct hf_alert_sources *hf_alert_sources_new(struct hf_daemon *d)
+{
+    struct hf_alert_sources *s = hf_calloc(1, sizeof *s);
+
+    if (s == NULL)
+        return NULL;
+    s->d = d;
+    s->moved_ms = hf_clock_now_ms();
+    return s;
+}

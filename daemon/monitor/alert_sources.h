@@ -1,0 +1,41 @@
+/* daemon/monitor/alert_sources.h: the conditions that the daemon can see by itself, raised and
+ * cleared through daemon/monitor/alerts.h.
+ *
+ *   every replica    storage, leader, lease, certificate
+ *   the leader only  leader changes, lost sessions, changes of JobManagers, running jobs without
+ *                    new checkpoints, quotas, garbage collection, orphaned HA metadata
+ *
+ * Conditions of observed clusters come from daemon/monitor/observer_report.c, those of garbage collection
+ * from daemon/gc/collector_status.c. What each rule means to
+ * an operator is in docs/alerts.md.
+ */
+#ifndef HF_DAEMON_MONITOR_ALERT_SOURCES_H
+#define HF_DAEMON_MONITOR_ALERT_SOURCES_H
+
+#include "store/catalog.h"
+
+struct hf_alert_sources;
+struct hf_daemon;
+
+/* Looks at the parts of the daemon, which must live until the last call of hf_alert_sources_tick.
+ * NULL: no memory. To be freed with hf_free. */
+struct hf_alert_sources *hf_alert_sources_new(struct hf_daemon *d);
+/* Call this about twice a second. Each source has a pace of its own, and a large installation
+ * is walked a part at a time, so that one call never holds up the loop. */
+void hf_alert_sources_tick(struct hf_alert_sources *sources);
+/* Call this when the replica begins to lead. Forgets what was counted in an earlier reign:
+ * sessions and grants of another leader's time would raise alerts that say nothing about this
+ * one. */
+void hf_alert_sources_reset(struct hf_alert_sources *sources);
+/* Counts a grant of a cluster's leadership to a JobManager, for jobmanager-flapping. The path
+ * is "/clusters/<ns>/<cluster>" and is copied. */
+void hf_alert_sources_granted(struct hf_alert_sources *sources, const char *cluster_path);
+/* Counts a session that ended by silence or by a broken connection, for session-churn.
+ * Sessions that their JobManager closed must not be counted. */
+void hf_alert_sources_session_lost(struct hf_alert_sources *sources);
+/* Whether checkpoint-old is decided for this job by the checkpoints that it commits to
+ * Holdfast. No other source may raise it then. */
+bool hf_alert_sources_judge(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                            const char *job);
+
+#endif

@@ -1,0 +1,51 @@
+/* daemon/monitor/observer.h: asks the JobManagers of Flink clusters by their REST interface for jobs
+ * and checkpoints, and records the answers (store/observed.h). Only the leader does this. See
+ * docs/observed.md.
+ *
+ * A cluster is asked for its jobs about once a second, and for the checkpoints of a job every
+ * observe.interval. A JobManager shows only the newest checkpoints (web.checkpoints.history,
+ * 10 by default), so a job that makes them quickly is asked more often. Checkpoints that were
+ * completed between two looks and never shown are counted as missed.
+ *
+ * Each cluster gets one request at a time, and at most 32 clusters are asked at once. Loop
+ * thread only.
+ */
+#ifndef HF_DAEMON_MONITOR_OBSERVER_H
+#define HF_DAEMON_MONITOR_OBSERVER_H
+
+#include "base/config.h"
+#include "daemon/monitor/alerts.h"
+#include "rpc/service.h"
+
+#include <uv.h>
+
+struct hf_observer;
+
+/* HF_INVALID: observe.clusters or a certificate is wrong, err says which. HF_NO_MEMORY.
+ * Everything that is passed in must outlive the observer. */
+HF_MUST_USE enum hf_status hf_observer_new(struct hf_observer **out_observer, uv_loop_t *loop,
+                                           const struct hf_config *config,
+                                           struct hf_service *service, struct hf_alerts *alerts,
+                                           struct hf_error *err);
+/* The replica leads: begins to ask, when observe.clusters or observe.known is set. */
+void hf_observer_lead(struct hf_observer *observer);
+/* Cancels requests and forgets the clusters. What was recorded stays in the store; alerts
+ * stay as they are, since the next leader takes them over. */
+void hf_observer_lost_lead(struct hf_observer *observer);
+/* Call this after all transactions have come back (the replica is closed). Frees the observer once
+ * its requests have ended. NULL is fine. */
+void hf_observer_close(struct hf_observer *observer);
+
+/* New reference: state of the cluster at its last look, for GET /v1/observed. NULL: the
+ * cluster is not observed, or no memory. cluster_path: "/clusters/<ns>/<cluster>". */
+json_t *hf_observer_live(struct hf_service *service, const char *cluster_path);
+/* Raises checkpoint-old for jobs of observed clusters, except those that are on Holdfast:
+ * daemon/monitor/alert_sources.c judges these from the store. Call this within a round of that rule
+ * (hf_alerts_begin). All other conditions are raised and cleared after each answer. */
+void hf_observer_alert_old(const struct hf_observer *observer);
+/* Appends Prometheus text. clusters: patterns as in hf_identity; jobs of other clusters get
+ * no series. */
+void hf_observer_metrics(const struct hf_observer *observer, const char *clusters,
+                         struct hf_buf *out);
+
+#endif

@@ -1,0 +1,273 @@
+/* What the observer has seen, for people: alerts after each answer, JSON for GET
+ * /v1/observed, and metrics. Reads the observer's state and changes nothing in it.
+ */
+#include "base/metric.h"
+#include "daemon/monitor/alert_sources.h"
+#include "daemon/daemon_parts.h"
+#include "daemon/monitor/observer_state.h"
+#include "loop/clock.h"
+#include "rpc/access.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { MINUTE_MS = 60 * 1000 };
+
+/* ------------------------------------------------------------------------------ alerts */
+
+/* Texts name a job as its users do; the id is among the labels. */
+static const char *name_of(const struct hf_observer_job *job)
+{
+    return job->name[0] != '\0' ? job->name : job->id;
+}
+
+/* How old a job's newest checkpoint may be: alerts.checkpoint-intervals times its configured
+ * interval, at least a minute. alerts.checkpoint-age while the interval is not known. */
+static uint64_t age_max(const struct hf_config *config, const struct hf_observer_job *job)
+{
+    uint64_t intervals = job->config.interval_ms * config->alerts_checkpoint_intervals;
+
+    if (!job->has_config)
+        return config->alerts_checkpoint_age;
+    return intervals > MINUTE_MS ? intervals : MINUTE_MS;
+}
+
+/* A job without a checkpoint is as old as its start. Jobs that take none by themselves are
+ * left out. */
+static void alert_age(const struct hf_observer *o, const struct hf_observer_cluster *c,
+                      const struct hf_observer_job *job)
+{
+    const struct hf_alert_labels labels = {.ns = c->ns, .cluster = c->name, .job = job->id};
+    uint64_t since = job->completed_ms > job->started_ms ? job->completed_ms : job->started_ms;
+    uint64_t now = hf_clock_wall_ms();
+    uint64_t age = now > since ? now - since : 0;
+    bool takes_them = job->has_config ? job->config.interval_ms > 0 : job->completed_ms > 0;
+
+    if (takes_them && age > age_max(o->config, job))
+        hf_alerts_set(o->alerts, true, HF_ALERT_CHECKPOINT_OLD, &labels, HF_ALERT_WARNING,
+                      "%.200s: its newest checkpoint, %" PRIu64 ", is %" PRIu64
+                      " s old; its interval is %" PRIu64 " s",
+                      name_of(job), job->id_newest, age / 1000, job->config.interval_ms / 1000);
+}
+
+/* When a cluster does not answer, its checkpoints get older here though it may make new ones.
+ * So its jobs are left out: cluster-silent is raised for the cluster. Clusters that were
+ * found through Holdfast are left out as well, since daemon/monitor/alert_sources.c judges them from
+ * the store. A cluster on Holdfast may also be named in observe.clusters; then each of its
+ * jobs is judged by one of the two. */
+void hf_observer_alert_old(const struct hf_observer *o)
+{
+    struct hf_keyspace ks = o->service->ops->confirmed(o->service, NULL);
+
+    for (size_t i = 0; i < o->count; i++) {
+        const struct hf_observer_cluster *c = o->clusters[i];
+        if (c->failures > 0 || strcmp(c->source, "holdfast") == 0)
+            continue;
+        for (size_t k = 0; k < c->job_count; k++) {
+            const struct hf_observer_job *job = c->jobs[k];
+            if (job->was_seen && !hf_observed_state_is_final(job->state) &&
+                !hf_alert_sources_judge(ks, &c->ref, job->id))
+                alert_age(o, c, job);
+        }
+    }
+}
+
+/* Three of the conditions end with the job; job-failed stays until the job is started again
+ * or forgotten. `enough` is bounded, since more restarts than are remembered could never be
+ * counted. */
+void hf_observer_alert_job(struct hf_observer_cluster *c, const struct hf_observer_job *job)
+{
+    const struct hf_config *config = c->observer->config;
+    const struct hf_alert_labels labels = {.ns = c->ns, .cluster = c->name, .job = job->id};
+    struct hf_alerts *alerts = c->observer->alerts;
+    bool runs = !hf_observed_state_is_final(job->state);
+    size_t restarts =
+        hf_alert_times_within(&job->restarted, config->alerts_window, hf_clock_now_ms());
+    uint64_t enough =
+        config->alerts_restarts < HF_ALERT_TIMES_MAX ? config->alerts_restarts : HF_ALERT_TIMES_MAX;
+
+    hf_alerts_set(alerts, runs && job->took_ms > config->alerts_checkpoint_duration,
+                  HF_ALERT_CHECKPOINT_SLOW, &labels, HF_ALERT_WARNING,
+                  "%.200s: checkpoint %" PRIu64 " took %" PRIu64 " s", name_of(job), job->id_newest,
+                  job->took_ms / 1000);
+    hf_alerts_set(alerts, runs && job->failures_in_a_row >= config->alerts_checkpoint_failures,
+                  HF_ALERT_CHECKPOINT_FAILING, &labels, HF_ALERT_WARNING,
+                  "%.200s: %" PRIu64 " checkpoints have failed in a row", name_of(job),
+                  job->failures_in_a_row);
+    hf_alerts_set(alerts, runs && restarts >= enough, HF_ALERT_JOB_RESTARTING, &labels,
+                  HF_ALERT_WARNING, "%.200s: restarted %zu times within %" PRIu64 " s",
+                  name_of(job), restarts, config->alerts_window / 1000);
+    hf_alerts_set(alerts, strcmp(job->state, "FAILED") == 0, HF_ALERT_JOB_FAILED, &labels,
+                  HF_ALERT_CRITICAL, "%.200s: it has failed, and does not restart", name_of(job));
+}
+
+void hf_observer_alert_cluster(struct hf_observer_cluster *c)
+{
+    const struct hf_alert_labels labels = {.ns = c->ns, .cluster = c->name};
+
+    hf_alerts_set(c->observer->alerts, c->failures > 0, HF_ALERT_CLUSTER_SILENT, &labels,
+                  HF_ALERT_WARNING, "%.100s: %.200s", c->url, c->error);
+}
+
+void hf_observer_alert_no_more(struct hf_observer_cluster *c, const struct hf_observer_job *job)
+{
+    static const enum hf_alert_rule rules[] = {HF_ALERT_CHECKPOINT_OLD, HF_ALERT_CHECKPOINT_SLOW,
+                                               HF_ALERT_CHECKPOINT_FAILING, HF_ALERT_JOB_RESTARTING,
+                                               HF_ALERT_JOB_FAILED};
+    const struct hf_alert_labels labels = {
+        .ns = c->ns, .cluster = c->name, .job = job != NULL ? job->id : NULL};
+
+    if (job == NULL)
+        hf_alerts_clear(c->observer->alerts, HF_ALERT_CLUSTER_SILENT, &labels);
+    for (size_t i = 0; job != NULL && i < HF_COUNT_OF(rules); i++)
+        hf_alerts_clear(c->observer->alerts, rules[i], &labels);
+}
+
+/* ------------------------------------------------------------------------------- JSON */
+
+/* What only this replica knows at this moment; the record in the store has the rest. */
+static json_t *job_json(const struct hf_observer_job *job)
+{
+    uint64_t now = hf_clock_now_ms();
+
+    return json_pack("{s:s, s:b, s:b, s:I, s:I, s:I, s:I, s:o}", "state", job->state, "too_fast",
+                     job->is_too_fast, "listed", job->missing_since == 0, "looks_again_in_ms",
+                     (json_int_t)(job->look_at > now ? job->look_at - now : 0), "failures_in_a_row",
+                     (json_int_t)job->failures_in_a_row, "completed", (json_int_t)job->completed,
+                     "failed", (json_int_t)job->failed, "restarts",
+                     job->knows_restarts ? json_integer((json_int_t)job->restarts) : json_null());
+}
+
+json_t *hf_observer_live(struct hf_service *service, const char *cluster_path)
+{
+    const struct hf_observer *o = hf_daemon_of(service)->observer;
+
+    for (size_t i = 0; i < o->count; i++) {
+        const struct hf_observer_cluster *c = o->clusters[i];
+        if (!c->is_wanted || strcmp(c->ref.path, cluster_path) != 0)
+            continue;
+        json_t *jobs = json_object();
+        for (size_t k = 0; k < c->job_count; k++)
+            json_object_set_new(jobs, c->jobs[k]->id, job_json(c->jobs[k]));
+        return json_pack("{s:s, s:b, s:I, s:I, s:I, s:I, s:s?, s:I, s:o}", "source", c->source,
+                         "answers", c->failures == 0 && c->looked_ms > 0, "looked_ms",
+                         (json_int_t)c->looked_ms, "failures", (json_int_t)c->failures, "history",
+                         (json_int_t)c->rest.history, "stale_ms", (json_int_t)c->rest.stale_ms,
+                         "error", c->error[0] != '\0' ? c->error : NULL, "jobs_left_out",
+                         (json_int_t)c->more_jobs, "jobs", jobs);
+    }
+    return NULL;
+}
+
+/* ---------------------------------------------------------------------------- metrics */
+
+/* The metrics that each job has: numbers at an offset of struct hf_observer_job. */
+struct series {
+    const char *name;
+    const char *help;
+    size_t field;
+    bool is_ms;
+};
+
+#define SERIES(name) "holdfast_observed_job_" name
+#define FIELD(field) offsetof(struct hf_observer_job, field)
+static const struct series all_series[] = {
+    {SERIES("checkpoint_id"), "Number of the newest checkpoint.", FIELD(id_newest), false},
+    {SERIES("checkpoint_completed_seconds"), "When it was completed, Unix time.",
+     FIELD(completed_ms), true},
+    {SERIES("checkpoint_duration_seconds"), "How long it took.", FIELD(took_ms), true},
+    {SERIES("checkpoint_bytes"), "Size of the state in it.", FIELD(size), false},
+    {SERIES("checkpoint_written_bytes"), "What of that it wrote itself.", FIELD(written), false},
+    {SERIES("checkpoint_failures_in_a_row"), "Checkpoints that failed since one was completed.",
+     FIELD(failures_in_a_row), false},
+    {SERIES("checkpoints_completed_total"), "Checkpoints, as its JobManager counts.",
+     FIELD(completed), false},
+    {SERIES("checkpoints_failed_total"), "Checkpoints that failed, as its JobManager counts.",
+     FIELD(failed), false},
+    {SERIES("checkpoints_missed_total"), "Checkpoints that no look has seen.", FIELD(missed),
+     false},
+    {SERIES("restarts_total"), "Restarts, as its JobManager counts.", FIELD(restarts), false},
+};
+
+/* One sample for each job that has not ended and of which an answer has come, metrics.jobs.limit
+ * at most. Returns how many more there are. series NULL: its state. Prometheus has numbers only, so
+ * that is a label, and the number always 1. */
+static uint64_t samples_print(const struct hf_observer *o, const char *clusters,
+                              const struct series *series, struct hf_buf *out)
+{
+    uint64_t left = o->config->metrics_jobs;
+    uint64_t more = 0;
+    uint64_t value = 1;
+    char ns[2 * HF_NAME_MAX + 1];
+    char name[2 * HF_NAME_MAX + 1];
+    char state[64];
+    char labels[1024];
+
+    for (size_t i = 0; i < o->count; i++) {
+        const struct hf_observer_cluster *c = o->clusters[i];
+        if (!hf_clusters_fit(clusters, c->ns, c->name))
+            continue;
+        hf_metric_label(c->ns, ns, sizeof ns);
+        hf_metric_label(c->name, name, sizeof name);
+        for (size_t k = 0; k < c->job_count; k++) {
+            const struct hf_observer_job *job = c->jobs[k];
+            if (job->is_final || !job->was_seen)
+                continue;
+            if (left == 0) {
+                more++;
+                continue;
+            }
+            left--;
+            int n = snprintf(labels, sizeof labels,
+                             "flink_namespace=\"%s\",flink_cluster=\"%s\",flink_job=\"%s\"", ns,
+                             name, job->id);
+            if (series != NULL)
+                memcpy(&value, (const char *)job + series->field, sizeof value);
+            else
+                snprintf(labels + n, sizeof labels - (size_t)n, ",state=\"%s\"",
+                         hf_metric_label(job->state, state, sizeof state));
+            hf_metric_value(out, series != NULL ? series->name : SERIES("state"), labels, value,
+                            series != NULL && series->is_ms);
+        }
+    }
+    return more;
+}
+
+void hf_observer_metrics(const struct hf_observer *o, const char *clusters, struct hf_buf *out)
+{
+    uint64_t answering = 0;
+    uint64_t silent = 0;
+    uint64_t jobs = 0;
+
+    for (size_t i = 0; i < o->count; i++) {
+        answering += o->clusters[i]->failures == 0;
+        silent += o->clusters[i]->failures > 0;
+        jobs += o->clusters[i]->job_count;
+    }
+    hf_metric(out, "holdfast_observed_clusters",
+              "Clusters that are looked at through their REST interface, and answer.", answering);
+    hf_metric(out, "holdfast_observed_clusters_silent", "Those that do not answer.", silent);
+    hf_metric(out, "holdfast_observed_jobs", "Jobs that they tell of.", jobs);
+    hf_metric(out, "holdfast_observed_looks_total", "Lists of jobs that came.", o->looks);
+    hf_metric(out, "holdfast_observed_failures_total", "Looks that failed.", o->failures);
+    hf_metric(out, "holdfast_observed_checkpoints_total", "Checkpoints and savepoints recorded.",
+              o->recorded);
+    hf_metric(out, "holdfast_observed_checkpoints_missed_total",
+              "Checkpoints that were completed between two looks and seen in none.", o->missed);
+    hf_metric(out, "holdfast_observed_checkpoints_maybe_missed_total",
+              "At most so many more, before a JobManager failed.", o->maybe_missed);
+    hf_metric(out, "holdfast_observed_not_written_total", "Looks that the store did not take.",
+              o->not_written);
+    if (o->config->metrics_jobs == 0)
+        return;
+    hf_metric_head(out, SERIES("state"), "1 with the state it is in.");
+    uint64_t more = samples_print(o, clusters, NULL, out);
+    hf_metric(out, "holdfast_observed_jobs_without_series",
+              "Jobs over metrics.jobs.limit, which only the sums count.", more);
+    /* Metric by metric, since all samples of one have to stand together. */
+    for (size_t i = 0; i < HF_COUNT_OF(all_series); i++) {
+        hf_metric_head(out, all_series[i].name, all_series[i].help);
+        samples_print(o, clusters, &all_series[i], out);
+    }
+}

@@ -1,0 +1,575 @@
+/* One look at a time, on a worker thread: timer_cb makes a scan and submits it, scan_run
+ * looks (and cleans up, on the leader), scan_done keeps the result in place of the last one.
+ *
+ * A look is due every orphans.interval, and sooner when a watch of the API server tells that
+ * an owner of HA metadata has come or gone: then a deleted cluster is found within seconds.
+ * The results are JSON from the start, since routes and webhook need nothing else. A look
+ * that fails changes nothing: the last complete one counts until it is too old
+ * (hf_scanner_knows).
+ *
+ * ZooKeeper may be this process itself (door.listen). The worker is its client like any other, and
+ * the loop that serves it never waits for the worker. That port closes with the lead, so a look
+ * under way then ends at once, and is no failure.
+ */
+#include "daemon/orphan_scanner.h"
+
+#include "base/closed.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "base/metric.h"
+#include "backends/kubernetes/kubernetes_names.h"
+#include "backends/kubernetes/kubernetes_watch.h"
+#include "maintenance/orphans/orphans.h"
+#include "daemon/common/state_dir.h"
+#include "loop/clock.h"
+#include "loop/worker.h"
+#include "rpc/json.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    SESSION_MS = 15 * 1000, /* asked of ZooKeeper */
+    /* After a change the look waits for KICK_MS, so that what belongs together has happened,
+     * and until the time since the last look is SPACING_MS and SPACING_TIMES what that one
+     * took. So a busy namespace cannot make the daemon look all the time. */
+    KICK_MS = 2 * 1000,
+    SPACING_MS = 10 * 1000,
+    SPACING_TIMES = 5,
+    WATCHES_MAX = 64, /* namespaces; each needs a connection for every kind in `owners` */
+};
+
+/* What owns HA metadata. ConfigMaps themselves are not watched: each leading JobManager
+ * writes its own every few seconds. */
+static const struct hf_kube_kind owners[] = {{"apps/v1", "deployments"},
+                                             {"apps/v1", "statefulsets"},
+                                             {"batch/v1", "jobs"},
+                                             {"flink.apache.org/v1beta1", "flinkdeployments"},
+                                             {"flink.apache.org/v1beta1", "flinksessionjobs"}};
+
+/* One look. The worker writes the fields after "Out"; the loop reads them when it is back. */
+struct scan {
+    struct hf_job job;
+    struct hf_scanner *scanner;
+    const struct hf_config *config;
+    const char *state_dir;
+    const char *zookeeper; /* servers; "": none */
+    bool is_own_door;      /* they are this process */
+    bool cleans;           /* this replica led when the look was started */
+    bool keeps_files;      /* orphans.policy: quarantine */
+    /* Set by the loop when the lead is lost: the worker cleans up no further cluster, and does not
+     * wait for its own port. */
+    atomic_bool stop;
+    /* Out. */
+    enum hf_status status;
+    struct hf_error err;
+    json_t *clusters; /* array, an element as hf_orphans_json makes it */
+    json_t *pairs;    /* texts about living clusters that get in each other's way */
+    uint64_t at_ms;   /* wall */
+    uint64_t took_ms;
+    uint64_t cleaned;
+    uint64_t clean_failures;
+};
+
+struct hf_scanner {
+    const struct hf_config *config;
+    struct hf_worker *worker;
+    char door[HF_CONFIG_TEXT_MAX]; /* this process as a ZooKeeper server, if that is looked at */
+    char door_identity[128];       /* for it; empty: none is needed */
+    uv_timer_t timer;
+    struct hf_kube_watch *watches[WATCHES_MAX]; /* one for each namespace */
+    size_t watch_count;
+    size_t watches_open; /* while closing */
+    uint64_t ended_ms;   /* monotonic; the last look */
+    uint64_t took_ms;
+    bool is_kicked; /* a change asks for a look */
+    uint64_t kicks;
+    bool leads;
+    struct scan *running;  /* on the worker; NULL: none */
+    struct scan *last;     /* the last complete look; NULL: none yet */
+    struct hf_error error; /* of the newest look; HF_OK: it was whole */
+    struct hf_state_dir state_dir;
+    uint64_t scans;
+    uint64_t failures;
+    uint64_t cleaned;
+    bool closing;
+    struct hf_closed closed;
+};
+
+/* ---------------------------------------------------------------------------- on the worker */
+
+/* Also false once memory for JSON has run out: what was seen may then lack a part. */
+static bool cleans_on(void *arg)
+{
+    struct scan *scan = arg;
+
+    return !hf_json_out_of_memory() && !atomic_load_explicit(&scan->stop, memory_order_relaxed);
+}
+
+/* Cleans up every cluster that was judged an orphan. Each is archived first and looked at
+ * once more (maintenance/orphans/orphans.h). A failure concerns its cluster only and is tried again with
+ * the next look.
+ *
+ * A cluster whose objects have begun to go is brought to its end also without the lead: its
+ * archive is in this replica's folder, where no other one looks. */
+static enum hf_status clean_all(struct scan *scan, struct hf_orphans *orphans)
+{
+    for (size_t i = 0; i < orphans->count && cleans_on(scan); i++) {
+        const struct hf_ev_cluster *cluster = &orphans->evidences[i]->cluster;
+        struct hf_orphans_done done = {0};
+        struct hf_error err = {0};
+        if (!orphans->verdicts[i].orphan)
+            continue;
+        enum hf_status status = hf_orphans_clean(orphans, i, &done, &err);
+        if (status == HF_OK) {
+            scan->cleaned++;
+            hf_log_warn(scan->keeps_files ? "orphans.quarantined" : "orphans.cleaned",
+                        "namespace=%s cluster=%s verdict=%s objects=%" PRIu64 " files=%" PRIu64
+                        " files_left=%" PRIu64 " why=%s archive=%s",
+                        cluster->namespace_, cluster->id,
+                        hf_verdict_name(orphans->verdicts[i].kind), done.objects, done.files,
+                        done.left, done.left_why, done.archive);
+        } else {
+            scan->clean_failures += status != HF_CANCELED;
+            hf_log_warn("orphans.not_cleaned", "namespace=%s cluster=%s error=%s",
+                        cluster->namespace_, cluster->id, err.text);
+        }
+    }
+    return HF_OK;
+}
+
+/* The settings for the election's servers, as far as the own port understands them. */
+static struct hf_zk_login login_of(const struct scan *scan)
+{
+    const struct hf_config *config = scan->config;
+
+    if (scan->is_own_door)
+        return (struct hf_zk_login){.hosts = scan->zookeeper,
+                                    .timeout_ms = SESSION_MS,
+                                    .auth_file = config->zookeeper_auth_file,
+                                    .identity = scan->scanner->door_identity,
+                                    .stop = &scan->stop};
+    return hf_zk_login_of(config, scan->zookeeper, SESSION_MS);
+}
+
+/* On the worker: opens what the settings name, looks, judges, and turns the result into JSON. */
+static void scan_run(struct hf_job *job)
+{
+    struct scan *scan = HF_CONTAINER_OF(job, struct scan, job);
+    const struct hf_config *config = scan->config;
+    hf_auto_free struct hf_orphans *orphans = hf_calloc(1, sizeof *orphans);
+    uint64_t begin_ms = hf_clock_now_ms();
+    struct hf_zk_login login = login_of(scan);
+    const struct hf_orphans_settings settings = {
+        .kubernetes = config->orphans_kubernetes != 0,
+        .kubeconfig = config->orphans_kubeconfig,
+        .context = config->orphans_context,
+        .namespace_ = config->orphans_namespace[0] != '\0' ? config->orphans_namespace : NULL,
+        .zookeeper = scan->zookeeper[0] != '\0' ? &login : NULL,
+        .zookeeper_root = config->orphans_zookeeper_root,
+        .config = config,
+        .state_dir = scan->state_dir,
+        .min_age_ms = config->orphans_min_age,
+        .keeps_files = scan->keeps_files,
+        .go_on = cleans_on,
+        .go_on_arg = scan,
+        .skips_rest = strcmp(config->orphans_rest, "off") == 0,
+        .keeps_away = strcmp(config->orphans_rest, "any") != 0,
+    };
+
+    hf_json_begin();
+    scan->at_ms = hf_clock_wall_ms();
+    scan->status = orphans == NULL
+                       ? hf_error_set(&scan->err, HF_NO_MEMORY, "no memory for a look at clusters")
+                       : hf_orphans_open(orphans, &settings, &scan->err);
+    if (scan->status == HF_OK)
+        scan->status = hf_orphans_scan(orphans, &scan->err);
+    if (scan->status == HF_OK) {
+        scan->clusters = json_array();
+        scan->pairs = json_array();
+        for (size_t i = 0; i < orphans->count; i++)
+            json_array_append_new(scan->clusters, hf_orphans_json(orphans, i));
+        for (size_t i = 0; i < orphans->pair_count; i++)
+            json_array_append_new(scan->pairs, json_string(orphans->pairs[i].text));
+        if (json_array_size(scan->clusters) != orphans->count || hf_json_out_of_memory())
+            scan->status = hf_error_set(&scan->err, HF_NO_MEMORY, "no memory for what was seen");
+        else if (scan->cleans)
+            scan->status = clean_all(scan, orphans);
+    }
+    if (orphans != NULL)
+        hf_orphans_close(orphans);
+    scan->took_ms = hf_clock_now_ms() - begin_ms;
+}
+
+/* ---------------------------------------------------------------------------- on the loop */
+
+static void scan_free(struct scan *scan)
+{
+    if (scan == NULL)
+        return;
+    json_decref(scan->clusters);
+    json_decref(scan->pairs);
+    hf_free(scan);
+}
+
+/* Borrowed from `clusters`; NULL: not there. */
+static const json_t *find_in(const json_t *clusters, const char *ns, const char *id)
+{
+    const json_t *cluster;
+    size_t i;
+
+    json_array_foreach(clusters, i, cluster)
+    {
+        if (strcmp(json_string_value(json_object_get(cluster, "namespace")), ns) == 0 &&
+            strcmp(json_string_value(json_object_get(cluster, "cluster")), id) == 0)
+            return cluster;
+    }
+    return NULL;
+}
+
+static const char *text_of(const json_t *cluster, const char *key)
+{
+    return json_string_value(json_object_get(cluster, key));
+}
+
+/* Logs each orphan once, not with every look. */
+static void tell_new(const struct hf_scanner *scanner, const struct scan *scan)
+{
+    const json_t *cluster;
+    size_t i;
+
+    json_array_foreach(scan->clusters, i, cluster)
+    {
+        const json_t *before = scanner->last != NULL
+                                   ? find_in(scanner->last->clusters, text_of(cluster, "namespace"),
+                                             text_of(cluster, "cluster"))
+                                   : NULL;
+        if (!json_is_true(json_object_get(cluster, "orphan")) ||
+            json_is_true(json_object_get(before, "orphan")))
+            continue;
+        const json_t *job = json_array_get(json_object_get(cluster, "jobs"), 0);
+        hf_log_warn("orphans.found", "namespace=%s cluster=%s verdict=%s next_start=%s",
+                    text_of(cluster, "namespace"), text_of(cluster, "cluster"),
+                    text_of(cluster, "verdict"), job != NULL ? text_of(job, "text") : "");
+    }
+}
+
+static void timer_cb(uv_timer_t *timer);
+
+/* Brings the next look forward, never back. While one is under way, scan_done calls this
+ * again. */
+static void scan_soon(struct hf_scanner *scanner)
+{
+    uint64_t now = hf_clock_now_ms();
+    uint64_t spacing = SPACING_TIMES * scanner->took_ms;
+    uint64_t due = now + KICK_MS;
+
+    if (spacing < SPACING_MS)
+        spacing = SPACING_MS;
+    if (due < scanner->ended_ms + spacing)
+        due = scanner->ended_ms + spacing;
+    scanner->is_kicked = true;
+    if (scanner->running == NULL && due < now + uv_timer_get_due_in(&scanner->timer))
+        uv_timer_start(&scanner->timer, timer_cb, due - now, scanner->config->orphans_interval);
+}
+
+/* The look is over. Only a complete one takes the place of the last. */
+static void scan_done(struct hf_job *job)
+{
+    struct scan *scan = HF_CONTAINER_OF(job, struct scan, job);
+    struct hf_scanner *scanner = scan->scanner;
+
+    scanner->running = NULL;
+    scanner->ended_ms = hf_clock_now_ms();
+    scanner->took_ms = scan->took_ms;
+    if (scanner->is_kicked && !scanner->closing)
+        scan_soon(scanner); /* a change was reported during the look */
+    scanner->scans++;
+    scanner->cleaned += scan->cleaned;
+    if (scan->status != HF_OK && scan->is_own_door &&
+        atomic_load_explicit(&scan->stop, memory_order_relaxed)) {
+        scan_free(scan);
+        return;
+    }
+    scanner->failures += scan->clean_failures + (scan->status != HF_OK);
+    scanner->error = scan->err;
+    scanner->error.status = scan->status;
+    if (scan->status != HF_OK) {
+        hf_log_warn("orphans.not_seen", "error=%s", scan->err.text);
+        scan_free(scan);
+        return;
+    }
+    tell_new(scanner, scan);
+    scan_free(scanner->last);
+    scanner->last = scan;
+}
+
+/* An owner of HA metadata has come or gone. It is of interest only in a namespace where the
+ * last look saw HA metadata; ZooKeeper's clusters can have their owners in any. */
+static void owner_changed(void *arg, const struct hf_kube_kind *kind, const char *namespace_,
+                          const char *name, bool is_gone)
+{
+    struct hf_scanner *scanner = arg;
+    const json_t *cluster;
+    bool is_near = scanner->last == NULL || namespace_[0] == '\0';
+    size_t i;
+
+    if (scanner->closing)
+        return;
+    json_array_foreach(scanner->last != NULL ? scanner->last->clusters : NULL, i, cluster)
+    {
+        const char *of = text_of(cluster, "namespace"); /* "": in ZooKeeper */
+        is_near = is_near || of[0] == '\0' || strcmp(of, namespace_) == 0;
+    }
+    hf_log_debug("orphans.owner", "resource=%s namespace=%s name=%s is=%s near=%d", kind->resource,
+                 namespace_, name, is_gone ? "gone" : "new", is_near);
+    if (!is_near)
+        return;
+    scanner->kicks++;
+    scan_soon(scanner);
+}
+
+/* The ZooKeeper servers to look at now; "": none. */
+static const char *zookeeper_of(const struct hf_scanner *scanner)
+{
+    if (scanner->door[0] == '\0')
+        return scanner->config->orphans_zookeeper;
+    return scanner->leads ? scanner->door : "";
+}
+
+/* Starts a look, unless one is under way: then the next interval does. */
+static void timer_cb(uv_timer_t *timer)
+{
+    struct hf_scanner *scanner = timer->data;
+    const char *zookeeper = zookeeper_of(scanner);
+
+    if (scanner->running != NULL || scanner->closing ||
+        (zookeeper[0] == '\0' && !scanner->config->orphans_kubernetes))
+        return;
+    struct scan *scan = hf_calloc(1, sizeof *scan);
+    if (scan == NULL ||
+        !hf_state_dir_make(&scanner->state_dir, scanner->config->orphans_state_dir, "orphans")) {
+        hf_log_warn("orphans.not_seen", "error=\"no memory, or no folder for what was seen\"");
+        scanner->failures++;
+        hf_free(scan);
+        return;
+    }
+    scanner->is_kicked = false;
+    scan->scanner = scanner;
+    scan->config = scanner->config;
+    scan->zookeeper = zookeeper;
+    scan->is_own_door = zookeeper == scanner->door;
+    scan->cleans = scanner->leads && strcmp(scanner->config->orphans_policy, "report") != 0;
+    scan->keeps_files = strcmp(scanner->config->orphans_policy, "quarantine") == 0;
+    scan->state_dir = scanner->state_dir.path;
+    scan->job.run = scan_run;
+    scan->job.done = scan_done;
+    scanner->running = scan;
+    hf_worker_submit(scanner->worker, &scan->job);
+}
+
+/* A watch that cannot be opened is no fault of the start: the regular looks go on. */
+static void watch_open(uv_loop_t *loop, struct hf_scanner *scanner, const char *namespace_)
+{
+    const struct hf_config *config = scanner->config;
+    const struct hf_kube_watch_options options = {
+        .kubeconfig = config->orphans_kubeconfig,
+        .context = config->orphans_context,
+        .namespace_ = namespace_[0] != '\0' ? namespace_ : NULL,
+        .kinds = owners,
+        .kind_count = HF_COUNT_OF(owners),
+        .arg = scanner,
+        .changed = owner_changed,
+    };
+    struct hf_error err;
+
+    enum hf_status status =
+        scanner->watch_count == WATCHES_MAX
+            ? hf_error_set(&err, HF_LIMIT, "%s: only %d namespaces are watched", namespace_,
+                           WATCHES_MAX)
+            : hf_kube_watch_open(&scanner->watches[scanner->watch_count], loop, &options, &err);
+    scanner->watch_count += status == HF_OK;
+    if (status != HF_OK)
+        hf_log_warn("orphans.not_watched", "error=%s then=\"looks now and then\"", err.text);
+}
+
+static void watch_all(uv_loop_t *loop, struct hf_scanner *scanner)
+{
+    const char *at = scanner->config->orphans_namespace;
+    char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
+
+    if (!scanner->config->orphans_kubernetes || !scanner->config->orphans_watch)
+        return;
+    while (hf_kube_next_namespace(&at, namespace_))
+        watch_open(loop, scanner, namespace_);
+}
+
+/* Takes over the address of the process's own port, with the number that it really has. */
+static void door_find(struct hf_scanner *scanner, int port)
+{
+    char own[HF_CONFIG_TEXT_MAX];
+
+    hf_config_own_door(scanner->config, own, sizeof own);
+    if (port != 0 && strcmp(scanner->config->orphans_zookeeper, own) == 0)
+        snprintf(scanner->door, sizeof scanner->door, "%.*s:%d", (int)(strrchr(own, ':') - own),
+                 own, port);
+}
+
+struct hf_scanner *hf_scanner_new(uv_loop_t *loop, const struct hf_config *config, int door_port,
+                                  const char *door_identity)
+{
+    struct hf_scanner *scanner = hf_calloc(1, sizeof *scanner);
+
+    if (scanner == NULL)
+        return NULL;
+    scanner->config = config;
+    snprintf(scanner->door_identity, sizeof scanner->door_identity, "%s",
+             door_identity != NULL ? door_identity : "");
+    door_find(scanner, door_port);
+    scanner->worker = hf_worker_new(loop, 1);
+    if (scanner->worker == NULL) {
+        hf_free(scanner);
+        return NULL;
+    }
+    uv_timer_init(loop, &scanner->timer);
+    scanner->timer.data = scanner;
+    if (config->orphans_kubernetes || config->orphans_zookeeper[0] != '\0')
+        uv_timer_start(&scanner->timer, timer_cb, 0, config->orphans_interval);
+    watch_all(loop, scanner);
+    return scanner;
+}
+
+void hf_scanner_lead(struct hf_scanner *scanner, bool leads)
+{
+    scanner->leads = leads;
+    if (!leads && scanner->running != NULL)
+        atomic_store_explicit(&scanner->running->stop, true, memory_order_relaxed);
+    if (!leads || scanner->door[0] == '\0' || scanner->closing)
+        return;
+    scanner->is_kicked = true; /* a look that is under way does not see the own port */
+    if (scanner->running == NULL)
+        uv_timer_start(&scanner->timer, timer_cb, 0, scanner->config->orphans_interval);
+}
+
+/* The last handle: the result and the folder go with it. */
+static void timer_closed(uv_handle_t *handle)
+{
+    struct hf_scanner *scanner = handle->data;
+
+    scan_free(scanner->last);
+    hf_state_dir_close(&scanner->state_dir);
+    hf_closed_free(scanner, scanner->closed);
+}
+
+/* The last look is back. */
+static void worker_closed(void *arg)
+{
+    struct hf_scanner *scanner = arg;
+
+    uv_close((uv_handle_t *)&scanner->timer, timer_closed);
+}
+
+/* Watches first: they kick looks. Then the worker. */
+static void watch_closed(void *arg)
+{
+    struct hf_scanner *scanner = arg;
+
+    if (--scanner->watches_open == 0)
+        hf_worker_close(scanner->worker, worker_closed, scanner);
+}
+
+void hf_scanner_close(struct hf_scanner *scanner, void (*closed)(void *arg), void *arg)
+{
+    if (scanner == NULL) {
+        closed(arg);
+        return;
+    }
+    hf_scanner_lead(scanner, false);
+    scanner->closing = true;
+    scanner->closed = (struct hf_closed){closed, arg};
+    uv_timer_stop(&scanner->timer);
+    /* One more than there are, so that the worker is closed only after all watches were told
+     * to. */
+    scanner->watches_open = scanner->watch_count + 1;
+    while (scanner->watch_count > 0)
+        hf_kube_watch_close(scanner->watches[--scanner->watch_count], watch_closed, scanner);
+    watch_closed(scanner);
+}
+
+/* ---------------------------------------------------------------------------- what is told */
+
+json_t *hf_scanner_report(const struct hf_scanner *scanner)
+{
+    const struct scan *last = scanner->last;
+
+    /* Copies, since the routes remove clusters that the caller may not see. */
+    return json_pack(
+        "{s:b, s:s, s:I, s:b, s:s*, s:I, s:I, s:o, s:o}", "enabled",
+        scanner->config->orphans_kubernetes || scanner->config->orphans_zookeeper[0] != '\0',
+        "policy", scanner->config->orphans_policy, "interval_ms",
+        (json_int_t)scanner->config->orphans_interval, "looking", scanner->running != NULL, "error",
+        scanner->error.status != HF_OK ? scanner->error.text : NULL, "looked_ms",
+        (json_int_t)(last != NULL ? last->at_ms : 0), "took_ms",
+        (json_int_t)(last != NULL ? last->took_ms : 0), "clusters",
+        last != NULL ? json_copy(last->clusters) : json_array(), "pairs",
+        last != NULL ? json_copy(last->pairs) : json_array());
+}
+
+const json_t *hf_scanner_find(const struct hf_scanner *scanner, const char *ns, const char *cluster)
+{
+    return scanner->last != NULL ? find_in(scanner->last->clusters, ns, cluster) : NULL;
+}
+
+/* The time that the look itself took is added, since a large installation may need longer
+ * than an interval. */
+bool hf_scanner_knows(const struct hf_scanner *scanner)
+{
+    return scanner->last != NULL &&
+           scanner->last->at_ms + 3 * scanner->config->orphans_interval + scanner->last->took_ms >=
+               hf_clock_wall_ms();
+}
+
+/* Clusters are counted by verdict, with a sample for each, so that a series does not
+ * disappear at 0. */
+void hf_scanner_metrics(const struct hf_scanner *scanner, struct hf_buf *out)
+{
+    uint64_t counts[HF_VERDICT_COUNT] = {0};
+    struct hf_kube_watch_stats watch = {0};
+    const json_t *cluster;
+    size_t i;
+
+    json_array_foreach(scanner->last != NULL ? scanner->last->clusters : NULL, i, cluster)
+    {
+        for (int kind = 0; kind < HF_VERDICT_COUNT; kind++)
+            counts[kind] += strcmp(text_of(cluster, "verdict"),
+                                   hf_verdict_name((enum hf_verdict_kind)kind)) == 0;
+    }
+    hf_metric_head(out, "holdfast_orphans_clusters", "Clusters seen by the last look, by verdict.");
+    for (int kind = 0; kind < HF_VERDICT_COUNT; kind++)
+        hf_metric_sample(out, "holdfast_orphans_clusters", "verdict",
+                         hf_verdict_name((enum hf_verdict_kind)kind), counts[kind]);
+    for (i = 0; i < scanner->watch_count; i++)
+        hf_kube_watch_stats(scanner->watches[i], &watch);
+    hf_metric(out, "holdfast_orphans_watches",
+              "Kinds of owners whose coming and going the API server tells.", watch.open);
+    hf_metric(out, "holdfast_orphans_watch_events_total", "Owners that came or went.",
+              watch.events);
+    hf_metric(out, "holdfast_orphans_watch_resumed_total",
+              "Watches that went on where they had ended.", watch.resumed);
+    hf_metric(out, "holdfast_orphans_watch_begun_total", "Watches that began anew.", watch.begun);
+    hf_metric(out, "holdfast_orphans_kicks_total", "Owners that came or went and asked for a look.",
+              scanner->kicks);
+    hf_metric(out, "holdfast_orphans_looked_seconds",
+              "When the last whole look began, Unix time; 0: never.",
+              scanner->last != NULL ? scanner->last->at_ms / 1000 : 0);
+    hf_metric(out, "holdfast_orphans_pairs",
+              "Pairs of living clusters that get in each other's way.",
+              scanner->last != NULL ? json_array_size(scanner->last->pairs) : 0);
+    hf_metric(out, "holdfast_orphans_looks_total", "Looks.", scanner->scans);
+    hf_metric(out, "holdfast_orphans_failures_total", "Looks and clean-ups that failed.",
+              scanner->failures);
+    hf_metric(out, "holdfast_orphans_cleaned_total", "Clusters whose leftovers were removed.",
+              scanner->cleaned);
+}

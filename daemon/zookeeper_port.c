@@ -1,0 +1,287 @@
+#include "daemon/zookeeper_port.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "door/server/kerberos.h"
+#include "loop/clock.h"
+#include "loop/listen.h"
+#include "rpc/access.h"
+
+#include <string.h>
+
+#define OWN_USER "holdfastd"
+enum { OWN_TOKEN_SIZE = 32 };
+
+/* One of the two is there. */
+struct hf_daemon_door {
+    struct hf_door *forwards;
+    struct hf_door_tree *serves;
+    struct hf_service *service;
+    struct hf_service_done done; /* of all submissions: each knows whose it is */
+    /* For door.credentials. */
+    struct hf_znode_users users;
+    char identity[sizeof OWN_USER + 1 + 2 * OWN_TOKEN_SIZE]; /* of this process as a client */
+    struct hf_hash own_token;
+};
+
+static bool is_forwarded(const struct hf_config *config)
+{
+    return config->door_upstream[0] != '\0';
+}
+
+enum hf_status hf_daemon_door_check(const struct hf_config *config, struct hf_error *err)
+{
+    struct sockaddr_storage address;
+
+    if (config->door_listen[0] == '\0')
+        return HF_OK;
+    enum hf_status status =
+        is_forwarded(config) ? hf_door_check(config, err)
+                             : hf_listen_address("door.listen", config->door_listen, &address, err);
+    if (status == HF_OK && config->door_keytab[0] != '\0')
+        status = hf_kerberos_check(config->door_keytab, config->door_principal, err);
+    if (status != HF_OK || !hf_config_door_is_open(config) || config->allow_unprotected)
+        return status;
+    if (is_forwarded(config))
+        return hf_error_set(err, HF_INVALID,
+                            "door.listen: others reach %s, which has neither TLS nor an access "
+                            "file, and ZooKeeper behind it. To serve whoever gets there all the "
+                            "same, set security.allow-unprotected: true",
+                            config->door_listen);
+    return hf_error_set(err, HF_INVALID,
+                        "door.listen: others reach %s: set door.tls and door.credentials to true "
+                        "(docs/zookeeper-door.md). To serve whoever gets there all the same, set "
+                        "security.allow-unprotected: true",
+                        config->door_listen);
+}
+
+/* ------------------------------------------------------------------------- the journal */
+
+static struct hf_keyspace journal_pending(void *arg)
+{
+    struct hf_daemon_door *door = arg;
+
+    return door->service->ops->pending(door->service);
+}
+
+static struct hf_keyspace journal_confirmed(void *arg, uint64_t *out_revision)
+{
+    struct hf_daemon_door *door = arg;
+
+    return door->service->ops->confirmed(door->service, out_revision);
+}
+
+static void journal_submit(void *arg, struct hf_submission *submission)
+{
+    struct hf_daemon_door *door = arg;
+
+    submission->arg = &door->done;
+    door->service->ops->submit(door->service, submission);
+}
+
+static uint64_t journal_proof(void *arg)
+{
+    struct hf_daemon_door *door = arg;
+
+    return door->service->ops->proof_ms(door->service);
+}
+
+static const char *journal_leader(void *arg)
+{
+    struct hf_daemon_door *door = arg;
+
+    return door->service->ops->leader(door->service);
+}
+
+static void submission_done(struct hf_service_done *done, struct hf_submission *submission)
+{
+    hf_door_tree_done(HF_CONTAINER_OF(done, struct hf_daemon_door, done)->serves, submission);
+}
+
+/* ----------------------------------------------------------------------- the access file */
+
+/* who: NULL for nobody, who has none. */
+static struct hf_znode_rights rights_of(const struct hf_identity *who)
+{
+    if (who == NULL)
+        return (struct hf_znode_rights){0};
+    return (struct hf_znode_rights){who->clusters, who->role != HF_ROLE_READ_ONLY};
+}
+
+static struct hf_znode_rights users_find(void *arg, const char *user, const struct hf_hash *token)
+{
+    struct hf_daemon_door *door = arg;
+    const struct hf_access *access = door->service->access;
+
+    if (strcmp(user, OWN_USER) == 0 && hf_hash_equal(token, &door->own_token))
+        return (struct hf_znode_rights){"*", true};
+    const struct hf_identity *who = access != NULL ? hf_access_by_hash(access, token) : NULL;
+    return rights_of(who != NULL && strcmp(who->name, user) == 0 ? who : NULL);
+}
+
+static struct hf_znode_rights users_find_principal(void *arg, const char *principal)
+{
+    const struct hf_daemon_door *door = arg;
+    const struct hf_access *access = door->service->access;
+
+    return rights_of(access != NULL ? hf_access_by_principal(access, principal) : NULL);
+}
+
+/* ZooKeeper knows no namespaces. */
+static bool users_fits(const char *clusters, const char *cluster)
+{
+    return hf_clusters_fit(clusters, "default", cluster);
+}
+
+static void identity_make(struct hf_daemon_door *door)
+{
+    uint8_t token[OWN_TOKEN_SIZE];
+    char *text = door->identity + sizeof OWN_USER;
+
+    hf_random_bytes(token, sizeof token);
+    memcpy(door->identity, OWN_USER ":", sizeof OWN_USER);
+    hf_hex_encode(token, sizeof token, text);
+    door->own_token = hf_hash_of(HF_BYTES_OF_STRING(text));
+}
+
+const char *hf_daemon_door_identity(const struct hf_daemon_door *door)
+{
+    return door != NULL && door->identity[0] != '\0' ? door->identity : NULL;
+}
+
+void hf_daemon_door_access(struct hf_daemon_door *door)
+{
+    if (door != NULL)
+        door->users.version++;
+}
+
+/* -------------------------------------------------------------------------------- life */
+
+static enum hf_status door_serve(struct hf_daemon_door *door, uv_loop_t *loop,
+                                 const struct hf_config *config, const struct hf_tls_context *tls,
+                                 struct hf_error *err)
+{
+    /* At its limit running jobs may add a quarter more (store/quota.h), and most of these do. */
+    uint64_t state = door->service->quotas.all.state;
+    struct hf_znode_options options = {.config = config,
+                                       .state_max = state + state / 4,
+                                       .users = config->door_credentials ? &door->users : NULL};
+
+    if (config->door_credentials)
+        identity_make(door);
+    door->users = (struct hf_znode_users){.arg = door,
+                                          .root = config->door_path_root,
+                                          .find = users_find,
+                                          .find_principal = users_find_principal,
+                                          .fits = users_fits};
+    struct hf_door_journal journal = {
+        .journal = {door, journal_pending, journal_confirmed, journal_submit},
+        .proof_ms = journal_proof,
+        .leader = journal_leader};
+
+    return hf_door_tree_new(&door->serves, loop, &options, config->door_tls ? tls : NULL, &journal,
+                            err);
+}
+
+enum hf_status hf_daemon_door_open(struct hf_daemon_door **out_door, uv_loop_t *loop,
+                                   const struct hf_config *config, const struct hf_tls_context *tls,
+                                   struct hf_service *service, struct hf_error *err)
+{
+    *out_door = NULL;
+    enum hf_status status = hf_daemon_door_check(config, err);
+    if (status != HF_OK || config->door_listen[0] == '\0')
+        return status;
+    if (hf_config_door_is_open(config))
+        hf_log_warn("door.unprotected", "listen=%s note=%s", config->door_listen,
+                    is_forwarded(config) ? "whoever reaches it reaches ZooKeeper"
+                    : !config->door_credentials
+                        ? "whoever reaches it can change what Flink keeps there"
+                        : "credentials and what Flink keeps there can be read on the way");
+    struct hf_daemon_door *door = hf_calloc(1, sizeof *door);
+    if (door == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "door.listen: no memory");
+    door->service = service;
+    door->done.done = submission_done;
+    status = is_forwarded(config) ? hf_door_new(&door->forwards, loop, config, err)
+                                  : door_serve(door, loop, config, tls, err);
+    if (status != HF_OK)
+        hf_free(door);
+    else
+        *out_door = door;
+    return status;
+}
+
+void hf_daemon_door_lead(struct hf_daemon_door *door)
+{
+    if (door != NULL && door->serves != NULL)
+        hf_door_tree_lead(door->serves);
+}
+
+void hf_daemon_door_drain(struct hf_daemon_door *door)
+{
+    if (door != NULL && door->serves != NULL)
+        hf_door_tree_drain(door->serves);
+}
+
+void hf_daemon_door_lost_lead(struct hf_daemon_door *door)
+{
+    if (door != NULL && door->serves != NULL)
+        hf_door_tree_lost(door->serves);
+}
+
+int hf_daemon_door_port(const struct hf_daemon_door *door)
+{
+    struct hf_door_stats stats = {0};
+
+    if (door != NULL && door->serves != NULL)
+        hf_door_tree_stats(door->serves, &stats);
+    return stats.port;
+}
+
+static struct hf_door_stats stats_of(const struct hf_daemon_door *door)
+{
+    struct hf_door_stats stats = {0};
+
+    if (door != NULL && door->serves != NULL)
+        hf_door_tree_stats(door->serves, &stats);
+    else if (door != NULL)
+        hf_door_stats(door->forwards, &stats);
+    return stats;
+}
+
+struct hf_probe_counts hf_daemon_door_probes(const struct hf_daemon_door *door)
+{
+    return stats_of(door).probes;
+}
+
+void hf_daemon_door_status(const struct hf_daemon_door *door, json_t *status)
+{
+    struct hf_door_stats stats = stats_of(door);
+
+    if (door == NULL)
+        return;
+    json_object_set_new(status, "door",
+                        json_pack("{s:I, s:I}", "clients", (json_int_t)stats.connections,
+                                  "sessions_ended", (json_int_t)stats.sessions_ended));
+}
+
+void hf_daemon_door_metrics(const struct hf_daemon_door *door, struct hf_buf *out)
+{
+    if (door == NULL)
+        return;
+    if (door->serves != NULL)
+        hf_door_tree_metrics(door->serves, out);
+    else
+        hf_door_metrics(door->forwards, out);
+}
+
+void hf_daemon_door_close(struct hf_daemon_door *door)
+{
+    if (door == NULL)
+        return;
+    if (door->serves != NULL)
+        hf_door_tree_close(door->serves);
+    else
+        hf_door_close(door->forwards);
+    hf_free(door);
+}

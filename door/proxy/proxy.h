@@ -1,0 +1,44 @@
+/* door/proxy/proxy.h: a port that passes ZooKeeper's protocol on to an ensemble, and has it end the
+ * sessions of killed clients at once (docs/zookeeper-door.md).
+ *
+ * Each client has a connection of its own to one of the servers. Nothing is kept between
+ * connections, so it does not matter by which door, and to which server, a session comes back.
+ */
+#ifndef HF_DOOR_PROXY_PROXY_H
+#define HF_DOOR_PROXY_PROXY_H
+
+#include "base/bytes.h"
+#include "base/config.h"
+#include "door/clients.h"
+
+#include <uv.h>
+
+struct hf_door;
+
+/* For the daemon's own status; hf_door_metrics has the rest. */
+struct hf_door_stats {
+    int port;             /* of `listen` */
+    unsigned connections; /* at present */
+    uint64_t sessions_ended;
+    struct hf_probe_counts probes;
+};
+
+/* Whether hf_door_new would take the settings. HF_INVALID with the setting that is wrong. Opens
+ * nothing and looks up no name. */
+HF_MUST_USE enum hf_status hf_door_check(const struct hf_config *config, struct hf_error *err);
+/* By the settings door.*, which outlive the door. Listens at once, whether a server can be reached or
+ * not: each client looks for one when it comes.
+ * HF_INVALID, HF_UNAVAILABLE (the port is taken), HF_NO_MEMORY. After a failure *out_door is not
+ * set, and there is nothing to close. */
+HF_MUST_USE enum hf_status hf_door_new(struct hf_door **out_door, uv_loop_t *loop,
+                                       const struct hf_config *config, struct hf_error *err);
+
+void hf_door_stats(const struct hf_door *door, struct hf_door_stats *out);
+/* Appends all metrics of this door, those of hf_door_client_metrics included. */
+void hf_door_metrics(const struct hf_door *door, struct hf_buf *out);
+
+/* Closes all connections, which ends no session. The door is freed in later turns of the loop;
+ * it must not be used after this call. */
+void hf_door_close(struct hf_door *door);
+
+#endif

@@ -1,0 +1,26 @@
+/* door/server/relay.h: a client of this replica while another one leads: between its connection and the one
+ * to the leading replica. What is said on both is decided in znode/relay.h. For server.c and
+ * server_conn.c alone.
+ */
+#ifndef HF_DOOR_SERVER_RELAY_H
+#define HF_DOOR_SERVER_RELAY_H
+
+#include "door/server/server_conn.h"
+#include "znode/relay.h"
+
+struct hf_relay;
+
+/* NULL: no memory. */
+struct hf_relay *hf_relay_new(struct hf_tree_conn *conn);
+void hf_relay_frame(struct hf_relay *relay, struct hf_bytes frame);
+/* Nothing more is to be read from the client for now. */
+bool hf_relay_is_full(const struct hf_relay *relay);
+/* The client has taken some of its answers. */
+void hf_relay_flow(struct hf_relay *relay);
+/* Looks for the leading replica, and gives up after a while. */
+void hf_relay_tick(struct hf_relay *relay, uint64_t now_ms);
+struct hf_znode_client_view hf_relay_view(const struct hf_relay *relay);
+/* The client's connection is closed. killed: as for hf_znode_client_gone. */
+void hf_relay_free(struct hf_relay *relay, bool killed);
+
+#endif

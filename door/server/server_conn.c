@@ -1,0 +1,533 @@
+/* Connections of ZooKeeper's clients: bytes to frames, and back. One is closed in three ways:
+ *
+ *   by the client     its process is probed (door/clients.h), and a dead one loses its session
+ *   by the core       when all that was sent to it has gone
+ *   by this file      it does not speak the protocol, or takes no answers
+ *
+ * The core is told by closed_cb, which the loop runs, so never from within the core.
+ */
+#include "door/server/server_conn.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "door/frames.h"
+#include "door/server/kerberos.h"
+#include "door/server/relay.h"
+#include "door/server/four_letter_words.h"
+#include "loop/clock.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+/* Bytes, and times in ms. */
+enum {
+    FRAME_MAX = 1024 * 1024, /* ZooKeeper's jute.maxbuffer */
+    /* No request of a client is looked at while so much waits for it to be read. Events come all
+     * the same, up to OUT_MAX. */
+    WINDOW = 1024 * 1024,
+    OUT_MAX = 64 * 1024 * 1024,
+    KEEP_MAX = 16 * 1024, /* larger buffers are freed when they are empty */
+    HELLO_MS = 10000,
+    PROOF_MS = 30000,
+    /* For what was sent to a client that is to be closed. */
+    LAST_MS = 5000,
+};
+
+static void client_read(struct hf_tree_conn *conn, struct hf_bytes bytes);
+
+static void conn_closed_cb(uv_handle_t *handle)
+{
+    struct hf_tree_conn *conn = handle->data;
+    struct hf_door_tree *tree = conn->tree;
+
+    if (conn->client != NULL)
+        hf_znode_client_gone(conn->client, conn->is_killed);
+    hf_relay_free(conn->relay, conn->is_killed);
+    hf_proof_free(conn->proof);
+    LIST_REMOVE(conn, entry);
+    tree->clients.connections--;
+    hf_buf_release(&conn->in);
+    hf_buf_release(&conn->next_out);
+    hf_buf_release(&conn->flight);
+    hf_tls_free(conn->tls);
+    hf_free(conn);
+    hf_door_tree_due(tree);
+    hf_door_tree_maybe_free(tree);
+}
+
+void hf_tree_conn_close(struct hf_tree_conn *conn)
+{
+    hf_door_process_release(&conn->process);
+    if (!conn->is_closing)
+        uv_close((uv_handle_t *)&conn->tcp, conn_closed_cb);
+    conn->is_closing = true;
+}
+
+static void conn_refuse(struct hf_tree_conn *conn, const char *why)
+{
+    hf_door_refused(&conn->tree->clients, conn->address, why);
+    hf_tree_conn_close(conn);
+}
+
+static void write_cb(uv_write_t *write, int status);
+
+static void conn_push(struct hf_tree_conn *conn)
+{
+    if (conn->is_closing || conn->writes)
+        return;
+    if (conn->next_out.size == 0) {
+        if (conn->is_last)
+            hf_tree_conn_close(conn);
+        return;
+    }
+    struct hf_buf empty = conn->flight;
+    conn->flight = conn->next_out;
+    conn->next_out = empty;
+    uv_buf_t buf = uv_buf_init((char *)conn->flight.data, (unsigned)conn->flight.size);
+    conn->writes = uv_write(&conn->write, (uv_stream_t *)&conn->tcp, &buf, 1, write_cb) == 0;
+    if (!conn->writes)
+        hf_tree_conn_close(conn);
+}
+
+/* After an error the end of the connection is still to be read, and judged. */
+static void write_cb(uv_write_t *write, int status)
+{
+    struct hf_tree_conn *conn = write->data;
+
+    conn->writes = false;
+    hf_buf_clear_to(&conn->flight, KEEP_MAX);
+    if (status != 0) {
+        if (conn->is_last)
+            hf_tree_conn_close(conn);
+        /* The client takes no more answers, and those left would keep the end from being read. */
+        hf_buf_clear(&conn->next_out);
+        hf_tree_conn_flow(conn);
+        return;
+    }
+    conn->told_ms = hf_clock_now_ms();
+    conn_push(conn);
+    if (conn->in.size > 0 && !conn->is_closing && !conn->is_last && !conn->is_probed)
+        client_read(conn, (struct hf_bytes){0}); /* what was held back */
+    hf_tree_conn_flow(conn);
+}
+
+/* Takes over what TLS has for the client. False: no memory. */
+static bool sealed_take(struct hf_tree_conn *conn)
+{
+    struct hf_buf *sealed = hf_tls_out(conn->tls);
+    bool ok = sealed->failed == HF_OK &&
+              (sealed->size == 0 || hf_buf_append(&conn->next_out, sealed->data, sealed->size));
+
+    hf_buf_clear_to(sealed, KEEP_MAX);
+    return ok;
+}
+
+static struct hf_znode_client_view client_view(const struct hf_tree_conn *conn)
+{
+    if (conn->client != NULL)
+        return hf_znode_client_view(conn->client);
+    return conn->relay != NULL ? hf_relay_view(conn->relay) : (struct hf_znode_client_view){0};
+}
+
+/* A relayed client is probed by the replica that it is connected to. */
+static void responses_scan(struct hf_tree_conn *conn, struct hf_bytes frames)
+{
+    struct hf_znode_client_view view = client_view(conn);
+    struct hf_reader reader;
+
+    hf_reader_init(&reader, frames);
+    while (view.session != 0 && !view.is_relayed && !reader.failed && hf_reader_left(&reader) > 0)
+        hf_door_process_response(&conn->process, view.session, hf_reader_sized(&reader));
+}
+
+void hf_tree_conn_send(struct hf_tree_conn *conn, struct hf_bytes bytes)
+{
+    if (conn->is_closing || conn->is_last || conn->is_probed)
+        return;
+    responses_scan(conn, bytes);
+    if (conn->tls != NULL ? hf_tls_write(conn->tls, bytes) && sealed_take(conn)
+                          : hf_buf_append(&conn->next_out, bytes.data, bytes.size))
+        conn_push(conn);
+    else
+        conn_refuse(conn, "it does not take its answers");
+}
+
+/* When all was sent. */
+void hf_tree_conn_finish(struct hf_tree_conn *conn)
+{
+    if (conn->tls != NULL && !conn->is_last) {
+        hf_tls_end(conn->tls);
+        sealed_take(conn);
+    }
+    conn->is_last = true;
+    conn->end_ms = hf_clock_now_ms() + LAST_MS;
+    conn_push(conn);
+}
+
+void hf_tree_conn_leave(struct hf_tree_conn *conn, const char *why)
+{
+    if (why == NULL)
+        conn->tree->clients.gone[HF_GONE_LEFT]++;
+    else
+        hf_log_info("door.client_closed", "client=%s reason=%s", conn->address,
+                    hf_log_quote(why).text);
+    hf_tree_conn_finish(conn);
+}
+
+/* ---------------------------------------------------------------------------- Kerberos */
+
+/* The client may begin another proof within the call of the core, so conn->proof is cleared
+ * before. */
+static void proof_stepped(void *arg, const struct hf_znode_proof *step, const char *why)
+{
+    struct hf_tree_conn *conn = arg;
+    struct hf_proof *done = NULL;
+    char text[320];
+
+    if (step->is_refused || step->principal.size > 0) {
+        done = conn->proof;
+        conn->proof = NULL;
+    }
+    if (why != NULL) {
+        snprintf(text, sizeof text, "Kerberos: %s", why);
+        hf_door_refused(&conn->tree->clients, conn->address, text);
+    }
+    bool is_known = hf_znode_client_proven(conn->client, step);
+    if (step->principal.size > 0) {
+        snprintf(text, sizeof text, "%.*s", (int)step->principal.size,
+                 (const char *)step->principal.data);
+        hf_log(is_known ? HF_LOG_INFO : HF_LOG_WARN, "door.client_proven",
+               "client=%s principal=%s known=%s", conn->address, hf_log_quote(text).text,
+               is_known ? "yes" : "\"no: it is in no line of security.access-file\"");
+    }
+    hf_proof_free(done);
+}
+
+void hf_tree_conn_prove(struct hf_tree_conn *conn, struct hf_bytes token)
+{
+    if (conn->proof == NULL) {
+        conn->proof = hf_proof_new(conn->tree->kerberos, proof_stepped, conn);
+        conn->proof_end_ms = hf_clock_now_ms() + PROOF_MS;
+    }
+    if (conn->proof != NULL)
+        hf_proof_step(conn->proof, token);
+    else
+        conn_refuse(conn, "there is no memory for it");
+}
+
+/* ------------------------------------------------------------------------------ frames */
+
+static uint64_t nodes_count(struct hf_door_tree *tree)
+{
+    struct hf_keyspace_iter iter;
+    struct hf_entry entry;
+    struct hf_bytes prefix = HF_BYTES_OF_STRING("/zk/n");
+    uint64_t now = hf_clock_now_ms();
+    const struct hf_znode_journal *journal = &tree->daemon.journal;
+
+    /* It walks over all of them, so not for each question. */
+    if (tree->nodes_at_ms != 0 && now < tree->nodes_at_ms + 1000)
+        return tree->nodes;
+    tree->nodes = 0;
+    tree->nodes_at_ms = now;
+    hf_keyspace_seek(&iter, journal->confirmed(journal->arg, NULL), prefix);
+    while (hf_keyspace_next(&iter, &entry) && hf_bytes_start_with(entry.key, prefix))
+        tree->nodes++;
+    return tree->nodes;
+}
+
+/* Writes when the program was made: the time of its file, which packages keep. The form is that of
+ * ZooKeeper up to 3.6: go-zookeeper's FLWSrvr takes no server for healthy that writes another. */
+static void built_when(char *out, size_t size)
+{
+    struct stat program;
+    struct tm utc;
+
+    if (stat("/proc/self/exe", &program) == 0 && gmtime_r(&program.st_mtime, &utc) != NULL)
+        strftime(out, size, "%m/%d/%Y %H:%M GMT", &utc);
+}
+
+static void word_answer(struct hf_tree_conn *conn, uint32_t word)
+{
+    struct hf_door_tree *tree = conn->tree;
+    bool has_nodes = tree->serves && hf_words_has_nodes(word);
+    struct hf_words_facts facts = {
+        .sent = tree->sent, .follows = !tree->serves, .nodes = has_nodes ? nodes_count(tree) : 0};
+    hf_auto_buf struct hf_buf answer = HF_BUF(4096);
+
+    built_when(facts.built, sizeof facts.built);
+    hf_znode_core_stats(tree->core, &facts.core);
+    facts.received = facts.core.requests;
+    hf_words_answer(word, &facts, &answer);
+    hf_tree_conn_send(conn, hf_buf_bytes(&answer));
+    hf_tree_conn_finish(conn);
+}
+
+/* The first four bytes say what the client is. False: it is no client, and was dealt with. */
+static bool hello_read(struct hf_tree_conn *conn, uint32_t size)
+{
+    if (hf_frame_is_word(size))
+        word_answer(conn, size);
+    else if (hf_frame_is_tls(size))
+        conn_refuse(conn,
+                    "it speaks TLS, which this port does not: set door.tls to true, or the "
+                    "client's zookeeper.client.secure to false");
+    else if (size < HF_FRAME_CONNECT_MIN || size > HF_FRAME_CONNECT_MAX + HF_ZNODE_RELAYED_SIZE)
+        conn_refuse(conn, "it does not speak ZooKeeper's protocol");
+    else
+        return true;
+    return false;
+}
+
+/* Its first frame is there. False: it is refused. */
+static bool client_begin(struct hf_tree_conn *conn, struct hf_bytes hello)
+{
+    struct hf_door_tree *tree = conn->tree;
+    struct hf_znode_relayed relayed;
+    char host[HF_SOCKET_HOST_MAX];
+    char address[HF_SOCKET_ADDRESS_MAX]; /* conn->address stays, as the client may have gone */
+
+    if (!tree->serves && hf_znode_take_relayed(&hello, &relayed)) {
+        hf_tree_conn_close(conn); /* another replica takes this one for the leading one */
+        return false;
+    }
+    conn->end_ms = 0;
+    hf_socket_peer(&conn->tcp, host, address);
+    if (tree->serves)
+        conn->client = hf_znode_client_new(tree->core, conn, host);
+    else
+        conn->relay = hf_relay_new(conn);
+    if (conn->client == NULL && conn->relay == NULL)
+        conn_refuse(conn, "there is no memory for it");
+    return !conn->is_closing;
+}
+
+static void frame_read(struct hf_tree_conn *conn, struct hf_bytes frame)
+{
+    if (conn->client == NULL && conn->relay == NULL && !client_begin(conn, frame))
+        return;
+    struct hf_znode_client_view view = client_view(conn);
+    hf_door_process_heard(&conn->process);
+    if (conn->relay != NULL) {
+        hf_relay_frame(conn->relay, frame);
+    } else if (view.is_relayed && hf_znode_is_killed(frame)) {
+        conn->is_killed = true;
+        hf_tree_conn_close(conn);
+    } else {
+        hf_znode_client_frame(conn->client, frame);
+    }
+}
+
+/* Hands out the whole frames in `bytes`, as long as there is room for answers, and says how much of
+ * `bytes` they were. */
+static size_t frames_read(struct hf_tree_conn *conn, struct hf_bytes bytes)
+{
+    size_t at = 0;
+
+    while (!conn->is_closing && !conn->is_last && conn->next_out.size < WINDOW &&
+           bytes.size - at >= 4) {
+        struct hf_reader reader;
+        hf_reader_init(&reader, (struct hf_bytes){bytes.data + at, 4});
+        uint32_t size = hf_reader_u32(&reader);
+        if (conn->client == NULL && conn->relay == NULL && !hello_read(conn, size))
+            break;
+        if (size > FRAME_MAX) {
+            conn_refuse(conn, "it sent a frame of more than 1 MiB, as for a node of that size");
+            break;
+        }
+        if (bytes.size - at - 4 < size)
+            break;
+        frame_read(conn, (struct hf_bytes){bytes.data + at + 4, size});
+        at += 4 + size;
+    }
+    return at;
+}
+
+static void client_read(struct hf_tree_conn *conn, struct hf_bytes bytes)
+{
+    if (conn->in.size == 0) {
+        size_t taken = frames_read(conn, bytes);
+        bytes = (struct hf_bytes){bytes.data + taken, bytes.size - taken};
+        if (conn->is_closing || conn->is_last || bytes.size == 0)
+            return;
+    }
+    if (bytes.size > 0 && !hf_buf_append(&conn->in, bytes.data, bytes.size)) {
+        conn_refuse(conn, "there is no memory for it");
+        return;
+    }
+    hf_buf_consume(&conn->in, frames_read(conn, hf_buf_bytes(&conn->in)));
+    if (conn->in.size == 0 && conn->in.capacity > KEEP_MAX)
+        hf_buf_release(&conn->in);
+}
+
+/* The first byte of a client says whether it speaks TLS. False: it has to, and was refused.
+ * Programs on this machine may do without, as holdfastd itself does (daemon/orphan_scanner.c). */
+static bool secure_begin(struct hf_tree_conn *conn, uint8_t first)
+{
+    enum { HANDSHAKE = 0x16 };
+
+    conn->is_begun = true;
+    if (conn->tree->tls == NULL || (first != HANDSHAKE && hf_socket_is_local(&conn->tcp)))
+        return true;
+    if (first != HANDSHAKE) {
+        conn_refuse(conn,
+                    "it does not speak TLS, which door.tls asks for: set the client's "
+                    "zookeeper.client.secure to true");
+        return false;
+    }
+    conn->tls = hf_tls_new(conn->tree->tls);
+    if (conn->tls == NULL)
+        conn_refuse(conn, "there is no memory for it");
+    return conn->tls != NULL;
+}
+
+/* After the end of TLS comes that of the connection, which is judged as without TLS. */
+static void sealed_read(struct hf_tree_conn *conn, struct hf_bytes bytes)
+{
+    struct hf_door_tree *tree = conn->tree;
+    char why[256];
+    size_t size = 0;
+    enum hf_tls_state state = hf_tls_read(conn->tls, bytes, tree->plain, sizeof tree->plain, &size);
+
+    if (!sealed_take(conn)) {
+        conn_refuse(conn, "there is no memory for it");
+        return;
+    }
+    conn_push(conn);
+    if (size > 0 && !conn->is_closing)
+        client_read(conn, (struct hf_bytes){tree->plain, size});
+    if (state != HF_TLS_FAILED || conn->is_closing || conn->is_last)
+        return;
+    snprintf(why, sizeof why, "TLS: %s", hf_tls_why(conn->tls));
+    hf_door_refused(&tree->clients, conn->address, why);
+    hf_tree_conn_finish(conn); /* with the alert that tells the client why */
+}
+
+static void process_judged_cb(struct hf_door_process *process, bool is_dead)
+{
+    struct hf_tree_conn *conn = HF_CONTAINER_OF(process, struct hf_tree_conn, process);
+
+    conn->is_killed = is_dead;
+    hf_tree_conn_close(conn);
+}
+
+/* The client keeps its place in the core, or its link to the leading replica, while its process is
+ * probed. If it resumes its session meanwhile, the core closes this connection. */
+static void client_gone(struct hf_tree_conn *conn)
+{
+    struct hf_znode_client_view view = client_view(conn);
+    struct hf_door_session session = {view.session, view.timeout_ms, view.leaves};
+
+    conn->is_probed = (conn->client != NULL || conn->relay != NULL) && !view.is_relayed &&
+                      hf_door_process_disconnected(&conn->process, session, process_judged_cb);
+    if (conn->is_probed)
+        uv_read_stop((uv_stream_t *)&conn->tcp);
+    else
+        hf_tree_conn_close(conn);
+}
+
+static void alloc_cb(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+{
+    struct hf_tree_conn *conn = handle->data;
+
+    (void)suggested;
+    *buf = uv_buf_init(conn->tree->chunk, sizeof conn->tree->chunk);
+}
+
+static void read_cb(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+{
+    struct hf_tree_conn *conn = stream->data;
+
+    if (n == 0 || conn->is_closing)
+        return;
+    if (n < 0 && conn->is_last) {
+        /* As `echo ruok | nc` does, which still waits for its answer. */
+        uv_read_stop(stream);
+        conn->reads = false;
+    } else if (n < 0) {
+        client_gone(conn);
+    } else if (!conn->is_last) {
+        struct hf_bytes bytes = {(const uint8_t *)buf->base, (size_t)n};
+        if (!conn->is_begun && !secure_begin(conn, bytes.data[0]))
+            return;
+        if (conn->tls != NULL)
+            sealed_read(conn, bytes);
+        else
+            client_read(conn, bytes);
+        hf_tree_conn_flow(conn);
+    }
+}
+
+/* A client that has too much waiting is not read until it has less. */
+void hf_tree_conn_flow(struct hf_tree_conn *conn)
+{
+    bool is_taken = conn->relay != NULL    ? !hf_relay_is_full(conn->relay)
+                    : conn->client != NULL ? conn->tree->leads
+                                           : true;
+    bool wanted = !conn->is_unwanted && conn->next_out.size < WINDOW && is_taken;
+
+    if (conn->relay != NULL)
+        hf_relay_flow(conn->relay);
+    if (conn->is_closing || conn->is_last || conn->is_probed || conn->reads == wanted)
+        return;
+    conn->reads = wanted;
+    if (!wanted)
+        uv_read_stop((uv_stream_t *)&conn->tcp);
+    else if (uv_read_start((uv_stream_t *)&conn->tcp, alloc_cb, read_cb) != 0)
+        hf_tree_conn_close(conn);
+}
+
+/* ------------------------------------------------------------------------ the listener */
+
+bool hf_tree_conn_accept(struct hf_door_tree *tree)
+{
+    char host[HF_SOCKET_HOST_MAX];
+    struct hf_tree_conn *conn = hf_calloc(1, sizeof *conn);
+
+    if (conn == NULL)
+        return false;
+    conn->tree = tree;
+    uv_tcp_init(tree->loop, &conn->tcp);
+    conn->tcp.data = conn;
+    conn->write.data = conn;
+    LIST_INSERT_HEAD(&tree->conns, conn, entry);
+    tree->clients.connections++;
+    hf_buf_init(&conn->in, FRAME_MAX + 4 + sizeof tree->plain);
+    hf_buf_init(&conn->next_out, OUT_MAX);
+    hf_buf_init(&conn->flight, OUT_MAX);
+    if (uv_accept((uv_stream_t *)&tree->listener, (uv_stream_t *)&conn->tcp) != 0) {
+        hf_tree_conn_close(conn);
+        return true;
+    }
+    tree->clients.accepted++;
+    hf_socket_peer(&conn->tcp, host, conn->address);
+    conn->process = (struct hf_door_process){.clients = &tree->clients,
+                                             .config = tree->config,
+                                             .connection = &conn->tcp,
+                                             .address = conn->address};
+    conn->end_ms = hf_clock_now_ms() + HELLO_MS;
+    if (tree->clients.connections > tree->config->door_connections) {
+        conn_refuse(conn, "door.connections is reached");
+        return true;
+    }
+    uv_tcp_nodelay(&conn->tcp, 1);
+    hf_tree_conn_flow(conn);
+    return true;
+}
+
+void hf_tree_conn_tick(struct hf_tree_conn *conn, uint64_t now_ms)
+{
+    if (conn->relay != NULL)
+        hf_relay_tick(conn->relay, now_ms);
+    if (conn->proof != NULL && now_ms >= conn->proof_end_ms && !conn->is_closing)
+        conn_refuse(conn, "it began to prove by Kerberos who it is, and did not end for 30 s");
+    if (conn->end_ms == 0 || now_ms < conn->end_ms || conn->is_closing)
+        return;
+    if (conn->is_last)
+        hf_tree_conn_close(conn);
+    else
+        conn_refuse(conn, "it did not begin to speak ZooKeeper's protocol for 10 s");
+}

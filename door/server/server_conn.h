@@ -1,0 +1,123 @@
+/* door/server/server_conn.h: one client of the port that holdfastd serves itself, and what it shares with
+ * the others. For server.c and server_conn.c alone.
+ *
+ * Bytes are read into a buffer that all share, cut into frames, and given to the core of znode/,
+ * which answers through hf_tree_conn_send. One write is under way at a time; what comes meanwhile
+ * is the next one.
+ *
+ * All of it runs on the loop's thread, and each client is bounded in what it can make the others
+ * wait for: it is not read while its answers pile up, and is closed when it does not take them at
+ * all. */
+#ifndef HF_DOOR_SERVER_SERVER_CONN_H
+#define HF_DOOR_SERVER_SERVER_CONN_H
+
+#include "door/server/leader_address.h"
+#include "door/socket.h"
+#include "door/server/server.h"
+
+#include <sys/queue.h>
+
+struct hf_kerberos;
+struct hf_link;
+struct hf_proof;
+struct hf_relay;
+
+/* Freed when its handle is closed, by the loop. Only then does the core hear that the client has
+ * gone, never from within a call of the core. */
+struct hf_tree_conn {
+    struct hf_door_tree *tree;
+    LIST_ENTRY(hf_tree_conn) entry;
+    uv_tcp_t tcp;
+    uv_write_t write;
+    /* Both NULL: it has not sent a frame. */
+    struct hf_znode_client *client; /* of this replica */
+    struct hf_relay *relay;         /* of the one that leads */
+    struct hf_buf in; /* a frame that has not come as a whole, or waits for room in next_out */
+    /* To be written, and being written. From 1 MiB in the first on, no request of the client is
+     * looked at. Answers and events still come; at 64 MiB the client is closed. */
+    struct hf_buf next_out;
+    struct hf_buf flight;
+    struct hf_tls *tls; /* NULL: none, or nothing has come yet */
+    struct hf_door_process process;
+    uint64_t told_ms;       /* when something was last sent to it */
+    struct hf_proof *proof; /* by Kerberos, while it is under way; NULL: none is */
+    uint64_t proof_end_ms;  /* it is closed then, if the proof is still under way */
+    /* It is closed then, for want of a first frame, or since it does not take its last answers. 0:
+     * never. */
+    uint64_t end_ms;
+    bool is_begun; /* its first bytes have come */
+    /* Whether libuv is writing for it, and whether it is being read. */
+    bool writes;
+    bool reads;
+    bool is_unwanted; /* the core takes no more for now */
+    bool is_last;     /* to be closed when all was written */
+    bool is_closing;  /* the handle is, and nothing may be done with it */
+    /* The connection has ended, and the handle stays open until its process is judged. */
+    bool is_probed;
+    bool is_killed; /* its process is proven dead */
+    char address[HF_SOCKET_ADDRESS_MAX];
+};
+
+/* Lives from hf_door_tree_new until all handles and connections are closed. The listener comes and
+ * goes with the leadership. */
+struct hf_door_tree {
+    uv_loop_t *loop;
+    uv_tcp_t listener;
+    uv_timer_t tick;  /* for time-outs, and for what has to be tried again */
+    uv_timer_t due;   /* for the core: see hf_door_tree_due */
+    unsigned handles; /* of the three above and Kerberos, those that are open */
+    const struct hf_config *config;
+    int port;
+    const struct hf_tls_context *tls;
+    struct hf_kerberos *kerberos; /* NULL: none */
+    struct hf_door_journal daemon;
+    struct hf_znode_core *core;
+    LIST_HEAD(, hf_tree_conn) conns;
+    struct hf_door_clients clients;
+    /* The listener is opened and closed by the loop, so what is wanted may be ahead of what is. */
+    bool wants;   /* to listen */
+    bool listens; /* the listener is open */
+    bool leads;
+    bool serves; /* as the leading replica */
+    /* Passes clients on while another replica leads. */
+    bool relays;
+    struct hf_door_leader leader;
+    unsigned distrusted; /* the leader's version, if its certificate is nobody's */
+    bool is_leader_lost; /* a connection to it has ended: it may have moved */
+    LIST_HEAD(, hf_link) links;
+    uint64_t moved;        /* clients that went on with another leading replica */
+    bool is_closed;        /* by hf_door_tree_close */
+    bool is_waiting;       /* there was no memory for a connection: the tick takes it up */
+    uint64_t listen_at_ms; /* when to try again, as the port could not be opened; 0: not planned */
+    uint64_t sent;
+    uint64_t nodes; /* as counted last */
+    uint64_t nodes_at_ms;
+    /* All connections read into this buffer: its frames are handled before the next read. */
+    char chunk[64 * 1024];
+    uint8_t plain[80 * 1024]; /* the same without TLS: see hf_tls_read */
+};
+
+/* Takes the connection that waits at the listener. False: no memory, and it goes on waiting. */
+bool hf_tree_conn_accept(struct hf_door_tree *tree);
+/* Copies the bytes, and seals them where TLS is spoken. A client that has too much unread is
+ * closed. Nothing happens on a connection that is to be closed. */
+void hf_tree_conn_send(struct hf_tree_conn *conn, struct hf_bytes bytes);
+/* Closes it when all was sent, or after some seconds, and reads no more requests. */
+void hf_tree_conn_finish(struct hf_tree_conn *conn);
+/* The same, and tells the log why. NULL: as the client wanted. */
+void hf_tree_conn_leave(struct hf_tree_conn *conn, const char *why);
+/* At once. May be called twice. */
+void hf_tree_conn_close(struct hf_tree_conn *conn);
+/* Has the next token of its proof by Kerberos looked at, and tells the core what came of it. */
+void hf_tree_conn_prove(struct hf_tree_conn *conn, struct hf_bytes token);
+/* Reads from it, or does not, as the moment demands. */
+void hf_tree_conn_flow(struct hf_tree_conn *conn);
+/* Closes it if it has been waited for long enough. */
+void hf_tree_conn_tick(struct hf_tree_conn *conn, uint64_t now_ms);
+
+/* server.c: to be called after a connection is freed. */
+void hf_door_tree_maybe_free(struct hf_door_tree *tree);
+/* Sets the timer for what is due in the core. To be called after whatever may have changed that. */
+void hf_door_tree_due(struct hf_door_tree *tree);
+
+#endif

@@ -1,0 +1,31 @@
+/* gc/formats/cluster_id.h: finds the cluster-id that a text gives to Flink. The text may be an
+ * argument ("-Dkubernetes.cluster-id=orders"), the value of an environment variable
+ * (FLINK_PROPERTIES) or a configuration file ("high-availability.cluster-id: /orders").
+ * Pure.
+ *
+ * The observer that looks for owners of HA metadata and the admission webhook both use
+ * this reader. If they disagreed about the cluster-id of a Deployment, one would call
+ * metadata left over that the other protects. */
+#ifndef HF_GC_FORMATS_CLUSTER_ID_H
+#define HF_GC_FORMATS_CLUSTER_ID_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct hf_cluster_id {
+    /* Points into the text that is read; not ended by a NUL. */
+    const char *text;
+    size_t size; /* bytes, at least 1 */
+    /* The key is one of Flink's own: KubernetesConfigOptions.CLUSTER_ID or
+     * HighAvailabilityOptions.HA_CLUSTER_ID. Otherwise it only ends in "cluster-id". That
+     * is enough to protect a cluster as perhaps owned, but not to refuse a Deployment as
+     * its next owner. */
+    bool is_flinks;
+};
+
+/* The next cluster-id at or behind *cursor. Set *cursor to the text, ended by a NUL,
+ * before the first call; each call moves it behind what was found. False: there is no
+ * more. A leading slash, which Flink allows for a znode, is not part of the id. */
+bool hf_cluster_id_next(const char **cursor, struct hf_cluster_id *out);
+
+#endif

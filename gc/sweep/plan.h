@@ -1,0 +1,203 @@
+/* gc/sweep/plan.h: decides which files of one job may be deleted, and why. Pure: the caller
+ * reports what the storage holds and what the checkpoints name, and the time comes with
+ * the settings.
+ *
+ * Use: make a plan; mark every checkpoint that may still be restored, and those that
+ * are to be deleted; then ask about each file. Rules, in this order:
+ *
+ * - If one `_metadata` could not be read completely, no file of the job is deleted: it
+ *   may name any of them.
+ * - A file that a kept checkpoint names is kept. Only the place of a name in
+ *   `_metadata` makes it a file: inline state has names that look like paths and are
+ *   none.
+ * - A complete checkpoint (one with `_metadata`) is deleted only if its discard is
+ *   recorded or a person asks for it. Its own files then go at once.
+ * - chk-N without `_metadata` is garbage once a newer checkpoint is complete, since
+ *   Flink then gives up N. Until then, N may be under way.
+ * - Any other file is deleted if it is too old for a checkpoint under way to name it:
+ *   written at least the minimum age before the newest complete checkpoint was begun,
+ *   or before now if that moment is not known. Files that TaskManagers own need a
+ *   greater age, because they may be named by a checkpoint long after they were
+ *   written.
+ * - A file with a name that Flink does not give is unknown, and stays.
+ *
+ * Files are identified by job id and path below the job's folder, whatever stands
+ * before that. The same bucket has several spellings (s3, s3a, a mount, another name of
+ * the name service), and mistaking two files for one can only keep a file too many. */
+#ifndef HF_GC_SWEEP_PLAN_H
+#define HF_GC_SWEEP_PLAN_H
+
+#include "gc/formats/metadata.h"
+#include "gc/paths.h"
+#include "gc/sweep/refs.h"
+
+enum {
+    /* File names that one plan can hold, at 16 bytes each in a table that is at most 7/8
+     * full. */
+    HF_GC_REFS_MAX = 64 * 1024 * 1024,
+};
+
+/* Whether the job may still write. UNKNOWN is treated as running, with the minimum age
+ * counted from now. ENDED has to be certain: files may then go even if there is no
+ * complete checkpoint to compare their age with. */
+enum hf_gc_state {
+    HF_GC_UNKNOWN,
+    HF_GC_RUNNING,
+    HF_GC_ENDED,
+};
+
+struct hf_gc_settings {
+    /* The job id: 32 lower-case hex digits, which are also the name of its folder. */
+    char job[33];
+    enum hf_gc_state state;
+    /* By the clock of the storage, since it is compared with the times of files. Taken before
+     * the first checkpoint is read. Files that were written after that then look young, and
+     * the plan stays right however long it takes to carry it out. */
+    uint64_t now_ms;
+    /* When the newest complete checkpoint was triggered. It ended all older checkpoints, so
+     * a file from before it that it does not name is garbage. 0: not known. */
+    uint64_t begun_ms;
+    /* All tasks were started after this moment, so no TaskManager has an older merged file
+     * open. 0: not known. */
+    uint64_t restarted_ms;
+    /* Longer than any checkpoint takes, with its timeout and the difference of the clocks
+     * included. Too small a value deletes files of a checkpoint under way. */
+    uint64_t min_age_ms;
+    /* The same for files that TaskManagers write beside checkpoints (taskowned/, dstl/),
+     * which are named only later. Callers take seven times min_age_ms. */
+    uint64_t task_owned_age_ms;
+    /* Limit for the files that checkpoints name; 0: HF_GC_REFS_MAX. Beyond it the reading of
+     * a checkpoint ends with HF_TOO_LARGE, and the plan deletes nothing. */
+    size_t refs_max;
+};
+
+/* UNCERTAIN keeps the file too; it tells people that something was not known. */
+enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
+
+/* clang-format off: a table is read by its columns. */
+/* Why a file stays or goes, and for people in words. The HA_… reasons are those of
+ * gc/sweep/storage_dir.h. Names are stored in plans and audits, so they do not change. */
+#define HF_GC_REASONS(X)                                                                         \
+    X(NAMED, KEEP, "a checkpoint that is kept names it")                                         \
+    X(METADATA, KEEP, "of a complete checkpoint that is kept")                                   \
+    X(PENDING, KEEP, "no newer checkpoint is complete: this one may be under way")               \
+    X(YOUNG, KEEP, "a checkpoint under way may name it: too young")                              \
+    X(RELEASED_YOUNG, KEEP,                                                                      \
+      "only discarded checkpoints name it, and one under way may: too young")                    \
+    X(FOLDER_IN_USE, KEEP, "in a folder of merged files that a kept checkpoint uses")            \
+    X(FOLDER, KEEP, "a folder of the job")                                                       \
+    X(UNREADABLE, UNCERTAIN, "a checkpoint could not be read, and may name it")                  \
+    X(FOREIGN, UNCERTAIN, "not a file that Flink writes")                                        \
+    X(HA_NAMED, KEEP, "HA metadata names it")                                                    \
+    X(HA_JOB, KEEP, "of a job that HA metadata knows")                                           \
+    X(HA_RESULT, KEEP, "tells that a job has ended: without it the job would run again")         \
+    X(HA_YOUNG, KEEP, "HA metadata may be about to name it: too young")                          \
+    X(HA_NOT_READ, UNCERTAIN, "what HA metadata names was not read")                             \
+    X(HA_UNREADABLE, UNCERTAIN, "HA metadata of its cluster was not understood whole")           \
+    X(HA_PARTIAL, UNCERTAIN, "another namespace may have a cluster of this id")                  \
+    X(HA_UNPROVEN, UNCERTAIN, "nothing in its folder is named by the HA metadata that was read") \
+    X(HA_NO_JOB, UNCERTAIN, "of no job, and its cluster may run")                                \
+    X(HA_LEFT, DELETE, "no HA metadata names it")                                                \
+    X(HA_ENDED, DELETE, "of a cluster that has ended, and no HA metadata names it")              \
+    X(NO_TIME, UNCERTAIN, "its age is not known")                                                \
+    X(NO_CHECKPOINT, UNCERTAIN, "no complete checkpoint to compare with, and the job may run")   \
+    X(DISCARDED, DELETE, "its checkpoint is discarded")                                          \
+    X(RELEASED, DELETE, "shared, and only discarded checkpoints name it")                        \
+    X(ABORTED, DELETE, "of a checkpoint that was never completed")                               \
+    X(UNNAMED, DELETE, "no checkpoint names it")                                                 \
+    X(EMPTY, DELETE, "an empty folder")
+/* clang-format on */
+
+enum hf_gc_reason {
+#define HF_GC_REASON_ENUM(name, verdict, text) HF_GC_##name,
+    HF_GC_REASONS(HF_GC_REASON_ENUM) HF_GC_REASON_COUNT
+#undef HF_GC_REASON_ENUM
+};
+/* The columns of the table above for one reason, which must be below HF_GC_REASON_COUNT. The
+ * name is for programs and files, the text for people. */
+const char *hf_gc_reason_name(enum hf_gc_reason reason); /* "NAMED" */
+const char *hf_gc_reason_text(enum hf_gc_reason reason);
+enum hf_gc_verdict hf_gc_reason_verdict(enum hf_gc_reason reason);
+
+/* A file, or an empty folder, as a listing shows it. */
+struct hf_gc_file {
+    /* Below the job's folder: "chk-7/_metadata", "shared/<uuid>", "dstl/<uuid>". */
+    struct hf_bytes path;
+    /* By the storage's clock; 0: not known, so a file that may go only at a certain age
+     * stays. */
+    uint64_t modified_ms;
+    /* An empty folder, which a listing shows because it has no entries. */
+    bool folder;
+};
+
+/* What the checkpoints name, as sets of hashes. No file is touched through it: the caller
+ * deletes what hf_gc_plan_judge lets go. Used by one thread at a time. */
+struct hf_gc_plan;
+struct hf_gc_found; /* gc/sweep/checkpoints.h */
+
+/* An empty plan. The settings are copied; the job id must be valid. NULL: no memory. */
+struct hf_gc_plan *hf_gc_plan_new(const struct hf_gc_settings *settings);
+void hf_gc_plan_free(struct hf_gc_plan *plan); /* NULL is fine */
+
+/* Begins to mark a complete checkpoint. folder: that of its `_metadata`, as a URI or a
+ * path; copied. discarded: its discard is recorded, so its files may go.
+ *
+ * Read the `_metadata` with *out_visitor, then call hf_gc_plan_mark_end with the status
+ * of that; one checkpoint at a time, and all of them before the first file is judged.
+ * HF_INVALID: the folder is too long or has ".." in it; what its checkpoint names is not
+ * known then, and this plan deletes nothing at all. HF_TOO_LARGE, HF_NO_MEMORY.
+ * After a failure there is no mark to end. */
+HF_MUST_USE enum hf_status hf_gc_plan_mark(struct hf_gc_plan *plan, const char *folder,
+                                           bool discarded, struct hf_metadata_visitor *out_visitor);
+/* Ends a mark. status: what hf_metadata_read answered. If it is not HF_OK, this plan
+ * deletes nothing at all. */
+void hf_gc_plan_mark_end(struct hf_gc_plan *plan, enum hf_status status);
+
+/* Marks a checkpoint whose discard is recorded and whose `_metadata` is gone already:
+ * the rest of its folder may go. Call after the marks; a checkpoint that was marked as
+ * kept stays kept. */
+HF_MUST_USE enum hf_status hf_gc_plan_discarded(struct hf_gc_plan *plan, uint64_t id);
+
+/* Keeps a file of this job, or a folder of merged files, that a checkpoint of another job
+ * names. `name` is that of its path below the job's folder, hf_gc_path_canonical.
+ * HF_TOO_LARGE, HF_NO_MEMORY: it is not kept. Pass the status to hf_gc_plan_beside, or the
+ * file may be deleted. */
+HF_MUST_USE enum hf_status hf_gc_plan_link(struct hf_gc_plan *plan, struct hf_gc_ref name,
+                                           bool is_folder);
+/* Counts a checkpoint of another job after all of its links. If the status is not HF_OK,
+ * they may not be all, and this plan deletes nothing. */
+void hf_gc_plan_beside(struct hf_gc_plan *plan, enum hf_status status);
+
+/* From the next mark on, notes there the files that only a discarded checkpoint owns; NULL ends
+ * that. */
+void hf_gc_plan_found(struct hf_gc_plan *plan, struct hf_gc_found *found);
+/* Whether discarded checkpoints name shared files that no kept one does. These go by their
+ * age, which only a listing tells. */
+bool hf_gc_plan_releases(const struct hf_gc_plan *plan);
+
+/* Names that the plan holds, at some 32 bytes each. */
+size_t hf_gc_plan_size(const struct hf_gc_plan *plan);
+/* The job's id, valid as long as the plan. */
+const char *hf_gc_plan_job(const struct hf_gc_plan *plan);
+
+/* Whether a file may go, and why. Call after the marks. The answer depends only on the
+ * plan and the file, so files may come in any order. */
+enum hf_gc_reason hf_gc_plan_judge(const struct hf_gc_plan *plan, const struct hf_gc_file *file);
+
+/* What was marked, for reports. */
+struct hf_gc_marks {
+    /* Complete checkpoints in this job's folder that are kept, and those that are to go. */
+    uint64_t kept;
+    uint64_t discarded;
+    /* Checkpoints and savepoints outside of the job's folder that were read as well. */
+    uint64_t elsewhere;
+    /* Marks of any kind that ended with a failure. One is enough to keep everything. */
+    uint64_t unreadable;
+    /* Id of the newest complete checkpoint in the job's folder. */
+    uint64_t newest;
+    /* Different files of this job that kept checkpoints name. */
+    uint64_t names;
+};
+struct hf_gc_marks hf_gc_plan_marks(const struct hf_gc_plan *plan);
+
+#endif

@@ -1,0 +1,241 @@
+/* Two rounds over the folder, and why the order matters.
+ *
+ * A file is garbage when no checkpoint names it, and then stays garbage: a checkpoint can name
+ * only what is young, or what the one names that its job goes on from. While a job that was
+ * started from another one's checkpoint takes that over, the files are first named by the old
+ * checkpoint, then by both, then by the new one alone. So a pass that looks at the new job
+ * first and at the old one later could miss both.
+ *
+ * - Each plan's own checkpoints are read before the pass (gc/sweep/sweep.h). What a job takes over
+ *   from there later is in that plan already.
+ * - Jobs may take over from each other during the pass. Those that were looked at too early
+ *   are looked at again in the second round, which begins after all have been read once.
+ *   Without any job beside there is nobody to take over from, and no second round.
+ *
+ * So the plans stay right however long afterwards they are carried out, as long as ages count
+ * from before the marks: see hf_gc_settings.now_ms. */
+#include "gc/sweep/sibling_jobs.h"
+
+#include "base/memory.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct job {
+    char id[HF_GC_JOB_SIZE + 1];
+    struct hf_gc_reading reading;
+};
+
+struct pass {
+    struct hf_gc_beside *beside;
+    struct hf_error *err;
+    char folder[HF_GC_FILES_PATH_MAX];
+    struct job *jobs;
+    size_t count;
+    const char *own; /* the only job that has plans; NULL: there are several */
+    const char *now; /* the job that is being read */
+};
+
+static enum hf_status go_on(struct pass *pass)
+{
+    if (pass->beside->go_on == NULL || pass->beside->go_on(pass->beside->arg))
+        return HF_OK;
+    return hf_error_set(pass->err, HF_CANCELED, "asked to stop");
+}
+
+/* ---------------------------------------------------------------------------- plans */
+
+static int by_job(const void *a, const void *b)
+{
+    struct hf_gc_plan *const *left = a;
+    struct hf_gc_plan *const *right = b;
+
+    return strcmp(hf_gc_plan_job(*left), hf_gc_plan_job(*right));
+}
+
+/* job: an id without a NUL. */
+static int by_id(const void *job, const void *plan)
+{
+    return memcmp(job, hf_gc_plan_job(*(struct hf_gc_plan *const *)plan), HF_GC_JOB_SIZE);
+}
+
+/* Two clusters may have a job of one id, and so a plan each. A plan without room for the name keeps
+ * everything, and the others go on. */
+static enum hf_status on_link(void *arg, const struct hf_gc_link *link)
+{
+    struct pass *pass = arg;
+    struct hf_gc_beside *beside = pass->beside;
+    size_t i = hf_search(link->job, beside->plans, beside->count, sizeof *beside->plans, by_id);
+
+    for (; i < beside->count && by_id(link->job, &beside->plans[i]) == 0; i++) {
+        enum hf_status status =
+            link->kind == HF_GC_LINK_UNCLEAR
+                ? HF_INVALID
+                : hf_gc_plan_link(beside->plans[i], link->name, link->kind == HF_GC_LINK_FOLDER);
+        if (status == HF_NO_MEMORY)
+            return status;
+        if (status != HF_OK) {
+            hf_gc_plan_beside(beside->plans[i], status);
+            if (beside->unreadable.text[0] == '\0')
+                hf_error_set(&beside->unreadable, status,
+                             "%s/%s: a checkpoint names %s of job %.32s", pass->folder, pass->now,
+                             status == HF_INVALID ? "an unclear file" : "too many files",
+                             link->job);
+        }
+    }
+    return HF_OK;
+}
+
+/* A job's own checkpoints have been read into its own plan before. */
+static void plans_count(struct pass *pass, enum hf_status status)
+{
+    for (size_t i = 0; i < pass->beside->count; i++) {
+        if (strcmp(hf_gc_plan_job(pass->beside->plans[i]), pass->now) != 0)
+            hf_gc_plan_beside(pass->beside->plans[i], status);
+    }
+}
+
+/* ---------------------------------------------------------------------------- reading */
+
+static enum hf_status read_file(struct pass *pass, const char *folder,
+                                const struct hf_gc_identity *identity)
+{
+    struct hf_gc_beside *beside = pass->beside;
+    struct hf_gc_linking linking = {.folder = folder, .found = on_link, .arg = pass};
+    struct hf_gc_source file;
+    struct hf_error why = {0};
+
+    enum hf_status status = hf_gc_source_open(&file, beside->files, identity->path, pass->err);
+    if (status != HF_OK)
+        return status;
+    status = hf_gc_links_read(beside->recall, identity, &linking, &file.source, &why);
+    hf_gc_source_close(&file);
+    if (status == HF_OK || status == HF_INVALID || status == HF_FOREIGN) {
+        plans_count(pass, status);
+        if (status != HF_OK && beside->unreadable.text[0] == '\0')
+            hf_error_set(&beside->unreadable, status, "%s: %s", identity->path,
+                         why.text[0] != '\0' ? why.text : "a name in it climbs out of its folder");
+        return HF_OK;
+    }
+    return hf_error_set(pass->err, status, "%s: %s", identity->path,
+                        why.text[0] != '\0' ? why.text : hf_status_text(status));
+}
+
+/* A checkpoint that was read before is not read again: `_metadata` is written once. */
+static enum hf_status read_one(void *arg, const char *folder, const struct hf_gc_checkpoint *one)
+{
+    struct pass *pass = arg;
+    struct hf_gc_beside *beside = pass->beside;
+    char path[HF_GC_FILES_PATH_MAX];
+    const struct hf_gc_link *links;
+    size_t link_count;
+
+    enum hf_status status = go_on(pass);
+    if (status == HF_OK)
+        status = hf_gc_path(path, pass->err, "%s/_metadata", folder);
+    if (status != HF_OK)
+        return status;
+    const struct hf_gc_identity identity = {beside->storage, path, one->size, one->modified_ms,
+                                            beside->now_ms};
+    if (!hf_gc_recall_get(beside->recall, &identity, &links, &link_count))
+        return read_file(pass, folder, &identity);
+    for (size_t i = 0; status == HF_OK && i < link_count; i++)
+        status = on_link(pass, &links[i]);
+    plans_count(pass, HF_OK);
+    return status;
+}
+
+/* ---------------------------------------------------------------------------- rounds */
+
+static struct job *job_find(struct pass *pass, const char *id)
+{
+    for (size_t i = 0; i < pass->count; i++) {
+        if (strcmp(pass->jobs[i].id, id) == 0)
+            return &pass->jobs[i];
+    }
+    return NULL;
+}
+
+/* Notes the folders of jobs; others hold no checkpoints of jobs. */
+static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
+{
+    struct pass *pass = arg;
+
+    if (entry->kind != HF_GC_DIRECTORY)
+        return HF_OK;
+    if (strcmp(entry->path, ".holdfast") == 0)
+        pass->beside->has_store = true;
+    if (!hf_gc_job_is_valid(HF_BYTES_OF_STRING(entry->path)) ||
+        (pass->own != NULL && strcmp(entry->path, pass->own) == 0) ||
+        job_find(pass, entry->path) != NULL)
+        return HF_OK;
+    struct job *jobs = hf_grow(pass->jobs, pass->count, sizeof *jobs);
+    if (jobs == NULL)
+        return HF_NO_MEMORY;
+    pass->jobs = jobs;
+    struct job *job = &pass->jobs[pass->count++];
+    memset(job, 0, sizeof *job);
+    memcpy(job->id, entry->path, HF_GC_JOB_SIZE);
+    return HF_OK;
+}
+
+/* Looks at each job: once in the first round, and in the last until nothing is new. */
+static enum hf_status round_of(struct pass *pass, bool is_last)
+{
+    struct hf_gc_files *files = pass->beside->files;
+    char root[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status = files->ops->list(files, pass->folder, false, on_entry, pass, pass->err);
+    for (size_t i = 0; status == HF_OK && i < pass->count; i++) {
+        struct job *job = &pass->jobs[i];
+        pass->now = job->id;
+        status = go_on(pass);
+        if (status == HF_OK)
+            status = hf_gc_path(root, pass->err, "%s/%s", pass->folder, job->id);
+        if (status == HF_OK)
+            status = is_last ? hf_gc_reading_finish(&job->reading, files, root, NULL, read_one,
+                                                    pass, pass->err)
+                             : hf_gc_reading_go_on(&job->reading, files, root, NULL, read_one, pass,
+                                                   pass->err);
+    }
+    return status;
+}
+
+/* The folder that a job's folder lies in. */
+static enum hf_status folder_take(struct pass *pass, const char *root)
+{
+    size_t size = hf_path_size(root, 0);
+
+    while (size > 0 && root[size - 1] != '/')
+        size--;
+    while (size > 1 && root[size - 1] == '/')
+        size--;
+    if (size == 0 || size >= sizeof pass->folder)
+        return hf_error_set(pass->err, HF_INVALID, "%.200s: give the whole path", root);
+    memcpy(pass->folder, root, size);
+    pass->folder[size] = '\0';
+    return HF_OK;
+}
+
+enum hf_status hf_gc_beside_mark(struct hf_gc_beside *beside, struct hf_error *err)
+{
+    struct pass pass = {.beside = beside, .err = err};
+
+    beside->has_store = false;
+    beside->unreadable.text[0] = '\0';
+    if (beside->count == 0)
+        return HF_OK;
+    qsort(beside->plans, beside->count, sizeof(struct hf_gc_plan *), by_job);
+    if (by_job(&beside->plans[0], &beside->plans[beside->count - 1]) == 0)
+        pass.own = hf_gc_plan_job(beside->plans[0]);
+    enum hf_status status = folder_take(&pass, beside->root);
+    if (status == HF_OK)
+        status = round_of(&pass, false);
+    if (status == HF_OK && pass.count > 0)
+        status = round_of(&pass, true);
+    for (size_t i = 0; i < pass.count; i++)
+        hf_gc_reading_release(&pass.jobs[i].reading);
+    hf_free(pass.jobs);
+    return status;
+}

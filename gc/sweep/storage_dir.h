@@ -1,0 +1,106 @@
+/* gc/sweep/storage_dir.h: decides which files below `high-availability.storageDir` are left
+ * over, and why. Pure: what HA metadata names and what the storage holds is reported by
+ * the caller, and the time comes with the settings.
+ *
+ *   <cluster-id>/submittedJobGraph<12 hex>, submittedExecutionPlan…, submittedApplication…,
+ *       completedCheckpoint…
+ *   <cluster-id>/blob/job_<job id>/blob_…, blob/application_<id>/blob_…, blob/no_job/blob_…
+ *   job-result-store/<cluster-id>/<job id>[_DIRTY].json, application-result-store/<cluster-id>/…
+ *
+ * Nothing in a file shows whether it is needed. Only HA metadata (ConfigMaps, znodes,
+ * Holdfast) does, so without that every file stays. Two clusters may have the same id
+ * and, in different stores, different metadata, so it also has to be proven that the
+ * metadata belongs to this folder: either a file that it names is there, or a person
+ * confirms that no other metadata names files here.
+ *
+ * Use: report what HA metadata holds; call hf_storage_dir_show for every file; then ask
+ * about each file with hf_storage_dir_judge.
+ *
+ * Files are identified by their last segment. Its 12 random hex digits make a mistaken
+ * match a chance of 1 in 2^48, and the same folder has several spellings, which a whole
+ * path would have to take into account. Jobs are identified by their id in any cluster.
+ * Both can only keep a file too many. */
+#ifndef HF_GC_SWEEP_STORAGE_DIR_H
+#define HF_GC_SWEEP_STORAGE_DIR_H
+
+#include "base/error.h"
+#include "gc/orphans/evidence.h"
+#include "gc/sweep/plan.h"
+
+/* Limits of the sets below. A call that goes past one answers HF_TOO_LARGE. */
+enum {
+    HF_STORAGE_DIR_CLUSTERS_MAX = 100 * 1000,
+    HF_STORAGE_DIR_NAMES_MAX = 16 * 1024 * 1024,
+};
+
+struct hf_storage_dir_settings {
+    /* By the storage's clock, and taken before HA metadata was read: a file that is younger
+     * may be named by metadata that was not seen. */
+    uint64_t now_ms;
+    /* Longer than HA metadata takes to name a new file, clocks included. */
+    uint64_t min_age_ms;
+    /* HA metadata was read at all. False keeps every file. */
+    bool looked;
+    /* Some HA metadata could not be read, such as that of another namespace, which may have
+     * a cluster of the same id. */
+    bool partial;
+    /* A person vouches that no other HA metadata names files here (`--sole`). */
+    bool sole;
+    /* The id of a cluster that has ended for good (`--ended-cluster`), or NULL; borrowed.
+     * Only for that one may results and blobs without a job go. */
+    const char *ended;
+};
+
+/* What HA metadata names, and which clusters it is known to belong to. Every call that reports
+ * something may answer HF_TOO_LARGE or HF_NO_MEMORY. Then a file that is needed may be missing
+ * here, and none may be judged. */
+struct hf_storage_dir;
+
+/* How many bytes at the start of `text` are the name of a file that Flink's HA stores
+ * write, such as completedCheckpoint0a1b2c3d4e5f; 0: it starts with no such name. */
+size_t hf_storage_dir_state_name(struct hf_bytes text);
+
+/* Copies the settings, but not the text `ended`. NULL: no memory. */
+struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *settings);
+void hf_storage_dir_free(struct hf_storage_dir *dir); /* NULL is fine */
+
+/* Reports a cluster that HA metadata knows. alive: a JobManager leads it, or may do so. unreadable:
+ * part of its metadata was not understood, so it may name any file; with an empty id
+ * that holds for all clusters. Ids may begin with '/'. May be called again for a
+ * cluster: what was true once stays true. */
+HF_MUST_USE enum hf_status hf_storage_dir_cluster(struct hf_storage_dir *dir,
+                                                  struct hf_bytes cluster, bool alive,
+                                                  bool unreadable);
+/* Reports a file that HA metadata points to, as a URI or a path. Only the last segment
+ * counts, so the storage's spelling does not matter. */
+HF_MUST_USE enum hf_status hf_storage_dir_name(struct hf_storage_dir *dir, struct hf_bytes uri);
+/* Reports a job or application that HA metadata knows in any form: by its plan, a
+ * checkpoint, the counter or a leader. 32 hex digits. */
+HF_MUST_USE enum hf_status hf_storage_dir_job(struct hf_storage_dir *dir, struct hf_bytes id);
+
+/* Reports everything that was observed of one cluster, in place of the three calls
+ * above. */
+HF_MUST_USE enum hf_status hf_storage_dir_take(struct hf_storage_dir *dir,
+                                               const struct hf_evidence *evidence);
+/* Reports that the cluster itself has named this folder as its own, which proves that
+ * its metadata belongs here. */
+HF_MUST_USE enum hf_status hf_storage_dir_prove(struct hf_storage_dir *dir,
+                                                struct hf_bytes cluster);
+
+/* Call for each file below the folder, after the metadata was reported: finds the
+ * clusters whose metadata names a file that is there. HF_TOO_LARGE: more clusters than
+ * the limit. */
+HF_MUST_USE enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir,
+                                               const struct hf_gc_file *file);
+
+/* Whether a file may go. Call after every file was shown. Answers one of the HA_…
+ * reasons of gc/sweep/plan.h, or FOREIGN, NO_TIME, FOLDER or EMPTY. */
+enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
+                                       const struct hf_gc_file *file);
+
+/* Checks the person's word in `ended` against the metadata. HF_CONFLICT: that cluster
+ * has a leader, or whether it has one is not known. */
+HF_MUST_USE enum hf_status hf_storage_dir_check(const struct hf_storage_dir *dir,
+                                                struct hf_error *err);
+
+#endif

@@ -1,0 +1,96 @@
+/* gc/sweep/sweep.h: mark and sweep for one job. Finds the checkpoints, reads what each of
+ * them names, then goes through all files of the job and gives a reason for each
+ * (gc/sweep/plan.h). Deletes nothing.
+ *
+ * hf_gc_sweep_mark does it for one job alone. For many jobs in one folder, call
+ * hf_gc_sweep_mark_own for each, then hf_gc_beside_mark (gc/sweep/sibling_jobs.h) once with all plans, and
+ * then hf_gc_sweep_mark_borrowers for each: in this order, for the reasons given in
+ * gc/sweep/sibling_jobs.c. The number of requests then grows with the jobs, and not with their square.
+ *
+ * Memory grows with the number of files that checkpoints name, some 32 bytes for each,
+ * and not with the files that are there. */
+#ifndef HF_GC_SWEEP_SWEEP_H
+#define HF_GC_SWEEP_SWEEP_H
+
+#include "gc/sweep/sibling_jobs.h"
+
+enum { HF_GC_ROOTS_MAX = 8 };
+
+struct hf_gc_sweep {
+    /* The file system or bucket that all folders below are on. Borrowed, like all pointers
+     * here. */
+    struct hf_gc_files *files;
+    /* For the plan. `job` is filled from the name of roots[0]. */
+    struct hf_gc_settings settings;
+    /* The job's folders, each with the job id as its name. The first one holds the
+     * checkpoints, the others belong to the changelog. */
+    const char *roots[HF_GC_ROOTS_MAX];
+    size_t root_count;
+    /* Checkpoints and savepoints that are kept as well: their folders, or folders that hold
+     * such folders. One that names nothing to keep ends the sweep, because it is probably
+     * mistyped. */
+    const char *const *also;
+    size_t also_count;
+    /* Folders of jobs elsewhere that were started from a checkpoint of this job, directly
+     * or through other jobs. They may still use files of this job. */
+    char *const *borrowers;
+    size_t borrower_count;
+    /* Ids of the retained checkpoints in roots[0], as the daemon listed them at one moment
+     * before the sweep. None: the folder alone shows what there is. */
+    uint64_t *listed;
+    size_t listed_count;
+    /* Ids of the checkpoints whose discard is recorded. */
+    const uint64_t *discards;
+    size_t discard_count;
+    /* NULL, or for a sweep that is only about `discards`: gets their files, which
+     * hf_gc_sweep_list then goes through instead of the whole folder, where that is enough. */
+    struct hf_gc_found *found;
+    /* Links that were read before, see struct hf_gc_beside; may be NULL. */
+    struct hf_gc_recall *recall;
+    const char *storage;
+    /* Called before each checkpoint that is read and for each file. False ends the sweep
+     * with HF_CANCELED. May be NULL. */
+    bool (*go_on)(void *arg);
+    void *arg;
+    /* Out: the first checkpoint that could not be understood, and why; an empty text: none.
+     * The plan then keeps everything. */
+    struct hf_error unreadable;
+};
+
+/* Reads the checkpoints of this job, of all jobs beside it, and of those named in
+ * `also` and `borrowers`. A job that was started from another one's checkpoint may own
+ * or use that job's files, so reading only its own would delete too much.
+ *
+ * Checkpoints may come and go meanwhile. With a list, all of it has to be read; a newer
+ * checkpoint names only files that one of these names, or young ones. Without a list,
+ * two listings of the folder in a row must show nothing unread, so a complete
+ * checkpoint has to stay for longer than these take.
+ *
+ * HF_CONFLICT: checkpoints went before they could be read; ask for the list again, or
+ * try later. HF_INVALID: a root is no job's folder. HF_NOT_FOUND: nothing is at a place
+ * of `also`. On HF_OK, free *out_plan with hf_gc_plan_free. */
+HF_MUST_USE enum hf_status hf_gc_sweep_mark(struct hf_gc_sweep *sweep, struct hf_gc_plan **out_plan,
+                                            struct hf_error *err);
+
+/* Marks the checkpoints of the job itself, and those of `also`. Statuses as above. The plan is
+ * not complete yet: before a file is judged by it, hf_gc_beside_mark and
+ * hf_gc_sweep_mark_borrowers have to follow. */
+HF_MUST_USE enum hf_status hf_gc_sweep_mark_own(struct hf_gc_sweep *sweep,
+                                                struct hf_gc_plan **out_plan, struct hf_error *err);
+/* Marks the checkpoints of `borrowers`. After a failure the plan may not be used. */
+HF_MUST_USE enum hf_status hf_gc_sweep_mark_borrowers(struct hf_gc_sweep *sweep,
+                                                      struct hf_gc_plan *plan,
+                                                      struct hf_error *err);
+
+/* Called for each file and each empty folder of the job. root: index of the root that
+ * it is in. `entry` is valid during the call. An answer other than HF_OK ends the
+ * listing. */
+typedef enum hf_status (*hf_gc_judged)(void *arg, size_t root, const struct hf_gc_entry *entry,
+                                       enum hf_gc_reason reason);
+/* Lists all roots and judges every file by the plan of hf_gc_sweep_mark. A root that is
+ * not there is empty. */
+HF_MUST_USE enum hf_status hf_gc_sweep_list(const struct hf_gc_sweep *sweep,
+                                            const struct hf_gc_plan *plan, hf_gc_judged judged,
+                                            void *arg, struct hf_error *err);
+
+#endif

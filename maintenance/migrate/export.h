@@ -1,0 +1,64 @@
+/* maintenance/migrate/export.h: puts the HA state of a cluster into an archive (maintenance/orphans/archive.h),
+ * in one form for all HA stores, so that maintenance/migrate/import.h can bring it to any other.
+ * The manifest has everything but the payloads. These are files of the archive, and the
+ * manifest names them by their index:
+ *
+ *   version 2, cluster_id, namespace, backend, store, flink ("1" or "2"),
+ *   storage (high-availability.storageDir)
+ *   jobs          [{id, name, plan: file or null, counter, checkpoints: [{id, pointer,
+ *                 started_ms, completed_ms, size, properties, inline,
+ *                 copy: file or null (Flink's serialized CompletedCheckpoint),
+ *                 metadata: file or null}]}]
+ *   applications  [{id, plan}]
+ *   results       [{id, application, clean, result}]
+ *   blobs         [{name (below <storage>/<cluster-id>/blob), file}]
+ *   state         [file], with --with-files: what the checkpoints' _metadata name */
+#ifndef HF_MAINTENANCE_MIGRATE_EXPORT_H
+#define HF_MAINTENANCE_MIGRATE_EXPORT_H
+
+#include "maintenance/orphans/archive.h"
+#include "gc/orphans/evidence.h"
+
+struct hf_export {
+    struct hf_archive archive;
+    /* Borrowed. */
+    struct hf_places *places;
+    /* Members of the manifest, as they grow, and by themselves; they belong to `lists`. */
+    json_t *lists;
+    json_t *jobs;
+    json_t *applications;
+    json_t *results;
+    json_t *blobs;
+    json_t *state;
+    /* {uri: index of the file}, so that a file that several checkpoints name is archived
+     * once. */
+    json_t *known;
+};
+
+/* Begins an export. path: absolute; what was left there by an export that was cut short
+ * is removed. HF_EXISTS: something else is there. */
+HF_MUST_USE enum hf_status hf_export_begin(struct hf_export *x, const char *path,
+                                           struct hf_places *places, struct hf_error *err);
+/* Frees everything. An export that was not ended is removed. */
+void hf_export_release(struct hf_export *x);
+
+/* Adds a payload that is no file, such as one that Holdfast holds. *out_file: its index
+ * among the archive's files. */
+HF_MUST_USE enum hf_status hf_export_bytes(struct hf_export *x, const char *uri,
+                                           struct hf_bytes bytes, json_int_t *out_file,
+                                           struct hf_error *err);
+
+/* Adds everything that the HA objects of a cluster on Kubernetes or ZooKeeper say.
+ * HF_CONFLICT: a pointer's file is gone, or something was not understood. An incomplete
+ * export would lose state without a word, so there is none. */
+HF_MUST_USE enum hf_status hf_export_observed(struct hf_export *x,
+                                              const struct hf_evidence *evidence,
+                                              struct hf_error *err);
+
+/* Adds the _metadata of each checkpoint, with_files also the files that these name, and
+ * the user jars if `head` knows the storage. Then seals the archive. head: the rest of
+ * the manifest; taken over. */
+HF_MUST_USE enum hf_status hf_export_end(struct hf_export *x, json_t *head, bool with_files,
+                                         struct hf_error *err);
+
+#endif

@@ -1,0 +1,152 @@
+/* maintenance/migrate/import.h: brings the HA state of a cluster from an archive (maintenance/migrate/export.h)
+ * to a store of HA metadata.
+ *
+ * What is written follows from the archive and the target alone, names of files
+ * included. An import that was cut short is therefore simply repeated: what is there in
+ * the right form stays, and what is there in another form ends the import before
+ * anything is written. Files come first, then the objects that point to them, those
+ * with plans last: a JobManager that starts in between finds no job to run.
+ *
+ * Order of calls: hf_import_open; then the checks, which write nothing:
+ * hf_import_verify, hf_import_objects without `write`, hf_import_check_files; then
+ * hf_import_write_files, hf_import_objects with `write`, and hf_import_verify with
+ * `whole`. */
+#ifndef HF_MAINTENANCE_MIGRATE_IMPORT_H
+#define HF_MAINTENANCE_MIGRATE_IMPORT_H
+
+#include "backends/kubernetes/kubernetes_client.h"
+#include "backends/zookeeper/zookeeper_client.h"
+#include "maintenance/orphans/archive.h"
+#include "gc/orphans/evidence.h"
+#include "gc/formats/uri_rewrite.h"
+
+/* The stores of HA metadata, in the order of --to, --from and --in. */
+enum hf_ha_kind { HF_HA_HOLDFAST, HF_HA_KUBERNETES, HF_HA_ZOOKEEPER, HF_HA_KIND_COUNT };
+
+/* Files and folders, each with a text that names an import. */
+struct hf_import_files {
+    json_t *needed;       /* files that other imports need */
+    json_t *needed_below; /* folders with such files */
+    json_t *inherited;    /* files of imports that were undone while this one needed them */
+};
+
+/* Set the members from `places` to `zookeeper` before hf_import_open. All texts and
+ * `places` are borrowed. */
+struct hf_import {
+    struct hf_archive archive;
+    struct hf_places *places; /* Borrowed. */
+    enum hf_ha_kind target;
+    /* For Kubernetes. */
+    const char *namespace_;
+    const char *cluster_id;
+    /* high-availability.storageDir of the target; NULL: that of the source, moved by
+     * `moves`. */
+    const char *storage;
+    /* For ZooKeeper: high-availability.zookeeper.path.root. */
+    const char *root;
+    /* A person has seen the places of all files and agreed. Otherwise state files, whose
+     * places the archive alone determines, go only below a folder that the user has named
+     * (storage, moves), or into one that Flink makes for a job or a savepoint. */
+    bool agreed;
+    struct hf_moves moves;
+    /* One of the two is set, except for Holdfast. */
+    struct hf_kube_client *kube;
+    struct hf_zk_client *zookeeper;
+    /* The server that is written to, as notes name it. */
+    const char *store;
+    /* For an undo. NULL: none. */
+    struct hf_import_files files;
+
+    /* Flink 1 and 2 have other names for the same things, and do not read each other's. */
+    bool is_flink_1;
+    /* The plan says what the import writes. hf_import_open makes it:
+     *
+     *   files         [{file, how, uri, size, sha256, made}]
+     *   jobs          [{id, name, plan, counter, restore, checkpoints: as in the archive,
+     *                 with entry}]
+     *   applications  [{id, plan}]
+     *   results, warnings [text]
+     *
+     * `plan` and `entry` are an index of `files`, or null. `made`: an import from this archive
+     * has written the file, or this one will. hf_import_check_files finds that out. */
+    json_t *plan;
+    /* Files and objects that this import has made, and those that were there already. What only
+     * compares counts those that it would make. */
+    uint64_t created;
+    uint64_t there;
+    /* Files that an undo has left, and the first import that needs one. */
+    uint64_t left;
+    char left_to[512];
+};
+
+/* How far the last import or undo has come at one server. An undo that finds no object there has to
+ * know why: one of the two was cut short, or it asks another server than the import wrote to. */
+enum hf_import_step {
+    HF_IMPORT_UNKNOWN, /* nothing is written down: an earlier version did it, or it was elsewhere */
+    HF_IMPORT_BEGUN,
+    HF_IMPORT_WHOLE,
+    HF_IMPORT_UNDOING,
+};
+
+/* Opens the archive and makes the plan. Does not look at the target. HF_CONFLICT: the
+ * target's store cannot hold this state. HF_INVALID: a payload cannot be rewritten.
+ * Call hf_import_release in any case. */
+HF_MUST_USE enum hf_status hf_import_open(struct hf_import *m, const char *archive,
+                                          struct hf_error *err);
+void hf_import_release(struct hf_import *m);
+
+/* Writes the plan down at `path`, whose last segment is an id, before anything else is written. So
+ * the import can be undone without its archive and its options. head: further members of the
+ * manifest; taken over. */
+HF_MUST_USE enum hf_status hf_import_note(const struct hf_import *m, const char *path, json_t *head,
+                                          struct hf_error *err);
+/* Opens such a note in place of hf_import_open, for an undo. */
+HF_MUST_USE enum hf_status hf_import_open_note(struct hf_import *m, const char *path,
+                                               struct hf_error *err);
+
+/* Whether an import has made the file of Flink's HA metadata that an archive lists: its name then
+ * ends with digits of its content's digest, and imports from one archive have the same files.
+ * Flink's own names end with random digits. */
+bool hf_import_has_made(const json_t *file);
+/* The bytes of a file of the plan as the target needs them, with paths rewritten. `out`
+ * was initialised by the caller. */
+HF_MUST_USE enum hf_status hf_import_bytes(const struct hf_import *m, const json_t *file,
+                                           struct hf_buf *out, struct hf_error *err);
+
+/* Whether all files can be written. Changes nothing. HF_CONFLICT: another file is at
+ * one of the places. HF_INVALID: only the archive says where a file goes, see `agreed`. */
+HF_MUST_USE enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err);
+/* Writes the files that are missing, then looks whether every checkpoint is whole at
+ * its new place. HF_CONFLICT: one is not. Storage that cannot be reached from here
+ * gives a warning in the plan. */
+HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
+/* For an undo: removes the files that imports from this archive into this cluster have made, if
+ * their content is still the same and no other import needs them. look_only: counts them. */
+HF_MUST_USE enum hf_status hf_import_remove_files(struct hf_import *m, bool look_only,
+                                                  struct hf_error *err);
+
+/* Writes a step down, durably: in the archive, or in the note that is being undone. */
+HF_MUST_USE enum hf_status hf_import_step_add(const struct hf_import *m, enum hf_import_step step,
+                                              struct hf_error *err);
+HF_MUST_USE enum hf_status hf_import_step_last(const struct hf_import *m,
+                                               enum hf_import_step *out_step, struct hf_error *err);
+/* The same in a note, by its folder. */
+HF_MUST_USE enum hf_status hf_import_note_step(const char *note, enum hf_import_step step,
+                                               struct hf_error *err);
+
+/* Compares the ConfigMaps or znodes with the plan, and writes them if `write` is set.
+ * HF_CONFLICT: the target holds other state of this cluster, and nothing was written. */
+HF_MUST_USE enum hf_status hf_import_objects(struct hf_import *m, bool write, struct hf_error *err);
+/* For an undo: removes what hf_import_objects has made. HF_CONFLICT: an object has changed
+ * since, and nothing was removed. look_only: counts the ConfigMaps, or znodes with state, that
+ * are there. */
+HF_MUST_USE enum hf_status hf_import_remove_objects(struct hf_import *m, bool look_only,
+                                                    struct hf_error *err);
+
+/* Compares an observation of the target with the plan; NULL: nothing was seen there.
+ * HF_CONFLICT: a pointer is not from this archive. whole: also HF_CORRUPT if pointers
+ * are missing or a file cannot be read, as a check after the import. */
+HF_MUST_USE enum hf_status hf_import_verify(const struct hf_import *m,
+                                            const struct hf_evidence *evidence, bool whole,
+                                            struct hf_error *err);
+#endif

@@ -1,0 +1,518 @@
+/* Writes and reads archives; maintenance/orphans/archive.h shows their folder.
+ *
+ * An archive grows as <id>.part. Objects and files are written, then all of them are
+ * flushed, then the manifest is, and the folder gets its final name. A crash before that leaves a
+ * .part folder, which is removed at the next opportunity; a crash after it leaves a
+ * complete archive. Every file is checked against its SHA-256 digest when it is read. */
+#include "maintenance/orphans/archive.h"
+
+#include "backends/common/json_buf.h"
+#include "base/memory.h"
+#include "maintenance/storage/files_folder.h"
+#include "backends/common/safe_folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static const char part[] = ".part";
+
+static enum hf_status within(const struct hf_archive *archive, const char *name, char *out,
+                             struct hf_error *err)
+{
+    return hf_gc_path(out, err, "%s/%s", archive->path, name);
+}
+
+/* ------------------------------------------------------------------------------ writing */
+
+/* Writes a file and flushes it, and makes the folders above it for their owner alone. */
+static enum hf_status write_file(const struct hf_archive *archive, const char *name,
+                                 struct hf_bytes bytes, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = within(archive, name, path, err);
+
+    return status == HF_OK ? hf_files_folder_create(path, bytes, HF_FILES_PRIVATE, err) : status;
+}
+
+/* Writes a file of objects/ or files/, which is durable only after flush_all: with a flush for
+ * each, those would take most of the time of a clean-up. */
+static enum hf_status write_kept(const struct hf_archive *archive, const char *name,
+                                 struct hf_bytes bytes, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    int fd;
+    enum hf_status status = within(archive, name, path, err);
+
+    if (status != HF_OK)
+        return status;
+    status = hf_safe_open(path, O_WRONLY | O_CREAT | O_EXCL, HF_FILES_PRIVATE, &fd, err);
+    if (status == HF_NOT_FOUND)
+        return write_file(archive, name, bytes, err); /* its folder is not there yet */
+    if (status != HF_OK)
+        return status;
+    status = hf_safe_write(fd, path, bytes, err);
+    if (close(fd) != 0 && status == HF_OK)
+        status = hf_safe_errno(err, path);
+    return status;
+}
+
+/* Flushes every file of a list, and then the folder that they are in. */
+static enum hf_status flush_all(const struct hf_archive *archive, const char *list,
+                                struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX] = "";
+    const json_t *ref;
+    size_t i;
+
+    json_array_foreach(json_object_get(archive->manifest, list), i, ref)
+    {
+        hf_auto_fd int fd = -1;
+        if (!hf_archive_is_kept(ref))
+            continue;
+        enum hf_status status =
+            within(archive, json_string_value(json_object_get(ref, "kept_as")), path, err);
+        if (status == HF_OK)
+            status = hf_safe_open(path, O_RDONLY, 0, &fd, err);
+        if (status == HF_OK && fsync(fd) != 0)
+            status = hf_safe_errno(err, path);
+        if (status != HF_OK)
+            return status;
+    }
+    return path[0] != '\0' ? hf_files_folder_sync(path, err) : HF_OK;
+}
+
+/* -------------------------------------------------------------------------------- removing */
+
+/* Removes a folder and the files in it, not its folders. Failures are ignored, see
+ * remove_part. */
+static void remove_folder(const char *path)
+{
+    DIR *folder = opendir(path);
+    const struct dirent *entry;
+    char name[HF_GC_FILES_PATH_MAX];
+
+    while (folder != NULL && (entry = readdir(folder)) != NULL) {
+        int n = snprintf(name, sizeof name, "%s/%s", path, entry->d_name);
+        if (entry->d_name[0] != '.' && n > 0 && (size_t)n < sizeof name)
+            unlink(name);
+    }
+    if (folder != NULL)
+        closedir(folder);
+    rmdir(path);
+}
+
+/* Removes an archive that is not complete. The assertion keeps a complete one from ever
+ * being passed here. What cannot be removed is tried again the next time. */
+static void remove_part(const char *path)
+{
+    static const char *const folders[] = {"/objects", "/files", ""};
+    char name[HF_GC_FILES_PATH_MAX];
+    size_t size = strlen(path);
+
+    hf_assert(size > sizeof part && strcmp(path + size + 1 - sizeof part, part) == 0);
+    for (size_t i = 0; i < HF_COUNT_OF(folders); i++) {
+        int n = snprintf(name, sizeof name, "%s%s", path, folders[i]);
+        if (n > 0 && (size_t)n < sizeof name)
+            remove_folder(name);
+    }
+}
+
+/* An empty manifest with a new id. */
+static enum hf_status begin(struct hf_archive *archive, struct hf_error *err)
+{
+    *archive = (struct hf_archive){0};
+    hf_gc_store_id(archive->id);
+    archive->manifest = json_pack("{s:[], s:[]}", "objects", "files");
+    return archive->manifest != NULL ? HF_OK
+                                     : hf_error_set(err, HF_NO_MEMORY, "no memory for an archive");
+}
+
+/* Locks the folder of an export. A lock that another process holds is HF_CONFLICT; a file system
+ * without locks is none. */
+static enum hf_status lock_part(struct hf_archive *archive, struct hf_error *err)
+{
+    archive->lock = opendir(archive->path);
+    if (archive->lock == NULL)
+        return hf_safe_errno(err, archive->path);
+    if (flock(dirfd(archive->lock), LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+        return HF_OK;
+    return hf_error_set(err, HF_CONFLICT,
+                        "another export is writing to %s: wait until it is done, or take another "
+                        "path",
+                        archive->path);
+}
+
+/* Makes the folder of an export. The kernel releases a lock however its process ends, so a folder
+ * that is there without one was left by an export that was cut short. */
+static enum hf_status make_part(struct hf_archive *archive, struct hf_error *err)
+{
+    enum hf_status status = lock_part(archive, err);
+
+    if (status == HF_OK) {
+        remove_part(archive->path);
+        closedir(archive->lock);
+        archive->lock = NULL;
+    } else if (status != HF_NOT_FOUND) {
+        return status;
+    }
+    status = hf_files_folder_make(archive->path, err);
+    if (status == HF_OK && mkdir(archive->path, 0700) != 0 && errno != EEXIST)
+        status = hf_safe_errno(err, archive->path);
+    return status == HF_OK ? lock_part(archive, err) : status;
+}
+
+enum hf_status hf_archive_begin_at(struct hf_archive *archive, const char *path,
+                                   struct hf_error *err)
+{
+    struct stat st;
+    enum hf_status status = begin(archive, err);
+    size_t size = hf_path_size(path, 1);
+
+    if (status == HF_OK)
+        status = hf_gc_path(archive->path, err, "%.*s%s", (int)size, path, part);
+    if (status == HF_OK && stat(path, &st) == 0)
+        status = hf_error_set(err, HF_EXISTS, "%s: something is there already", path);
+    if (status == HF_OK)
+        status = make_part(archive, err);
+    if (status != HF_OK)
+        archive->path[0] = '\0'; /* what is there is another export's */
+    return status;
+}
+
+enum hf_status hf_archive_begin(struct hf_archive *archive, const struct hf_gc_store *store,
+                                struct hf_error *err)
+{
+    char name[HF_GC_ID_SIZE + sizeof part];
+    enum hf_status status = begin(archive, err);
+
+    if (status != HF_OK)
+        return status;
+    snprintf(name, sizeof name, "%s%s", archive->id, part);
+    return hf_gc_store_path(store, "archives", name, "", archive->path, err);
+}
+
+enum hf_status hf_archive_add_object(struct hf_archive *archive, json_t *ref, const json_t *object,
+                                     struct hf_error *err)
+{
+    json_t *objects = json_object_get(archive->manifest, "objects");
+    hf_auto_buf struct hf_buf text = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    json_auto_t *entry = ref;
+    char name[32];
+    char digest[HF_DIGEST_SIZE];
+
+    if (entry == NULL || !hf_json_append(&text, object, JSON_INDENT(2) | JSON_SORT_KEYS))
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for an object");
+    snprintf(name, sizeof name, "objects/%04zu.json", json_array_size(objects) + 1);
+    hf_digest_of(hf_buf_bytes(&text), digest);
+    enum hf_status status = write_kept(archive, name, hf_buf_bytes(&text), err);
+    if (json_object_set_new(entry, "kept_as", json_string(name)) != 0 ||
+        json_object_set_new(entry, "sha256", json_string(digest)) != 0 ||
+        json_array_append(objects, entry) != 0)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for an object");
+    return status;
+}
+
+enum hf_status hf_archive_add_bytes(struct hf_archive *archive, const char *uri,
+                                    struct hf_bytes bytes, uint64_t modified_ms,
+                                    struct hf_error *err)
+{
+    json_t *files = json_object_get(archive->manifest, "files");
+    char name[32];
+    char digest[HF_DIGEST_SIZE];
+
+    snprintf(name, sizeof name, "files/%04zu", json_array_size(files) + 1);
+    enum hf_status status = write_kept(archive, name, bytes, err);
+    if (status != HF_OK)
+        return status;
+    hf_digest_of(bytes, digest);
+    json_t *ref =
+        json_pack("{s:s, s:s, s:I, s:I, s:s}", "uri", uri, "kept_as", name, "size",
+                  (json_int_t)bytes.size, "modified_ms", (json_int_t)modified_ms, "sha256", digest);
+    return json_array_append_new(files, ref) == 0
+               ? HF_OK
+               : hf_error_set(err, HF_NO_MEMORY, "no memory for a file");
+}
+
+enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_places *places,
+                                   const char *uri, struct hf_error *err)
+{
+    json_t *files = json_object_get(archive->manifest, "files");
+    struct hf_gc_entry entry = {0};
+    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    json_t *ref;
+
+    enum hf_status status = hf_places_look(places, uri, &entry, err);
+    if (status == HF_NOT_FOUND || status == HF_INVALID) {
+        ref = json_pack("{s:s, s:b}", "uri", uri, status == HF_INVALID ? "left" : "missing", 1);
+        return json_array_append_new(files, ref) == 0
+                   ? HF_OK
+                   : hf_error_set(err, HF_NO_MEMORY, "no memory for a file");
+    }
+    if (status == HF_OK)
+        status = hf_places_read(places, uri, &bytes, err);
+    if (status == HF_OK && bytes.size != entry.size)
+        status = hf_error_set(err, HF_CONFLICT, "%s changed while it was read", uri);
+    if (status == HF_OK)
+        status = hf_archive_add_bytes(archive, uri, hf_buf_bytes(&bytes), entry.modified_ms, err);
+    return status;
+}
+
+enum hf_status hf_archive_seal(struct hf_archive *archive, json_t *head, struct hf_error *err)
+{
+    char final[HF_GC_FILES_PATH_MAX];
+
+    if (head == NULL || json_object_update(archive->manifest, head) != 0 ||
+        (json_object_get(archive->manifest, "version") == NULL &&
+         json_object_set_new(archive->manifest, "version", json_integer(HF_ARCHIVE_CLEAN_UP)) !=
+             0) ||
+        json_object_set_new(archive->manifest, "id", json_string(archive->id)) != 0) {
+        json_decref(head);
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for the manifest");
+    }
+    json_decref(head);
+    enum hf_status status = flush_all(archive, "objects", err);
+    if (status == HF_OK)
+        status = flush_all(archive, "files", err);
+    if (status != HF_OK)
+        return status;
+    hf_auto_buf struct hf_buf text = HF_BUF(HF_ARCHIVE_MANIFEST_BYTES_MAX);
+    if (!hf_json_append(&text, archive->manifest, JSON_INDENT(2))) {
+        /* jansson may have run out of memory, and the buffer not. */
+        status = text.failed != HF_OK ? text.failed : HF_NO_MEMORY;
+        return hf_error_set(err, status, "the manifest: %s", hf_status_text(status));
+    }
+    status = write_file(archive, "manifest.json", hf_buf_bytes(&text), err);
+    if (status != HF_OK)
+        return status;
+    snprintf(final, sizeof final, "%.*s", (int)(strlen(archive->path) - strlen(part)),
+             archive->path);
+    if (rename(archive->path, final) != 0)
+        return hf_safe_errno(err, archive->path);
+    memcpy(archive->path, final, sizeof final);
+    return hf_files_folder_sync(archive->path, err);
+}
+
+void hf_archive_release(struct hf_archive *archive)
+{
+    if (archive->lock != NULL)
+        closedir(archive->lock);
+    json_decref(archive->manifest);
+    *archive = (struct hf_archive){0};
+}
+
+/* Without ".part" the archive got its final name, so it is complete, and only the last
+ * flush to disk has failed. It stays. */
+void hf_archive_forget(struct hf_archive *archive)
+{
+    size_t size = strlen(archive->path);
+
+    if (size > sizeof part && strcmp(archive->path + size + 1 - sizeof part, part) == 0)
+        remove_part(archive->path);
+    hf_archive_release(archive);
+}
+
+void hf_archive_drop(const char *path)
+{
+    char name[HF_GC_FILES_PATH_MAX];
+    int n = snprintf(name, sizeof name, "%s%s", path, part);
+
+    if (n > 0 && (size_t)n < sizeof name && rename(path, name) == 0)
+        remove_part(name);
+}
+
+/* --------------------------------------------------------------------------------- reading */
+
+/* Whether a name in the manifest is that of a file in objects/ or files/. A changed
+ * manifest could otherwise have any file read. */
+static bool is_own_name(const char *name)
+{
+    const char *slash = strchr(name, '/');
+
+    return (strncmp(name, "objects/", 8) == 0 || strncmp(name, "files/", 6) == 0) &&
+           strchr(slash + 1, '/') == NULL && hf_manifest_is_plain(name);
+}
+
+/* Reads the file of an entry and compares its digest. HF_CORRUPT: it differs, or the
+ * entry names no file. */
+enum hf_status hf_archive_file(const struct hf_archive *archive, const json_t *ref,
+                               struct hf_buf *out, struct hf_error *err)
+{
+    const char *name = json_string_value(json_object_get(ref, "kept_as"));
+    const char *said = json_string_value(json_object_get(ref, "sha256"));
+    struct hf_places places = {0};
+    char path[HF_GC_FILES_PATH_MAX];
+    char digest[HF_DIGEST_SIZE];
+
+    if (name == NULL || said == NULL || !is_own_name(name))
+        return hf_error_set(err, HF_CORRUPT, "%s/manifest.json: an entry without a file",
+                            archive->path);
+    enum hf_status status = within(archive, name, path, err);
+    if (status == HF_OK)
+        status = hf_places_read(&places, path, out, err);
+    if (status != HF_OK)
+        return status;
+    hf_digest_of(hf_buf_bytes(out), digest);
+    if (strcmp(digest, said) != 0)
+        return hf_error_set(err, HF_CORRUPT, "%s: its SHA-256 is %s, and was %.64s", path, digest,
+                            said);
+    return HF_OK;
+}
+
+enum hf_status hf_archive_object(const struct hf_archive *archive, const json_t *ref,
+                                 json_t **out_object, struct hf_error *err)
+{
+    hf_auto_buf struct hf_buf text = HF_BUF(HF_ARCHIVE_MANIFEST_BYTES_MAX);
+    json_error_t where;
+
+    enum hf_status status = hf_archive_file(archive, ref, &text, err);
+    if (status == HF_OK) {
+        *out_object = json_loadb((const char *)text.data, text.size, 0, &where);
+        if (*out_object == NULL)
+            status = hf_error_set(err, HF_CORRUPT, "%s: %s", archive->path, where.text);
+    }
+    return status;
+}
+
+bool hf_archive_is_kept(const json_t *ref)
+{
+    return json_object_get(ref, "kept_as") != NULL;
+}
+
+/* Checks the digest of every file in a list, so that an undo does not find damage half
+ * way. */
+static enum hf_status check_all(const struct hf_archive *archive, const char *list,
+                                struct hf_error *err)
+{
+    const json_t *ref;
+    size_t i;
+    enum hf_status status = HF_OK;
+
+    json_array_foreach(json_object_get(archive->manifest, list), i, ref)
+    {
+        hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+        if (status != HF_OK || !hf_archive_is_kept(ref))
+            continue;
+        status = hf_archive_file(archive, ref, &bytes, err);
+    }
+    return status;
+}
+
+json_t *hf_archive_manifest(const char *path)
+{
+    char manifest[HF_GC_FILES_PATH_MAX];
+    int n = snprintf(manifest, sizeof manifest, "%s/manifest.json", path);
+
+    return n > 0 && n < (int)sizeof manifest ? json_load_file(manifest, 0, NULL) : NULL;
+}
+
+enum hf_status hf_archive_open(struct hf_archive *archive, const char *path,
+                               enum hf_archive_kind kind, struct hf_error *err)
+{
+    static const char *const kinds[] = {[HF_ARCHIVE_CLEAN_UP] = "a clean-up",
+                                        [HF_ARCHIVE_EXPORT] = "an export",
+                                        [HF_ARCHIVE_REPAIR] = "a repair",
+                                        [HF_ARCHIVE_IMPORT] = "an import"};
+    struct hf_places places = {0};
+    hf_auto_buf struct hf_buf text = HF_BUF(HF_ARCHIVE_MANIFEST_BYTES_MAX);
+    char manifest[HF_GC_FILES_PATH_MAX];
+    json_error_t where;
+
+    *archive = (struct hf_archive){0};
+    snprintf(archive->path, sizeof archive->path, "%s", path);
+    enum hf_status status = within(archive, "manifest.json", manifest, err);
+    if (status == HF_OK)
+        status = hf_places_read(&places, manifest, &text, err);
+    if (status == HF_OK) {
+        archive->manifest = json_loadb((const char *)text.data, text.size, 0, &where);
+        const char *id = json_string_value(json_object_get(archive->manifest, "id"));
+        if (id == NULL || !hf_gc_store_id_is_valid(id) ||
+            hf_json_int(archive->manifest, "version") != (int)kind)
+            status = hf_error_set(err, HF_CORRUPT, "%s: no manifest of %s", manifest, kinds[kind]);
+        else
+            snprintf(archive->id, sizeof archive->id, "%s", id);
+    }
+    if (status == HF_OK)
+        status = hf_manifest_check(archive->manifest, kind, err);
+    if (status == HF_OK)
+        status = check_all(archive, "objects", err);
+    if (status == HF_OK)
+        status = check_all(archive, "files", err);
+    if (status != HF_OK)
+        hf_archive_release(archive);
+    return status;
+}
+
+bool hf_archive_has(const struct hf_archive *archive, const char *mark)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct stat st;
+
+    return within(archive, mark, path, NULL) == HF_OK && stat(path, &st) == 0;
+}
+
+enum hf_status hf_archive_mark(const struct hf_archive *archive, const char *mark,
+                               struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = within(archive, mark, path, err);
+
+    return status == HF_OK ? hf_gc_store_touch(path, err) : status;
+}
+
+enum hf_status hf_archive_audit(const struct hf_archive *archive, struct hf_gc_store *store,
+                                const char *action, const char *what, struct hf_error *err)
+{
+    if (store == NULL)
+        return HF_OK;
+    return hf_gc_store_audit(
+        store,
+        json_pack("{s:s, s:s*, s:s, s:s}", "action", action, "what", what, "cluster",
+                  hf_json_text(archive->manifest, "cluster"), "archive", archive->id),
+        err);
+}
+
+/* Whether this is the archive of an unfinished clean-up of this cluster. One that an
+ * undo has begun on is not to be cleaned again. */
+static bool is_cut_short(const struct hf_archive *archive, const char *cluster)
+{
+    return strcmp(hf_json_text(archive->manifest, "cluster"), cluster) == 0 &&
+           !hf_archive_has(archive, "cleaned") && !hf_archive_has(archive, "undoing") &&
+           !hf_archive_has(archive, "undone");
+}
+
+enum hf_status hf_archive_resume(struct hf_archive *archive, const struct hf_gc_store *store,
+                                 const char *cluster, struct hf_error *err)
+{
+    char folder[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    const struct dirent *entry;
+    enum hf_status status = hf_gc_store_path(store, "archives", "", "", folder, err);
+
+    if (status != HF_OK)
+        return status;
+    DIR *archives = opendir(folder);
+    status = hf_error_set(err, HF_NOT_FOUND, "%s: nothing was cut short", folder);
+    while (archives != NULL && status == HF_NOT_FOUND && (entry = readdir(archives)) != NULL) {
+        size_t size = strlen(entry->d_name);
+        if (snprintf(path, sizeof path, "%s/%s", folder, entry->d_name) >= (int)sizeof path)
+            continue;
+        if (size > sizeof part && strcmp(entry->d_name + size + 1 - sizeof part, part) == 0) {
+            remove_part(path);
+        } else if (hf_gc_store_id_is_valid(entry->d_name) &&
+                   hf_archive_open(archive, path, HF_ARCHIVE_CLEAN_UP, err) == HF_OK) {
+            if (is_cut_short(archive, cluster))
+                status = HF_OK;
+            else
+                hf_archive_release(archive);
+        }
+    }
+    if (archives != NULL)
+        closedir(archives);
+    return status;
+}

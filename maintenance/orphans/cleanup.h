@@ -1,0 +1,89 @@
+/* maintenance/orphans/cleanup.h: removes the HA metadata of a cluster, and brings it back. First
+ * everything is copied into an archive (maintenance/orphans/archive.h); then the objects are
+ * removed, each only if it is still in the version that was planned; then the files
+ * that they point to.
+ *
+ * If the process is killed, there is either no complete archive and nothing was
+ * touched, or an archive with which both hf_cleanup_run and hf_cleanup_undo can finish.
+ * If an object has changed since the plan, nothing is removed, and objects that were
+ * removed before the change was noticed come back. */
+#ifndef HF_MAINTENANCE_ORPHANS_CLEANUP_H
+#define HF_MAINTENANCE_ORPHANS_CLEANUP_H
+
+#include "backends/kubernetes/kubernetes_client.h"
+#include "backends/zookeeper/zookeeper_client.h"
+#include "maintenance/orphans/archive.h"
+#include "maintenance/orphans/referenced_files.h"
+#include "gc/orphans/evidence.h"
+
+/* Files that are needed where nobody looks: URIs, each with a text that says by whom. manifest: of
+ * the archive of the cluster that is removed. New reference, or NULL. */
+typedef json_t *(*hf_cleanup_needed)(const struct hf_gc_store *store, const json_t *manifest);
+
+/* The archive is to be released in the end; clients, places and store are the caller's. */
+struct hf_cleanup {
+    struct hf_archive archive;
+    /* Open: its lock is held, and its audit is written. */
+    struct hf_gc_store *store;
+    struct hf_places *places;
+    /* One of the two is set: where the cluster's metadata is. */
+    struct hf_kube_client *kube;
+    struct hf_zk_client *zookeeper;
+    /* For hf_cleanup_run: all places with HA metadata that may name the same files. */
+    struct hf_ha_stores everywhere;
+    hf_cleanup_needed needed; /* NULL: unknown, and files that an import has made stay */
+    /* For hf_cleanup_undo with an archive that this store did not write. Its manifest says
+     * where files go, and it may have been written by anybody, so files come back only
+     * below `storage` (NULL: nowhere), unless a person has seen their places and agreed. */
+    const char *storage;
+    bool agreed;
+    /* For hf_cleanup_undo: end after the look, and count what would come back. */
+    bool look_only;
+    /* Out: objects and files that were removed or came back. */
+    uint64_t objects;
+    uint64_t files;
+    /* Out: files that were not removed, because another cluster may need them, and the
+     * first reason. */
+    uint64_t left;
+    char left_why[384];
+};
+
+/* Archives a ConfigMap or znode with the files that it points to, as it was when the evidence was
+ * taken. To plan a clean-up: hf_archive_begin, this for each object in the order in which they are
+ * to be removed, hf_archive_seal.
+ *
+ * HF_CONFLICT: it has changed since. HF_LIMIT: a znode is too large for a request, so ZooKeeper
+ * could not take it back. */
+HF_MUST_USE enum hf_status hf_cleanup_keep(struct hf_cleanup *cleanup,
+                                           const struct hf_evidence *evidence,
+                                           const struct hf_ev_object *object, struct hf_error *err);
+
+/* Removes the objects of a complete archive, and no files. `resumed` and HF_CONFLICT as for
+ * hf_cleanup_run. */
+HF_MUST_USE enum hf_status hf_cleanup_remove(struct hf_cleanup *cleanup, bool resumed,
+                                             struct hf_error *err);
+
+/* Removes the objects of a complete archive, then the files that lie in the cluster's
+ * own folder and that no other HA metadata names. Other files are counted in `left`.
+ *
+ * resumed: an earlier run was cut short, so objects may be gone already. HF_CONFLICT:
+ * an object has changed, or none is there though the earlier run had left some, and no file
+ * was touched. Unless `resumed`, everything is as it was then, and the archive is marked as
+ * undone. HF_UNKNOWN: objects were removed and could not be brought back; undo the archive
+ * later. */
+HF_MUST_USE enum hf_status hf_cleanup_run(struct hf_cleanup *cleanup, bool resumed,
+                                          struct hf_error *err);
+
+/* Brings back what a complete archive has: files first, then objects in the opposite
+ * order, so that no JobManager finds a pointer without its file. What is there already
+ * stays, so a second call finishes a first one. HF_CONFLICT: one of the names is in use
+ * by something else, and nothing was changed. */
+HF_MUST_USE enum hf_status hf_cleanup_undo(struct hf_cleanup *cleanup, struct hf_error *err);
+
+/* After a removal or a repair that has failed with this status, and was not resumed: if that
+ * means that nothing was touched, marks the archive as undone, so that nobody has to finish
+ * it. Returns the status. */
+HF_MUST_USE enum hf_status hf_cleanup_failed(const struct hf_cleanup *cleanup,
+                                             enum hf_status status, struct hf_error *err);
+
+#endif

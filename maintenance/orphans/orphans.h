@@ -1,0 +1,169 @@
+/* maintenance/orphans/orphans.h: observes the Flink clusters of an API server or a ZooKeeper
+ * ensemble, judges them by gc/orphans/verdict.h, and cleans up one of them. Calls block: the
+ * CLI makes them itself, the daemon on a worker thread.
+ *
+ * Use: open, scan, then find, clean or print clusters by their index, close. A clean-up
+ * needs two scans, some time apart, that show the same (docs/orphans.md). */
+#ifndef HF_MAINTENANCE_ORPHANS_ORPHANS_H
+#define HF_MAINTENANCE_ORPHANS_ORPHANS_H
+
+#include "maintenance/sources/observation.h"
+#include "maintenance/orphans/cleanup.h"
+#include "gc/orphans/verdict.h"
+
+/* NULL, false and 0 mean none, or the default. All pointers are borrowed until
+ * hf_orphans_close. */
+struct hf_orphans_settings {
+    bool kubernetes;
+    const char *kubeconfig;
+    const char *context;
+    /* Files with what kubectl has printed, read in place of an API server
+     * (backends/kubernetes/kubernetes_files.h). They can be looked at and not cleaned, and nothing is
+     * written, also no sightings. */
+    const char *const *files;
+    size_t file_count;
+    bool files_are_complete;
+    /* One namespace, or several as "a,b"; NULL: all of them. */
+    const char *namespace_;
+    /* Take the namespace of the kubeconfig's context, or of the pod, instead; "default" if
+     * it has none. hf_orphans_open puts it into the settings of its orphans. */
+    bool of_context;
+    /* NULL: ZooKeeper is not looked at. */
+    const struct hf_zk_login *zookeeper;
+    /* high-availability.zookeeper.path.root; NULL: "/flink". */
+    const char *zookeeper_root;
+    /* For ZooKeeper: the JobManagers run where nothing lists them, so a cluster without a
+     * session counts as stopped. False: their owners are looked for on Kubernetes, and
+     * without access to that every cluster at rest is UNKNOWN. */
+    bool standalone;
+    /* Only this cluster-id; NULL: all of them. */
+    const char *cluster;
+    /* Servers and credentials of buckets; NULL: only mounted folders are read. */
+    const struct hf_config *config;
+    /* high-availability.storageDir; NULL: taken from the pointers. */
+    const char *storage;
+    /* An absolute path; <state_dir>/orphans has the sightings and archives. */
+    const char *state_dir;
+    /* Time between two observations; 0: the default of gc/orphans/verdict.h. */
+    uint64_t min_age_ms;
+    /* Do not ask JobManagers for their jobs. */
+    bool skips_rest;
+    /* Do not ask at addresses of this machine, see flink_rest.h. For the daemon, since
+     * whoever can write HA metadata chooses the address. */
+    bool keeps_away;
+    /* For hf_orphans_clean: a quarantine. The files that the pointers name are archived and
+     * also stay where they are. The manifest records this, so that a clean-up that was cut
+     * short is finished in the same way. */
+    bool keeps_files;
+    /* For hf_orphans_clean, called once, before the first object is removed; false ends it
+     * with HF_CANCELED, and nothing is touched. NULL: goes on. */
+    bool (*go_on)(void *arg);
+    void *go_on_arg;
+    /* For hf_orphans_clean: see struct hf_cleanup. NULL: nobody is asked. */
+    hf_cleanup_needed needed;
+    /* For hf_orphans_undo: a person has seen where the files of an archive from elsewhere
+     * go. Otherwise they go only below `storage`. */
+    bool agreed;
+    /* For hf_orphans_undo: count what would come back, and change nothing. */
+    bool look_only;
+    /* Read the files of all checkpoints, not only of the newest one, so that `external`
+     * says where each checkpoint is. */
+    bool reads_all;
+    /* Timeout of one call to a server. */
+    uint64_t call_ms;
+};
+
+/* A scan and its results. Evidences and verdicts have the order of `found`: clusters on
+ * Kubernetes first, then those on ZooKeeper. */
+struct hf_orphans {
+    struct hf_orphans_settings settings;
+    struct hf_observation found;
+    size_t count;
+    const struct hf_evidence **evidences;
+    struct hf_verdict *verdicts;
+    struct hf_verdict_pair *pairs;
+    size_t pair_count;
+    struct hf_kube_files *files; /* NULL: none */
+    /* private */
+    struct hf_kube_client *kube;
+    struct hf_zk_client *zk;
+    struct hf_places places;
+    struct hf_gc_store store;
+    json_t *sightings;
+};
+
+/* Connects to the servers that the settings name. After a failure there is nothing to
+ * close. */
+HF_MUST_USE enum hf_status hf_orphans_open(struct hf_orphans *orphans,
+                                           const struct hf_orphans_settings *settings,
+                                           struct hf_error *err);
+/* Closes everything. Fine for a zeroed struct. */
+void hf_orphans_close(struct hf_orphans *orphans);
+
+/* Observes everything once, judges it together with what earlier scans saw, and saves
+ * what it saw for the next one. Results of an earlier scan are freed. */
+HF_MUST_USE enum hf_status hf_orphans_scan(struct hf_orphans *orphans, struct hf_error *err);
+
+/* Observes everything once, without judging or saving. The result is in `found`. */
+HF_MUST_USE enum hf_status hf_orphans_observe(struct hf_orphans *orphans, struct hf_error *err);
+
+/* The index of a cluster in the last scan; false: it was not seen. namespace_ NULL: a
+ * cluster on ZooKeeper. */
+bool hf_orphans_find(const struct hf_orphans *orphans, const char *namespace_, const char *id,
+                     size_t *out_index);
+
+/* Takes the lock of `store`, whose files are made for their owner alone, to change
+ * something there. hf_orphans_close releases it. */
+HF_MUST_USE enum hf_status hf_orphans_store_open(struct hf_orphans *orphans, struct hf_error *err);
+
+/* What a clean-up or an undo has done. */
+struct hf_orphans_done {
+    uint64_t objects;
+    uint64_t files;
+    /* Files that stay because another cluster may need them, and why; "": none do. */
+    uint64_t left;
+    char left_why[384];
+    /* It finished a clean-up that was cut short. */
+    bool resumed;
+    /* The archive's folder; "" if nothing was touched. */
+    char archive[HF_GC_FILES_PATH_MAX];
+};
+/* Whether a clean-up removes the object: it is HA metadata itself, no result and no file. */
+bool hf_orphans_removes(const struct hf_ev_object *object);
+
+/* Removes the metadata of a cluster that the last scan found to be left over: archives
+ * it, observes the cluster once more, then removes it. HF_CONFLICT: it is not left
+ * over, or something has changed. HF_CANCELED: see go_on. */
+HF_MUST_USE enum hf_status hf_orphans_clean(struct hf_orphans *orphans, size_t index,
+                                            struct hf_orphans_done *done, struct hf_error *err);
+
+/* Removes the metadata of a cluster whose state is somewhere else now, and leaves its files. The
+ * caller has seen that it rests. reason: for the archive. HF_CONFLICT: an object has changed
+ * since. */
+HF_MUST_USE enum hf_status hf_orphans_remove_moved(struct hf_orphans *orphans,
+                                                   const struct hf_evidence *evidence,
+                                                   const char *reason, struct hf_orphans_done *done,
+                                                   struct hf_error *err);
+
+/* Finishes a clean-up of this cluster that was cut short. HF_NOT_FOUND: there is none. */
+HF_MUST_USE enum hf_status hf_orphans_resume(struct hf_orphans *orphans, const char *namespace_,
+                                             const char *id, struct hf_orphans_done *done,
+                                             struct hf_error *err);
+
+/* Brings back what an archive has. name: its folder, or its id below the state folder.
+ * HF_CONFLICT: the archive is of another server, or a name is in use again. */
+HF_MUST_USE enum hf_status hf_orphans_undo(struct hf_orphans *orphans, const char *name,
+                                           struct hf_orphans_done *done, struct hf_error *err);
+/* The place of archives and sightings, <state_dir>/orphans, without opening it. */
+HF_MUST_USE enum hf_status hf_orphans_place(struct hf_gc_store *store, const char *state_dir,
+                                            struct hf_error *err);
+/* Opens an archive to see which store it is of, so that the settings for an undo can be
+ * made. Release it with hf_archive_release. */
+HF_MUST_USE enum hf_status hf_orphans_archive(const char *state_dir, const char *name,
+                                              struct hf_archive *out_archive, struct hf_error *err);
+
+/* A cluster and its verdict, as GET /v1/orphans and `holdfast orphans -o json` show
+ * them. The caller's. NULL: no memory. */
+json_t *hf_orphans_json(const struct hf_orphans *orphans, size_t index);
+
+#endif

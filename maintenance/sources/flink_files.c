@@ -1,0 +1,230 @@
+/* Looks at the files behind HA metadata, for the observers of Kubernetes and ZooKeeper.
+ *
+ * files_look fills in the row of a pointer: whether its file is there and as long as
+ * the pointer says, and for a checkpoint what is in it. files_results adds the files of
+ * the result stores. A storage that is not set up here is no failure: then nothing is
+ * known of its files, and they do not count as missing. */
+#include "maintenance/sources/flink_files.h"
+
+#include "gc/formats/java.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Files up to these sizes are read into memory. A larger one counts as there, and is not looked
+ * into. */
+enum { WHOLE_BYTES_MAX = 64 * 1024 * 1024, RESULT_BYTES_MAX = 1024 * 1024, URI_SIZE = 4096 };
+
+/* ----------------------------------------------------------------------- what pointers name */
+
+/* A field with a String. False: there is none, or it is too long for `out`. */
+static bool text_of(const struct hf_java *object, const char *name, char *out, size_t size)
+{
+    const struct hf_java *text = hf_java_child(object, name);
+
+    return text != NULL && text->kind == HF_JAVA_STRING && hf_bytes_text(text->text, out, size);
+}
+
+/* Only HF_NOT_FOUND proves that a file is missing. */
+static enum hf_ev_file look_for(struct hf_places *places, const char *uri)
+{
+    struct hf_gc_entry entry;
+    enum hf_status status = hf_places_look(places, uri, &entry, NULL);
+
+    return status == HF_OK          ? HF_EV_THERE
+           : status == HF_NOT_FOUND ? HF_EV_MISSING
+                                    : HF_EV_NOT_LOOKED;
+}
+
+/* Times, kind and folder of a CompletedCheckpoint, and whether its _metadata is there. */
+static void take_checkpoint(struct hf_flink_files_reader *reader, const struct hf_java *checkpoint,
+                            struct hf_ev_pointer *row)
+{
+    const struct hf_java *type =
+        hf_java_child(hf_java_child(checkpoint, "props"), "checkpointType");
+    char metadata[URI_SIZE];
+
+    row->triggered_ms = hf_java_number(checkpoint, "timestamp");
+    row->completed_ms = hf_java_number(checkpoint, "completionTimestamp");
+    row->savepoint = type != NULL && type->type != NULL &&
+                     hf_java_is_a(type, "org.apache.flink.runtime.checkpoint.SavepointType");
+    if (!text_of(checkpoint, "externalPointer", reader->external, sizeof reader->external))
+        return;
+    row->external = reader->external;
+    if (snprintf(metadata, sizeof metadata, "%s/_metadata", reader->external) <
+        (int)sizeof metadata)
+        row->metadata = look_for(reader->places, metadata);
+}
+
+/* Reads the serialized object. One that is not understood is DAMAGED, which does not
+ * count as missing: a newer Flink may understand it. */
+static enum hf_status take_whole(struct hf_flink_files_reader *reader, struct hf_ev_pointer *row,
+                                 struct hf_error *err)
+{
+    struct hf_java_stream *stream = NULL;
+
+    hf_buf_release(&reader->bytes);
+    hf_buf_init(&reader->bytes, WHOLE_BYTES_MAX);
+    enum hf_status status = hf_places_read(reader->places, row->path, &reader->bytes, err);
+    if (status == HF_TOO_LARGE)
+        return HF_OK; /* too large to be looked into, but there */
+    if (status != HF_OK)
+        return status;
+    status = hf_java_read(hf_buf_bytes(&reader->bytes), &stream, err);
+    if (status == HF_OK && hf_java_count(stream) == 1) {
+        const struct hf_java *top = hf_java_at(stream, 0);
+        if (row->kind == HF_EV_CHECKPOINT)
+            take_checkpoint(reader, top, row);
+        else if (text_of(top, "jobName", reader->name, sizeof reader->name))
+            row->name = reader->name;
+    } else if (row->kind == HF_EV_CHECKPOINT && status != HF_NO_MEMORY) {
+        row->file = HF_EV_DAMAGED;
+    }
+    hf_java_stream_free(stream);
+    return status == HF_NO_MEMORY ? status : HF_OK;
+}
+
+static enum hf_status files_look(void *arg, struct hf_ev_pointer *row, bool whole,
+                                 struct hf_error *err)
+{
+    struct hf_flink_files_reader *reader = arg;
+    struct hf_gc_entry entry;
+    enum hf_status status = hf_places_look(reader->places, row->path, &entry, err);
+
+    if (status == HF_INVALID) {
+        row->file = HF_EV_NOT_LOOKED;
+        return HF_OK;
+    }
+    if (status == HF_NOT_FOUND) {
+        row->file = HF_EV_MISSING;
+        return HF_OK;
+    }
+    if (status != HF_OK)
+        return status;
+    bool is_cut = entry.size < row->file_size; /* as the pointer says */
+    row->file = is_cut ? HF_EV_SHORT : HF_EV_THERE;
+    row->file_ms = entry.modified_ms;
+    row->file_size = entry.size;
+    if (is_cut)
+        return HF_OK;
+    return whole || reader->reads_all ? take_whole(reader, row, err) : HF_OK;
+}
+
+/* ------------------------------------------------------------------------- result stores */
+
+/* The listing of one cluster's results. */
+struct results {
+    struct hf_flink_files_reader *reader;
+    struct hf_evidence *evidence;
+    bool application;
+    char uri[URI_SIZE]; /* the cluster's folder */
+};
+
+/* "<32 digits>[_DIRTY].json" */
+static bool result_name(const char *name, char job[33], bool *dirty)
+{
+    size_t size = strspn(name, "0123456789abcdef");
+
+    if (size != 32)
+        return false;
+    memcpy(job, name, 32);
+    job[32] = '\0';
+    *dirty = strcmp(name + 32, "_DIRTY.json") == 0;
+    return *dirty || strcmp(name + 32, ".json") == 0;
+}
+
+/* Adds one result: <job>.json, or <deployment>/<job>.json, as the Flink Kubernetes Operator makes a
+ * folder for each deployment. Text that is no JSON with a "result" is damaged, which matters for a
+ * dirty one: the next JobManager stops at it. */
+static enum hf_status result_visit(void *arg, const struct hf_gc_entry *entry)
+{
+    struct results *r = arg;
+    const char *slash = strchr(entry->path, '/');
+    char folder[URI_SIZE];
+    char uri[URI_SIZE];
+    char job[33];
+    hf_auto_buf struct hf_buf bytes = HF_BUF(RESULT_BYTES_MAX);
+    struct hf_error err = {0};
+    struct hf_ev_result row = {.application = r->application, .job = job};
+
+    if (entry->kind != HF_GC_FILE ||
+        !result_name(slash != NULL ? slash + 1 : entry->path, job, &row.dirty) ||
+        snprintf(uri, sizeof uri, "%s/%s", r->uri, entry->path) >= (int)sizeof uri)
+        return HF_OK;
+    snprintf(folder, sizeof folder, "%.*s", slash != NULL ? (int)(slash - entry->path) : 0,
+             entry->path);
+    enum hf_status status = hf_places_read(r->reader->places, uri, &bytes, &err);
+    hf_json_replace_nul(bytes.data, bytes.size);
+    json_t *text =
+        status == HF_OK ? json_loadb((const char *)bytes.data, bytes.size, 0, NULL) : NULL;
+    const json_t *result = json_object_get(text, "result");
+    const char *words[] = {"application-status", "job-status", "application-state"};
+    for (size_t i = 0; i < HF_COUNT_OF(words) && row.status == NULL; i++)
+        row.status = json_string_value(json_object_get(result, words[i]));
+    if (status == HF_OK || status == HF_TOO_LARGE) {
+        const struct hf_ev_object object = {.role = HF_EV_ROLE_RESULT,
+                                            .name = uri,
+                                            .job = job,
+                                            .modified_ms = entry->modified_ms,
+                                            .size = entry->size};
+        row.damaged = status == HF_OK && !json_is_object(result);
+        row.written_ms = entry->modified_ms;
+        row.folder = folder;
+        if (hf_evidence_add_object(r->evidence, &object) == HF_OK) {
+            row.object = r->evidence->count_object - 1;
+            (void)hf_evidence_add_result(r->evidence, &row);
+        }
+    } else if (status != HF_NOT_FOUND) {
+        hf_evidence_fail(r->evidence, HF_EV_DOMAIN_RESULTS, uri, "%s", err.text);
+    }
+    json_decref(text);
+    return HF_OK;
+}
+
+/* The result stores of both kinds: <storageDir>/job-result-store/<cluster-id> and,
+ * since Flink 2.3, application-result-store. A missing folder means that no job has
+ * ended. */
+static void files_results(void *arg, struct hf_evidence *evidence)
+{
+    static const char *const stores[] = {"job-result-store", "application-result-store"};
+    struct hf_flink_files_reader *reader = arg;
+    const char *storage =
+        evidence->cluster.storage[0] != '\0' ? evidence->cluster.storage : reader->storage;
+    struct hf_gc_entry entry;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error err = {0};
+
+    if (storage == NULL || hf_places_find(reader->places, storage, &files, path, &err) != HF_OK ||
+        files->ops->stat(files, path, &entry, &err) != HF_OK)
+        return; /* the storage folder is not known or not reachable here */
+    for (size_t i = 0; i < HF_COUNT_OF(stores); i++) {
+        struct results r = {.reader = reader, .evidence = evidence, .application = i == 1};
+        int n = snprintf(r.uri, sizeof r.uri, "%s/%s/%s", storage, stores[i], evidence->cluster.id);
+        enum hf_status status = n > 0 && (size_t)n < sizeof r.uri
+                                    ? hf_places_find(reader->places, r.uri, &files, path, &err)
+                                    : HF_TOO_LARGE;
+        if (status == HF_OK)
+            status = files->ops->list(files, path, true, result_visit, &r, &err);
+        if (status != HF_OK && status != HF_NOT_FOUND)
+            hf_evidence_fail(evidence, HF_EV_DOMAIN_RESULTS, r.uri, "%s", err.text);
+    }
+    hf_evidence_looked(evidence, HF_EV_DOMAIN_RESULTS);
+}
+
+void hf_flink_files_init(struct hf_flink_files_reader *reader, struct hf_places *places,
+                         const char *storage)
+{
+    *reader = (struct hf_flink_files_reader){
+        .files = {reader, files_look, files_results},
+        .places = places,
+        .storage = storage,
+    };
+    hf_buf_init(&reader->bytes, WHOLE_BYTES_MAX);
+}
+
+void hf_flink_files_release(struct hf_flink_files_reader *reader)
+{
+    hf_buf_release(&reader->bytes);
+}

@@ -1,0 +1,32 @@
+/* maintenance/sources/flink_files.h: reads the files behind Flink's HA metadata for the observers
+ * (maintenance/sources/observation.h): whether a file is there, what is in a checkpoint, and what
+ * the result stores hold. */
+#ifndef HF_MAINTENANCE_SOURCES_FLINK_FILES_H
+#define HF_MAINTENANCE_SOURCES_FLINK_FILES_H
+
+#include "maintenance/sources/observation.h"
+#include "maintenance/storage/files_by_uri.h"
+
+struct hf_flink_files_reader {
+    /* Give this to an observer. It points back to the reader, which must not move. */
+    struct hf_flink_files files;
+    struct hf_places *places;
+    /* high-availability.storageDir; NULL: taken from the pointers. */
+    const char *storage;
+    /* Read every checkpoint, not only the newest one. Exports and repairs need that. False
+     * after init. */
+    bool reads_all;
+    /* Texts of the row that was filled last. The next one overwrites them, so an observer
+     * copies the row at once. */
+    struct hf_buf bytes;
+    char external[HF_EVIDENCE_TEXT_MAX];
+    char name[256];
+};
+
+/* places and storage are borrowed. Files on storage that is not set up here are
+ * reported as not looked at, which is no failure. */
+void hf_flink_files_init(struct hf_flink_files_reader *reader, struct hf_places *places,
+                         const char *storage);
+void hf_flink_files_release(struct hf_flink_files_reader *reader);
+
+#endif

@@ -1,0 +1,50 @@
+/* maintenance/sources/flink_kubernetes.h: observes unmodified Flink on Kubernetes: the HA ConfigMaps of
+ * every version, and everything that could own them: Deployments, StatefulSets, Jobs,
+ * OpenShift's DeploymentConfigs, pods, and the resources of Flink's operator.
+ *
+ * Rights (docs/orphans.md):
+ *
+ *    get, list  configmaps
+ *    list       pods, apps/deployments, apps/statefulsets, batch/jobs
+ *    list       flinkdeployments and flinksessionjobs of flink.apache.org, where installed
+ *    list       deploymentconfigs of apps.openshift.io, where installed
+ *
+ * A kind that may not be read becomes a failure in the evidence, so that no cluster is called
+ * left over because a right is missing. */
+#ifndef HF_MAINTENANCE_SOURCES_FLINK_KUBERNETES_H
+#define HF_MAINTENANCE_SOURCES_FLINK_KUBERNETES_H
+
+#include "backends/kubernetes/kubernetes_client.h"
+#include "maintenance/sources/observation.h"
+
+struct hf_flink_kubernetes {
+    const char *namespace_;             /* NULL: all namespaces */
+    const char *cluster;                /* cluster-id; NULL: all clusters */
+    const struct hf_flink_files *files; /* NULL: files are not looked for */
+    uint64_t now_ms;                    /* time of the observation, since 1970 */
+};
+
+/* Fills an empty observation with the evidence of each cluster that has an HA ConfigMap. The
+ * REST interfaces are not asked: see flink_rest.h. Fails only when the ConfigMaps cannot be
+ * listed or there is no memory; all else that fails is told in the evidence. After a failure the
+ * observation holds a part of the clusters, and is to be released without being judged.
+ *
+ * For several namespaces observe one after the other, each into an observation of its own, and
+ * join them with hf_observation_take: a Role gives rights in one namespace only. */
+HF_MUST_USE enum hf_status hf_flink_kubernetes_observe(struct hf_kube_client *client,
+                                                       const struct hf_flink_kubernetes *options,
+                                                       struct hf_observation *observation,
+                                                       struct hf_error *err);
+
+/* Adds to each cluster what owns it, or may own it: workloads, pods and resources of Flink's
+ * operator, by the rules in docs/orphans.md, "Whose a workload is". hf_flink_kubernetes_observe
+ * does it itself; call it for clusters that keep their metadata in ZooKeeper and run on this
+ * Kubernetes. Their namespace is not known, so all are searched, and namespace_ is NULL.
+ *
+ * Call it after the HA metadata was read. A cluster that is started between the two then has an
+ * owner; in the other order it would have metadata and no owner, as a leftover has. Cannot fail as
+ * a whole: a kind that could not be listed is a failure in the evidence of each cluster. */
+void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *namespace_,
+                                struct hf_observation *out);
+
+#endif

@@ -1,0 +1,623 @@
+/* Finds what owns each cluster of an observation: what runs its JobManagers, or would start them
+ * again. docs/orphans.md, "Whose a workload is", has the rules.
+ *
+ * Every kind is listed once (owners_list), and each object is compared with all clusters. A
+ * workload belongs to a cluster when one of these is the cluster-id:
+ *
+ *    1. its label `app`, or its name, as Flink and its operator write them;
+ *    2. the annotation holdfast.io/cluster-id, set by a person;
+ *    3. kubernetes.cluster-id or high-availability.cluster-id in its settings.
+ *
+ * A JobManager at rest whose settings cannot be read may own any cluster of its namespace. Such
+ * doubts are collected, and in the end told of each cluster that has no other owner: it is then
+ * unknown, not left over. */
+#include "maintenance/sources/flink_kubernetes.h"
+#include "maintenance/sources/flink_kubernetes_settings.h"
+#include "backends/kubernetes/kubernetes_json.h"
+#include "base/text.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    PATH_SIZE = 1024,
+    DEPTH_MAX = 8,  /* of a template's containers, when a word is looked for in it */
+    DOUBTS_MAX = 3, /* per namespace and per cluster: a few are enough to keep a cluster */
+};
+
+/* A kind of objects, which is listed and shown to `visit`, whose arg is the observer. */
+struct kind {
+    const char *group; /* path of its API: "/apis/apps/v1", or "/api/v1" for the core group */
+    const char *resource;
+    bool is_extra; /* not every Kubernetes has it: when it is not installed, there are none */
+    enum hf_ev_domain domain;
+    enum hf_status (*visit)(void *arg, json_t *item);
+    unsigned is; /* enum hf_ev_resource_kind or hf_ev_workload_kind */
+};
+
+struct observer {
+    struct hf_kube_client *client;
+    const char *namespace_;  /* to look in; NULL: all */
+    const struct kind *kind; /* the one that is being listed */
+    struct hf_observation *out;
+    bool any_namespace; /* the clusters have none, as they come from ZooKeeper */
+    bool has_folders;   /* some of their ids have a slash */
+    struct hf_flink_settings settings;
+    /* In place of a cluster each namespace, with the workloads at rest that may own any cluster
+     * there, as their settings were not read. */
+    struct hf_observation doubts;
+};
+
+/* ------------------------------------------------------------------------------- words */
+
+/* Looks for a word in any case; `word` itself is in lower case. */
+static bool has_word(const char *text, const char *word)
+{
+    size_t size = strlen(word);
+
+    for (; *text != '\0'; text++) {
+        size_t same = 0;
+        while (same < size && tolower((unsigned char)text[same]) == word[same])
+            same++;
+        if (same == size)
+            return true;
+    }
+    return false;
+}
+
+/* Looks for a word in every text of a pod's specification; the word is in lower case. */
+static bool spec_has(const json_t *value, const char *word, int depth)
+{
+    json_t *member;
+    const char *key;
+    size_t i;
+
+    if (depth > DEPTH_MAX)
+        return false;
+    if (json_is_string(value))
+        return has_word(json_string_value(value), word);
+    json_array_foreach((json_t *)(uintptr_t)value, i, member)
+    {
+        if (spec_has(member, word, depth + 1))
+            return true;
+    }
+    json_object_foreach((json_t *)(uintptr_t)value, key, member)
+    {
+        if (spec_has(member, word, depth + 1))
+            return true;
+    }
+    return false;
+}
+
+/* "jobmanager" and "standalone-job" are the arguments that start a JobManager in Flink's image. */
+static bool is_manager(const json_t *containers)
+{
+    return spec_has(containers, "jobmanager", 0) || spec_has(containers, "standalone-job", 0);
+}
+
+/* JobManager or TaskManager, by the label `component`, else by the arguments. Both words or
+ * neither: unknown. */
+static enum hf_ev_component component_of(const json_t *labels, const json_t *containers)
+{
+    const char *label = hf_json_text(labels, "component");
+
+    if (strcmp(label, "jobmanager") == 0)
+        return HF_EV_JOB_MANAGER;
+    if (strcmp(label, "taskmanager") == 0)
+        return HF_EV_TASK_MANAGER;
+    bool manager = is_manager(containers);
+    bool task = spec_has(containers, "taskmanager", 0);
+    return manager == task ? HF_EV_COMPONENT_UNKNOWN
+           : manager       ? HF_EV_JOB_MANAGER
+                           : HF_EV_TASK_MANAGER;
+}
+
+/* ---------------------------------------------------------------------------- whose it is */
+
+static bool is_within(const struct observer *o, const struct hf_evidence *evidence,
+                      const char *namespace_)
+{
+    return o->any_namespace || strcmp(evidence->cluster.namespace_, namespace_) == 0;
+}
+
+/* The clusters that one object belongs to: usually none or one. In ZooKeeper each folder can have
+ * one of the same name. */
+struct owners {
+    struct hf_evidence *found[256];
+    size_t count;
+    enum hf_status status; /* HF_LIMIT: more than fit, which ends the list as a failure */
+};
+
+/* Adds a cluster once; NULL is no cluster. */
+static void owners_take(struct owners *owners, struct hf_evidence *evidence)
+{
+    for (size_t i = 0; i < owners->count; i++) {
+        if (owners->found[i] == evidence)
+            return;
+    }
+    if (evidence == NULL)
+        return;
+    if (owners->count == HF_COUNT_OF(owners->found))
+        owners->status = HF_LIMIT;
+    else
+        owners->found[owners->count++] = evidence;
+}
+
+/* Adds the cluster of that id in that namespace. In ZooKeeper "team/orders" is taken for "orders"
+ * as well: the folder may come from high-availability.zookeeper.path.root, which Flink's operator
+ * can have among its own defaults, where nobody else sees it. */
+static void owners_take_id(const struct observer *o, struct owners *owners, const char *namespace_,
+                           const char *id)
+{
+    if (id[0] == '\0')
+        return;
+    owners_take(owners, hf_observation_find(o->out, o->any_namespace ? "" : namespace_, id));
+    for (size_t i = 0; o->has_folders && i < o->out->count; i++) {
+        const char *name = strrchr(o->out->clusters[i]->cluster.id, '/');
+        if (name != NULL && strcmp(name + 1, id) == 0)
+            owners_take(owners, o->out->clusters[i]);
+    }
+}
+
+/* A workload or a pod whose labels and name have been compared; its settings are next. */
+struct candidate {
+    enum hf_ev_workload_kind kind;
+    const json_t *meta;
+    struct hf_flink_pod pod;
+    /* It runs nothing but may do so later. Only then do unread settings matter: a running
+     * JobManager renews its lease, and a cluster that changes is never left over. */
+    bool rests;
+    uint64_t wanted; /* replicas */
+};
+
+/* What its metadata tells of a workload. */
+static struct hf_ev_workload workload_row(enum hf_ev_workload_kind kind, const json_t *meta)
+{
+    return (struct hf_ev_workload){
+        .kind = kind,
+        .namespace_ = hf_json_text(meta, "namespace"),
+        .name = hf_json_text(meta, "name"),
+        .uid = hf_json_text(meta, "uid"),
+        .created_ms = hf_kube_time(meta, "creationTimestamp"),
+        .deleted_ms = hf_kube_time(meta, "deletionTimestamp"),
+    };
+}
+
+/* Remembers a workload at rest that may own any cluster of its namespace, with what could not be
+ * read. */
+static void owners_doubt(struct observer *o, struct owners *owners, const struct candidate *c,
+                         const char *unread)
+{
+    const struct hf_ev_cluster place = {.namespace_ = c->pod.namespace_, .id = ""};
+    struct hf_evidence *there = hf_observation_get(&o->doubts, &place);
+    struct hf_ev_workload row = workload_row(c->kind, c->meta);
+
+    row.wanted = c->wanted;
+    row.unread = unread;
+    if (there == NULL ||
+        (there->count_workload < DOUBTS_MAX && hf_evidence_add_workload(there, &row) != HF_OK))
+        owners->status = HF_NO_MEMORY;
+}
+
+/* True when its owner is known without the settings: a person has named the cluster in an
+ * annotation, or Flink or its operator made it, whose labels were compared already. */
+static bool is_labelled(struct observer *o, struct owners *owners, const struct candidate *c)
+{
+    const char *said =
+        hf_json_text(json_object_get(c->meta, "annotations"), "holdfast.io/cluster-id");
+    const char *type = hf_json_text(c->pod.labels, "type");
+
+    owners_take_id(o, owners, c->pod.namespace_, said);
+    return said[0] != '\0' || strcmp(type, "flink-native-kubernetes") == 0 ||
+           strcmp(type, "flink-standalone-kubernetes") == 0;
+}
+
+/* Looks for cluster-ids in the settings. That may cost calls, so it is done only for what looks
+ * like a JobManager or mentions a cluster-id. */
+static void owners_by_settings(struct observer *o, struct owners *owners, const struct candidate *c)
+{
+    const json_t *containers = json_object_get(c->pod.spec, "containers");
+    enum hf_ev_component component = component_of(c->pod.labels, containers);
+    bool manages = component == HF_EV_JOB_MANAGER || is_manager(containers);
+    struct hf_flink_ids ids;
+    const json_t *id;
+    size_t i;
+
+    if (is_labelled(o, owners, c))
+        return;
+    /* A custom image may start a JobManager without any argument that says so. */
+    if (c->rests && component != HF_EV_TASK_MANAGER)
+        manages = manages || spec_has(containers, "flink", 0);
+    if (!manages && !spec_has(containers, "cluster-id", 0))
+        return;
+    if (!hf_flink_settings_read(&o->settings, &c->pod, &ids)) {
+        owners->status = HF_NO_MEMORY;
+        return;
+    }
+    json_array_foreach(ids.ids, i, id)
+    {
+        owners_take_id(o, owners, c->pod.namespace_, json_string_value(id));
+    }
+    json_decref(ids.ids);
+    if (owners->count == 0 && c->rests && component != HF_EV_TASK_MANAGER && !ids.is_known &&
+        ids.unread[0] != '\0')
+        owners_doubt(o, owners, c, ids.unread);
+}
+
+/* Adds the doubts of its namespace to each cluster without an owner. Runs after all lists, as a
+ * cluster with an owner needs none. */
+static void tell_doubts(struct observer *o)
+{
+    for (size_t i = 0; i < o->out->count; i++) {
+        struct hf_evidence *evidence = o->out->clusters[i];
+        if (evidence->count_workload > 0 || evidence->count_resource > 0)
+            continue;
+        for (size_t k = 0; k < o->doubts.count; k++) {
+            const struct hf_evidence *there = o->doubts.clusters[k];
+            if (!is_within(o, evidence, there->cluster.namespace_))
+                continue;
+            for (size_t row = 0; row < there->count_workload; row++) {
+                if (evidence->count_workload < DOUBTS_MAX)
+                    (void)hf_evidence_add_workload(evidence, &there->rows_workload[row]);
+            }
+        }
+    }
+}
+
+/* --------------------------------------------------------------------------- workloads */
+
+/* Wanted and ready replicas. Kubernetes' default for both fields is 1. A Job has its own fields:
+ * parallelism, suspend, and conditions that say when it has ended. */
+static void workload_count(const json_t *item, struct hf_ev_workload *row)
+{
+    const json_t *spec = json_object_get(item, "spec");
+    const json_t *status = json_object_get(item, "status");
+    const json_t *wanted = json_object_get(spec, "replicas");
+    const json_t *condition;
+    size_t i;
+
+    row->ready = (uint64_t)json_integer_value(json_object_get(status, "readyReplicas"));
+    row->wanted = wanted != NULL ? (uint64_t)json_integer_value(wanted) : 1;
+    if (row->kind != HF_EV_BATCH_JOB)
+        return;
+    wanted = json_object_get(spec, "parallelism");
+    row->wanted = wanted != NULL ? (uint64_t)json_integer_value(wanted) : 1;
+    if (json_is_true(json_object_get(spec, "suspend")))
+        row->wanted = 0;
+    row->ready = (uint64_t)json_integer_value(json_object_get(status, "ready"));
+    json_array_foreach(json_object_get(status, "conditions"), i, condition)
+    {
+        const char *type = hf_json_text(condition, "type");
+        if (strcmp(hf_json_text(condition, "status"), "True") == 0 &&
+            (strcmp(type, "Complete") == 0 || strcmp(type, "Failed") == 0))
+            row->ended = true;
+    }
+}
+
+/* Adds a workload to its cluster. Its arguments also tell whether this is a session or an
+ * application cluster. */
+static void workload_add(struct hf_evidence *evidence, const struct hf_ev_workload *row,
+                         const json_t *containers)
+{
+    if (evidence->cluster.mode == HF_EV_MODE_UNKNOWN) {
+        if (spec_has(containers, "kubernetes-session", 0))
+            evidence->cluster.mode = HF_EV_SESSION;
+        else if (spec_has(containers, "kubernetes-application", 0) ||
+                 spec_has(containers, "standalone-job", 0))
+            evidence->cluster.mode = HF_EV_APPLICATION;
+    }
+    (void)hf_evidence_add_workload(evidence, row);
+}
+
+/* One Deployment, StatefulSet, Job or DeploymentConfig: finds its clusters and adds it to them. */
+static enum hf_status workload_visit(void *arg, json_t *item)
+{
+    struct observer *o = arg;
+    const json_t *meta = json_object_get(item, "metadata");
+    const json_t *template = hf_kube_below(item, "spec", "template");
+    const json_t *labels = hf_kube_below(template, "metadata", "labels");
+    const json_t *containers = hf_kube_below(template, "spec", "containers");
+    struct hf_ev_workload row = workload_row((enum hf_ev_workload_kind)o->kind->is, meta);
+    struct owners owners = {.status = HF_OK};
+
+    o->out->items++;
+    row.component = component_of(labels, containers);
+    row.owner_uid = hf_json_text(hf_kube_owner(meta), "uid");
+    row.kept_for = hf_json_text(json_object_get(meta, "annotations"), "holdfast.io/keep");
+    workload_count(item, &row);
+    owners_take_id(o, &owners, row.namespace_,
+                   hf_json_text(json_object_get(meta, "labels"), "app"));
+    owners_take_id(o, &owners, row.namespace_, hf_json_text(labels, "app"));
+    owners_take_id(o, &owners, row.namespace_, row.name);
+    const struct candidate candidate = {
+        .kind = row.kind,
+        .meta = meta,
+        .pod = {row.namespace_, labels, json_object_get(template, "spec")},
+        .rests = row.ready == 0 && !row.ended,
+        .wanted = row.wanted,
+    };
+    owners_by_settings(o, &owners, &candidate);
+    for (size_t i = 0; i < owners.count; i++)
+        workload_add(owners.found[i], &row, containers);
+    return owners.status;
+}
+
+/* -------------------------------------------------------------------------------- pods */
+
+/* A container runs. The phase "Running" is not enough: it stays while a container is restarted. */
+static bool is_started(const json_t *item)
+{
+    const json_t *state;
+    size_t i;
+
+    json_array_foreach(hf_kube_below(item, "status", "containerStatuses"), i, state)
+    {
+        if (hf_kube_below(state, "state", "running") != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* These workloads own their pods through another object, which is named after them: a ReplicaSet
+ * is called like its Deployment with a hash behind, a ReplicationController like its
+ * DeploymentConfig with a number. */
+static bool makes_others(enum hf_ev_workload_kind kind)
+{
+    return kind == HF_EV_DEPLOYMENT || kind == HF_EV_DEPLOYMENT_CONFIG;
+}
+
+/* The uid of the workload that a pod belongs to, by its ownerReference; "": none of this
+ * cluster. */
+static const char *workload_of(const struct hf_evidence *evidence, const char *owner_name,
+                               const char *owner_uid)
+{
+    for (size_t i = 0; i < evidence->count_workload; i++) {
+        const struct hf_ev_workload *w = &evidence->rows_workload[i];
+        size_t size = strlen(w->name);
+        if (strcmp(w->uid, owner_uid) == 0)
+            return w->uid;
+        if (makes_others(w->kind) && strncmp(owner_name, w->name, size) == 0 &&
+            owner_name[size] == '-' && strchr(owner_name + size + 1, '-') == NULL)
+            return w->uid;
+    }
+    return "";
+}
+
+static void pod_add(struct hf_evidence *evidence, const json_t *item)
+{
+    const json_t *meta = json_object_get(item, "metadata");
+    const json_t *owner = hf_kube_owner(meta);
+    struct hf_ev_pod row = {
+        .component = component_of(json_object_get(meta, "labels"),
+                                  hf_kube_below(item, "spec", "containers")),
+        .namespace_ = hf_json_text(meta, "namespace"),
+        .name = hf_json_text(meta, "name"),
+        .uid = hf_json_text(meta, "uid"),
+        .phase = hf_json_text(json_object_get(item, "status"), "phase"),
+        .started = is_started(item),
+        .created_ms = hf_kube_time(meta, "creationTimestamp"),
+        .deleted_ms = hf_kube_time(meta, "deletionTimestamp"),
+        .owner_uid = hf_json_text(owner, "uid"),
+        .workload_uid =
+            workload_of(evidence, hf_json_text(owner, "name"), hf_json_text(owner, "uid")),
+    };
+
+    (void)hf_evidence_add_pod(evidence, &row);
+}
+
+/* True when the address has this host: "http://10.0.0.1:8081",
+ * "pekko.tcp://flink@10.0.0.1:6123/user/…". What stands around it is checked, or 10.0.0.1 would
+ * match 10.0.0.11. */
+static bool has_host(const char *address, const char *ip)
+{
+    const char *at = ip[0] != '\0' ? strstr(address, ip) : NULL;
+    size_t size = strlen(ip);
+
+    return at != NULL && at > address && strchr("/@[", at[-1]) != NULL &&
+           strchr(":/]", at[size]) != NULL;
+}
+
+static bool has_address(const struct hf_evidence *evidence, const char *ip)
+{
+    for (size_t i = 0; i < evidence->count_address; i++) {
+        if (has_host(evidence->rows_address[i].address, ip))
+            return true;
+    }
+    return false;
+}
+
+/* One pod. It belongs to a cluster by its label, by a JobManager's address that is its own, by
+ * its workload, or by its settings, in this order. */
+static enum hf_status pod_visit(void *arg, json_t *item)
+{
+    struct observer *o = arg;
+    const json_t *meta = json_object_get(item, "metadata");
+    const char *namespace_ = hf_json_text(meta, "namespace");
+    const char *ip = hf_json_text(json_object_get(item, "status"), "podIP");
+    struct owners owners = {.status = HF_OK};
+
+    o->out->items++;
+    owners_take_id(o, &owners, namespace_, hf_json_text(json_object_get(meta, "labels"), "app"));
+    for (size_t i = 0; owners.count == 0 && i < o->out->count; i++) {
+        struct hf_evidence *evidence = o->out->clusters[i];
+        const json_t *owner = hf_kube_owner(meta);
+        if (is_within(o, evidence, namespace_) &&
+            (has_address(evidence, ip) || workload_of(evidence, hf_json_text(owner, "name"),
+                                                      hf_json_text(owner, "uid"))[0] != '\0'))
+            owners_take(&owners, evidence);
+    }
+    if (owners.count == 0) {
+        const struct candidate candidate = {
+            .kind = HF_EV_WORKLOAD_OTHER,
+            .meta = meta,
+            .pod = {namespace_, json_object_get(meta, "labels"), json_object_get(item, "spec")},
+            .rests = strcmp(hf_json_text(json_object_get(item, "status"), "phase"), "Pending") == 0,
+            .wanted = 1,
+        };
+        owners_by_settings(o, &owners, &candidate);
+    }
+    for (size_t i = 0; i < owners.count; i++)
+        pod_add(owners.found[i], item);
+    return owners.status;
+}
+
+/* -------------------------------------------------------- resources of Flink's operator */
+
+static bool is_one_of(const char *text, const char *a, const char *b)
+{
+    return strcmp(text, a) == 0 || strcmp(text, b) == 0;
+}
+
+/* Adds a FlinkDeployment or FlinkSessionJob with the state that the operator reports. Without
+ * spec.job.state the operator runs the job. */
+static void resource_add(struct hf_evidence *evidence, const json_t *item,
+                         enum hf_ev_resource_kind kind)
+{
+    const json_t *meta = json_object_get(item, "metadata");
+    const json_t *spec = json_object_get(item, "spec");
+    const json_t *status = json_object_get(item, "status");
+    const json_t *job = json_object_get(spec, "job");
+    const json_t *job_status = json_object_get(status, "jobStatus");
+    const char *lifecycle = hf_json_text(status, "lifecycleState");
+    const char *reconciliation =
+        hf_json_text(json_object_get(status, "reconciliationStatus"), "state");
+    json_int_t generation = json_integer_value(json_object_get(meta, "generation"));
+    json_int_t seen = json_integer_value(json_object_get(status, "observedGeneration"));
+    struct hf_ev_resource row = {
+        .kind = kind,
+        .namespace_ = hf_json_text(meta, "namespace"),
+        .name = hf_json_text(meta, "name"),
+        .uid = hf_json_text(meta, "uid"),
+        .created_ms = hf_kube_time(meta, "creationTimestamp"),
+        .deleted_ms = hf_kube_time(meta, "deletionTimestamp"),
+        .job = hf_json_text(job_status, "jobId"),
+        .desired = job == NULL                             ? ""
+                   : hf_json_text(job, "state")[0] != '\0' ? hf_json_text(job, "state")
+                                                           : "running",
+        .job_state = hf_json_text(job_status, "state"),
+        .lifecycle = lifecycle,
+        .reconciliation = reconciliation,
+        .manager = hf_json_text(status, "jobManagerDeploymentStatus"),
+        .upgrade_mode = hf_json_text(job, "upgradeMode"),
+        .suspended = strcmp(hf_json_text(job, "state"), "suspended") == 0 ||
+                     strcmp(lifecycle, "SUSPENDED") == 0,
+        .upgrading = is_one_of(lifecycle, "UPGRADING", "ROLLING_BACK") ||
+                     is_one_of(reconciliation, "UPGRADING", "ROLLING_BACK") ||
+                     (seen != 0 && seen != generation),
+        .savepoint = hf_json_text(job_status, "upgradeSavepointPath"),
+        .kept_for = hf_json_text(json_object_get(meta, "annotations"), "holdfast.io/keep"),
+    };
+
+    if (row.job[0] != '\0' && !hf_observation_is_id(row.job))
+        row.job = "";
+    if (kind == HF_EV_FLINK_DEPLOYMENT && evidence->cluster.mode == HF_EV_MODE_UNKNOWN)
+        evidence->cluster.mode = json_is_object(job) ? HF_EV_APPLICATION : HF_EV_SESSION;
+    (void)hf_evidence_add_resource(evidence, &row);
+}
+
+/* A FlinkDeployment: its name is the cluster-id; one in its flinkConfiguration counts as well. Or a
+ * FlinkSessionJob, which runs in the session cluster that deploymentName names. */
+static enum hf_status resource_visit(void *arg, json_t *item)
+{
+    struct observer *o = arg;
+    const json_t *meta = json_object_get(item, "metadata");
+    const json_t *spec = json_object_get(item, "spec");
+    const char *namespace_ = hf_json_text(meta, "namespace");
+    struct owners owners = {.status = HF_OK};
+
+    o->out->items++;
+    if (o->kind->is == HF_EV_FLINK_SESSION_JOB) {
+        owners_take_id(o, &owners, namespace_, hf_json_text(spec, "deploymentName"));
+    } else {
+        owners_take_id(o, &owners, namespace_, hf_json_text(meta, "name"));
+        owners_take_id(
+            o, &owners, namespace_,
+            hf_json_text(json_object_get(spec, "flinkConfiguration"), "kubernetes.cluster-id"));
+    }
+    for (size_t i = 0; i < owners.count; i++)
+        resource_add(owners.found[i], item, (enum hf_ev_resource_kind)o->kind->is);
+    return owners.status;
+}
+
+/* --------------------------------------------------------------------------- the rounds */
+
+/* True when a kind is not installed, so that there is nothing to list. Kubernetes answers 403 to
+ * a user without rights also for a group that does not exist; which groups exist everybody may
+ * ask. */
+static bool is_absent(struct observer *o, const struct kind *kind, enum hf_status status, int code)
+{
+    char path[PATH_SIZE];
+
+    if (!kind->is_extra || status == HF_OK)
+        return false;
+    if (status == HF_NOT_FOUND || code != 403)
+        return status == HF_NOT_FOUND;
+    snprintf(path, sizeof path, "%.*s", (int)(strrchr(kind->group, '/') - kind->group),
+             kind->group);
+    struct hf_kube_call call = {.method = "GET", .path = path};
+    status = hf_kube_call(o->client, &call, NULL);
+    json_decref(call.answer);
+    return status == HF_NOT_FOUND;
+}
+
+/* Lists one kind, and marks it as looked at, or failed, in the evidence of every cluster. A list
+ * that starts again may add an owner twice, which does no harm. */
+static void owners_list(struct observer *o, const struct kind *kind)
+{
+    char path[PATH_SIZE];
+    struct hf_error err = {0};
+    struct hf_kube_list list = {.path = path, .visit = kind->visit, .arg = o};
+
+    o->kind = kind;
+    snprintf(path, sizeof path, "%s%s%s/%s", kind->group,
+             o->namespace_ != NULL ? "/namespaces/" : "", hf_text_or(o->namespace_, ""),
+             kind->resource);
+    enum hf_status status = hf_kube_list(o->client, &list, &err);
+    if (is_absent(o, kind, status, list.code))
+        status = HF_OK;
+    for (size_t i = 0; i < o->out->count; i++) {
+        if (status != HF_OK)
+            hf_evidence_fail(o->out->clusters[i], kind->domain, kind->resource, "%s", err.text);
+        else
+            hf_evidence_looked(o->out->clusters[i], kind->domain);
+    }
+}
+
+/* Every kind that can own a cluster. During an upgrade by the operator the Deployment is gone for a
+ * while, and only the FlinkDeployment shows the owner. Pods come last: they are found through the
+ * workloads before them. */
+static const struct kind kinds[] = {
+    {"/apis/flink.apache.org/v1beta1", "flinkdeployments", true, HF_EV_DOMAIN_RESOURCES,
+     resource_visit, HF_EV_FLINK_DEPLOYMENT},
+    {"/apis/flink.apache.org/v1beta1", "flinksessionjobs", true, HF_EV_DOMAIN_RESOURCES,
+     resource_visit, HF_EV_FLINK_SESSION_JOB},
+    {"/apis/apps/v1", "deployments", false, HF_EV_DOMAIN_WORKLOADS, workload_visit,
+     HF_EV_DEPLOYMENT},
+    {"/apis/apps/v1", "statefulsets", false, HF_EV_DOMAIN_WORKLOADS, workload_visit,
+     HF_EV_STATEFUL_SET},
+    {"/apis/batch/v1", "jobs", false, HF_EV_DOMAIN_WORKLOADS, workload_visit, HF_EV_BATCH_JOB},
+    {"/apis/apps.openshift.io/v1", "deploymentconfigs", true, HF_EV_DOMAIN_WORKLOADS,
+     workload_visit, HF_EV_DEPLOYMENT_CONFIG},
+    {"/api/v1", "pods", false, HF_EV_DOMAIN_PODS, pod_visit, 0},
+};
+
+void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *namespace_,
+                                struct hf_observation *out)
+{
+    uint64_t requests = hf_kube_client_requests(client);
+    struct observer o = {
+        .client = client, .namespace_ = namespace_, .out = out, .settings = {.client = client}};
+
+    for (size_t i = 0; i < out->count; i++) {
+        const struct hf_ev_cluster *cluster = &out->clusters[i]->cluster;
+        o.any_namespace = o.any_namespace || cluster->namespace_[0] == '\0';
+        o.has_folders = o.has_folders || strchr(cluster->id, '/') != NULL;
+    }
+    for (size_t i = 0; out->count > 0 && i < HF_COUNT_OF(kinds); i++)
+        owners_list(&o, &kinds[i]);
+    tell_doubts(&o);
+    hf_flink_settings_release(&o.settings);
+    hf_observation_release(&o.doubts);
+    out->requests += hf_kube_client_requests(client) - requests;
+}

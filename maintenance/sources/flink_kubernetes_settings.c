@@ -1,0 +1,468 @@
+/* Finds the cluster-ids in the settings of a pod. First its own specification is read: arguments
+ * and environment. Only when no id under a key of Flink's is in it are the ConfigMaps read that
+ * it refers to, as that costs calls.
+ *
+ * An id can have variables in it, as in "-Dkubernetes.cluster-id=$(NAME)". They are replaced as
+ * Kubernetes, a shell and the entry point of Flink's image do. With a variable that is not known
+ * the id counts as not read.
+ *
+ * Anything not read is noted in hf_flink_ids.unread, since it may name another cluster. */
+#include "maintenance/sources/flink_kubernetes_settings.h"
+
+#include "backends/kubernetes/kubernetes_json.h"
+#include "backends/kubernetes/kubernetes_names.h"
+#include "gc/formats/cluster_id.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    /* ConfigMaps in the cache; when it is full, all are dropped */
+    MAPS_MAX = 64,
+    DEPTH_MAX = 8, /* of a specification */
+    /* replacements for one id: variables can refer to each other in a circle */
+    EXPANSIONS_MAX = 16,
+    NAME_MAX_SIZE = 256,
+    ID_SIZE = 1024,
+};
+
+struct reading {
+    struct hf_flink_settings *from;
+    const struct hf_flink_pod *pod;
+    struct hf_flink_ids *out;
+    /* name: value; null: set, but to something that is not known */
+    json_t *variables;
+    bool reads_maps; /* second pass: ConfigMaps are read, too */
+    bool has_file;   /* a ConfigMap with Flink's configuration file was read */
+    /* what was not read, and matters only if no configuration file was */
+    char beside[HF_FLINK_UNREAD_MAX + 1];
+    bool failed;
+};
+
+/* Notes what was not read. The first note stays: one is enough for a person to look. */
+static HF_PRINTF(2, 3) void note_unread(struct reading *r, const char *format, ...)
+{
+    va_list arguments;
+
+    if (r->out->unread[0] != '\0')
+        return;
+    va_start(arguments, format);
+    vsnprintf(r->out->unread, sizeof r->out->unread, format, arguments);
+    va_end(arguments);
+}
+
+/* ------------------------------------------------------------------------- ConfigMaps */
+
+/* Returns the data of the ConfigMap that a reference names, borrowed from the cache. NULL: it
+ * does not exist or may not be read (noted), or this is the first pass. */
+static const json_t *map_data(struct reading *r, const json_t *reference)
+{
+    const char *name = hf_json_text(reference, "name");
+    char key[2 * NAME_MAX_SIZE];
+    char path[HF_KUBE_MAP_PATH_SIZE];
+    struct hf_error err = {0};
+
+    if (!r->reads_maps || name[0] == '\0')
+        return NULL;
+    snprintf(key, sizeof key, "%s/%s", r->pod->namespace_, name);
+    json_t *kept = json_object_get(r->from->maps, key);
+    if (kept == NULL && hf_kube_map_path(r->pod->namespace_, name, path)) {
+        struct hf_kube_call call = {.method = "GET", .path = path};
+        enum hf_status status = hf_kube_call(r->from->client, &call, &err);
+        if (status == HF_OK) {
+            kept = json_object_get(call.answer, "data");
+            kept = json_is_object(kept) ? json_incref(kept) : json_object();
+        } else {
+            kept = json_string_nocheck(status == HF_NOT_FOUND ? "" : err.text);
+        }
+        json_decref(call.answer);
+        if (json_object_size(r->from->maps) >= MAPS_MAX)
+            json_object_clear(r->from->maps);
+        if (json_object_set_new(r->from->maps, key, kept) != 0) {
+            r->failed = true;
+            return NULL;
+        }
+    }
+    if (json_is_object(kept))
+        return kept;
+    const char *why = json_string_value(kept);
+    if (why != NULL && why[0] != '\0')
+        note_unread(r, "ConfigMap %.100s: %s", name, why);
+    else if (!json_is_true(json_object_get(reference, "optional")))
+        note_unread(r, "ConfigMap %.100s is not there", name);
+    return NULL;
+}
+
+/* -------------------------------------------------------------------------- variables */
+
+/* A character of a variable's name. */
+static bool is_name(char c)
+{
+    return isalnum((unsigned char)c) != 0 || c == '_';
+}
+
+/* Reads a variable at a '$': "$(NAME)", "${NAME}", "${NAME:-else}" or "$NAME", and moves *at
+ * behind it. *instead: the text after ":-". False: another expression of a shell. */
+static bool take_name(const char **at, const char *end, char name[NAME_MAX_SIZE],
+                      struct hf_bytes *instead)
+{
+    const char *from = *at + 1;
+    char close = from < end && *from == '(' ? ')' : from < end && *from == '{' ? '}' : '\0';
+    size_t size = 0;
+
+    from += close != '\0';
+    while (from + size < end && is_name(from[size]))
+        size++;
+    const char *rest = from + size;
+    *instead = (struct hf_bytes){0};
+    if (size == 0 || size >= NAME_MAX_SIZE)
+        return false;
+    memcpy(name, from, size);
+    name[size] = '\0';
+    if (close == '}' && rest < end && *rest != '}') {
+        const char *last = memchr(rest, '}', (size_t)(end - rest));
+        rest += *rest == ':';
+        if (last == NULL || *rest != '-')
+            return false;
+        *instead = (struct hf_bytes){(const uint8_t *)rest + 1, (size_t)(last - rest) - 1};
+        rest = last;
+    }
+    if (close != '\0' && (rest == end || *rest != close))
+        return false;
+    *at = rest + (close != '\0');
+    return true;
+}
+
+/* Appends a text to `out` with its variables replaced, also those within their values. *left
+ * counts the replacements that are still allowed. False: a variable is not known, the text is
+ * too long, or it has a command of a shell (`…`). */
+static bool variables_expand(struct reading *r, const char *text, size_t size, char out[ID_SIZE],
+                             size_t *used, int *left)
+{
+    const char *end = text + size;
+    char name[NAME_MAX_SIZE];
+    struct hf_bytes instead;
+
+    while (text < end) {
+        if (*text == '`' || *used + 1 >= ID_SIZE)
+            return false;
+        if (*text != '$') {
+            out[(*used)++] = *text++;
+            continue;
+        }
+        if (!take_name(&text, end, name, &instead) || --*left < 0)
+            return false;
+        const json_t *value = json_object_get(r->variables, name);
+        const char *by = value != NULL ? json_string_value(value) : (const char *)instead.data;
+        if (by == NULL) {
+            note_unread(r, "its cluster-id has the variable %.100s, which is not known", name);
+            return false;
+        }
+        if (!variables_expand(r, by, value != NULL ? strlen(by) : instead.size, out, used, left))
+            return false;
+    }
+    out[*used] = '\0';
+    return true;
+}
+
+/* ------------------------------------------------------------------------ cluster-ids */
+
+/* Adds a cluster-id. is_flinks: it stood under a key of Flink's own, so the pod has no other
+ * one. */
+static void take_id(struct reading *r, const char *text, size_t size, bool is_flinks)
+{
+    char id[ID_SIZE];
+    size_t used = 0;
+    int left = EXPANSIONS_MAX;
+
+    if (!variables_expand(r, text, size, id, &used, &left)) {
+        note_unread(r, "its cluster-id '%.*s' is not understood", size < 100 ? (int)size : 100,
+                    text);
+        return;
+    }
+    const char *start = id + strspn(id, "/"); /* Flink allows a leading slash, for a znode */
+    if (*start == '\0')
+        return;
+    r->out->is_known = r->out->is_known || is_flinks;
+    r->failed = r->failed || json_array_append_new(r->out->ids, json_string(start)) != 0;
+}
+
+/* Adds every cluster-id in a text with settings. In Flink's configuration file each counts as
+ * Flink's own. */
+static void take_text(struct reading *r, const char *text, bool is_file)
+{
+    struct hf_cluster_id found;
+
+    while (hf_cluster_id_next(&text, &found))
+        take_id(r, found.text, found.size, found.is_flinks || is_file);
+}
+
+/* True when a name ends in these letters, without regard to case and to "-", "_" and ".":
+ * "kubernetes.cluster-id" and "FLINK_CFG_HIGH__AVAILABILITY_CLUSTER__ID" are both called
+ * "clusterid". */
+static bool is_called(const char *name, const char *letters)
+{
+    size_t left = strlen(letters);
+
+    for (size_t i = strlen(name); i > 0 && left > 0; i--) {
+        char c = (char)tolower((unsigned char)name[i - 1]);
+        if (strchr("-_.", c) != NULL)
+            continue;
+        if (c != letters[left - 1])
+            return false;
+        left--;
+    }
+    return left == 0;
+}
+
+/* Takes a variable, or an entry of a ConfigMap. Its value is a text with settings, or a single
+ * setting whose key is the name. */
+static void take_pair(struct reading *r, const char *name, const char *value, bool is_file)
+{
+    if (is_called(name, "clusterid") && value[0] != '\0')
+        take_id(
+            r, value, strcspn(value, " \t\r\n"),
+            is_called(name, "kubernetesclusterid") || is_called(name, "highavailabilityclusterid"));
+    take_text(r, value, is_file);
+}
+
+/* Goes through all texts of a container: command, arguments, and the rest. */
+static void take_spec(struct reading *r, const json_t *value, int depth)
+{
+    json_t *member;
+    const char *key;
+    size_t i;
+
+    if (json_is_string(value))
+        take_text(r, json_string_value(value), false);
+    if (depth > DEPTH_MAX)
+        return;
+    json_array_foreach((json_t *)(uintptr_t)value, i, member)
+    {
+        take_spec(r, member, depth + 1);
+    }
+    json_object_foreach((json_t *)(uintptr_t)value, key, member)
+    {
+        take_spec(r, member, depth + 1);
+    }
+}
+
+/* ------------------------------------------------------------------------ environment */
+
+/* The value of a field of the downward API, if it is the same for each pod of a template:
+ * namespace and labels. NULL: it differs, such as a pod's name. */
+static const char *field_of(const struct hf_flink_pod *pod, const char *path)
+{
+    static const char labels[] = "metadata.labels['";
+    char name[NAME_MAX_SIZE];
+    size_t size = strlen(path);
+
+    if (strcmp(path, "metadata.namespace") == 0)
+        return pod->namespace_;
+    if (strncmp(path, labels, sizeof labels - 1) != 0 || size < sizeof labels + 1 ||
+        size - sizeof labels >= sizeof name)
+        return NULL;
+    snprintf(name, sizeof name, "%.*s", (int)(size - sizeof labels - 1), path + sizeof labels - 1);
+    return json_string_value(json_object_get(pod->labels, name));
+}
+
+/* Keeps a variable for variables_expand(), and looks for cluster-ids in its value. value NULL: not
+ * known. */
+static void set_variable(struct reading *r, const char *name, const char *value)
+{
+    r->failed =
+        r->failed || json_object_set_new(r->variables, name,
+                                         value != NULL ? json_string(value) : json_null()) != 0;
+    if (value != NULL)
+        take_pair(r, name, value, false);
+}
+
+/* One entry of `env`, with its value or a reference to it. */
+static void take_variable(struct reading *r, const json_t *variable)
+{
+    const char *name = hf_json_text(variable, "name");
+    const json_t *from = json_object_get(variable, "valueFrom");
+    const json_t *map = json_object_get(from, "configMapKeyRef");
+    const json_t *secret = json_object_get(from, "secretKeyRef");
+
+    if (from == NULL) {
+        set_variable(r, name, hf_json_text(variable, "value"));
+    } else if (map != NULL) {
+        const json_t *data = map_data(r, map);
+        const char *key = hf_json_text(map, "key");
+        const char *value = json_string_value(json_object_get(data, key));
+        set_variable(r, name, value);
+        if (value == NULL && data != NULL && !json_is_true(json_object_get(map, "optional")))
+            note_unread(r, "ConfigMap %.100s has no key %.100s", hf_json_text(map, "name"), key);
+    } else {
+        set_variable(
+            r, name,
+            field_of(r->pod, hf_json_text(json_object_get(from, "fieldRef"), "fieldPath")));
+        /* Only these two names can hold a cluster-id. Other Secrets are keys and passwords. */
+        if (secret != NULL &&
+            (strcmp(name, "FLINK_PROPERTIES") == 0 || is_called(name, "clusterid")))
+            note_unread(r, "%.100s is in Secret %.100s, which is not read", name,
+                        hf_json_text(secret, "name"));
+    }
+}
+
+/* `envFrom` comes before `env`, whose variables win in Kubernetes. */
+static void take_environment(struct reading *r, const json_t *container)
+{
+    char name[2 * NAME_MAX_SIZE];
+    const json_t *item;
+    const char *key;
+    json_t *value;
+    size_t i;
+
+    json_array_foreach(json_object_get(container, "envFrom"), i, item)
+    {
+        const json_t *secret = json_object_get(item, "secretRef");
+        if (secret != NULL)
+            note_unread(r, "its environment is in Secret %.100s as well, which is not read",
+                        hf_json_text(secret, "name"));
+        const json_t *data = map_data(r, json_object_get(item, "configMapRef"));
+        json_object_foreach((json_t *)(uintptr_t)data, key, value)
+        {
+            snprintf(name, sizeof name, "%s%s", hf_json_text(item, "prefix"), key);
+            set_variable(r, name, json_string_value(value));
+        }
+    }
+    json_array_foreach(json_object_get(container, "env"), i, item)
+    {
+        take_variable(r, item);
+    }
+}
+
+/* All variables first, then all other texts: an argument can use a variable of any place. */
+static void take_containers(struct reading *r)
+{
+    static const char *const lists[] = {"initContainers", "containers"};
+    const json_t *container;
+    size_t i;
+
+    for (int round = 0; round < 2; round++) {
+        for (size_t list = 0; list < HF_COUNT_OF(lists); list++) {
+            json_array_foreach(json_object_get(r->pod->spec, lists[list]), i, container)
+            {
+                if (round == 0)
+                    take_environment(r, container);
+                else
+                    take_spec(r, container, 0);
+            }
+        }
+    }
+}
+
+/* ---------------------------------------------------------------------------- volumes */
+
+/* flink-conf.yaml up to 1.20, config.yaml since 1.19. */
+static bool is_file_of_flink(const char *name)
+{
+    const char *base = strrchr(name, '/') != NULL ? strrchr(name, '/') + 1 : name;
+
+    return strcmp(base, "flink-conf.yaml") == 0 || strcmp(base, "config.yaml") == 0;
+}
+
+/* Reads a mounted ConfigMap. `items` can give a key another file name, which then decides
+ * whether it is Flink's configuration file. */
+static void take_mounted(struct reading *r, const json_t *map)
+{
+    const json_t *data = map_data(r, map);
+    const json_t *item;
+    const char *key;
+    json_t *value;
+    size_t i;
+
+    json_object_foreach((json_t *)(uintptr_t)data, key, value)
+    {
+        bool is_file = is_file_of_flink(key);
+        json_array_foreach(json_object_get(map, "items"), i, item)
+        {
+            if (strcmp(hf_json_text(item, "key"), key) == 0)
+                is_file = is_file_of_flink(hf_json_text(item, "path"));
+        }
+        r->has_file = r->has_file || is_file;
+        if (json_is_string(value))
+            take_pair(r, key, json_string_value(value), is_file);
+    }
+}
+
+/* Reads a volume if it comes from ConfigMaps. Any other one, except an empty one or the downward
+ * API, may have a configuration file in it. */
+static void take_volume(struct reading *r, const json_t *volume)
+{
+    static const char *const empty[] = {"emptyDir", "downwardAPI", "configMap", "projected"};
+    const json_t *sources = hf_kube_below(volume, "projected", "sources");
+    bool is_read = false;
+    const json_t *source;
+    size_t i;
+
+    for (size_t kind = 0; kind < HF_COUNT_OF(empty); kind++)
+        is_read = is_read || json_object_get(volume, empty[kind]) != NULL;
+    if (json_object_get(volume, "configMap") != NULL)
+        take_mounted(r, json_object_get(volume, "configMap"));
+    json_array_foreach((json_t *)(uintptr_t)sources, i, source)
+    {
+        if (json_object_get(source, "configMap") != NULL)
+            take_mounted(r, json_object_get(source, "configMap"));
+        is_read = is_read && json_object_get(source, "secret") == NULL;
+    }
+    if (!is_read && r->beside[0] == '\0')
+        snprintf(r->beside, sizeof r->beside, "its volume %.100s is not read",
+                 hf_json_text(volume, "name"));
+}
+
+/* ------------------------------------------------------------------------------- all */
+
+/* Second pass: everything again, with the ConfigMaps. Without an id of Flink's and without its
+ * configuration file, the id may stand in a place that was not read. */
+static void read_maps(struct reading *r)
+{
+    const json_t *volume;
+    size_t i;
+
+    r->reads_maps = true;
+    r->out->unread[0] = '\0';
+    json_array_clear(r->out->ids);
+    take_containers(r);
+    json_array_foreach(json_object_get(r->pod->spec, "volumes"), i, volume)
+    {
+        take_volume(r, volume);
+    }
+    if (r->out->is_known || r->has_file)
+        return;
+    note_unread(r, "%s",
+                r->beside[0] != '\0' ? r->beside : "its configuration file is in no ConfigMap");
+}
+
+bool hf_flink_settings_read(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
+                            struct hf_flink_ids *out)
+{
+    struct reading r = {.from = settings, .pod = pod, .out = out, .variables = json_object()};
+
+    *out = (struct hf_flink_ids){.ids = json_array()};
+    if (settings->maps == NULL)
+        settings->maps = json_object();
+    if (r.variables != NULL && out->ids != NULL && settings->maps != NULL) {
+        take_containers(&r);
+        if (!out->is_known)
+            read_maps(&r);
+    } else {
+        r.failed = true;
+    }
+    json_decref(r.variables);
+    if (!r.failed)
+        return true;
+    json_decref(out->ids);
+    *out = (struct hf_flink_ids){0};
+    return false;
+}
+
+void hf_flink_settings_release(struct hf_flink_settings *settings)
+{
+    json_decref(settings->maps);
+    settings->maps = NULL;
+}

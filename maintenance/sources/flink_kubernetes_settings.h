@@ -1,0 +1,40 @@
+/* maintenance/sources/flink_kubernetes_settings.h: finds the cluster-ids that the settings of a pod give to
+ * Flink, wherever its manifest has them: arguments, environment (also `valueFrom` and `envFrom`)
+ * and mounted ConfigMaps (also in projected volumes). Secrets are never read. */
+#ifndef HF_MAINTENANCE_SOURCES_FLINK_KUBERNETES_SETTINGS_H
+#define HF_MAINTENANCE_SOURCES_FLINK_KUBERNETES_SETTINGS_H
+
+#include "backends/kubernetes/kubernetes_client.h"
+
+/* A pod, or the template of a workload. All borrowed. */
+struct hf_flink_pod {
+    const char *namespace_;
+    const json_t *labels;
+    const json_t *spec; /* PodSpec */
+};
+
+/* A cache of ConfigMaps, as many pods refer to the same ones. Set `client`, leave the rest
+ * zeroed. For one observation: a ConfigMap that has changed since it was read is not read again. */
+struct hf_flink_settings {
+    struct hf_kube_client *client;
+    json_t *maps; /* "namespace/name": its data, or a text that says why there is none */
+};
+void hf_flink_settings_release(struct hf_flink_settings *settings);
+
+enum { HF_FLINK_UNREAD_MAX = 255 }; /* bytes of the note */
+
+struct hf_flink_ids {
+    json_t *ids;   /* array of texts; the caller's to release */
+    bool is_known; /* an id stood under a key of Flink's own: it has no other one */
+    /* Names the first setting that could not be read; "": all were read. That setting may hold
+     * another id, unless is_known. */
+    char unread[HF_FLINK_UNREAD_MAX + 1];
+};
+
+/* Reads the settings of a pod. Makes calls for its ConfigMaps only when no id stands under a key of
+ * Flink's own in the pod's specification. Variables within an id, such as $(NAME), are replaced; an
+ * id with an unknown one counts as not read. False: no memory, and `out` is empty. */
+HF_MUST_USE bool hf_flink_settings_read(struct hf_flink_settings *settings,
+                                        const struct hf_flink_pod *pod, struct hf_flink_ids *out);
+
+#endif

@@ -1,0 +1,191 @@
+/* Asks all JobManagers of an observation for their jobs (GET /jobs/overview), many at a time, on
+ * a loop of its own that runs until the last answer.
+ *
+ * The outcomes mean different things: an answer proves that the cluster lives; a refused
+ * connection shows that no process listens; silence shows nothing, as most JobManagers cannot be
+ * reached from outside of their Kubernetes. */
+#include "maintenance/sources/flink_rest.h"
+
+#include "backends/common/json_buf.h"
+#include "base/memory.h"
+#include "loop/http_client.h"
+#include "loop/near_address.h"
+#include "loop/wait.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    CONNECT_MS = 1000, /* within one network a connection takes milliseconds */
+    ANSWER_MS = 5000,
+    CONNECTIONS = 128, /* at a time, so that thousands of silent addresses do not take hours */
+    ANSWER_BYTES_MAX = 4 * 1024 * 1024, /* some 20,000 jobs */
+    URL_SIZE = 1100,                    /* of an address in the metadata */
+    CALLS_MAX = 65536,                  /* of one observation; addresses beyond become failures */
+};
+
+/* All calls of one observation. */
+struct round {
+    uv_loop_t loop;
+    struct hf_http_client *http;
+    size_t left; /* calls without an answer */
+    bool is_done;
+};
+
+struct call {
+    struct hf_http_request http;
+    struct round *round;
+    struct hf_evidence *evidence;
+    char url[URL_SIZE]; /* "http://host:port" */
+};
+
+static void add_jobs(const struct call *call, const json_t *jobs)
+{
+    const json_t *job;
+    size_t i;
+
+    json_array_foreach(jobs, i, job)
+    {
+        json_int_t started = json_integer_value(json_object_get(job, "start-time"));
+        struct hf_ev_rest_job row = {
+            .url = call->url,
+            .job = hf_json_text(job, "jid"),
+            .name = hf_json_text(job, "name"),
+            .state = hf_json_text(job, "state"),
+            .started_ms = started > 0 ? (uint64_t)started : 0,
+        };
+        (void)hf_evidence_add_rest_job(call->evidence, &row);
+    }
+}
+
+/* One answer. Only a list of jobs counts as one: any other service may listen at an address that
+ * a JobManager has left. */
+static void call_cb(struct hf_http_request *http, enum hf_status status)
+{
+    struct call *call = http->arg;
+    struct hf_ev_rest row = {.outcome = HF_EV_REST_SILENT, .url = call->url};
+    char why[64];
+    json_auto_t *answer = NULL;
+
+    if (status == HF_OK && http->code == 200)
+        answer = json_loadb((const char *)http->response.data, http->response.size, 0, NULL);
+    const json_t *jobs = json_object_get(answer, "jobs");
+    if (json_is_array(jobs)) {
+        row.outcome = HF_EV_REST_ANSWERED;
+    } else if (status == HF_OK) {
+        snprintf(why, sizeof why, "it answers %d, and not as a JobManager does", http->code);
+        row.why = why;
+    } else {
+        row.why = http->error.text;
+        if (http->cause == HF_HTTP_CAUSE_CONNECT && strstr(http->error.text, "refused") != NULL)
+            row.outcome = HF_EV_REST_REFUSED;
+    }
+    (void)hf_evidence_add_rest(call->evidence, &row);
+    if (row.outcome == HF_EV_REST_ANSWERED)
+        add_jobs(call, jobs);
+    hf_http_request_release(http);
+    call->round->is_done = --call->round->left == 0;
+    hf_free(call);
+}
+
+/* "@" is refused: in "http://a@b" the host is b, and a would be sent as a user name. */
+bool hf_flink_rest_origin(const char *address, char *out, size_t size)
+{
+    size_t scheme = strncmp(address, "http://", 7) == 0    ? 7
+                    : strncmp(address, "https://", 8) == 0 ? 8
+                                                           : 0;
+    size_t host = strcspn(address + scheme, "/?#\\");
+
+    if (scheme == 0 || host == 0 || memchr(address + scheme, '@', host) != NULL)
+        return false;
+    return snprintf(out, size, "%.*s", (int)(scheme + host), address) < (int)size;
+}
+
+/* True when an address is to be asked: it is that of a REST interface, and no earlier row has
+ * the same one. */
+static bool is_asked(const struct hf_evidence *evidence, size_t i)
+{
+    const struct hf_ev_address *row = &evidence->rows_address[i];
+    char origin[URL_SIZE];
+
+    if (strcmp(row->component, "restserver") != 0 ||
+        !hf_flink_rest_origin(row->address, origin, sizeof origin))
+        return false;
+    for (size_t k = 0; k < i; k++) {
+        if (strcmp(evidence->rows_address[k].component, "restserver") == 0 &&
+            strcmp(evidence->rows_address[k].address, row->address) == 0)
+            return false;
+    }
+    return true;
+}
+
+/* False: no memory, or too many calls. */
+static bool call_start(struct round *round, struct hf_evidence *evidence, const char *address)
+{
+    struct call *call = round->left < CALLS_MAX ? hf_calloc(1, sizeof *call) : NULL;
+    char url[URL_SIZE + 32];
+
+    if (call == NULL)
+        return false;
+    hf_flink_rest_origin(address, call->url, sizeof call->url);
+    snprintf(url, sizeof url, "%s/jobs/overview", call->url);
+    call->round = round;
+    call->evidence = evidence;
+    call->http = (struct hf_http_request){
+        .arg = call,
+        .method = "GET",
+        .url = url,
+        .may_resend = true,
+        .connect_ms = CONNECT_MS,
+        .stall_ms = ANSWER_MS,
+    };
+    hf_buf_init(&call->http.response, ANSWER_BYTES_MAX);
+    round->left++;
+    hf_http_start(round->http, &call->http, call_cb);
+    return true;
+}
+
+static void start_all(struct round *round, struct hf_observation *o)
+{
+    for (size_t i = 0; i < o->count; i++) {
+        struct hf_evidence *evidence = o->clusters[i];
+        for (size_t k = 0; k < evidence->count_address; k++) {
+            const char *address = evidence->rows_address[k].address;
+            if (is_asked(evidence, k) && !call_start(round, evidence, address))
+                hf_evidence_fail(evidence, HF_EV_DOMAIN_REST, address,
+                                 "more addresses than are asked, or no memory");
+        }
+        hf_evidence_looked(evidence, HF_EV_DOMAIN_REST);
+    }
+}
+
+static bool is_far(const struct sockaddr *address)
+{
+    return !hf_address_is_near(address);
+}
+
+enum hf_status hf_flink_rest_observe(bool keeps_away, struct hf_observation *o,
+                                     struct hf_error *err)
+{
+    const struct hf_http_client_options http = {
+        .connections_max = CONNECTIONS,
+        .queue_max = CALLS_MAX,
+        .proxy = "", /* no proxy: JobManagers are in the same network */
+        .may_connect = keeps_away ? is_far : NULL,
+    };
+    struct round round = {.left = 0};
+
+    if (uv_loop_init(&round.loop) != 0)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory to ask JobManagers");
+    enum hf_status status = hf_http_client_new(&round.http, &round.loop, &http, err);
+    if (status == HF_OK) {
+        start_all(&round, o);
+        o->requests += round.left;
+        round.is_done = round.left == 0;
+        hf_loop_run_until(&round.loop, &round.is_done);
+        hf_http_client_close(round.http, NULL, NULL);
+    }
+    uv_run(&round.loop, UV_RUN_DEFAULT);
+    uv_loop_close(&round.loop);
+    return status;
+}

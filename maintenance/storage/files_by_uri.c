@@ -1,0 +1,147 @@
+/* Finds the storage of a URI. A mounted folder is preferred, then a bucket that is
+ * open, then one that the configuration knows. */
+#include "maintenance/storage/files_by_uri.h"
+
+#include "maintenance/storage/files_object.h"
+#include "maintenance/storage/files_folder.h"
+#include "maintenance/orphans/manifest.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { PIECE_SIZE = 64 * 1024 };
+
+void hf_places_release(struct hf_places *places)
+{
+    while (places->count > 0)
+        hf_files_object_close(places->open[--places->count]);
+}
+
+enum hf_status hf_places_find(struct hf_places *places, const char *uri,
+                              struct hf_gc_files **out_files, char *out_path, struct hf_error *err)
+{
+    if (hf_files_folder_path(uri, out_path) != NULL) {
+        *out_files = hf_files_folder();
+        return HF_OK;
+    }
+    for (size_t i = 0; i < places->count; i++) {
+        if (hf_files_object_path(places->open[i], uri, out_path)) {
+            *out_files = places->open[i];
+            return HF_OK;
+        }
+    }
+    if (places->config == NULL || places->count == HF_PLACES_MAX)
+        return hf_error_set(err, HF_INVALID,
+                            "%.300s: its storage is not set up here: give --config", uri);
+    struct hf_gc_files *files;
+    enum hf_status status = hf_files_object_open(&files, uri, places->config, out_path, err);
+    if (status != HF_OK)
+        return status;
+    places->open[places->count++] = files;
+    *out_files = files;
+    return HF_OK;
+}
+
+bool hf_places_is_below(struct hf_places *places, const char *folder, const char *uri)
+{
+    char above[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *folders;
+    struct hf_gc_files *files;
+
+    if (!hf_manifest_is_plain(folder) || !hf_manifest_is_plain(uri) ||
+        hf_places_find(places, folder, &folders, above, NULL) != HF_OK ||
+        hf_places_find(places, uri, &files, path, NULL) != HF_OK || folders != files)
+        return false;
+    size_t size = hf_path_size(above, 0);
+    return strncmp(path, above, size) == 0 && (path[size] == '/' || path[size] == '\0');
+}
+
+/* A folder that is not mounted here looks as empty as one whose files are gone. The
+ * folder two levels above Flink's files is that of all clusters
+ * (high-availability.storageDir), which is never removed: if it is missing, the storage
+ * is not mounted. */
+static bool is_mounted(const char *path)
+{
+    char folder[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+
+    snprintf(folder, sizeof folder, "%s", path);
+    for (int up = 0; up < 2; up++) {
+        char *slash = strrchr(folder, '/');
+        if (slash == NULL || slash == folder)
+            return false;
+        *slash = '\0';
+    }
+    return hf_files_folder()->ops->stat(hf_files_folder(), folder, &entry, NULL) == HF_OK &&
+           entry.kind == HF_GC_DIRECTORY;
+}
+
+/* Reads the first bytes too: an object may be listed and still not be readable. */
+enum hf_status hf_places_look(struct hf_places *places, const char *uri,
+                              struct hf_gc_entry *out_entry, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_gc_stream *stream;
+    struct hf_gc_entry entry;
+    char first[16];
+    size_t got;
+
+    enum hf_status status = hf_places_find(places, uri, &files, path, err);
+    if (status == HF_OK)
+        status = files->ops->stat(files, path, &entry, err);
+    if (status == HF_NOT_FOUND && files == hf_files_folder() && !is_mounted(path))
+        return hf_error_set(err, HF_INVALID, "%s: its folder is not mounted here", path);
+    if (status == HF_OK && entry.kind != HF_GC_FILE)
+        status = hf_error_set(err, HF_NOT_FOUND, "%s: no file", path);
+    if (status == HF_OK)
+        status = files->ops->open(files, path, &stream, err);
+    if (status != HF_OK)
+        return status;
+    status = files->ops->read(stream, first, sizeof first, &got, err);
+    files->ops->close(stream);
+    entry.path = uri;
+    *out_entry = entry;
+    return status;
+}
+
+enum hf_status hf_places_read(struct hf_places *places, const char *uri, struct hf_buf *out,
+                              struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_gc_stream *stream;
+    size_t got = 1;
+
+    enum hf_status status = hf_places_find(places, uri, &files, path, err);
+    if (status == HF_OK)
+        status = files->ops->open(files, path, &stream, err);
+    if (status != HF_OK)
+        return status;
+    while (status == HF_OK && got > 0) {
+        char piece[PIECE_SIZE];
+        status = files->ops->read(stream, piece, sizeof piece, &got, err);
+        if (status == HF_OK && !hf_buf_append(out, piece, got))
+            status = hf_error_set(err, out->failed, "%s: %s", path, hf_status_text(out->failed));
+    }
+    files->ops->close(stream);
+    return status;
+}
+
+void hf_digest_of(struct hf_bytes bytes, char out[HF_DIGEST_SIZE])
+{
+    struct hf_hash hash = hf_hash_of(bytes);
+
+    hf_hex_encode(hash.bytes, sizeof hash.bytes, out);
+}
+
+enum hf_status hf_places_digest(struct hf_places *places, const char *uri, size_t most,
+                                char out[HF_DIGEST_SIZE], struct hf_error *err)
+{
+    hf_auto_buf struct hf_buf bytes = HF_BUF(most);
+
+    enum hf_status status = hf_places_read(places, uri, &bytes, err);
+    hf_digest_of(hf_buf_bytes(&bytes), out);
+    return status;
+}

@@ -1,0 +1,484 @@
+/* The file system for garbage collection. Users of Flink may write to these folders while this
+ * process, often with more rights than theirs, removes files there. So no path is handed to the
+ * kernel as a whole: every folder is opened segment by segment without following links
+ * (safe_folder.h), and each call works on an entry of that open folder. A link that is put in the
+ * way leads to an error, never elsewhere.
+ *
+ * A create writes a file without a name (O_TMPFILE), flushes it, links it to its name if that is
+ * free, and flushes the folder. Where the file system knows no such files (NFS), a temporary name
+ * takes their place. */
+#include "maintenance/storage/files_folder.h"
+
+#include "backends/common/safe_folder.h"
+#include "base/bytes.h"
+#include "base/memory.h"
+#include "loop/clock.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    DEPTH_MAX = 32, /* folders within each other */
+    SHARED = 0666,  /* as far as the umask goes */
+};
+
+struct hf_gc_stream {
+    int fd;
+};
+
+/* State of one listing. All levels share one path: each appends the name of its entry and cuts it
+ * off again. */
+struct walk {
+    char path[HF_GC_FILES_PATH_MAX]; /* of the folder at hand */
+    size_t root;                     /* size of the part that is not told to the visitor */
+    bool deep;
+    hf_gc_visit visit;
+    void *arg;
+    struct hf_error *err;
+};
+
+static void entry_of(const struct stat *st, struct hf_gc_entry *entry)
+{
+    entry->kind = S_ISREG(st->st_mode)   ? HF_GC_FILE
+                  : S_ISDIR(st->st_mode) ? HF_GC_DIRECTORY
+                                         : HF_GC_OTHER;
+    entry->size = S_ISREG(st->st_mode) ? (uint64_t)st->st_size : 0;
+    entry->modified_ms =
+        (uint64_t)st->st_mtim.tv_sec * 1000 + (uint64_t)st->st_mtim.tv_nsec / 1000000;
+}
+
+/* The path below the listed folder; "" for the folder itself. */
+static const char *walk_path(const struct walk *walk)
+{
+    const char *path = walk->path + walk->root;
+
+    return *path == '/' ? path + 1 : path;
+}
+
+static enum hf_status walk_visit(struct walk *walk, const struct stat *st)
+{
+    struct hf_gc_entry entry;
+
+    entry_of(st, &entry);
+    entry.path = walk_path(walk);
+    return walk->visit(walk->arg, &entry);
+}
+
+static enum hf_status walk_folder(struct walk *walk, int folder, int depth);
+
+/* Tells the visitor of one entry, or goes into it when it is a folder and the listing is deep.
+ * `name` is the last segment of walk->path. An entry that went away meanwhile is skipped. */
+static enum hf_status walk_entry(struct walk *walk, int folder, const char *name, int depth)
+{
+    struct stat st;
+
+    if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
+        return errno == ENOENT ? HF_OK : hf_safe_errno(walk->err, walk->path);
+    if (!walk->deep || !S_ISDIR(st.st_mode))
+        return walk_visit(walk, &st);
+    int below = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (below < 0)
+        return errno == ENOENT ? HF_OK : hf_safe_errno(walk->err, walk->path);
+    return walk_folder(walk, below, depth + 1);
+}
+
+/* Goes through the open folder at walk->path, and closes it. A deep listing tells of an empty
+ * folder, so that its caller can remove it. */
+static enum hf_status walk_folder(struct walk *walk, int folder, int depth)
+{
+    size_t size = strlen(walk->path);
+    enum hf_status status = HF_OK;
+    struct stat st;
+    bool empty = true;
+    DIR *list = depth <= DEPTH_MAX ? fdopendir(folder) : NULL;
+
+    if (list == NULL) {
+        status = depth > DEPTH_MAX
+                     ? hf_error_set(walk->err, HF_TOO_LARGE, "%s: folders in folders, %d deep",
+                                    walk->path, DEPTH_MAX)
+                     : hf_safe_errno(walk->err, walk->path);
+        close(folder);
+        return status;
+    }
+    while (status == HF_OK) {
+        errno = 0;
+        const struct dirent *next = readdir(list);
+        if (next == NULL) {
+            if (errno != 0)
+                status = hf_safe_errno(walk->err, walk->path);
+            break;
+        }
+        if (strcmp(next->d_name, ".") == 0 || strcmp(next->d_name, "..") == 0)
+            continue;
+        empty = false;
+        int n = snprintf(walk->path + size, sizeof walk->path - size, "/%s", next->d_name);
+        if (n < 0 || (size_t)n >= sizeof walk->path - size)
+            status = hf_error_set(walk->err, HF_TOO_LARGE, "a path below it is too long");
+        else
+            status = walk_entry(walk, folder, next->d_name, depth);
+        walk->path[size] = '\0';
+    }
+    if (status == HF_OK && empty && walk->deep && fstat(folder, &st) == 0)
+        status = walk_visit(walk, &st);
+    closedir(list);
+    return status;
+}
+
+/* Opens the folder for reading. hf_safe_folder gives a handle that serves as a starting point only.
+ */
+static enum hf_status folder_handle(const char *path, int *out_fd, struct hf_error *err)
+{
+    hf_auto_fd int handle = -1;
+
+    enum hf_status status = hf_safe_folder(path, &handle, err);
+    if (status != HF_OK)
+        return status;
+    *out_fd = openat(handle, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return *out_fd >= 0 ? HF_OK : hf_safe_errno(err, path);
+}
+
+static enum hf_status folder_list(struct hf_gc_files *files, const char *folder, bool deep,
+                                  hf_gc_visit visit, void *arg, struct hf_error *err)
+{
+    hf_auto_free struct walk *walk = hf_calloc(1, sizeof *walk);
+    int handle = -1;
+
+    (void)files;
+    if (walk == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for a listing");
+    walk->deep = deep;
+    walk->visit = visit;
+    walk->arg = arg;
+    walk->err = err;
+    int n = snprintf(walk->path, sizeof walk->path, "%s", folder);
+    enum hf_status status =
+        n < 0 || (size_t)n >= sizeof walk->path
+            ? hf_error_set(err, HF_INVALID, "%.200s…: the path is too long", folder)
+            : folder_handle(folder, &handle, err);
+    if (status != HF_OK)
+        return status;
+    walk->root = (size_t)n;
+    return walk_folder(walk, handle, 0);
+}
+
+static enum hf_status folder_stat(struct hf_gc_files *files, const char *path,
+                                  struct hf_gc_entry *entry, struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+    struct stat st;
+
+    (void)files;
+    enum hf_status status = hf_safe_place(path, &place, err);
+    if (status != HF_OK)
+        return status;
+    if (fstatat(place.folder, place.name, &st, AT_SYMLINK_NOFOLLOW) != 0)
+        return hf_safe_errno(err, path);
+    entry_of(&st, entry);
+    entry->path = path;
+    return HF_OK;
+}
+
+/* O_NONBLOCK: a named pipe in the place of the file would block the process for ever. */
+static enum hf_status folder_open(struct hf_gc_files *files, const char *path,
+                                  struct hf_gc_stream **out_stream, struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+
+    (void)files;
+    enum hf_status status = hf_safe_place(path, &place, err);
+    if (status != HF_OK)
+        return status;
+    struct hf_gc_stream *stream = hf_calloc(1, sizeof *stream);
+    if (stream == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
+    stream->fd = openat(place.folder, place.name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (stream->fd < 0)
+        status = hf_safe_errno(err, path);
+    if (status == HF_OK)
+        *out_stream = stream;
+    else
+        hf_free(stream);
+    return status;
+}
+
+static enum hf_status folder_read(struct hf_gc_stream *stream, void *out, size_t size,
+                                  size_t *out_size, struct hf_error *err)
+{
+    ssize_t n;
+
+    do
+        n = read(stream->fd, out, size);
+    while (n < 0 && errno == EINTR);
+    if (n < 0)
+        return hf_safe_errno(err, "read");
+    *out_size = (size_t)n;
+    return HF_OK;
+}
+
+static void folder_close(struct hf_gc_stream *stream)
+{
+    close(stream->fd);
+    hf_free(stream);
+}
+
+/* Makes one folder with the rights of a file, plus the right to enter for everyone who may read
+ * (0644 becomes 0755). A folder that exists is fine. */
+static enum hf_status make_one(const char *path, mode_t mode, struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+
+    enum hf_status status = hf_safe_place(path, &place, err);
+    if (status != HF_OK)
+        return status;
+    if (mkdirat(place.folder, place.name, mode | (mode & 0444) >> 2) != 0 && errno != EEXIST)
+        return hf_safe_errno(err, path);
+    return HF_OK;
+}
+
+/* All folders above the last segment of path, from the top. */
+static enum hf_status make_all(const char *path, mode_t mode, struct hf_error *err)
+{
+    char folder[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = HF_OK;
+
+    for (const char *slash = strchr(path + 1, '/'); status == HF_OK && slash != NULL;
+         slash = strchr(slash + 1, '/')) {
+        size_t size = (size_t)(slash - path);
+        if (size >= sizeof folder)
+            return hf_error_set(err, HF_INVALID, "%.200s…: the path is too long", path);
+        memcpy(folder, path, size);
+        folder[size] = '\0';
+        status = make_one(folder, mode, err);
+    }
+    return status;
+}
+
+enum hf_status hf_files_folder_make(const char *path, struct hf_error *err)
+{
+    return make_all(path, SHARED, err);
+}
+
+static enum hf_status write_synced(int fd, const char *path, struct hf_bytes body,
+                                   struct hf_error *err)
+{
+    enum hf_status status = hf_safe_write(fd, path, body, err);
+
+    return status != HF_OK || fsync(fd) == 0 ? status : hf_safe_errno(err, path);
+}
+
+enum hf_status hf_files_folder_sync(const char *path, struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+
+    enum hf_status status = hf_safe_place(path, &place, err);
+    if (status != HF_OK)
+        return status;
+    hf_auto_fd int fd = openat(place.folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd >= 0 && fsync(fd) == 0 ? HF_OK : hf_safe_errno(err, path);
+}
+
+/* Writes under a temporary name, which stays when the process is killed meanwhile. It is random:
+ * processes on two hosts that share the folder may have one id. */
+static enum hf_status create_named(const struct hf_safe_place *place, const char *path,
+                                   struct hf_bytes body, mode_t mode, struct hf_error *err)
+{
+    char temporary[NAME_MAX + 1];
+    char unique[17];
+
+    hf_random_hex(unique, 8);
+    int n = snprintf(temporary, sizeof temporary, "%s.%s.tmp", place->name, unique);
+
+    if (n < 0 || (size_t)n >= sizeof temporary)
+        return hf_error_set(err, HF_INVALID, "%.200s…: the name is too long", path);
+    int fd = openat(place->folder, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    if (fd < 0)
+        return hf_safe_errno(err, path);
+    enum hf_status status = write_synced(fd, path, body, err);
+    close(fd);
+    if (status == HF_OK && linkat(place->folder, temporary, place->folder, place->name, 0) != 0)
+        status = hf_safe_errno(err, path);
+    unlinkat(place->folder, temporary, 0);
+    return status;
+}
+
+/* Creates the file in the open folder of `place`, unless its name is taken. Without /proc a file
+ * that has no name cannot get one, and the temporary name is tried. */
+static enum hf_status create_in(const struct hf_safe_place *place, const char *path,
+                                struct hf_bytes body, mode_t mode, struct hf_error *err)
+{
+    char unnamed[64];
+    int fd = openat(place->folder, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
+
+    if (fd < 0)
+        return create_named(place, path, body, mode, err);
+    snprintf(unnamed, sizeof unnamed, "/proc/self/fd/%d", fd);
+    enum hf_status status = write_synced(fd, path, body, err);
+    if (status == HF_OK &&
+        linkat(AT_FDCWD, unnamed, place->folder, place->name, AT_SYMLINK_FOLLOW) != 0)
+        status = errno == EEXIST ? hf_safe_errno(err, path)
+                                 : create_named(place, path, body, mode, err); /* no /proc */
+    close(fd);
+    return status;
+}
+
+enum hf_status hf_files_folder_create(const char *path, struct hf_bytes body, mode_t mode,
+                                      struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+
+    enum hf_status status = make_all(path, mode, err);
+    if (status == HF_OK)
+        status = hf_safe_place(path, &place, err);
+    if (status == HF_OK)
+        status = create_in(&place, path, body, mode, err);
+    return status == HF_OK ? hf_files_folder_sync(path, err) : status;
+}
+
+static enum hf_status folder_create(struct hf_gc_files *files, const char *path,
+                                    struct hf_bytes body, struct hf_error *err)
+{
+    (void)files;
+    return hf_files_folder_create(path, body, SHARED, err);
+}
+
+/* Moves the entry into a folder that exists. RENAME_NOREPLACE refuses a name that is taken, in one
+ * step. */
+static enum hf_status move_to(const struct hf_safe_place *place, const char *from, const char *to,
+                              struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place there = {.folder = -1};
+
+    enum hf_status status = hf_safe_place(to, &there, err);
+    if (status != HF_OK)
+        return status;
+    if (renameat2(place->folder, place->name, there.folder, there.name, RENAME_NOREPLACE) == 0)
+        return HF_OK;
+    return errno == EXDEV
+               ? hf_error_set(err, HF_INVALID, "%s and %s are on two file systems", from, to)
+               : hf_safe_errno(err, errno == EEXIST ? to : from);
+}
+
+static enum hf_status folder_move(struct hf_gc_files *files, const char *from, const char *to,
+                                  struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+    struct stat st;
+
+    (void)files;
+    enum hf_status status = hf_safe_place(from, &place, err);
+    if (status != HF_OK)
+        return status;
+    status = move_to(&place, from, to, err);
+    /* The folder of `to` is missing, unless `from` is: made only if there is something to move. */
+    if (status == HF_NOT_FOUND &&
+        fstatat(place.folder, place.name, &st, AT_SYMLINK_NOFOLLOW) == 0) {
+        status = hf_files_folder_make(to, err);
+        if (status == HF_OK)
+            status = move_to(&place, from, to, err);
+    }
+    return status;
+}
+
+/* Removes a file, or with AT_REMOVEDIR an empty folder. Absent is HF_OK, the folder above it
+ * included. */
+static enum hf_status remove_entry(const char *path, int flags, struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+
+    enum hf_status status = hf_safe_place(path, &place, err);
+    if (status != HF_OK)
+        return status == HF_NOT_FOUND ? HF_OK : status;
+    if (unlinkat(place.folder, place.name, flags) != 0 && errno != ENOENT)
+        return hf_safe_errno(err, path);
+    return HF_OK;
+}
+
+static enum hf_status folder_remove(struct hf_gc_files *files, const char *path,
+                                    struct hf_error *err)
+{
+    (void)files;
+    return remove_entry(path, 0, err);
+}
+
+static enum hf_status folder_remove_folder(struct hf_gc_files *files, const char *path,
+                                           struct hf_error *err)
+{
+    (void)files;
+    enum hf_status status = remove_entry(path, AT_REMOVEDIR, err);
+    return status == HF_EXISTS ? hf_error_set(err, HF_CONFLICT, "%s is not empty", path) : status;
+}
+
+static const struct hf_gc_files_ops folder_ops = {
+    .list = folder_list,
+    .stat = folder_stat,
+    .open = folder_open,
+    .read = folder_read,
+    .close = folder_close,
+    .create = folder_create,
+    .move = folder_move,
+    .remove = folder_remove,
+    .remove_folder = folder_remove_folder,
+};
+
+struct hf_gc_files *hf_files_folder(void)
+{
+    static struct hf_gc_files files = {&folder_ops};
+
+    return &files;
+}
+
+bool hf_files_folder_is_same(const char *path, const char *other)
+{
+    struct stat a;
+    struct stat b;
+
+    return stat(path, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
+           a.st_ino == b.st_ino;
+}
+
+/* Set once at the start of a program, before any thread. */
+static bool follows_links;
+
+void hf_files_folder_follow_links(void)
+{
+    follows_links = true;
+}
+
+/* Replaces the folder above the last name of `path` by its path without links. One that does not
+ * exist stays as it is: the call that uses the path reports it. */
+static void path_resolve(char *path)
+{
+    char *slash = strrchr(path, '/');
+    char name[HF_GC_FILES_PATH_MAX];
+    char real[PATH_MAX];
+
+    snprintf(name, sizeof name, "%s", slash);
+    *slash = '\0';
+    bool is_there = slash != path && realpath(path, real) != NULL;
+    *slash = '/';
+    if (is_there && strlen(real) + strlen(name) < HF_GC_FILES_PATH_MAX && real[1] != '\0')
+        snprintf(path, HF_GC_FILES_PATH_MAX, "%s%s", real, name);
+}
+
+const char *hf_files_folder_path(const char *uri, char *out)
+{
+    if (strncmp(uri, "file:", 5) == 0)
+        uri += 5;
+    while (uri[0] == '/' && uri[1] == '/')
+        uri++;
+    size_t size = hf_path_size(uri, 1);
+    if (uri[0] != '/' || size >= HF_GC_FILES_PATH_MAX)
+        return NULL;
+    memcpy(out, uri, size);
+    out[size] = '\0';
+    if (follows_links)
+        path_resolve(out);
+    return out;
+}

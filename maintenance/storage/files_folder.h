@@ -1,0 +1,46 @@
+/* maintenance/storage/files_folder.h: gc/files.h on a mounted file system, where other users may write as
+ * well. No symbolic link is ever followed, in any segment of a path (backends/common/safe_folder.h): a
+ * user could else lead a removal to the files of another job. */
+#ifndef HF_MAINTENANCE_STORAGE_FILES_FOLDER_H
+#define HF_MAINTENANCE_STORAGE_FILES_FOLDER_H
+
+#include "gc/files.h"
+
+#include <sys/types.h>
+
+/* The instance for all folders. It has no state, is not to be freed, and serves any number of
+ * threads at a time. Of the port's calls that may be NULL it has `move` only. */
+struct hf_gc_files *hf_files_folder(void);
+
+/* The path of "/path", "file:/path" or "file:///path", without slashes at its end. NULL for other
+ * schemes, relative paths and those that are too long. `out` holds HF_GC_FILES_PATH_MAX bytes and
+ * is what is returned. */
+const char *hf_files_folder_path(const char *uri, char *out);
+
+/* For a program that a person runs on a folder of their choice, which may lie behind links: from
+ * now on hf_files_folder_path resolves the links above the last segment when it takes a URI. To be
+ * called once, before any thread starts. Not in the daemon: there the users of Flink name the
+ * folders. */
+void hf_files_folder_follow_links(void);
+
+/* Whether both paths exist and lead to one file or folder, by device and inode. Follows links, so
+ * it only compares: what is to be changed has to be opened in the safe way. */
+bool hf_files_folder_is_same(const char *path, const char *other);
+
+/* Rights of files that Holdfast keeps for itself: job graphs may hold passwords. */
+enum { HF_FILES_PRIVATE = 0600 };
+/* The port's `create` with the caller's choice of rights, for the file and for folders that are
+ * missing, where whoever may read may also enter. The port itself leaves the rights to the umask,
+ * since Flink's users read its files. HF_EXISTS: the name is taken, and that file is as it was. */
+HF_MUST_USE enum hf_status hf_files_folder_create(const char *path, struct hf_bytes body,
+                                                  mode_t mode, struct hf_error *err);
+
+/* Makes all folders above the last segment of path, as `mkdir -p` does. They are not flushed: call
+ * hf_files_folder_sync where a crash must not take them back. */
+HF_MUST_USE enum hf_status hf_files_folder_make(const char *path, struct hf_error *err);
+
+/* Flushes the folder that path lies in: after HF_OK a crash does not take back that path was made,
+ * renamed or removed. */
+HF_MUST_USE enum hf_status hf_files_folder_sync(const char *path, struct hf_error *err);
+
+#endif

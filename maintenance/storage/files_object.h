@@ -1,0 +1,34 @@
+/* maintenance/storage/files_object.h: gc/files.h on a bucket, or on an HDFS that is not mounted, for programs
+ * that may wait. Paths are keys with a '/' in front.
+ *
+ * A bucket has no folders, and a move there is a copy by the server and then a removal, many at a
+ * time. Objects with names that the drivers do not take (hf_blob_takes_name) are not listed, so
+ * they are never removed either.
+ *
+ * Each instance has a loop of its own, which its calls run until their answers are there. So one
+ * instance serves one thread at a time, which need not always be the same.
+ */
+#ifndef HF_MAINTENANCE_STORAGE_FILES_OBJECT_H
+#define HF_MAINTENANCE_STORAGE_FILES_OBJECT_H
+
+#include "base/config.h"
+#include "gc/files.h"
+
+/* uri: s3://bucket/…, oss://bucket/… or hdfs://name/…; s3a:, s3n: and s3p: count as s3:. Keys,
+ * endpoint and NameNodes come from the settings. out_path gets the path in the bucket, and holds
+ * HF_GC_FILES_PATH_MAX bytes. HF_INVALID: another scheme, a bucket without a path, or a bad
+ * setting. The caller closes the files.
+ *
+ * A bucket without a path is refused because a collection would begin at its root, where others'
+ * objects may be. No request is made: whether the bucket is there shows with the first call. */
+HF_MUST_USE enum hf_status hf_files_object_open(struct hf_gc_files **out_files, const char *uri,
+                                                const struct hf_config *config, char *out_path,
+                                                struct hf_error *err);
+/* Closes the connections and frees the files. Streams have to be closed before. */
+void hf_files_object_close(struct hf_gc_files *files);
+
+/* The path of another URI in the same bucket, so that one instance and its connections serve all
+ * folders there. False: the URI is in another bucket, or not valid. */
+bool hf_files_object_path(const struct hf_gc_files *files, const char *uri, char *out_path);
+
+#endif

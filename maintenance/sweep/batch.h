@@ -1,0 +1,51 @@
+/* maintenance/sweep/batch.h: removes or moves files, many in one call where the storage can do
+ * that, else one by one. Callers add files and get a callback for each, whichever way
+ * it went. */
+#ifndef HF_MAINTENANCE_SWEEP_BATCH_H
+#define HF_MAINTENANCE_SWEEP_BATCH_H
+
+#include "gc/files.h"
+
+/* Files in one call: S3's DeleteObjects takes 1,000 keys. */
+enum { HF_GC_BATCH_MAX = 1000 };
+
+/* One file and what is to become of it. */
+struct hf_gc_batched {
+    char *from;
+    /* The new place; NULL: the file is removed. */
+    char *to;
+    /* Offset in `from` at which the path below the job's folder begins. Only for the
+     * callback. */
+    size_t below;
+    uint64_t size;
+    char reason[24];
+};
+
+struct hf_gc_batch;
+
+/* Tells what became of one file. An answer other than HF_OK ends the run with that
+ * status, after the callbacks of all files of the same call. Set err then, or leave
+ * what the storage has put there. */
+typedef enum hf_status (*hf_gc_batch_cb)(void *arg, const struct hf_gc_batched *item,
+                                         enum hf_status status, struct hf_error *err);
+
+/* moves: every file has a `to`. fresh: see move_many in gc/files.h. most: files in one call, so that
+ * a rate is kept; 0: as many as it takes. NULL: no memory. */
+struct hf_gc_batch *hf_gc_batch_new(struct hf_gc_files *files, bool moves, bool fresh,
+                                    uint64_t most, hf_gc_batch_cb cb, void *arg);
+/* Frees the batch; NULL is fine. Files that wait in it are forgotten and stay where
+ * they are, so flush it first. */
+void hf_gc_batch_free(struct hf_gc_batch *batch);
+
+/* Whether files go many at a time. If not, a look at each before it goes costs little
+ * in comparison. */
+bool hf_gc_batch_is_many(const struct hf_gc_batch *batch);
+
+/* Adds a file; everything in `item` is copied. Makes the call when enough files wait,
+ * so its answer may be that of other files. */
+HF_MUST_USE enum hf_status hf_gc_batch_add(struct hf_gc_batch *batch,
+                                           const struct hf_gc_batched *item, struct hf_error *err);
+/* Makes the call for all files that still wait. Call it at the end. */
+HF_MUST_USE enum hf_status hf_gc_batch_flush(struct hf_gc_batch *batch, struct hf_error *err);
+
+#endif

@@ -1,0 +1,387 @@
+/* Collects what a sweep of one job needs to know. A URI may be spelled in several ways,
+ * and a storage may be reachable by a mount or as a bucket, so every URI is first
+ * translated into a path of the target's storage. Where that fails, the target errs
+ * towards keeping files: a checkpoint that cannot be read is a failure, not an absence. */
+#include "maintenance/sweep/target.h"
+
+#include "maintenance/storage/files_folder.h"
+#include "maintenance/storage/files_object.h"
+#include "base/memory.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+struct hf_gc_target *hf_gc_target_new(void)
+{
+    struct hf_gc_target *target = hf_calloc(1, sizeof *target);
+
+    if (target == NULL)
+        return NULL;
+    target->store.lock = -1;
+    target->sweep.files = hf_files_folder();
+    target->sweep.also = target->also;
+    return target;
+}
+
+void hf_gc_target_free(struct hf_gc_target *target)
+{
+    if (target == NULL)
+        return;
+    hf_gc_store_close(&target->store);
+    if (target->opened != NULL && !target->lent)
+        hf_files_object_close(target->opened);
+    for (size_t i = 0; i < target->borrower_count; i++)
+        hf_free(target->borrowers[i]);
+    hf_free(target->borrowers);
+    hf_free(target->listed);
+    hf_free(target->sweep.listed);
+    hf_free(target->discards);
+    hf_free(target);
+}
+
+void hf_gc_target_lend(struct hf_gc_target *target, struct hf_gc_files *bucket)
+{
+    target->opened = bucket;
+    target->lent = true;
+    target->sweep.files = bucket;
+}
+
+/* ---------------------------------------------------------------------------- places */
+
+bool hf_gc_target_is_bucket(const char *uri)
+{
+    return strstr(uri, "://") != NULL && strncmp(uri, "file:", 5) != 0;
+}
+
+/* Opens the bucket of the first root. Without a configuration, defaults apply, which
+ * take credentials from the environment. */
+static enum hf_status open_bucket(struct hf_gc_target *target, const char *uri,
+                                  const struct hf_config *config, struct hf_error *err)
+{
+    struct hf_config *defaults = hf_calloc(1, sizeof *defaults);
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (defaults == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+    hf_config_init(defaults);
+    enum hf_status status =
+        hf_files_object_open(&target->opened, uri, config != NULL ? config : defaults, path, err);
+    hf_free(defaults);
+    if (status == HF_OK)
+        target->sweep.files = target->opened;
+    return status;
+}
+
+enum hf_status hf_gc_target_place(const char *uri, const char *state_dir, char *out,
+                                  struct hf_error *err)
+{
+    if (!hf_gc_target_is_bucket(uri)) {
+        if (hf_files_folder_path(uri, out) == NULL)
+            return hf_error_set(err, HF_INVALID, "'%s' is not a folder here", uri);
+        return HF_OK;
+    }
+    /* The first two letters name the protocol, so that s3:, s3a: and s3n: share one place. */
+    const char *rest = strstr(uri, "://") + 3;
+    int n = snprintf(out, HF_GC_FILES_PATH_MAX, "%s/%.2s/%s", state_dir, uri, rest);
+    if (n < 0 || n >= HF_GC_FILES_PATH_MAX || state_dir[0] != '/')
+        return hf_error_set(err, HF_INVALID, "'%s' is not an absolute path for the plans",
+                            state_dir);
+    while (n > 1 && out[n - 1] == '/')
+        out[--n] = '\0';
+    return HF_OK;
+}
+
+/* The first root decides: once a bucket is open, only URIs of that bucket have a path. */
+const char *hf_gc_target_path(const struct hf_gc_target *target, const char *uri, char *out)
+{
+    if (target->opened != NULL)
+        return hf_files_object_path(target->opened, uri, out) ? out : NULL;
+    return hf_files_folder_path(uri, out);
+}
+
+enum hf_status hf_gc_target_root(struct hf_gc_target *target, const char *uri,
+                                 const struct hf_config *config, const char *state_dir,
+                                 struct hf_error *err)
+{
+    size_t count = target->sweep.root_count;
+
+    if (count == HF_GC_ROOTS_MAX)
+        return hf_error_set(err, HF_INVALID, "more than %d folders of one job", HF_GC_ROOTS_MAX);
+    if (count == 0 && hf_gc_target_is_bucket(uri) && target->opened == NULL) {
+        enum hf_status status = open_bucket(target, uri, config, err);
+        if (status != HF_OK)
+            return status;
+    }
+    if (hf_gc_target_path(target, uri, target->roots[count]) == NULL)
+        return hf_error_set(err, HF_INVALID,
+                            "'%s' is not where the job's other files are, or not mounted here",
+                            uri);
+    if (count == 0) {
+        snprintf(target->uri, sizeof target->uri, "%s", uri);
+        enum hf_status status = hf_gc_target_place(uri, state_dir, target->store_place, err);
+        if (status != HF_OK)
+            return status;
+    }
+    target->sweep.roots[count] = target->roots[count];
+    target->sweep.root_count++;
+    return HF_OK;
+}
+
+enum hf_status hf_gc_target_also(struct hf_gc_target *target, const char *uri, struct hf_error *err)
+{
+    size_t count = target->sweep.also_count;
+
+    if (count == HF_GC_ALSO_MAX)
+        return hf_error_set(err, HF_INVALID, "more than %d places to be kept", HF_GC_ALSO_MAX);
+    if (hf_gc_target_path(target, uri, target->elsewhere[count]) == NULL)
+        return hf_error_set(err, HF_INVALID,
+                            "'%s' is kept and cannot be read from here: what it names is not known",
+                            uri);
+    target->also[count] = target->elsewhere[count];
+    target->sweep.also_count++;
+    return HF_OK;
+}
+
+static size_t parent_size(const struct hf_gc_target *target)
+{
+    return (size_t)(strrchr(target->roots[0], '/') - target->roots[0]);
+}
+
+/* Notes whether any job's folder can be seen. */
+static enum hf_status on_neighbour(void *arg, const struct hf_gc_entry *entry)
+{
+    bool *found = arg;
+
+    *found = *found || (entry->kind == HF_GC_DIRECTORY &&
+                        hf_gc_job_is_valid(HF_BYTES_OF_STRING(entry->path)));
+    return HF_OK;
+}
+
+enum hf_status hf_gc_target_look(const struct hf_gc_target *target, const char *root,
+                                 bool *out_gone, struct hf_error *err)
+{
+    struct hf_gc_files *files = target->sweep.files;
+    char parent[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+    bool found = false;
+
+    enum hf_status status = files->ops->stat(files, root, &entry, err);
+    *out_gone = false;
+    if (status != HF_NOT_FOUND)
+        return status;
+    snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(root, '/') - root), root);
+    status =
+        files->ops->list(files, parent[0] != '\0' ? parent : "/", false, on_neighbour, &found, err);
+    if (status != HF_OK && status != HF_NOT_FOUND)
+        return status;
+    *out_gone = found;
+    if (found)
+        return HF_OK;
+    return hf_error_set(err, HF_UNAVAILABLE,
+                        "%.300s cannot be seen from here, nor a folder of another job beside it: "
+                        "it is kept as it is",
+                        root);
+}
+
+enum hf_status hf_gc_target_borrower(struct hf_gc_target *target, const char *uri, bool *out_gone,
+                                     struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    size_t count = target->borrower_count;
+
+    *out_gone = false;
+    if (hf_gc_target_path(target, uri, path) == NULL)
+        return hf_error_set(err, HF_UNAVAILABLE,
+                            "the job of '%s' was started from a checkpoint of this one, and its "
+                            "own cannot be read from here: what they name is not known",
+                            uri);
+    /* A job in the folder beside this one is read by every sweep. */
+    size_t parent = parent_size(target) + 1;
+    if (strncmp(path, target->roots[0], parent) == 0 && strchr(path + parent, '/') == NULL)
+        return HF_OK;
+    enum hf_status status = hf_gc_target_look(target, path, out_gone, err);
+    if (status != HF_OK || *out_gone)
+        return status;
+    char **borrowers = hf_grow(target->borrowers, count, sizeof *borrowers);
+    if (borrowers == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+    target->borrowers = borrowers;
+    target->borrowers[count] = hf_strdup(path);
+    if (target->borrowers[count] == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+    target->borrower_count++;
+    return HF_OK;
+}
+
+/* ---------------------------------------------------------------------------- what is known */
+
+static enum hf_status ids_add(uint64_t **ids, size_t *count, uint64_t id, struct hf_error *err)
+{
+    uint64_t *more = hf_grow(*ids, *count, sizeof *more);
+
+    if (more == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+    *ids = more;
+    (*ids)[(*count)++] = id;
+    return HF_OK;
+}
+
+/* Whether a pointer ends in "/<job>/chk-<id>": the same checkpoint, seen through
+ * another mount or protocol. */
+static bool is_same(const struct hf_gc_target *target, const char *pointer, uint64_t id)
+{
+    char end[128];
+    size_t size = strlen(pointer);
+
+    int n = snprintf(end, sizeof end, "%s/chk-%" PRIu64, strrchr(target->roots[0], '/'), id);
+    return n > 0 && size >= (size_t)n && strcmp(pointer + size - (size_t)n, end) == 0;
+}
+
+/* Checkpoints outside of the job's folder are savepoints, or were restored from where
+ * they are. They are kept by hf_gc_target_also. */
+enum hf_status hf_gc_target_listed(struct hf_gc_target *target, uint64_t id, uint64_t started_ms,
+                                   const char *pointer, bool quarantined, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status = ids_add(&target->listed, &target->listed_count, id, err);
+    if (status != HF_OK)
+        return status;
+    target->newest_listed = id;
+    target->sweep.settings.begun_ms = started_ms;
+    if (pointer[0] == '\0' || quarantined)
+        return HF_OK;
+    bool here = hf_gc_target_path(target, pointer, path) != NULL;
+    if (here ? hf_path_is_below(path, target->roots[0]) : is_same(target, pointer, id))
+        return ids_add(&target->sweep.listed, &target->sweep.listed_count, id, err);
+    return hf_gc_target_also(target, pointer, err);
+}
+
+/* The path in a URI, without server or bucket. */
+static const char *path_of(const char *uri)
+{
+    const char *authority = strstr(uri, "://");
+    const char *path = authority != NULL ? strchr(authority + 3, '/') : uri;
+
+    return path != NULL ? path : "";
+}
+
+/* Whether one path is the end of the other: a bucket or an HDFS that is mounted has a
+ * longer path here than in its URI. */
+static bool ends_alike(const char *a, const char *b)
+{
+    size_t size_a = strlen(a);
+    size_t size_b = strlen(b);
+    size_t shorter = size_a < size_b ? size_a : size_b;
+
+    return shorter > 0 && memcmp(a + size_a - shorter, b + size_b - shorter, shorter) == 0;
+}
+
+enum hf_gc_same hf_gc_target_compare(const struct hf_gc_target *target, const char *uri)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (hf_gc_target_path(target, uri, path) != NULL) {
+        bool is_same = strcmp(path, target->roots[0]) == 0 ||
+                       (target->opened == NULL && hf_files_folder_is_same(path, target->roots[0]));
+        return is_same ? HF_GC_SAME : HF_GC_ELSEWHERE;
+    }
+    if (hf_gc_target_is_bucket(uri) && target->opened != NULL)
+        return HF_GC_ELSEWHERE; /* another bucket */
+    return ends_alike(path_of(uri), target->roots[0]) ? HF_GC_PERHAPS : HF_GC_ELSEWHERE;
+}
+
+/* HF_OK with *out_is false also if the checkpoint is not there: the other cluster then
+ * has another folder. */
+enum hf_status hf_gc_target_other(struct hf_gc_target *target, uint64_t id, uint64_t started_ms,
+                                  bool *out_is, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files = target->sweep.files;
+    struct hf_gc_entry entry;
+    enum hf_status status =
+        hf_gc_path(path, err, "%s/chk-%" PRIu64 "/_metadata", target->roots[0], id);
+
+    *out_is = false;
+    if (status == HF_OK)
+        status = files->ops->stat(files, path, &entry, err);
+    if (status != HF_OK)
+        return status == HF_NOT_FOUND ? HF_OK : status;
+    *out_is = true;
+    if (hf_gc_target_lists(target, id))
+        return HF_OK;
+    target->sweep.settings.begun_ms = started_ms;
+    status = ids_add(&target->listed, &target->listed_count, id, err);
+    return status == HF_OK ? ids_add(&target->sweep.listed, &target->sweep.listed_count, id, err)
+                           : status;
+}
+
+enum hf_status hf_gc_target_discard(struct hf_gc_target *target, uint64_t id, struct hf_error *err)
+{
+    return ids_add(&target->discards, &target->discard_count, id, err);
+}
+
+bool hf_gc_target_lists(const struct hf_gc_target *target, uint64_t id)
+{
+    return hf_gc_ids_have(target->listed, target->listed_count, id);
+}
+
+bool hf_gc_target_discards(const struct hf_gc_target *target, uint64_t id)
+{
+    return hf_gc_ids_have(target->discards, target->discard_count, id);
+}
+
+struct pins {
+    const char *job;
+    uint64_t *discards;
+    size_t count;
+};
+
+/* "<job>.chk-<id>": takes that checkpoint out of the discards. */
+static enum hf_status on_pin(void *arg, const struct hf_gc_entry *entry)
+{
+    struct pins *pins = arg;
+    size_t size = strlen(pins->job);
+    uint64_t id;
+
+    if (strncmp(entry->path, pins->job, size) != 0 || entry->path[size] != '.' ||
+        !hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path + size + 1), &id))
+        return HF_OK;
+    size_t kept = 0;
+    for (size_t i = 0; i < pins->count; i++) {
+        if (pins->discards[i] != id)
+            pins->discards[kept++] = pins->discards[i];
+    }
+    pins->count = kept;
+    return HF_OK;
+}
+
+enum hf_status hf_gc_target_heed_pins(const struct hf_gc_target *target, uint64_t *discards,
+                                      size_t *count, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files = target->sweep.files;
+    struct pins pins = {target->roots[0] + parent_size(target) + 1, discards, *count};
+    enum hf_status status =
+        hf_gc_path(path, err, "%.*s/.holdfast/pins", (int)parent_size(target), target->roots[0]);
+
+    if (status != HF_OK || *count == 0)
+        return status;
+    status = files->ops->list(files, path, false, on_pin, &pins, err);
+    *count = pins.count;
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+enum hf_status hf_gc_target_ready(struct hf_gc_target *target, struct hf_error *err)
+{
+    hf_gc_store_init(&target->store, target->store_place);
+    target->store.files = target->sweep.files;
+    enum hf_status status = HF_OK;
+    if (!target->pins_later)
+        status = hf_gc_target_heed_pins(target, target->discards, &target->discard_count, err);
+    target->sweep.borrowers = target->borrowers;
+    target->sweep.borrower_count = target->borrower_count;
+    target->sweep.discards = target->discards;
+    target->sweep.discard_count = target->discard_count;
+    return status;
+}

@@ -1,0 +1,122 @@
+/* maintenance/sweep/target.h: one job as a sweep sees it: where its files are, and what
+ * Holdfast's catalog knows of it. The CLI fills it from answers of the daemon, and the
+ * daemon from its own state, in this order: new, roots, what is listed, discards,
+ * settings, ready.
+ *
+ * A target, with the storage that it has opened, serves one sweep on one thread. Opening a
+ * bucket may take seconds, so the daemon does it on its worker, and copies what it knows of the
+ * job before. */
+#ifndef HF_MAINTENANCE_SWEEP_TARGET_H
+#define HF_MAINTENANCE_SWEEP_TARGET_H
+
+#include "base/config.h"
+#include "maintenance/sweep/work_dir.h"
+#include "gc/sweep/sweep.h"
+
+/* Further checkpoints and savepoints that are kept. */
+enum { HF_GC_ALSO_MAX = 64 };
+
+/* The target is large (some 600 KiB), so it is always allocated. */
+struct hf_gc_target {
+    struct hf_gc_sweep sweep;
+    /* The bucket that the job is in; NULL: a mounted folder. */
+    struct hf_gc_files *opened;
+    /* The bucket is the caller's, and is not closed here. */
+    bool lent;
+    struct hf_gc_store store;
+    /* The catalog knows the job. */
+    bool managed;
+    uint64_t newest_listed;
+    /* Ids of all retained checkpoints, wherever they are. `sweep.listed`, which is owned as well,
+     * has those that are in the job's folder and can be restored. */
+    uint64_t *listed;
+    size_t listed_count;
+    uint64_t *discards;
+    size_t discard_count;
+    const char *also[HF_GC_ALSO_MAX];
+    /* The first root, as it was given. */
+    char uri[HF_GC_FILES_PATH_MAX];
+    char store_place[HF_GC_FILES_PATH_MAX];
+    char roots[HF_GC_ROOTS_MAX][HF_GC_FILES_PATH_MAX];
+    char elsewhere[HF_GC_ALSO_MAX][HF_GC_FILES_PATH_MAX];
+    /* A daemon was asked which jobs were started from this one. Without that, `borrowers`
+     * may lack some. */
+    bool knows_borrowers;
+    char **borrowers; /* paths */
+    size_t borrower_count;
+    /* hf_gc_target_ready leaves the pins to the caller, who asks for them only where a pass
+     * over the folder has shown that there may be any. */
+    bool pins_later;
+};
+
+/* NULL: no memory. */
+struct hf_gc_target *hf_gc_target_new(void);
+void hf_gc_target_free(struct hf_gc_target *target); /* NULL is fine */
+
+/* Adds a folder of the job. The first one has its checkpoints, and decides on which
+ * file system or in which bucket the others have to be. config: for buckets; NULL:
+ * defaults. state_dir: where plans for buckets are kept. */
+HF_MUST_USE enum hf_status hf_gc_target_root(struct hf_gc_target *target, const char *uri,
+                                             const struct hf_config *config, const char *state_dir,
+                                             struct hf_error *err);
+/* Call before the first root to use a bucket that is open already. It stays the
+ * caller's. */
+void hf_gc_target_lend(struct hf_gc_target *target, struct hf_gc_files *bucket);
+/* Adds a checkpoint, a savepoint, or a folder of such, that is kept. HF_INVALID: it
+ * cannot be read from here, so the sweep would not know what it names. */
+HF_MUST_USE enum hf_status hf_gc_target_also(struct hf_gc_target *target, const char *uri,
+                                             struct hf_error *err);
+
+/* Adds the folder of a job that uses files of this one. *out_gone: that folder has been
+ * deleted, and with it the use. HF_UNAVAILABLE: it cannot be read from here. */
+HF_MUST_USE enum hf_status hf_gc_target_borrower(struct hf_gc_target *target, const char *uri,
+                                                 bool *out_gone, struct hf_error *err);
+
+/* Whether a job's folder has been deleted. A folder whose storage is not mounted here
+ * looks deleted too. So if neither the folder nor any other job's folder beside it can
+ * be seen, the answer is HF_UNAVAILABLE. */
+HF_MUST_USE enum hf_status hf_gc_target_look(const struct hf_gc_target *target, const char *root,
+                                             bool *out_gone, struct hf_error *err);
+
+/* Adds a checkpoint of the catalog's list; call in ascending order of ids. pointer: ""
+ * for one without files. quarantined: it is kept, and not restored by itself. */
+HF_MUST_USE enum hf_status hf_gc_target_listed(struct hf_gc_target *target, uint64_t id,
+                                               uint64_t started_ms, const char *pointer,
+                                               bool quarantined, struct hf_error *err);
+/* HF_GC_PERHAPS: the URI belongs to another protocol, and would be the same folder if
+ * that storage is mounted here. */
+enum hf_gc_same { HF_GC_ELSEWHERE, HF_GC_SAME, HF_GC_PERHAPS };
+/* Whether a URI is that of the first root, possibly in another spelling. */
+enum hf_gc_same hf_gc_target_compare(const struct hf_gc_target *target, const char *uri);
+/* Adds a checkpoint in the first root that another cluster retains. *out_is: it is
+ * there. Call before hf_gc_target_listed, whose newest checkpoint has to be the last. */
+HF_MUST_USE enum hf_status hf_gc_target_other(struct hf_gc_target *target, uint64_t id,
+                                              uint64_t started_ms, bool *out_is,
+                                              struct hf_error *err);
+/* Adds a checkpoint whose discard is recorded. */
+HF_MUST_USE enum hf_status hf_gc_target_discard(struct hf_gc_target *target, uint64_t id,
+                                                struct hf_error *err);
+bool hf_gc_target_lists(const struct hf_gc_target *target, uint64_t id);
+bool hf_gc_target_discards(const struct hf_gc_target *target, uint64_t id);
+
+/* The path of a URI on the target's storage; NULL: it is elsewhere. `out` has
+ * HF_GC_FILES_PATH_MAX bytes. */
+const char *hf_gc_target_path(const struct hf_gc_target *target, const char *uri, char *out);
+
+/* Takes pinned checkpoints out of a list of discards: they are not deleted, whoever orders
+ * it. Asks the storage, unless the list is empty. */
+HF_MUST_USE enum hf_status hf_gc_target_heed_pins(const struct hf_gc_target *target,
+                                                  uint64_t *discards, size_t *count,
+                                                  struct hf_error *err);
+
+/* Call last, before the sweep: removes pinned checkpoints from the discards, and gives
+ * the lists to `sweep`. */
+HF_MUST_USE enum hf_status hf_gc_target_ready(struct hf_gc_target *target, struct hf_error *err);
+
+/* The local path beside which the store of a job's folder is kept: the folder itself,
+ * or for a bucket a path below state_dir. `out` has HF_GC_FILES_PATH_MAX bytes. */
+HF_MUST_USE enum hf_status hf_gc_target_place(const char *uri, const char *state_dir, char *out,
+                                              struct hf_error *err);
+bool hf_gc_target_is_bucket(const char *uri);
+
+#endif

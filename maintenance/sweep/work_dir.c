@@ -1,0 +1,258 @@
+/* The folder `.holdfast` on disk: its lock, its audit, and the paths in it.
+ *
+ * The daemon carries out plans that it finds here. So for a guarded store every step
+ * makes sure that no other user can write there: the folder has to belong to the
+ * process's own user and to be writable by no one else, and files are opened through
+ * backends/common/safe_folder.h, which does not follow other users' links. */
+#include "maintenance/sweep/work_dir.h"
+
+#include "maintenance/storage/files_folder.h"
+#include "backends/common/safe_folder.h"
+#include "base/date.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { LINE_MAX_SIZE = 64 * 1024 }; /* a path of the longest, every byte escaped */
+
+/* Bytes of the path before its last slash. */
+static size_t parent_size(const char *folder)
+{
+    const char *slash = strrchr(folder, '/');
+
+    return slash == NULL ? 0 : (size_t)(slash - folder);
+}
+
+void hf_gc_store_init(struct hf_gc_store *store, const char *job_folder)
+{
+    store->guarded = false;
+    store->lock = -1;
+    store->audit = NULL;
+    store->files = hf_files_folder();
+    snprintf(store->folder, sizeof store->folder, "%.*s/.holdfast", (int)parent_size(job_folder),
+             job_folder);
+}
+
+/* The number that this file system gives to the process's user, found out by creating a
+ * file. NFS and user namespaces may map users, so geteuid() need not be the owner of
+ * what the process creates. */
+static enum hf_status own_number(int folder, const char *path, uid_t *out, struct hf_error *err)
+{
+    struct stat st;
+    char id[HF_GC_ID_SIZE];
+    char name[HF_GC_ID_SIZE + 16];
+
+    hf_gc_store_id(id);
+    snprintf(name, sizeof name, "owner.%s.tmp", id);
+    hf_auto_fd int fd =
+        openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return hf_safe_errno(err, path);
+    enum hf_status status = fstat(fd, &st) == 0 ? HF_OK : hf_safe_errno(err, path);
+    unlinkat(folder, name, 0);
+    *out = st.st_uid;
+    return status;
+}
+
+/* Makes sure that only this user can write to a folder. HF_FORBIDDEN: it belongs to
+ * another user. Write permission of group and others is taken away. */
+static enum hf_status make_own(const char *path, struct hf_error *err)
+{
+    struct stat st;
+    uid_t own = geteuid();
+    hf_auto_fd int folder = -1;
+
+    enum hf_status status = hf_safe_folder(path, &folder, err);
+    if (status != HF_OK)
+        return status;
+    if (fstat(folder, &st) != 0)
+        status = hf_safe_errno(err, path);
+    else if (st.st_uid != own)
+        status = own_number(folder, path, &own, err);
+    if (status == HF_OK && st.st_uid != own)
+        status = hf_error_set(err, HF_FORBIDDEN,
+                              "%s belongs to user %u, who could tell holdfastd what to delete: "
+                              "remove that folder, or give it to user %u with `chown -R`",
+                              path, (unsigned)st.st_uid, (unsigned)own);
+    /* A descriptor opened with O_PATH cannot be used with fchmod. */
+    if (status == HF_OK && (st.st_mode & 022) != 0 &&
+        fchmodat(folder, ".", st.st_mode & 0755, 0) != 0)
+        status = hf_safe_errno(err, path);
+    return status;
+}
+
+/* Makes .holdfast/plans. The slash at the end has the last folder made too. */
+static enum hf_status open_folder(struct hf_gc_store *store, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX + 16];
+
+    snprintf(path, sizeof path, "%s/plans/", store->folder);
+    enum hf_status status = hf_files_folder_make(path, err);
+    if (status == HF_OK && store->guarded)
+        status = make_own(store->folder, err);
+    if (status == HF_OK && store->guarded)
+        status = make_own(path, err);
+    return status;
+}
+
+enum hf_status hf_gc_store_file(const char *path, int flags, const char *mode, FILE **out,
+                                struct hf_error *err)
+{
+    int fd;
+
+    enum hf_status status = hf_safe_open(path, flags, 0666, &fd, err);
+    if (status != HF_OK)
+        return status;
+    *out = fdopen(fd, mode);
+    if (*out != NULL)
+        return HF_OK;
+    close(fd);
+    return hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
+}
+
+enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX + 16];
+
+    enum hf_status status = open_folder(store, err);
+    if (status != HF_OK)
+        return status;
+    snprintf(path, sizeof path, "%s/lock", store->folder);
+    status = hf_safe_open(path, O_RDWR | O_CREAT, 0666, &store->lock, err);
+    if (status != HF_OK)
+        return status;
+    if (flock(store->lock, LOCK_EX | LOCK_NB) != 0)
+        return errno == EWOULDBLOCK
+                   ? hf_error_set(err, HF_CONFLICT, "another holdfast is at work in %s",
+                                  store->folder)
+                   : hf_safe_errno(err, path);
+    snprintf(path, sizeof path, "%s/audit", store->folder);
+    return hf_gc_store_file(path, O_WRONLY | O_CREAT | O_APPEND, "a", &store->audit, err);
+}
+
+void hf_gc_store_close(struct hf_gc_store *store)
+{
+    if (store->audit != NULL)
+        fclose(store->audit);
+    if (store->lock >= 0)
+        close(store->lock);
+    store->audit = NULL;
+    store->lock = -1;
+}
+
+enum hf_status hf_gc_store_audit(struct hf_gc_store *store, json_t *fields, struct hf_error *err)
+{
+    char when[HF_GC_TIME_SIZE];
+    const char *user = getenv("USER");
+
+    hf_date_text(hf_clock_wall_ms(), HF_DATE_RFC3339, when, sizeof when);
+    json_t *object =
+        json_pack("{s:s, s:s?, s:i}", "time", when, "user", user, "uid", (int)getuid());
+    bool written = object != NULL && fields != NULL && json_object_update(object, fields) == 0 &&
+                   json_dumpf(object, store->audit, JSON_COMPACT) == 0 &&
+                   fputc('\n', store->audit) != EOF && fflush(store->audit) == 0;
+    json_decref(object);
+    json_decref(fields);
+    return written ? HF_OK
+                   : hf_error_set(err, HF_UNAVAILABLE, "%s/audit cannot be written: %s",
+                                  store->folder, strerror(errno));
+}
+
+void hf_gc_store_id(char out[HF_GC_ID_SIZE])
+{
+    char when[24];
+    char more[5]; /* two plans of the same second need different ids */
+
+    hf_date_text(hf_clock_wall_ms(), "%Y%m%dT%H%M%SZ", when, sizeof when);
+    hf_random_hex(more, 2);
+    snprintf(out, HF_GC_ID_SIZE, "%s-%s", when, more);
+}
+
+bool hf_gc_store_id_is_valid(const char *id)
+{
+    size_t size = strlen(id);
+
+    return size > 0 && size < HF_GC_ID_SIZE &&
+           strspn(id, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-") == size;
+}
+
+enum hf_status hf_gc_store_path(const struct hf_gc_store *store, const char *kind, const char *name,
+                                const char *file, char *out, struct hf_error *err)
+{
+    return hf_gc_path(out, err, "%s/%s%s%s%s%s", store->folder, kind, name[0] != '\0' ? "/" : "",
+                      name, file[0] != '\0' ? "/" : "", file);
+}
+
+enum hf_status hf_gc_store_trash(const char *root, bool inside, const char *id, const char *path,
+                                 char *out, struct hf_error *err)
+{
+    size_t size = inside ? strlen(root) : parent_size(root);
+
+    return hf_gc_path(out, err, "%.*s/.holdfast/trash/%s%s/%s", (int)size, root, id, root + size,
+                      path);
+}
+
+enum hf_status hf_gc_store_pin(const char *job_folder, uint64_t id, char *out, struct hf_error *err)
+{
+    size_t size = parent_size(job_folder);
+
+    return hf_gc_path(out, err, "%.*s/.holdfast/pins%s.chk-%" PRIu64, (int)size, job_folder,
+                      job_folder + size, id);
+}
+
+enum hf_status hf_gc_store_touch(const char *path, struct hf_error *err)
+{
+    hf_auto_fd int fd = -1;
+
+    enum hf_status status = hf_files_folder_make(path, err);
+    if (status == HF_OK)
+        status = hf_safe_open(path, O_WRONLY | O_CREAT, 0666, &fd, err);
+    return status == HF_OK ? hf_files_folder_sync(path, err) : status;
+}
+
+enum hf_status hf_gc_store_sync(FILE *file, const char *path, struct hf_error *err)
+{
+    if (fflush(file) != 0 || ferror(file) || fsync(fileno(file)) != 0)
+        return hf_safe_errno(err, path);
+    return hf_files_folder_sync(path, err);
+}
+
+/* Stops at the first damaged line. A plan is durable before it is carried out, so one
+ * that a crash has cut off has deleted nothing. */
+static enum hf_status read_lines(FILE *file, const char *path, hf_gc_line line, void *arg,
+                                 struct hf_error *err)
+{
+    unsigned number = 0;
+    enum hf_status status = HF_OK;
+    char text[LINE_MAX_SIZE];
+
+    while (status == HF_OK && fgets(text, sizeof text, file) != NULL) {
+        json_error_t where;
+        number++;
+        json_auto_t *object = json_loads(text, JSON_REJECT_DUPLICATES, &where);
+        if (json_is_object(object))
+            status = line(arg, object);
+        else
+            status = hf_error_set(err, HF_CORRUPT, "%s, line %u: %s", path, number, where.text);
+    }
+    return status == HF_OK && ferror(file) ? hf_safe_errno(err, path) : status;
+}
+
+enum hf_status hf_gc_store_read(const char *path, hf_gc_line line, void *arg, struct hf_error *err)
+{
+    FILE *file;
+
+    enum hf_status status = hf_gc_store_file(path, O_RDONLY, "r", &file, err);
+    if (status != HF_OK)
+        return status;
+    status = read_lines(file, path, line, arg, err);
+    fclose(file);
+    return status;
+}

@@ -1,0 +1,86 @@
+/* maintenance/sweep/work_dir.h: what garbage collection keeps beside the jobs' folders, in
+ * `.holdfast`:
+ *
+ *   plans/<id>/plan     what is to be deleted, one JSON object a line, the first one about
+ *                       the plan itself. Durable before the first file is deleted.
+ *   plans/<id>/done     the run came to its end; also `undone`, `purged`
+ *   trash/<id>/<job>/…  deleted files, under their path below the job's folder; for a
+ *                       bucket, in the bucket
+ *   pins/<job>.chk-N    a checkpoint that must not be deleted; for a bucket, in the bucket
+ *   audit               one JSON object a line for each file that was deleted or came back
+ *   lock                held by the process that changes something */
+#ifndef HF_MAINTENANCE_SWEEP_WORK_DIR_H
+#define HF_MAINTENANCE_SWEEP_WORK_DIR_H
+
+#include "base/error.h"
+#include "gc/paths.h"
+#include "loop/clock.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdio.h>
+
+struct hf_gc_store {
+    /* The path of .holdfast. Always on a mounted file system, also for a bucket. */
+    char folder[HF_GC_FILES_PATH_MAX];
+    /* The storage that has the trash; borrowed. Mounted folders by default. */
+    struct hf_gc_files *files;
+    /* For the daemon, which carries out the plans that it finds here: the folder must
+     * belong to its user alone, or another user could have anything deleted. A person sees
+     * the plan first, so the CLI leaves this off. */
+    bool guarded;
+    /* A descriptor; -1: not held. */
+    int lock;
+    FILE *audit;
+};
+
+enum { HF_GC_ID_SIZE = 32, HF_GC_TIME_SIZE = 24 };
+
+/* Sets the place of the store: beside the job's folder. Touches nothing. */
+void hf_gc_store_init(struct hf_gc_store *store, const char *job_folder);
+/* Makes the folders and takes the lock. HF_CONFLICT: another process holds it.
+ * HF_FORBIDDEN: a guarded store belongs to another user. Call hf_gc_store_close in any
+ * case. */
+HF_MUST_USE enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err);
+/* Releases the lock. Fine for a store that was only initialised. */
+void hf_gc_store_close(struct hf_gc_store *store);
+
+/* Appends a line to the audit, with time and user. `fields` is taken over. The line has
+ * left the process when this returns, so it survives a kill. */
+HF_MUST_USE enum hf_status hf_gc_store_audit(struct hf_gc_store *store, json_t *fields,
+                                             struct hf_error *err);
+
+/* A new id by the clock, such as "20261121T081700Z-1f2e". */
+void hf_gc_store_id(char out[HF_GC_ID_SIZE]);
+/* Whether this can be an id: [0-9A-Za-z-] only, so that it is safe as the name of a
+ * folder. */
+bool hf_gc_store_id_is_valid(const char *id);
+/* <folder>/<kind>/<name>/<file>, for example of ("plans", id, "plan"); empty parts are
+ * left out. HF_INVALID: too long. */
+HF_MUST_USE enum hf_status hf_gc_store_path(const struct hf_gc_store *store, const char *kind,
+                                            const char *name, const char *file, char *out,
+                                            struct hf_error *err);
+/* The place in the trash for the file at `path` below `root`. The trash is beside the
+ * root, so that a move stays on the same file system or in the same bucket. inside:
+ * within the root, for high-availability.storageDir, whose neighbours belong to others. */
+HF_MUST_USE enum hf_status hf_gc_store_trash(const char *root, bool inside, const char *id,
+                                             const char *path, char *out, struct hf_error *err);
+/* The place of a checkpoint's pin. Pins are on the storage of the job's folder, so that
+ * every process that collects garbage there sees them. */
+HF_MUST_USE enum hf_status hf_gc_store_pin(const char *job_folder, uint64_t id, char *out,
+                                           struct hf_error *err);
+/* Opens a file by both hf_safe_open and fdopen. */
+HF_MUST_USE enum hf_status hf_gc_store_file(const char *path, int flags, const char *mode,
+                                            FILE **out, struct hf_error *err);
+/* Makes an empty file, durably: the marks of a plan or an archive. */
+HF_MUST_USE enum hf_status hf_gc_store_touch(const char *path, struct hf_error *err);
+/* Makes a plan durable: its content, and its name in the folder. */
+HF_MUST_USE enum hf_status hf_gc_store_sync(FILE *file, const char *path, struct hf_error *err);
+
+/* Called for each line of a plan, the first one included. An answer other than HF_OK
+ * ends the reading with that status. */
+typedef enum hf_status (*hf_gc_line)(void *arg, const json_t *line);
+HF_MUST_USE enum hf_status hf_gc_store_read(const char *path, hf_gc_line line, void *arg,
+                                            struct hf_error *err);
+
+#endif

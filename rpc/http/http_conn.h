@@ -1,0 +1,251 @@
+/* rpc/http/http_conn.h: what a connection and its request consist of. Private to the server:
+ * http_server.c (connections), http_requests.c (what is read), http_responses.c (what is sent),
+ * http_limits.c and handshakes.c. The flags are explained where http_server.c sets them in motion,
+ * at the top of that file.
+ */
+#ifndef HF_RPC_HTTP_HTTP_CONN_H
+#define HF_RPC_HTTP_HTTP_CONN_H
+
+#include "base/closed.h"
+#include "rpc/http/http_server.h"
+
+#include <llhttp.h>
+#include <sys/queue.h>
+
+/* Sizes in bytes, unless the comment says otherwise. */
+enum {
+    /* Read from a socket at a time. What waits for the parser is bounded by twice this. */
+    HF_HTTP_READ_SIZE = 64 * 1024,
+    /* Read and dropped after the last answer, before the connection is closed. Closing with
+     * unread bytes would make the kernel send a reset, and the client could lose the answer. */
+    HF_HTTP_LINGER_BYTES = 1024 * 1024,
+    /* Not bytes: how long a client may take to close after the last answer. */
+    HF_HTTP_LINGER_MS = 1000,
+    /* Of a request's header, and of its path and query. */
+    HF_HTTP_HEAD_MAX = 16 * 1024,
+    HF_HTTP_TARGET_MAX = 4 * 1024,
+    HF_HTTP_HEADERS_MAX = 100, /* not bytes: lines */
+    /* Buckets of the table of addresses. */
+    HF_HTTP_PEER_PLACES = 1024,
+    /* "Sun, 06 Nov 1994 08:49:37 GMT" and its NUL. */
+    HF_HTTP_DATE_SIZE = 32,
+    /* Not bytes: as many requests a TLS handshake, or an answer 401, counts for in rate_max. */
+    HF_HTTP_COSTLY = 50
+};
+
+struct hf_http_conn;
+
+/* What one address uses of the server: an IPv4 address, or the /64 of an IPv6 one, since a
+ * single customer usually has a whole /64. Limits count against this. */
+struct hf_http_peer {
+    /* The next address of the same bucket. */
+    struct hf_http_peer *next;
+    /* IPv4: the last four bytes. IPv6: the first eight, the rest is zero. */
+    uint8_t address[16];
+    unsigned connections;
+    /* Requests that may begin at once: refilled by rate_max a second, up to rate_max. Below zero
+     * the address waits until the debt is paid by time. */
+    double tokens;
+    uint64_t refilled_ms;
+    /* Connections of this address with a part of a TLS handshake to be worked on:
+     * rpc/http/handshakes.h. */
+    TAILQ_HEAD(, hf_http_conn) shaking;
+    /* The server's line of addresses that have such connections; `in_turn`: this one stands in
+     * it. */
+    STAILQ_ENTRY(hf_http_peer) turn;
+    bool in_turn;
+};
+
+/* One header line: offsets into the request's `head`, which may move while it grows. */
+struct hf_http_line {
+    size_t name;
+    size_t value;
+};
+
+/* What the handler has asked for: nothing (the body is read and dropped), all of it at once, or
+ * pieces. */
+enum hf_body_mode { HF_BODY_NONE, HF_BODY_COLLECT, HF_BODY_STREAM };
+
+/* Allocated when the first byte of a request is parsed, freed when its answer has been sent. */
+struct hf_http_exchange {
+    struct hf_http_conn *conn;
+    /* hf_http_set_arg */
+    void *arg;
+    const char *method;
+    size_t target; /* offset into the head */
+    /* The target, then the headers' names (in lower case) and values, each ended by a NUL. Freed
+     * when the answer begins. */
+    struct hf_buf head;
+    struct hf_http_line *headers; /* NULL once the answer has begun */
+    unsigned header_count;
+    size_t query; /* the same; 0: there is none */
+    enum hf_body_mode mode;
+    /* Of the handler; `body_size` is what has come so far. */
+    uint64_t body_limit;
+    uint64_t body_size;
+    /* Bytes of headers after a chunked body. They are dropped, but count against head_bytes_max. */
+    size_t trailer_size;
+    /* The body of HF_BODY_COLLECT. Counts in the server's bodies_bytes. */
+    struct hf_buf body;
+    void (*on_body)(struct hf_http_exchange *req, struct hf_buf *body);
+    void (*on_piece)(struct hf_http_exchange *req, struct hf_bytes piece);
+    void (*on_end)(struct hf_http_exchange *req);
+    void (*on_drained)(struct hf_http_exchange *req);
+    /* on_request has been called, so the handler has to be told by on_closed if the connection
+     * ends. */
+    bool handed_over;
+    bool complete; /* the message has been read to its end */
+    /* The first byte of the answer is on its way: no other answer can be given. */
+    bool begun;
+    /* The answer is complete. */
+    bool ended;
+    bool gone; /* on_closed has been called */
+    /* The answer's body is sent in chunks, since its length was not known. */
+    bool chunked;
+    bool head_only; /* HEAD: no body is sent */
+    /* The client waits for "100 Continue" before it sends the body (RFC 9110 section 10.1.1). */
+    bool expects_continue;
+    /* Between hf_http_pause and hf_http_resume: nothing is read or parsed. */
+    bool paused;
+};
+
+/* One connection. Freed by conn_closed_cb only. */
+struct hf_http_conn {
+    uv_tcp_t tcp;
+    /* Paused at the end of each message, so that the next one waits for the answer. */
+    llhttp_t parser;
+    struct hf_http_server *server;
+    /* All connections of the server. */
+    LIST_ENTRY(hf_http_conn) link;
+    struct hf_http_exchange *req;
+    struct hf_tls *tls; /* NULL: plain */
+    struct hf_http_peer *client;
+    /* The list `shaking` of its address; `in_line`: it is on it. */
+    TAILQ_ENTRY(hf_http_conn) shaking;
+    bool in_line;
+    /* Received bytes of a TLS handshake that wait for their turn. */
+    struct hf_buf sealed;
+    uv_shutdown_t shutdown;
+    /* Received and not yet parsed: pipelined requests, or the rest of a body that is paused. */
+    struct hf_buf tail;
+    /* When the connection has waited too long, for whatever it is waiting for at the moment; 0:
+     * no limit. */
+    uint64_t deadline_ms;
+    /* Bytes of answers that libuv holds because the kernel's buffer is full. */
+    size_t queued;
+    /* Bytes of all answers so far; `taken_seen`: how many of them had reached the client when
+     * the deadline was last checked. Progress since then gives a slow reader more time. */
+    uint64_t written;
+    /* See `written`. */
+    uint64_t taken_seen;
+    /* Bytes dropped so far while lingering, see HF_HTTP_LINGER_BYTES. */
+    size_t lingered;
+    /* libuv delivers what arrives. */
+    bool reading;
+    bool running; /* inside conn_run */
+    /* The parser was stopped inside a message. It has to run again even without another byte,
+     * since the message may be complete. */
+    bool halted;
+    /* Another request may follow this one. */
+    bool keep_alive;
+    /* The client has closed its direction. It may still wait for an answer. */
+    bool eof;
+    /* The last answer is out; what still comes is dropped until the client closes, or
+     * HF_HTTP_LINGER_MS are over. */
+    bool lingering;
+    bool closing;
+    /* The address has used up its rate. A later sweep lets the connection go on. */
+    bool throttled;
+    /* The first byte has been seen, which tells TLS from plain HTTP. */
+    bool greeted;
+    bool is_probe; /* of another replica: see conn_probed */
+    /* The handshake has begun, and was counted in the address's rate. */
+    bool shaken;
+    /* Answered with an error of the server's own, after which the connection ends. */
+    bool refused;
+    /* llhttp may deliver a name or a value in several pieces. Set after a value: the next piece
+     * of a name begins another header. */
+    bool value_last;
+    /* An error found inside a callback of the parser, from where nothing may be sent; 0: none.
+     * conn_step answers with it. */
+    int refuse_code;
+    const char *refuse_why;
+    /* Since when no request is under way; 0: one is. */
+    uint64_t idle_since_ms;
+    char address[HF_HTTP_ADDRESS_SIZE];
+};
+
+/* The server. Freed when all its handles and connections are closed. */
+struct hf_http_server {
+    uv_loop_t *loop;
+    uv_tcp_t listener;
+    /* Checks deadlines and throttled connections, four times a second. */
+    uv_timer_t sweep;
+    /* Runs one part of a handshake in each turn of the loop; stopped when none waits. */
+    uv_idle_t shake;
+    bool listening;
+    bool closing;
+    /* Handles of libuv that are not closed yet, connections excluded. */
+    int handles_open;
+    struct hf_http_options options;
+    struct hf_http_handler handler;
+    LIST_HEAD(, hf_http_conn) conns;
+    struct hf_http_peer *clients[HF_HTTP_PEER_PLACES];
+    /* The line of addresses whose handshakes wait, in the order of their turns. */
+    STAILQ_HEAD(, hf_http_peer) shaking;
+    /* Of all collected bodies, for the limit bodies_bytes_max. */
+    uint64_t bodies_bytes;
+    /* Takes a connection for which there is no memory, only to close it at once. */
+    uv_tcp_t turned_away;
+    /* `turned_away` is in use until libuv has closed it. */
+    bool turning_away;
+    bool
+        waiting_in_queue; /* another one to turn away waits in the kernel's queue; accept it next */
+    struct hf_http_stats stats;
+    /* `date` is the header Date for this second (since 1970); made once a second. */
+    uint64_t date_s;
+    char date[HF_HTTP_DATE_SIZE];
+    struct hf_closed closed;
+    /* Shared by all connections: each read is worked on before the next one. */
+    char read_buffer[HF_HTTP_READ_SIZE];
+    /* What was in read_buffer, decrypted. */
+    char plain_buffer[HF_HTTP_READ_SIZE];
+};
+
+/* -------------------------------------------------------------------- http_server.c */
+
+/* Starts a new time-out, in the place of any other; 0: none. */
+void hf_http_conn_deadline(struct hf_http_conn *conn, uint64_t ms);
+/* The entry after every event: adds what has arrived, and goes on with all that waits, unless that
+ * is under way already. May close the connection. */
+void hf_http_conn_run(struct hf_http_conn *conn, const char *data, size_t size);
+/* Ends the connection. on_closed is called within, if a request is under way. Returns false, for
+ * functions that say whether the connection goes on. */
+bool hf_http_conn_close(struct hf_http_conn *conn, enum hf_http_end end);
+
+/* ------------------------------------------------------------------- http_responses.c */
+
+/* Sends what TLS has produced: encrypted answers, parts of the handshake, alerts. False: the
+ * connection has ended. */
+bool hf_http_conn_flush(struct hf_http_conn *conn);
+bool hf_http_conn_write(struct hf_http_conn *conn, struct hf_bytes bytes);
+/* Answers with an error of the server's own, and ends the connection after it. Made on the
+ * stack, so that it works without memory too. If the request was handed over, on_closed is
+ * called first. */
+void hf_http_conn_refuse(struct hf_http_conn *conn, int code, const char *why);
+
+/* ------------------------------------------------------------------ http_requests.c */
+
+extern const llhttp_settings_t hf_http_parser_settings;
+/* Hands over the end of the body. Runs outside of the parser, since the handler usually answers
+ * now. */
+void hf_http_body_end(struct hf_http_exchange *req);
+/* Frees what the handler may read of the request only until its answer begins. Streams last for
+ * days, and need none of it. */
+void hf_http_request_forget_head(struct hf_http_exchange *req);
+/* Tells the handler that its request has ended early; at most once, and never after a complete
+ * answer. */
+void hf_http_request_gone(struct hf_http_exchange *req, enum hf_http_end end);
+void hf_http_request_free(struct hf_http_exchange *req);
+
+#endif
