@@ -6,12 +6,11 @@ import random
 from collections.abc import Mapping
 from pathlib import Path
 
-import table
-from lib.paths import CACHE
-from runner import long_run
+from tests import table
+from tests.lib.paths import CACHE
+from tests.runner import long_run
 
 LONG_RUN = Path(__file__).resolve().parents[1] / "docs" / "long-run.md"
-
 
 TURN = CACHE / "turn"
 #: How many times its `timeout` a row may take.

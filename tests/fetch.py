@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Makes what the tests take from the network, or build once for this machine, so that their rows need no network.
 
 Without names: all that the rows of table.py's SUITES need. It is kept in ~/.cache/holdfast, or in $HOLDFAST_CACHE.
@@ -12,10 +11,10 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from lib import cache, flink_home, kube, maven, oss_sdk, packages, probes, programs, secure_zookeeper
-from lib.failure import Failure
-from lib.paths import ROOT
-from lib.rig import main_guard
+from tests.lib import cache, flink_home, kube, maven, oss_sdk, packages, probes, programs, secure_zookeeper
+from tests.lib.failure import Failure
+from tests.lib.paths import ROOT
+from tests.lib.rig import main_guard
 
 DOWNLOADS = 3
 
@@ -91,7 +90,7 @@ def choose(names: Sequence[str], all_but: bool) -> list[Supply]:
     known = {supply.name: supply for supply in SUPPLIES}
     unknown = [name for name in names if name not in known]
     if unknown:
-        raise Failure(f"there is no {', '.join(unknown)}: fetch.py --list shows the names")
+        raise Failure(f"there is no {', '.join(unknown)}: `python3 -m tests.fetch --list` shows the names")
     if names and not all_but:
         return [known[name] for name in names]
     return [supply for supply in SUPPLIES if supply.in_table and supply.name not in names]

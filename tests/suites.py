@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Builds, runs the suites of table.py side by side, and says what passed. Called by ./test."""
 from __future__ import annotations
 
@@ -13,14 +12,13 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-import doses
-import table
-from runner import long_run
-from runner.crew import Beat, Crew, Ended, Started, Step, this_machine
-from runner.pack import UNKNOWN_BUILD, Task, Weight, forecast
-from runner.stalls import StallWatch
-from runner.times import Times
-from runner.verdict import count_tests, failed_names, telling_lines
+from tests import doses, table
+from tests.runner import long_run
+from tests.runner.crew import Beat, Crew, Ended, Started, Step, this_machine
+from tests.runner.pack import UNKNOWN_BUILD, Task, Weight, forecast
+from tests.runner.stalls import StallWatch
+from tests.runner.times import Times
+from tests.runner.verdict import count_tests, failed_names, telling_lines
 
 ROOT = Path(__file__).resolve().parents[1]
 BUILD = ROOT / "build"
@@ -70,7 +68,7 @@ class Run:
 
     def fetching(self) -> list[Step]:
         """What rows take from the network or from the machine's cache. Those that need it wait; once it is there, for a moment."""
-        return [Step(Task(name, self.times.weight(name), fetches=True), ["python3", str(ROOT / "tests/fetch.py"), *(thing.format(**self.values) for thing in things)], log_of(name),
+        return [Step(Task(name, self.times.weight(name), fetches=True), table.script("tests/fetch.py", *(thing.format(**self.values) for thing in things)), log_of(name),
                      table.FETCH_TIMEOUT_S, offline=False) for name, things in table.FETCHES.items()]
 
     def building(self, folder: str) -> Step:

@@ -146,7 +146,8 @@ def ctest(folder: str, label: str) -> list[str]:
 
 
 def script(path: str, *arguments: str) -> list[str]:
-    return ["python3", "{root}/" + path, *arguments]
+    """Runs the file as a module of the package `tests`."""
+    return ["python3", "-m", path.removesuffix(".py").replace("/", "."), *arguments]
 
 
 SUITES = [
@@ -233,34 +234,34 @@ SUITES = [
           ["tests/door/differential.py", "tests/door/random_requests.py", "tests/door/answers.py"],
           "random requests of several clients get the answers and events that a real ZooKeeper gives, in the same order"),
     Suite("door", "no ZooKeeper, unmodified Flink", "full", "release", "exit", 900,
-          script("tests/e2e/on_lines.py", "{door_lines}", "campaign.py", "--ha", "alone", "--kills", "{door_kills}", "--json", "{logs}/campaign-alone.json"),
+          script("tests/e2e/on_lines.py", "{door_lines}", "campaign", "--ha", "alone", "--kills", "{door_kills}", "--json", "{logs}/campaign-alone.json"),
           ["tests/e2e/campaign.py", "tests/lib/door.py"],
           "kill -9 of the leading JobManager of a Flink without our jar, with holdfastd as its ZooKeeper: a standby leads at once, no checkpoint "
           "is lost, and `holdfast observed` leads to it"),
     Suite("door", "stale leader, unmodified Flink", "full", "release", "exit", 900,
-          script("tests/e2e/on_lines.py", "{door_lines}", "stale_leader.py", "--ha", "alone", "--json", "{logs}/stale-leader-alone.json"),
+          script("tests/e2e/on_lines.py", "{door_lines}", "stale_leader", "--ha", "alone", "--json", "{logs}/stale-leader-alone.json"),
           ["tests/e2e/stale_leader.py", "znode/fence.h"],
           "its checkpoint is refused with NOAUTH and its files go, and the new leader's job goes on"),
     Suite("door", "stale clean-up, unmodified Flink", "full", "release", "exit", 900,
-          script("tests/e2e/on_lines.py", "{door_lines}", "stale_clean_up.py", "--json", "{logs}/stale-clean-up.json"),
+          script("tests/e2e/on_lines.py", "{door_lines}", "stale_clean_up", "--json", "{logs}/stale-clean-up.json"),
           ["tests/e2e/stale_clean_up.py", "znode/fence.h"],
           "a leader woken up after its time takes its job for failed, and deletes nothing that the new leader needs"),
     Suite("door", "silence, unmodified Flink", "full", "release", "exit", 900,
           script("tests/e2e/silence.py", "--of", "{silent}", "--json", "{logs}/silence.json"), ["tests/e2e/silence.py", "door/clients.h"],
           "a JobManager, a network or a holdfastd that says nothing for less than a session's time costs no lead and no restart"),
     Suite("door", "standbys, unmodified Flink", "full", "release", "exit", 900,
-          script("tests/e2e/on_lines.py", "{door_lines}", "standbys.py", "--kills", "{replica_kills}", "--json", "{logs}/standbys.json"),
+          script("tests/e2e/on_lines.py", "{door_lines}", "standbys", "--kills", "{replica_kills}", "--json", "{logs}/standbys.json"),
           ["tests/e2e/standbys.py", "tests/lib/door.py"],
           "kill -9 of the leading replica restarts no job of a Flink without our jar and with its own defaults, whose ZooKeeper is another replica"),
     Suite("door", "Kerberos, unmodified Flink", "full", "release", "exit", 600,
           script("tests/e2e/kerberos.py", "--json", "{logs}/kerberos.json"), ["tests/e2e/kerberos.py", "door/server/kerberos.c"],
           "a Flink without our jar logs in by Kerberos at holdfastd in ZooKeeper's place, keeps its nodes for itself, and survives its JobManager"),
     Suite("door", "door, unmodified Flink", "full", "release", "exit", 900,
-          script("tests/e2e/on_lines.py", "{door_lines}", "campaign.py", "--ha", "door", "--kills", "{door_kills}", "--json", "{logs}/campaign-door.json"),
+          script("tests/e2e/on_lines.py", "{door_lines}", "campaign", "--ha", "door", "--kills", "{door_kills}", "--json", "{logs}/campaign-door.json"),
           ["tests/e2e/campaign.py", "tests/lib/door.py"],
           "kill -9 of the leading JobManager of a Flink without our jar, on an ensemble behind holdfastd: its session does not have to run out, no checkpoint is lost"),
     Suite("door", "Flink's Kubernetes operator", "full", "release", "exit", 900,
-          script("tests/e2e/on_lines.py", "{door_lines}", "flink_operator.py", "--json", "{logs}/flink-operator.json"),
+          script("tests/e2e/on_lines.py", "{door_lines}", "flink_operator", "--json", "{logs}/flink-operator.json"),
           ["tests/e2e/flink_operator.py", "tests/e2e/OperatorCalls.java", "docs/guides/flink-kubernetes-operator.md"],
           "what the operator asks of ZooKeeper when it deploys, upgrades, suspends, resumes and deletes, with its own client, beside a real Flink and a real API server"),
     Suite("door", "kazoo's own tests", "full", "release", "tally", 900,

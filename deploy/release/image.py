@@ -6,7 +6,7 @@ import shlex
 import tarfile
 from pathlib import Path
 
-import tree
+from deploy.release import tree
 
 #: What a container has of its own.
 EMPTY = ("dev/", "proc/", "sys/", "run/", "tmp/", "mnt/")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Makes all that a release has, from the commit that is checked out, into build/dist.
 
 Packages are built in minimal Debian systems of their own, so what this machine has installed does not get into them. The folder
@@ -19,16 +18,14 @@ import tempfile
 import time
 from pathlib import Path
 
+from deploy.release import image, tree, versions
+from tests.lib.containerfile import instructions
+from tests.lib.debian import Machine, bootstrap, debian_sources, machine_settings, package_settings, require_tools, run
+from tests.lib.failure import Failure, require
+from tests.lib.rig import main_guard
+
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-sys.path[:0] = [str(HERE), str(ROOT / "tests")]
-import image  # noqa: E402
-import tree  # noqa: E402
-import versions  # noqa: E402
-from lib.containerfile import instructions  # noqa: E402
-from lib.debian import Machine, bootstrap, debian_sources, machine_settings, package_settings, require_tools, run  # noqa: E402
-from lib.failure import Failure, require  # noqa: E402
-from lib.rig import main_guard  # noqa: E402
 
 DEBIANS = {"debian12": "bookworm", "debian13": "trixie"}
 PARTS = {

@@ -4,7 +4,6 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -12,13 +11,9 @@ import unittest
 import urllib.parse
 from pathlib import Path
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "rpc"))
-sys.path.insert(0, os.path.dirname(HERE))
-sys.path.insert(0, HERE)
-import services  # noqa: E402
-from harness import BOUND_S, CLI, Daemon, JobManager  # noqa: E402
-from lib.kube import Authority  # noqa: E402
+from tests.alerts import services
+from tests.lib.kube import Authority
+from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
 OCTETS = {"Content-Type": "application/octet-stream"}

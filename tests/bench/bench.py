@@ -23,14 +23,13 @@ import threading
 import time
 from pathlib import Path
 
+from tests.bench import disk
+from tests.lib import maven, zookeeper
+from tests.lib.paths import IN_MEMORY
+from tests.lib.ports import free_port
+from tests.rpc.harness import Daemon
+
 ROOT = Path(__file__).resolve().parent.parent.parent
-sys.path.insert(0, str(ROOT / "tests"))
-sys.path.insert(0, str(ROOT / "tests/rpc"))
-import disk  # noqa: E402
-from harness import Daemon  # noqa: E402
-from lib import maven, zookeeper  # noqa: E402
-from lib.paths import IN_MEMORY  # noqa: E402
-from lib.ports import free_port  # noqa: E402
 
 
 def java_classes(work):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """How long a job stands still when the leading JobManager is killed, beside Flink's own ZooKeeper HA in the same run.
 
 For each line of Flink: kill -9 of the leader, again and again, on Holdfast and then on three ZooKeeper servers, with the session of
@@ -9,16 +8,14 @@ Wall times are those of this machine: run nothing else on it.
 """
 import argparse
 import statistics
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, maven  # noqa: E402
-from lib.failover import Takeover, task_count, wait_checkpoints  # noqa: E402
-from lib.failure import require  # noqa: E402
-from lib.rig import Rig, main_guard, reported  # noqa: E402
-from lib.zookeeper import ZooKeeperEnsemble  # noqa: E402
+from tests.lib import flink, maven
+from tests.lib.failover import Takeover, task_count, wait_checkpoints
+from tests.lib.failure import require
+from tests.lib.rig import Rig, main_guard, reported
+from tests.lib.zookeeper import ZooKeeperEnsemble
 
 LINES = ("1.20", "2.3")
 OPTIONS = {"execution.checkpointing.interval": "1 s", "execution.checkpointing.num-retained": "2"}

@@ -16,24 +16,23 @@ import http.client
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import time
 import uuid
 from pathlib import Path
 
+from tests.bench import disk
+from tests.gc.test_gc_cli import JOB, metadata
+from tests.gc.test_metadata_show import large, peak_kib
+from tests.lib import maven, s3
+from tests.lib.failure import wait_until
+from tests.lib.fault_proxy import Counting, FaultProxy
+from tests.lib.flink import java
+from tests.lib.paths import BUILD
+from tests.lib.rig import main_guard, write_json
+from tests.rpc.harness import Daemon, JobManager
+
 ROOT = Path(__file__).resolve().parent.parent.parent
-sys.path[:0] = [str(ROOT / "tests" / place) for place in ("", "gc", "rpc")]
-import disk  # noqa: E402
-from lib import maven, s3  # noqa: E402
-from lib.fault_proxy import Counting, FaultProxy  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.flink import java  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
-from harness import Daemon, JobManager  # noqa: E402
-from test_gc_cli import JOB, metadata  # noqa: E402
-from test_metadata_show import large, peak_kib  # noqa: E402
 
 CLI = BUILD / "cli" / "holdfast"
 OLD = time.time() - 30 * 86400

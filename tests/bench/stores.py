@@ -17,15 +17,11 @@ import threading
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent.parent
-sys.path.insert(0, str(ROOT / "tests"))
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-import bench  # noqa: E402
-import disk  # noqa: E402
-from lib import http, places  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.holdfastd import Holdfastd  # noqa: E402
-from lib.load import Connection, Manager  # noqa: E402
+from tests.bench import bench, disk
+from tests.lib import http, places
+from tests.lib.failure import wait_until
+from tests.lib.holdfastd import Holdfastd
+from tests.lib.load import Connection, Manager
 
 FILLERS = 64
 

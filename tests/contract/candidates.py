@@ -5,7 +5,7 @@ import threading
 import time
 from collections import namedtuple
 
-from lib.failure import Failure, wait_until
+from tests.lib.failure import Failure, wait_until
 
 Word = namedtuple("Word", "ms what text")
 

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The contract of an election backend, with real servers and candidates that are killed and paused.
 
-    election.py --election standalone|zookeeper|kubernetes [--build FOLDER] [TEST ...]
+    python3 -m tests.contract.election --election standalone|zookeeper|kubernetes [--build FOLDER] [TEST ...]
 
 Candidates are processes (candidate.c). After each test: at no grant did another candidate still claim to lead.
 """
@@ -16,13 +15,11 @@ import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from candidates import Field, now_ms  # noqa: E402
-from lib import zookeeper  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.zookeeper_client import CREATE, Client, NO_AUTH, NO_NODE, Proxy, Refused  # noqa: E402
+from tests.contract.candidates import Field, now_ms
+from tests.lib import zookeeper
+from tests.lib.failure import wait_until
+from tests.lib.paths import BUILD
+from tests.lib.zookeeper_client import CREATE, NO_AUTH, NO_NODE, Client, Proxy, Refused
 
 TICK_MS = 500
 SESSION_MS = 4000
@@ -497,7 +494,7 @@ def main():
     if args.election == "standalone":
         sys.exit(0 if unittest.TextTestRunner(verbosity=2).run(unittest.FunctionTestCase(standalone)).wasSuccessful() else 1)
     if args.election == "kubernetes":
-        import kubernetes
+        from tests.contract import kubernetes
         kubernetes.world.build = world.build
         if not args.tests:
             sys.exit(0 if kubernetes.run_all() else 1)

@@ -13,10 +13,10 @@ from pathlib import Path
 
 import yaml
 
-from candidates import Field, now_ms
-from lib import kube
-from lib.failure import wait_until
-from lib.paths import BUILD, ROOT
+from tests.contract.candidates import Field, now_ms
+from tests.lib import kube
+from tests.lib.failure import wait_until
+from tests.lib.paths import BUILD, ROOT
 
 LEASE_MS = 5000
 RENEW_MS = 3500

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What the contract's cases leave open about OSS.
 
 TheServer: Aliyun's own client drives the server of tests/lib/oss.py, so that what we take OSS for is not our opinion alone.
@@ -15,13 +14,11 @@ import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "rpc"))
-from lib import oss_sdk  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.identities import Identities  # noqa: E402
-from lib.oss import Account, OssServer, Refusal  # noqa: E402
-import harness  # noqa: E402
+from tests.lib import oss_sdk
+from tests.lib.failure import wait_until
+from tests.lib.identities import Identities
+from tests.lib.oss import Account, OssServer, Refusal
+from tests.rpc import harness
 
 NAMES = ("plain", "a/b/c", "sp ace", "ü/☃", "plus+and%25", "tilde~", "a=b&c;d", "quote'\"<>", "dots..", "colon:*?")
 TOKEN = "CAIS-token+of/STS=="

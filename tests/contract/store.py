@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The contract of store/blob.h on one store, beside the servers that it needs.
 
     ./test contract --store s3 [--filter '*/stores_*'] [--verbose]
@@ -12,19 +11,17 @@ import getpass
 import json
 import os
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import hdfs  # noqa: E402
-from lib.failure import Failure  # noqa: E402
-from lib.httpfs import HttpFs, allow  # noqa: E402
-from lib.kerberos import Kdc  # noqa: E402
-from lib.oss import OssServer  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.rig import main_guard  # noqa: E402
-from lib.s3 import S3  # noqa: E402
+from tests.lib import hdfs
+from tests.lib.failure import Failure
+from tests.lib.httpfs import HttpFs, allow
+from tests.lib.kerberos import Kdc
+from tests.lib.oss import OssServer
+from tests.lib.paths import BUILD
+from tests.lib.rig import main_guard
+from tests.lib.s3 import S3
 
 JOBS = "4"  # cases at a time: they wait for the server most of their time
 

@@ -1,22 +1,19 @@
-#!/usr/bin/env python3
 """holdfastd on an HDFS whose NameNodes answer reads that are out of date: one that was deposed and that nobody stopped, and an
 observer. A real HDFS with a JournalNode."""
 from __future__ import annotations
 
 import contextlib
 import getpass
-import sys
 import tempfile
 import unittest
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, ClassVar
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import http  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.hdfs import Hdfs, NameNode  # noqa: E402
-from lib.holdfastd import Holdfastd  # noqa: E402
+from tests.lib import http
+from tests.lib.failure import wait_until
+from tests.lib.hdfs import Hdfs, NameNode
+from tests.lib.holdfastd import Holdfastd
 
 Answer = tuple[int, Any]
 

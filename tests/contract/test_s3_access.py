@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """How holdfastd comes to its keys and to its S3 server: each source of keys, both styles of addresses, a proxy.
 
 The server is a real one. The services that hand out keys (STS and a machine's metadata) are small fakes that hand out its
@@ -8,19 +7,17 @@ import contextlib
 import os
 import socket
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 import urllib.parse
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.fake_s3 import FakeS3  # noqa: E402
-from lib.identities import AGENT_PATH, POD_TOKEN, ROLE_ARN, Identities  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.s3 import S3  # noqa: E402
+from tests.lib.fake_s3 import FakeS3
+from tests.lib.identities import AGENT_PATH, POD_TOKEN, ROLE_ARN, Identities
+from tests.lib.paths import BUILD
+from tests.lib.ports import free_port
+from tests.lib.s3 import S3
 
 DAEMON = BUILD / "daemon" / "holdfastd"
 CLI = BUILD / "cli" / "holdfast"

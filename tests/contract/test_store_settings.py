@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """holdfastd on S3 and HDFS that are not as they should be: it does not start, and says which setting to change; and what
 /metrics tells of those that are.
 
@@ -6,21 +5,19 @@ A real S3 server and a real HDFS; and a small fake for what no real server can b
 """
 import os
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / "rpc"), str(Path(__file__).resolve().parents[1])]
-from harness import BOUND_S, Daemon, JobManager  # noqa: E402
-from lib import http, httpfs  # noqa: E402
-from lib.fake_s3 import FakeS3  # noqa: E402
-from lib.hdfs import Hdfs  # noqa: E402
-from lib.holdfastd import Holdfastd  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.s3 import S3  # noqa: E402
+from tests.lib import http, httpfs
+from tests.lib.fake_s3 import FakeS3
+from tests.lib.hdfs import Hdfs
+from tests.lib.holdfastd import Holdfastd
+from tests.lib.paths import BUILD
+from tests.lib.ports import free_port
+from tests.lib.s3 import S3
+from tests.rpc.harness import BOUND_S, Daemon, JobManager
 
 DAEMON = BUILD / "daemon" / "holdfastd"
 

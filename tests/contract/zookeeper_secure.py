@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Replicas that elect on a ZooKeeper with Kerberos (a real KDC) and on one with TLS and client certificates.
 
-    zookeeper_secure.py [--rounds N] [--json FILE] [TEST ...]
+    python3 -m tests.contract.zookeeper_secure [--rounds N] [--json FILE] [TEST ...]
 
 With the client library that scripts/zookeeper-client builds. Those without the right credentials must say what is wrong.
 """
@@ -16,14 +15,13 @@ import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import secure_zookeeper as secure  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.kerberos import Kdc  # noqa: E402
-from lib.kube import Authority  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.replicas import Replica, Replicas  # noqa: E402
-from lib.rig import write_json  # noqa: E402
+from tests.lib import secure_zookeeper as secure
+from tests.lib.failure import wait_until
+from tests.lib.kerberos import Kdc
+from tests.lib.kube import Authority
+from tests.lib.paths import BUILD
+from tests.lib.replicas import Replica, Replicas
+from tests.lib.rig import write_json
 
 TICK_MS = 500
 PATIENCE_S = 90

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """How much of the C code the tests run: lines and branches of each folder, and what they do not reach.
 
-  coverage.py --build FOLDER      runs the suites below in it, then prints the shares and, for store/ and
+  python3 -m tests.coverage.coverage --build FOLDER      runs the suites below in it, then prints the shares and, for store/ and
                                   election/, every line and branch that was not reached
   --suite NAME                    only this one (may be repeated);  --keep adds to the counts of the last run
   --list FOLDER                   the lines not reached of another folder or file, too (may be repeated)
@@ -22,7 +21,7 @@ import re
 import subprocess
 import sys
 
-import exceptions
+from tests.coverage import exceptions
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 FOLDERS = ["base", "store", "election", "gc", "loop", "backends", "maintenance", "rpc", "alerts", "daemon", "cli"]
@@ -33,10 +32,10 @@ TIMEOUT_S = 3600
 def suites(build, seeds):
     def label(name):
         return [["ctest", "--test-dir", build, "-L", name, "--no-tests=error", "-j", str(os.cpu_count() or 1)]]
-    stores = [[sys.executable, os.path.join(ROOT, "tests/contract/store.py"), "--store", store, "--build", build]
+    stores = [[sys.executable, "-m", "tests.contract.store", "--store", store, "--build", build]
               for store in ("s3", "hdfs")]
-    rpc = [[sys.executable, os.path.join(ROOT, "tests/rpc", name)]
-           for name in ("test_protocol.py", "test_bad_input.py", "test_openapi.py")]
+    rpc = [[sys.executable, "-m", f"tests.rpc.{name}"]
+           for name in ("test_protocol", "test_bad_input", "test_openapi")]
     return {"unit": label("unit"), "contract": label("contract") + stores, "crash": label("crash"), "rpc": rpc,
             # One by one: the processes of --seeds leave without the exit hook that writes the counts.
             "sim": [[os.path.join(build, "tests/sim/hf_sim"), "--seed", str(seed)] for seed in range(1, seeds + 1)]}

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`holdfast backup` beside clients that commit, and `holdfast restore`: what was acknowledged before a backup is in it, what is not
 whole is never taken for a backup, and nobody who led at that time does afterwards.
 
@@ -20,15 +19,15 @@ import time
 import unittest
 from pathlib import Path
 
+from tests.deploy.stored import INLINE, OCTETS, RUNNING, ask, fill, lost, must, paths_of
+from tests.lib.failure import wait_until
+from tests.lib.ports import free_port
+from tests.lib.rig import write_json
+from tests.lib.zookeeper import four_letters
+from tests.lib.zookeeper_client import Client
+from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
+
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent / "rpc"), str(HERE.parent)]
-from harness import BOUND_S, CLI, Daemon, JobManager  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.rig import write_json  # noqa: E402
-from lib.zookeeper import four_letters  # noqa: E402
-from lib.zookeeper_client import Client  # noqa: E402
-from stored import INLINE, OCTETS, RUNNING, ask, fill, lost, must, paths_of  # noqa: E402
 
 JOBS = [f"{number:032x}" for number in range(6)]
 GRAPH = random.Random(1).randbytes(300_000)

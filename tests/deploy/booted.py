@@ -1,17 +1,14 @@
-#!/usr/bin/env python3
 """The packaged units under a systemd that has booted: on top of this machine's Debian, in namespaces of its own, with changes in
 memory. Started by the installation, killed, reloaded, backed up by the timer's service; removed, nothing of it runs any more."""
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-import packages  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.rig import main_guard  # noqa: E402
+from tests.deploy import packages
+from tests.lib.failure import require, wait_until
+from tests.lib.rig import main_guard
 
 BOUND_S = 120
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The Helm chart and the manifests made from it: rendered in every variant, taken by a real API server, and the daemon run as
 a kubelet would run it, with exactly the chart's service account, rights, settings and mounts.
 
@@ -21,17 +20,14 @@ from pathlib import Path
 
 import yaml
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import kube, programs  # noqa: E402
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.leftovers import Leftovers, Storage  # noqa: E402
-from lib.paths import BUILD, ROOT  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.process import Process  # noqa: E402
-from lib.s3 import S3  # noqa: E402
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "rpc"))
-from harness import Daemon  # noqa: E402
+from tests.lib import kube, programs
+from tests.lib.failure import Failure, wait_until
+from tests.lib.leftovers import Leftovers, Storage
+from tests.lib.paths import BUILD, ROOT
+from tests.lib.ports import free_port
+from tests.lib.process import Process
+from tests.lib.s3 import S3
+from tests.rpc.harness import Daemon
 
 KUBERNETES = "1.36.3"
 CHART = ROOT / "deploy" / "helm" / "holdfast"

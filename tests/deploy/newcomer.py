@@ -1,18 +1,13 @@
-#!/usr/bin/env python3
 """How long a newcomer waits: from `apt install` and from `helm template` to a Flink cluster whose JobManager was lost without harm.
 
 The two guides are followed to the letter (tests/guides), and each of their steps is timed. What a reader reads and types, and
 what he downloads (Flink, images), comes on top. On Kubernetes a stand-in starts the pods; a real node pulls images first.
 """
 import argparse
-import sys
-from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "guides"), str(HERE.parent)]
-import follow  # noqa: E402
-from lib.failure import require  # noqa: E402
-from lib.rig import main_guard, reported  # noqa: E402
+from tests.guides import follow
+from tests.lib.failure import require
+from tests.lib.rig import main_guard, reported
 
 #: Path -> guide, and its last step that counts.
 PATHS = {"apt install": ("flink-standalone", "4. See that it works"),

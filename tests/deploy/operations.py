@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What docs/operations.md says: what to do about every alert, and how a store moves.
 
 `holdfast store copy` takes one from a folder to a real S3 server and back, and clients see the same. A copy that was cut short can be
@@ -8,19 +7,16 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "rpc"))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from harness import CLI, Daemon, JobManager  # noqa: E402
-from lib.fault_proxy import FaultProxy, Plan, S3Dialect  # noqa: E402
-from lib.paths import ROOT  # noqa: E402
-from lib.s3 import S3  # noqa: E402
+from tests.lib.fault_proxy import FaultProxy, Plan, S3Dialect
+from tests.lib.paths import ROOT
+from tests.lib.s3 import S3
+from tests.rpc.harness import CLI, Daemon, JobManager
 
 JOBS = [f"{number:032x}" for number in range(20)]
 GRAPH = os.urandom(9 * 1024 * 1024)  # more than is copied in one piece

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The Debian packages and RPMs: made by cpack, and what is in them works.
 
 Without arguments they are unpacked into a folder: the daemon runs from there on the packaged settings, the manual and the
@@ -12,16 +11,14 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import http  # noqa: E402
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.paths import BUILD, ROOT  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests.lib import http
+from tests.lib.failure import Failure, wait_until
+from tests.lib.paths import BUILD, ROOT
+from tests.lib.ports import free_port
+from tests.lib.rig import main_guard, write_json
 
 FILES = {
     "holdfastd": ["etc/holdfast/holdfastd.yaml", "usr/bin/holdfastd", "usr/lib/systemd/system/holdfastd.service",

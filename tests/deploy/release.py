@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """./release without its long parts: the chart, the image's archive, checksums, versions, and what it refuses.
 
 It runs in a copy of this work tree that is a repository of its own. What takes a system of its own is in released.py.
@@ -9,20 +8,17 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import tarfile
 import tempfile
 import unittest
 from pathlib import Path
 
+from deploy.release import image, tree, versions
+from tests.lib.containerfile import instructions
+from tests.lib.failure import wait_until
+from tests.lib.paths import BUILD
+
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests"), str(ROOT / "deploy" / "release")]
-import image  # noqa: E402
-import tree  # noqa: E402
-import versions  # noqa: E402
-from lib.containerfile import instructions  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
 
 SECONDS = 1700000000
 #: In place of Maven: makes the jar, or does as told.

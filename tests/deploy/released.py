@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What ./release has made, used on machines that have nothing else of Holdfast.
 
 debian12   the packages on a bare Debian 12, where the guide for Flink on hosts is followed to the letter: a real Flink with the
@@ -18,16 +17,13 @@ import tempfile
 import time
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "guides"), str(HERE.parent)]
-import follow  # noqa: E402
-import packages  # noqa: E402
-import worlds  # noqa: E402
-from lib import flink_home, maven  # noqa: E402
-from lib.debian import Machine, bootstrap, debian_sources, machine_settings, require_tools, run  # noqa: E402
-from lib.failure import Failure, require  # noqa: E402
-from lib.paths import ROOT  # noqa: E402
-from lib.rig import main_guard, reported  # noqa: E402
+from tests.deploy import packages
+from tests.guides import follow, worlds
+from tests.lib import flink_home, maven
+from tests.lib.debian import Machine, bootstrap, debian_sources, machine_settings, require_tools, run
+from tests.lib.failure import Failure, require
+from tests.lib.paths import ROOT
+from tests.lib.rig import main_guard, reported
 
 #: Part -> what of a release it is about.
 FILES = {"debian12": "*+deb12_*.deb", "debian13": "*+deb13_*.deb", "image": "*-image-*.tar", "rpm": "*.x86_64.rpm"}

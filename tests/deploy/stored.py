@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Stores that earlier versions wrote, kept as bytes, are opened by this one with everything in them.
 
 tests/fixtures/stores/NAME.json holds the files of a folder store as a version left them when it was killed, and what that
@@ -13,11 +12,11 @@ import sys
 import unittest
 from pathlib import Path
 
+from tests.lib import older
+from tests.lib.rig import main_guard, write_json
+from tests.rpc.harness import DAEMON, Daemon, JobManager, Stream
+
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "rpc"), str(HERE.parent)]
-from harness import DAEMON, Daemon, JobManager, Stream  # noqa: E402
-from lib import older  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
 
 STORES = HERE.parent / "fixtures" / "stores"
 OCTETS = {"Content-Type": "application/octet-stream"}

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Replicas are upgraded one after the other from an earlier commit to what is built, and taken back, under load.
 
 Each replica is ended in order (SIGTERM), as a StatefulSet does it from the last to the first, and started with the other
@@ -9,18 +8,16 @@ import argparse
 import shutil
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import older  # noqa: E402
-from lib.failure import Failure, require, wait_until  # noqa: E402
-from lib.installation import ELECTIONS, STORES, Installation  # noqa: E402
-from lib.load import Connection, Job, Manager  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.rig import main_guard, reported  # noqa: E402
+from tests.lib import older
+from tests.lib.failure import Failure, require, wait_until
+from tests.lib.installation import ELECTIONS, STORES, Installation
+from tests.lib.load import Connection, Job, Manager
+from tests.lib.paths import BUILD
+from tests.lib.rig import main_guard, reported
 
 PATIENCE_S = 120
 

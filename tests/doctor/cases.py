@@ -4,15 +4,13 @@ import json
 import os
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.paths import BUILD  # noqa: E402
+from tests.lib.paths import BUILD
 
 CLI = Path(os.environ.get("HOLDFAST_CLI", BUILD / "cli" / "holdfast"))
 BAD = ("WARN", "FAIL")

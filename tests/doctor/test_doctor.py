@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """holdfast doctor: every check against what is as it should be and against what is not. Real folders, certificates, processes
 and daemons, a real S3 server, a real ZooKeeper ensemble and a real API server; small fakes for what no real server can be made
 to say. A check without a test that makes it find fault fails the last test."""
@@ -10,25 +9,20 @@ import resource
 import select
 import socket
 import subprocess
-import sys
 import time
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from cases import BROKEN, CLI, DoctorTest, Fake, breaks  # noqa: E402
-from lib.door import SecuredDoor  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.fake_s3 import FakeS3  # noqa: E402
-from lib.holdfastd import Holdfastd  # noqa: E402
-from lib.kube import Kube  # noqa: E402
-from lib.paths import BUILD, ROOT  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.s3 import S3  # noqa: E402
-from lib.zookeeper import Ensemble, ZooKeeper  # noqa: E402
-
-sys.path.insert(0, str(ROOT / "tests" / "rpc"))
-from harness import Daemon, JobManager  # noqa: E402
+from tests.doctor.cases import BROKEN, CLI, DoctorTest, Fake, breaks
+from tests.lib.door import SecuredDoor
+from tests.lib.failure import wait_until
+from tests.lib.fake_s3 import FakeS3
+from tests.lib.holdfastd import Holdfastd
+from tests.lib.kube import Kube
+from tests.lib.paths import BUILD, ROOT
+from tests.lib.ports import free_port
+from tests.lib.s3 import S3
+from tests.lib.zookeeper import Ensemble, ZooKeeper
+from tests.rpc.harness import Daemon, JobManager
 
 HOLDFAST = "high-availability.type: io.holdfast.flink.HoldfastHaServicesFactory\n"
 

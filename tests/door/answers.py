@@ -1,7 +1,7 @@
 """Answers of two ZooKeeper servers in a form in which they are equal: without times, zxids and sessions in their order."""
 import struct
 
-import random_requests as ask
+from tests.door import random_requests as ask
 
 _STAT = struct.Struct(">qqqqiiiqiiq")
 _HEAD = struct.Struct(">iqi")

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """The same random requests to a real ZooKeeper and to holdfastd, which has to give the same answers and events.
 
-    differential.py --requests 1000000 --seed 7
-    differential.py --seed 7 --round 12          one round again, as it is printed when answers differ
+    python3 -m tests.door.differential --requests 1000000 --seed 7
+    python3 -m tests.door.differential --seed 7 --round 12          one round again, as it is printed when answers differ
 
 Each round has a node of its own and new sessions. Several clients take turns; each sends a row of requests without waiting, and when
 it has its answers, the others are asked for their events. Left out is what differs on purpose (docs/zookeeper-door.md).
@@ -18,12 +17,11 @@ import time
 from collections import deque
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-import random_requests as ask  # noqa: E402
-from answers import Side  # noqa: E402
-from lib.door import Door  # noqa: E402
-from lib.zookeeper import Ensemble  # noqa: E402
-from lib.zookeeper_client import NO_AUTH, NO_NODE, NOT_EMPTY, Client, Refused  # noqa: E402
+from tests.door import random_requests as ask
+from tests.door.answers import Side
+from tests.lib.door import Door
+from tests.lib.zookeeper import Ensemble
+from tests.lib.zookeeper_client import NO_AUTH, NO_NODE, NOT_EMPTY, Client, Refused
 
 CLIENTS, ROW_MAX, ROWS = 3, 400, 12
 EVENT = -1
@@ -307,7 +305,7 @@ def compare(ports, options):
             if idle.is_gone():
                 idle.remove_round()
                 continue
-            print(f"different: {different}\nagain: {sys.argv[0]} --seed {options.seed} --round {number}", flush=True)
+            print(f"different: {different}\nagain: ./test differential --seed {options.seed} --round {number}", flush=True)
             return done, False
         done += one.count
         number += 1

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The tests of go-zookeeper, ZooKeeper's client library for Go, against holdfastd in ZooKeeper's place.
 
-    go_suite.py [--zookeeper] [TEST ...]     --zookeeper: against a real one, to compare; TEST: such as TestIntegration_Lock
+    python3 -m tests.door.go_suite [--zookeeper] [TEST ...]     --zookeeper: against a real one, to compare; TEST: such as TestIntegration_Lock
 
 They start a program "zkServer.sh" with a zoo.cfg. LEFT_OUT has what is not run against holdfastd, with the reasons. All others have
 to pass.
@@ -11,17 +10,14 @@ import os
 import re
 import shlex
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent))
-from lib import maven, programs  # noqa: E402
-from lib.flink import java  # noqa: E402
-from lib.paths import BUILD, IN_MEMORY  # noqa: E402
-from lib.rig import main_guard  # noqa: E402
-from lib.zookeeper import library  # noqa: E402
+from tests.lib import maven, programs
+from tests.lib.flink import java
+from tests.lib.paths import BUILD, IN_MEMORY
+from tests.lib.rig import main_guard
+from tests.lib.zookeeper import library
 
 PATIENCE_S = 600
 _SERVERS = "starts three servers at one address, where replicas of holdfastd have one port and an address each (test_standbys.py)"

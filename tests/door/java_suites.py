@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Tests of Flink, Curator and ZooKeeper that need a ZooKeeper, against holdfastd in its place.
 
-    java_suites.py [--zookeeper] [SUITE,...]      --zookeeper: against a real one, to compare; SUITE: "curator" is all of Curator's
+    python3 -m tests.door.java_suites [--zookeeper] [SUITE,...]      --zookeeper: against a real one, to compare; SUITE: "curator" is all of Curator's
 
 Their classes come from Maven. Those that would start a server in the test's own process have a namesake of ours before them
 (servers/), which starts one as a process. What is to fail stands in DIFFERS, with the reason.
@@ -13,19 +12,18 @@ import argparse
 import os
 import shlex
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
+from tests.lib import cache, maven, probes
+from tests.lib.failure import Failure
+from tests.lib.flink import JAVA_OPTIONS, java
+from tests.lib.junit import Report
+from tests.lib.paths import BUILD, IN_MEMORY
+from tests.lib.rig import main_guard
+from tests.lib.zookeeper import library
+
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent))
-from lib import cache, maven, probes  # noqa: E402
-from lib.failure import Failure  # noqa: E402
-from lib.flink import JAVA_OPTIONS, java  # noqa: E402
-from lib.junit import Report  # noqa: E402
-from lib.paths import BUILD, IN_MEMORY  # noqa: E402
-from lib.rig import main_guard  # noqa: E402
-from lib.zookeeper import library  # noqa: E402
 
 _RUNTIME = "org.apache.flink.runtime."
 _TESTS = "org.apache.zookeeper.test."

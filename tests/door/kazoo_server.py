@@ -9,9 +9,8 @@ from pathlib import Path
 
 import pytest
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.door import Door  # noqa: E402
-from lib.zookeeper import ZooKeeper  # noqa: E402
+from tests.lib.door import Door
+from tests.lib.zookeeper import ZooKeeper
 
 for name in ("jks", "OpenSSL"):  # of the ensemble that is not started
     sys.modules[name] = types.ModuleType(name)

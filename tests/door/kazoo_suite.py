@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The tests of kazoo, ZooKeeper's client library for Python, against holdfastd in ZooKeeper's place.
 
-    kazoo_suite.py [--zookeeper] [MODULE ...]     --zookeeper: against a real one, to compare; MODULE: such as test_lock
+    python3 -m tests.door.kazoo_suite [--zookeeper] [MODULE ...]     --zookeeper: against a real one, to compare; MODULE: such as test_lock
 
 LEFT_OUT has what is not run, with the reasons. All others have to pass.
 """
@@ -13,11 +12,10 @@ import tempfile
 import xml.etree.ElementTree
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent))
-from lib import packages  # noqa: E402
-from lib.failure import Failure  # noqa: E402
-from lib.rig import main_guard  # noqa: E402
+from tests.lib import packages
+from tests.lib.failure import Failure
+from tests.lib.paths import ROOT
+from tests.lib.rig import main_guard
 
 #: Not run, by a part of their name -> why.
 LEFT_OUT = {
@@ -35,9 +33,9 @@ def run(server, modules):
     with tempfile.TemporaryDirectory(prefix="holdfast-kazoo-") as work:
         report = Path(work) / "report.xml"
         chosen = [f"kazoo.tests.{name}" for name in modules] or ["kazoo.tests"]
-        subprocess.run([sys.executable, "-m", "pytest", "-p", "kazoo_server", "-p", "no:cacheprovider", "-q", "--tb=short", "--timeout=60",
+        subprocess.run([sys.executable, "-m", "pytest", "-p", "tests.door.kazoo_server", "-p", "no:cacheprovider", "-q", "--tb=short", "--timeout=60",
                         f"--junitxml={report}", "-k", " and ".join(f"not {part}" for part in LEFT_OUT), "--pyargs", *chosen],
-                       env={**os.environ, "PYTHONPATH": f"{HERE}:{lib}", "HF_KAZOO_SERVER": server, "HF_KAZOO_FOLDER": work}, cwd=work,
+                       env={**os.environ, "PYTHONPATH": f"{ROOT}:{lib}", "HF_KAZOO_SERVER": server, "HF_KAZOO_FOLDER": work}, cwd=work,
                        stdin=subprocess.DEVNULL, check=False)
         if not report.exists():
             raise Failure("pytest wrote no report")

@@ -1,18 +1,15 @@
-#!/usr/bin/env python3
 """A process that acts like a leading JobManager towards ZooKeeper: it serves an RPC port and publishes its address.
 
-    stand_in.py HOST PORT PATH
+    python3 -m tests.door.stand_in HOST PORT PATH
 
 Prints its session id once its port has been probed, and runs until it is killed or stdin ends.
 """
 import subprocess
 import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.failure import wait_until  # noqa: E402
-from lib.rpc_port import RpcPort  # noqa: E402
-from lib.zookeeper_client import Client  # noqa: E402
+from tests.lib.failure import wait_until
+from tests.lib.rpc_port import RpcPort
+from tests.lib.zookeeper_client import Client
 
 TIMEOUT_MS = 60000
 
@@ -32,7 +29,7 @@ def wait_probed(port):
 
 def start(case, host, port, path):
     """Returns the process and its session id. The process is killed when the test ends."""
-    process = subprocess.Popen([sys.executable, __file__, host, str(port), path], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    process = subprocess.Popen([sys.executable, "-m", "tests.door.stand_in", host, str(port), path], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     case.addCleanup(process.communicate)
     case.addCleanup(process.kill)
     return process, int(process.stdout.readline())

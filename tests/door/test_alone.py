@@ -1,22 +1,19 @@
-#!/usr/bin/env python3
 """holdfastd in the place of an ensemble (docs/zookeeper-door.md): sessions, nodes and bad input, as ZooKeeper's clients see them."""
 import os
 import re
 import socket
 import struct
-import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from bare import Bare  # noqa: E402
-from lib.door import Door  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.replicas import Replicas  # noqa: E402
-from lib.zookeeper import Ensemble, four_letters  # noqa: E402
-from lib.zookeeper_client import Client, Refused, read_frame  # noqa: E402
+from tests.door.bare import Bare
+from tests.lib.door import Door
+from tests.lib.failure import wait_until
+from tests.lib.replicas import Replicas
+from tests.lib.zookeeper import Ensemble, four_letters
+from tests.lib.zookeeper_client import Client, Refused, read_frame
 
 TIMEOUT_MS = 6000
 HELLO = struct.pack(">iiqiqi", 44, 0, 0, TIMEOUT_MS, 0, 16) + bytes(16)

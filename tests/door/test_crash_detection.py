@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A ZooKeeper session ends early only if its JobManager is proven dead (docs/failure-detection.md).
 
 The same cases run in server mode, through a replica that does not lead, and in proxy mode.
@@ -11,16 +10,15 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-import stand_in  # noqa: E402
-from lib import http  # noqa: E402
-from lib.door import Door  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.replicas import Replicas  # noqa: E402
-from lib.rpc_port import RpcPort, Sidecar  # noqa: E402
-from lib.zookeeper import Ensemble  # noqa: E402
-from lib.zookeeper_client import Client, leader_information  # noqa: E402
+from tests.door import stand_in
+from tests.lib import http
+from tests.lib.door import Door
+from tests.lib.failure import wait_until
+from tests.lib.ports import free_port
+from tests.lib.replicas import Replicas
+from tests.lib.rpc_port import RpcPort, Sidecar
+from tests.lib.zookeeper import Ensemble
+from tests.lib.zookeeper_client import Client, leader_information
 
 PATIENCE_S = 20  # less than any session's timeout here, so a node that disappears in this time was deleted early
 #: The grace is for plugin sessions. It is shorter than the probing here, so these cases fail if it applies to ZooKeeper sessions.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """holdfastd as a door to a real ensemble of ZooKeeper (docs/zookeeper-door.md): who keeps a session, and who does not."""
 import argparse
 import os
@@ -13,15 +12,14 @@ import unittest
 import warnings
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-import stand_in  # noqa: E402
-from bare import Bare  # noqa: E402
-from lib.door import Door  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.flink import java  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.zookeeper import Ensemble, four_letters, library  # noqa: E402
-from lib.zookeeper_client import CLOSE, Client  # noqa: E402
+from tests.door import stand_in
+from tests.door.bare import Bare
+from tests.lib.door import Door
+from tests.lib.failure import wait_until
+from tests.lib.flink import java
+from tests.lib.paths import BUILD
+from tests.lib.zookeeper import Ensemble, four_letters, library
+from tests.lib.zookeeper_client import CLOSE, Client
 
 TIMEOUT_MS = 6000  # of the sessions that end by themselves here
 JAVA_MS = 18000

@@ -1,24 +1,22 @@
-#!/usr/bin/env python3
 """Clients that prove to holdfastd by Kerberos who they are (docs/zookeeper-door.md): a real KDC, and ZooKeeper's client as Flink brings it."""
 import os
 import socket
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 from pathlib import Path
 
+from tests.door import test_standbys
+from tests.lib import maven
+from tests.lib.door import SecuredDoor
+from tests.lib.failure import Failure, wait_until
+from tests.lib.flink import java
+from tests.lib.kerberos import REALM, Kdc
+from tests.lib.paths import BUILD
+from tests.lib.zookeeper_client import AUTH_FAILED, NO_AUTH, Client, Refused, _text
+
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent)]
-import test_standbys  # noqa: E402
-from lib import maven  # noqa: E402
-from lib.door import SecuredDoor  # noqa: E402
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.flink import java  # noqa: E402
-from lib.kerberos import REALM, Kdc  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.zookeeper_client import AUTH_FAILED, NO_AUTH, Client, Refused, _text  # noqa: E402
 
 SERVICE = "zookeeper/localhost"  # what 127.0.0.1 is called
 USERS = ("orders/localhost", "billing", "stranger")

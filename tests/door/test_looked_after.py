@@ -1,20 +1,16 @@
-#!/usr/bin/env python3
 """Flink clusters at door.listen are looked after as all others, without a setting for it (docs/zookeeper-door.md)."""
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "observed"))
-from fake_jobmanager import FakeJobManager, Job  # noqa: E402
-from lib.door import Door  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.flink_ha import Znodes  # noqa: E402
-from lib.leftovers import Leftovers, Storage, connection_info  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.zookeeper_client import Client  # noqa: E402
+from tests.lib.door import Door
+from tests.lib.failure import wait_until
+from tests.lib.flink_ha import Znodes
+from tests.lib.leftovers import Leftovers, Storage, connection_info
+from tests.lib.paths import BUILD
+from tests.lib.zookeeper_client import Client
+from tests.observed.fake_jobmanager import FakeJobManager, Job
 
 
 class LookedAfter(unittest.TestCase):

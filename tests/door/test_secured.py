@@ -1,20 +1,17 @@
-#!/usr/bin/env python3
 """holdfastd in the place of an ensemble, with credentials (docs/zookeeper-door.md)."""
 import os
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.door import Door, SecuredDoor  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.kube import Authority  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.zookeeper_client import AUTH_FAILED, NO_AUTH, NO_NODE, Client, Refused  # noqa: E402
+from tests.lib.door import Door, SecuredDoor
+from tests.lib.failure import wait_until
+from tests.lib.kube import Authority
+from tests.lib.paths import BUILD
+from tests.lib.zookeeper_client import AUTH_FAILED, NO_AUTH, NO_NODE, Client, Refused
 
 ACCESS = """ops admin * token ops-token-0123456789
 orders jobmanager default/orders token orders-token-0123456789

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Clients of replicas that do not lead (docs/zookeeper-door.md): their connections outlive the leading one, and nothing is lost or done twice."""
 import contextlib
 import signal
@@ -11,14 +10,13 @@ import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import http  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.kube import Authority  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.replicas import Replicas  # noqa: E402
-from lib.zookeeper import Ensemble  # noqa: E402
-from lib.zookeeper_client import CREATE, GET_CHILDREN, GET_DATA, Client, Refused, _text  # noqa: E402
+from tests.lib import http
+from tests.lib.failure import wait_until
+from tests.lib.kube import Authority
+from tests.lib.ports import free_port
+from tests.lib.replicas import Replicas
+from tests.lib.zookeeper import Ensemble
+from tests.lib.zookeeper_client import CREATE, GET_CHILDREN, GET_DATA, Client, Refused, _text
 
 EXISTS, SEQUENTIAL = 3, 2
 TIMEOUT_MS = 30000

@@ -1,20 +1,16 @@
-#!/usr/bin/env python3
 """The leading JobManager lives, and its connections to holdfastd break, time after time: it keeps its lead.
 
 A standby is in line all the time, and each break starts a probe of the leader. The connections are reset on both sides; in one of
 ten tries new ones are refused for a second as well. At the end the leader is killed, and the standby has to lead: it was there.
 """
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, maven  # noqa: E402
-from lib.cable import Cable, ports_of  # noqa: E402
-from lib.failover import wait_checkpoints  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.holdfastd import Holdfastd  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import flink, maven
+from tests.lib.cable import Cable, ports_of
+from tests.lib.failover import wait_checkpoints
+from tests.lib.failure import require, wait_until
+from tests.lib.holdfastd import Holdfastd
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 AWAY_S = 1.0
 AWAY_EACH = 10

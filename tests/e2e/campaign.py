@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kills a process again and again at random moments and counts what went wrong.
 
 --target jobmanager: kill -9 of the leading JobManager under RocksDB incremental checkpoints. Each time the job must
@@ -11,17 +10,14 @@ the outage is shorter than the JobManagers' sessions live, no leadership and no 
 import os
 import random
 import statistics
-import sys
 import time
 from collections import Counter
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import checkpoints, flink, maven, places  # noqa: E402
-from lib.failover import Takeover, completed, task_count, wait_checkpoints, wait_led_to  # noqa: E402
-from lib.failure import Failure  # noqa: E402
-from lib.holdfastd import History  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import checkpoints, flink, maven, places
+from tests.lib.failover import Takeover, completed, task_count, wait_checkpoints, wait_led_to
+from tests.lib.failure import Failure
+from tests.lib.holdfastd import History
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 RETAINED = 2
 DOORS = ("door", "alone")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`holdfast drill CLUSTER` on a real Flink: the leading JobManager loses its session, and the standby takes over.
 
 What the drill reports is held against both JobManagers' own logs; the job must go on from its newest checkpoint, twice in
@@ -10,16 +9,13 @@ reads lead to the new JobManager.
 """
 import json
 import subprocess
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, maven  # noqa: E402
-from lib.failover import completed, wait_checkpoints, wait_led_to  # noqa: E402
-from lib.failure import require  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import flink, maven
+from tests.lib.failover import completed, wait_checkpoints, wait_led_to
+from tests.lib.failure import require
+from tests.lib.paths import BUILD
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 #: Between what the drill saw and what a JobManager logged: its start, polling, and the log's own delay. On a busy machine
 #: these may take longer once, so the better one of two drills counts.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The campaigns on several lines of Flink, one after the other: JobManagers are killed, then checkpoints vanish as well.
 
 What may differ between the lines is how Flink asks for its leadership and deletes checkpoints; the plugin has an adapter for
@@ -7,14 +6,10 @@ each (flink/README.md). campaign.py and vanishing.py say what has to hold.
 import argparse
 import subprocess
 import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import maven  # noqa: E402
-from lib.failure import Failure  # noqa: E402
-from lib.rig import main_guard  # noqa: E402
-
-HERE = Path(__file__).resolve().parent
+from tests.lib import maven
+from tests.lib.failure import Failure
+from tests.lib.rig import main_guard
 
 
 def main():
@@ -24,9 +19,9 @@ def main():
     args = parser.parse_args()
     failed = []
     for version in maven.flink_versions(args.flink, maven.PLUGIN_LINES):
-        for script in ("campaign.py", "vanishing.py"):
+        for script in ("campaign", "vanishing"):
             print(f"Flink {version}: {script}", flush=True)
-            if subprocess.run([sys.executable, HERE / script, "--flink", version, "--kills", str(args.kills)], check=False).returncode:
+            if subprocess.run([sys.executable, "-m", f"tests.e2e.{script}", "--flink", version, "--kills", str(args.kills)], check=False).returncode:
                 failed.append(f"{script} on Flink {version}")
     if failed:
         raise Failure(", ".join(failed))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The election service goes away while replicas serve; and how much it is asked when it is there.
 
 nodes     (ZooKeeper) every server of the ensemble is killed and started again, one after the other: nothing changes, the
@@ -13,17 +12,15 @@ requests  what the service is asked per second with 1 cluster and with --many cl
 import argparse
 import os
 import re
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.bystander import Bystander  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.installation import ELECTIONS, STORES, Installation, ReplicatedHoldfast  # noqa: E402
-from lib.load import Connection, Job, Manager  # noqa: E402
-from lib.rig import Rig, main_guard, reported  # noqa: E402
+from tests.lib.bystander import Bystander
+from tests.lib.failure import require, wait_until
+from tests.lib.installation import ELECTIONS, STORES, Installation, ReplicatedHoldfast
+from tests.lib.load import Connection, Job, Manager
+from tests.lib.rig import Rig, main_guard, reported
 
 #: Requests a second that all replicas together may ask of the service.
 RATE_MAX = 1.0

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What Flink's own high availability asks of an API server: the figure beside that of election_away.py.
 
 One Flink cluster of two JobManagers and a TaskManager on a real API server, with Flink's defaults. Counted are requests for
@@ -6,17 +5,15 @@ ConfigMaps, in which Flink keeps its leader and its checkpoints, without a job a
 """
 import argparse
 import re
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import maven  # noqa: E402
-from lib.failover import completed, wait_checkpoints  # noqa: E402
-from lib.flink import Flink  # noqa: E402
-from lib.kubernetes_ha import KubernetesHa  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests.lib import maven
+from tests.lib.failover import completed, wait_checkpoints
+from tests.lib.flink import Flink
+from tests.lib.kubernetes_ha import KubernetesHa
+from tests.lib.rig import main_guard, write_json
 
 
 def arguments():

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What the Flink Kubernetes Operator does on ZooKeeper HA, with holdfastd as ZooKeeper: deploys, upgrades, suspends, resumes, deletes.
 
 The operator's program is in no package registry. What it does with pods, this test does with processes, and what it asks of
@@ -8,21 +7,19 @@ holdfastd finds out whose the HA metadata is: it cleans up what is left over mea
 import os
 import ssl
 import subprocess
-import sys
 import uuid
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, kube, maven, probes  # noqa: E402
-from lib.door import Door, HoldfastAsZooKeeper  # noqa: E402
-from lib.failover import completed, wait_checkpoints  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.flink import Flink  # noqa: E402
-from lib.leftovers import Leftovers, Storage  # noqa: E402
-from lib.paths import FIXTURE  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
-from lib.zookeeper import ZooKeeper  # noqa: E402
-from lib.zookeeper_client import Client  # noqa: E402
+from tests.lib import flink, kube, maven, probes
+from tests.lib.door import Door, HoldfastAsZooKeeper
+from tests.lib.failover import completed, wait_checkpoints
+from tests.lib.failure import require, wait_until
+from tests.lib.flink import Flink
+from tests.lib.leftovers import Leftovers, Storage
+from tests.lib.paths import FIXTURE
+from tests.lib.rig import Parser, Rig, main_guard, reported
+from tests.lib.zookeeper import ZooKeeper
+from tests.lib.zookeeper_client import Client
 
 NAME = "orders"
 ROOT = f"/flink/{kube.NAMESPACE}"  # of one namespace, so that another one can have the same names

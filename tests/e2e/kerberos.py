@@ -1,19 +1,15 @@
-#!/usr/bin/env python3
 """An unmodified Flink that logs in by Kerberos at holdfastd, which takes ZooKeeper's place, and keeps its nodes for itself.
 
 With a real KDC. The leading JobManager is killed, and the next one goes on.
 """
 import os
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import maven  # noqa: E402
-from lib.door import HoldfastAsZooKeeper, SecuredDoor  # noqa: E402
-from lib.failover import Takeover, task_count, wait_checkpoints  # noqa: E402
-from lib.failure import require  # noqa: E402
-from lib.kerberos import REALM, Kdc  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import maven
+from tests.lib.door import HoldfastAsZooKeeper, SecuredDoor
+from tests.lib.failover import Takeover, task_count, wait_checkpoints
+from tests.lib.failure import require
+from tests.lib.kerberos import REALM, Kdc
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 OPTIONS = {"execution.checkpointing.interval": "500 ms"}
 FAILOVER_LIMIT_MS = 10000  # ZooKeeper's own time would be 27 s at the earliest

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What kills leave behind: no file that nobody needs, and every file that somebody needs.
 
 A job makes checkpoints; the leading JobManager and holdfastd are killed (-9) at moments when files are being deleted;
@@ -13,17 +12,15 @@ import argparse
 import json
 import os
 import random
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import checkpoints, gc, maven  # noqa: E402
-from lib.failover import Takeover, task_count, wait_checkpoints  # noqa: E402
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.kubernetes_ha import KubernetesHa  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import checkpoints, gc, maven
+from tests.lib.failover import Takeover, task_count, wait_checkpoints
+from tests.lib.failure import Failure, wait_until
+from tests.lib.kubernetes_ha import KubernetesHa
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 RETAINED = 2
 #: Flink's own HA. Its sessions and leases are 4 s here, so that a takeover does not take a minute.

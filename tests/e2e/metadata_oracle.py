@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Holds `holdfast metadata show` against Flink's own reader, on checkpoints that real jobs have just written.
 
 For each Flink line and each way to keep state a job runs on a real cluster and makes checkpoints; each `_metadata` is then
@@ -10,16 +9,14 @@ import collections
 import concurrent.futures
 import json
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import checkpoints, maven  # noqa: E402
-from lib.failover import wait_checkpoints  # noqa: E402
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.flink import JOB_TIMEOUT, java  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.rig import Rig, main_guard, write_json  # noqa: E402
+from tests.lib import checkpoints, maven
+from tests.lib.failover import wait_checkpoints
+from tests.lib.failure import Failure, wait_until
+from tests.lib.flink import JOB_TIMEOUT, java
+from tests.lib.paths import BUILD
+from tests.lib.rig import Rig, main_guard, write_json
 
 _ROCKSDB = {"state.backend.type": "rocksdb", "execution.checkpointing.incremental": "true"}
 #: Name -> settings, arguments of the job.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A job with state moves from ZooKeeper HA to Holdfast, to Kubernetes HA, and back to Holdfast, without losing a record.
 
 Each time its cluster's processes are killed, `holdfast export` and `holdfast import` carry the HA state over, and another cluster is
@@ -8,19 +7,16 @@ first way its checkpoints move to another folder as well, with all paths rewritt
 import json
 import shutil
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, kube, maven  # noqa: E402
-from lib.failover import completed, wait_checkpoints  # noqa: E402
-from lib.failure import require  # noqa: E402
-from lib.flink import Flink  # noqa: E402
-from lib.gc import holdfast  # noqa: E402
-from lib.kubernetes_ha import KubernetesHa  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
-from lib.zookeeper import ZooKeeper  # noqa: E402
+from tests.lib import flink, kube, maven
+from tests.lib.failover import completed, wait_checkpoints
+from tests.lib.failure import require
+from tests.lib.flink import Flink
+from tests.lib.gc import holdfast
+from tests.lib.kubernetes_ha import KubernetesHa
+from tests.lib.paths import BUILD
+from tests.lib.rig import Parser, Rig, main_guard, reported
+from tests.lib.zookeeper import ZooKeeper
 
 CONFLICT = 5
 LEASE_S = 4

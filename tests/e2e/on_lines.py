@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Runs a test of this folder on one line of Flink after the other: on_lines.py 2.3,1.20 campaign.py --kills 50 --json FILE
+"""Runs a test of this folder on one line of Flink after the other: python3 -m tests.e2e.on_lines 2.3,1.20 campaign --kills 50 --json FILE
 
 Each line of Flink has a report of its own, FILE with the line in its name.
 """
@@ -7,9 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.failure import Failure  # noqa: E402
-from lib.rig import main_guard  # noqa: E402
+from tests.lib.failure import Failure
+from tests.lib.rig import main_guard
 
 
 def arguments_for(line, arguments):
@@ -22,7 +20,7 @@ def main():
     failed = []
     for line in lines.split(","):
         print(f"Flink {line}: {script}", flush=True)
-        if subprocess.run([sys.executable, Path(__file__).parent / script, *arguments_for(line, arguments)], check=False).returncode:
+        if subprocess.run([sys.executable, "-m", f"tests.e2e.{script}", *arguments_for(line, arguments)], check=False).returncode:
             failed.append(line)
     if failed:
         raise Failure(f"{script} on Flink {', '.join(failed)}")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The story that orphaned HA metadata tells, with a real Flink and a real API server.
 
   1. A cluster runs a job. Somebody deletes its Deployment by hand: its processes are gone, its HA ConfigMaps are not.
@@ -16,19 +15,15 @@ import base64
 import contextlib
 import json
 import ssl
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, kube, maven  # noqa: E402
-from lib.failover import wait_checkpoints  # noqa: E402
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.gc import holdfast  # noqa: E402
-from lib.kubernetes_ha import KubernetesHa  # noqa: E402
-from lib.rig import Rig, main_guard, write_json  # noqa: E402
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "rpc"))
-from harness import Daemon  # noqa: E402
+from tests.lib import flink, kube, maven
+from tests.lib.failover import wait_checkpoints
+from tests.lib.failure import Failure, wait_until
+from tests.lib.gc import holdfast
+from tests.lib.kubernetes_ha import KubernetesHa
+from tests.lib.rig import Rig, main_guard, write_json
+from tests.rpc.harness import Daemon
 
 CLUSTER = "flink"
 NAME = "orders"

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Two Deployments, one after the other, under the same cluster-id: a real Flink.
 
   1. The first one runs a job. Its JobManager is killed and started again: same owner, the job goes on.
@@ -8,15 +7,12 @@
   4. `holdfast clusters adopt` gives the first job back, and it goes on from its newest checkpoint beside the other one.
   5. The JobManager is killed once more: both jobs go on.
 """
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, maven  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.flink import Flink  # noqa: E402
-from lib.gc import holdfast  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import flink, maven
+from tests.lib.failure import require, wait_until
+from tests.lib.flink import Flink
+from tests.lib.gc import holdfast
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 OPTIONS = {"execution.checkpointing.interval": "500 ms"}
 RECOVERED = r"Successfully recovered (\d+) persisted (?:job graphs|execution plans)"

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Damage to one job's data must not take the other jobs of a session cluster down.
 
 Before Flink starts, its cluster already holds results that no Flink can read. Two jobs run; on Flink 2.3 and later two
@@ -9,16 +8,13 @@ checkpoints, and what cannot be read is set aside with a reason.
 """
 import http.client
 import json
-import sys
 import urllib.request
 import uuid
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, maven  # noqa: E402
-from lib.failover import newest_before  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import flink, maven
+from tests.lib.failover import newest_before
+from tests.lib.failure import require, wait_until
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 RETAINED = 3
 

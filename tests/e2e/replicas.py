@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Replicas of holdfastd under load, whose leader is killed again and again.
 
 --how kill: kill -9 of the leading replica at random moments, started again once another one leads. --how term: an orderly
@@ -14,18 +13,16 @@ import json
 import random
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.bystander import Bystander  # noqa: E402
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.installation import ELECTIONS, STORES, Installation, ReplicatedHoldfast  # noqa: E402
-from lib.load import Connection, Job, Manager  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.rig import Rig, main_guard, write_json  # noqa: E402
+from tests.lib.bystander import Bystander
+from tests.lib.failure import Failure, wait_until
+from tests.lib.installation import ELECTIONS, STORES, Installation, ReplicatedHoldfast
+from tests.lib.load import Connection, Job, Manager
+from tests.lib.paths import BUILD
+from tests.lib.rig import Rig, main_guard, write_json
 
 BAD = ("lost_writes", "sessions_lost", "stale_acknowledgements", "flink_restarts")
 

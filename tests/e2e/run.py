@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The tour that ./run takes: a real Flink on Holdfast loses its leading JobManager and goes on.
 
 Two JobManagers, one TaskManager, a stateful job with a checkpoint every second. The leading JobManager gets kill -9;
@@ -14,19 +13,16 @@ lease. The JobManager goes on leading, and the job goes on, without a restart.
 import argparse
 import os
 import subprocess
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import checkpoints, flink, maven, places  # noqa: E402
-from lib.door import HoldfastAsZooKeeper, ZooKeeperWithDoor  # noqa: E402
-from lib.failover import Takeover, task_count, wait_checkpoints, wait_led_to  # noqa: E402
-from lib.failure import Failure, require, wait_until  # noqa: E402
-from lib.holdfastd import History  # noqa: E402
-from lib.installation import ELECTIONS, ReplicatedHoldfast  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import checkpoints, flink, maven, places
+from tests.lib.door import HoldfastAsZooKeeper, ZooKeeperWithDoor
+from tests.lib.failover import Takeover, task_count, wait_checkpoints, wait_led_to
+from tests.lib.failure import Failure, require, wait_until
+from tests.lib.holdfastd import History
+from tests.lib.installation import ELECTIONS, ReplicatedHoldfast
+from tests.lib.paths import BUILD
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 RETAINED = 2
 FAILOVER_LIMIT_MS = {"holdfast": 1000, "door": 3000, "alone": 3000}  # by --ha; in ZooKeeper's own time there is no promise

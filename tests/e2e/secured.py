@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A real Flink on a holdfastd that wants TLS, certificates of its clients and tokens.
 
 While the job makes checkpoints, everything that expires is replaced: the daemon's certificate, the JobManagers' and their
@@ -9,18 +8,15 @@ import os
 import shutil
 import ssl
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-import run  # noqa: E402
-from lib import checkpoints, flink, http, maven  # noqa: E402
-from lib.failover import wait_checkpoints  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.holdfastd import History, Holdfastd  # noqa: E402
-from lib.kube import Authority  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.e2e import run
+from tests.lib import checkpoints, flink, http, maven
+from tests.lib.failover import wait_checkpoints
+from tests.lib.failure import require, wait_until
+from tests.lib.holdfastd import History, Holdfastd
+from tests.lib.kube import Authority
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 
 def replace(path, text):

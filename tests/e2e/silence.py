@@ -1,21 +1,17 @@
-#!/usr/bin/env python3
 """An unmodified Flink, whose ZooKeeper is holdfastd, while somebody says nothing for less than a session's time.
 
 The leading JobManager sleeps, the network loses all that is sent, or holdfastd sleeps: each for longer than Flink's ZooKeeper client
 waits for an answer, so that it gives its connection up and comes back with its session. No JobManager may lose its leadership, and no
 job may restart. At the end the leader is killed, and the standby has to lead at once: it was there.
 """
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.bystander import Bystander  # noqa: E402
-from lib.cable import Cable  # noqa: E402
-from lib.door import HoldfastAsZooKeeper  # noqa: E402
-from lib.failover import wait_checkpoints  # noqa: E402
-from lib.failure import require  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib.bystander import Bystander
+from tests.lib.cable import Cable
+from tests.lib.door import HoldfastAsZooKeeper
+from tests.lib.failover import wait_checkpoints
+from tests.lib.failure import require
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 SESSION_MS = 24000
 SILENT_S = 17.0  # the client waits for two thirds of its session's time

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A leading JobManager sleeps through its own deposition, and on waking takes its job for failed and cleans up.
 
 It is an unmodified Flink, whose ZooKeeper is holdfastd. The job has no restarts left. While its leader sleeps, another one takes over and
@@ -6,14 +5,11 @@ runs the job with the same TaskManager; so the sleeper finds its tasks gone. Zoo
 counter: the job then completes no checkpoint any more, and begins at zero under the next leader. Here both have to stay, and the job's
 checkpoints go on.
 """
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, maven  # noqa: E402
-from lib.failover import completed, wait_checkpoints  # noqa: E402
-from lib.failure import require  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import flink, maven
+from tests.lib.failover import completed, wait_checkpoints
+from tests.lib.failure import require
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 RESTARTS = 2  # as many as the sleeper can cost the new leader's job: see stale_leader.py
 SESSION_MS = 6000

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A leading JobManager that sleeps through its own deposition and then goes on as if nothing had happened.
 
 SIGSTOP keeps its connections open, so only its time-to-live can end its session. When it is woken (SIGCONT) it still
@@ -9,16 +8,13 @@ a standby does not come back when it leads again, as jobs do whose graph a lost 
 With --ha alone it is an unmodified Flink, whose ZooKeeper is holdfastd: the checkpoint that the woken leader completes is refused. The new
 leader has newer checkpoints by then, so the error says that the outcome is unknown, and Flink keeps the files.
 """
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import checkpoints, flink, maven  # noqa: E402
-from lib.failover import completed, newest_before, wait_checkpoints  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.holdfastd import History  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import checkpoints, flink, maven
+from tests.lib.failover import completed, newest_before, wait_checkpoints
+from tests.lib.failure import require, wait_until
+from tests.lib.holdfastd import History
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 RETAINED = 2
 TTL_MS = 6000

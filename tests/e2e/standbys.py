@@ -1,18 +1,14 @@
-#!/usr/bin/env python3
 """An unmodified Flink whose ZooKeeper are three replicas of holdfastd, and whose settings are Flink's own.
 
 Flink is connected to one that does not lead. The leading one is killed again and again, and once in a while the lead
 comes to Flink's own and is handed on. No job may restart, no JobManager may lose its leadership, checkpoints go on.
 """
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.bystander import Bystander  # noqa: E402
-from lib.door import ReplicasAsZooKeeper  # noqa: E402
-from lib.failover import wait_checkpoints  # noqa: E402
-from lib.failure import Failure  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib.bystander import Bystander
+from tests.lib.door import ReplicasAsZooKeeper
+from tests.lib.failover import wait_checkpoints
+from tests.lib.failure import Failure
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 
 def arguments():

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A real S3 or HDFS server, or the OSS of the tests, behind a proxy that does harm, holdfastd on it, and a load that knows what was acknowledged.
 
 Requests and answers are lost, cut, late, doubled, slow and replaced by errors; the servers refuse everything for seconds, are
@@ -19,13 +18,12 @@ import threading
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import hdfs, oss, s3  # noqa: E402
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.fault_proxy import FaultProxy, HdfsDialect, OssDialect, Plan, S3Dialect, rewrite_ports  # noqa: E402
-from lib.load import Connection, Job, Manager, Refused  # noqa: E402
-from lib.replicas import Replicas  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests.lib import hdfs, oss, s3
+from tests.lib.failure import Failure, wait_until
+from tests.lib.fault_proxy import FaultProxy, HdfsDialect, OssDialect, Plan, S3Dialect, rewrite_ports
+from tests.lib.load import Connection, Job, Manager, Refused
+from tests.lib.replicas import Replicas
+from tests.lib.rig import main_guard, write_json
 
 # Short patience, so that much happens in little time; sessions live longer than any trouble.
 PATIENCE = {"timeout.request": "3s", "store.snapshot-records": "300", "store.batch-bytes": "64KiB"}

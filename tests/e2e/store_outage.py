@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The store's servers are killed with kill -9 under load, and come back: service must resume by itself.
 
 --what s3: the server is killed and started again a second later. --what namenode: of a pair of NameNodes the active one is
@@ -11,18 +10,16 @@ written (`down`), from then until every job has had a commit acknowledged (`resu
 import argparse
 import random
 import statistics
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.hdfs import Hdfs  # noqa: E402
-from lib.holdfastd import Holdfastd  # noqa: E402
-from lib.load import Connection, Job, Manager  # noqa: E402
-from lib.places import HdfsPlace, S3Place  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests.lib.failure import Failure, wait_until
+from tests.lib.hdfs import Hdfs
+from tests.lib.holdfastd import Holdfastd
+from tests.lib.load import Connection, Job, Manager
+from tests.lib.places import HdfsPlace, S3Place
+from tests.lib.rig import main_guard, write_json
 
 S3_DOWN_S = 1.0
 RESUME_LIMIT_S = 120

@@ -1,19 +1,15 @@
-#!/usr/bin/env python3
 """What StreamPark does with an unmodified Flink 1.13.6 whose ZooKeeper is holdfastd.
 
 StreamPark hands Flink's client the settings of a Flink home with the application's own properties and a job id that it has chosen.
 That client asks ZooKeeper who leads, and submits the job there. It is started here as StreamPark starts it: a job is submitted
 to a session cluster, its JobManager is killed, the job is cancelled with a savepoint, and started again from that.
 """
-import sys
 import uuid
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, maven  # noqa: E402
-from lib.failover import Takeover, task_count, wait_checkpoints  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import flink, maven
+from tests.lib.failover import Takeover, task_count, wait_checkpoints
+from tests.lib.failure import require, wait_until
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 OPTIONS = {"execution.checkpointing.interval": "500 ms"}
 FAILOVER_LIMIT_MS = 10000  # ZooKeeper's own time would be 27 s at the earliest

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Checkpoints vanish, the leading JobManager is killed, and they come back: a volume that was not mounted yet.
 
 Each time the newest _metadata or the whole checkpoint folder of one job is moved away before kill -9, and brought back a
@@ -9,15 +8,12 @@ until the checkpoint is there. Finally it is redeployed with a new job ID while 
 import os
 import random
 import shutil
-import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, maven  # noqa: E402
-from lib.failover import wait_checkpoints  # noqa: E402
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
+from tests.lib import flink, maven
+from tests.lib.failover import wait_checkpoints
+from tests.lib.failure import Failure, wait_until
+from tests.lib.rig import Parser, Rig, main_guard, reported
 
 HARMS = ("metadata", "folder", "nothing")
 AWAY_S = 15

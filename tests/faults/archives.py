@@ -5,10 +5,10 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from faults import workers
-from faults.cluster import VERSION, Cluster, Setup, prepare
-from lib import cache, flink, maven
-from lib.failure import require
+from tests.faults import workers
+from tests.faults.cluster import VERSION, Cluster, Setup, prepare
+from tests.lib import cache, flink, maven
+from tests.lib.failure import require
 
 ROLES = ("jobmanager", "taskmanager")
 

@@ -10,13 +10,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from faults import priority, proxies
-from faults.network import FLINK_SUBNET, Host, Network
-from faults.services import COLUMNS, START_TIMEOUT_S
-from lib import flink, kube, maven
-from lib.failure import require, wait_until
-from lib.logs import LogFile
-from lib.process import Process
+from tests.faults import priority, proxies
+from tests.faults.network import FLINK_SUBNET, Host, Network
+from tests.faults.services import COLUMNS, START_TIMEOUT_S
+from tests.lib import flink, kube, maven
+from tests.lib.failure import require, wait_until
+from tests.lib.logs import LogFile
+from tests.lib.process import Process
 
 VERSION = maven.FLINK_LINES["1.20"]
 RPC_PORT = 6123

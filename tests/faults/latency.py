@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Repeats faults of the matrix and reports the median time until a standby leads. Run it as root on an idle machine.
 
 One cluster runs at a time, and the JVMs do not use the class archives with which the matrix saves CPU time.
@@ -9,22 +8,19 @@ import argparse
 import functools
 import os
 import statistics
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-
-from faults import workers  # noqa: E402
-from faults.cluster import VERSION, Cluster, prepare  # noqa: E402
-from faults.measure import Trial  # noqa: E402
-from faults.options import names_of  # noqa: E402
-from faults.results import Outcome  # noqa: E402
-from faults.rows import ROWS  # noqa: E402
-from faults.services import COLUMNS  # noqa: E402
-from lib.failure import Failure, require  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests.faults import workers
+from tests.faults.cluster import VERSION, Cluster, prepare
+from tests.faults.measure import Trial
+from tests.faults.options import names_of
+from tests.faults.results import Outcome
+from tests.faults.rows import ROWS
+from tests.faults.services import COLUMNS
+from tests.lib.failure import Failure, require
+from tests.lib.rig import main_guard, write_json
 
 #: (row, column) -> the target for the median, in seconds.
 TARGETS = {("kill", "plugin"): 0.1, ("kill", "server"): 0.15, ("kill", "proxy"): 0.15,

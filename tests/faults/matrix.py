@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The fault matrix: injects each fault into a real Flink cluster on each HA service, and compares the outcomes. Requires root."""
 from __future__ import annotations
 
@@ -6,23 +5,20 @@ import argparse
 import functools
 import os
 import subprocess
-import sys
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-
-from faults import archives, report, results, verdict, workers  # noqa: E402
-from faults.cluster import Cluster, prepare  # noqa: E402
-from faults.measure import Trial  # noqa: E402
-from faults.options import names_of  # noqa: E402
-from faults.results import Cell, Key  # noqa: E402
-from faults.rows import ROWS  # noqa: E402
-from faults.services import COLUMNS  # noqa: E402
-from lib.failure import Failure, require  # noqa: E402
-from lib.paths import ROOT  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests.faults import archives, report, results, verdict, workers
+from tests.faults.cluster import Cluster, prepare
+from tests.faults.measure import Trial
+from tests.faults.options import names_of
+from tests.faults.results import Cell, Key
+from tests.faults.rows import ROWS
+from tests.faults.services import COLUMNS
+from tests.lib.failure import Failure, require
+from tests.lib.paths import ROOT
+from tests.lib.rig import main_guard, write_json
 
 RESTARTS = {"restarts": True, "no-restarts": False}
 

@@ -6,11 +6,11 @@ import re
 import time
 from collections.abc import Callable, Iterable, Sequence
 
-from faults.cluster import POLL_S, Cluster
-from faults.results import Outcome
-from lib import flink
-from lib.failure import Failure, wait_until
-from lib.logs import Line, LogFile
+from tests.faults.cluster import POLL_S, Cluster
+from tests.faults.results import Outcome
+from tests.lib import flink
+from tests.lib.failure import Failure, wait_until
+from tests.lib.logs import Line, LogFile
 
 #: A job that does not run this long after the end of a fault counts as not recovered.
 RECOVERY_LIMIT_S = 120

@@ -10,7 +10,7 @@ import socket
 import subprocess
 from collections.abc import Iterator
 
-from lib.failure import Failure
+from tests.lib.failure import Failure
 
 CLONE_NEWNET = 0x40000000
 SYS_PIDFD_GETFD = 438

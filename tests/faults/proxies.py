@@ -10,8 +10,8 @@ import threading
 from collections.abc import Callable
 from pathlib import Path
 
-from faults.network import Host
-from lib.process import Process
+from tests.faults.network import Host
+from tests.lib.process import Process
 
 INBOUND_PORT, OUTBOUND_PORT = 15006, 15001
 #: Marks the relay's own connections, which must not be redirected to it again.

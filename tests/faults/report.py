@@ -5,11 +5,11 @@ import os
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from faults import verdict
-from faults.cluster import VERSION
-from faults.results import Cell, Key
-from faults.rows import ROWS
-from faults.services import COLUMNS
+from tests.faults import verdict
+from tests.faults.cluster import VERSION
+from tests.faults.results import Cell, Key
+from tests.faults.rows import ROWS
+from tests.faults.services import COLUMNS
 
 
 def _seconds(value: float) -> str:

@@ -5,12 +5,12 @@ import dataclasses
 import time
 from collections.abc import Callable, Mapping
 
-from faults.cluster import LOST_NODE_DETECTION, POLL_S, Setup
-from faults.measure import Trial
-from faults.network import FLINK_SUBNET
-from faults.results import Outcome
-from lib import flink
-from lib.failure import Failure, require, wait_until
+from tests.faults.cluster import LOST_NODE_DETECTION, POLL_S, Setup
+from tests.faults.measure import Trial
+from tests.faults.network import FLINK_SUBNET
+from tests.faults.results import Outcome
+from tests.lib import flink
+from tests.lib.failure import Failure, require, wait_until
 
 #: How long a cluster is observed after a transient fault, for delayed reactions.
 QUIET_S = 12

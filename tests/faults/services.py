@@ -6,15 +6,15 @@ import ssl
 from pathlib import Path
 from typing import Any, ClassVar
 
-from faults import priority
-from faults.network import Network
-from lib import kube
-from lib.failure import require, wait_until
-from lib.holdfastd import Holdfastd
-from lib.kubernetes_ha import KubernetesHa
-from lib.process import Process
-from lib.zookeeper import ZooKeeper, four_letters
-from lib.zookeeper_client import NO_NODE, Client, Refused
+from tests.faults import priority
+from tests.faults.network import Network
+from tests.lib import kube
+from tests.lib.failure import require, wait_until
+from tests.lib.holdfastd import Holdfastd
+from tests.lib.kubernetes_ha import KubernetesHa
+from tests.lib.process import Process
+from tests.lib.zookeeper import ZooKeeper, four_letters
+from tests.lib.zookeeper_client import NO_NODE, Client, Refused
 
 START_TIMEOUT_S = 180
 DOOR_PORT = 2181

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Resets the connections of live leaders many times, then drops all packets for 4 to 18 s. No leader may change. Requires root.
 
 The clients are Flink's own HA services (with Curator or with the plugin), many to a JVM: see Contenders.java. No job runs.
@@ -9,24 +8,21 @@ import argparse
 import dataclasses
 import functools
 import shutil
-import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-
-from faults import priority, workers  # noqa: E402
-from faults.cluster import POLL_S, RPC_PORT, SLOW_START, STANDBY_SETTLE_S, VERSION  # noqa: E402
-from faults.network import FLINK_SUBNET, Network  # noqa: E402
-from faults.options import names_of  # noqa: E402
-from faults.services import COLUMNS, HOLDFAST_COLUMNS, START_TIMEOUT_S, Service  # noqa: E402
-from lib import flink, maven, probes  # noqa: E402
-from lib.failure import Failure, require, wait_until  # noqa: E402
-from lib.logs import LogFile  # noqa: E402
-from lib.paths import FIXTURE  # noqa: E402
-from lib.process import Process  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests.faults import priority, workers
+from tests.faults.cluster import POLL_S, RPC_PORT, SLOW_START, STANDBY_SETTLE_S, VERSION
+from tests.faults.network import FLINK_SUBNET, Network
+from tests.faults.options import names_of
+from tests.faults.services import COLUMNS, HOLDFAST_COLUMNS, START_TIMEOUT_S, Service
+from tests.lib import flink, maven, probes
+from tests.lib.failure import Failure, require, wait_until
+from tests.lib.logs import LogFile
+from tests.lib.paths import FIXTURE
+from tests.lib.process import Process
+from tests.lib.rig import main_guard, write_json
 
 SOURCE = Path(__file__).with_name("Contenders.java")
 #: Longer than TCP's retransmission backoff after the longest loss, so that each loss meets healthy sessions.

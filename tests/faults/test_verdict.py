@@ -1,17 +1,13 @@
-#!/usr/bin/env python3
 """The fault matrix's verdict rejects each kind of bad outcome. These tests need neither Flink nor root."""
 from __future__ import annotations
 
 import json
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-
-from faults import measure, report, results, verdict  # noqa: E402
-from faults.results import Cell, Key, Outcome  # noqa: E402
+from tests.faults import measure, report, results, verdict
+from tests.faults.results import Cell, Key, Outcome
 
 
 def matrix(row: str, **outcomes: Outcome) -> dict[Key, Cell]:

@@ -4,9 +4,9 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping
 
-from faults.results import Cell, Key, Outcome
-from faults.rows import ROWS, ZOOKEEPER_PROTOCOL
-from faults.services import COLUMNS
+from tests.faults.results import Cell, Key, Outcome
+from tests.faults.rows import ROWS, ZOOKEEPER_PROTOCOL
+from tests.faults.services import COLUMNS
 
 #: A leader that resumes from a pause needs a moment to notice that it was replaced. Overlaps up to this long do not count.
 TWO_LEADERS_TOLERANCE_S = 1.0

@@ -14,8 +14,8 @@ from multiprocessing.connection import Connection, wait
 from pathlib import Path
 from typing import TypeVar
 
-from faults import priority
-from lib.failure import require
+from tests.faults import priority
+from tests.lib.failure import require
 
 PR_SET_PDEATHSIG = 1
 Result = TypeVar("Result")

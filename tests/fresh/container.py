@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """deploy/Containerfile without a container engine: its steps, in minimal Debian systems of their own.
 
 Each stage is a copy of a fresh Debian 12 (without manuals, like the image it names); COPY copies, RUN runs there in a mount
@@ -16,14 +15,12 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from debian12 import NEEDED, RELEASE, say, used_mb  # noqa: E402
-from lib.containerfile import FILE, instructions  # noqa: E402
-from lib.debian import Machine, debian_sources, machine_settings, require_tools, run  # noqa: E402
-from lib.failure import Failure  # noqa: E402
-from lib.paths import ROOT  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests.fresh.debian12 import NEEDED, RELEASE, say, used_mb
+from tests.lib.containerfile import FILE, instructions
+from tests.lib.debian import Machine, debian_sources, machine_settings, require_tools, run
+from tests.lib.failure import Failure
+from tests.lib.paths import ROOT
+from tests.lib.rig import main_guard, write_json
 
 BASE = "debian:12-slim"
 WITHOUT = ("/usr/share/man", "/usr/share/doc", "/usr/share/locale", "/usr/share/info")  # of the slim image

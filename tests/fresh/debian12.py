@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What a person sees who clones Holdfast on a fresh Debian 12: root, git, nothing else.
 
 A minimal Debian is made with debootstrap, the repository is cloned inside it, and in a mount and process namespace of
@@ -16,12 +15,11 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-import table  # noqa: E402
-from lib.debian import Machine, debian_sources, machine_settings, require_tools, run  # noqa: E402
-from lib.failure import Failure  # noqa: E402
-from lib.paths import ROOT  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests import table
+from tests.lib.debian import Machine, debian_sources, machine_settings, require_tools, run
+from tests.lib.failure import Failure
+from tests.lib.paths import ROOT
+from tests.lib.rig import main_guard, write_json
 
 RELEASE = "bookworm"
 DISK_GB = 8
@@ -98,7 +96,7 @@ def prove(work, figures, is_ci):
     say("./run --once again, with a loopback network only")
     lines = machine.run(work / "again.log", "/srv/holdfast", "loopback", "./run", "--once", "--json", "/srv/again.json")
     figures["second_run_total_s"] = round(lines[-1][0], 1)
-    machine.run(work / "fetch.log", "/srv/holdfast", "host", "python3", "tests/fetch.py", *table.FETCHES["fetch, plugin"])
+    machine.run(work / "fetch.log", "/srv/holdfast", "host", *table.script("tests/fetch.py", *table.FETCHES["fetch, plugin"]))
     say("./test quick, with a loopback network only")
     lines = machine.run(work / "quick.log", "/srv/holdfast", "loopback", "./test", "quick")
     figures["test_quick_s"] = round(lines[-1][0], 1)

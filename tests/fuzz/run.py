@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Runs every fuzzer for a while: run.py --build FOLDER [--seconds N] [--jobs N] [NAME ...]
+"""Runs every fuzzer for a while: python3 -m tests.fuzz.run --build FOLDER [--seconds N] [--jobs N] [NAME ...]
 
 What was learned stays in FOLDER/corpus; an input that broke something, in FOLDER/crashes. A run of a minute or more leaves the
 fewest inputs that reach all that it reached in the cache of this machine, where shorter runs begin, also those of other clones.
@@ -16,10 +15,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-import seeds
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.paths import CACHE  # noqa: E402
+from tests.fuzz import seeds
+from tests.lib.paths import CACHE
 
 INPUT_BYTES_MAX = 4096
 RUNS_MIN = 100  # fewer means that the fuzzer did not work

@@ -4,9 +4,6 @@ import hashlib
 import pathlib
 import re
 import struct
-import sys
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
 STORE_ID, NONCE, OWNER, BEFORE = bytes(range(16)), bytes(range(32, 48)), bytes(range(64, 80)), bytes(32)
 

@@ -12,12 +12,10 @@ import unittest
 from pathlib import Path
 from urllib.parse import quote
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import fault_proxy, hdfs, http, oss, s3  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from test_gc_cli import BOUND_S, CLI, DAYS, JOB, OTHER, Base, java  # noqa: E402
-from harness import Daemon, JobManager  # noqa: E402
+from tests.gc.test_gc_cli import BOUND_S, CLI, DAYS, JOB, OTHER, Base, java
+from tests.lib import fault_proxy, hdfs, http, oss, s3
+from tests.lib.failure import wait_until
+from tests.rpc.harness import Daemon, JobManager
 
 
 class InBucket(Base):

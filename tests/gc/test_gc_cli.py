@@ -5,7 +5,6 @@ import resource
 import signal
 import struct
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
@@ -13,9 +12,8 @@ import unittest.mock
 import uuid
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / "rpc"), str(Path(__file__).resolve().parents[1])]
-from harness import BOUND_S, CLI, Daemon, JobManager  # noqa: E402
-from lib.ports import free_port  # noqa: E402
+from tests.lib.ports import free_port
+from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
 OTHER = "fedcba9876543210" * 2

@@ -6,15 +6,12 @@ import sys
 import tempfile
 import time
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import s3  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.fault_proxy import Counting, FaultProxy  # noqa: E402
-from test_gc_cli import BOUND_S, JOB, OTHER, Base, Daemon, JobManager  # noqa: E402
-from test_gc_buckets import InBucket  # noqa: E402
+from tests.gc.test_gc_buckets import InBucket
+from tests.gc.test_gc_cli import BOUND_S, JOB, OTHER, Base, Daemon, JobManager
+from tests.lib import s3
+from tests.lib.failure import wait_until
+from tests.lib.fault_proxy import Counting, FaultProxy
 
 HOUR = 3600
 

@@ -1,16 +1,14 @@
 """`holdfast gc --ha-folder`: leftovers in high-availability.storageDir, with each source of HA metadata."""
 import json
 import os
-import sys
 import tempfile
 import time
 import unittest
 import uuid
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from test_gc_cli import DAYS, JOB, OTHER, Base  # noqa: E402
-from harness import Daemon, JobManager  # noqa: E402
+from tests.gc.test_gc_cli import DAYS, JOB, OTHER, Base
+from tests.rpc.harness import Daemon, JobManager
 
 
 class Leftovers(Base):

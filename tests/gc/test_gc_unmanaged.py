@@ -1,19 +1,16 @@
 """`holdfast gc` for Flink clusters that are not on Holdfast: HA metadata in a real ZooKeeper and a real API server."""
 import json
-import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink_ha, kube, zookeeper  # noqa: E402
-from lib.door import Door  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.zookeeper_client import Client  # noqa: E402
-from test_gc_cli import DAYS, JOB, OTHER, Base, Daemon, JobManager  # noqa: E402
-from test_gc_leftovers import Leftovers  # noqa: E402
+from tests.gc.test_gc_cli import DAYS, JOB, OTHER, Base, Daemon, JobManager
+from tests.gc.test_gc_leftovers import Leftovers
+from tests.lib import flink_ha, kube, zookeeper
+from tests.lib.door import Door
+from tests.lib.failure import wait_until
+from tests.lib.zookeeper_client import Client
 
 
 class Scene(Leftovers):

@@ -2,15 +2,13 @@
 import json
 import struct
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
 import yaml
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from test_gc_cli import CLI, metadata, stream, utf  # noqa: E402
+from tests.gc.test_gc_cli import CLI, metadata, stream, utf
 
 HEAD = {"version": 3, "checkpoint_id": 7, "properties": None,
         "totals": {"exclusive": {"references": 2, "bytes": 7}, "shared": {"references": 2, "bytes": 30},

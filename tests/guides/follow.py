@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """Follows the guides of docs/guides to the letter: every block of sh, in order, as a reader would paste it.
 
 A block that fails stops its guide and is named with file and line. What a guide presumes (servers, a Flink, packages) is made
 by worlds.py; of the text itself nothing is replaced but the values of variables in blocks that are marked as the reader's own.
 
-    follow.py [--json FILE] [GUIDE ...]     without GUIDE: those that are short, and for root alone only as root
+    python3 -m tests.guides.follow [--json FILE] [GUIDE ...]     without GUIDE: those that are short, and for root alone only as root
 """
 import argparse
 import json
@@ -17,13 +16,10 @@ import tempfile
 import time
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent), str(HERE.parent / "deploy")]
-import markdown  # noqa: E402
-import worlds  # noqa: E402
-from lib.failure import Failure, require  # noqa: E402
-from lib.paths import ROOT  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests.guides import markdown, worlds
+from tests.lib.failure import Failure, require
+from tests.lib.paths import ROOT
+from tests.lib.rig import main_guard, write_json
 
 GUIDES = ROOT / "docs" / "guides"
 #: What a newcomer comes to do: each has a page of its own, which the README links to, and takes so many commands at most.
@@ -139,7 +135,7 @@ def elsewhere(name):
     """The same in a network of its own; what has to be downloaded is there by then."""
     worlds.WORLDS[name].fetch()
     with tempfile.NamedTemporaryFile(suffix=".json") as report:
-        command = ["unshare", "--net", "--mount", "sh", "-c", 'ip link set lo up; exec "$@"', "sh", sys.executable, __file__, "--json", report.name, name]
+        command = ["unshare", "--net", "--mount", "sh", "-c", 'ip link set lo up; exec "$@"', "sh", sys.executable, "-m", "tests.guides.follow", "--json", report.name, name]
         child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, env={**os.environ, OWN_NETWORK: "1"})
         try:
             child.wait()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What stands between an API server and processes, for the guides: pods of StatefulSets and Deployments are made, and every pod is run
 as its template says: files, user, arguments, environment and an address of its own, on a read-only root where that is asked for.
 
@@ -21,10 +20,9 @@ import threading
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.failure import wait_until  # noqa: E402
-from lib.kube import Api, Refused  # noqa: E402
-from lib.process import Process  # noqa: E402
+from tests.lib.failure import wait_until
+from tests.lib.kube import Api, Refused
+from tests.lib.process import Process
 
 BRIDGE, SERVER, NETWORK = "pods", "10.96.0.1", "10.96"
 POLL_S = 0.2

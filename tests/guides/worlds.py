@@ -18,27 +18,25 @@ from pathlib import Path
 
 import yaml
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("deploy", "rpc", "gc", "orphans")]
-import chart  # noqa: E402
-import kubelet  # noqa: E402
-import packages  # noqa: E402
-from harness import Daemon, JobManager  # noqa: E402
-import test_migration  # noqa: E402
-from small_kube import SmallKube  # noqa: E402
-from test_gc_cli import metadata  # noqa: E402
-from lib import flink_home, kube, maven, programs  # noqa: E402
-from lib.failure import Failure, wait_until  # noqa: E402
-from lib.flink import java  # noqa: E402
-from lib.hdfs import Hdfs  # noqa: E402
-from lib.kerberos import Kdc  # noqa: E402
-from lib.leftovers import Leftovers, Storage  # noqa: E402
-from lib.oss import OssServer  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.process import Process  # noqa: E402
-from lib.s3 import S3  # noqa: E402
-from lib.zookeeper import Ensemble, ZooKeeper  # noqa: E402
-from lib.zookeeper_client import Client  # noqa: E402
+from tests.deploy import chart, packages
+from tests.gc.test_gc_cli import metadata
+from tests.guides import kubelet
+from tests.guides.small_kube import SmallKube
+from tests.lib import flink_home, kube, maven, programs
+from tests.lib.failure import Failure, wait_until
+from tests.lib.flink import java
+from tests.lib.hdfs import Hdfs
+from tests.lib.kerberos import Kdc
+from tests.lib.leftovers import Leftovers, Storage
+from tests.lib.oss import OssServer
+from tests.lib.paths import BUILD, ROOT
+from tests.lib.ports import free_port
+from tests.lib.process import Process
+from tests.lib.s3 import S3
+from tests.lib.zookeeper import Ensemble, ZooKeeper
+from tests.lib.zookeeper_client import Client
+from tests.orphans import test_migration
+from tests.rpc.harness import Daemon, JobManager
 
 PATIENCE_S = 120
 
@@ -401,20 +399,6 @@ class OnKubernetes(World):
 
     needs_root = own_network = True
     is_short = False
-    #: What a kubelet does at kubectl's request is done by this one's address.
-    KUBECTL = """#!/usr/bin/env python3
-import os, subprocess, sys
-sys.path.insert(0, {guides!r})
-words = sys.argv[1:]
-if "port-forward" not in words:
-    os.execv({kubectl!r}, [{kubectl!r}, *words])
-import time, kubelet
-at = words.index("port-forward")
-pod = subprocess.run([{kubectl!r}, *words[:at], "get", words[at + 1], "-o", "jsonpath={{.status.podIP}}"], check=True, capture_output=True, text=True)
-kubelet.relay("127.0.0.1", int(words[at + 2]), int(words[at + 2]), pod.stdout)
-print("Forwarding", flush=True)
-time.sleep(3600)
-"""
 
     @staticmethod
     def fetch():
@@ -429,10 +413,10 @@ time.sleep(3600)
         shutil.copy(maven.plugin_jar(), client / "lib" / "holdfast-flink.jar")
         images = {"holdfast": {"folder": self.work / "image-holdfast", "entry": ["/usr/local/bin/holdfastd"]},
                   "flink": {"folder": self.work / "image-flink", "entry": ["/docker-entrypoint.sh"]}}
-        programs = images["holdfast"]["folder"] / "usr" / "local" / "bin"
-        programs.mkdir(parents=True)
+        binaries = images["holdfast"]["folder"] / "usr" / "local" / "bin"
+        binaries.mkdir(parents=True)
         for program in (BUILD / "daemon" / "holdfastd", BUILD / "cli" / "holdfast"):
-            shutil.copy(program, programs)
+            shutil.copy(program, binaries)
         self._image_of_flink(images["flink"]["folder"])
         settings = {"work": str(self.work), "url": self.server.url, "authority": str(self.server.authority.certificate),
                     "token": self.server.tokens["admin"], "relays": {"443": self.server.port, "9000": storage.port},
@@ -440,10 +424,10 @@ time.sleep(3600)
                     "environment": {"PATH": f"/opt/flink/bin:{self.environment['JAVA_HOME']}/bin:/usr/local/bin:/usr/bin:/bin",
                                     "JAVA_HOME": self.environment["JAVA_HOME"], "FLINK_HOME": "/opt/flink"}}
         (self.work / "kubelet.json").write_text(json.dumps(settings), "utf-8")
-        self.run(Process("kubelet", [sys.executable, Path(__file__).parent / "kubelet.py", self.work / "kubelet.json"], self.work / "kubelet.log"))
+        self.run(Process("kubelet", [sys.executable, "-m", "tests.guides.kubelet", self.work / "kubelet.json"], self.work / "kubelet.log"))
         tools = self.work / "tools"
         tools.mkdir()
-        (tools / "kubectl").write_text(self.KUBECTL.format(guides=str(Path(__file__).parent), kubectl=str(programs.kubectl())), "utf-8")
+        (tools / "kubectl").write_text(f'#!/bin/sh\nPYTHONPATH="{ROOT}" exec "{sys.executable}" -m tests.guides.kubectl "{programs.kubectl()}" "$@"\n', "utf-8")
         (tools / "kubectl").chmod(0o755)
         # A helm that is released knows the version of Kubernetes that it is for; one that `go install` made does not.
         (tools / "helm").write_text(f'#!/bin/sh\nexec {programs.helm()} "$@" --kube-version {chart.KUBERNETES}\n', "utf-8")

@@ -5,8 +5,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from . import cache
-from .failure import Failure
+from tests.lib import cache
+from tests.lib.failure import Failure
 
 
 def is_available() -> bool:

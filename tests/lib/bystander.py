@@ -1,6 +1,7 @@
 """A real Flink beside a load on the same replicas."""
-from . import flink, maven
-from .failover import wait_checkpoints
+
+from tests.lib import flink, maven
+from tests.lib.failover import wait_checkpoints
 
 
 class Bystander:

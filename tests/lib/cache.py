@@ -7,8 +7,8 @@ import time
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-from .failure import Failure
-from .paths import CACHE, cache_lock
+from tests.lib.failure import Failure
+from tests.lib.paths import CACHE, cache_lock
 
 #: What this process made: path -> seconds.
 made: dict[Path, float] = {}
@@ -35,6 +35,6 @@ def kept(name: str, make: Callable[[Path], str | Path]) -> Path:
             try:
                 Path(make(Path(scratch))).rename(target)
             except Failure as failure:
-                raise Failure(f"{failure}; mend that, then run tests/fetch.py where there is a network") from failure
+                raise Failure(f"{failure}; mend that, then run `python3 -m tests.fetch` where there is a network") from failure
         made[target] = time.monotonic() - begin
     return target

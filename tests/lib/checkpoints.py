@@ -10,9 +10,9 @@ import threading
 import time
 from pathlib import Path
 
-from . import maven
-from .failure import Failure
-from .trees import chk_number, tree_of
+from tests.lib import maven
+from tests.lib.failure import Failure
+from tests.lib.trees import chk_number, tree_of
 
 _POLL = 0.015
 
@@ -120,7 +120,7 @@ def _account(folder, watcher, acknowledged, flink_lib):
 
 def _references(tree, side, flink_lib):
     """{checkpoint: {name, ...}} as Flink's own reader sees it, and the checkpoints it could not read."""
-    from .flink import java
+    from tests.lib.flink import java
     class_path = f"{maven.job_jar()}:{flink_lib}/*"
     run = subprocess.run(
         [java(), "-Xmx256m", "-cp", class_path, "io.holdfast.testjob.MetadataOracle", side],

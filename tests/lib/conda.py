@@ -5,9 +5,9 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from . import cache
-from .failure import Failure
-from .paths import CACHE
+from tests.lib import cache
+from tests.lib.failure import Failure
+from tests.lib.paths import CACHE
 
 
 def is_available() -> bool:

@@ -1,7 +1,7 @@
 """deploy/Containerfile, read."""
 import re
 
-from .paths import ROOT
+from tests.lib.paths import ROOT
 
 FILE = ROOT / "deploy" / "Containerfile"
 

@@ -7,7 +7,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from .failure import Failure
+from tests.lib.failure import Failure
 
 # Runs as the first process of the new namespaces; nothing of these mounts is seen outside, or outlives them.
 ENTER = """

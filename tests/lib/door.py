@@ -2,13 +2,13 @@
 import re
 import subprocess
 
-from .failure import Failure, wait_until
-from .holdfastd import Holdfastd
-from .paths import BUILD
-from .ports import free_port
-from .replicas import Replicas
-from .zookeeper import QUICK, Ensemble, ZooKeeper, ZooKeeperEnsemble, four_letters
-from .zookeeper_client import Client
+from tests.lib.failure import Failure, wait_until
+from tests.lib.holdfastd import Holdfastd
+from tests.lib.paths import BUILD
+from tests.lib.ports import free_port
+from tests.lib.replicas import Replicas
+from tests.lib.zookeeper import QUICK, Ensemble, ZooKeeper, ZooKeeperEnsemble, four_letters
+from tests.lib.zookeeper_client import Client
 
 
 class Door(Holdfastd):

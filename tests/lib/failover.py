@@ -2,8 +2,8 @@
 import json
 import subprocess
 
-from . import flink
-from .failure import wait_until
+from tests.lib import flink
+from tests.lib.failure import wait_until
 
 
 class Takeover:

@@ -7,12 +7,12 @@ import subprocess
 import uuid
 from pathlib import Path
 
-from . import http, maven, programs
-from .failure import Failure, wait_until
-from .logs import LogFile
-from .paths import FIXTURE
-from .places import Folder
-from .process import Process
+from tests.lib import http, maven, programs
+from tests.lib.failure import Failure, wait_until
+from tests.lib.logs import LogFile
+from tests.lib.paths import FIXTURE
+from tests.lib.places import Folder
+from tests.lib.process import Process
 
 #: Starting a JVM on a loaded machine takes long; these bounds only say when to give up.
 START_TIMEOUT = 180

@@ -5,7 +5,7 @@ import os
 import struct
 import time
 
-from .zookeeper_client import Refused
+from tests.lib.zookeeper_client import Refused
 
 _STATE = "org.apache.flink.runtime.state."
 

@@ -3,9 +3,9 @@ import shutil
 import subprocess
 import sys
 
-from . import cache, maven
-from .failure import Failure
-from .paths import CACHE, ROOT
+from tests.lib import cache, maven
+from tests.lib.failure import Failure
+from tests.lib.paths import CACHE, ROOT
 
 REQUIREMENTS = ROOT / "tests" / "fixtures" / "flink-home" / "requirements.txt"
 VERSION = next(line.split("==")[1].strip() for line in REQUIREMENTS.read_text("utf-8").splitlines() if line.startswith("apache-flink=="))

@@ -3,8 +3,8 @@ import json
 import os
 import subprocess
 
-from .failure import Failure
-from .paths import BUILD
+from tests.lib.failure import Failure
+from tests.lib.paths import BUILD
 
 
 def holdfast(*arguments, check=True):

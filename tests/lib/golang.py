@@ -12,9 +12,9 @@ import tempfile
 import time
 from pathlib import Path
 
-from . import cache
-from .failure import Failure
-from .paths import CACHE
+from tests.lib import cache
+from tests.lib.failure import Failure
+from tests.lib.paths import CACHE
 
 TOOLCHAIN = "1.25.4"  # for a Go that cannot fetch one by itself (before 1.21)
 BUILD_JOBS = 2  # the linker takes 2 GB for the largest of them

@@ -7,11 +7,11 @@ import socket
 import subprocess
 from pathlib import Path
 
-from . import http, maven
-from .failure import Failure, wait_until
-from .kerberos import REALM
-from .ports import free_port
-from .process import Process
+from tests.lib import http, maven
+from tests.lib.failure import Failure, wait_until
+from tests.lib.kerberos import REALM
+from tests.lib.ports import free_port
+from tests.lib.process import Process
 
 _PACKAGE = "org.apache.hadoop.hdfs."
 _OPTIONS = ["--add-opens", "java.base/java.lang=ALL-UNNAMED", "-Xms32m", "-Xmx192m", "-XX:+UseSerialGC",
@@ -61,7 +61,7 @@ class Hdfs:
     """
 
     def __init__(self, work, namenodes=1, datanodes=1, kdc=None, journal=False):
-        from .flink import java
+        from tests.lib.flink import java
         self.work = Path(work) / "hdfs"
         self.kdc = kdc
         self.host = "localhost" if kdc else "127.0.0.1"  # principals are of names

@@ -5,12 +5,12 @@ import threading
 import urllib.parse
 from pathlib import Path
 
-from . import http, maven
-from .failure import Failure, wait_until
-from .paths import BUILD
-from .places import Folder
-from .ports import free_port
-from .process import Process
+from tests.lib import http, maven
+from tests.lib.failure import Failure, wait_until
+from tests.lib.paths import BUILD
+from tests.lib.places import Folder
+from tests.lib.ports import free_port
+from tests.lib.process import Process
 
 
 class Holdfastd:

@@ -1,12 +1,12 @@
 """HttpFS: the gateway before an HDFS (hdfs.Hdfs), one address that speaks the NameNodes' protocol and passes the data on."""
 import getpass
 
-from . import http, maven
-from .failure import wait_until
-from .flink import java
-from .hdfs import _OPTIONS
-from .ports import free_port
-from .process import Process
+from tests.lib import http, maven
+from tests.lib.failure import wait_until
+from tests.lib.flink import java
+from tests.lib.hdfs import _OPTIONS
+from tests.lib.ports import free_port
+from tests.lib.process import Process
 
 
 def _properties(values):

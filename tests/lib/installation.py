@@ -1,10 +1,10 @@
 """Several holdfastd with what they stand on: an election service and a store; for Flink and without it."""
 from pathlib import Path
 
-from . import http, kube, places, zookeeper
-from .failure import Failure
-from .holdfastd import Holdfastd
-from .replicas import Replicas
+from tests.lib import http, kube, places, zookeeper
+from tests.lib.failure import Failure
+from tests.lib.holdfastd import Holdfastd
+from tests.lib.replicas import Replicas
 
 
 def _zookeeper(work, options):

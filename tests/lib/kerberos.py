@@ -3,10 +3,10 @@ import shutil
 import struct
 from pathlib import Path
 
-from . import maven
-from .failure import Failure, wait_until
-from .ports import free_port
-from .process import Process
+from tests.lib import maven
+from tests.lib.failure import Failure, wait_until
+from tests.lib.ports import free_port
+from tests.lib.process import Process
 
 REALM = "HOLDFAST.TEST"
 
@@ -25,7 +25,7 @@ class Kdc:
     """principals: name or name/host, all in one keytab; keytab_of() makes one for a client."""
 
     def __init__(self, work, principals, ticket_s=3600):
-        from .flink import java
+        from tests.lib.flink import java
         self.work = Path(work) / "kdc"
         self.work.mkdir(parents=True)
         self.keytab = self.work / "all.keytab"

@@ -13,11 +13,11 @@ import threading
 import time
 from pathlib import Path
 
-from . import apt, conda, golang
-from .failure import Failure, wait_until
-from .paths import ROOT
-from .ports import free_port
-from .process import Process
+from tests.lib import apt, conda, golang
+from tests.lib.failure import Failure, wait_until
+from tests.lib.paths import ROOT
+from tests.lib.ports import free_port
+from tests.lib.process import Process
 
 MODULE = ROOT / "tests" / "fixtures" / "kube"
 CONDA_VERSION = "1.34.3"
@@ -28,7 +28,6 @@ LEASES = f"/apis/coordination.k8s.io/v1/namespaces/{NAMESPACE}/leases"
 _PLACES = {"ServiceAccount": "/api/v1/namespaces/{}/serviceaccounts",
            "Role": "/apis/rbac.authorization.k8s.io/v1/namespaces/{}/roles",
            "RoleBinding": "/apis/rbac.authorization.k8s.io/v1/namespaces/{}/rolebindings"}
-
 
 # ------------------------------------------------------------------------------------------------ programs
 

@@ -1,5 +1,6 @@
 """A real API server, and the Flink options that make Flink's own high availability use it: the other side of comparisons."""
-from . import kube, maven
+
+from tests.lib import kube, maven
 
 
 class KubernetesHa:

@@ -8,7 +8,7 @@ import uuid
 from datetime import datetime, timezone
 from pathlib import Path
 
-from .paths import ROOT
+from tests.lib.paths import ROOT
 
 #: A file's bytes as Flink wrote them; the path and the size at their place are replaced.
 _SAMPLE_PATH = b"s3://bkt/ha/c1/completedCheckpoint0a1b2c3d4e5f"

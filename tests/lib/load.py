@@ -11,10 +11,9 @@ import socket
 import threading
 import time
 
-from . import http as calls
+from tests.lib import http as calls
 
 RETRY = {"NOT_LEADER", "UNAVAILABLE", "UNKNOWN", "TIMEOUT", "LIMIT", "FULL", "NO_MEMORY", "CANCELED"}
-
 
 PATIENCE_S, LOOK_PERIOD_S = 1.0, 0.5
 

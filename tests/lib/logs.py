@@ -2,7 +2,7 @@
 import datetime
 import re
 
-from .failure import wait_until
+from tests.lib.failure import wait_until
 
 _LINE = re.compile(r"^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3})Z (\w+) +(.*)$")
 

@@ -5,7 +5,7 @@ import hashlib
 import os
 import time
 
-from .paths import CACHE
+from tests.lib.paths import CACHE
 
 KEPT_S = 30 * 86400  # since a run last asked for it
 

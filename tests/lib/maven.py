@@ -5,9 +5,9 @@ import subprocess
 import threading
 from pathlib import Path
 
-from . import cache
-from .failure import Failure
-from .paths import CACHE, FIXTURE, ROOT
+from tests.lib import cache
+from tests.lib.failure import Failure
+from tests.lib.paths import CACHE, FIXTURE, ROOT
 
 #: Newest patch release of each line that the fixture knows; any full version can be given as well.
 FLINK_LINES = {"1.20": "1.20.5", "2.0": "2.0.2", "2.1": "2.1.3", "2.2": "2.2.1", "2.3": "2.3.0"}

@@ -21,8 +21,8 @@ import xml.etree.ElementTree as ET
 from urllib.parse import quote, unquote
 from xml.sax.saxutils import escape
 
-from .failure import Failure
-from .ports import free_port
+from tests.lib.failure import Failure
+from tests.lib.ports import free_port
 
 SKEW_S = 15 * 60
 KEYS_MAX = 1000

@@ -1,7 +1,7 @@
 """Aliyun's own client of OSS."""
-import sys
+import site
 
-from . import packages
+from tests.lib import packages
 
 
 def folder():
@@ -11,6 +11,6 @@ def folder():
 
 def load():
     """The module alibabacloud_oss_v2."""
-    sys.path.insert(0, str(folder()))
+    site.addsitedir(str(folder()))
     import alibabacloud_oss_v2
     return alibabacloud_oss_v2

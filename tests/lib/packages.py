@@ -2,9 +2,9 @@
 import subprocess
 import sys
 
-from . import cache
-from .failure import Failure
-from .paths import CACHE, ROOT
+from tests.lib import cache
+from tests.lib.failure import Failure
+from tests.lib.paths import CACHE, ROOT
 
 
 def installed(name, what):

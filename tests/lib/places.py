@@ -4,11 +4,11 @@ A place tells the daemon its store and Flink its file system: URIs, options, cla
 """
 from pathlib import Path
 
-from . import maven
-from .hdfs import Hdfs
-from .oss import OssServer
-from .s3 import S3
-from .trees import HdfsTree, LocalTree
+from tests.lib import maven
+from tests.lib.hdfs import Hdfs
+from tests.lib.oss import OssServer
+from tests.lib.s3 import S3
+from tests.lib.trees import HdfsTree, LocalTree
 
 
 class Folder:

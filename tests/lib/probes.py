@@ -2,9 +2,9 @@
 import subprocess
 from pathlib import Path
 
-from . import cache, maven
-from .failure import Failure
-from .paths import ROOT
+from tests.lib import cache, maven
+from tests.lib.failure import Failure
+from tests.lib.paths import ROOT
 
 IT = ROOT / "flink" / "it"
 

@@ -4,7 +4,7 @@ import signal
 import subprocess
 import time
 
-from .failure import Failure
+from tests.lib.failure import Failure
 
 
 class Process:

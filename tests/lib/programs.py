@@ -1,8 +1,8 @@
 """Programs that the tests run beside our own: built from their Go modules, or installed, on first use, then kept."""
 from pathlib import Path
 
-from . import apt, conda, golang
-from .paths import ROOT
+from tests.lib import apt, conda, golang
+from tests.lib.paths import ROOT
 
 TESTS = ROOT / "tests"
 

@@ -4,11 +4,11 @@ import re
 import shutil
 from pathlib import Path
 
-from . import http
-from .failure import Failure, wait_until
-from .paths import BUILD
-from .ports import free_port
-from .process import Process
+from tests.lib import http
+from tests.lib.failure import Failure, wait_until
+from tests.lib.paths import BUILD
+from tests.lib.ports import free_port
+from tests.lib.process import Process
 
 
 class Replica:

@@ -10,12 +10,12 @@ import tempfile
 import time
 from pathlib import Path
 
-from . import maven, places
-from .failure import Failure
-from .door import HoldfastAsZooKeeper, ZooKeeperWithDoor
-from .flink import Flink
-from .holdfastd import Holdfastd
-from .zookeeper import ZooKeeper
+from tests.lib import maven, places
+from tests.lib.door import HoldfastAsZooKeeper, ZooKeeperWithDoor
+from tests.lib.failure import Failure
+from tests.lib.flink import Flink
+from tests.lib.holdfastd import Holdfastd
+from tests.lib.zookeeper import ZooKeeper
 
 
 class Rig:

@@ -3,10 +3,10 @@ import contextlib
 import socket
 from pathlib import Path
 
-from .failure import wait_until
-from .ports import free_port
-from .process import Process
-from .programs import versitygw
+from tests.lib.failure import wait_until
+from tests.lib.ports import free_port
+from tests.lib.process import Process
+from tests.lib.programs import versitygw
 
 BUCKET = "holdfast"
 REGION = "us-east-1"

@@ -4,11 +4,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-from . import cache
-from .failure import Failure
-from .kerberos import REALM
-from .paths import BUILD, ROOT
-from .zookeeper import Ensemble
+from tests.lib import cache
+from tests.lib.failure import Failure
+from tests.lib.kerberos import REALM
+from tests.lib.paths import BUILD, ROOT
+from tests.lib.zookeeper import Ensemble
 
 SERVICE = "zookeeper"
 PRINCIPAL = f"{SERVICE}/localhost"  # of every server here: what 127.0.0.1 is called

@@ -7,8 +7,8 @@ import re
 import urllib.parse
 from pathlib import Path
 
-from . import http
-from .failure import Failure
+from tests.lib import http
+from tests.lib.failure import Failure
 
 _CHK = re.compile(r"^chk-(\d+)$")
 

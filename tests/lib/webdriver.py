@@ -13,9 +13,9 @@ import urllib.request
 import zlib
 from pathlib import Path
 
-from .failure import Failure, wait_until
-from .ports import free_port
-from .process import Process
+from tests.lib.failure import Failure, wait_until
+from tests.lib.ports import free_port
+from tests.lib.process import Process
 
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 BOUND_S = 120  # a browser starts slowly on a machine that does other things as well

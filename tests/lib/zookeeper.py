@@ -3,10 +3,10 @@ import re
 import socket
 from pathlib import Path
 
-from .failure import Failure, wait_until
-from .ports import free_port
-from .process import Process
-from .zookeeper_client import Client
+from tests.lib.failure import Failure, wait_until
+from tests.lib.ports import free_port
+from tests.lib.process import Process
+from tests.lib.zookeeper_client import Client
 
 #: A write that takes longer never comes, also where all cores are busy.
 COMMIT_S = 15
@@ -16,7 +16,6 @@ log4j.appender.out=org.apache.log4j.ConsoleAppender
 log4j.appender.out.layout=org.apache.log4j.PatternLayout
 log4j.appender.out.layout.ConversionPattern=%d{ISO8601} %-5p [%t] %c{1} - %m%n
 """
-
 
 # Elections are tested, not disks: a flush that takes seconds would be a server that is away. A kill loses nothing by it.
 QUICK = ("-XX:TieredStopAtLevel=1", "-Dzookeeper.forceSync=no",
@@ -35,7 +34,7 @@ def library():
 
 
 def _java_command(work, conf, *flags):
-    from .flink import java
+    from tests.lib.flink import java
     (work / "log4j.properties").write_text(_LOGGING, "utf-8")
     return [java(), "-Xmx256m", "-XX:+UseSerialGC", "-Dholdfast.log=INFO", *flags, f"-Dlog4j.configuration=file:{work}/log4j.properties",
             "-Dzookeeper.jmx.log4j.disable=true", "-cp", library(), "org.apache.zookeeper.server.quorum.QuorumPeerMain", conf]

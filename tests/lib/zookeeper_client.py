@@ -3,7 +3,7 @@ import socket
 import struct
 import threading
 
-from .failure import Failure
+from tests.lib.failure import Failure
 
 CREATE, DELETE, GET_DATA, SET_DATA, GET_ACL, GET_CHILDREN, MULTI, CREATE_CONTAINER, CLOSE = 1, 2, 4, 5, 6, 8, 14, 19, -11
 AUTH, ADD_WATCH = 100, 106

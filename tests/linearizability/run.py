@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Linearizability of real holdfastd: concurrent clients, faults, and porcupine to judge what they were answered.
 
 Brings what the recorder needs (a small disk or an S3 server, a ZooKeeper ensemble) and runs it. README.md tells the rest.
@@ -13,11 +12,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import fault_proxy, programs, s3, zookeeper  # noqa: E402
-from lib.failure import Failure  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
+from tests.lib import fault_proxy, programs, s3, zookeeper
+from tests.lib.failure import Failure
+from tests.lib.paths import BUILD
+from tests.lib.rig import main_guard, write_json
 
 HERE = Path(__file__).resolve().parent
 DISK_BYTES = 96 << 20

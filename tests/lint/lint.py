@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Checks the tree against rules.py; with --self-test first that planted violations are found.
 
-    lint.py [--self-test] [FILE ...]     without FILE: every tracked file
+    python3 -m tests.lint.lint [--self-test] [FILE ...]     without FILE: every tracked file
 Its last line is "N passed, N failed": one per check.
 """
 
@@ -15,7 +14,7 @@ import sys
 import tempfile
 import tokenize
 
-import rules
+from tests.lint import rules
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CHECKS = []
@@ -206,14 +205,21 @@ def python_is_in_order(root, paths):
 
 
 @check
+def python_leaves_the_import_path_alone(root, paths):
+    return [f"{path}:{number}: do not edit the import path: import from the package `tests` and start scripts with python3 -m"
+            for path in paths if path.endswith(".py")
+            for number, line in enumerate(read(root, path).split("\n"), 1) if re.search(r"\bsys\.path\b|^\s*from sys import .*\bpath\b", line)]
+
+
+@check
 def typed_python_keeps_its_types(root, paths):
     """New modules are typed from their first line, which says so: from __future__ import annotations."""
     typed = [path for path in paths if path.endswith(".py") and re.search(rules.TYPED_PYTHON, read(root, path), re.M)]
     if not typed:
         return []
-    # Modules are imported by their names below tests/. What was found is kept outside the tree.
+    # The cache is kept outside the tree.
     memory = os.path.join(tempfile.gettempdir(), f"holdfast-mypy-{os.getuid()}")
-    done = run(["env", f"MYPYPATH={os.path.join(root, 'tests')}", "mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--explicit-package-bases",
+    done = run(["mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--explicit-package-bases",
                 "--no-error-summary", "--cache-dir", memory, *typed], root)
     return done.stdout.splitlines() or ([f"mypy: {done.stderr.strip()[:300]}"] if done.returncode else [])
 
@@ -284,6 +290,7 @@ PLANTED = {
     "shell_parses": (("a", "#!/usr/bin/env bash\nif true; then\n"), ("a", "#!/bin/sh\ntrue\n")),
     "shell_has_no_known_trap": (("a", '#!/bin/sh\ncd "$1"\nrm -r x\n'), ("a", '#!/bin/sh\ncd "$1" || exit\n')),
     "python_is_in_order": (("a.py", "import os\n"), ("a.py", "def f():\n    pass\n")),
+    "python_leaves_the_import_path_alone": (("a.py", "sys" + ".path.insert(0, '..')\n"), ("a.py", "from tests.lib import paths\n")),
     "typed_python_keeps_its_types": (
         ("a.py", "from __future__ import annotations\n\n\ndef f(a):\n    return a\n"), ("a.py", "def f(a):\n    return a\n")),
     "tables_in_documents_have_the_columns_of_the_command": (("a.md", "RULE   SINCE LAST\n"), ("a.md", "| RULE | AN ID |\nHTTP\n")),
@@ -324,7 +331,7 @@ def main():
     verdicts = [(f.__name__, f(ROOT, paths)) for f in CHECKS if f.__name__ not in rules.PENDING]
     if options.self_test:
         verdicts.insert(0, ("planted_violations_are_found", self_test()))
-        import wrong_include  # a compiler run, so only with the self-test
+        from tests.lint import wrong_include  # a compiler run, so only with the self-test
         verdicts.append(("a_wrong_include_does_not_compile", wrong_include.findings(ROOT)))
     for name, findings in verdicts:
         print(f"{'FAIL' if findings else 'ok  '} {name}")

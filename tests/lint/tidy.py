@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """clang-tidy over every C file, as .clang-tidy says; any warning fails.
 
-    tidy.py [--build DIR] [--jobs N] [--since REVISION [--turn N]] [FILE ...]     without FILE: all that a build of everything compiles
+    python3 -m tests.lint.tidy [--build DIR] [--jobs N] [--since REVISION [--turn N]] [FILE ...]     without FILE: all that a build of everything compiles
 With --since only files that changed since then, and those that include them; all, when the clone lacks the revision or .clang-tidy changed.
 The compilation database is configured here, with clang, tests and fuzzers. Before the tree, a file with planted
 mistakes has to be found out. What was found clean is remembered outside the tree, under a digest of all that clang-tidy
@@ -18,11 +17,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-import changed
+from tests.lib.marks import Marks
+from tests.lint import changed
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "tests"))
-from lib.marks import Marks  # noqa: E402
 
 # What each line does wrong must be reported under the name beside it.
 PLANTED = """

@@ -1,11 +1,10 @@
-#!/usr/bin/env python3
 """Checks the models of docs/model with spin: the rules hold, every deliberate defect is found.
 
-  check.py                bounded, complete searches: what CI runs
-  check.py --large        the larger ones (minutes, up to 6 GB)
-  check.py --only TEXT    those whose line contains TEXT
-  check.py --again        also those whose search was complete before, with the same model and the same checker
-  check.py --json FILE    writes the figures;  --table  prints them as in docs/model/README.md
+  python3 -m tests.model.check                bounded, complete searches: what CI runs
+  python3 -m tests.model.check --large        the larger ones (minutes, up to 6 GB)
+  python3 -m tests.model.check --only TEXT    those whose line contains TEXT
+  python3 -m tests.model.check --again        also those whose search was complete before, with the same model and the same checker
+  python3 -m tests.model.check --json FILE    writes the figures;  --table  prints them as in docs/model/README.md
 """
 
 import argparse
@@ -20,10 +19,10 @@ import tempfile
 import time
 from pathlib import Path
 
+from tests.lib.marks import Marks
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 MODELS = os.path.join(ROOT, "docs", "model")
-sys.path.insert(0, os.path.join(ROOT, "tests"))
-from lib.marks import Marks  # noqa: E402
 
 #: A complete search of the same model ends in the same way, so it is made once for each model, settings and checker.
 SEARCHED = Marks("model")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A real Flink whose job completes five checkpoints a second, looked at by two replicas of holdfastd.
 
 The replica that leads is killed while the job goes on; the other takes over. Then the job is stopped with a savepoint, and started
@@ -16,13 +15,12 @@ import time
 import urllib.parse
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, http, maven, zookeeper  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.replicas import Replicas  # noqa: E402
-from lib.rig import Parser, main_guard  # noqa: E402
+from tests.lib import flink, http, maven, zookeeper
+from tests.lib.failure import require, wait_until
+from tests.lib.paths import BUILD
+from tests.lib.ports import free_port
+from tests.lib.replicas import Replicas
+from tests.lib.rig import Parser, main_guard
 
 BOUND_S = 120
 HISTORY = 100  # of web.checkpoints.history: twenty seconds, so that a slow machine misses nothing either

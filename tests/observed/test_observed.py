@@ -3,15 +3,12 @@ import json
 import os
 import re
 import subprocess
-import sys
 import time
 import unittest
 import urllib.parse
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "rpc"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from fake_jobmanager import FakeJobManager, Job  # noqa: E402
-from harness import BOUND_S, CLI, Daemon, JobManager  # noqa: E402
+from tests.observed.fake_jobmanager import FakeJobManager, Job
+from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
 PATIENCE_S = 2 * BOUND_S
 

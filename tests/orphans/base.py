@@ -4,14 +4,12 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.leftovers import Storage  # noqa: E402
-from lib.paths import ROOT  # noqa: E402
+from tests.lib.leftovers import Storage
+from tests.lib.paths import ROOT
 
 CLI = Path(os.environ.get("HOLDFAST_CLI") or ROOT / "build" / "release" / "cli" / "holdfast")
 BOUND_S = 120

@@ -2,15 +2,12 @@
 test_orphans_kubernetes.py."""
 import json
 import os
-import sys
-from pathlib import Path
 from typing import Any
 from unittest import mock
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from base import INVALID, NOT_FOUND  # noqa: E402
-from lib.kube import Authority  # noqa: E402
-from on_kubernetes import OnKubernetes  # noqa: E402
+from tests.lib.kube import Authority
+from tests.orphans.base import INVALID, NOT_FOUND
+from tests.orphans.on_kubernetes import OnKubernetes
 
 V1 = "client.authentication.k8s.io/v1"
 

@@ -1,15 +1,12 @@
 """Clusters that rest, whatever their manifests look like, and HA ConfigMaps that lost their labels: run by test_orphans_kubernetes.py."""
 import json
-import sys
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from base import CONFLICT, NOT_FOUND  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.kube import Refused  # noqa: E402
-from lib.leftovers import Leftovers  # noqa: E402
-from on_kubernetes import OnKubernetes, rules_to  # noqa: E402
+from tests.lib.failure import wait_until
+from tests.lib.kube import Refused
+from tests.lib.leftovers import Leftovers
+from tests.orphans.base import CONFLICT, NOT_FOUND
+from tests.orphans.on_kubernetes import OnKubernetes, rules_to
 
 Json = dict[str, Any]
 

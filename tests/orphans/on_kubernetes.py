@@ -1,15 +1,12 @@
 """What the tests of `holdfast orphans` on a real API server share: the server, and a namespace for each test."""
 import atexit
 import functools
-import sys
 import tempfile
 import uuid
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from base import Base  # noqa: E402
-from lib import kube  # noqa: E402
-from lib.leftovers import Leftovers  # noqa: E402
+from tests.lib import kube
+from tests.lib.leftovers import Leftovers
+from tests.orphans.base import Base
 
 
 class Hooked(list):

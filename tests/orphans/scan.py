@@ -1,22 +1,19 @@
-#!/usr/bin/env python3
 """How long a look at many HA objects takes, in how many requests and how much memory, on a real API server and a real ZooKeeper."""
 import argparse
 import json
 import os
 import subprocess
-import sys
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from base import CLI  # noqa: E402
-from lib import kube  # noqa: E402
-from lib.leftovers import Leftovers, Storage  # noqa: E402
-from lib.rig import main_guard, write_json  # noqa: E402
-from lib.zookeeper import ZooKeeper  # noqa: E402
-from lib.zookeeper_client import Client  # noqa: E402
+from tests.lib import kube
+from tests.lib.leftovers import Leftovers, Storage
+from tests.lib.rig import main_guard, write_json
+from tests.lib.zookeeper import ZooKeeper
+from tests.lib.zookeeper_client import Client
+from tests.orphans.base import CLI
 
 MEMORY_MIB_MAX = 96
 LAYOUTS = ("1.20", "2.2")

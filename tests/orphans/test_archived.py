@@ -10,10 +10,9 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parent), str(Path(__file__).resolve().parents[1])]
-from lib.paths import ROOT  # noqa: E402
-from lib.rig import write_json  # noqa: E402
-from test_migration import CLUSTER, SERVER, World, setUpModule, tearDownModule  # noqa: E402,F401
+from tests.lib.paths import ROOT
+from tests.lib.rig import write_json
+from tests.orphans.test_migration import CLUSTER, SERVER, World, setUpModule, tearDownModule  # noqa: F401
 
 ARCHIVES = ROOT / "tests" / "fixtures" / "archives"
 COMMANDS = ("clean-up", "repair")

@@ -18,18 +18,16 @@ import unittest
 import uuid
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "rpc"))
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from base import BOUND_S, CLI, CONFLICT, CORRUPT, INVALID, Base  # noqa: E402
-from harness import Daemon, JobManager  # noqa: E402
-from lib import flink_ha, kube  # noqa: E402
-from lib.door import Door  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.flink_ha import _class, _utf  # noqa: E402
-from lib.leftovers import Leftovers, _sample  # noqa: E402
-from lib.zookeeper import ZooKeeper  # noqa: E402
-from lib.zookeeper_client import Client  # noqa: E402
-from on_kubernetes import Hooked  # noqa: E402
+from tests.lib import flink_ha, kube
+from tests.lib.door import Door
+from tests.lib.failure import wait_until
+from tests.lib.flink_ha import _class, _utf
+from tests.lib.leftovers import Leftovers, _sample
+from tests.lib.zookeeper import ZooKeeper
+from tests.lib.zookeeper_client import Client
+from tests.orphans.base import BOUND_S, CLI, CONFLICT, CORRUPT, INVALID, Base
+from tests.orphans.on_kubernetes import Hooked
+from tests.rpc.harness import Daemon, JobManager
 
 SETTINGS = {"kills": 10, "seed": 1}
 SERVER = {}

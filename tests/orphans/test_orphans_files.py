@@ -1,19 +1,15 @@
-#!/usr/bin/env python3
 """`holdfast orphans -f`: verdicts on what kubectl has written into files, without a server. The situations are those that operators of
 Flink have reported: owners at rest whose cluster-id stands in any place of a manifest, leftovers of several layouts, broken pointers."""
 import json
 import os
 import subprocess
-import sys
 import time
 import unittest
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from base import BOUND_S, CLI, Base  # noqa: E402
-from lib import flink_ha  # noqa: E402
-from lib.leftovers import Leftovers, Storage, moment  # noqa: E402
+from tests.lib import flink_ha
+from tests.lib.leftovers import Leftovers, Storage, moment
+from tests.orphans.base import BOUND_S, CLI, Base
 
 INVALID, NOT_FOUND = 2, 4
 MANY_DAYS_S = 40 * 86400

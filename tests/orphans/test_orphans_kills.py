@@ -7,13 +7,11 @@ import subprocess
 import sys
 import time
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-import test_orphans_zookeeper  # noqa: E402
-from base import BOUND_S  # noqa: E402
-from on_kubernetes import OnKubernetes  # noqa: E402
-from test_orphans_zookeeper import OnZooKeeper  # noqa: E402
+from tests.orphans import test_orphans_zookeeper
+from tests.orphans.base import BOUND_S
+from tests.orphans.on_kubernetes import OnKubernetes
+from tests.orphans.test_orphans_zookeeper import OnZooKeeper
 
 SETTINGS = {"kills": 10, "seed": 1}
 FIGURES = {}

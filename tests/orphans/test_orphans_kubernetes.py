@@ -6,24 +6,21 @@ import os
 import pty
 import shlex
 import subprocess
-import sys
 import threading
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "rpc"))
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from base import BOUND_S, CONFLICT, CORRUPT, INVALID, NOT_FOUND  # noqa: E402
-from harness import Daemon  # noqa: E402
-from lib import kube  # noqa: E402
-from lib.door import Door  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.leftovers import Leftovers  # noqa: E402
-from lib.zookeeper_client import Client  # noqa: E402
-from kubernetes_access import Access  # noqa: E402,F401
-from kubernetes_owners import Labels, OpenShift, Resting  # noqa: E402,F401
-from on_kubernetes import Hooked, OnKubernetes, rules_to  # noqa: E402
-from test_migration import plan  # noqa: E402
+from tests.lib import kube
+from tests.lib.door import Door
+from tests.lib.failure import wait_until
+from tests.lib.leftovers import Leftovers
+from tests.lib.zookeeper_client import Client
+from tests.orphans.base import BOUND_S, CONFLICT, CORRUPT, INVALID, NOT_FOUND
+from tests.orphans.kubernetes_access import Access  # noqa: F401
+from tests.orphans.kubernetes_owners import Labels, OpenShift, Resting  # noqa: F401
+from tests.orphans.on_kubernetes import Hooked, OnKubernetes, rules_to
+from tests.orphans.test_migration import plan
+from tests.rpc.harness import Daemon
 
 LAYOUTS = ("1.14", "1.20", "2.2", "2.3")
 

@@ -2,16 +2,14 @@
 import json
 import os
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from base import CLI, CONFLICT, CORRUPT, INVALID, NOT_FOUND, UNKNOWN, Base  # noqa: E402
-from lib.leftovers import Leftovers, connection_info  # noqa: E402
-from lib.zookeeper import ZooKeeper  # noqa: E402
-from lib.zookeeper_client import GET_ACL, GET_CHILDREN, MULTI, Client, Proxy, Refused  # noqa: E402
+from tests.lib.leftovers import Leftovers, connection_info
+from tests.lib.zookeeper import ZooKeeper
+from tests.lib.zookeeper_client import GET_ACL, GET_CHILDREN, MULTI, Client, Proxy, Refused
+from tests.orphans.base import CLI, CONFLICT, CORRUPT, INVALID, NOT_FOUND, UNKNOWN, Base
 
 LAYOUTS = ("1.12", "1.14", "1.20", "2.2", "2.3")
 SERVER = {}

@@ -1,18 +1,14 @@
-#!/usr/bin/env python3
 """Builds the plugin and looks into the jar: one file for all lines of Flink, nothing but our own in it.
 
 Its last line is "N passed, N failed".
 """
 
-import os
 import struct
 import sys
 import zipfile
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "tests"))
-from lib import maven  # noqa: E402
-from lib.failure import Failure  # noqa: E402
+from tests.lib import maven
+from tests.lib.failure import Failure
 
 FACTORY = "io/holdfast/flink/HoldfastHaServicesFactory.class"
 JAVA_11 = 55

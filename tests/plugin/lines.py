@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The plugin's own tests (flink/it) on every line of Flink, all with the same finished jar.
 
 First with a daemon in memory that loses answers on demand; then the tests with a whole Flink once more with the real
@@ -9,17 +8,15 @@ import concurrent.futures
 import hashlib
 import shutil
 import subprocess
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import maven, probes  # noqa: E402
-from lib.failure import Failure  # noqa: E402
-from lib.flink import JAVA_OPTIONS, java  # noqa: E402
-from lib.junit import Report  # noqa: E402
-from lib.paths import BUILD  # noqa: E402
-from lib.rig import main_guard  # noqa: E402
+from tests.lib import maven, probes
+from tests.lib.failure import Failure
+from tests.lib.flink import JAVA_OPTIONS, java
+from tests.lib.junit import Report
+from tests.lib.paths import BUILD
+from tests.lib.rig import main_guard
 
 #: Fewer than this in one run means that tests were not found, not that they were thrown away.
 LEAST = {"fake": 70, "real": 5}

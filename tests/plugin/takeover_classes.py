@@ -1,24 +1,21 @@
-#!/usr/bin/env python3
 """Finds the classes that a standby JobManager loads or links between its grant and the moment when all tasks run, and writes them
 down for the plugin, which does that ahead (flink/common, TakeoverClasses.java).
 
-    takeover_classes.py            for Flink 1.20 and 2.3; takes a minute for each
+    python3 -m tests.plugin.takeover_classes            for Flink 1.20 and 2.3; takes a minute for each
 """
 from __future__ import annotations
 
 import os
 import re
-import sys
 import tempfile
 from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import maven  # noqa: E402
-from lib.failover import Takeover, task_count, wait_checkpoints  # noqa: E402
-from lib.paths import ROOT  # noqa: E402
-from lib.rig import Rig, main_guard  # noqa: E402
+from tests.lib import maven
+from tests.lib.failover import Takeover, task_count, wait_checkpoints
+from tests.lib.paths import ROOT
+from tests.lib.rig import Rig, main_guard
 
 LIST = ROOT / "flink/common/src/main/resources/io/holdfast/flink/takeover-classes"
 LINES = ("1.20", "2.3")

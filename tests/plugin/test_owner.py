@@ -1,17 +1,16 @@
 """Whose JobManager it is, as the plugin finds out: objects on a real API server, and service accounts that may read more or less."""
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
+from tests.lib import kube, probes
+from tests.lib.failure import wait_until
+from tests.lib.ports import free_port
+
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[0]))
-from lib import kube, probes  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.ports import free_port  # noqa: E402
 
 NS = kube.NAMESPACE
 RBAC = "rbac.authorization.k8s.io"

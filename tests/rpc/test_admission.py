@@ -1,10 +1,7 @@
 """The admission webhook and GET /v1/orphans, without anything to look at; with a real API server: tests/e2e/orphan_story.py."""
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from harness import Daemon  # noqa: E402
+from tests.rpc.harness import Daemon
 
 
 def review(**request):

@@ -4,14 +4,12 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from harness import BOUND_S, CLI, DAEMON, ROOT, Daemon, JobManager  # noqa: E402
+from tests.rpc.harness import BOUND_S, CLI, DAEMON, ROOT, Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
 GET = b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n"

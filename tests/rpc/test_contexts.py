@@ -3,14 +3,12 @@ import http.server
 import os
 import stat
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from harness import BOUND_S, CLI  # noqa: E402
+from tests.rpc.harness import BOUND_S, CLI
 
 
 class Asked(http.server.BaseHTTPRequestHandler):

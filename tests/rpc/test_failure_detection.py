@@ -1,20 +1,18 @@
 """The failure detector in a real daemon, for plugin sessions and replicas: docs/failure-detection.md."""
 import os
 import re
-import sys
 import tempfile
 import time
 import unittest
 import urllib.parse
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from harness import BOUND_S, Daemon, Stream  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.kube import Authority  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.rpc_port import RpcPort, Sidecar  # noqa: E402
-from lib.zookeeper import ZooKeeper  # noqa: E402
+from tests.lib.failure import wait_until
+from tests.lib.kube import Authority
+from tests.lib.ports import free_port
+from tests.lib.rpc_port import RpcPort, Sidecar
+from tests.lib.zookeeper import ZooKeeper
+from tests.rpc.harness import BOUND_S, Daemon, Stream
 
 BASE = "/v1/clusters/default/c"
 NEVER = "60s"  # a grace that no test waits for

@@ -4,7 +4,6 @@ import http.server
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
@@ -12,9 +11,8 @@ from pathlib import Path
 
 import yaml
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.ports import free_port  # noqa: E402
-from rpc.harness import BOUND_S, CLI, Daemon, JobManager  # noqa: E402
+from tests.lib.ports import free_port
+from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
 ROOT = Path(__file__).resolve().parents[2]
 NOT_FOUND, UNAVAILABLE, UNKNOWN = 4, 8, 9

@@ -1,14 +1,11 @@
 """docs/openapi.yaml against a running daemon: the same routes, and answers of the shapes it promises."""
-import os
 import re
-import sys
 import unittest
 from pathlib import Path
 
 import yaml
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from harness import ROOT, Daemon, JobManager  # noqa: E402
+from tests.rpc.harness import ROOT, Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
 OCTETS = {"Content-Type": "application/octet-stream"}

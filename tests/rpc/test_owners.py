@@ -1,15 +1,14 @@
 """Owners of a cluster against a real daemon: docs/protocol.md, section 2, Owners; and `holdfast clusters`."""
 import json
 import os
+import subprocess
 import sys
 import time
 import unittest
 
 import yaml
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from harness import BOUND_S, CLI, Daemon, JobManager  # noqa: E402
-import subprocess  # noqa: E402
+from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
 OTHER = "f" * 32

@@ -6,15 +6,13 @@ import os
 import re
 import signal
 import socket
-import sys
+import subprocess
 import threading
 import time
 import unittest
 import urllib.parse
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from harness import BOUND_S, CLI, Daemon, JobManager, Stream, request  # noqa: E402
-import subprocess  # noqa: E402
+from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager, Stream, request
 
 JOB = "0123456789abcdef" * 2
 OCTETS = {"Content-Type": "application/octet-stream"}

@@ -5,18 +5,16 @@ import contextlib
 import copy
 import shutil
 import socket
-import sys
 import tempfile
 import unittest
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.failure import wait_until  # noqa: E402
-from lib.ports import free_port  # noqa: E402
-from lib.process import Process  # noqa: E402
-from rpc.harness import Daemon, JobManager, Stream  # noqa: E402
+from tests.lib.failure import wait_until
+from tests.lib.ports import free_port
+from tests.lib.process import Process
+from tests.rpc.harness import Daemon, JobManager, Stream
 
 SOON_S = 10  # a heartbeat comes every 2 s, and 4 KiB of them would take minutes
 

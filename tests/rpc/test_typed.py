@@ -8,7 +8,6 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import termios
 import threading
@@ -16,9 +15,8 @@ import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from harness import BOUND_S, CLI, DAEMON, Daemon, JobManager  # noqa: E402
-from test_contexts import Contexts  # noqa: E402,F401
+from tests.rpc.harness import BOUND_S, CLI, DAEMON, Daemon, JobManager
+from tests.rpc.test_contexts import Contexts  # noqa: F401
 
 JOB = "0123456789abcdef" * 2
 

@@ -10,8 +10,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from .pack import Machine, Task, Weight, next_task, urgency
-from .room import Room
+from tests.runner.pack import Machine, Task, Weight, next_task, urgency
+from tests.runner.room import Room
 
 ENCLOSE = Path(__file__).with_name("enclose.py")
 HEARTBEAT_S = 30.0

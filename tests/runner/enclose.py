@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs one row of tests by itself: enclose.py [--offline] --report FILE -- COMMAND...
 
 With --offline, as root, the row gets a network of its own that holds nothing but loopback: its ports are its own, and no

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The runner of all other tests: rows side by side, what they printed counted, what they left behind ended."""
 from __future__ import annotations
 
@@ -13,14 +12,12 @@ import unittest
 import unittest.mock
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-import doses  # noqa: E402
-from bench import disk  # noqa: E402
-import table  # noqa: E402
-from runner import long_run, times  # noqa: E402
-from runner.crew import ENCLOSE, Crew, Ended, Step  # noqa: E402
-from runner.pack import UNKNOWN, Machine, Task, Weight, forecast, next_task, urgency  # noqa: E402
-from runner.verdict import count_tests, failed_names, telling_lines  # noqa: E402
+from tests import doses, table
+from tests.bench import disk
+from tests.runner import long_run, times
+from tests.runner.crew import ENCLOSE, Crew, Ended, Step
+from tests.runner.pack import UNKNOWN, Machine, Task, Weight, forecast, next_task, urgency
+from tests.runner.verdict import count_tests, failed_names, telling_lines
 
 TWO_CORES = Machine(2, 16000)
 BUSY, WAITS = Weight(60, 60, 1000), Weight(60, 6, 1000)
@@ -141,7 +138,7 @@ class Crews(unittest.TestCase):
         steps = [self.step("first", f"sleep 0.2; touch {self.folder}/first"),
                  *(Step(Task(name, WAITS, frozenset({"first"})), ["sh", "-c", f"test -e {self.folder}/first && {meet}", name],
                         self.folder / f"{name}.log", 20) for name in "ab")]
-        with unittest.mock.patch("runner.crew.Room.is_left", return_value=True):  # whatever else this machine does
+        with unittest.mock.patch("tests.runner.crew.Room.is_left", return_value=True):  # whatever else this machine does
             codes = {event.step.task.name: event.code for event in Crew(steps, TWO_CORES, self.folder).events() if isinstance(event, Ended)}
         self.assertEqual(codes, {"first": 0, "a": 0, "b": 0})
 
@@ -203,7 +200,7 @@ class Disks(unittest.TestCase):
     @unittest.skipUnless(os.path.isdir("/dev/shm"), "needs a folder in memory")
     def test_no_bench_begins_on_one_whose_figures_hold_nowhere_else(self) -> None:
         for name in ("bench", "stores", "gc"):
-            done = subprocess.run([sys.executable, Path(table.__file__).parent / "bench" / f"{name}.py"], env={**os.environ, "TMPDIR": "/dev/shm"},
+            done = subprocess.run([sys.executable, "-m", f"tests.bench.{name}"], env={**os.environ, "TMPDIR": "/dev/shm"},
                                   capture_output=True, text=True, timeout=60, check=False)
             self.assertEqual((done.returncode, "say --any-disk" in done.stderr), (1, True), done.stderr)
 

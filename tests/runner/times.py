@@ -10,7 +10,7 @@ import os
 from collections.abc import Iterable
 from pathlib import Path
 
-from .pack import UNKNOWN, Weight
+from tests.runner.pack import UNKNOWN, Weight
 
 TESTS = Path(__file__).resolve().parents[1]
 KEPT = TESTS / "times.json"

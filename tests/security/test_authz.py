@@ -4,16 +4,12 @@ import hashlib
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "rpc"))
-sys.path.insert(0, os.path.dirname(HERE))
-from harness import CLI, DAEMON, ROOT, Daemon, JobManager  # noqa: E402
+from tests.rpc.harness import CLI, DAEMON, ROOT, Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
 TOKENS = {who: f"{who.replace(' ', '-')}-token-{os.urandom(12).hex()}" for who in

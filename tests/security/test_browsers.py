@@ -1,11 +1,9 @@
 """A daemon without an access file, as a first start has it: what a web page in a browser of the same machine gets from it."""
 import os
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "rpc"))
-from harness import Daemon, JobManager  # noqa: E402
+from tests.rpc.harness import Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
 

@@ -3,7 +3,6 @@ import copy
 import json
 import os
 import socket
-import sys
 import unittest
 from http.client import HTTPException
 from pathlib import Path
@@ -11,11 +10,11 @@ from typing import Any
 
 import yaml
 
+from tests.gc.test_gc_cli import JOB
+from tests.security.test_authz import routes
+from tests.security.test_teams import TOKENS, Teams
+
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent), str(HERE.parent / "rpc"), str(HERE.parent / "gc")]
-from test_authz import routes  # noqa: E402
-from test_gc_cli import JOB  # noqa: E402
-from test_teams import TOKENS, Teams  # noqa: E402
 
 #: In all that the other team has said or stored, and in nothing that is sent here.
 SECRET = "secret-of-theirs"

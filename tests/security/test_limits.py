@@ -20,12 +20,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "rpc"))
-sys.path.insert(0, os.path.dirname(HERE))
-from harness import Daemon, JobManager  # noqa: E402
-from lib.floods import Floods, client_hello  # noqa: E402
-from lib.token_reviews import AUDIENCE, TokenReviews  # noqa: E402
+from tests.lib.floods import Floods, client_hello
+from tests.lib.token_reviews import AUDIENCE, TokenReviews
+from tests.rpc.harness import Daemon, JobManager
 
 HEALTH = b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n"
 OTHER = ("127.0.0.2", 0)

@@ -1,17 +1,13 @@
 """What one team may keep in the store, and that the others do not feel it when that is used up."""
 import os
 import re
-import sys
 import time
 import unittest
-from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent), str(HERE.parent / "rpc"), str(HERE.parent / "gc")]
-from harness import BOUND_S, JobManager  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from test_gc_cli import JOB  # noqa: E402
-from test_teams import Teams  # noqa: E402
+from tests.gc.test_gc_cli import JOB
+from tests.lib.failure import wait_until
+from tests.rpc.harness import BOUND_S, JobManager
+from tests.security.test_teams import Teams
 
 MIB = 1 << 20
 BINARY = {"Content-Type": "application/octet-stream"}

@@ -2,17 +2,14 @@
 import copy
 import json
 import os
-import sys
 import time
 import unittest
 from pathlib import Path
 from urllib.parse import quote
 
-TESTS = Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS), str(TESTS / "rpc"), str(TESTS / "gc")]
-from harness import BOUND_S, Daemon, JobManager  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from test_gc_cli import JOB, Base  # noqa: E402
+from tests.gc.test_gc_cli import JOB, Base
+from tests.lib.failure import wait_until
+from tests.rpc.harness import BOUND_S, Daemon, JobManager
 
 PROPERTIES = {"type": "CHECKPOINT", "discard_on": ["subsumed"]}
 TOKENS = {who: f"{who}-token-{os.urandom(12).hex()}" for who in ("ours", "theirs", "admin")}

@@ -5,19 +5,17 @@ import shutil
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 
+from tests.lib import probes
+from tests.lib.kube import Authority
+from tests.rpc.harness import CLI, Daemon, JobManager, Stream
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "rpc"))
-sys.path.insert(0, os.path.dirname(HERE))
-from harness import CLI, Daemon, JobManager, Stream  # noqa: E402
-from lib import probes  # noqa: E402
-from lib.kube import Authority  # noqa: E402
 
 JOB = "0123456789abcdef" * 2
 NAMES = "DNS:localhost,IP:127.0.0.1"

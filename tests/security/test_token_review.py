@@ -2,17 +2,13 @@
 import os
 import shutil
 import socket
-import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "rpc"))
-sys.path.insert(0, os.path.dirname(HERE))
-from harness import Daemon, JobManager  # noqa: E402
-from lib.kube import NAMESPACE, Kube, Proxy, Refused  # noqa: E402
+from tests.lib.kube import NAMESPACE, Kube, Proxy, Refused
+from tests.rpc.harness import Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
 AUDIENCE = "holdfast"

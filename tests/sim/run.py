@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """The simulator from outside: seeds, mutants, and whether it can be trusted itself.
 
-    run.py --program FILE sim [--seeds N] [--from N] [--jobs N] [--json FILE] | --seed N ...
-    run.py --program FILE mutants [--mutant NAME] [--seeds N] [--jobs N] [--json FILE]
-    run.py --program FILE self
+    python3 -m tests.sim.run --program FILE sim [--seeds N] [--from N] [--jobs N] [--json FILE] | --seed N ...
+    python3 -m tests.sim.run --program FILE mutants [--mutant NAME] [--seeds N] [--jobs N] [--json FILE]
+    python3 -m tests.sim.run --program FILE self
 
 Further arguments go to hf_sim; see the head of tests/sim/main.c.
 """

@@ -1,20 +1,17 @@
-#!/usr/bin/env python3
 """The status page beside two real Flink clusters on a real S3 server: what it shows is what Flink says, before and after a failover.
 
-    real_flink.py [--flink VERSION] [--screenshots DIR] [--json FILE]
+    python3 -m tests.web.real_flink [--flink VERSION] [--screenshots DIR] [--json FILE]
 
 The first cluster runs the given Flink, the second one Flink 2.3. The leading JobManager of the first one is killed under the
 open page, which must show the standby and newer checkpoints without being loaded again.
 """
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib import flink, maven  # noqa: E402
-from lib.failover import wait_checkpoints  # noqa: E402
-from lib.failure import require, wait_until  # noqa: E402
-from lib.rig import Parser, Rig, main_guard, reported  # noqa: E402
-from lib.webdriver import Browser  # noqa: E402
+from tests.lib import flink, maven
+from tests.lib.failover import wait_checkpoints
+from tests.lib.failure import require, wait_until
+from tests.lib.rig import Parser, Rig, main_guard, reported
+from tests.lib.webdriver import Browser
 
 OPTIONS = {"execution.checkpointing.interval": "1 s", "state.checkpoints.num-retained": "5",
            "execution.checkpointing.num-retained": "5"}

@@ -1,15 +1,12 @@
 """A daemon with something to look at: clusters that lead, jobs with checkpoints, a trash, an audit trail; and names that attack the page."""
 import os
 import random
-import sys
 import time
 import urllib.parse
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(os.path.dirname(HERE), "rpc"), os.path.join(os.path.dirname(HERE), "observed"), os.path.dirname(HERE)]
-from fake_jobmanager import FakeJobManager, Job  # noqa: E402
-from harness import Daemon, JobManager  # noqa: E402
-from lib.ports import free_port  # noqa: E402
+from tests.lib.ports import free_port
+from tests.observed.fake_jobmanager import FakeJobManager, Job
+from tests.rpc.harness import Daemon, JobManager
 
 #: namespace, cluster, JobManager, jobs, Flink, size of a checkpoint in MiB
 CLUSTERS = [("analytics", "clickstream-sessions", "jm-clickstream-6c9d:6123", 1, "2.3.0", 2200),

@@ -11,16 +11,15 @@ import unittest
 import urllib.parse
 from pathlib import Path
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from scene import HOSTILE, HOSTILE_HOLDER, HOSTILE_VERSION, Scene  # noqa: E402
-from harness import Daemon, JobManager  # noqa: E402
-from lib.door import Door  # noqa: E402
-from lib.failure import wait_until  # noqa: E402
-from lib.flink_ha import Znodes  # noqa: E402
-from lib.leftovers import Leftovers, Storage, connection_info  # noqa: E402
-from lib.webdriver import Browser  # noqa: E402
-from lib.zookeeper import ZooKeeper  # noqa: E402
-from lib.zookeeper_client import Client  # noqa: E402
+from tests.lib.door import Door
+from tests.lib.failure import wait_until
+from tests.lib.flink_ha import Znodes
+from tests.lib.leftovers import Leftovers, Storage, connection_info
+from tests.lib.webdriver import Browser
+from tests.lib.zookeeper import ZooKeeper
+from tests.lib.zookeeper_client import Client
+from tests.rpc.harness import Daemon, JobManager
+from tests.web.scene import HOSTILE, HOSTILE_HOLDER, HOSTILE_VERSION, Scene
 
 FILES = {"/": "text/html", "/ui/app.js": "text/javascript", "/ui/style.css": "text/css", "/ui/icon.svg": "image/svg+xml"}
 MANY = int(os.environ.get("HF_MANY_CLUSTERS", "2000"))
