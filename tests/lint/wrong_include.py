@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import tempfile
 
-import rules
+from tests.lint import rules
 
 # Folder of the file, header it includes, whether the compiler must accept that.
 CASES = (
