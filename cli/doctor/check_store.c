@@ -130,7 +130,7 @@ static void try_store(struct hf_doctor *d)
 /* ---------------------------------------------------------------------------- a folder */
 
 /* Below twice the ballast the daemon refuses most writes (docs/operations.md,
- * "A full storage"), so that and a snapshot's 64 MiB are the least. Some file
+ * "Disk full"), so that and a snapshot's 64 MiB are the least. Some file
  * systems, btrfs for instance, make inodes when needed and report none. */
 static void check_room(struct hf_doctor *d, const char *folder)
 {
