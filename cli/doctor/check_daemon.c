@@ -105,7 +105,7 @@ static void check_leader(struct hf_doctor *d, json_t *const *answers)
             "%zu replicas believe that they lead; the store takes writes of one", leading);
     else
         hf_doctor_fail(d, "daemon.leader",
-                       "--endpoint: all replicas; then docs/election.md, When something is wrong",
+                       "--endpoint: all replicas; then docs/troubleshooting.md, No replica leads",
                        "none of those that answer leads%s%s",
                        named[0] != '\0' ? "; they name " : "", named);
 }

@@ -29,7 +29,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The leadership of {{ $labels.job }} has moved more than three times in half an hour"
-          description: "Too little CPU, or an election service that is slow: see docs/election.md, When something is wrong."
+          description: "Too little CPU, or an election service that is slow: see docs/troubleshooting.md, The leading replica changes often."
       - alert: HoldfastStoreFails
         expr: >
           sum by (job, store) (rate(holdfast_store_calls_total{status!~"OK|NOT_FOUND|EXISTS|CANCELED"}[5m]))
