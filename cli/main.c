@@ -3,7 +3,7 @@
  * only links that it can trust (docs/decisions, 18). */
 #include "maintenance/storage/files_folder.h"
 #include "base/log.h"
-#include "cli/cli.h"
+#include "cli/dispatch.h"
 
 int main(int argc, char **argv)
 {

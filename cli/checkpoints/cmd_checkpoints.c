@@ -7,10 +7,16 @@
  * A checkpoint is named by its folder, or by `CLUSTER JOB ID`. Lists come from
  * the storage (all complete checkpoints of all job ids, newest first) or, for
  * `list CLUSTER JOB`, from the daemon: those it would offer for recovery. */
-#include "cli/checkpoints/gc.h"
-#include "cli/common/ha_sources.h"
-
 #include "base/memory.h"
+#include "cli/checkpoints/gc.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/ha_sources.h"
+#include "cli/common/list.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
 #include "gc/sweep/checkpoints.h"
 
 #include <inttypes.h>
@@ -573,8 +579,8 @@ static int list_observed(struct hf_cli *cli, const char *cluster)
 /* Chooses where the list comes from; see the top of this file. */
 static int checkpoints_list(struct hf_cli *cli)
 {
-    const char *folder = hf_cli_option(cli, "folder");
-    const char *job = hf_cli_option(cli, "job-folder");
+    const char *folder = cli->opt.folder;
+    const char *job = cli->opt.job_folder;
     char where[HF_GC_FILES_PATH_MAX];
     struct hf_error err = {0};
 
@@ -651,3 +657,18 @@ int hf_cmd_checkpoints(struct hf_cli *cli)
                          "restore-advice",
                          verb);
 }
+
+const struct hf_cli_command hf_command_checkpoints = {
+    .name = "checkpoints",
+    .args = "list|show|verify|pin|unpin|delete|restore-advice [WHAT] [JOB] [ID]",
+    .summary =
+        "checkpoints that a job can be restored from. `checkpoints CLUSTER JOB` is short for "
+        "`checkpoints list CLUSTER JOB`",
+    .run = hf_cmd_checkpoints,
+    .options = HF_CLI_DAEMON
+    "namespace all-namespaces no-headers yes config state-dir job-folder folder file kubernetes "
+    "kubeconfig context zookeeper zookeeper-root delete dry-run rate summary selector watch",
+    .outputs = "wide json name",
+    .examples = {{"checkpoints orders 2d387a", "the job whose id begins with 2d387a"},
+                 {"checkpoints restore-advice orders", "what to start its jobs from elsewhere"}},
+};

@@ -15,14 +15,17 @@
  * are: a checkpoint that completes meanwhile names files that are young or
  * named already. With --ha-folder the target is high-availability.storageDir,
  * and HA metadata judges in the place of checkpoints (gc_leftovers.c). */
+#include "base/text.h"
 #include "cli/checkpoints/gc.h"
 #include "cli/checkpoints/gc_folders.h"
 #include "cli/checkpoints/gc_leftovers.h"
+#include "cli/common/command.h"
 #include "cli/common/ha_sources.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
 #include "cli/common/settings.h"
+#include "cli/common/verbs.h"
 #include "maintenance/sweep/batch.h"
-
-#include "base/text.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -222,7 +225,7 @@ static void tell_plan(struct planning *p)
 static bool planning_find(struct planning *p, struct hf_cli *cli, struct hf_error *err)
 {
     struct hf_storage_dir *leftovers = NULL;
-    struct hf_gc_target *target = hf_cli_option(cli, "ha-folder") != NULL
+    struct hf_gc_target *target = cli->opt.ha_folder != NULL
                                       ? hf_gc_find_leftovers(cli, &leftovers, err)
                                       : hf_gc_find(cli, err);
 
@@ -244,11 +247,10 @@ static int gc_plan(struct hf_cli *cli)
 {
     struct hf_error err = {0};
     struct planning p;
-    bool whole =
-        hf_cli_option(cli, "job-folder") == NULL && hf_cli_option(cli, "ha-folder") == NULL;
+    bool whole = cli->opt.job_folder == NULL && cli->opt.ha_folder == NULL;
 
     if (whole && !hf_ha_sources_given(cli) &&
-        (cli->arg_count == 2 || (cli->arg_count == 1 && hf_cli_option(cli, "folder") != NULL)))
+        (cli->arg_count == 2 || (cli->arg_count == 1 && cli->opt.folder != NULL)))
         return hf_gc_plan_jobs(cli);
     if (!planning_find(&p, cli, &err))
         return hf_cli_fail(&err);
@@ -322,9 +324,9 @@ static bool may_go(struct planning *p, uint64_t files)
 {
     char bytes[32];
 
-    return hf_cli_confirm(
+    return hf_cli_ask(
         p->cli, "%s %" PRIu64 " file(s), %s?",
-        hf_cli_option(p->cli, "delete") != NULL ? "Delete for good" : "Move to the trash", files,
+        p->cli->opt.delete_ ? "Delete for good" : "Move to the trash", files,
         hf_cli_bytes((json_int_t)hf_gc_planning_sum(p->plan.bytes, HF_GC_DELETE), bytes));
 }
 
@@ -347,22 +349,20 @@ static bool print_progress(void *arg, const struct hf_gc_done *done)
 static enum hf_status run_plan(struct planning *p, const char *id, int *out_code,
                                struct hf_error *err)
 {
-    bool trash = hf_cli_option(p->cli, "delete") == NULL;
+    bool trash = !p->cli->opt.delete_;
     /* Clusters that are only observed need --apply: their HA metadata tells
      * less than a daemon knows. */
-    bool dry = hf_cli_option(p->cli, "dry-run") != NULL ||
-               (hf_ha_sources_given(p->cli) && hf_cli_option(p->cli, "apply") == NULL);
-    const char *rate = hf_cli_option(p->cli, "rate");
+    bool dry = p->cli->opt.dry_run || (hf_ha_sources_given(p->cli) && !p->cli->opt.apply);
     struct hf_gc_done done = {0};
-    uint64_t per_second = 0;
+    uint64_t per_second = p->cli->opt.rate.value;
 
-    if (rate != NULL && (!hf_cli_count(rate, &per_second) || per_second > 1000000))
-        return hf_error_set(err, HF_INVALID, "--rate '%s' is not a number of files a second", rate);
+    if (per_second > 1000000)
+        return hf_error_set(err, HF_INVALID, "--rate is at most 1000000 files per second");
     if (trash && !dry && p->plan.target->sweep.files->ops->move == NULL)
         return hf_error_set(
             err, HF_INVALID,
             "this storage moves nothing cheaply, so there is no trash: say --delete");
-    p->show = dry || !p->cli->yes;
+    p->show = dry || !p->cli->opt.yes;
     enum hf_status status = hf_gc_planning_store(&p->plan, id, trash, err);
     if (status == HF_OK)
         tell_plan(p);
@@ -374,7 +374,7 @@ static enum hf_status run_plan(struct planning *p, const char *id, int *out_code
             *out_code = tell_run(p, "", &done, trash);
         if (dry && planned > 0 && p->cli->output == HF_CLI_TABLE)
             hf_cli_print(p->cli->out, "nothing was changed%s\n",
-                         hf_cli_option(p->cli, "dry-run") == NULL ? ": say --apply" : "");
+                         !p->cli->opt.dry_run ? ": say --apply" : "");
         return status;
     }
     if (trash)
@@ -460,3 +460,19 @@ int hf_cmd_gc(struct hf_cli *cli)
     return hf_cli_refuse(HF_INVALID, "'gc %s': there are gc plan, run, status, undo and purge",
                          cli->args[0]);
 }
+
+const struct hf_cli_command hf_command_gc = {
+    .name = "gc",
+    .args = "plan|run|status|undo|purge [CLUSTER|ID] [JOB]",
+    .summary =
+        "deletes files that no checkpoint needs any more. `plan` shows which and why, `undo` "
+        "brings them back from the trash",
+    .run = hf_cmd_gc,
+    .options = HF_CLI_DAEMON
+    "namespace all-namespaces no-headers yes config state-dir job-folder changelog-folder folder "
+    "ha-folder holdfast sole ended-cluster kubernetes kubeconfig context zookeeper zookeeper-root "
+    "also min-age older-than rate ended unlisted delete apply dry-run",
+    .outputs = "wide json name",
+    .examples = {{"gc plan orders", "which files no checkpoint needs; deletes nothing"},
+                 {"gc run orders 2d387a", "asks, and moves them to the trash"}},
+};

@@ -9,12 +9,15 @@
  * The file is read twice: once to see that it is whole and to add up, once to
  * print. So nothing is printed of a damaged file, the sums come first, and
  * memory does not grow with the file. */
-#include "cli/checkpoints/gc.h"
-
 #include "base/bytes.h"
 #include "base/memory.h"
-#include "gc/sweep/checkpoints.h"
+#include "cli/checkpoints/gc.h"
+#include "cli/common/command.h"
+#include "cli/common/output.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
 #include "gc/formats/metadata.h"
+#include "gc/sweep/checkpoints.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -427,7 +430,7 @@ int hf_cmd_metadata(struct hf_cli *cli)
                                                  .head = count_head,
                                                  .handle = count_handle,
                                                  .properties = count_properties};
-    bool summary = hf_cli_option(cli, "summary") != NULL;
+    bool summary = cli->opt.summary;
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_error err = {0};
     struct hf_gc_source file;
@@ -467,3 +470,14 @@ int hf_cmd_metadata(struct hf_cli *cli)
                              ferror(cli->out) ? "the output cannot be written" : "no memory");
     return hf_cli_fail(&err);
 }
+
+const struct hf_cli_command hf_command_metadata = {
+    .name = "metadata",
+    .args = "show FILE",
+    .summary = "shows what a checkpoint's _metadata contains; needs no daemon",
+    .run = hf_cmd_metadata,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes config summary",
+    .outputs = "wide json name tree",
+    .examples = {{"metadata show /checkpoints/chk-7/_metadata --summary",
+                  "totals of a checkpoint"}},
+};

@@ -6,7 +6,7 @@
 #ifndef HF_CLI_CHECKPOINTS_GC_H
 #define HF_CLI_CHECKPOINTS_GC_H
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 #include "maintenance/sweep/apply.h"
 #include "maintenance/sweep/planning.h"
 #include "maintenance/sweep/target.h"

@@ -9,6 +9,9 @@
  * GARBAGE and BYTES are what the last sweep found, GONE what it removed: with
  * gc.policy `report` that is nothing. */
 #include "cli/checkpoints/gc.h"
+#include "cli/common/client.h"
+#include "cli/common/list.h"
+#include "cli/common/output.h"
 
 #include <string.h>
 

@@ -7,12 +7,14 @@
  * the daemon collects by itself is in the checkpoint folders of its clusters. */
 #include "cli/checkpoints/gc_folders.h"
 
-#include "maintenance/storage/files_folder.h"
 #include "base/date.h"
 #include "base/memory.h"
+#include "cli/common/client.h"
+#include "cli/common/output.h"
 #include "cli/common/settings.h"
-#include "maintenance/sweep/history.h"
 #include "maintenance/storage/files_by_uri.h"
+#include "maintenance/storage/files_folder.h"
+#include "maintenance/sweep/history.h"
 
 #include <dirent.h>
 #include <limits.h>
@@ -43,8 +45,7 @@ void hf_gc_folder_note(const struct hf_cli *cli, const struct hf_gc_target *targ
         size--; /* the store is beside the job's folder */
     while (size > 1 && target->uri[size - 1] == '/')
         size--;
-    if (hf_cli_option(cli, "config") != NULL &&
-        realpath(hf_cli_option(cli, "config"), config) == NULL)
+    if (cli->opt.config != NULL && realpath(cli->opt.config, config) == NULL)
         return;
     json_auto_t *note = json_pack("{s:s%, s:s*}", "folder", target->uri, size, "config",
                                   config[0] != '\0' ? config : NULL);

@@ -4,7 +4,7 @@
 #ifndef HF_CLI_CHECKPOINTS_GC_FOLDERS_H
 #define HF_CLI_CHECKPOINTS_GC_FOLDERS_H
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 #include "maintenance/sweep/target.h"
 
 /* Remembers where the target's store is. is_ha: the target is no job, but

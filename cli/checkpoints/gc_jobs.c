@@ -6,9 +6,12 @@
  *
  * Nothing is changed. A job that cannot be judged gets its error in the column
  * NOTE, and the others go on. */
-#include "cli/checkpoints/gc.h"
-
 #include "base/memory.h"
+#include "cli/checkpoints/gc.h"
+#include "cli/common/client.h"
+#include "cli/common/list.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
 
 #include <string.h>
 
@@ -112,8 +115,7 @@ static struct hf_gc_target *find_one(struct jobs *jobs, const struct job *job, s
     char folder[HF_GC_FILES_PATH_MAX];
 
     snprintf(folder, sizeof folder, "%s/%s", jobs->uri, job->id);
-    if (one.option_count < HF_CLI_OPTIONS_MAX)
-        one.options[one.option_count++] = (struct hf_cli_option){"job-folder", folder};
+    one.opt.job_folder = folder;
     one.arg_count = job->is_known ? 3 : 1;
     one.args[1] = jobs->cluster;
     one.args[2] = job->id;
@@ -216,7 +218,7 @@ int hf_gc_plan_jobs(struct hf_cli *cli)
                         .uri = uri,
                         .cluster = cli->arg_count == 2 ? cli->args[1] : NULL,
                         .jobs = found};
-    const char *folder = hf_cli_option(cli, "folder");
+    const char *folder = cli->opt.folder;
     struct hf_error err = {0};
 
     hf_assert(found != NULL);

@@ -12,7 +12,10 @@
 #include "cli/checkpoints/gc_leftovers.h"
 
 #include "cli/checkpoints/gc.h"
+#include "cli/common/client.h"
 #include "cli/common/ha_sources.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
 #include "cli/common/settings.h"
 
 #include <string.h>
@@ -162,16 +165,15 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
 {
     *s = (struct hf_storage_dir_settings){
         .now_ms = hf_clock_wall_ms(), /* before HA metadata is read */
-        .min_age_ms = 24ull * HOUR,
-        .looked = hf_cli_option(cli, "holdfast") != NULL || hf_ha_sources_given(cli),
+        .min_age_ms = hf_cli_number_or(cli->opt.min_age, 24ull * HOUR),
+        .looked = cli->opt.holdfast || hf_ha_sources_given(cli),
         .partial = hf_ha_sources_partial(cli),
-        .sole = hf_cli_option(cli, "sole") != NULL,
-        .ended = hf_cli_option(cli, "ended-cluster"),
+        .sole = cli->opt.sole,
+        .ended = cli->opt.ended_cluster,
     };
-    enum hf_status status = hf_cli_time(cli, "min-age", "90s, 24h or 7d", &s->min_age_ms, err);
-    if (status == HF_OK && (hf_cli_option(cli, "job-folder") != NULL || cli->arg_count != 1))
-        status = hf_error_set(err, HF_INVALID, "--ha-folder is about no single job");
-    return status;
+    if (cli->opt.job_folder != NULL || cli->arg_count != 1)
+        return hf_error_set(err, HF_INVALID, "--ha-folder is about no single job");
+    return HF_OK;
 }
 
 /* Any failure ends it: metadata that was not read names files that are needed. */
@@ -187,8 +189,8 @@ struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_
     if (status == HF_OK && (f.dir == NULL || f.target == NULL))
         status = hf_error_set(err, HF_NO_MEMORY, "no memory");
     if (status == HF_OK)
-        status = open_folder(&f, hf_cli_option(cli, "ha-folder"), err);
-    if (status == HF_OK && hf_cli_option(cli, "holdfast") != NULL)
+        status = open_folder(&f, cli->opt.ha_folder, err);
+    if (status == HF_OK && cli->opt.holdfast)
         status = ask_daemon(&f, err);
     if (status == HF_OK && hf_ha_sources_given(cli))
         status = ask_sources(&f, err);

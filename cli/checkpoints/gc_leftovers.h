@@ -4,7 +4,7 @@
 #ifndef HF_CLI_CHECKPOINTS_GC_LEFTOVERS_H
 #define HF_CLI_CHECKPOINTS_GC_LEFTOVERS_H
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 #include "maintenance/sweep/target.h"
 #include "gc/sweep/storage_dir.h"
 

@@ -7,6 +7,8 @@
  *   ID                      STATE   CREATED                FILES   BYTES     HOW     FOLDER
  *   20261121T081700Z-1f2e   done    2026-11-21T08:17:00Z   12      3.4 GiB   trash   … */
 #include "cli/checkpoints/gc.h"
+#include "cli/common/list.h"
+#include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "maintenance/sweep/history.h"
 
@@ -23,9 +25,9 @@ enum { PURGE_MS = 7 * 24 * 3600 * 1000 };
  * it, so a job "x" is appended to them. */
 static struct hf_gc_target *store_of(struct hf_cli *cli, struct hf_error *err)
 {
-    const char *job = hf_cli_option(cli, "job-folder");
-    const char *ha = hf_cli_option(cli, "ha-folder");
-    const char *folder = ha != NULL ? ha : hf_cli_option(cli, "folder");
+    const char *job = cli->opt.job_folder;
+    const char *ha = cli->opt.ha_folder;
+    const char *folder = ha != NULL ? ha : cli->opt.folder;
     char uri[HF_GC_FILES_PATH_MAX];
     struct hf_gc_target *target = hf_gc_target_new();
     enum hf_status status = HF_OK;
@@ -60,7 +62,7 @@ int hf_gc_undo(struct hf_cli *cli)
     const char *id = cli->arg_count == 2 ? cli->args[1] : "";
     uint64_t back = 0;
     uint64_t taken = 0;
-    bool dry = hf_cli_option(cli, "dry-run") != NULL;
+    bool dry = cli->opt.dry_run;
     enum hf_status status = HF_OK;
     struct hf_gc_target *target = store_of(cli, &err);
 
@@ -117,8 +119,7 @@ int hf_gc_status(struct hf_cli *cli)
     };
     struct hf_error err = {0};
 
-    if (hf_cli_option(cli, "folder") == NULL && hf_cli_option(cli, "job-folder") == NULL &&
-        hf_cli_option(cli, "ha-folder") == NULL)
+    if (cli->opt.folder == NULL && cli->opt.job_folder == NULL && cli->opt.ha_folder == NULL)
         return hf_gc_daemon_status(cli);
     struct hf_gc_target *target = store_of(cli, &err);
     if (target == NULL)
@@ -137,13 +138,12 @@ int hf_gc_status(struct hf_cli *cli)
 int hf_gc_purge(struct hf_cli *cli)
 {
     struct hf_error err = {0};
-    bool dry = hf_cli_option(cli, "dry-run") != NULL;
-    struct hf_gc_purge purge = {
-        .now_ms = hf_clock_wall_ms(), .older_ms = PURGE_MS, .look_only = dry};
+    bool dry = cli->opt.dry_run;
+    struct hf_gc_purge purge = {.now_ms = hf_clock_wall_ms(),
+                                .older_ms = hf_cli_number_or(cli->opt.older_than, PURGE_MS),
+                                .look_only = dry};
 
-    if (hf_cli_time(cli, "older-than", "7d", &purge.older_ms, &err) != HF_OK)
-        return hf_cli_fail(&err);
-    if (!dry && !hf_cli_confirm(cli, "Empty the trash for good?"))
+    if (!dry && !hf_cli_ask(cli, "Empty the trash for good?"))
         return hf_status_exit(HF_INVALID);
     struct hf_gc_target *target = store_of(cli, &err);
     if (target == NULL)

@@ -10,10 +10,12 @@
  * and the files that it names are young or named by an older one. The other way
  * round, a checkpoint could complete between the two, and its files would look
  * unused. */
-#include "cli/checkpoints/gc.h"
-
 #include "base/memory.h"
+#include "cli/checkpoints/gc.h"
+#include "cli/common/client.h"
 #include "cli/common/ha_sources.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
 #include "cli/common/settings.h"
 
 #include <inttypes.h>
@@ -322,15 +324,10 @@ static enum hf_status take_options(struct hf_cli *cli, struct hf_gc_target *targ
 {
     enum hf_status status = HF_OK;
 
-    for (size_t i = 0; status == HF_OK && i < cli->option_count; i++) {
-        const struct hf_cli_option *option = &cli->options[i];
-        if (strcmp(option->name, "job-folder") == 0)
-            status = target->sweep.root_count > 0
-                         ? hf_error_set(err, HF_INVALID, "--job-folder is given twice")
-                         : hf_gc_add_root(cli, target, option->value, err);
-        else if (strcmp(option->name, "also") == 0)
-            status = hf_gc_target_also(target, option->value, err);
-    }
+    if (cli->opt.job_folder != NULL)
+        status = hf_gc_add_root(cli, target, cli->opt.job_folder, err);
+    for (size_t i = 0; status == HF_OK && i < cli->opt.also.count; i++)
+        status = hf_gc_target_also(target, cli->opt.also.at[i], err);
     return status;
 }
 
@@ -345,16 +342,16 @@ static enum hf_status take_times(struct hf_cli *cli, struct hf_gc_target *target
     /* The storage's clock decides about ages. It may differ from this one by as
      * much as min_age allows for. */
     s->now_ms = hf_clock_wall_ms();
-    if (hf_cli_option(cli, "ended") != NULL) {
+    if (cli->opt.ended) {
         if (s->state == HF_GC_RUNNING)
             return hf_error_set(err, HF_CONFLICT,
                                 "--ended: the daemon says that the job is running");
         s->state = HF_GC_ENDED;
     }
-    s->min_age_ms = s->state == HF_GC_UNKNOWN ? 24 * HOUR : HOUR;
-    enum hf_status status = hf_cli_time(cli, "min-age", "90s, 24h or 7d", &s->min_age_ms, err);
+    s->min_age_ms =
+        hf_cli_number_or(cli->opt.min_age, s->state == HF_GC_UNKNOWN ? 24 * HOUR : HOUR);
     s->task_owned_age_ms = 7 * s->min_age_ms;
-    return status;
+    return HF_OK;
 }
 
 /* For take_unlisted, while it lists the folder. */
@@ -420,13 +417,11 @@ struct hf_gc_target *hf_gc_find(struct hf_cli *cli, struct hf_error *err)
         status = hf_error_set(err, HF_INVALID, "give CLUSTER JOB, or --job-folder and the folder");
     if (status == HF_OK)
         status = target->sweep.files->ops->stat(target->sweep.files, target->roots[0], &entry, err);
-    for (size_t i = 0; status == HF_OK && i < cli->option_count; i++) {
-        if (strcmp(cli->options[i].name, "changelog-folder") == 0)
-            status = hf_gc_add_root(cli, target, cli->options[i].value, err);
-    }
+    for (size_t i = 0; status == HF_OK && i < cli->opt.changelog_folder.count; i++)
+        status = hf_gc_add_root(cli, target, cli->opt.changelog_folder.at[i], err);
     if (status == HF_OK)
         status = take_times(cli, target, err);
-    if (status == HF_OK && hf_cli_option(cli, "unlisted") != NULL)
+    if (status == HF_OK && cli->opt.unlisted)
         status = take_unlisted(target, err);
     if (status == HF_OK)
         status = hf_gc_target_ready(target, err);

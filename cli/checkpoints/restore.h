@@ -4,7 +4,7 @@
 #ifndef HF_CLI_CHECKPOINTS_RESTORE_H
 #define HF_CLI_CHECKPOINTS_RESTORE_H
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 
 /* A cluster that keeps its HA state in Holdfast. cluster: its path, "/v1/clusters/…".
  * HF_NOT_FOUND: it is not registered. */

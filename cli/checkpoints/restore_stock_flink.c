@@ -126,7 +126,7 @@ enum hf_status hf_restore_unmodified(struct hf_cli *cli, const char *cluster, js
     char namespace_[256];
 
     /* On ZooKeeper a slash is part of the cluster-id. */
-    if (slash != NULL && slash > cluster && hf_cli_option(cli, "zookeeper") == NULL) {
+    if (slash != NULL && slash > cluster && cli->opt.zookeeper == NULL) {
         snprintf(namespace_, sizeof namespace_, "%.*s", (int)(slash - cluster), cluster);
         one.namespace_ = namespace_;
         one.namespace_is_given = true;

@@ -3,6 +3,9 @@
  * next JobManager does that by itself. This is for the job that has to start in
  * another place, or with another id. */
 #include "cli/checkpoints/restore.h"
+#include "cli/common/client.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
 
 #include <string.h>
 

@@ -17,12 +17,13 @@
  * and goes there. A write keeps waiting: the silent replica may have the
  * request already and carry it out late, after a second copy and what followed
  * it. */
-#include "cli/cli.h"
+#include "cli/common/client.h"
 
 #include "base/bytes.h"
 #include "base/encoding.h"
 #include "base/hash.h"
 #include "base/text.h"
+#include "cli/common/output.h"
 #include "cli/common/response.h"
 
 #include <curl/curl.h>
@@ -540,49 +541,4 @@ bool hf_cli_segment(const char *text, char *out, size_t size)
 {
     out[0] = '\0';
     return text[0] != '\0' && hf_percent_encode(out, size, text, HF_UNRESERVED);
-}
-
-/* "flink/orders" names its namespace; "orders" is in that of -n. */
-bool hf_cli_cluster_path(const struct hf_cli *cli, const char *cluster, char *out, size_t size)
-{
-    char ns[256];
-    char ns_encoded[768];
-    char encoded[768];
-    char name[256] = "";
-    const char *slash = strchr(cluster, '/');
-
-    snprintf(ns, sizeof ns, "%s", cli->namespace_);
-    if (slash != NULL) {
-        snprintf(ns, sizeof ns, "%.*s", (int)(slash - cluster), cluster);
-        cluster = slash + 1;
-    }
-    /* A slash in the id, as on ZooKeeper, is escaped twice: no part of a path may have one. */
-    for (size_t used = 0; *cluster != '\0'; cluster++) {
-        int n =
-            snprintf(name + used, sizeof name - used, *cluster == '/' ? "%%2F" : "%c", *cluster);
-        used += (size_t)n;
-        if (used >= sizeof name)
-            return false;
-    }
-    if (!hf_cli_segment(ns, ns_encoded, sizeof ns_encoded) ||
-        !hf_cli_segment(name, encoded, sizeof encoded))
-        return false;
-    return (size_t)snprintf(out, size, "/v1/clusters/%s/%s", ns_encoded, encoded) < size;
-}
-
-bool hf_cli_entry_path(const struct hf_cli *cli, const json_t *entry, char *out, size_t size)
-{
-    char name[HF_CLI_CELL_SIZE];
-
-    return hf_cli_cluster_path(cli, hf_cli_cluster_cell(entry, name), out, size);
-}
-
-enum hf_status hf_cli_get_cluster(struct hf_cli *cli, const char *name, json_t **out_cluster,
-                                  struct hf_error *err)
-{
-    char path[HF_CLI_PATH_MAX];
-
-    if (!hf_cli_cluster_path(cli, name, path, sizeof path))
-        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", name);
-    return hf_cli_get(cli, path, out_cluster, err);
 }

@@ -3,6 +3,7 @@
 #include "backends/kubernetes/kubernetes_config.h"
 #include "backends/kubernetes/kubernetes_documents.h"
 #include "base/memory.h"
+#include "cli/common/output.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -225,7 +226,8 @@ static const char *environment_text(const char *name)
 /* *out is NULL when no context is in use. */
 static enum hf_status context_in_use(struct hf_cli *cli, const json_t **out, struct hf_error *err)
 {
-    const char *name = cli->context != NULL ? cli->context : environment_text("HOLDFAST_CONTEXT");
+    const char *name = cli->opt.holdfast_context != NULL ? cli->opt.holdfast_context
+                                                         : environment_text("HOLDFAST_CONTEXT");
 
     *out = NULL;
     enum hf_status status = hf_contexts_load(&cli->contexts, err);

@@ -11,7 +11,7 @@
 #ifndef HF_CLI_COMMON_CONTEXTS_H
 #define HF_CLI_COMMON_CONTEXTS_H
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 
 /* What a context may have; NULL ends the list. */
 extern const char *const hf_contexts_keys[];

@@ -6,6 +6,7 @@
 
 #include "backends/kubernetes/kubernetes_files.h"
 #include "base/memory.h"
+#include "cli/common/output.h"
 #include "cli/common/settings.h"
 
 #include <string.h>
@@ -17,8 +18,7 @@ enum { ZOOKEEPER_TIMEOUT_MS = 30 * 1000, OLD_MS = 3600 * 1000 };
 /* --kubeconfig or --context alone means Kubernetes as well. */
 static bool has_kubernetes(const struct hf_cli *cli)
 {
-    return hf_cli_option(cli, "kubernetes") != NULL || hf_cli_option(cli, "kubeconfig") != NULL ||
-           hf_cli_option(cli, "context") != NULL;
+    return cli->opt.kubernetes || cli->opt.kubeconfig != NULL || cli->opt.context != NULL;
 }
 
 /* Takes -f: ConfigMaps and workloads are read from files, of all namespaces unless one is given.
@@ -27,14 +27,12 @@ static void take_files(const struct hf_cli *cli, struct hf_ha_sources *sources)
 {
     struct hf_orphans_settings *settings = &sources->settings;
 
-    for (size_t i = 0; i < cli->option_count; i++) {
-        if (strcmp(cli->options[i].name, "file") == 0)
-            sources->files[settings->file_count++] = cli->options[i].value;
-    }
+    for (size_t i = 0; i < cli->opt.file.count; i++)
+        sources->files[settings->file_count++] = cli->opt.file.at[i];
     if (settings->file_count == 0)
         return;
     settings->files = sources->files;
-    settings->files_are_complete = hf_cli_option(cli, "complete") != NULL;
+    settings->files_are_complete = cli->opt.complete;
     settings->kubernetes = true;
     settings->skips_rest = true;
     settings->of_context = false;
@@ -67,7 +65,7 @@ void hf_ha_files_tell(const struct hf_orphans *orphans)
 enum hf_status hf_ha_files_refuse(const struct hf_cli *cli, const char *command,
                                   struct hf_error *err)
 {
-    if (hf_cli_option(cli, "file") == NULL)
+    if (cli->opt.file.count == 0)
         return HF_OK;
     return hf_error_set(
         err, HF_INVALID,
@@ -78,13 +76,12 @@ enum hf_status hf_ha_files_refuse(const struct hf_cli *cli, const char *command,
 
 bool hf_ha_sources_given(const struct hf_cli *cli)
 {
-    return has_kubernetes(cli) || hf_cli_option(cli, "file") != NULL ||
-           hf_cli_option(cli, "zookeeper") != NULL;
+    return has_kubernetes(cli) || cli->opt.file.count > 0 || cli->opt.zookeeper != NULL;
 }
 
 bool hf_ha_sources_partial(const struct hf_cli *cli)
 {
-    return has_kubernetes(cli) && !cli->all_namespaces;
+    return has_kubernetes(cli) && !cli->opt.all_namespaces;
 }
 
 /* The object is on the heap, as its settings point into it. */
@@ -92,8 +89,8 @@ enum hf_status hf_ha_sources_new(struct hf_cli *cli, struct hf_ha_sources **out_
                                  struct hf_error *err)
 {
     struct hf_ha_sources *sources = hf_calloc(1, sizeof *sources);
-    const char *hosts = hf_cli_option(cli, "zookeeper");
-    const char *root = hf_cli_option(cli, "zookeeper-root");
+    const char *hosts = cli->opt.zookeeper;
+    const char *root = cli->opt.zookeeper_root;
 
     if (sources == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "no memory");
@@ -106,10 +103,10 @@ enum hf_status hf_ha_sources_new(struct hf_cli *cli, struct hf_ha_sources **out_
     }
     sources->settings = (struct hf_orphans_settings){
         .kubernetes = has_kubernetes(cli),
-        .kubeconfig = hf_cli_option(cli, "kubeconfig"),
-        .context = hf_cli_option(cli, "context"),
-        .namespace_ = cli->all_namespaces ? NULL : cli->namespace_,
-        .of_context = !cli->all_namespaces && !cli->namespace_is_given,
+        .kubeconfig = cli->opt.kubeconfig,
+        .context = cli->opt.context,
+        .namespace_ = cli->opt.all_namespaces ? NULL : cli->namespace_,
+        .of_context = !cli->opt.all_namespaces && !cli->namespace_is_given,
         .zookeeper_root = root != NULL ? root : "/flink",
         .config = sources->config,
         .state_dir = sources->state_dir,

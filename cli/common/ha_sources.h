@@ -5,7 +5,7 @@
 #ifndef HF_CLI_COMMON_HA_SOURCES_H
 #define HF_CLI_COMMON_HA_SOURCES_H
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 #include "maintenance/orphans/orphans.h"
 
 struct hf_ha_sources {

@@ -1,8 +1,11 @@
 /* Lists of all commands: -n and -l choose the entries, columns say how these are shown, and an
  * empty list says where was looked. */
-#include "cli/cli.h"
+#include "cli/common/list.h"
 
 #include "base/text.h"
+#include "cli/common/client.h"
+#include "cli/common/output.h"
+#include "cli/common/table.h"
 
 #include <string.h>
 #include <strings.h>
@@ -100,13 +103,13 @@ static enum hf_status list_narrow(json_t *list, const struct condition *c, struc
 
 enum hf_status hf_cli_select(const struct hf_cli *cli, json_t *list, struct hf_error *err)
 {
-    const char *text = hf_cli_option(cli, "selector");
+    const char *text = cli->opt.selector;
     struct condition condition;
 
     while (text != NULL && *text != '\0') {
         if (!condition_read(&text, &condition))
             return hf_error_set(err, HF_INVALID, "-l '%s' is not KEY=VALUE or KEY!=VALUE",
-                                hf_cli_option(cli, "selector"));
+                                cli->opt.selector);
         if (list_narrow(list, &condition, err) != HF_OK)
             return err->status;
     }
@@ -115,7 +118,7 @@ enum hf_status hf_cli_select(const struct hf_cli *cli, json_t *list, struct hf_e
 
 void hf_cli_select_namespace(const struct hf_cli *cli, json_t *list)
 {
-    for (size_t i = cli->all_namespaces ? 0 : json_array_size(list); i-- > 0;) {
+    for (size_t i = cli->opt.all_namespaces ? 0 : json_array_size(list); i-- > 0;) {
         if (strcmp(hf_cli_text(json_array_get(list, i), "namespace", ""), cli->namespace_) != 0)
             json_array_remove(list, i);
     }
@@ -148,7 +151,7 @@ void hf_cli_list_empty_in(const struct hf_cli *cli, struct hf_cli_table *table, 
 
     if (looked_at > 0)
         snprintf(number, sizeof number, " (%zu looked at)", looked_at);
-    if (cli->all_namespaces)
+    if (cli->opt.all_namespaces)
         hf_cli_list_empty(table, "no %s in all namespaces%s", what, number);
     else
         hf_cli_list_empty(table, "no %s in namespace %s%s%s", what, cli->namespace_, number,
@@ -219,13 +222,6 @@ struct hf_cli_table *hf_cli_list_table(struct hf_cli *cli, const struct hf_cli_l
     hf_cli_table_spare(table, list->spare);
     hf_cli_list_rows(cli, table, list, entries);
     return table;
-}
-
-const char *hf_cli_cluster_cell(const json_t *entry, char *out)
-{
-    snprintf(out, HF_CLI_CELL_SIZE, "%s/%s", hf_cli_text(entry, "namespace", "-"),
-             hf_cli_text(entry, "cluster", "-"));
-    return out;
 }
 
 int hf_cli_list_print(struct hf_cli *cli, const struct hf_cli_list *list, json_t *answer,

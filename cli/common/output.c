@@ -1,8 +1,6 @@
-/* How answers look: short numbers, JSON, progress, and the question before a
- * change. Texts go through hf_cli_print, as they may hold anything. */
-#include "base/date.h"
-#include "cli/cli.h"
+#include "cli/common/output.h"
 
+#include "base/date.h"
 #include "base/memory.h"
 
 #include <inttypes.h>
@@ -70,6 +68,13 @@ const char *hf_cli_text(const json_t *object, const char *key, const char *none)
     const char *text = json_string_value(json_object_get(object, key));
 
     return text != NULL ? text : none;
+}
+
+const char *hf_cli_cluster_cell(const json_t *entry, char *out)
+{
+    snprintf(out, HF_CLI_CELL_SIZE, "%s/%s", hf_cli_text(entry, "namespace", "-"),
+             hf_cli_text(entry, "cluster", "-"));
+    return out;
 }
 
 /* Adds a member to an object, and behind a moment in milliseconds its date: "since_time" behind
@@ -170,13 +175,13 @@ void hf_cli_progress_end(struct hf_cli_progress *progress)
 /* Everything but "y" is a no, the end of the input included. What was printed
  * so far is flushed first, as the question is about it and goes to another
  * stream. */
-bool hf_cli_confirm(struct hf_cli *cli, const char *format, ...)
+bool hf_cli_ask(struct hf_cli *cli, const char *format, ...)
 {
     char question[HF_ERROR_TEXT_MAX];
     char answer[16];
     va_list args;
 
-    if (cli->yes)
+    if (cli->opt.yes)
         return true;
     va_start(args, format);
     vsnprintf(question, sizeof question, format, args);

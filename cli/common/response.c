@@ -1,7 +1,7 @@
 #include "cli/common/response.h"
 
 #include "base/memory.h"
-#include "cli/cli.h"
+#include "cli/common/output.h"
 
 #include <fnmatch.h>
 #include <string.h>

@@ -2,28 +2,12 @@
 
 #include "backends/tools/doctor_checks.h"
 #include "base/memory.h"
-#include "base/quantity.h"
 #include "gc/files.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-enum hf_status hf_cli_time(const struct hf_cli *cli, const char *option, const char *examples,
-                           uint64_t *out_ms, struct hf_error *err)
-{
-    const char *text = hf_cli_option(cli, option);
-
-    if (text == NULL || hf_time_parse(text, 0, out_ms))
-        return HF_OK;
-    return hf_error_set(err, HF_INVALID, "--%s '%s' is not a time like %s", option, text, examples);
-}
-
-bool hf_cli_count(const char *text, uint64_t *out)
-{
-    return text[strspn(text, "0123456789")] == '\0' && hf_count_parse(text, out);
-}
 
 bool hf_cli_absolute(const char *path, char *out, size_t size)
 {
@@ -40,7 +24,7 @@ bool hf_cli_absolute(const char *path, char *out, size_t size)
 /* "/holdfast" is appended to the folders that programs share, and not to what --state-dir names. */
 enum hf_status hf_cli_state_dir(const struct hf_cli *cli, char *out, struct hf_error *err)
 {
-    const char *folder = hf_cli_option(cli, "state-dir");
+    const char *folder = cli->opt.state_dir;
     const char *base = getenv("XDG_STATE_HOME");
 
     if (folder != NULL)
@@ -63,7 +47,7 @@ enum hf_status hf_cli_state_dir(const struct hf_cli *cli, char *out, struct hf_e
 enum hf_status hf_cli_config(const struct hf_cli *cli, struct hf_config **out_config,
                              struct hf_error *err)
 {
-    const char *file = hf_cli_option(cli, "config");
+    const char *file = cli->opt.config;
 
     *out_config = NULL;
     if (file == NULL)
@@ -80,12 +64,9 @@ enum hf_status hf_cli_config(const struct hf_cli *cli, struct hf_config **out_co
     return status;
 }
 
-enum hf_status hf_cli_store_settings(const struct hf_cli *cli, const char *file_option,
-                                     const char *store_option, struct hf_config **out_config,
-                                     struct hf_error *err)
+enum hf_status hf_cli_store_settings(const char *file, const char *store, const char *options,
+                                     struct hf_config **out_config, struct hf_error *err)
 {
-    const char *file = hf_cli_option(cli, file_option);
-    const char *store = hf_cli_option(cli, store_option);
     struct hf_config *config = hf_calloc(1, sizeof *config);
     enum hf_status status = HF_OK;
 
@@ -94,8 +75,7 @@ enum hf_status hf_cli_store_settings(const struct hf_cli *cli, const char *file_
         return hf_error_set(err, HF_NO_MEMORY, "no memory");
     hf_config_init(config);
     if (file == NULL && store == NULL)
-        return hf_error_set(err, HF_INVALID, "say --%s FILE or --%s URL", file_option,
-                            store_option);
+        return hf_error_set(err, HF_INVALID, "specify the store with %s", options);
     if (file != NULL)
         status = hf_config_load(config, file, err);
     if (status == HF_OK && store != NULL)

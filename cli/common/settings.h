@@ -1,20 +1,9 @@
-/* cli/common/settings.h: options that several verbs take in the same way: times, counts,
- * --state-dir and --config. */
+/* cli/common/settings.h: --state-dir, --config and other options that name local files. */
 #ifndef HF_CLI_COMMON_SETTINGS_H
 #define HF_CLI_COMMON_SETTINGS_H
 
 #include "base/config.h"
-#include "cli/cli.h"
-
-/* The value of an option in milliseconds; without the option *out_ms stays as it is. HF_INVALID: it
- * is not a time like these examples, "90s or 7d". */
-HF_MUST_USE enum hf_status hf_cli_time(const struct hf_cli *cli, const char *option,
-                                       const char *examples, uint64_t *out_ms,
-                                       struct hf_error *err);
-
-/* Reads a whole number in digits alone: what settings take from charts, such as 1e+07, is rather a
- * slip where a person types it. */
-bool hf_cli_count(const char *text, uint64_t *out);
+#include "cli/common/cli.h"
 
 /* The path as it is from the root on. False: it does not fit, or the working folder is gone. */
 bool hf_cli_absolute(const char *path, char *out, size_t size);
@@ -32,11 +21,10 @@ HF_MUST_USE enum hf_status hf_cli_config(const struct hf_cli *cli, struct hf_con
                                          struct hf_error *err);
 
 /* The settings of a store: a file, a URL, or a file whose `store` the URL
- * replaces; each is the value of the option of that name. A bucket needs the
- * file for its keys. *out_config is for hf_free, also after a failure. */
-HF_MUST_USE enum hf_status hf_cli_store_settings(const struct hf_cli *cli, const char *file_option,
-                                                 const char *store_option,
-                                                 struct hf_config **out_config,
+ * replaces. A bucket needs the file for its credentials. options: how to give them, for the error if
+ * both are NULL. *out_config is for hf_free, also after a failure. */
+HF_MUST_USE enum hf_status hf_cli_store_settings(const char *file, const char *store,
+                                                 const char *options, struct hf_config **out_config,
                                                  struct hf_error *err);
 
 /* Says on stderr whose a folder store is that root has made: no daemon of

@@ -19,6 +19,8 @@
 
 #include "base/bytes.h"
 #include "base/memory.h"
+#include "cli/common/client.h"
+#include "cli/common/output.h"
 #include "cli/common/response.h"
 
 #include <curl/curl.h>

@@ -12,7 +12,7 @@
 #ifndef HF_CLI_COMMON_SYNTHETIC_CLIENT_H
 #define HF_CLI_COMMON_SYNTHETIC_CLIENT_H
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 
 #include <stdint.h>
 

@@ -1,9 +1,10 @@
 /* Tables, and how they fit a terminal. A script gets all columns, with one line for each row. A
  * terminal that is too narrow for them goes without those that hf_cli_table_spare names, as
  * kubectl does, and has a long text at the end of a row in several lines; -o wide shows all. */
-#include "cli/cli.h"
+#include "cli/common/table.h"
 
 #include "base/memory.h"
+#include "cli/common/output.h"
 
 #include <string.h>
 #include <sys/ioctl.h>
@@ -206,12 +207,12 @@ int hf_cli_list_end(struct hf_cli *cli, struct hf_cli_table *table, json_t *answ
 
     if (cli->output == HF_CLI_JSON) {
         code = hf_cli_print_json(cli, answer);
-    } else if (is_empty && table->empty[0] != '\0' && !cli->quiet) {
+    } else if (is_empty && table->empty[0] != '\0' && !cli->opt.quiet) {
         hf_cli_print(cli->notes, "holdfast: %s\n", table->empty);
     } else if (!is_empty && cli->output != HF_CLI_NAME) {
         if (width > 0)
             table_narrow(table, width);
-        print_rows(table, cli->no_headers ? table->first->next : table->first, width, cli->out);
+        print_rows(table, cli->opt.no_headers ? table->first->next : table->first, width, cli->out);
     }
     hf_cli_table_free(table);
     json_decref(answer);

@@ -6,9 +6,10 @@
  *   -o json, yaml  the whole answer, when it has changed
  *
  * Interrupting it is the way to end it, and no failure. */
-#include "cli/cli.h"
+#include "cli/common/watch.h"
 
 #include "base/memory.h"
+#include "cli/common/client.h"
 
 #include <signal.h>
 #include <stdlib.h>

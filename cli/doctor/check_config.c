@@ -305,7 +305,7 @@ static bool limits_of(const char *pid, uint64_t *out_hard)
  * sets one: so a low one proves nothing. */
 void hf_doctor_limits(struct hf_doctor *d)
 {
-    const char *pid = hf_cli_option(d->cli, "pid");
+    const char *pid = d->cli->opt.pid;
     uint64_t want = d->config->connections_max + FILES_BESIDE;
     const char *whose = pid != NULL ? "the process" : "this shell (--pid looks at a daemon)";
     struct rlimit limit;

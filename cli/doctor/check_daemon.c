@@ -1,5 +1,7 @@
 /* The group "daemon.": the replicas that answer at --endpoint. /v1/status is
  * read from each; the comparisons are made between these answers. */
+#include "cli/common/client.h"
+#include "cli/common/output.h"
 #include "cli/doctor/doctor.h"
 
 #include <inttypes.h>

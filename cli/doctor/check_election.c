@@ -3,11 +3,11 @@
  * daemon needs on Kubernetes. Nothing is changed: on ZooKeeper a session is
  * opened and one node read, on Kubernetes SelfSubjectAccessReview answers what
  * we may do. */
-#include "cli/doctor/doctor.h"
-
 #include "backends/kubernetes/kubernetes_client.h"
 #include "backends/kubernetes/kubernetes_names.h"
 #include "backends/zookeeper/zookeeper_client.h"
+#include "cli/common/output.h"
+#include "cli/doctor/doctor.h"
 
 #include <curl/curl.h>
 #include <inttypes.h>

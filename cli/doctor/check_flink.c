@@ -194,7 +194,7 @@ static void look_at(struct hf_doctor *d, const char *path, struct hf_bytes text)
 
 void hf_doctor_flink(struct hf_doctor *d)
 {
-    const char *path = hf_cli_option(d->cli, "flink-conf");
+    const char *path = d->cli->opt.flink_conf;
     char chosen[PATH_SIZE];
     struct stat file;
     struct hf_error err;

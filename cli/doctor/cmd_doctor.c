@@ -10,10 +10,14 @@
  * A new check is a row here and in docs/doctor.md, a call of hf_doctor_find in
  * its group, and a broken piece in tests/doctor that makes it fail. Exit codes:
  * 2 when a check fails, 1 for a warning with --strict, else 0. */
-#include "cli/doctor/doctor.h"
-
 #include "base/memory.h"
 #include "base/text.h"
+#include "cli/common/command.h"
+#include "cli/common/list.h"
+#include "cli/common/output.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
+#include "cli/doctor/doctor.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -461,7 +465,7 @@ static int groups_run(struct hf_doctor *doctor)
     }
     if (count_of(doctor, HF_DOCTOR_FAIL) > 0)
         return 2;
-    bool strict = hf_cli_option(doctor->cli, "strict") != NULL;
+    bool strict = doctor->cli->opt.strict;
     return strict && count_of(doctor, HF_DOCTOR_WARN) > 0 ? 1 : 0;
 }
 
@@ -470,12 +474,12 @@ static int groups_run(struct hf_doctor *doctor)
 int hf_cmd_doctor(struct hf_cli *cli)
 {
     struct hf_doctor doctor = {.cli = cli,
-                               .only = hf_cli_option(cli, "only"),
-                               .writes = hf_cli_option(cli, "no-write") == NULL,
-                               .config_path = hf_cli_option(cli, "config")};
+                               .only = cli->opt.only,
+                               .writes = !cli->opt.no_write,
+                               .config_path = cli->opt.config};
     struct hf_error err = {0};
 
-    if (hf_cli_option(cli, "list") != NULL)
+    if (cli->opt.list)
         return print_list(cli);
     if (only_check(&doctor, &err) != HF_OK)
         return hf_cli_fail(&err);
@@ -496,3 +500,17 @@ int hf_cmd_doctor(struct hf_cli *cli)
     hf_free(doctor.config);
     return code;
 }
+
+const struct hf_cli_command hf_command_doctor = {
+    .name = "doctor",
+    .args = "",
+    .summary =
+        "checks settings, storage, election, certificates, daemons and Flink's settings, and says "
+        "what to change",
+    .run = hf_cmd_doctor,
+    .options = HF_CLI_DAEMON
+    "namespace all-namespaces no-headers yes config flink-conf only list strict no-write pid",
+    .outputs = "wide json name",
+    .examples = {{"doctor --config /etc/holdfast/holdfastd.yaml", "checks an installation"},
+                 {"doctor --flink-conf conf/config.yaml", "and Flink's settings"}},
+};

@@ -10,7 +10,7 @@
 #define HF_CLI_DOCTOR_DOCTOR_H
 
 #include "base/config.h"
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 
 enum {
     /* Bytes of each text of a finding. */

@@ -7,6 +7,9 @@
  *
  * The manifest is written last. An archive that was cut short has none, and
  * cannot be imported. */
+#include "cli/common/command.h"
+#include "cli/common/output.h"
+#include "cli/common/verbs.h"
 #include "cli/ha/ha_migration.h"
 #include "cli/ha/migration.h"
 
@@ -87,8 +90,8 @@ enum hf_status hf_export_make(struct hf_cli *cli, const char *path, bool shows,
     struct hf_export x = {0};
     /* What the user says counts more than what is found. */
     json_auto_t *told =
-        json_pack("{s:s*, s:s*, s:I}", "flink", hf_cli_option(cli, "flink"), "storage",
-                  hf_cli_option(cli, "storage-dir"), "exported_ms", (json_int_t)hf_clock_wall_ms());
+        json_pack("{s:s*, s:s*, s:I}", "flink", cli->opt.flink, "storage", cli->opt.storage_dir,
+                  "exported_ms", (json_int_t)hf_clock_wall_ms());
     json_auto_t *head = NULL;
     size_t files = 0;
 
@@ -102,8 +105,7 @@ enum hf_status hf_export_make(struct hf_cli *cli, const char *path, bool shows,
     if (status == HF_OK && json_object_update(head, told) != 0)
         status = hf_error_set(err, HF_NO_MEMORY, "no memory for an export");
     if (status == HF_OK) {
-        status =
-            hf_export_end(&x, json_incref(head), hf_cli_option(cli, "with-files") != NULL, err);
+        status = hf_export_end(&x, json_incref(head), cli->opt.with_files, err);
         files = json_object_size(x.known);
     }
     if (status == HF_OK && shows)
@@ -123,3 +125,16 @@ int hf_cmd_export(struct hf_cli *cli)
         status = hf_export_make(cli, path, true, &err);
     return hf_cli_end(status, &err);
 }
+
+const struct hf_cli_command hf_command_export = {
+    .name = "export",
+    .args = "ARCHIVE",
+    .summary = "writes the HA state of a stopped cluster into an archive, for `import`",
+    .run = hf_cmd_export,
+    .options = HF_CLI_DAEMON
+    "namespace all-namespaces no-headers yes from cluster-id kubernetes kubeconfig context "
+    "zookeeper zookeeper-root config state-dir storage-dir flink with-files wait skew",
+    .outputs = "wide json name",
+    .examples = {{"export orders.export --from kubernetes --cluster-id orders",
+                  "from Flink's ConfigMaps"}},
+};

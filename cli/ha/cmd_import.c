@@ -15,6 +15,9 @@
  *
  * The plan is noted below --state-dir before anything is written, for `holdfast
  * undo ID`. So an undo needs neither the archive nor the options. */
+#include "cli/common/command.h"
+#include "cli/common/output.h"
+#include "cli/common/verbs.h"
 #include "cli/ha/ha_migration.h"
 #include "cli/ha/import_notes.h"
 #include "cli/ha/import_source.h"
@@ -41,10 +44,8 @@ static enum hf_status take_moves(struct hf_cli *cli, struct hf_moves *moves, str
 {
     enum hf_status status = HF_OK;
 
-    for (size_t i = 0; status == HF_OK && i < cli->option_count; i++) {
-        if (strcmp(cli->options[i].name, "rewrite") == 0)
-            status = hf_moves_add(moves, cli->options[i].value, err);
-    }
+    for (size_t i = 0; status == HF_OK && i < cli->opt.rewrite.count; i++)
+        status = hf_moves_add(moves, cli->opt.rewrite.at[i], err);
     return status;
 }
 
@@ -83,8 +84,8 @@ static enum hf_status command_open(struct command *c, struct hf_error *err)
     m->target = c->place.kind;
     m->namespace_ = o->settings.namespace_;
     m->cluster_id = c->place.cluster;
-    m->storage = hf_cli_option(cli, "storage-dir");
-    m->agreed = !cli->yes; /* plan_show() lists the files before the question */
+    m->storage = cli->opt.storage_dir;
+    m->agreed = !cli->opt.yes; /* plan_show() lists the files before the question */
     m->root = c->place.sources->settings.zookeeper_root;
     m->kube = c->place.kind == HF_HA_KUBERNETES ? o->kube : NULL;
     m->zookeeper = c->place.kind == HF_HA_ZOOKEEPER ? o->zk : NULL;
@@ -92,8 +93,7 @@ static enum hf_status command_open(struct command *c, struct hf_error *err)
     m->store = c->home.store;
     json_auto_t *manifest = hf_archive_manifest(c->archive);
     bool is_note = hf_json_int(manifest, "version") == HF_ARCHIVE_IMPORT;
-    return is_note && hf_cli_option(cli, "undo") != NULL ? open_note(c, err)
-                                                         : hf_import_open(m, c->archive, err);
+    return is_note && cli->opt.undo ? open_note(c, err) : hf_import_open(m, c->archive, err);
 }
 
 /* ---------------------------------------------------------------------------- the plan */
@@ -134,7 +134,7 @@ static void plan_show(struct command *c)
     size_t i;
 
     if (c->cli->output == HF_CLI_JSON) {
-        if (c->cli->yes || hf_cli_option(c->cli, "dry-run") != NULL)
+        if (c->cli->opt.yes || c->cli->opt.dry_run)
             return;
         out = stderr; /* the plan belongs to the question, not to the answer */
     }
@@ -255,9 +255,9 @@ static int import_run(struct command *c)
     plan_show(c);
     if (import_check(c, &err) != HF_OK)
         return hf_cli_fail(&err);
-    if (hf_cli_option(c->cli, "dry-run") != NULL)
+    if (c->cli->opt.dry_run)
         return print_outcome(c, "planned");
-    if (!hf_cli_confirm(c->cli, "Write this, for the cluster-id %.200s?", c->import.cluster_id))
+    if (!hf_cli_ask(c->cli, "Write this, for the cluster-id %.200s?", c->import.cluster_id))
         return hf_status_exit(HF_INVALID);
     if (c->import.created > 0)
         note_plan(c);
@@ -341,7 +341,7 @@ static void warn_of_files_left(struct command *c)
 static int import_undo(struct command *c)
 {
     struct hf_error err = {0};
-    bool dry = hf_cli_option(c->cli, "dry-run") != NULL;
+    bool dry = c->cli->opt.dry_run;
     enum hf_status status = undo_check(c, &err);
     int code = 0;
 
@@ -349,8 +349,8 @@ static int import_undo(struct command *c)
     if (status == HF_OK && dry) {
         status = hf_import_remove_files(&c->import, true, &err);
     } else if (status == HF_OK &&
-               !hf_cli_confirm(c->cli, "Remove what was imported for the cluster-id %.200s?",
-                               c->import.cluster_id)) {
+               !hf_cli_ask(c->cli, "Remove what was imported for the cluster-id %.200s?",
+                           c->import.cluster_id)) {
         code = hf_status_exit(HF_INVALID);
     } else if (status == HF_OK) {
         c->import.created = 0; /* so far, what was found */
@@ -395,7 +395,7 @@ static int source_leave(struct command *c, const char *archive)
     struct hf_error err = {0};
     FILE *out = c->cli->output == HF_CLI_JSON ? stderr : c->cli->out;
 
-    if (hf_cli_option(c->cli, "move") == NULL) {
+    if (!c->cli->opt.move) {
         hf_cli_print(out,
                      "the state is still where it was, too: do not start the cluster there any "
                      "more (--move removes it)\n");
@@ -426,12 +426,12 @@ int hf_cmd_import(struct hf_cli *cli)
 {
     struct command c = {.cli = cli};
     struct hf_error err = {0};
-    bool has_source = hf_cli_option(cli, "from") != NULL;
-    bool undo = hf_cli_option(cli, "undo") != NULL;
+    bool has_source = cli->opt.from != NULL;
+    bool undo = cli->opt.undo;
     char archive[HF_GC_FILES_PATH_MAX];
 
     /* Nothing would be removed at the source, where old settings could start the jobs again. */
-    if (hf_cli_option(cli, "move") != NULL && !has_source)
+    if (cli->opt.move && !has_source)
         return hf_cli_refuse(
             HF_INVALID,
             "--move removes the state at --from: say where that is, in place of an archive");
@@ -446,12 +446,12 @@ int hf_cmd_import(struct hf_cli *cli)
         cli->args[0] = archive;
         cli->arg_count = 1;
     }
-    size_t typed = cli->option_count;
+    const struct hf_cli_options typed = cli->opt;
     bool is_open =
         command_open(&c, &err) == HF_OK && (!has_source || check_source(&c, &err) == HF_OK);
     int code = !is_open ? hf_cli_fail(&err) : undo ? import_undo(&c) : import_run(&c);
-    cli->option_count = typed; /* --to has added its own */
-    if (has_source && code == 0 && hf_cli_option(cli, "dry-run") == NULL)
+    cli->opt = typed; /* --to has added its own */
+    if (has_source && code == 0 && !cli->opt.dry_run)
         code = source_leave(&c, archive);
     else if (has_source && c.note[0] == '\0')
         hf_archive_drop(archive); /* nothing was written, else it has the state as it was */
@@ -459,3 +459,21 @@ int hf_cmd_import(struct hf_cli *cli)
     hf_ha_place_close(&c.place);
     return code;
 }
+
+const struct hf_cli_command hf_command_import = {
+    .name = "import",
+    .args = "[ARCHIVE]",
+    .summary =
+        "brings the HA state of a stopped cluster into Holdfast, Kubernetes HA or ZooKeeper HA, "
+        "from an archive, or with --from straight from where it is",
+    .run = hf_cmd_import,
+    .options = HF_CLI_DAEMON
+    "namespace all-namespaces no-headers yes from move with-files flink to cluster-id kubernetes "
+    "kubeconfig context zookeeper zookeeper-root config state-dir storage-dir rewrite wait skew "
+    "dry-run undo",
+    .outputs = "wide json name",
+    .examples = {{"import orders.export --to holdfast --cluster-id orders --dry-run",
+                  "what an import would write"},
+                 {"import --from zookeeper:zk1:2181 --to holdfast --cluster-id orders --move",
+                  "straight from ZooKeeper HA"}},
+};

@@ -14,10 +14,14 @@
  * `clean` archives everything before it removes anything, looks once more in
  * between, and can be undone (maintenance/orphans/orphans.h). */
 #include "cli/checkpoints/gc.h"
+#include "cli/common/command.h"
 #include "cli/common/ha_sources.h"
+#include "cli/common/output.h"
+#include "cli/common/settings.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
 #include "cli/ha/import_notes.h"
 #include "cli/ha/orphans_output.h"
-#include "cli/common/settings.h"
 #include "maintenance/orphans/orphans.h"
 
 #include <inttypes.h>
@@ -43,30 +47,27 @@ struct command {
 static enum hf_status command_open(struct command *c, struct hf_error *err)
 {
     struct hf_cli *cli = c->cli;
-    const char *hosts = hf_cli_option(cli, "zookeeper");
+    const char *hosts = cli->opt.zookeeper;
 
     enum hf_status status = hf_ha_sources_new(cli, &c->sources, err);
     if (status != HF_OK)
         return status;
     struct hf_orphans_settings *s = &c->sources->settings;
     c->orphans = &c->sources->orphans;
-    status = hf_cli_time(cli, "min-age", "90s, 24h or 7d", &s->min_age_ms, err);
-    if (status == HF_OK)
-        status = hf_cli_time(cli, "older-than", "90s, 24h or 7d", &c->older_than_ms, err);
-    if (status != HF_OK)
-        return status;
+    s->min_age_ms = hf_cli_number_or(cli->opt.min_age, s->min_age_ms);
+    c->older_than_ms = cli->opt.older_than.value;
     s->kubernetes = hosts == NULL || s->kubeconfig != NULL;
     /* --ha-folder is the older name of --storage-dir. */
-    s->storage = hf_cli_option(cli, "storage-dir");
+    s->storage = cli->opt.storage_dir;
     if (s->storage == NULL)
-        s->storage = hf_cli_option(cli, "ha-folder");
-    s->standalone = hf_cli_option(cli, "standalone") != NULL;
-    s->keeps_files = hf_cli_option(cli, "keep-files") != NULL;
+        s->storage = cli->opt.ha_folder;
+    s->standalone = cli->opt.standalone;
+    s->keeps_files = cli->opt.keep_files;
     s->needed = hf_import_files_needed;
-    s->skips_rest = s->file_count > 0 || hf_cli_option(cli, "no-rest") != NULL;
+    s->skips_rest = s->file_count > 0 || cli->opt.no_rest;
     s->call_ms = 0; /* the default: a scan of all clusters has long answers */
     c->sources->login.timeout_ms = SESSION_MS;
-    if (s->file_count > 0 && (hosts != NULL || hf_cli_option(cli, "wait") != NULL))
+    if (s->file_count > 0 && (hosts != NULL || cli->opt.wait))
         return hf_error_set(err, HF_INVALID,
                             hosts != NULL
                                 ? "-f has what Kubernetes shows: look at ZooKeeper alone"
@@ -110,7 +111,7 @@ static void sleep_until(uint64_t wall_ms)
 static enum hf_status clusters_look(struct command *c, struct hf_error *err)
 {
     enum hf_status status = hf_orphans_scan(c->orphans, err);
-    bool waits = hf_cli_option(c->cli, "wait") != NULL;
+    bool waits = c->cli->opt.wait;
 
     while (status == HF_OK && waits && again_ms(c) > hf_clock_wall_ms()) {
         uint64_t left_s = (again_ms(c) - hf_clock_wall_ms() + 999) / 1000;
@@ -139,7 +140,7 @@ static bool is_listed(const struct command *c, size_t i)
     bool fine = kind == HF_VERDICT_LIVE || kind == HF_VERDICT_STARTING ||
                 kind == HF_VERDICT_SUSPENDED || kind == HF_VERDICT_NOTHING;
 
-    return (!fine || c->cli->output == HF_CLI_WIDE || hf_cli_option(c->cli, "all") != NULL) &&
+    return (!fine || c->cli->output == HF_CLI_WIDE || c->cli->opt.all) &&
            is_old_enough(c, c->orphans->evidences[i]);
 }
 
@@ -195,7 +196,7 @@ static void tell_empty(const struct command *c)
 
     if (count == 0 && in_one)
         more = "; -A looks at all namespaces";
-    else if (count > 0 && hf_cli_option(c->cli, "all") == NULL)
+    else if (count > 0 && !c->cli->opt.all)
         more = "; --all lists those that live or rest as well";
     hf_cli_print(stderr, "holdfast: ");
     if (count == 0)
@@ -379,14 +380,14 @@ static int orphans_clean(struct command *c)
 {
     struct hf_error err = {0};
     struct hf_orphans_done done = {0};
-    bool dry = hf_cli_option(c->cli, "dry-run") != NULL;
+    bool dry = c->cli->opt.dry_run;
     char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
     size_t index;
 
     if (hf_ha_files_refuse(c->cli, "orphans clean", &err) != HF_OK)
         return hf_cli_fail(&err);
     const char *name = c->cli->args[1];
-    if (!dry && c->cli->yes) {
+    if (!dry && c->cli->opt.yes) {
         enum hf_status status = clean_resume(c, name, &done, &err);
         if (status == HF_OK)
             tell_done(c, &done, "removed");
@@ -408,9 +409,9 @@ static int orphans_clean(struct command *c)
         hf_cli_plan(c->cli->out, c->orphans->evidences[index], c->orphans->settings.keeps_files);
     if (dry)
         return 0;
-    if (!hf_cli_confirm(c->cli, "Archive and remove the HA metadata of %.150s?", name))
+    if (!hf_cli_ask(c->cli, "Archive and remove the HA metadata of %.150s?", name))
         return hf_status_exit(HF_INVALID);
-    enum hf_status status = c->cli->yes ? HF_NOT_FOUND : clean_resume(c, name, &done, &err);
+    enum hf_status status = c->cli->opt.yes ? HF_NOT_FOUND : clean_resume(c, name, &done, &err);
     if (status != HF_NOT_FOUND && status != HF_OK)
         return hf_cli_fail(&err);
     if (status == HF_NOT_FOUND && hf_orphans_clean(c->orphans, index, &done, &err) != HF_OK)
@@ -446,13 +447,12 @@ static int orphans_undo(struct command *c)
 
     if (hf_orphans_archive(c->sources->state_dir, c->cli->args[1], &archive, &err) != HF_OK)
         return hf_cli_fail(&err);
-    bool dry = hf_cli_option(c->cli, "dry-run") != NULL;
-    bool shown = !c->cli->yes && show_places(archive.manifest);
-    bool agreed =
-        dry || hf_cli_confirm(c->cli, "Bring back %zu object(s) of %.150s in %.150s?",
-                              json_array_size(json_object_get(archive.manifest, "objects")),
-                              hf_cli_text(archive.manifest, "cluster", "?"),
-                              hf_cli_text(archive.manifest, "store", "?"));
+    bool dry = c->cli->opt.dry_run;
+    bool shown = !c->cli->opt.yes && show_places(archive.manifest);
+    bool agreed = dry || hf_cli_ask(c->cli, "Bring back %zu object(s) of %.150s in %.150s?",
+                                    json_array_size(json_object_get(archive.manifest, "objects")),
+                                    hf_cli_text(archive.manifest, "cluster", "?"),
+                                    hf_cli_text(archive.manifest, "store", "?"));
     hf_archive_release(&archive);
     if (!agreed)
         return hf_status_exit(HF_INVALID);
@@ -494,3 +494,19 @@ int hf_cmd_orphans(struct hf_cli *cli)
     return hf_cli_refuse(
         HF_INVALID, "'orphans %s': there are orphans list, explain, clean and undo", cli->args[0]);
 }
+
+const struct hf_cli_command hf_command_orphans = {
+    .name = "orphans",
+    .args = "list|explain|clean|undo [CLUSTER|ARCHIVE]",
+    .summary =
+        "finds HA metadata of Flink clusters that are gone, tells which jobs it would start again, "
+        "removes it, and can undo that",
+    .run = hf_cmd_orphans,
+    .options = HF_CLI_DAEMON
+    "namespace all-namespaces no-headers yes file complete kubeconfig context zookeeper "
+    "zookeeper-root standalone config ha-folder state-dir min-age older-than wait all no-rest "
+    "keep-files storage-dir dry-run",
+    .outputs = "wide json name",
+    .examples = {{"orphans list -A", "leftovers in all namespaces"},
+                 {"orphans clean flink/orders", "asks, archives and removes one"}},
+};

@@ -13,8 +13,12 @@
  * quarantined: kept, shown, and not offered for recovery. What a repair skips
  * is lost: the job repeats the work that came after the checkpoint it goes on
  * from. */
-#include "cli/ha/ha_migration.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/output.h"
 #include "cli/common/synthetic_client.h"
+#include "cli/common/verbs.h"
+#include "cli/ha/ha_migration.h"
 #include "maintenance/migrate/checkpoint_files.h"
 #include "maintenance/migrate/repair.h"
 
@@ -230,12 +234,12 @@ static int repair_run(struct command *c)
     if (repair_plan(c, &err) != HF_OK)
         return hf_cli_fail(&err);
     const json_t *repairs = c->repair.repairs;
-    bool changes = json_array_size(repairs) > 0 && hf_cli_option(cli, "dry-run") == NULL;
+    bool changes = json_array_size(repairs) > 0 && !cli->opt.dry_run;
     if (shows || !changes)
         code = print_repairs(cli, "planned", 0, repairs, "");
     if (!changes)
         return code;
-    if (!hf_cli_confirm(cli, "Change the HA metadata like this?"))
+    if (!hf_cli_ask(cli, "Change the HA metadata like this?"))
         return hf_status_exit(HF_INVALID);
     if (repair_carry_out(c, &err) != HF_OK)
         return hf_cli_fail(&err);
@@ -249,11 +253,11 @@ static int repair_undo(struct command *c, const char *archive)
 {
     struct hf_cli *cli = c->cli;
     struct hf_error err = {0};
-    bool dry = hf_cli_option(cli, "dry-run") != NULL;
+    bool dry = cli->opt.dry_run;
 
     if (hf_ha_place_look(cli, &c->place, &c->evidence, &err) != HF_OK)
         return hf_cli_fail(&err);
-    if (!dry && !hf_cli_confirm(cli, "Bring the pointers back?"))
+    if (!dry && !hf_cli_ask(cli, "Bring the pointers back?"))
         return hf_status_exit(HF_INVALID);
     c->repair.cleanup.look_only = dry;
     enum hf_status status = hf_orphans_store_open(&c->place.sources->orphans, &err);
@@ -285,9 +289,9 @@ int hf_cmd_repair(struct hf_cli *cli)
     struct command c = {.cli = cli};
     struct hf_error err = {0};
     char archive[HF_GC_FILES_PATH_MAX];
-    bool undo = hf_cli_option(cli, "undo") != NULL;
+    bool undo = cli->opt.undo;
 
-    enum hf_status status = hf_cli_option(cli, "dry-run") != NULL && !undo
+    enum hf_status status = cli->opt.dry_run && !undo
                                 ? HF_OK
                                 : hf_ha_files_refuse(cli, "repair without --dry-run", &err);
     if (status == HF_OK)
@@ -309,3 +313,17 @@ int hf_cmd_repair(struct hf_cli *cli)
     hf_ha_place_close(&c.place);
     return code;
 }
+
+const struct hf_cli_command hf_command_repair = {
+    .name = "repair",
+    .args = "[ARCHIVE]",
+    .summary =
+        "takes pointers to checkpoints whose files are gone out of use, so that a stopped cluster "
+        "starts from its newest complete one",
+    .run = hf_cmd_repair,
+    .options = HF_CLI_DAEMON
+    "namespace all-namespaces no-headers yes in cluster-id file complete kubernetes kubeconfig "
+    "context zookeeper zookeeper-root config state-dir storage-dir wait skew dry-run undo",
+    .outputs = "wide json name",
+    .examples = {{"repair --in holdfast --cluster-id orders --dry-run", "what would change"}},
+};

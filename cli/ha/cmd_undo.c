@@ -10,11 +10,16 @@
  * Each is undone by the command that made it (`orphans undo`, `gc undo`, …),
  * with its checks and its question. Without an ID, the archives of --state-dir
  * and the daemon's trash are listed. */
-#include "cli/cli.h"
-#include "cli/common/contexts.h"
 #include "cli/checkpoints/gc_folders.h"
-#include "cli/ha/import_notes.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/contexts.h"
+#include "cli/common/list.h"
+#include "cli/common/output.h"
 #include "cli/common/settings.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
+#include "cli/ha/import_notes.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -130,8 +135,10 @@ static int list_all(struct hf_cli *cli)
 /* Adds an option as if it had been typed, unless it was. */
 static void option_give(struct hf_cli *cli, const char *name, const char *value)
 {
-    if (hf_cli_option(cli, name) == NULL && cli->option_count < HF_CLI_OPTIONS_MAX)
-        cli->options[cli->option_count++] = (struct hf_cli_option){name, value};
+    const struct hf_cli_option *option = hf_cli_option_named(name);
+
+    if (option != NULL && !hf_cli_option_is_set(&cli->opt, option))
+        (void)!hf_cli_option_set(&cli->opt, option, value, NULL);
 }
 
 /* Runs another command on `id`: "undo ID" of a command with subcommands, or
@@ -183,7 +190,7 @@ static void reach_store(struct hf_cli *cli, const json_t *manifest, char hosts[5
 
     if (strcmp(hf_cli_text(manifest, "backend", ""), "holdfast") == 0 && !cli->endpoints_are_given)
         (void)!hf_cli_endpoints_take(cli, store);
-    if (strncmp(store, prefix, sizeof prefix - 1) != 0 || hf_cli_option(cli, "zookeeper") != NULL)
+    if (strncmp(store, prefix, sizeof prefix - 1) != 0 || cli->opt.zookeeper != NULL)
         return;
     snprintf(hosts, 512, "%s", store + sizeof prefix - 1);
     char *root = strchr(hosts, '/');
@@ -222,9 +229,8 @@ static bool is_of_gc(const char *id)
 /* Unless the folder is named, it is looked for. */
 static int undo_gc(struct hf_cli *cli, const char *id)
 {
-    bool is_named = hf_cli_option(cli, "folder") != NULL ||
-                    hf_cli_option(cli, "job-folder") != NULL ||
-                    hf_cli_option(cli, "ha-folder") != NULL;
+    bool is_named =
+        cli->opt.folder != NULL || cli->opt.job_folder != NULL || cli->opt.ha_folder != NULL;
     json_auto_t *place = is_named ? json_object() : hf_gc_folder_of(cli, id);
     const char *key;
     json_t *value;
@@ -281,3 +287,19 @@ int hf_cmd_undo(struct hf_cli *cli)
            : is_of_gc(id)   ? undo_gc(cli, id)
                             : command_run(cli, hf_cmd_clusters, id);
 }
+
+const struct hf_cli_command hf_command_undo = {
+    .name = "undo",
+    .args = "[ID|ARCHIVE]",
+    .summary =
+        "takes back what any of these commands has removed or written; without an ID it lists what "
+        "can be undone",
+    .run = hf_cmd_undo,
+    .options = HF_CLI_DAEMON
+    "namespace all-namespaces no-headers yes state-dir config job-folder changelog-folder folder "
+    "ha-folder kubernetes kubeconfig context zookeeper zookeeper-root standalone storage-dir to in "
+    "cluster-id rewrite skew",
+    .outputs = "wide json name",
+    .examples = {{"undo", "lists what can be taken back"},
+                 {"undo 20261223T171500Z-04d2", "takes it back"}},
+};

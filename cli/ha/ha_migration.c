@@ -11,6 +11,7 @@
 #include "cli/ha/ha_migration.h"
 
 #include "cli/checkpoints/gc.h"
+#include "cli/common/names.h"
 #include "cli/common/settings.h"
 #include "gc/orphans/verdict.h"
 
@@ -30,13 +31,6 @@ enum hf_status hf_ha_archive_path(const char *argument, char out[HF_GC_FILES_PAT
 
 const char *const hf_ha_kinds[HF_HA_KIND_COUNT] = {"holdfast", "kubernetes", "zookeeper"};
 
-/* Adds an option behind those that were typed, so that it counts in their place. */
-static void option_add(struct hf_cli *cli, const char *name, const char *value)
-{
-    if (cli->option_count < HF_CLI_OPTIONS_MAX)
-        cli->options[cli->option_count++] = (struct hf_cli_option){name, value};
-}
-
 /* "HOSTS/ROOT" becomes --zookeeper and --zookeeper-root, and a context --context. */
 static enum hf_status take_where(struct hf_cli *cli, struct hf_ha_place *p, const char *where,
                                  struct hf_error *err)
@@ -50,23 +44,25 @@ static enum hf_status take_where(struct hf_cli *cli, struct hf_ha_place *p, cons
                             where);
     snprintf(p->where, sizeof p->where, "%s", where);
     if (p->kind == HF_HA_KUBERNETES) {
-        option_add(cli, "context", p->where);
+        cli->opt.context = p->where;
         return HF_OK;
     }
     root = strchr(p->where, '/');
     if (root != NULL) { /* moved by one, so that the hosts end before it */
         memmove(root + 1, root, strlen(root) + 1);
         *root++ = '\0';
-        option_add(cli, "zookeeper-root", root);
+        cli->opt.zookeeper_root = root;
     }
-    option_add(cli, "zookeeper", p->where);
+    cli->opt.zookeeper = p->where;
     return HF_OK;
 }
 
 static enum hf_status take_kind(struct hf_cli *cli, const char *option, struct hf_ha_place *p,
                                 struct hf_error *err)
 {
-    const char *name = hf_cli_option(cli, option);
+    const char *name = strcmp(option, "from") == 0 ? cli->opt.from
+                       : strcmp(option, "to") == 0 ? cli->opt.to
+                                                   : cli->opt.in;
     size_t size = name != NULL ? strcspn(name, ":") : 0;
 
     for (size_t i = 0; name != NULL && i < HF_HA_KIND_COUNT; i++) {
@@ -85,7 +81,7 @@ static enum hf_status take_kind(struct hf_cli *cli, const char *option, struct h
 enum hf_status hf_ha_place_open(struct hf_cli *cli, const char *option, struct hf_ha_place *p,
                                 struct hf_error *err)
 {
-    *p = (struct hf_ha_place){.cluster = hf_cli_option(cli, "cluster-id")};
+    *p = (struct hf_ha_place){.cluster = cli->opt.cluster_id};
     enum hf_status status = take_kind(cli, option, p, err);
     if (status != HF_OK)
         return status;
@@ -94,7 +90,7 @@ enum hf_status hf_ha_place_open(struct hf_cli *cli, const char *option, struct h
     /* Flink's default is "/default". The slash is no part of the id in paths of
      * the daemon and in names of ConfigMaps. */
     p->cluster += strspn(p->cluster, "/");
-    if (p->kind == HF_HA_ZOOKEEPER && hf_cli_option(cli, "zookeeper") == NULL)
+    if (p->kind == HF_HA_ZOOKEEPER && cli->opt.zookeeper == NULL)
         return hf_error_set(err, HF_INVALID, "say --zookeeper HOSTS");
     if (p->kind == HF_HA_HOLDFAST &&
         (strchr(p->cluster, '/') != NULL ||
@@ -104,15 +100,15 @@ enum hf_status hf_ha_place_open(struct hf_cli *cli, const char *option, struct h
     if (status != HF_OK)
         return status;
     struct hf_orphans_settings *s = &p->sources->settings;
-    s->kubernetes = p->kind == HF_HA_KUBERNETES ||
-                    (p->kind == HF_HA_ZOOKEEPER && hf_cli_option(cli, "kubeconfig") != NULL);
+    s->kubernetes =
+        p->kind == HF_HA_KUBERNETES || (p->kind == HF_HA_ZOOKEEPER && cli->opt.kubeconfig != NULL);
     s->namespace_ = cli->namespace_;
     s->of_context = p->kind == HF_HA_KUBERNETES && !cli->namespace_is_given && s->file_count == 0;
     if (p->kind != HF_HA_ZOOKEEPER)
         s->zookeeper = NULL;
     s->standalone = !s->kubernetes;
     s->cluster = p->cluster;
-    s->storage = hf_cli_option(cli, "storage-dir");
+    s->storage = cli->opt.storage_dir;
     s->reads_all = true;
     return hf_orphans_open(&p->sources->orphans, s, err);
 }
@@ -149,11 +145,9 @@ static bool reason_forbids(enum hf_verdict_code code)
 static enum hf_status cluster_rests(const struct hf_cli *cli, const struct hf_evidence *evidence,
                                     struct hf_error *err)
 {
-    struct hf_verdict_settings settings = {0};
+    struct hf_verdict_settings settings = {.skew_ms = cli->opt.skew.value};
     struct hf_verdict verdict;
 
-    if (hf_cli_time(cli, "skew", "5s", &settings.skew_ms, err) != HF_OK)
-        return err->status;
     enum hf_status status = hf_verdict_of(evidence, NULL, &settings, &verdict);
     if (status != HF_OK)
         return hf_error_set(err, status, "no memory for a verdict");
@@ -197,8 +191,7 @@ enum hf_status hf_ha_place_look(struct hf_cli *cli, struct hf_ha_place *p,
     enum hf_status status = look_once(cli, p, out_evidence, err);
     bool told = false;
 
-    while (status == HF_CONFLICT && hf_cli_option(cli, "wait") != NULL &&
-           hf_clock_wall_ms() < end) {
+    while (status == HF_CONFLICT && cli->opt.wait && hf_clock_wall_ms() < end) {
         if (!told)
             hf_cli_print(stderr, "holdfast: %s; looks again\n", err->text);
         told = true;

@@ -3,6 +3,8 @@
  * either. */
 #include "cli/ha/import_notes.h"
 
+#include "cli/common/output.h"
+
 #include <dirent.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -1,7 +1,8 @@
 #include "cli/ha/import_source.h"
 
-#include "cli/ha/ha_migration.h"
+#include "cli/common/output.h"
 #include "cli/common/settings.h"
+#include "cli/ha/ha_migration.h"
 
 #include <string.h>
 
@@ -11,11 +12,7 @@ static struct hf_cli cli_of_source(const struct hf_cli *cli)
 {
     struct hf_cli source = *cli;
 
-    source.option_count = 0;
-    for (size_t i = 0; i < cli->option_count; i++) {
-        if (strcmp(cli->options[i].name, "storage-dir") != 0)
-            source.options[source.option_count++] = cli->options[i];
-    }
+    source.opt.storage_dir = NULL;
     return source;
 }
 

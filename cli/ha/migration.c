@@ -18,8 +18,10 @@
  * before its graph keeps an ended job from running again. */
 #include "cli/ha/migration.h"
 
-#include "cli/ha/ha_migration.h"
+#include "cli/common/client.h"
+#include "cli/common/output.h"
 #include "cli/common/synthetic_client.h"
+#include "cli/ha/ha_migration.h"
 
 #include <string.h>
 #include <time.h>
@@ -59,7 +61,7 @@ enum hf_status hf_ha_daemon_rests(struct hf_cli *cli, const char *path, json_t *
     uint64_t end = hf_clock_now_ms() + HF_HA_WAIT_MAX_MS;
     enum hf_status status = rests_now(cli, path, out_cluster, err);
 
-    while (status == HF_CONFLICT && hf_cli_option(cli, "wait") != NULL && hf_clock_now_ms() < end) {
+    while (status == HF_CONFLICT && cli->opt.wait && hf_clock_now_ms() < end) {
         nanosleep(&(struct timespec){0, HF_HA_WAIT_STEP_MS * 1000000L}, NULL);
         status = rests_now(cli, path, out_cluster, err);
     }

@@ -5,7 +5,7 @@
 #ifndef HF_CLI_HA_MIGRATION_H
 #define HF_CLI_HA_MIGRATION_H
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 #include "maintenance/migrate/export.h"
 #include "maintenance/migrate/import.h"
 

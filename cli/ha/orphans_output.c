@@ -3,6 +3,8 @@
  * JSON by itself. */
 #include "cli/ha/orphans_output.h"
 
+#include "cli/common/output.h"
+
 #include <inttypes.h>
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #ifndef HF_CLI_HA_ORPHANS_OUTPUT_H
 #define HF_CLI_HA_ORPHANS_OUTPUT_H
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 #include "maintenance/orphans/orphans.h"
 
 /* All that was seen of a cluster, for `orphans explain -o json`: one member for

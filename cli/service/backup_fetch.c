@@ -1,6 +1,9 @@
 /* The call POST /v1/backup, which is repeated while another replica may take over. */
 #include "cli/service/backup_fetch.h"
 
+#include "cli/common/client.h"
+#include "cli/common/output.h"
+
 #include <unistd.h>
 
 enum {

@@ -3,7 +3,7 @@
 #define HF_CLI_SERVICE_BACKUP_FETCH_H
 
 #include "backends/tools/backup_target.h"
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 
 /* Writes the backup to the target, which is open. When the answer breaks off, because another
  * replica has taken over say, it is begun anew, a few times. HF_OK: all of the answer came. */

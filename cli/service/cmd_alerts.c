@@ -4,7 +4,12 @@
  *   $ holdfast alerts test --channel slack
  *   CHANNEL   SENT   TOOK     ERROR
  *   slack     yes    412 ms   - */
-#include "cli/cli.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/list.h"
+#include "cli/common/output.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
 
 #include <string.h>
 
@@ -99,7 +104,7 @@ static int alerts_list(struct hf_cli *cli)
 static int channels_test(struct hf_cli *cli)
 {
     static const char *const headers[] = {"CHANNEL", "SENT", "TOOK", "ERROR"};
-    const char *channel = hf_cli_option(cli, "channel");
+    const char *channel = cli->opt.channel;
     char path[128] = "/v1/alerts/test";
     char segment[64];
     struct hf_error err;
@@ -143,3 +148,14 @@ int hf_cmd_alerts(struct hf_cli *cli)
         return channels_test(cli);
     return hf_cli_refuse(HF_INVALID, "'alerts %s': there are alerts list and test", cli->args[0]);
 }
+
+const struct hf_cli_command hf_command_alerts = {
+    .name = "alerts",
+    .args = "[list|test]",
+    .summary = "lists present alerts, or sends a test message through every configured channel",
+    .run = hf_cmd_alerts,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes channel selector watch",
+    .outputs = "wide json name",
+    .examples = {{"alerts", "what is wrong now"},
+                 {"alerts test --channel slack", "sends a message there"}},
+};

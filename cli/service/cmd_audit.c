@@ -1,9 +1,12 @@
 /* `holdfast audit`: what was changed by hand, by whom and from which address;
  * the newest last. The daemon keeps the newest 10,000 entries, each written in
  * the transaction of the change itself. */
-#include "cli/cli.h"
-
 #include "base/text.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/list.h"
+#include "cli/common/output.h"
+#include "cli/common/verbs.h"
 
 #include <string.h>
 
@@ -132,3 +135,13 @@ int hf_cmd_audit(struct hf_cli *cli)
                              "no changes by people (%zu entries looked at)",
                              json_array_size(json_object_get(answer, "audit")));
 }
+
+const struct hf_cli_command hf_command_audit = {
+    .name = "audit",
+    .args = "",
+    .summary = "changes that people made through Holdfast: what, when and by whom",
+    .run = hf_cmd_audit,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes selector watch",
+    .outputs = "wide json name",
+    .examples = {{"audit -o wide", "with dates"}},
+};

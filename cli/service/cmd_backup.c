@@ -3,13 +3,15 @@
  *
  *   $ holdfast backup /var/backups/holdfast/ --keep 14
  *   /var/backups/holdfast/holdfast-20261223T193400Z.backup: 1.2 MiB */
-#include "cli/service/backup_fetch.h"
-#include "cli/common/settings.h"
-
 #include "backends/tools/store_restore.h"
 #include "base/date.h"
 #include "base/memory.h"
 #include "base/text.h"
+#include "cli/common/command.h"
+#include "cli/common/output.h"
+#include "cli/common/settings.h"
+#include "cli/common/verbs.h"
+#include "cli/service/backup_fetch.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -38,13 +40,11 @@ static json_t *path_json(const char *path)
 static enum hf_status keep_parse(const struct hf_cli *cli, const struct hf_backup_target *target,
                                  uint64_t *out_keep, struct hf_error *err)
 {
-    const char *text = hf_cli_option(cli, "keep");
-
-    *out_keep = 0;
-    if (text == NULL)
+    *out_keep = cli->opt.keep.value;
+    if (!cli->opt.keep.given)
         return HF_OK;
-    if (!hf_cli_count(text, out_keep) || *out_keep == 0)
-        return hf_error_set(err, HF_INVALID, "--keep '%.40s': a number from 1 on", text);
+    if (*out_keep == 0)
+        return hf_error_set(err, HF_INVALID, "--keep must be at least 1");
     if (!target->in_folder)
         return hf_error_set(err, HF_INVALID,
                             "--keep needs a folder to keep them in, and '%.300s' is none",
@@ -87,8 +87,7 @@ static int backup_take(struct hf_cli *cli)
 
     if (strcmp(cli->args[0], "-") == 0 && isatty(STDOUT_FILENO))
         return hf_cli_refuse(HF_INVALID, "a backup is no text: send it to a file or a program");
-    enum hf_status status =
-        hf_backup_target_open(&target, cli->args[0], hf_cli_option(cli, "overwrite") != NULL, &err);
+    enum hf_status status = hf_backup_target_open(&target, cli->args[0], cli->opt.overwrite, &err);
     if (status != HF_OK)
         return hf_cli_fail(&err);
     status = keep_parse(cli, &target, &keep, &err);
@@ -207,7 +206,7 @@ static int tell_restored(struct hf_cli *cli, const struct hf_config *to,
     char age[32];
 
     tell_unusable(backup);
-    if (hf_cli_option(cli, "to-config") != NULL)
+    if (cli->opt.to_config != NULL)
         hf_cli_tell_owner(to);
     if (cli->output == HF_CLI_JSON) {
         json_t *answer = backup_json(cli->args[0], backup);
@@ -237,7 +236,8 @@ int hf_cmd_restore(struct hf_cli *cli)
     struct hf_error err = {0};
     FILE *file = NULL;
 
-    enum hf_status status = hf_cli_store_settings(cli, "to-config", "to", &to, &err);
+    enum hf_status status = hf_cli_store_settings(cli->opt.to_config, cli->opt.to,
+                                                  "--to-config FILE or --to URL", &to, &err);
     if (status == HF_OK)
         status = backup_read(cli->args[0], &file, &backup, &err);
     if (status == HF_OK && fseek(file, 0, SEEK_SET) != 0)
@@ -257,3 +257,27 @@ int hf_cmd_restore(struct hf_cli *cli)
     hf_backup_file_release(&backup);
     return code;
 }
+
+const struct hf_cli_command hf_command_backup = {
+    .name = "backup",
+    .args = "FILE|DIR|-|show [FILE]",
+    .summary =
+        "writes the whole state of a running installation into one file; `show` checks a backup "
+        "and says what is in it",
+    .run = hf_cmd_backup,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes keep overwrite",
+    .outputs = "wide json name",
+    .examples = {{"backup /var/backups/holdfast --keep 14", "one more, beside the newest 13"},
+                 {"backup show orders.backup", "what is in it, and whether it is whole"}},
+};
+
+const struct hf_cli_command hf_command_restore = {
+    .name = "restore",
+    .args = "FILE",
+    .summary = "makes a new store of a backup; no daemon may run on it",
+    .run = hf_cmd_restore,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes to to-config",
+    .outputs = "wide json name",
+    .examples = {{"restore orders.backup --to-config /etc/holdfast/holdfastd.yaml",
+                  "into the empty place that `store` names there"}},
+};

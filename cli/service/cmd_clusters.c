@@ -12,7 +12,13 @@
  * A new Deployment with an old name finds no jobs: those of the former one are
  * in quarantine. A person decides: `adopt` gives them back, `discard` moves
  * them to the trash, and `undo` takes them out of it. */
-#include "cli/cli.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/list.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
 
 #include <string.h>
 
@@ -193,26 +199,6 @@ static enum hf_status quarantine_pick(const struct hf_cli *cli, const json_t *an
                         cli->args[1], count, cli->args[1]);
 }
 
-enum hf_status hf_cli_leader_of(struct hf_cli *cli, const char *cluster, json_t **out_leader,
-                                struct hf_error *err)
-{
-    json_auto_t *answer = NULL;
-    json_t *leader;
-    size_t i;
-    char path[HF_CLI_PATH_MAX];
-
-    *out_leader = NULL;
-    enum hf_status status = hf_cli_get_all(cli, "/v1/leaders", &answer, err);
-    if (status != HF_OK)
-        return status;
-    json_array_foreach(json_object_get(answer, "leaders"), i, leader)
-    {
-        if (hf_cli_entry_path(cli, leader, path, sizeof path) && strcmp(path, cluster) == 0)
-            *out_leader = json_incref(leader);
-    }
-    return HF_OK;
-}
-
 /* Ends the session of the JobManager that leads. A JobManager recovers jobs
  * only when it is granted the leadership, so what was adopted waits for the
  * next grant. Without a leader there is nothing to end. */
@@ -240,7 +226,7 @@ static int quarantine_decide(struct hf_cli *cli, bool adopts)
     json_auto_t *answer = NULL;
     json_auto_t *done = NULL;
     const json_t *quarantine = NULL;
-    bool now = hf_cli_option(cli, "recover-now") != NULL;
+    bool now = cli->opt.recover_now;
 
     if (ask_quarantines(cli, path, &answer, &err) != HF_OK ||
         quarantine_pick(cli, answer, &quarantine, &err) != HF_OK)
@@ -252,7 +238,7 @@ static int quarantine_decide(struct hf_cli *cli, bool adopts)
         hf_cli_print(cli->out,
                      "The JobManager that leads the cluster loses its leadership and starts over: "
                      "all its jobs restart from their newest checkpoints.\n");
-    if (!hf_cli_confirm(cli, adopts ? "Give it back to the cluster?" : "Move it to the trash?"))
+    if (!hf_cli_ask(cli, adopts ? "Give it back to the cluster?" : "Move it to the trash?"))
         return hf_status_exit(HF_INVALID);
     const char *id = hf_cli_text(quarantine, "id", "");
     snprintf(full, sizeof full, "%s/quarantines/%s/%s", path, id, adopts ? "adopt" : "discard");
@@ -361,3 +347,26 @@ int hf_cmd_leaders(struct hf_cli *cli)
     return cli->arg_count > 0 ? leader_list_one(cli)
                               : hf_cli_list_all(cli, &leader_list, "/v1/leaders", "leaders");
 }
+
+const struct hf_cli_command hf_command_clusters = {
+    .name = "clusters",
+    .args = "[list|show|adopt|discard|undo] [CLUSTER|ID] [ID]",
+    .summary =
+        "registered Flink clusters; and the jobs that an earlier owner of a cluster-id left: hand "
+        "them over (adopt), or end them (discard)",
+    .run = hf_cmd_clusters,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes recover-now selector watch",
+    .outputs = "wide json name",
+    .examples = {{"clusters -A", "clusters of all namespaces"},
+                 {"clusters show flink/orders", "one of them, with what earlier owners left"}},
+};
+
+const struct hf_cli_command hf_command_leaders = {
+    .name = "leaders",
+    .args = "[CLUSTER]",
+    .summary = "which JobManager leads each cluster, or this one",
+    .run = hf_cmd_leaders,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes selector watch",
+    .outputs = "wide json name",
+    .examples = {{"leaders -n flink", "leaders of the clusters in `flink`"}},
+};

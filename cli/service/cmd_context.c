@@ -5,8 +5,12 @@
  *   $ holdfast context
  *   USED   NAME   ENDPOINT            NAMESPACE
  *   *      prod   https://hf-0:7070   - */
+#include "cli/common/command.h"
 #include "cli/common/contexts.h"
+#include "cli/common/output.h"
 #include "cli/common/settings.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
 
 #include <string.h>
 
@@ -116,9 +120,24 @@ int hf_cmd_context(struct hf_cli *cli)
     if (status == HF_OK)
         status = hf_contexts_save(file, &err);
     const char *current = hf_cli_text(file, "current", NULL);
-    if (status == HF_OK && !cli->quiet)
+    if (status == HF_OK && !cli->opt.quiet)
         hf_cli_print(cli->notes,
                      current != NULL ? "context in use: %s\n" : "no context is in use%s\n",
                      current != NULL ? current : "");
     return status == HF_OK ? 0 : hf_cli_fail(&err);
 }
+
+const struct hf_cli_command hf_command_context = {
+    .name = "context",
+    .args = "[list|use|set|delete] [NAME]",
+    .summary =
+        "installations by name: `set` keeps the endpoint, namespace and files of the options "
+        "given, `use` makes one the default",
+    .run = hf_cmd_context,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes ",
+    .outputs = "wide json name",
+    .without_context = true,
+    .examples = {{"context set prod --endpoint https://hf-0:7070 --token-file ops.token",
+                  "keeps where an installation is"},
+                 {"context use prod", "and makes it the default"}},
+};

@@ -14,8 +14,12 @@
  *
  * Exit code 1: the failover went through, and something was not as it should
  * be. */
-#include "cli/cli.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
 #include "cli/common/synthetic_client.h"
+#include "cli/common/verbs.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -279,8 +283,8 @@ static int drill_replicas(struct hf_cli *cli)
         "takes over, it comes back after 3 s.\n",
         hf_cli_text(before, "name", "-"), hf_cli_text(before, "leader", "-"),
         hf_json_int(before, "epoch"), hf_json_int(before, "sessions"));
-    return hf_cli_confirm(cli, "Start the drill?") ? replicas_run(cli, before)
-                                                   : hf_status_exit(HF_INVALID);
+    return hf_cli_ask(cli, "Start the drill?") ? replicas_run(cli, before)
+                                               : hf_status_exit(HF_INVALID);
 }
 
 /* -------------------------------------------------------------------- JobManagers */
@@ -476,7 +480,7 @@ static int cluster_run(struct cluster_drill *drill)
         "Its session will be ended. Then the cluster's %zu running jobs restart from their "
         "newest checkpoints (%zu have one).\n",
         running, checkpointed);
-    if (!hf_cli_confirm(drill->cli, "Start the drill?"))
+    if (!hf_cli_ask(drill->cli, "Start the drill?"))
         return hf_status_exit(HF_INVALID);
     drill->jobs_waited_for = checkpointed > 0;
     if (cluster_fail_over(drill, &err) != HF_OK)
@@ -515,3 +519,15 @@ int hf_cmd_drill(struct hf_cli *cli)
 {
     return cli->arg_count == 0 ? drill_replicas(cli) : drill_cluster(cli, cli->args[0]);
 }
+
+const struct hf_cli_command hf_command_drill = {
+    .name = "drill",
+    .args = "[CLUSTER]",
+    .summary =
+        "makes the replicas of holdfastd, or a cluster's JobManagers, fail over, and measures how "
+        "long it takes",
+    .run = hf_cmd_drill,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes ",
+    .outputs = "wide json name",
+    .examples = {{"drill orders", "asks, and ends the leadership of its JobManager"}},
+};

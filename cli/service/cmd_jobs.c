@@ -8,16 +8,16 @@
  *
  * A cluster that is named is asked for first: one that is not registered has no
  * jobs, and an empty list would hide a typing mistake. */
-#include "cli/cli.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/list.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
+#include "cli/service/job_names.h"
 
 #include <string.h>
-
-const char *hf_cli_job_state(const json_t *job, bool led)
-{
-    const char *state = hf_cli_text(job, "state", "-");
-
-    return !led && strcmp(state, "running") == 0 ? "no leader" : state;
-}
 
 /* Adds the jobs of one cluster to the list, each with its cluster. */
 static enum hf_status add_jobs(struct hf_cli *cli, const json_t *cluster, json_t *list,
@@ -33,7 +33,7 @@ static enum hf_status add_jobs(struct hf_cli *cli, const json_t *cluster, json_t
     enum hf_status status = hf_cli_get_at(cli, &answer, err, "%s/jobs", path);
     if (status != HF_OK)
         return status == HF_NOT_FOUND ? HF_OK : status; /* it has gone meanwhile */
-    if (cli->output != HF_CLI_NAME || hf_cli_option(cli, "selector") != NULL)
+    if (cli->output != HF_CLI_NAME || cli->opt.selector != NULL)
         hf_cli_job_names(cli, path, json_object_get(answer, "jobs"));
     json_array_foreach(json_object_get(answer, "jobs"), i, job)
     {
@@ -118,10 +118,20 @@ int hf_cmd_jobs(struct hf_cli *cli)
         hf_cli_list_empty(table, "no jobs of %s", cluster);
     } else {
         hf_cli_list_empty(table, "no jobs in %s%s (%zu cluster(s) looked at)",
-                          cli->all_namespaces ? "all namespaces" : "namespace ",
-                          cli->all_namespaces ? "" : cli->namespace_, count);
+                          cli->opt.all_namespaces ? "all namespaces" : "namespace ",
+                          cli->opt.all_namespaces ? "" : cli->namespace_, count);
     }
-    if (cli->all_namespaces)
+    if (cli->opt.all_namespaces)
         hf_cli_table_spare(table, "GRAPH,DISCARDS,NEXT,CHECKPOINTS,NEWEST,NAMESPACE,NOTE");
     return hf_cli_list_end(cli, table, json_pack("{s:O}", "jobs", list));
 }
+
+const struct hf_cli_command hf_command_jobs = {
+    .name = "jobs",
+    .args = "[CLUSTER]",
+    .summary = "jobs of a cluster, or of all, with their graphs and checkpoints",
+    .run = hf_cmd_jobs,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes selector watch",
+    .outputs = "wide json name",
+    .examples = {{"jobs orders", "jobs of the cluster `orders`"}},
+};

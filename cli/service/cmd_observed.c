@@ -12,11 +12,16 @@
  * The daemon knows which checkpoint is the newest. Whether its files are still there it cannot see,
  * so this command looks from where it runs. Exit code 4: one of the checkpoints that are advised is
  * not there. */
-#include "cli/checkpoints/gc.h"
-#include "cli/common/ha_sources.h"
-#include "cli/checkpoints/restore.h"
-
 #include "base/memory.h"
+#include "cli/checkpoints/gc.h"
+#include "cli/checkpoints/restore.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/ha_sources.h"
+#include "cli/common/list.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
+#include "cli/common/verbs.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -160,7 +165,7 @@ static int cluster_forget(struct hf_cli *cli)
     snprintf(full, sizeof full, "%s/observed", path);
     hf_cli_print(stderr, "what was seen of %s and its jobs is forgotten; no file is touched\n",
                  cli->args[1]);
-    if (!hf_cli_confirm(cli, "forget it?"))
+    if (!hf_cli_ask(cli, "forget it?"))
         return hf_status_exit(HF_INVALID);
     if (hf_cli_send(cli, &request, &answer, &err) != HF_OK)
         return hf_cli_fail(&err);
@@ -426,7 +431,7 @@ int hf_cmd_restore_advice(struct hf_cli *cli)
     if (status == HF_OK && answer != NULL)
         advise(&advice, answer);
     bool found = json_array_size(advice.jobs) > 0;
-    bool is_everywhere = cli->all_namespaces || hf_ha_sources_given(cli);
+    bool is_everywhere = cli->opt.all_namespaces || hf_ha_sources_given(cli);
     if (status == HF_OK && cli->output == HF_CLI_JSON)
         hf_cli_end_json(cli, json_pack("{s:O}", "jobs", advice.jobs));
     json_decref(advice.jobs);
@@ -440,3 +445,15 @@ int hf_cmd_restore_advice(struct hf_cli *cli)
         return hf_cli_fail(&err);
     return advice.is_all_there ? 0 : hf_status_exit(HF_NOT_FOUND);
 }
+
+const struct hf_cli_command hf_command_observed = {
+    .name = "observed",
+    .args = "[CLUSTER|forget] [JOB|CLUSTER]",
+    .summary =
+        "clusters without the plugin that Holdfast watches through their REST API, with their jobs "
+        "and checkpoints",
+    .run = hf_cmd_observed,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes selector watch",
+    .outputs = "wide json name",
+    .examples = {{"observed orders", "the jobs of a cluster that Holdfast watches"}},
+};

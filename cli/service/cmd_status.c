@@ -7,7 +7,12 @@
  *   leader       hf-0:7070
  *   epoch        3
  *   … */
-#include "cli/cli.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/list.h"
+#include "cli/common/output.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
 
 #include <string.h>
 
@@ -168,3 +173,23 @@ int hf_cmd_version(struct hf_cli *cli)
         hf_cli_print(cli->out, "holdfastd does not answer: %s\n", err.text);
     return 0;
 }
+
+const struct hf_cli_command hf_command_status = {
+    .name = "status",
+    .args = "",
+    .summary = "the state of this installation: who leads, what it stores, what is wrong",
+    .run = hf_cmd_status,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes ",
+    .outputs = "wide json name",
+    .examples = {{"status", "who leads"}},
+};
+
+const struct hf_cli_command hf_command_version = {
+    .name = "version",
+    .args = "",
+    .summary = "versions of this program and of the daemon",
+    .run = hf_cmd_version,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes ",
+    .outputs = "wide json name",
+    .examples = {{"version", "of both programs"}},
+};

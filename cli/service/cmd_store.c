@@ -9,11 +9,12 @@
  * folder is locked meanwhile; a bucket cannot be. The store's mark is copied
  * last, so that no daemon starts on half a copy, and the same command goes on
  * after an interruption (backends/tools/store_copy.h). */
-#include "cli/cli.h"
-
 #include "backends/tools/store_copy.h"
 #include "base/memory.h"
+#include "cli/common/command.h"
+#include "cli/common/output.h"
 #include "cli/common/settings.h"
+#include "cli/common/verbs.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -53,11 +54,13 @@ int hf_cmd_store(struct hf_cli *cli)
 
     if (strcmp(cli->args[0], "copy") != 0)
         return hf_cli_refuse(HF_INVALID, "'store %s': there is store copy", cli->args[0]);
-    if (hf_cli_store_settings(cli, "config", "from", &from, &err) != HF_OK ||
-        hf_cli_store_settings(cli, "to-config", "to", &to, &err) != HF_OK)
+    if (hf_cli_store_settings(cli->opt.config, cli->opt.from, "--config FILE or --from URL", &from,
+                              &err) != HF_OK ||
+        hf_cli_store_settings(cli->opt.to_config, cli->opt.to, "--to-config FILE or --to URL", &to,
+                              &err) != HF_OK)
         return hf_cli_fail(&err);
-    if (!hf_cli_confirm(cli, "Copy %.150s to %.150s? No daemon may run on either of them.",
-                        from->store, to->store))
+    if (!hf_cli_ask(cli, "Copy %.150s to %.150s? No daemon may run on either of them.", from->store,
+                    to->store))
         return hf_status_exit(HF_INVALID);
     copy.from = from;
     copy.to = to;
@@ -66,7 +69,18 @@ int hf_cmd_store(struct hf_cli *cli)
     if (status != HF_OK)
         return hf_cli_fail(&err);
     int code = print_copied(cli, &copy);
-    if (hf_cli_option(cli, "to-config") != NULL)
+    if (cli->opt.to_config != NULL)
         hf_cli_tell_owner(to);
     return code;
 }
+
+const struct hf_cli_command hf_command_store = {
+    .name = "store",
+    .args = "copy",
+    .summary = "copies a stopped store into another one of any kind, to move it",
+    .run = hf_cmd_store,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes config from to-config to",
+    .outputs = "wide json name",
+    .examples = {{"store copy --config /etc/holdfast/holdfastd.yaml --to-config new.yaml",
+                  "moves a stopped store"}},
+};

@@ -5,9 +5,10 @@
  *
  * The line has the token's digest only. A token that is in the file already is
  * taken, so that the line can be made for one from elsewhere. */
-#include "cli/cli.h"
-
 #include "base/hash.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/verbs.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -50,7 +51,7 @@ static enum hf_status token_take(const char *path, char *token, size_t size, str
 int hf_cmd_token(struct hf_cli *cli)
 {
     static const char *const roles[] = {"jobmanager", "read-only", "admin"};
-    const char *path = hf_cli_option(cli, "save");
+    const char *path = cli->opt.save;
     char token[HF_CLI_TOKEN_MAX];
     char digest[2 * sizeof(struct hf_hash) + 1];
     struct hf_error err = {0};
@@ -84,3 +85,16 @@ int hf_cmd_token(struct hf_cli *cli)
                  cli->args[2], quote, digest);
     return 0;
 }
+
+const struct hf_cli_command hf_command_token = {
+    .name = "token",
+    .args = "WHO jobmanager|read-only|admin CLUSTERS",
+    .summary = "draws a token, and prints the line of the daemon's access file that lets it in",
+    .run = hf_cmd_token,
+    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes save",
+    .outputs = "wide json name",
+    .examples = {{"token ops admin '*' --save ops.token >> /etc/holdfast/access",
+                  "lets somebody in who may do everything"},
+                 {"token ops admin '*' --save ops.token >>access",
+                  "for who runs the installation"}},
+};

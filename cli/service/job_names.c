@@ -2,9 +2,11 @@
  * they are in the job graph that the JobManager has stored, as a field of a serialized Java object.
  *
  * A graph is read once, also with --watch. What cannot be read, or only by others, has no name. */
-#include "cli/cli.h"
+#include "cli/service/job_names.h"
 
 #include "base/text.h"
+#include "cli/common/client.h"
+#include "cli/common/output.h"
 #include "gc/formats/java.h"
 
 #include <string.h>

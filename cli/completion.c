@@ -6,9 +6,13 @@
  *
  * Clusters, jobs and checkpoints are asked from the daemon, which has a second for each
  * answer: a key that hangs is worse than one that does nothing. */
-#include "cli/cli.h"
+#include "cli/completion.h"
 
 #include "base/text.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
 
 #include <string.h>
 
@@ -22,11 +26,11 @@ struct typed {
     /* "--output" of "--output=js", which the shell wants back. */
     int option_size;
     const char *before;
-    /* NULL: the verb itself is being typed. */
-    const struct hf_cli_verb *verb;
+    /* NULL: the words so far name no command. */
+    const struct hf_cli_command *command;
     /* The option whose value is being typed, or NULL. */
-    const struct hf_cli_option_row *option;
-    const char *args[HF_CLI_ARGS_MAX];
+    const struct hf_cli_option *option;
+    const char *const *args;
     size_t arg_count;
     bool files;
 };
@@ -43,12 +47,8 @@ static void offer_words(const struct typed *t, const char *words)
 {
     char word[64];
 
-    for (; *words != '\0'; words += *words == ' ') {
-        size_t size = strcspn(words, " ");
-        snprintf(word, sizeof word, "%.*s", (int)size, words);
+    while (hf_cli_next_word(&words, word, sizeof word))
         word_offer(t, word, "");
-        words += size;
-    }
 }
 
 /* ------------------------------------------------------------------------ from the daemon */
@@ -120,27 +120,29 @@ static void offer_value(struct typed *t, const char *value, const char *name)
     size_t before = t->arg_count;
 
     if (strcmp(value, "FORM") == 0)
-        offer_words(t, HF_CLI_FORMS);
+        offer_words(t, "table wide json yaml name tree");
     else if (strcmp(value, "STORE") == 0)
         offer_words(t, "holdfast kubernetes zookeeper");
     else if (strcmp(name, "holdfast-context") == 0 ||
-             (t->option == NULL && t->verb->run == hf_cmd_context && strcmp(value, "NAME") == 0))
+             (t->option == NULL && hf_cli_command_has_verb(t->command, "context") &&
+              strcmp(value, "NAME") == 0))
         offer_contexts(t);
     else if (strcmp(name, "channel") == 0)
         offer_words(t, "webhook dingtalk wecom feishu slack email");
     else if (strcmp(value, "NS") == 0)
         offer_clusters(t, true);
-    else if (strcmp(value, "CLUSTER") == 0 || strcmp(value, "WHAT") == 0 ||
-             strcmp(name, "cluster-id") == 0)
+    else if (strcmp(value, "CLUSTER") == 0 || strcmp(value, "WHAT") == 0)
         offer_clusters(t, false);
     else if (strcmp(value, "JOB") == 0 && before > 0)
         offer_of_cluster(t, t->args[before - 1], NULL);
-    else if (strcmp(value, "ID") == 0 && before > 2 && t->verb->run == hf_cmd_checkpoints)
+    else if (strcmp(value, "ID") == 0 && before > 1 && t->option == NULL &&
+             hf_cli_command_has_verb(t->command, "checkpoints"))
         offer_of_cluster(t, t->args[before - 2], t->args[before - 1]);
     else if (value[0] >= 'a' || (value[0] >= '0' && value[0] <= '9'))
         word_offer(t, value, "");
     t->files = t->files || strcmp(value, "FILE") == 0 || strcmp(value, "DIR") == 0 ||
-               strcmp(value, "ARCHIVE") == 0 || strcmp(value, "WHAT") == 0;
+               strcmp(value, "ARCHIVE") == 0 || strcmp(value, "PATH") == 0 ||
+               strcmp(value, "WHAT") == 0;
 }
 
 /* Each of "[CLUSTER|ID]". */
@@ -157,92 +159,103 @@ static void offer_alternatives(struct typed *t, const char *values, const char *
     }
 }
 
+/* Without a command, the options that all commands know. */
 static void offer_options(const struct typed *t)
 {
     char name[64];
 
-    for (const struct hf_cli_option_row *row = hf_cli_options; row->name != NULL; row++) {
-        snprintf(name, sizeof name, "--%s", row->name);
-        if (hf_cli_is_option_of(NULL, row) ||
-            (t->verb != NULL && hf_cli_is_option_of(t->verb, row)))
-            word_offer(t, name, row->help);
+    for (const struct hf_cli_option *option = hf_cli_options; option->name != NULL; option++) {
+        snprintf(name, sizeof name, "--%s", option->name);
+        if (t->command == NULL && option->class != HF_OPTION_OWN)
+            word_offer(t, name, option->help);
+        else if (t->command != NULL && hf_cli_command_takes(t->command, option))
+            word_offer(t, name, hf_cli_command_option(t->command, option).help);
     }
 }
 
-/* The next argument of the verb: the one at this place of "list|show [CLUSTER] [JOB]". */
+/* The next argument of the command: the one at this position of "[CLUSTER] [JOB]". */
 static void offer_arguments(struct typed *t)
 {
-    const char *values = t->verb->args;
+    const char *args = t->command->args;
+    char values[128] = "";
 
-    if (t->verb->run == hf_cmd_checkpoints && t->arg_count == 0)
-        offer_clusters(t,
-                       false); /* `checkpoints CLUSTER` is short for `checkpoints list CLUSTER` */
-    for (size_t i = 0; i < t->arg_count; i++) {
-        values += strcspn(values, " ");
-        values += *values == ' ';
-    }
+    for (size_t i = 0; i <= t->arg_count; i++)
+        hf_cli_next_word(&args, values, sizeof values);
     offer_alternatives(t, values, "");
+}
+
+/* The verbs, or with `verb` its subcommands. */
+static void offer_commands(const struct typed *t, const char *verb)
+{
+    const struct hf_cli_command *last = NULL;
+    char word[64];
+
+    for (const struct hf_cli_command *const *row = t->cli->commands; *row != NULL; last = *row++) {
+        const char *name = (*row)->name;
+        hf_cli_next_word(&name, word, sizeof word);
+        if (verb == NULL && (last == NULL || !hf_cli_command_is_sibling(last, *row)))
+            word_offer(t, word, (*row)->summary);
+        else if (verb != NULL && hf_cli_command_has_verb(*row, verb) && *name != '\0')
+            word_offer(t, name + 1, (*row)->summary);
+    }
 }
 
 /* ------------------------------------------------------------------------- what was typed */
 
-/* The row of "--name", "--name=value" or "-n". NULL: there is none. */
-static const struct hf_cli_option_row *option_of(const char *word, const struct hf_cli_verb *verb)
+/* The option of "--name", "--name=value" or "-n". NULL: there is none. */
+static const struct hf_cli_option *option_of(const char *word)
 {
-    const struct hf_cli_option_row *found = NULL;
     size_t size = strcspn(word, "=");
 
-    for (const struct hf_cli_option_row *row = hf_cli_options; row->name != NULL; row++) {
-        bool is_it = word[1] == '-' ? strlen(row->name) == size - 2 &&
-                                          strncmp(row->name, word + 2, size - 2) == 0
-                                    : word[1] != '\0' && word[1] == row->key;
-        if (is_it && (found == NULL || (verb != NULL && hf_cli_is_option_of(verb, row))))
-            found = row;
+    for (const struct hf_cli_option *option = hf_cli_options;
+         word[0] == '-' && option->name != NULL; option++) {
+        if (word[1] == '-'
+                ? strlen(option->name) == size - 2 && strncmp(option->name, word + 2, size - 2) == 0
+                : size == 2 && word[1] == option->letter)
+            return option;
     }
-    return found;
+    return NULL;
 }
 
-static void take_word(struct typed *t, const char *word)
+static void offer_option_value(struct typed *t)
 {
-    if (t->verb == NULL) {
-        t->verb = hf_cli_verb_of(word);
-    } else if (t->arg_count < HF_CLI_ARGS_MAX) {
-        if (t->arg_count == 0 && t->verb->run == hf_cmd_checkpoints &&
-            !hf_cli_is_word_of(t->verb, word))
-            t->args[t->arg_count++] = "list";
-        t->args[t->arg_count++] = word;
-    }
+    const char *value =
+        t->command != NULL ? hf_cli_command_option(t->command, t->option).value : t->option->value;
+
+    offer_alternatives(t, value != NULL ? value : "", t->option->name);
 }
 
-int hf_cli_complete(struct hf_cli *cli, int count, char **words)
+int hf_cli_complete(struct hf_cli *cli, const struct hf_cli_line *line, const char *previous,
+                    const char *current)
 {
-    struct typed t = {.cli = cli, .current = words[count - 1], .before = words[count - 1]};
+    struct typed t = {.cli = cli, .current = current, .before = current};
+    const char *equals = current[0] == '-' ? strchr(current, '=') : NULL;
+    const struct hf_cli_option *open = strchr(previous, '=') == NULL ? option_of(previous) : NULL;
+    size_t used;
 
     cli->timeout_ms = ANSWER_MS;
-    for (int i = 1; i < count - 1; i++) {
-        const struct hf_cli_option_row *row =
-            words[i][0] == '-' ? option_of(words[i], t.verb) : NULL;
-        if (words[i][0] != '-')
-            take_word(&t, words[i]);
-        else if (row != NULL && row->value != NULL && strchr(words[i], '=') == NULL &&
-                 ++i == count - 1)
-            t.option = row;
+    t.command = hf_cli_command_find(cli->commands, line->words, line->word_count, &used);
+    if (t.command != NULL) {
+        t.args = line->words + used;
+        t.arg_count = line->word_count - used;
     }
-    const char *equals = t.current[0] == '-' ? strchr(t.current, '=') : NULL;
-    if (t.option == NULL && equals != NULL) {
-        t.option = option_of(t.current, t.verb);
-        t.option_size = (int)(equals + 1 - t.current);
+    if (open != NULL && open->value != NULL) {
+        t.option = open;
+    } else if (equals != NULL) {
+        t.option = option_of(current);
+        t.option_size = (int)(equals + 1 - current);
         t.current = equals + 1;
     }
-    if (t.option != NULL)
-        offer_alternatives(&t, t.option->value != NULL ? t.option->value : "", t.option->name);
-    else if (t.current[0] == '-')
+    if (t.option != NULL) {
+        offer_option_value(&t);
+    } else if (current[0] == '-') {
         offer_options(&t);
-    else if (t.verb != NULL)
-        offer_arguments(&t);
-    for (const struct hf_cli_verb *verb = hf_cli_verbs;
-         t.verb == NULL && t.option == NULL && verb->name != NULL; verb++)
-        word_offer(&t, verb->name, verb->help);
+    } else {
+        if (t.command != NULL)
+            offer_arguments(&t);
+        if (line->word_count <= 1)
+            offer_commands(&t, line->word_count == 1 ? line->words[0] : NULL);
+    }
     if (t.files)
         fputs(":files\n", cli->out);
     return 0;
@@ -313,7 +326,7 @@ static const char fish_script[] =
     "end\n"
     "complete -c holdfast -f -a '(__holdfast_complete)'\n";
 
-int hf_cmd_completion(struct hf_cli *cli)
+static int run_completion(struct hf_cli *cli)
 {
     static const struct {
         const char *shell;
@@ -326,5 +339,14 @@ int hf_cmd_completion(struct hf_cli *cli)
             return 0;
         }
     }
-    return hf_cli_refuse(HF_INVALID, "'completion %s': there are bash, zsh and fish", cli->args[0]);
+    return hf_cli_refuse(HF_INVALID, "unknown shell '%s'; use bash, zsh or fish", cli->args[0]);
 }
+
+const struct hf_cli_command hf_command_completion = {
+    .name = "completion",
+    .args = "bash|zsh|fish",
+    .summary = "Print a shell completion script",
+    .description = "The script completes commands, options, clusters, jobs and checkpoints.",
+    .run = run_completion,
+    .examples = {{"completion bash > /etc/bash_completion.d/holdfast", "Install it for all users"}},
+};

@@ -1,0 +1,143 @@
+#include "cli/common/names.h"
+
+#include "cli/common/client.h"
+#include "cli/common/ha_sources.h"
+#include "cli/common/output.h"
+
+#include <ctype.h>
+#include <string.h>
+
+enum { ID_SIZE = 32, SHORTEST = 4 };
+
+bool hf_cli_cluster_parse(const struct hf_cli *cli, const char *text, struct hf_cli_cluster *out)
+{
+    const char *slash = text[0] != '/' ? strchr(text, '/') : NULL;
+    const char *namespace_ = slash != NULL ? text : cli->namespace_;
+    size_t size = slash != NULL ? (size_t)(slash - text) : strlen(namespace_);
+
+    snprintf(out->namespace_, sizeof out->namespace_, "%.*s", (int)size, namespace_);
+    out->namespace_is_given = slash != NULL || cli->namespace_is_given;
+    out->id = slash != NULL ? slash + 1 : text + strspn(text, "/");
+    return size < sizeof out->namespace_ && out->id[0] != '\0';
+}
+
+bool hf_cli_cluster_path(const struct hf_cli *cli, const char *cluster, char *out, size_t size)
+{
+    struct hf_cli_cluster parsed;
+    char ns_encoded[768];
+    char encoded[768];
+    char name[256] = "";
+
+    if (!hf_cli_cluster_parse(cli, cluster, &parsed))
+        return false;
+    /* A slash in the id is escaped twice, because no segment of a path may contain one. */
+    for (size_t used = 0; *parsed.id != '\0'; parsed.id++) {
+        int n = snprintf(name + used, sizeof name - used, *parsed.id == '/' ? "%%2F" : "%c",
+                         *parsed.id);
+        used += (size_t)n;
+        if (used >= sizeof name)
+            return false;
+    }
+    if (!hf_cli_segment(parsed.namespace_, ns_encoded, sizeof ns_encoded) ||
+        !hf_cli_segment(name, encoded, sizeof encoded))
+        return false;
+    return (size_t)snprintf(out, size, "/v1/clusters/%s/%s", ns_encoded, encoded) < size;
+}
+
+bool hf_cli_entry_path(const struct hf_cli *cli, const json_t *entry, char *out, size_t size)
+{
+    char name[HF_CLI_CELL_SIZE];
+
+    return hf_cli_cluster_path(cli, hf_cli_cluster_cell(entry, name), out, size);
+}
+
+enum hf_status hf_cli_get_cluster(struct hf_cli *cli, const char *name, json_t **out_cluster,
+                                  struct hf_error *err)
+{
+    char path[HF_CLI_PATH_MAX];
+
+    if (!hf_cli_cluster_path(cli, name, path, sizeof path))
+        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", name);
+    return hf_cli_get(cli, path, out_cluster, err);
+}
+
+enum hf_status hf_cli_leader_of(struct hf_cli *cli, const char *cluster, json_t **out_leader,
+                                struct hf_error *err)
+{
+    json_auto_t *answer = NULL;
+    json_t *leader;
+    size_t i;
+    char path[HF_CLI_PATH_MAX];
+
+    *out_leader = NULL;
+    enum hf_status status = hf_cli_get_all(cli, "/v1/leaders", &answer, err);
+    if (status != HF_OK)
+        return status;
+    json_array_foreach(json_object_get(answer, "leaders"), i, leader)
+    {
+        if (hf_cli_entry_path(cli, leader, path, sizeof path) && strcmp(path, cluster) == 0)
+            *out_leader = json_incref(leader);
+    }
+    return HF_OK;
+}
+
+const char *hf_cli_job_state(const json_t *job, bool led)
+{
+    const char *state = hf_cli_text(job, "state", "-");
+
+    return !led && strcmp(state, "running") == 0 ? "no leader" : state;
+}
+
+/* Copies hex digits in small letters. 0: there is something else in the text,
+ * or more than an id. */
+static size_t digits_copy(const char *text, char out[ID_SIZE + 1])
+{
+    size_t n = 0;
+
+    for (; text[n] != '\0'; n++) {
+        if (n == ID_SIZE || !isxdigit((unsigned char)text[n]))
+            return 0;
+        out[n] = (char)tolower((unsigned char)text[n]);
+    }
+    out[n] = '\0';
+    return n;
+}
+
+enum hf_status hf_cli_job_complete(struct hf_cli *cli, const char *cluster, const char **job,
+                                   char out[HF_CLI_JOB_SIZE], struct hf_error *err)
+{
+    char path[HF_CLI_PATH_MAX];
+    char whole[ID_SIZE + 1] = "";
+    size_t found = 0;
+    json_auto_t *answer = NULL;
+    json_t *entry;
+    size_t i;
+
+    if (hf_ha_sources_given(cli)) /* the daemon does not know these clusters */
+        return HF_OK;
+    size_t size = digits_copy(*job, out);
+    if (size == ID_SIZE)
+        *job = out;
+    if (size < SHORTEST || size == ID_SIZE || !hf_cli_cluster_path(cli, cluster, path, sizeof path))
+        return HF_OK;
+    enum hf_status status = hf_cli_get_at(cli, &answer, err, "%s/jobs", path);
+    if (status != HF_OK)
+        return status;
+    json_array_foreach(json_object_get(answer, "jobs"), i, entry)
+    {
+        const char *id = hf_cli_text(entry, "id", "");
+        if (strncmp(id, out, size) == 0) {
+            snprintf(whole, sizeof whole, "%s", id);
+            found++;
+        }
+    }
+    if (found > 1)
+        return hf_error_set(err, HF_INVALID, "the ids of %zu jobs of %s begin with '%s': give more",
+                            found, cluster, *job);
+    if (found == 0)
+        return hf_error_set(err, HF_NOT_FOUND, "no job of %s has an id that begins with '%s'",
+                            cluster, *job);
+    memcpy(out, whole, sizeof whole);
+    *job = out;
+    return HF_OK;
+}

@@ -1,0 +1,49 @@
+/* cli/common/names.h: resolves the names of clusters and jobs that users type. */
+#ifndef HF_CLI_COMMON_NAMES_H
+#define HF_CLI_COMMON_NAMES_H
+
+#include "cli/common/cli.h"
+
+/* A cluster, as every command names it: CLUSTER, NAMESPACE/CLUSTER, or /CLUSTER as Flink writes a
+ * cluster-id. */
+struct hf_cli_cluster {
+    char namespace_[256];
+    /* By the name, -n, the environment or the context. */
+    bool namespace_is_given;
+    /* Points into the text. It may contain slashes, as on ZooKeeper. */
+    const char *id;
+};
+
+/* False: the namespace is too long, or the id is empty. */
+bool hf_cli_cluster_parse(const struct hf_cli *cli, const char *text, struct hf_cli_cluster *out);
+
+/* "/v1/clusters/<ns>/<cluster>" of `cluster` or `ns/cluster`; without a
+ * namespace that of -n counts. False: a name is empty, or the path too long. */
+bool hf_cli_cluster_path(const struct hf_cli *cli, const char *cluster, char *out, size_t size);
+/* The same of an entry of a list, by its members "namespace" and "cluster". */
+bool hf_cli_entry_path(const struct hf_cli *cli, const json_t *entry, char *out, size_t size);
+/* Asks the daemon for the cluster that was typed, so that a slip in its name is no empty answer.
+ * *out_cluster is the caller's. HF_INVALID: it is no name; HF_NOT_FOUND; as hf_cli_get. */
+enum hf_status hf_cli_get_cluster(struct hf_cli *cli, const char *name, json_t **out_cluster,
+                                  struct hf_error *err);
+
+enum { HF_CLI_JOB_SIZE = 33 };
+/* Completes the id of a job as typed: capitals become small letters, and the
+ * beginning of an id that one job of the cluster alone has becomes the whole.
+ * *job then is `out`. What is no id stays as it is, for the caller to refuse; so does every id
+ * with --kubernetes or --zookeeper, whose clusters the daemon need not know.
+ * HF_NOT_FOUND or HF_INVALID: none or several begin like this. */
+HF_MUST_USE enum hf_status hf_cli_job_complete(struct hf_cli *cli, const char *cluster,
+                                               const char **job, char out[HF_CLI_JOB_SIZE],
+                                               struct hf_error *err);
+
+/* The JobManager that leads the cluster of this path, as GET /v1/leaders lists it; the caller's.
+ * NULL: there is none. */
+HF_MUST_USE enum hf_status hf_cli_leader_of(struct hf_cli *cli, const char *cluster,
+                                            json_t **out_leader, struct hf_error *err);
+
+/* What the column STATE has of a job: its state as the daemon stores it, and "no leader" for one
+ * that would run if its cluster had a JobManager. */
+const char *hf_cli_job_state(const json_t *job, bool led);
+
+#endif

@@ -1,0 +1,48 @@
+/* cli/common/output.h: short forms of numbers and times, JSON output, and progress. */
+#ifndef HF_CLI_COMMON_OUTPUT_H
+#define HF_CLI_COMMON_OUTPUT_H
+
+#include "cli/common/cli.h"
+
+/* A line of progress on stderr, written over again and again. Without a
+ * terminal there is none, so that logs of scripts stay readable. */
+struct hf_cli_progress {
+    const char *what;
+    /* When the line was written last; 0: there is none to take away. */
+    uint64_t told_ms;
+};
+/* Call it as often as there is news: it writes five times a second at most. of:
+ * how many there will be, shown as a bar; 0: not known. */
+void hf_cli_progress(struct hf_cli_progress *progress, uint64_t done, uint64_t of);
+/* Takes the line away. Call it before anything else is printed. */
+void hf_cli_progress_end(struct hf_cli_progress *progress);
+
+/* Whether `out` is a terminal that shows colours, and NO_COLOR (no-color.org)
+ * is not set. */
+bool hf_cli_has_colors(FILE *out);
+
+/* Short forms for cells: "1.5 MiB", "3h" since a moment in milliseconds since
+ * 1970 ("-" for 0), "42". out holds 32 bytes at least, and is returned so that
+ * the call can stand in a list of cells. */
+const char *hf_cli_bytes(json_int_t bytes, char *out);
+const char *hf_cli_age(json_int_t wall_ms, char *out);
+/* The age of a moment that the daemon told, by the daemon's clock; with -o wide its date. */
+const char *hf_cli_when(const struct hf_cli *cli, json_int_t wall_ms, char *out);
+const char *hf_cli_number(json_int_t number, char *out);
+/* The text of a member, or `none` when there is no text. It belongs to the
+ * object. */
+const char *hf_cli_text(const json_t *object, const char *key, const char *none);
+
+/* Prints the object as JSON, or as YAML with -o yaml. The exit code: 0 unless
+ * there was no memory. */
+int hf_cli_print_json(struct hf_cli *cli, const json_t *object);
+/* Ends a command with an object that was made for it: prints that, and releases it. */
+int hf_cli_end_json(struct hf_cli *cli, json_t *object);
+
+/* "namespace/cluster" of the entry's members. out holds HF_CLI_CELL_SIZE bytes. */
+const char *hf_cli_cluster_cell(const json_t *entry, char *out);
+
+/* TEMPORARY: use hf_cli_confirm. */
+bool hf_cli_ask(struct hf_cli *cli, const char *format, ...) HF_PRINTF(2, 3);
+
+#endif

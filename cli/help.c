@@ -1,0 +1,360 @@
+#include "cli/help.h"
+
+#include "base/roff.h"
+#include "cli/common/command.h"
+#include "cli/common/output.h"
+
+#include <string.h>
+#include <unistd.h>
+
+/* Columns of --help, which fits any terminal. */
+enum { WIDTH = 80, TEXT_AT = 30, EXIT_AT = 7, EXIT_CODES = 128 };
+
+/* The exit codes of base/status.h. */
+static const char exit_codes[] =
+    "Exit codes: 0 success, 1 a check or drill found a problem, 2 invalid usage or not confirmed, "
+    "3 access denied, 4 not found, 5 conflict, 6 fenced, 7 not the leader, 8 unavailable, "
+    "9 outcome unknown, 10 corrupt data, 70 internal error.";
+
+static const char introduction[] =
+    "A command that changes anything takes --dry-run, and rejects options that it would not use. "
+    "Name a cluster as CLUSTER or NAMESPACE/CLUSTER.";
+
+/* Where help is written: plain text for a terminal, or roff for the manual page. */
+struct page {
+    FILE *out;
+    bool is_roff;
+};
+
+/* Writes text from column `at` on, in lines that begin at `column`. */
+static void print_wrapped(FILE *out, const char *text, int at, int column)
+{
+    if (at >= column && at > 0) {
+        fputc('\n', out);
+        at = 0;
+    }
+    hf_cli_print(out, "%*s", column - at, "");
+    for (at = column; *text != '\0'; text += *text == ' ') {
+        size_t size = strcspn(text, " ");
+        if (at > column && at + 1 + (int)size >= WIDTH) {
+            hf_cli_print(out, "\n%*s", column, "");
+            at = column;
+        }
+        if (at > column)
+            fputc(' ', out);
+        hf_cli_print(out, "%.*s", (int)size, text);
+        at += (at > column) + (int)size;
+        text += size;
+    }
+    fputc('\n', out);
+}
+
+static void paragraph(const struct page *page, const char *text)
+{
+    if (page->is_roff) {
+        fputs(".PP\n", page->out);
+        hf_roff(page->out, text);
+        fputc('\n', page->out);
+    } else {
+        fputc('\n', page->out);
+        print_wrapped(page->out, text, 0, 0);
+    }
+}
+
+/* A term with its description, which plain text begins at `column`. */
+static void entry(const struct page *page, const char *term, const char *text, int column)
+{
+    if (page->is_roff) {
+        fputs(".TP\n\\fB", page->out);
+        hf_roff(page->out, term);
+        fputs("\\fR\n", page->out);
+        hf_roff(page->out, text);
+        fputc('\n', page->out);
+    } else {
+        hf_cli_print(page->out, "  %s", term);
+        print_wrapped(page->out, text, 2 + (int)strlen(term), column);
+    }
+}
+
+/* Appends a list of a rule: " (requires --ha-folder or JOB)". */
+static void append_names(char *out, size_t size, const char *label, const char *names)
+{
+    char name[64];
+    bool first = true;
+
+    for (; hf_cli_next_word(&names, name, sizeof name); first = false) {
+        size_t used = strlen(out);
+        snprintf(out + used, size - used, "%s%s%s", first ? label : " or ",
+                 hf_cli_option_named(name) != NULL ? "--" : "", name);
+    }
+}
+
+/* command: NULL in the list of global options. */
+static void option_entry(const struct page *page, const struct hf_cli_command *command,
+                         const struct hf_cli_option *shared)
+{
+    struct hf_cli_option option =
+        command != NULL ? hf_cli_command_option(command, shared) : *shared;
+    char letter[8] = "";
+    char term[96];
+    char text[1024];
+
+    if (option.letter != 0)
+        snprintf(letter, sizeof letter, "-%c, ", option.letter);
+    snprintf(term, sizeof term, "%s--%s%s%s", letter, option.name, option.value != NULL ? " " : "",
+             option.value != NULL ? option.value : "");
+    snprintf(text, sizeof text, "%s", option.help);
+    if (command != NULL && option.letter == 'o') {
+        snprintf(text, sizeof text, "output format: table");
+        append_names(text, sizeof text, " or ", command->outputs);
+        if (hf_cli_has_word(command->outputs, "json"))
+            append_names(text, sizeof text, " or ", "yaml");
+    }
+    for (size_t i = 0; command != NULL && command->rules[i].name != NULL; i++) {
+        if (strcmp(command->rules[i].name, option.name) != 0)
+            continue;
+        append_names(text, sizeof text, "; requires ", command->rules[i].needs);
+        append_names(text, sizeof text, "; not with ", command->rules[i].excludes);
+    }
+    entry(page, term, text, TEXT_AT);
+}
+
+/* Connection options are described once, in the list of global options. */
+static void print_options(const struct page *page, const struct hf_cli_command *command)
+{
+    bool first = true;
+
+    for (const struct hf_cli_option *option = hf_cli_options; option->name != NULL; option++) {
+        bool is_global = hf_cli_has_word(HF_CLI_DAEMON "help version", option->name) &&
+                         !command->without_context;
+        if (is_global || option->letter == 'h' || option->letter == 'v' ||
+            !hf_cli_command_takes(command, option))
+            continue;
+        if (first)
+            paragraph(page, "Options:");
+        first = false;
+        option_entry(page, command, option);
+    }
+}
+
+static void print_global_options(const struct page *page)
+{
+    for (const struct hf_cli_option *option = hf_cli_options; option->name != NULL; option++) {
+        if (option->class != HF_OPTION_OWN)
+            option_entry(page, NULL, option);
+    }
+}
+
+static void print_example(const struct page *page, const struct hf_cli_example *example)
+{
+    char line[512];
+
+    snprintf(line, sizeof line, "holdfast %s", example->line);
+    if (page->is_roff)
+        entry(page, line, example->text, 0);
+    else
+        hf_cli_print(page->out, "  # %s\n  %s\n", example->text, line);
+}
+
+static void print_exits(const struct page *page, const struct hf_cli_command *command)
+{
+    const char *texts[EXIT_CODES] = {"success"};
+    char code[8];
+
+    texts[2] =
+        command->confirms ? "invalid usage, or the change was not confirmed" : "invalid usage";
+    if (hf_cli_has_word(command->options, "endpoint") && !command->without_context) {
+        texts[3] = "access denied";
+        texts[8] = "the daemon is unavailable";
+        texts[9] = command->changes ? "outcome unknown: check the state before you retry" : NULL;
+    }
+    for (const struct hf_cli_exit *own = command->exits; own->text != NULL; own++)
+        texts[own->code] = own->text;
+    paragraph(page, "Exit codes:");
+    for (int i = 0; i < EXIT_CODES; i++) {
+        snprintf(code, sizeof code, "%d", i);
+        if (texts[i] != NULL)
+            entry(page, code, texts[i], EXIT_AT);
+    }
+}
+
+/* "gc run [CLUSTER] [JOB]", or "alerts [list]" for a default subcommand. */
+static const char *synopsis(const struct hf_cli_command *command, char *out, size_t size)
+{
+    const char *args = command->args != NULL ? command->args : "";
+    const char *space = args[0] != '\0' ? " " : "";
+
+    if (command->is_default)
+        snprintf(out, size, "%.*s [%s]%s%s", (int)strcspn(command->name, " "), command->name,
+                 hf_cli_command_word(command), space, args);
+    else
+        snprintf(out, size, "%s%s%s", command->name, space, args);
+    return out;
+}
+
+static void print_command(const struct page *page, const struct hf_cli_command *command)
+{
+    char line[256];
+
+    synopsis(command, line, sizeof line);
+    if (page->is_roff) {
+        fputs(".SS ", page->out);
+        hf_roff(page->out, line);
+        fputc('\n', page->out);
+    } else {
+        hf_cli_print(page->out, "Usage: holdfast %s\n", line);
+    }
+    snprintf(line, sizeof line, "%s.", command->summary);
+    paragraph(page, line);
+    if (command->description != NULL)
+        paragraph(page, command->description);
+    print_options(page, command);
+    paragraph(page, "Examples:");
+    for (const struct hf_cli_example *example = command->examples; example->line != NULL; example++)
+        print_example(page, example);
+    print_exits(page, command);
+}
+
+static void print_overview(const struct page *page, const struct hf_cli_command *const *commands)
+{
+    fputs(
+        "holdfast: inspect and operate a Holdfast installation\n\n"
+        "Usage: holdfast [OPTIONS] COMMAND [ARGUMENTS]\n\nCommands:\n",
+        page->out);
+    for (; *commands != NULL; commands++)
+        entry(page, (*commands)->name, (*commands)->summary, TEXT_AT);
+    paragraph(page, "Global options:");
+    print_global_options(page);
+    paragraph(page, introduction);
+    paragraph(page, "`holdfast COMMAND --help` shows a command's options and examples.");
+    paragraph(page, exit_codes);
+}
+
+/* The subcommands of a verb. If the verb alone is a command, its help comes first. */
+static void print_verb(const struct page *page, const struct hf_cli_command *const *rows,
+                       size_t count)
+{
+    char line[256];
+    bool has_default = false;
+
+    for (size_t i = 0; i < count; i++) {
+        if (!rows[i]->is_default && hf_cli_command_word(rows[i]) != NULL)
+            continue;
+        print_command(page, rows[i]);
+        fputc('\n', page->out);
+        has_default = true;
+    }
+    fputs("Subcommands:\n", page->out);
+    for (size_t i = 0; i < count; i++)
+        entry(page, synopsis(rows[i], line, sizeof line), rows[i]->summary, TEXT_AT);
+    if (!has_default)
+        paragraph(page, "Examples:");
+    for (size_t i = 0; !has_default && i < count; i++)
+        print_example(page, &rows[i]->examples[0]);
+    snprintf(line, sizeof line, "`holdfast %.*s SUBCOMMAND --help` shows a subcommand's options.",
+             (int)strcspn(rows[0]->name, " "), rows[0]->name);
+    paragraph(page, line);
+}
+
+void hf_cli_help(const struct hf_cli *cli, const char *const *words, size_t count)
+{
+    const struct page page = {cli->out, false};
+    const struct hf_cli_command *const *rows = cli->commands;
+    size_t siblings = 0;
+    size_t used;
+    const struct hf_cli_command *command = hf_cli_command_find(rows, words, count, &used);
+
+    while (*rows != NULL && (count == 0 || !hf_cli_command_has_verb(*rows, words[0])))
+        rows++;
+    while (rows[siblings] != NULL && hf_cli_command_is_sibling(rows[siblings], rows[0]))
+        siblings++;
+    if (siblings == 0) {
+        print_overview(&page, cli->commands);
+    } else if (siblings == 1 || used == 2) {
+        print_command(&page, used == 2 ? command : rows[0]);
+        paragraph(&page, "`holdfast --help` shows the global options.");
+    } else {
+        print_verb(&page, rows, siblings);
+    }
+}
+
+/* ---------------------------------------------------------------------------- the manual page */
+
+/* A terminal gets plain text instead of roff. */
+static int run_manual(struct hf_cli *cli)
+{
+    const struct page page = {cli->out, !isatty(fileno(cli->out))};
+
+    if (page.is_roff) {
+        hf_cli_print(page.out,
+                     ".TH HOLDFAST 1 \"\" \"holdfast %s\"\n.SH NAME\n"
+                     "holdfast \\- inspect and operate a Holdfast installation\n"
+                     ".SH SYNOPSIS\n.B holdfast\n[OPTIONS] COMMAND [ARGUMENTS]\n.SH DESCRIPTION\n",
+                     HF_VERSION);
+        paragraph(&page,
+                  "holdfast sends requests to holdfastd, and reads checkpoint storage, Kubernetes "
+                  "and ZooKeeper directly.");
+        paragraph(&page, introduction);
+        fputs(".SH COMMANDS\n", page.out);
+    } else {
+        print_overview(&page, cli->commands);
+    }
+    for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++) {
+        if (!page.is_roff)
+            fputc('\n', page.out);
+        print_command(&page, *row);
+    }
+    if (!page.is_roff)
+        return 0;
+    fputs(".SH OPTIONS\n", page.out);
+    print_global_options(&page);
+    fputs(".SH EXIT STATUS\n", page.out);
+    paragraph(&page, exit_codes);
+    fputs(".SH SEE ALSO\n.BR holdfastd (8),\n.BR holdfastd.yaml (5)\n", page.out);
+    return 0;
+}
+
+const struct hf_cli_command hf_command_manual = {
+    .name = "manual",
+    .summary = "Print the manual page",
+    .run = run_manual,
+    .examples = {{"manual | man -l -", "Read the manual page without installing it"}},
+};
+
+/* ------------------------------------------------------------------------- the table as JSON */
+
+static json_t *command_json(const struct hf_cli_command *command)
+{
+    json_t *options = json_array();
+    json_t *rules = json_array();
+    json_t *examples = json_array();
+
+    for (const struct hf_cli_option *option = hf_cli_options; option->name != NULL; option++) {
+        if (hf_cli_command_takes(command, option))
+            json_array_append_new(options, json_string(option->name));
+    }
+    for (const struct hf_cli_rule *rule = command->rules; rule->name != NULL; rule++)
+        json_array_append_new(rules, json_pack("{s:s, s:s?, s:s?}", "name", rule->name, "needs",
+                                               rule->needs, "excludes", rule->excludes));
+    for (const struct hf_cli_example *example = command->examples; example->line != NULL; example++)
+        json_array_append_new(examples, json_string(example->line));
+    return json_pack("{s:s, s:s?, s:b, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:o}", "name",
+                     command->name, "args", command->args, "changes", command->changes, "confirms",
+                     command->confirms, "outputs", command->outputs, "declared", command->options,
+                     "ignored", command->ignored, "options", options, "rules", rules, "examples",
+                     examples);
+}
+
+int hf_cli_print_table(struct hf_cli *cli)
+{
+    json_t *commands = json_array();
+    json_t *options = json_array();
+
+    for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++)
+        json_array_append_new(commands, command_json(*row));
+    for (const struct hf_cli_option *option = hf_cli_options; option->name != NULL; option++)
+        json_array_append_new(
+            options, json_pack("{s:s, s:s?, s:b}", "name", option->name, "value", option->value,
+                               "global", option->class == HF_OPTION_GLOBAL));
+    return hf_cli_end_json(cli, json_pack("{s:o, s:o}", "commands", commands, "options", options));
+}

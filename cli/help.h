@@ -1,0 +1,13 @@
+/* cli/help.h: --help and the manual page, generated from the rows of the commands. */
+#ifndef HF_CLI_HELP_H
+#define HF_CLI_HELP_H
+
+#include "cli/common/cli.h"
+
+/* Prints the help of the command or verb that the words name, or else the list of all commands. */
+void hf_cli_help(const struct hf_cli *cli, const char *const *words, size_t count);
+
+/* `holdfast __commands`: prints all rows as JSON, for tests. The format is not an interface. */
+int hf_cli_print_table(struct hf_cli *cli);
+
+#endif

@@ -1,0 +1,314 @@
+#include "cli/usage.h"
+
+#include "base/quantity.h"
+#include "base/text.h"
+#include "cli/common/command.h"
+#include "cli/common/contexts.h"
+
+#include <string.h>
+#include <strings.h>
+
+enum { TIMEOUT_MAX_MS = 3600 * 1000, NAMES_SIZE = 256 };
+
+/* In the order of enum hf_cli_output. */
+static const char *const output_names[] = {"table", "wide", "json", "name", "tree"};
+
+/* --------------------------------------------------------------------------- global options */
+
+static bool parse_output(const char *text, struct hf_cli *cli)
+{
+    cli->yaml = strcasecmp(text, "yaml") == 0;
+    if (cli->yaml)
+        text = "json";
+    for (size_t i = 0; i < HF_COUNT_OF(output_names); i++) {
+        if (strcasecmp(output_names[i], text) == 0) {
+            cli->output = (enum hf_cli_output)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum hf_status take_global(struct hf_cli *cli, const struct hf_cli_typed_option *typed,
+                                  struct hf_error *err)
+{
+    const char *name = typed->option->name;
+    const char *value = typed->value;
+    uint64_t timeout_ms;
+
+    if (strcmp(name, "endpoint") == 0 && !hf_cli_endpoints_take(cli, value))
+        return hf_error_set(err, HF_INVALID, "--endpoint '%s' is not a list of http://host:port",
+                            value);
+    if (strcmp(name, "timeout") == 0) {
+        if (!hf_time_parse(value, 1000, &timeout_ms) || timeout_ms == 0 ||
+            timeout_ms > TIMEOUT_MAX_MS)
+            return hf_error_set(err, HF_INVALID,
+                                "--timeout '%s' is not a time up to 1h, such as 5 or 5s", value);
+        cli->timeout_ms = (long)timeout_ms;
+    }
+    /* An unset variable in a script must not mean all namespaces. */
+    if (strcmp(name, "namespace") == 0 && value[0] == '\0')
+        return hf_error_set(err, HF_INVALID, "-n needs a namespace; -A selects all namespaces");
+    if (strcmp(name, "output") == 0 && !parse_output(value, cli))
+        return hf_error_set(err, HF_INVALID,
+                            "-o '%s' is none of table, wide, json, yaml, name, tree", value);
+    return hf_cli_option_set(&cli->opt, typed->option, value, err);
+}
+
+enum hf_status hf_cli_global_options_take(struct hf_cli *cli, const struct hf_cli_line *line,
+                                          struct hf_error *err)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < line->option_count; i++) {
+        if (line->options[i].option->class != HF_OPTION_OWN)
+            status = take_global(cli, &line->options[i], err);
+    }
+    cli->access = (struct hf_cli_access){.ca_file = opt->ca_file,
+                                         .cert_file = opt->cert_file,
+                                         .key_file = opt->key_file,
+                                         .token_file = opt->token_file};
+    cli->namespace_ = opt->namespace_;
+    if (opt->quiet && cli->output != HF_CLI_JSON)
+        cli->output = HF_CLI_NAME;
+    return status;
+}
+
+/* ------------------------------------------------------------------------------ the command */
+
+static void append(char out[NAMES_SIZE], const char *separator, const char *prefix,
+                   const char *name)
+{
+    size_t used = strlen(out);
+
+    snprintf(out + used, NAMES_SIZE - used, "%s%s%s", used > 0 ? separator : "", prefix, name);
+}
+
+/* Lists the subcommands of a verb. False: it has none. */
+static bool list_subcommands(const struct hf_cli *cli, const char *verb, char out[NAMES_SIZE])
+{
+    out[0] = '\0';
+    for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++) {
+        if (hf_cli_command_has_verb(*row, verb) && hf_cli_command_word(*row) != NULL)
+            append(out, ", ", "", hf_cli_command_word(*row));
+    }
+    return out[0] != '\0';
+}
+
+/* Suggests the verb that follows, as in `get clusters`, or else the nearest in spelling. */
+static enum hf_status unknown_verb(const struct hf_cli *cli, const struct hf_cli_line *line,
+                                   struct hf_error *err)
+{
+    const char *typed = line->words[0];
+    struct hf_text_near near = {.typed = typed, .distance = strlen(typed) < 3 ? strlen(typed) : 3};
+    char suggestion[64] = "";
+    char verb[32];
+
+    for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++) {
+        const char *name = (*row)->name;
+        hf_cli_next_word(&name, verb, sizeof verb);
+        bool follows = line->word_count > 1 && hf_cli_command_has_verb(*row, line->words[1]);
+        near.word = NULL;
+        hf_text_near(&near, verb);
+        if (follows || near.word != NULL)
+            snprintf(suggestion, sizeof suggestion, " (did you mean '%s'?)", verb);
+        if (follows)
+            break;
+    }
+    return hf_error_set(err, HF_INVALID, "unknown command '%.200s'%s; see `holdfast --help`", typed,
+                        suggestion);
+}
+
+static enum hf_status unknown_command(const struct hf_cli *cli, const struct hf_cli_line *line,
+                                      struct hf_error *err)
+{
+    const char *verb = line->words[0];
+    char names[NAMES_SIZE];
+
+    if (!list_subcommands(cli, verb, names))
+        return unknown_verb(cli, line, err);
+    if (line->word_count == 1)
+        return hf_error_set(err, HF_INVALID, "'%s' needs a subcommand: %s", verb, names);
+    return hf_error_set(err, HF_INVALID, "unknown subcommand '%s %.200s'; use one of: %s", verb,
+                        line->words[1], names);
+}
+
+static enum hf_status take_arguments(struct hf_cli *cli, const struct hf_cli_line *line,
+                                     size_t used, struct hf_error *err)
+{
+    const struct hf_cli_command *command = cli->command;
+    size_t count = line->word_count - used;
+    size_t min;
+    size_t max;
+
+    hf_cli_command_arity(command, &min, &max);
+    if (count > max && max == 0 && used == 1 && command->is_default)
+        return unknown_command(cli, line, err);
+    if (count > max && count - max <= command->ignored_args) {
+        for (size_t i = max; i < count; i++)
+            hf_cli_warn("'%s' does not use the argument '%s'", command->name,
+                        line->words[used + i]);
+        count = max;
+    }
+    if (count > max && max == 0)
+        return hf_error_set(err, HF_INVALID, "'%s' takes no arguments", command->name);
+    if (count > max || count < min)
+        return hf_error_set(err, HF_INVALID, "too %s arguments; usage: `holdfast %s %s`",
+                            count > max ? "many" : "few", command->name, command->args);
+    for (cli->arg_count = 0; cli->arg_count < count; cli->arg_count++)
+        cli->args[cli->arg_count] = line->words[used + cli->arg_count];
+    return HF_OK;
+}
+
+/* ---------------------------------------------------------------------------- its options */
+
+/* Lists the other subcommands of the verb that take the option. False: there are none. */
+static bool list_takers(const struct hf_cli *cli, const struct hf_cli_option *option,
+                        char out[NAMES_SIZE])
+{
+    out[0] = '\0';
+    for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++) {
+        if (hf_cli_command_is_sibling(*row, cli->command) && hf_cli_command_takes(*row, option))
+            append(out, ", ", "", (*row)->name);
+    }
+    return out[0] != '\0';
+}
+
+/* An option that is not in the command's row. Earlier releases checked options per verb, so a
+ * read-only command tolerates the options of its siblings. */
+static enum hf_status foreign_option(const struct hf_cli *cli, const struct hf_cli_option *option,
+                                     struct hf_error *err)
+{
+    const struct hf_cli_command *command = cli->command;
+    char takers[NAMES_SIZE];
+
+    if (option->class == HF_OPTION_GLOBAL) {
+        hf_cli_warn("'%s' does not use --%s", command->name, option->name);
+        return HF_OK;
+    }
+    if (option->class == HF_OPTION_SCOPE || hf_cli_has_word(command->ignored, option->name))
+        return hf_cli_unused(cli, err, "--%s", option->name);
+    if (!list_takers(cli, option, takers))
+        return hf_error_set(err, HF_INVALID, "'%s' has no option --%s; see `holdfast %s --help`",
+                            command->name, option->name, command->name);
+    /* Ignoring one of these would print something other than what was requested. */
+    if (hf_cli_has_word("watch selector", option->name))
+        return hf_error_set(err, HF_INVALID, "--watch and --selector are for lists, not for '%s'",
+                            command->name);
+    return hf_cli_unused(cli, err, "--%s (an option of: %s)", option->name, takers);
+}
+
+static enum hf_status check_output(const struct hf_cli *cli, struct hf_error *err)
+{
+    const struct hf_cli_command *command = cli->command;
+    bool is_supported = hf_cli_has_word(command->outputs, output_names[cli->output]);
+
+    if (cli->output == HF_CLI_TREE && !is_supported)
+        return hf_error_set(err, HF_INVALID, "'%s' has no format -o tree", command->name);
+    /* A command without any format has had its warning about the option. */
+    if (!is_supported && command->outputs != NULL && cli->output != HF_CLI_TABLE && !cli->opt.quiet)
+        hf_cli_warn("'%s' does not use -o %s", command->name, cli->opt.output);
+    return HF_OK;
+}
+
+/* Whether a later option overrides this one with another value. */
+static bool is_overridden(const struct hf_cli_line *line, size_t index)
+{
+    const struct hf_cli_typed_option *typed = &line->options[index];
+
+    for (size_t i = index + 1; i < line->option_count; i++) {
+        if (line->options[i].option == typed->option &&
+            strcmp(line->options[i].value, typed->value) != 0)
+            return true;
+    }
+    return false;
+}
+
+static enum hf_status take_option(struct hf_cli *cli, const struct hf_cli_line *line, size_t index,
+                                  struct hf_error *err)
+{
+    const struct hf_cli_option *option = line->options[index].option;
+    const char *value = line->options[index].value;
+
+    if (!hf_cli_command_takes(cli->command, option))
+        return foreign_option(cli, option, err);
+    if (option->type == HF_OPTION_TARGET && is_overridden(line, index))
+        return hf_cli_unused(cli, err, "--%s '%.200s', because the option is given twice",
+                             option->name, value);
+    return option->class == HF_OPTION_OWN ? hf_cli_option_set(&cli->opt, option, value, err)
+                                          : HF_OK;
+}
+
+/* ------------------------------------------------------------------------------ its rules */
+
+/* Whether the argument that the row calls `name`, as in "[CLUSTER|ID]", was given. */
+static bool has_argument(const struct hf_cli *cli, const char *name)
+{
+    const char *args = cli->command->args;
+    char word[128];
+
+    for (size_t i = 0; i < cli->arg_count && hf_cli_next_word(&args, word, sizeof word); i++) {
+        for (char *c = strpbrk(word, "[|]"); c != NULL; c = strpbrk(c, "[|]"))
+            *c = ' ';
+        if (hf_cli_has_word(word, name))
+            return true;
+    }
+    return false;
+}
+
+static bool is_given(const struct hf_cli *cli, const char *name)
+{
+    const struct hf_cli_option *option = hf_cli_option_named(name);
+
+    return option != NULL ? hf_cli_option_is_set(&cli->opt, option) : has_argument(cli, name);
+}
+
+static const char *dashes_of(const char *name)
+{
+    return hf_cli_option_named(name) != NULL ? "--" : "";
+}
+
+static enum hf_status check_rule(const struct hf_cli *cli, const struct hf_cli_rule *rule,
+                                 struct hf_error *err)
+{
+    char needed[NAMES_SIZE] = "";
+    char name[64];
+
+    for (const char *words = rule->excludes; hf_cli_next_word(&words, name, sizeof name);) {
+        if (is_given(cli, name))
+            return hf_cli_unused(cli, err, "%s%s together with %s%s", dashes_of(rule->name),
+                                 rule->name, dashes_of(name), name);
+    }
+    for (const char *words = rule->needs; hf_cli_next_word(&words, name, sizeof name);) {
+        if (is_given(cli, name))
+            return HF_OK;
+        append(needed, " or ", dashes_of(name), name);
+    }
+    if (needed[0] == '\0')
+        return HF_OK;
+    return hf_cli_unused(cli, err, "%s%s without %s", dashes_of(rule->name), rule->name, needed);
+}
+
+enum hf_status hf_cli_command_take(struct hf_cli *cli, const struct hf_cli_line *line,
+                                   struct hf_error *err)
+{
+    size_t used;
+
+    if (line->word_count == 0)
+        return hf_error_set(err, HF_INVALID, "no command given; see `holdfast --help`");
+    cli->command = hf_cli_command_find(cli->commands, line->words, line->word_count, &used);
+    if (cli->command == NULL)
+        return unknown_command(cli, line, err);
+    enum hf_status status = take_arguments(cli, line, used, err);
+    if (status == HF_OK)
+        status = check_output(cli, err);
+    for (size_t i = 0; status == HF_OK && i < line->option_count; i++)
+        status = take_option(cli, line, i, err);
+    for (const struct hf_cli_rule *rule = cli->command->rules;
+         status == HF_OK && rule->name != NULL; rule++) {
+        if (is_given(cli, rule->name))
+            status = check_rule(cli, rule, err);
+    }
+    return status;
+}
