@@ -21,13 +21,18 @@ else()
     target_compile_options(hf_test_flags INTERFACE -Og)
 endif()
 
+# The launcher makes the program write JUnit XML for ./test.
+function(hf_add_criterion_test name target)
+    add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/tests/lib/criterion $<TARGET_FILE:${target}>)
+endfunction()
+
 if(HF_TESTS)
     file(GLOB unit_tests CONFIGURE_DEPENDS unit/test_*.c)
     foreach(source ${unit_tests})
         get_filename_component(name ${source} NAME_WE)
         add_executable(${name} ${source})
         target_link_libraries(${name} PRIVATE hf_test_lib hf_daemon hf_cli hf_gc hf_flags hf_test_flags)
-        add_test(NAME unit.${name} COMMAND ${name})
+        hf_add_criterion_test(unit.${name} ${name})
         set_tests_properties(unit.${name} PROPERTIES TIMEOUT 120 LABELS unit)
     endforeach()
     # Evidence of clusters in words, also for the verdicts from seeds.

@@ -4,6 +4,7 @@ from __future__ import annotations
 import os
 import re
 import shlex
+import shutil
 import signal
 import subprocess
 import sys
@@ -13,12 +14,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests import doses, table
-from tests.runner import long_run
+from tests.lib import junit
+from tests.runner import long_run, results
 from tests.runner.crew import Beat, Crew, Ended, Started, Step, this_machine
 from tests.runner.pack import UNKNOWN_BUILD, Task, Weight, forecast
 from tests.runner.stalls import StallWatch
 from tests.runner.times import Times
-from tests.runner.verdict import count_tests, failed_names, telling_lines
 
 ROOT = Path(__file__).resolve().parents[1]
 BUILD = ROOT / "build"
@@ -46,6 +47,11 @@ def say(text: str) -> None:
 
 def log_of(name: str) -> Path:
     return LOGS / (re.sub(r"[^a-z0-9.]+", "-", name.lower()) + ".log")
+
+
+def results_of(log: Path) -> Path:
+    """The directory for a suite's JUnit XML files."""
+    return log.with_suffix(".results")
 
 
 class Run:
@@ -83,9 +89,15 @@ class Run:
     def step(self, suite: table.Suite, again: bool = False) -> Step:
         after = set() if again else table.fetches_of(suite) | ({f"build {suite.build}"} if suite.build else set())
         task = Task(suite.row, self.times.weight(suite.row), frozenset(after), suite.row in table.ALONE)
-        command = [word for part in suite.command if (word := part.format(**self.values))] + self.extra
-        return Step(task, command, log_of(suite.row + ("-again" if again else "")), suite.timeout * self.patience,
-                    offline=suite.tier != "tool", echo=self.echo)
+        log = log_of(suite.row + ("-again" if again else ""))
+        directory = results_of(log)
+        shutil.rmtree(directory, ignore_errors=True)
+        command = [word for part in suite.command if (word := part.format(results=directory, **self.values))] + self.extra
+        if suite.results == "junit":
+            directory.mkdir()
+            # Plugins that happen to be installed must not change how tests run.
+            command = ["env", f"{junit.DIRECTORY_VARIABLE}={directory}", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1", *command]
+        return Step(task, command, log, suite.timeout * self.patience, offline=suite.tier != "tool", echo=self.echo)
 
     # --------------------------------------------------------------------------------------------------- what came of it
 
@@ -98,19 +110,16 @@ class Run:
 
     def judge(self, end: Ended) -> Result:
         """Says how a step went."""
-        name, text, names = end.step.task.name, end.text(), []
+        name = end.step.task.name
         suite = self.suites.get(name)
-        how = "exit" if self.echo or suite is None else suite.counted
-        passed, failed = count_tests(how, text, end.code)
-        if suite is None:
-            passed = 0  # a build or a download is no test
+        outcome = results.from_junit(results_of(end.step.log), end.code) if suite and suite.results == "junit" else results.from_exit_code(end.code)
+        passed, failed = outcome.passed if suite else 0, outcome.failed  # a build or a download is not a test
+        names = list(dict.fromkeys(case.title for case in outcome.failures))
         took = f"{end.weight.seconds:.0f} s, {end.weight.processor_s:.0f} s of processor time"
         if failed:
-            names = failed_names(text)
-            say(f"<== {name}: FAILED: {'timed out' if end.code is None else f'exit code {end.code}'}"
-                f"{'' if passed + failed > 1 or end.code else ', no test ran'}{': ' if names else ''}{', '.join(names[:8])}; {took}")
+            say(f"<== {name}: FAILED: {': '.join(filter(None, (outcome.problem, ', '.join(names[:8]))))}; {took}")
             say(f"    the machine stood still for {self.stalls.take():.1f} s at most meanwhile")
-            for line in telling_lines(text):
+            for line in outcome.excerpt(end.text()):
                 say("    | " + line)
             say(f"    log: {end.step.log}")
         else:
@@ -236,6 +245,9 @@ def choose(arguments: list[str]) -> tuple[list[table.Suite], list[str]]:
 def check_table() -> None:
     """What table.py says of rows by their name has to name rows."""
     words = {word for suite in table.SUITES for word in (suite.name, suite.row)}
+    for suite in (*table.SUITES, *table.TOOLS.values()):
+        if suite.results not in ("junit", "exit"):
+            sys.exit(f'test: {suite.row} in table.py has results="{suite.results}". Use "junit" (for a unittest file, with pytest(FILE)) or "exit".')
     for name in ("FIRST_TRY_ONLY", "ALONE", "ON_KUBERNETES", "NEED_NOTHING"):
         if unknown := getattr(table, name) - words:
             sys.exit(f"test: {name} of table.py names what is not a suite: {', '.join(sorted(unknown))}")
@@ -255,7 +267,7 @@ def main() -> int:
         dose, arguments = "long", arguments[1:]
     suites, extra = choose(arguments)
     # The output of most tools is for a reader; of one whose tests are counted it goes to the log.
-    echo = bool(arguments) and is_tool(arguments) and suites[0].counted == "exit"
+    echo = bool(arguments) and is_tool(arguments) and suites[0].results == "exit"
     try:
         return Run(suites, dose, extra, echo).all()
     except KeyboardInterrupt:

@@ -1,7 +1,7 @@
 # One program; every backend runs the same cases.
 add_executable(test_contract blob_cases.c instances.c)
 target_link_libraries(test_contract PRIVATE hf_test_lib hf_backends hf_flags)
-add_test(NAME contract.test_contract COMMAND test_contract)
+hf_add_criterion_test(contract.test_contract test_contract)
 set_tests_properties(contract.test_contract PROPERTIES TIMEOUT 300 LABELS contract)
 
 # The stores that need a server: store.py runs these beside one.
@@ -13,7 +13,7 @@ endforeach()
 # The elections: here on standalone; election.py runs it beside servers, for the others.
 add_executable(test_election election_cases.c lease_instances.c)
 target_link_libraries(test_election PRIVATE hf_test_lib hf_backends hf_flags)
-add_test(NAME contract.test_election COMMAND test_election)
+hf_add_criterion_test(contract.test_election test_election)
 set_tests_properties(contract.test_election PROPERTIES TIMEOUT 300 LABELS contract)
 
 # One candidate that election.py kills and pauses, with a clock that it can set.

@@ -15,10 +15,11 @@ import time
 import unittest
 from pathlib import Path
 
+from tests.contract import kubernetes
 from tests.contract.candidates import Field, now_ms
-from tests.lib import zookeeper
+from tests.lib import pytest_main, zookeeper
 from tests.lib.failure import wait_until
-from tests.lib.paths import BUILD
+from tests.lib.paths import BUILD, CRITERION
 from tests.lib.zookeeper_client import CREATE, NO_AUTH, NO_NODE, Client, Proxy, Refused
 
 TICK_MS = 500
@@ -479,11 +480,6 @@ class Load(ZooKeeperTest):
         self.settle()
 
 
-def standalone():
-    """The cases of every election. There is nothing to kill or to pause here."""
-    subprocess.run([world.build / "tests" / "contract" / "test_election", "-j1"], timeout=60, check=True)
-
-
 def main():
     parser = argparse.ArgumentParser(prog="election", description=__doc__.splitlines()[0])
     parser.add_argument("--election", choices=("standalone", "zookeeper", "kubernetes"), default="zookeeper")
@@ -491,16 +487,13 @@ def main():
     parser.add_argument("tests", nargs="*", metavar="TEST", help="a class, or Class.test_name; default: all")
     args = parser.parse_args()
     world.build = args.build.resolve()
-    if args.election == "standalone":
-        sys.exit(0 if unittest.TextTestRunner(verbosity=2).run(unittest.FunctionTestCase(standalone)).wasSuccessful() else 1)
+    if args.election == "standalone":  # only the common cases: there is nothing to kill or to pause
+        return subprocess.run([CRITERION, world.build / "tests" / "contract" / "test_election", "-j1"], timeout=60, check=False).returncode
     if args.election == "kubernetes":
-        from tests.contract import kubernetes
         kubernetes.world.build = world.build
-        if not args.tests:
-            sys.exit(0 if kubernetes.run_all() else 1)
-        unittest.main(kubernetes, argv=["election", *args.tests], verbosity=2)
-    unittest.main(argv=["election", *args.tests], verbosity=2)
+        return pytest_main.run(kubernetes.__name__, args.tests) if args.tests else int(not kubernetes.run_all())
+    return pytest_main.run(__name__, args.tests)
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

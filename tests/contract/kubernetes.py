@@ -14,7 +14,7 @@ from pathlib import Path
 import yaml
 
 from tests.contract.candidates import Field, now_ms
-from tests.lib import kube
+from tests.lib import kube, pytest_main
 from tests.lib.failure import wait_until
 from tests.lib.paths import BUILD, ROOT
 
@@ -653,8 +653,7 @@ BESIDE_EACH_OTHER = (Cases, Holder, Hands, Answers, Access, Memory, Load)
 
 
 def run_class(case):
-    tests = unittest.defaultTestLoader.loadTestsFromTestCase(case)
-    return unittest.TextTestRunner(verbosity=2).run(tests).wasSuccessful()
+    return pytest_main.run(__name__, [case.__name__]) == 0
 
 
 def run_part(case, output):

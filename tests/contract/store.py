@@ -2,8 +2,7 @@
 
     ./test contract --store s3 [--filter '*/stores_*'] [--verbose]
 
-A store is a row of STORES: the program with its cases, which of its suites, and who starts the servers. Its last
-lines are the program's, so that its tests are counted.
+A store is a row of STORES: the program with its cases, which of its suites, and who starts the servers.
 """
 import argparse
 import contextlib
@@ -19,7 +18,7 @@ from tests.lib.failure import Failure
 from tests.lib.httpfs import HttpFs, allow
 from tests.lib.kerberos import Kdc
 from tests.lib.oss import OssServer
-from tests.lib.paths import BUILD
+from tests.lib.paths import BUILD, CRITERION
 from tests.lib.rig import main_guard
 from tests.lib.s3 import S3
 
@@ -157,7 +156,7 @@ def main():
         raise Failure(f"{program} is not built")
     if args.names:
         os.environ["HF_TEST_NAMES"] = str(args.names)
-    command = [program, "--jobs", JOBS, "--filter", args.filter or f"{suites}/{'!(lists_*)' if args.no_lists else '*'}"] + ["--verbose"] * args.verbose
+    command = [CRITERION, program, "--jobs", JOBS, "--filter", args.filter or f"{suites}/{'!(lists_*)' if args.no_lists else '*'}"] + ["--verbose"] * args.verbose
     codes = []
     with tempfile.TemporaryDirectory(prefix=f"holdfast-{args.store}-") as work, several(servers(work)) as environments:
         for environment in environments:

@@ -15,7 +15,7 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.lib import secure_zookeeper as secure
+from tests.lib import pytest_main, secure_zookeeper as secure
 from tests.lib.failure import wait_until
 from tests.lib.kerberos import Kdc
 from tests.lib.kube import Authority
@@ -270,10 +270,10 @@ def main():
     parser.add_argument("tests", nargs="*", metavar="TEST", help="a class, or Class.test_name; default: all")
     args = parser.parse_args()
     world.rounds = args.rounds
-    done = unittest.main(argv=["zookeeper-secure", *(args.tests or ["Image", "Kerberos", "Tls"])], verbosity=2, exit=False)
+    code = pytest_main.run(__name__, args.tests)
     if args.json:
         write_json(args.json, world.figures)
-    sys.exit(0 if done.result.wasSuccessful() else 1)
+    sys.exit(code)
 
 
 if __name__ == "__main__":

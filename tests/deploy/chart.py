@@ -20,7 +20,7 @@ from pathlib import Path
 
 import yaml
 
-from tests.lib import kube, programs
+from tests.lib import kube, programs, pytest_main
 from tests.lib.failure import Failure, wait_until
 from tests.lib.leftovers import Leftovers, Storage
 from tests.lib.paths import BUILD, ROOT
@@ -977,4 +977,4 @@ if __name__ == "__main__":
     if "--write" in sys.argv:
         MANIFEST.write_text(manifest(), "utf-8")
     else:
-        unittest.main()
+        sys.exit(pytest_main.run(__name__, sys.argv[1:]))

@@ -20,6 +20,7 @@ from pathlib import Path
 from tests.door import random_requests as ask
 from tests.door.answers import Side
 from tests.lib.door import Door
+from tests.lib.junit import Results
 from tests.lib.zookeeper import Ensemble
 from tests.lib.zookeeper_client import NO_AUTH, NO_NODE, NOT_EMPTY, Client, Refused
 
@@ -332,8 +333,9 @@ def main():
         finally:
             door.stop()
             ensemble.stop()
-    print(f"{int(alike)} passed, {int(not alike)} failed")
-    return 0 if alike else 1
+    results = Results("differential")
+    results.add(f"seed {options.seed}", alike, "holdfastd and ZooKeeper respond differently")
+    return results.finish()
 
 
 if __name__ == "__main__":

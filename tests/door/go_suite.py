@@ -15,6 +15,7 @@ from pathlib import Path
 
 from tests.lib import maven, programs
 from tests.lib.flink import java
+from tests.lib.junit import Case, Results
 from tests.lib.paths import BUILD, IN_MEMORY
 from tests.lib.rig import main_guard
 from tests.lib.zookeeper import library
@@ -34,6 +35,7 @@ cfg=$2
 exec {program} -D store=file://"$(of dataDir)"/store -D store.ballast=0 -D listen=127.0.0.1:0 -D door.listen=127.0.0.1:"$(of clientPort)" \\
     -D door.session-timeout-min=1s
 """
+OUTCOMES = {"PASS": "passed", "SKIP": "skipped"}
 #: They read what a server says of itself as up to ZooKeeper 3.6 alone.
 CONTROL = "3.6.4"
 ZOOKEEPER = """#!/bin/sh
@@ -72,13 +74,11 @@ def main():
     server = control() if args.zookeeper else HOLDFASTD.format(program=shlex.quote(str(BUILD / "daemon" / "holdfastd")))
     left_out = {} if args.zookeeper else LEFT_OUT
     ended, printed = run(server, lambda name: name in args.tests if args.tests else name not in left_out)
-    bad = [name for name, how in ended.items() if how not in ("PASS", "SKIP")]
-    if bad:
+    results = Results("go-zookeeper")
+    results.cases = [Case("", name, OUTCOMES.get(how, "failed"), how or "did not finish") for name, how in ended.items()]
+    if any(case.outcome == "failed" for case in results.cases):
         print(printed)
-    print("".join(f"FAILED: {name}\n" for name in bad), end="")
-    passed = sum(how == "PASS" for how in ended.values())
-    print(f"{passed} passed, {len(bad)} failed")
-    return 1 if bad or not passed else 0
+    return results.finish()
 
 
 if __name__ == "__main__":

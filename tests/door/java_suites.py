@@ -9,6 +9,7 @@ Some 30 of Curator's tests start a client, then begin to listen, and wait to hea
 connected by then. So tests that fail run again, each by itself and up to three times. The report names those that pass only then.
 """
 import argparse
+import collections
 import os
 import shlex
 import subprocess
@@ -18,7 +19,7 @@ from pathlib import Path
 from tests.lib import cache, maven, probes
 from tests.lib.failure import Failure
 from tests.lib.flink import JAVA_OPTIONS, java
-from tests.lib.junit import Report
+from tests.lib.junit import Results, read_java_reports
 from tests.lib.paths import BUILD, IN_MEMORY
 from tests.lib.rig import main_guard
 from tests.lib.zookeeper import library
@@ -116,7 +117,7 @@ def classes(profile, lib):
 
 
 def run(suite, server, work, selected):
-    """JUnit's report of these tests."""
+    """The cases that JUnit reports for the selected tests."""
     profile = suite.partition("-")[0]
     lib = maven.suite_lib(profile)
     command = work / "server"
@@ -128,14 +129,14 @@ def run(suite, server, work, selected):
             "-Dzookeeper.sasl.client=false", "-cp", f"{classes(profile, lib)}:{lib}/*:{probes.junit()}", "org.junit.platform.console.ConsoleLauncher", "execute",
             "--disable-banner", "--disable-ansi-colors", "--details=none", f"--reports-dir={reports}", *selected]
     subprocess.run([str(word) for word in argv], env={**os.environ, "TMPDIR": str(work / "tmp")}, stdin=subprocess.DEVNULL, check=False)
-    return Report(reports)
+    return read_java_reports(reports)
 
 
-def passes_alone(method, suite, server, work):
+def passes_alone(case, suite, server, work):
     """Whether this test passes when no other runs beside it."""
     for _ in range(MORE_TRIES):
-        report = run(suite, server, work, [f"--select-method={method}"])
-        if report.passed and not report.failures:
+        outcomes = {each.outcome for each in run(suite, server, work, [f"--select-method={case.classname}#{case.name.partition('(')[0]}"])}
+        if "passed" in outcomes and "failed" not in outcomes:
             return True
     return False
 
@@ -147,33 +148,31 @@ def main():
     args = parser.parse_args()
     server = (ZOOKEEPER.format(java=java(), library=shlex.quote(library())) if args.zookeeper
               else HOLDFASTD.format(program=shlex.quote(str(BUILD / "daemon" / "holdfastd"))))
-    passed = failed = 0
+    results = Results("java")
     wanted = args.suites.split(",")
     suites = [name for name in SUITES if name in wanted or name.partition("-")[0] in wanted]
     if not suites:
         parser.error(f"there is no {args.suites}: take {', '.join(SUITES)}")
     for suite in suites:
         with tempfile.TemporaryDirectory(prefix=f"holdfast-{suite}-", dir=IN_MEMORY) as work:
-            report = run(suite, server, Path(work), SUITES[suite])
-            unexpected = [(failure, method) for failure, method in zip(report.failures, report.methods) if failure.partition(":")[0] not in DIFFERS]
-            unsteady = {failure for failure, method in unexpected
-                        if len(unexpected) <= MOST_UNSTEADY and passes_alone(method, suite, server, Path(work))}
-        passed += report.passed + len(unsteady)
-        if not report.passed:
-            failed += 1
-            print(f"FAILED: no test of {suite} has passed")
-        for failure in report.failures:
-            name = failure.partition(":")[0]
-            if name in DIFFERS:
-                print(f"{name} differs: {DIFFERS[name]}")
-            elif failure in unsteady:
-                print(f"unsteady, passed by itself: {suite}: {failure}")
-            else:
-                failed += 1
-                print(f"FAILED: {suite}: {failure}")
-        print(f"{suite}: {report.passed} passed, {len(report.failures)} not, {report.skipped} skipped", flush=True)
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed else 0
+            cases = run(suite, server, Path(work), SUITES[suite])
+            unexpected = [case for case in cases if case.outcome == "failed" and case.title not in DIFFERS]
+            unsteady = [case for case in unexpected if len(unexpected) <= MOST_UNSTEADY and passes_alone(case, suite, server, Path(work))]
+        counts = collections.Counter(case.outcome for case in cases)
+        if not counts["passed"]:
+            results.add(suite, False, "no test passed")
+        for case in cases:
+            if case in unsteady:
+                print(f"unsteady, passed by itself: {suite}: {case.title}: {case.reason}")
+                case = case._replace(outcome="passed")
+            elif case in unexpected:
+                print(f"FAILED: {suite}: {case.title}: {case.reason}")
+            elif case.outcome == "failed":
+                print(f"{case.title} differs: {DIFFERS[case.title]}")
+                case = case._replace(outcome="skipped", message=DIFFERS[case.title])
+            results.cases.append(case)
+        print(f"{suite}: {counts['passed']} passed, {counts['failed']} not, {counts['skipped']} skipped", flush=True)
+    return results.finish()
 
 
 if __name__ == "__main__":

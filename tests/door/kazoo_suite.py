@@ -9,10 +9,9 @@ import os
 import subprocess
 import sys
 import tempfile
-import xml.etree.ElementTree
 from pathlib import Path
 
-from tests.lib import packages
+from tests.lib import junit, packages
 from tests.lib.failure import Failure
 from tests.lib.paths import ROOT
 from tests.lib.rig import main_guard
@@ -28,23 +27,17 @@ LEFT_OUT = {
 
 
 def run(server, modules):
-    """{test: how it ended}"""
     lib = packages.installed("kazoo", "kazoo")
     with tempfile.TemporaryDirectory(prefix="holdfast-kazoo-") as work:
         report = Path(work) / "report.xml"
         chosen = [f"kazoo.tests.{name}" for name in modules] or ["kazoo.tests"]
-        subprocess.run([sys.executable, "-m", "pytest", "-p", "tests.door.kazoo_server", "-p", "no:cacheprovider", "-q", "--tb=short", "--timeout=60",
+        subprocess.run([sys.executable, "-m", "pytest", "-p", "tests.door.kazoo_server", "-p", "pytest_timeout", "-p", "no:cacheprovider", "-q", "--tb=short", "--timeout=60",
                         f"--junitxml={report}", "-k", " and ".join(f"not {part}" for part in LEFT_OUT), "--pyargs", *chosen],
-                       env={**os.environ, "PYTHONPATH": f"{ROOT}:{lib}", "HF_KAZOO_SERVER": server, "HF_KAZOO_FOLDER": work}, cwd=work,
-                       stdin=subprocess.DEVNULL, check=False)
+                       env={**os.environ, "PYTHONPATH": f"{ROOT}:{lib}", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+                            "HF_KAZOO_SERVER": server, "HF_KAZOO_FOLDER": work}, cwd=work, stdin=subprocess.DEVNULL, check=False)
         if not report.exists():
             raise Failure("pytest wrote no report")
-        ended = {}
-        for case in xml.etree.ElementTree.parse(report).iter("testcase"):
-            name = f"{case.get('classname', '').removeprefix('kazoo.tests.')}.{case.get('name')}"
-            found = [child.tag for child in case if child.tag in ("failure", "error", "skipped")]
-            ended[name] = found[0] if found else "passed"
-        return ended
+        return junit.read(report)
 
 
 def main():
@@ -52,11 +45,9 @@ def main():
     parser.add_argument("--zookeeper", action="store_true", help="against a real ZooKeeper, to compare")
     parser.add_argument("modules", metavar="MODULE", nargs="*", help="only these, such as test_lock")
     args = parser.parse_args()
-    ended = run("zookeeper" if args.zookeeper else "holdfastd", args.modules)
-    bad = [name for name, how in ended.items() if how in ("failure", "error")]
-    print("".join(f"FAILED: {name}\n" for name in bad), end="")
-    print(f"{sum(how == 'passed' for how in ended.values())} passed, {len(bad)} failed")
-    return 1 if bad or not ended else 0
+    results = junit.Results("kazoo")
+    results.cases = run("zookeeper" if args.zookeeper else "holdfastd", args.modules)
+    return results.finish()
 
 
 if __name__ == "__main__":

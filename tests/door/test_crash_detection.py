@@ -4,8 +4,6 @@ The same cases run in server mode, through a replica that does not lead, and in 
 """
 import argparse
 import re
-import signal
-import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -301,5 +299,4 @@ class Relayed(Cases, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     unittest.main(verbosity=2)

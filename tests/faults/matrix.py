@@ -17,6 +17,7 @@ from tests.faults.results import Cell, Key
 from tests.faults.rows import ROWS
 from tests.faults.services import COLUMNS
 from tests.lib.failure import Failure, require
+from tests.lib.junit import Results
 from tests.lib.paths import ROOT
 from tests.lib.rig import main_guard, write_json
 
@@ -134,7 +135,10 @@ def print_verdict(cells: Mapping[Key, Cell]) -> None:
         print(f"FAILED: {key}: {'; '.join(reasons)}")
     if alone := sum(bool(verdict.missing_baselines(cell, cells)) for cell in judged):
         print(f"{alone} cell(s) were checked against the expected outcome only: a baseline was not run")
-    print(f"{sum(cell.key not in failed for cell in judged)} passed, {len(failed)} failed", flush=True)
+    outcomes = Results("fault-matrix")
+    for key in dict.fromkeys([*(cell.key for cell in judged), *failed]):
+        outcomes.add(str(key), key not in failed, "; ".join(failed.get(key, ())))
+    outcomes.finish()
     require(not failed, f"{len(failed)} cell(s)")
 
 

@@ -19,6 +19,7 @@ from tests.faults.options import names_of
 from tests.faults.services import COLUMNS, HOLDFAST_COLUMNS, START_TIMEOUT_S, Service
 from tests.lib import flink, maven, probes
 from tests.lib.failure import Failure, require, wait_until
+from tests.lib.junit import Results
 from tests.lib.logs import LogFile
 from tests.lib.paths import FIXTURE
 from tests.lib.process import Process
@@ -149,20 +150,19 @@ def main() -> int:
     if min(args.clusters, args.parallel) < 1 or (args.resets < 1 and not args.losses):
         parser.error("--clusters and --parallel must be at least 1, and there must be a reset or a loss")
     probes.compiled(SOURCE)  # builds and downloads need the machine's network, which the workers do not have
-    results = []
+    results, outcomes = [], Results("fault-soak")
     with workers.work_directory(args.work) as work:
         tasks: list[workers.Task[Result]] = [functools.partial(soak, Result(column, policy, args.clusters), work / f"{column}.{policy}", args.resets, args.losses)
                                              for column in args.columns for policy in args.probes]
         for result in workers.run(tasks, args.parallel):
             results.append(result)
+            outcomes.add(f"{result.column}, probes {result.probes}", result.passed, result.error or "unexpected failovers")
             losses = ", ".join(f"{seconds} s: {count}" for seconds, count in result.failovers_after_loss.items()) or "not run"
             print(f"{'ok' if result.passed else 'FAILED:'} {result.column}, probes {result.probes}: {result.failovers_after_resets} failover(s) after "
                   f"{result.resets} resets of {result.clusters} leaders; failovers after packet loss: {losses}. {result.error}", flush=True)
             if args.json:
                 write_json(args.json, {"flink": VERSION, "results": [dataclasses.asdict(each) for each in results]})
-        failed = sum(not result.passed for result in results)
-        print(f"{len(results) - failed} passed, {failed} failed", flush=True)
-        require(not failed, f"{failed} run(s)")
+        require(outcomes.finish() == 0, "at least one run failed")
     return 0
 
 

@@ -16,6 +16,7 @@ import tempfile
 from pathlib import Path
 
 from tests.fuzz import seeds
+from tests.lib.junit import Results
 from tests.lib.paths import CACHE
 
 INPUT_BYTES_MAX = 4096
@@ -76,15 +77,14 @@ def main():
     parser.add_argument("names", nargs="*", choices=[[], *seeds.SEEDS], metavar="NAME")
     options = parser.parse_args()
     names = options.names or list(seeds.SEEDS)
-    failed = 0
+    results = Results("fuzz")
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         runs = {name: pool.submit(fuzz, name, os.path.abspath(options.build), options.seconds) for name in names}
         for name, run in runs.items():
             problem, facts = run.result()
-            failed += problem is not None
+            results.add(name, problem is None, problem or "")
             print(f"{'FAIL' if problem else 'ok  '} {name}: {problem or facts}", flush=True)
-    print(f"{len(names) - failed} passed, {failed} failed")
-    return 1 if failed else 0
+    return results.finish()
 
 
 if __name__ == "__main__":

@@ -298,7 +298,6 @@ int main(int argc, char **argv)
                held ? "ok  " : "FAIL", count, totals[0], totals[1], totals[2]);
     }
     int failed = catch_mutants(w, mutant) + !held;
-    printf("%d passed, %d failed\n", (int)HF_COUNT_OF(mutants) + 1 - failed, failed);
     free(w);
     return failed > 0 ? 1 : 0;
 }

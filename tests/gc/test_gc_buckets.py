@@ -1,12 +1,11 @@
 """`holdfast gc` on buckets: of a real S3 server, whose objects are files that can be given their age here, and of the OSS
-server of the tests; and on a real HDFS that is not mounted (with --hdfs, alone)."""
+server of the tests; and on a real HDFS that is not mounted (class OnHdfs, a suite of its own)."""
 import getpass
 import json
 import os
 import signal
 import string
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -455,11 +454,6 @@ class OnHdfs(Tests, InBucket):
 
 
 del Base
-if "--hdfs" in sys.argv:
-    sys.argv.remove("--hdfs")
-    del OnS3, OnOss
-else:
-    del OnHdfs
 
 if __name__ == "__main__":
     unittest.main(warnings="ignore")

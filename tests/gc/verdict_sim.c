@@ -564,7 +564,6 @@ int main(int argc, char **argv)
     uint64_t from = 1;
     const char *mutant = NULL;
     int failed = 0;
-    int checks = 0;
 
     for (int i = 1; i + 1 < argc; i += 2) {
         if (strcmp(argv[i], "--seeds") == 0)
@@ -579,9 +578,8 @@ int main(int argc, char **argv)
         bool held = seeds(&world, from, count, true);
         printf("%s %" PRIu64 " seeds\n", held ? "ok  " : "FAIL", count);
         failed += !held;
-        checks++;
         /* What never came up was not checked. */
-        for (enum hf_verdict_kind kind = 0; kind < HF_VERDICT_COUNT; kind++, checks++) {
+        for (enum hf_verdict_kind kind = 0; kind < HF_VERDICT_COUNT; kind++) {
             bool enough = world.kinds[kind] >= count / 1000;
             printf("%s %" PRIu64 " of them %s\n", enough ? "ok  " : "FAIL", world.kinds[kind],
                    hf_verdict_name(kind));
@@ -589,7 +587,5 @@ int main(int argc, char **argv)
         }
     }
     failed += catch_mutants(&world, mutant);
-    checks += mutant == NULL ? (int)HF_COUNT_OF(mutants) : 1;
-    printf("%d passed, %d failed\n", checks - failed, failed);
     return failed > 0 ? 1 : 0;
 }

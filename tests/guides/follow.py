@@ -17,6 +17,7 @@ import time
 from pathlib import Path
 
 from tests.guides import markdown, worlds
+from tests.lib import junit
 from tests.lib.failure import Failure, require
 from tests.lib.paths import ROOT
 from tests.lib.rig import main_guard, write_json
@@ -136,7 +137,7 @@ def elsewhere(name):
     worlds.WORLDS[name].fetch()
     with tempfile.NamedTemporaryFile(suffix=".json") as report:
         command = ["unshare", "--net", "--mount", "sh", "-c", 'ip link set lo up; exec "$@"', "sh", sys.executable, "-m", "tests.guides.follow", "--json", report.name, name]
-        child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, env={**os.environ, OWN_NETWORK: "1"})
+        child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, env={**os.environ, OWN_NETWORK: "1", junit.DIRECTORY_VARIABLE: ""})
         try:
             child.wait()
         except BaseException:
@@ -234,7 +235,7 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     self_test()
     newcomer_pages()
-    report, failed = {}, 0
+    report, results = {}, junit.Results("guides")
     chosen = args.guides or sorted(name for name, world in worlds.WORLDS.items() if world.is_short and (not world.needs_root or os.geteuid() == 0))
     unknown = [name for name in chosen if name not in pages]
     require(not unknown, f"there is no guide {unknown}")
@@ -243,18 +244,18 @@ def main():
         begin = time.monotonic()
         try:
             steps = follow(name)
+            results.add(name, True)
             report[name] = {"seconds": round(time.monotonic() - begin, 1),
                             "steps": [{"step": step, "seconds": round(seconds, 1)} for step, seconds in steps]}
             print(f"{name}: followed in {report[name]['seconds']} s: " +
                   ", ".join(f"{step} {seconds:.1f}" for step, seconds in steps), flush=True)
         except Failure as failure:
-            failed += 1
+            results.add(name, False, str(failure))
             report[name] = {"failed": str(failure)}
             print(f"{name}: FAILED: {failure}", flush=True)
     if args.json:
         write_json(args.json, report)
-    print(f"{len(chosen) - failed} passed, {failed} failed")
-    return 1 if failed else 0
+    return results.finish()
 
 
 if __name__ == "__main__":

@@ -10,6 +10,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("HOLDFAST_BUILD", ROOT / "build" / "release"))
 FIXTURE = ROOT / "tests" / "fixtures" / "flink"
+#: Runs a Criterion program so that it reports to the runner.
+CRITERION = ROOT / "tests" / "lib" / "criterion"
 #: Where to put files for which no disk is tested; None: there is no such folder, and tempfile's own will do.
 IN_MEMORY = "/dev/shm" if os.path.isdir("/dev/shm") else None
 CACHE = Path(os.environ.get("HOLDFAST_CACHE", Path.home() / ".cache" / "holdfast"))

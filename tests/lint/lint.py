@@ -14,6 +14,7 @@ import sys
 import tempfile
 import tokenize
 
+from tests.lib.junit import Results
 from tests.lint import rules
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -327,7 +328,7 @@ def main():
         paths = [path for path in listed.stdout.split("\n") if path and os.path.isfile(os.path.join(ROOT, path))]
         if not paths:
             sys.exit(f"lint: git lists no file: {listed.stderr.strip()}")
-    passed = failed = 0
+    results = Results("lint")
     verdicts = [(f.__name__, f(ROOT, paths)) for f in CHECKS if f.__name__ not in rules.PENDING]
     if options.self_test:
         verdicts.insert(0, ("planted_violations_are_found", self_test()))
@@ -337,11 +338,10 @@ def main():
         print(f"{'FAIL' if findings else 'ok  '} {name}")
         for finding in findings:
             print("     " + finding)
-        passed, failed = passed + (not findings), failed + bool(findings)
+        results.add(name, not findings, "\n".join(findings))
     for note in long_functions(ROOT, paths):
         print("note " + note)
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed else 0
+    return results.finish()
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from tests.lib.junit import Results
 from tests.lib.marks import Marks
 from tests.lint import changed
 
@@ -72,7 +73,7 @@ def configure(folder):
                            "-DHF_TESTS=ON", "-DHF_FUZZ=ON", "-DHF_CCACHE=OFF"],
                           capture_output=True, text=True, check=False)
     if done.returncode != 0:
-        sys.exit(f"tidy: cmake cannot configure: {done.stderr.strip()}\n0 passed, 1 failed")
+        sys.exit(f"tidy: cmake cannot configure: {done.stderr.strip()}")
     with open(os.path.join(folder, "compile_commands.json"), encoding="utf-8") as file:
         # What the build makes (web/ as bytes) is nobody's to mend, and not there before it is built.
         return {os.path.relpath(entry["file"], ROOT): shlex.split(entry["command"]) for entry in json.load(file)
@@ -126,14 +127,13 @@ def main():
     tracked = {path for path in tracked.stdout.split("\0") if path and os.path.exists(os.path.join(ROOT, path))}
     files = [os.path.relpath(path, ROOT) for path in args.files] or (chosen(compiled, args.since, args.turn) if args.since else list(compiled))
     files.sort(key=lambda path: -os.path.getsize(os.path.join(ROOT, path)))  # the long ones first: all workers end together
-    passed, failed, seen = 0, 0, set()
+    results, seen = Results("clang-tidy"), set()
 
     def note(name, findings):
-        nonlocal passed, failed
         fresh = [finding for finding in findings if finding not in seen]  # a header is seen by many files
         seen.update(fresh)
         print(f"{'FAIL' if fresh else 'ok  '} {name}", *(f"     {finding}" for finding in fresh), sep="\n", flush=True)
-        passed, failed = passed + (not fresh), failed + bool(fresh)
+        results.add(name, not fresh, "\n".join(fresh))
 
     note("planted mistakes", [f"{name} is not reported" for name in planted()])
     note("what a changed header reaches", changed.misjudged())
@@ -146,8 +146,7 @@ def main():
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
         for name, findings in zip(files, pool.map(lambda path: tidy_once(path, compiled.get(path), args, settings), files)):
             note(name, findings)
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed or not passed else 0
+    return results.finish()
 
 
 if __name__ == "__main__":

@@ -19,6 +19,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from tests.lib.junit import Results
 from tests.lib.marks import Marks
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -195,11 +196,12 @@ def main():
     parser.add_argument("--table", action="store_true")
     arguments = parser.parse_args()
     rows = [row for row in (LARGE if arguments.large else CHECKS) if arguments.only in " ".join(row)]
-    outcomes = []
+    outcomes, results = [], Results("model")
     SEARCHED.forget_old()
     with concurrent.futures.ThreadPoolExecutor(1 if arguments.large else 2) as pool:
         for outcome in pool.map(lambda row: check(row, arguments.large, arguments.again), rows):
             outcomes.append(outcome)
+            results.add(f"{outcome.model} {outcome.settings}".strip(), outcome.ok, outcome.verdict)
             print(outcome.line(), flush=True)
     if arguments.json:
         with open(arguments.json, "w") as file:
@@ -207,10 +209,8 @@ def main():
     if arguments.table:
         for o in outcomes:
             print(f"| {o.model} | {o.settings or 'as given'} | {o.shows} | {o.verdict} | {o.states:,} | {o.seconds:.1f} |")
-    failed = sum(not outcome.ok for outcome in outcomes)
     print(f"{sum(o.states for o in outcomes)} states in {sum(o.seconds for o in outcomes):.0f} s of search")
-    print(f"{len(outcomes) - failed} passed, {failed} failed")
-    return 1 if failed or not outcomes else 0
+    return results.finish()
 
 
 if __name__ == "__main__":

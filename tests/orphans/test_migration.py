@@ -14,11 +14,10 @@ import sys
 import tempfile
 import threading
 import time
-import unittest
 import uuid
 from pathlib import Path
 
-from tests.lib import flink_ha, kube
+from tests.lib import flink_ha, kube, pytest_main
 from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.flink_ha import _class, _utf
@@ -786,4 +785,4 @@ if __name__ == "__main__":
     parser.add_argument("--seed", type=int, default=SETTINGS["seed"])
     options, rest = parser.parse_known_args()
     SETTINGS.update(vars(options))
-    unittest.main(argv=[sys.argv[0], *rest])
+    sys.exit(pytest_main.run(__name__, rest))

@@ -6,8 +6,8 @@ import random
 import subprocess
 import sys
 import time
-import unittest
 
+from tests.lib import pytest_main
 from tests.orphans import test_orphans_zookeeper
 from tests.orphans.base import BOUND_S
 from tests.orphans.on_kubernetes import OnKubernetes
@@ -123,11 +123,6 @@ class KillsOnZooKeeper(Kills, OnZooKeeper):
         return self.tree()
 
 
-def load_tests(loader, _tests, _pattern):
-    return unittest.TestSuite(loader.loadTestsFromName(f"{kind.__name__}.test_kills", sys.modules[__name__])
-                              for kind in (KillsOnKubernetes, KillsOnZooKeeper))
-
-
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--kills", type=int, default=SETTINGS["kills"], help="on each of the two; default 10")
@@ -135,4 +130,5 @@ if __name__ == "__main__":
     options, rest = parser.parse_known_args()
     SETTINGS.update(kills=options.kills, seed=options.seed)
     print(f"seed {options.seed}")
-    unittest.main(argv=[sys.argv[0], *rest], verbosity=2)
+    # The base classes have tests of their own, which belong to other suites.
+    sys.exit(pytest_main.run(__name__, ["-k", "test_kills", *rest]))

@@ -9,6 +9,7 @@ import zipfile
 
 from tests.lib import maven
 from tests.lib.failure import Failure
+from tests.lib.junit import Results
 
 FACTORY = "io/holdfast/flink/HoldfastHaServicesFactory.class"
 JAVA_11 = 55
@@ -51,12 +52,11 @@ def main():
         for adapter in ADAPTERS:
             name = f"io/holdfast/flink/HaServices{adapter}.class"
             checks.append((f"the_adapter_{adapter}_is_in_it", name in names, name))
-    failed = 0
+    results = Results("jar")
     for name, good, why in checks:
-        failed += not good
+        results.add(name, good, why)
         print(f"{'ok  ' if good else 'FAIL'} {name}{'' if good else ': ' + why}")
-    print(f"{len(checks) - failed} passed, {failed} failed")
-    return 1 if failed else 0
+    return results.finish()
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ from pathlib import Path
 from tests.lib import maven, probes
 from tests.lib.failure import Failure
 from tests.lib.flink import JAVA_OPTIONS, java
-from tests.lib.junit import Report
+from tests.lib.junit import Case, Results, read_java_reports
 from tests.lib.paths import BUILD
 from tests.lib.rig import main_guard
 
@@ -37,7 +37,7 @@ def arguments():
 
 
 def test(jar, version, kind, out, quick):
-    """One run of JUnit; its report."""
+    """One run of JUnit: its cases and its duration."""
     folder = out / f"{version}-{kind}"
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
@@ -56,14 +56,15 @@ def test(jar, version, kind, out, quick):
                                   stderr=subprocess.STDOUT, check=False, timeout=TIMEOUT_S).returncode
         except subprocess.TimeoutExpired:
             code = None
-    report = Report(folder)
-    ran = report.passed + len(report.failures)
-    if code != 0 and not report.failures:
+    cases = read_java_reports(folder)
+    skipped = sum(case.outcome == "skipped" for case in cases)
+    ran = len(cases) - skipped
+    if code != 0 and not any(case.outcome == "failed" for case in cases):
         said = (folder / "log").read_text("utf-8", "replace").split("\n")
-        report.failures.append(f"JUnit {'did not end' if code is None else f'ended with {code}'}: {next(filter(None, said), '')[:300]}")
-    elif ran < LEAST[kind] - SLOW * quick or report.skipped:
-        report.failures.append(f"{ran} tests ran and {report.skipped} were skipped, at least {LEAST[kind]} are there")
-    return report, time.monotonic() - begin
+        cases.append(Case("", "JUnit", "failed", f"{'timed out' if code is None else f'exit code {code}'}: {next(filter(None, said), '')}"))
+    elif ran < LEAST[kind] - SLOW * quick or skipped:
+        cases.append(Case("", "JUnit", "failed", f"{ran} tests ran and {skipped} were skipped; expected at least {LEAST[kind]}"))
+    return cases, time.monotonic() - begin
 
 
 def digest(jar):
@@ -77,21 +78,21 @@ def main():
     # Copies: somebody may build meanwhile, and all runs must see the same files.
     jar = Path(shutil.copy(maven.plugin_jar(), out / "holdfast-flink.jar"))
     shutil.copy(BUILD / "daemon" / "holdfastd", out / "holdfastd")
-    before, passed, failed = digest(jar), 0, 0
+    before, results = digest(jar), Results("plugin")
     runs = [(version, kind) for kind in ([args.daemon] if args.daemon else LEAST) for version in args.versions]
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
         started = [(pool.submit(test, jar, version, kind, out, args.quick), version, kind) for version, kind in runs]
         for future, version, kind in started:
-            report, seconds = future.result()
-            print(f"Flink {version}, {'daemon in memory' if kind == 'fake' else 'holdfastd'}: {report.passed} passed, "
-                  f"{len(report.failures)} not, {seconds:.0f} s", flush=True)
-            for failure in report.failures:
-                print(f"FAILED: Flink {version}: {failure} (log: {out / f'{version}-{kind}' / 'log'})", flush=True)
-            passed, failed = passed + report.passed, failed + len(report.failures)
+            cases, seconds = future.result()
+            failures = [case for case in cases if case.outcome == "failed"]
+            print(f"Flink {version}, {'daemon in memory' if kind == 'fake' else 'holdfastd'}: "
+                  f"{sum(case.outcome == 'passed' for case in cases)} passed, {len(failures)} not, {seconds:.0f} s", flush=True)
+            for case in failures:
+                print(f"FAILED: Flink {version}: {case.title}: {case.reason} (log: {out / f'{version}-{kind}' / 'log'})", flush=True)
+            results.cases += [case._replace(name=f"{case.name} [{version}, {kind}]") for case in cases]
     if digest(jar) != before:
         raise Failure(f"{jar} changed while it was tested")
-    print(f"{passed} passed, {failed} failed")
-    return 0 if failed == 0 and passed > 0 else 1
+    return results.finish()
 
 
 if __name__ == "__main__":

@@ -1,23 +1,27 @@
 """The runner of all other tests: rows side by side, what they printed counted, what they left behind ended."""
 from __future__ import annotations
 
+import contextlib
+import io
 import json
 import os
 import signal
 import subprocess
 import sys
 import tempfile
+import textwrap
 import time
 import unittest
 import unittest.mock
 from pathlib import Path
 
-from tests import doses, table
+from tests import doses, suites, table
 from tests.bench import disk
-from tests.runner import long_run, times
+from tests.lib import junit
+from tests.lib.paths import CRITERION, ROOT
+from tests.runner import long_run, results, times
 from tests.runner.crew import ENCLOSE, Crew, Ended, Step
 from tests.runner.pack import UNKNOWN, Machine, Task, Weight, forecast, next_task, urgency
-from tests.runner.verdict import count_tests, failed_names, telling_lines
 
 TWO_CORES = Machine(2, 16000)
 BUSY, WAITS = Weight(60, 60, 1000), Weight(60, 6, 1000)
@@ -61,28 +65,98 @@ class Packing(unittest.TestCase):
             forecast([Task("a", after=frozenset({"b"})), Task("b", after=frozenset({"a"}))], TWO_CORES)
 
 
-class Verdicts(unittest.TestCase):
-    def test_a_row_that_ran_no_test_has_failed(self) -> None:
-        for how in ("criterion", "tally", "ctest", "unittest"):
-            self.assertEqual(count_tests(how, "all is well", 0), (0, 1), how)
-        self.assertEqual(count_tests("unittest", "Ran 3 tests in 1s\n\nOK (skipped=3)", 0), (0, 1))
+class Results(unittest.TestCase):
+    def setUp(self) -> None:
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(unittest.mock.patch.dict(os.environ, {junit.DIRECTORY_VARIABLE: str(self.directory)}))
 
-    def test_an_exit_code_counts_even_when_all_tests_passed(self) -> None:
-        self.assertEqual(count_tests("tally", "5 passed, 0 failed", 1), (5, 1))
-        self.assertEqual(count_tests("exit", "", 3), (0, 1))
-        self.assertEqual(count_tests("exit", "", None), (0, 1))
-        self.assertEqual(count_tests("exit", "", 0), (1, 0))
+    def write(self, *cases: junit.Case) -> int:
+        written = junit.Results("script")
+        written.cases = list(cases)
+        with contextlib.redirect_stdout(io.StringIO()):
+            return written.finish()
 
-    def test_each_framework_is_understood(self) -> None:
-        self.assertEqual(count_tests("criterion", "[====] Synthesis: Tested: 7 | Passing: 5 | Failing: 2 | Crashing: 0", 1), (5, 2))
-        self.assertEqual(count_tests("criterion", " 1/2 Test  #1: unit.test_a ....***Exception: SegFault", 8), (0, 1))
-        self.assertEqual(count_tests("ctest", "98% tests passed, 1 tests failed out of 50", 8), (49, 1))
-        self.assertEqual(count_tests("unittest", "Ran 9 tests in 1s\n\nFAILED (failures=1, errors=2, skipped=1)", 1), (5, 3))
+    def counts(self, code: int | None = 0) -> tuple[int, int]:
+        outcome = results.from_junit(self.directory, code)
+        return outcome.passed, outcome.failed
 
-    def test_a_failure_is_named_and_shown_without_those_that_passed(self) -> None:
-        text = "test_a (x.A) ... ok\nFAIL: test_b (x.A)\nAssertionError: 1 != 2\n"
-        self.assertEqual(failed_names(text), ["test_b"])
-        self.assertEqual(telling_lines(text), ["FAIL: test_b (x.A)", "AssertionError: 1 != 2"])
+    def pytest(self, source: str, *command: str) -> subprocess.CompletedProcess[str]:
+        """Runs a test module with this project's pytest configuration."""
+        project = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in ("conftest.py", "pytest.ini"):
+            (project / name).write_bytes((ROOT / "tests" / name).read_bytes())
+        (project / "sample.py").write_text("import os, sys, time, unittest\n" + textwrap.dedent(source), "utf-8")
+        return subprocess.run([sys.executable, "-m", *(command or ("pytest", "sample.py"))], cwd=project, env={**os.environ, "PYTHONPATH": str(ROOT)},
+                              capture_output=True, text=True, timeout=60, check=False)
+
+    def test_a_suite_without_a_result_file_fails(self) -> None:
+        self.assertEqual(self.counts(), (0, 1))
+
+    def test_a_suite_with_only_skipped_tests_fails(self) -> None:
+        self.assertEqual(self.write(junit.Case("", "a", "skipped")), 1)
+        self.assertEqual(self.counts(), (0, 1))
+
+    def test_a_result_file_without_tests_fails_even_if_other_tests_passed(self) -> None:
+        self.assertEqual(self.write(), 1)
+        self.assertEqual(self.counts(), (0, 1))
+        self.write(junit.Case("", "a", "passed"))
+        self.assertEqual(self.counts(), (1, 1))
+
+    def test_a_program_that_exits_without_writing_its_results_fails(self) -> None:
+        self.write(junit.Case("", "a", "passed"))
+        subprocess.run([CRITERION, "true"], check=True)
+        self.assertEqual(self.counts(), (1, 1))
+
+    def test_the_exit_code_counts_even_if_all_tests_passed(self) -> None:
+        self.assertEqual(self.write(junit.Case("", "a", "passed")), 0)
+        self.assertEqual([self.counts(code) for code in (0, 1, None)], [(1, 0), (1, 1), (1, 1)])
+        self.assertEqual([(each.passed, each.failed) for each in map(results.from_exit_code, (0, 3, None))], [(1, 0), (0, 1), (0, 1)])
+
+    def test_a_failure_is_shown_with_its_message(self) -> None:
+        self.write(junit.Case("x.A", "a", "passed"), junit.Case("x.A", "b", "failed", "<1> != \x002"))
+        self.assertEqual(results.from_junit(self.directory, 1).excerpt("last line"), ["A.b: <1> != ?2", "last line"])
+
+    def test_pytest_reports_failures_errors_and_skips(self) -> None:
+        done = self.pytest("""
+            class A(unittest.TestCase):
+                def test_passes(self):
+                    for number in range(3):
+                        with self.subTest(number): pass
+                def test_skips(self): self.skipTest("")
+                def test_fails_in_a_subtest(self):
+                    for number in range(3):
+                        with self.subTest(number): self.assertNotEqual(number, 1)
+            class B(unittest.TestCase):
+                @classmethod
+                def setUpClass(cls): raise OSError()
+                def test_cannot_start(self): pass
+            """)
+        outcome = results.from_junit(self.directory, done.returncode)
+        self.assertEqual((outcome.passed, [case.title for case in outcome.failures]), (1, ["A.test_fails_in_a_subtest", "B.test_cannot_start"]), done.stdout)
+
+    def test_pytest_keeps_the_order_of_unittest_and_cleans_up_after_sigterm(self) -> None:
+        done = self.pytest("""
+            def setUpModule(): unittest.addModuleCleanup(print, "cleaned up")
+            class B(unittest.TestCase):
+                def test_is_stopped(self): os.kill(os.getpid(), 15); time.sleep(30)
+            class A(unittest.TestCase):
+                def test_runs_first(self): pass
+            """)
+        self.assertIn("cleaned up", done.stdout)
+        self.assertEqual(self.counts(done.returncode), (1, 1), done.stdout)
+
+    def test_the_options_of_a_module_reach_its_tests(self) -> None:
+        done = self.pytest("""
+            from tests.lib import pytest_main
+            KILLS = 1
+            class A(unittest.TestCase):
+                def test_a(self): self.assertEqual(KILLS, 5)
+                def test_b(self): self.fail("not selected")
+            if __name__ == "__main__":
+                KILLS = 5
+                sys.exit(pytest_main.run(__name__, sys.argv[1:]))
+            """, "sample", "A.test_a")
+        self.assertEqual(self.counts(done.returncode), (1, 0), done.stdout)
 
 
 class Enclosure(unittest.TestCase):
@@ -169,9 +243,19 @@ class Memory(unittest.TestCase):
 
 
 class Table(unittest.TestCase):
+    def test_the_table_is_consistent(self) -> None:
+        suites.check_table()
+
+    def test_every_module_in_a_command_exists(self) -> None:
+        for suite in (*table.SUITES, *table.TOOLS.values()):
+            if suite.command[:3] == table.pytest():
+                self.assertTrue((ROOT / suite.command[3].partition("::")[0]).is_file(), suite.command)
+            elif suite.command[:2] == ["python3", "-m"]:
+                self.assertTrue((ROOT / (suite.command[2].replace(".", "/") + ".py")).is_file(), suite.command)
+
     def test_every_command_can_be_written_out_in_both_doses(self) -> None:
         for dose in ("small", "long"):
-            known = {"root": "", "build": "", "logs": "", "jobs": "2", **doses.values(dose, 7)}
+            known = {"root": "", "build": "", "logs": "", "results": "", "jobs": "2", **doses.values(dose, 7)}
             for suite in table.SUITES:
                 for part in suite.command:
                     part.format(**known)

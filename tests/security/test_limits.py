@@ -20,6 +20,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from tests.lib import pytest_main
 from tests.lib.floods import Floods, client_hello
 from tests.lib.token_reviews import AUDIENCE, TokenReviews
 from tests.rpc.harness import Daemon, JobManager
@@ -320,4 +321,4 @@ if __name__ == "__main__":
         at = sys.argv.index("--seconds")
         FLOOD_S = float(sys.argv[at + 1])
         del sys.argv[at:at + 2]
-    unittest.main(verbosity=2, warnings="ignore")
+    sys.exit(pytest_main.run(__name__, sys.argv[1:]))

@@ -14,9 +14,13 @@ import shlex
 import subprocess
 import sys
 
+from tests.lib.junit import Results
+
 # Found within few seeds, and by its own oracle rather than by a crash.
 PLANTED = "retains_one_less"
 SEEDS_COMPARED = 18
+
+results = Results("sim")
 
 
 def run(program, *arguments):
@@ -27,7 +31,7 @@ def run(program, *arguments):
 
 def check(name, passed, why=""):
     print(f"{'ok  ' if passed else 'FAIL'} {name}" + (f": {why}" if why and not passed else ""), flush=True)
-    return passed
+    results.add(name, passed, why)
 
 
 def the_same_seed_is_the_same_world_in_another_process(program):
@@ -74,12 +78,12 @@ def what_it_does_not_know_is_refused(program):
 def self_test(program):
     tests = (the_same_seed_is_the_same_world_in_another_process, watching_changes_nothing,
              a_failure_is_shrunk_and_shown_again, what_it_does_not_know_is_refused)
-    passed = sum(test(program) for test in tests)
-    return passed, len(tests) - passed
+    for test in tests:
+        test(program)
 
 
 def campaign(program, what, extra):
-    """hf_sim's own output, and how many of what it tried held."""
+    """Passes hf_sim's output through. Each mutant is a test case; a run of seeds is one."""
     command = [program, *(["--mutants"] if what == "mutants" else []), "--jobs", str(os.cpu_count() or 1), *extra]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
     text = ""
@@ -88,11 +92,12 @@ def campaign(program, what, extra):
         sys.stdout.flush()
         text += line
     code = process.wait()
-    found = re.search(r"^(\d+) of (\d+) mutants caught", text, re.M)
-    if what == "mutants" and found:
-        caught, tried = map(int, found.groups())
-        return caught, tried - caught + (code != 0 and caught == tried)
-    return int(code == 0), int(code != 0)
+    # The table of mutants: name, where, and the first seed that catches the mutant.
+    mutants = re.findall(r"^([a-z]\w*) +\S+ +(\d+|NONE) ", text, re.M) if what == "mutants" else []
+    for name, seed in mutants:
+        results.add(name, seed != "NONE", "no seed catches this mutant")
+    if code != 0 or what != "mutants":
+        results.add(what, code == 0, f"hf_sim exited with {code}")
 
 
 def main():
@@ -100,14 +105,11 @@ def main():
     parser.add_argument("--program", required=True)
     parser.add_argument("what", choices=["sim", "mutants", "self"])
     arguments, extra = parser.parse_known_args()
-    passed = failed = 0
     if arguments.what != "mutants" and not extra or arguments.what == "self":
-        passed, failed = self_test(arguments.program)
+        self_test(arguments.program)
     if arguments.what != "self":
-        more = campaign(arguments.program, arguments.what, extra)
-        passed, failed = passed + more[0], failed + more[1]
-    print(f"{passed} passed, {failed} failed")
-    return 0 if passed and not failed else 1
+        campaign(arguments.program, arguments.what, extra)
+    return results.finish()
 
 
 if __name__ == "__main__":
