@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "cli/common/command.h"
 #include "cli/common/contexts.h"
+#include "cli/common/ha_sources.h"
 
 #include <string.h>
 #include <strings.h>
@@ -305,6 +306,8 @@ enum hf_status hf_cli_command_take(struct hf_cli *cli, const struct hf_cli_line 
         status = check_output(cli, err);
     for (size_t i = 0; status == HF_OK && i < line->option_count; i++)
         status = take_option(cli, line, i, err);
+    if (status == HF_OK && cli->command->has_ha_source)
+        status = hf_ha_source_take(cli, err);
     for (const struct hf_cli_rule *rule = cli->command->rules;
          status == HF_OK && rule->name != NULL; rule++) {
         if (is_given(cli, rule->name))

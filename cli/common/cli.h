@@ -22,6 +22,7 @@ enum hf_cli_output { HF_CLI_TABLE, HF_CLI_WIDE, HF_CLI_JSON, HF_CLI_NAME, HF_CLI
 enum {
     HF_CLI_ENDPOINTS_MAX = 16,
     HF_CLI_ARGS_MAX = 8,
+    HF_CLI_HOSTS_SIZE = 4096,
     /* Columns of a table, and bytes of a cell that struct hf_cli_column makes. */
     HF_CLI_COLUMNS_MAX = 16,
     HF_CLI_CELL_SIZE = 1024,
@@ -94,6 +95,8 @@ struct hf_cli {
     json_t *contexts;
     /* The text that `endpoints` point into. */
     char *endpoint_storage;
+    /* The HOSTS of --from zookeeper:HOSTS/ROOT, which opt.zookeeper then points to. */
+    char zookeeper_hosts[HF_CLI_HOSTS_SIZE];
 };
 
 /* Prints "holdfast: warning: <text>" on stderr. */

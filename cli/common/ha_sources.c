@@ -6,14 +6,119 @@
 
 #include "backends/kubernetes/kubernetes_files.h"
 #include "base/memory.h"
+#include "cli/common/command.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 
 #include <string.h>
+#include <strings.h>
 
 /* ZOOKEEPER_TIMEOUT_MS: the session timeout that is asked for. OLD_MS: files that were saved
  * earlier may show what is no longer so. */
 enum { ZOOKEEPER_TIMEOUT_MS = 30 * 1000, OLD_MS = 3600 * 1000 };
+
+/* ------------------------------------------------------------------------ naming a source */
+
+const char *const hf_ha_kinds[HF_HA_KIND_COUNT] = {"holdfast", "kubernetes", "zookeeper"};
+
+static enum hf_status parse_address(const char *option, const char *address,
+                                    struct hf_ha_service *out, struct hf_error *err)
+{
+    size_t size = strcspn(address, "/");
+
+    if (out->kind == HF_HA_HOLDFAST)
+        return hf_error_set(err, HF_INVALID, "--%s holdfast takes no address; use --endpoint",
+                            option);
+    if (out->kind == HF_HA_KUBERNETES && address[0] != '\0') {
+        out->context = address;
+        return HF_OK;
+    }
+    if (size == 0 || size >= sizeof out->hosts)
+        return hf_error_set(err, HF_INVALID,
+                            "--%s: the address '%.200s' is empty or too long; use "
+                            "kubernetes:CONTEXT or zookeeper:HOST:PORT,...[/ROOT]",
+                            option, address);
+    memcpy(out->hosts, address, size);
+    out->root = address[size] == '/' ? address + size : NULL;
+    return HF_OK;
+}
+
+enum hf_status hf_ha_service_parse(const char *option, const char *text, struct hf_ha_service *out,
+                                   struct hf_error *err)
+{
+    size_t size = strcspn(text, ":");
+
+    *out = (struct hf_ha_service){.kind = HF_HA_HOLDFAST};
+    for (size_t i = 0; i < HF_HA_KIND_COUNT; i++) {
+        if (strlen(hf_ha_kinds[i]) == size && strncasecmp(text, hf_ha_kinds[i], size) == 0) {
+            out->kind = (enum hf_ha_kind)i;
+            return text[size] == ':' ? parse_address(option, text + size + 1, out, err) : HF_OK;
+        }
+    }
+    return hf_error_set(err, HF_INVALID, "--%s is holdfast, kubernetes or zookeeper, not %.200s",
+                        option, text);
+}
+
+static bool differ(const char *a, const char *b)
+{
+    return a != NULL && b != NULL && a[0] != '\0' && strcmp(a, b) != 0;
+}
+
+/* The option that contradicts the source, or NULL. --kubeconfig and --context agree with ZooKeeper,
+ * because JobManagers on Kubernetes can use ZooKeeper HA. */
+static const char *contradiction(const struct hf_cli_options *opt, const struct hf_ha_service *from)
+{
+    if (opt->holdfast && from->kind != HF_HA_HOLDFAST)
+        return "holdfast";
+    if (from->kind != HF_HA_KUBERNETES && (opt->kubernetes || opt->file.count > 0))
+        return opt->kubernetes ? "kubernetes" : "file";
+    if (from->kind == HF_HA_HOLDFAST && (opt->kubeconfig != NULL || opt->context != NULL))
+        return opt->kubeconfig != NULL ? "kubeconfig" : "context";
+    if (differ(from->context, opt->context))
+        return "context";
+    if ((from->kind != HF_HA_ZOOKEEPER && opt->zookeeper != NULL) ||
+        differ(from->hosts, opt->zookeeper))
+        return "zookeeper";
+    return differ(from->root, opt->zookeeper_root) ? "zookeeper-root" : NULL;
+}
+
+enum hf_status hf_ha_source_take(struct hf_cli *cli, struct hf_error *err)
+{
+    struct hf_cli_options *opt = &cli->opt;
+    const char *option = opt->from != NULL ? "from" : "in";
+    const char *text = opt->from != NULL ? opt->from : opt->in;
+    struct hf_ha_service from;
+
+    if (text == NULL)
+        return HF_OK;
+    enum hf_status status = hf_ha_service_parse(option, text, &from, err);
+    if (status != HF_OK)
+        return status;
+    const char *other = differ(opt->from, opt->in) ? "in" : contradiction(opt, &from);
+    if (other != NULL)
+        return hf_error_set(err, HF_INVALID, "--%s contradicts --%s %.200s; remove one of them",
+                            other, option, text);
+    if (from.kind == HF_HA_HOLDFAST && !hf_cli_has_word(cli->command->options, "holdfast"))
+        return hf_error_set(err, HF_INVALID,
+                            "'%s' cannot read --%s holdfast; use kubernetes or zookeeper:HOSTS",
+                            cli->command->name, option);
+    if (from.kind == HF_HA_ZOOKEEPER && from.hosts[0] == '\0' && opt->zookeeper == NULL)
+        return hf_error_set(err, HF_INVALID,
+                            "--%s zookeeper needs the hosts: use --%s zookeeper:HOSTS or "
+                            "--zookeeper HOSTS",
+                            option, option);
+    opt->holdfast = from.kind == HF_HA_HOLDFAST;
+    opt->kubernetes = from.kind == HF_HA_KUBERNETES;
+    if (from.context != NULL)
+        opt->context = from.context;
+    if (from.root != NULL)
+        opt->zookeeper_root = from.root;
+    if (from.hosts[0] != '\0')
+        opt->zookeeper = memcpy(cli->zookeeper_hosts, from.hosts, sizeof from.hosts);
+    return HF_OK;
+}
+
+/* ----------------------------------------------------------------------- reading a source */
 
 /* --kubeconfig or --context alone means Kubernetes as well. */
 static bool has_kubernetes(const struct hf_cli *cli)
@@ -124,11 +229,12 @@ enum hf_status hf_ha_sources_new(struct hf_cli *cli, struct hf_ha_sources **out_
 }
 
 /* Goes on after the first hit: a second one must be noticed. */
-static enum hf_status cluster_find(const struct hf_ha_sources *sources, const char *cluster,
+static enum hf_status cluster_find(const struct hf_ha_sources *sources,
                                    const struct hf_evidence **out_evidence, struct hf_error *err)
 {
     const struct hf_observation *found = &sources->orphans.found;
     const struct hf_orphans_settings *settings = &sources->orphans.settings;
+    const char *cluster = settings->cluster;
     const char *namespace_ = settings->kubernetes ? settings->namespace_ : NULL;
 
     *out_evidence = NULL;
@@ -146,6 +252,25 @@ static enum hf_status cluster_find(const struct hf_ha_sources *sources, const ch
     return HF_OK;
 }
 
+/* Restricts the scan to the cluster that the user named. */
+static enum hf_status cluster_select(const struct hf_cli *cli, struct hf_ha_sources *sources,
+                                     const char *name, struct hf_error *err)
+{
+    struct hf_orphans_settings *settings = &sources->settings;
+
+    if (!hf_cli_cluster_parse(cli, name, &sources->cluster))
+        return hf_error_set(err, HF_INVALID, "'%.200s' is not a cluster or namespace/cluster",
+                            name);
+    settings->reads_all = true;
+    settings->cluster = name + strspn(name, "/");
+    if (settings->zookeeper == NULL && settings->cluster != sources->cluster.id) {
+        settings->cluster = sources->cluster.id;
+        settings->namespace_ = sources->cluster.namespace_;
+        settings->of_context = false;
+    }
+    return HF_OK;
+}
+
 /* With one cluster the files of all its checkpoints are read, since each tells
  * where its checkpoint lies; for all clusters at once the newest of each job is
  * enough. */
@@ -158,13 +283,13 @@ enum hf_status hf_ha_sources_observe(struct hf_cli *cli, const char *cluster,
     if (status != HF_OK)
         return status;
     struct hf_ha_sources *sources = *out_sources;
-    sources->settings.cluster = cluster;
-    sources->settings.reads_all = cluster != NULL;
-    status = hf_orphans_open(&sources->orphans, &sources->settings, err);
+    if (cluster != NULL)
+        status = cluster_select(cli, sources, cluster, err);
+    if (status == HF_OK)
+        status = hf_orphans_open(&sources->orphans, &sources->settings, err);
     if (status == HF_OK)
         status = hf_orphans_observe(&sources->orphans, err);
-    return status == HF_OK && cluster != NULL ? cluster_find(sources, cluster, out_evidence, err)
-                                              : status;
+    return status == HF_OK && cluster != NULL ? cluster_find(sources, out_evidence, err) : status;
 }
 
 void hf_ha_sources_close(struct hf_ha_sources *sources)

@@ -1,12 +1,43 @@
-/* cli/common/ha_sources.h: HA metadata of Flink clusters that are not on Holdfast:
- * ConfigMaps (--kubernetes, --kubeconfig, --context) and znodes (--zookeeper).
- * Only reads. maintenance/orphans/orphans.h does the looking; this turns options into its
- * settings and keeps alive what those borrow. */
+/* cli/common/ha_sources.h: how a command line names an HA source, and read access to the HA metadata
+ * in ConfigMaps and znodes. maintenance/orphans/orphans.h does the scan; this module makes its
+ * settings from the options and owns what the settings borrow. */
 #ifndef HF_CLI_COMMON_HA_SOURCES_H
 #define HF_CLI_COMMON_HA_SOURCES_H
 
-#include "cli/common/cli.h"
+#include "cli/common/names.h"
+#include "maintenance/migrate/import.h"
 #include "maintenance/orphans/orphans.h"
+
+/* For the row of a command with hf_cli_command.has_ha_source. Add "holdfast" to the options if the
+ * daemon can be the source, and "file complete" if saved kubectl output can. */
+#define HF_CLI_HA_SOURCE "from in kubernetes kubeconfig context zookeeper zookeeper-root "
+/* Lists for `needs` and `excludes`. --kubeconfig, --context and -f imply --kubernetes. */
+#define HF_CLI_ON_KUBERNETES "kubernetes kubeconfig context file "
+#define HF_CLI_ON_STOCK_HA HF_CLI_ON_KUBERNETES "zookeeper "
+#define HF_CLI_HA_SOURCE_RULES                 \
+    {                                          \
+        "zookeeper-root", .needs = "zookeeper" \
+    }
+
+/* The names of the HA services, in --from and --to and in archives. */
+extern const char *const hf_ha_kinds[HF_HA_KIND_COUNT];
+
+/* A parsed "holdfast", "kubernetes[:CONTEXT]" or "zookeeper[:HOSTS[/ROOT]]". A part that the text
+ * omits is NULL or "". The pointers point into the text. */
+struct hf_ha_service {
+    enum hf_ha_kind kind;
+    const char *context;
+    const char *root;
+    char hosts[HF_CLI_HOSTS_SIZE];
+};
+/* option: the option's name, for the error. */
+HF_MUST_USE enum hf_status hf_ha_service_parse(const char *option, const char *text,
+                                               struct hf_ha_service *out, struct hf_error *err);
+
+/* Translates --from and --in into their aliases, before the rules are checked. Rules and commands
+ * therefore read only --holdfast, --kubernetes, --context, --zookeeper and --zookeeper-root.
+ * HF_INVALID: another option contradicts --from, or the command cannot read that source. */
+HF_MUST_USE enum hf_status hf_ha_source_take(struct hf_cli *cli, struct hf_error *err);
 
 struct hf_ha_sources {
     /* With what was observed, in `kubernetes` and `zookeeper`. */
@@ -18,6 +49,7 @@ struct hf_ha_sources {
     struct hf_config *config;
     char state_dir[HF_GC_FILES_PATH_MAX];
     const char *files[HF_CLI_OPTIONS_MAX];
+    struct hf_cli_cluster cluster;
 };
 
 /* What the files did not show, with the command that adds it, for people; nothing if they did. */
@@ -36,9 +68,10 @@ bool hf_ha_sources_partial(const struct hf_cli *cli);
  * caller closes the object; after a failure there is none. */
 HF_MUST_USE enum hf_status hf_ha_sources_new(struct hf_cli *cli, struct hf_ha_sources **out_sources,
                                              struct hf_error *err);
-/* hf_ha_sources_new, then connects and looks once. cluster: reads this one
- * alone, with the files of all its checkpoints, and *out_evidence has what was
- * seen; NULL: all clusters, and out_evidence is not used. The object may be there
+/* hf_ha_sources_new, then connects and scans once. cluster: CLUSTER, NAMESPACE/CLUSTER or /CLUSTER;
+ * with --zookeeper a slash belongs to the id. Only that cluster is read, with the files of all its
+ * checkpoints, into *out_evidence.
+ * NULL: all clusters, and out_evidence is not used. The object may be there
  * after a failure as well: close it in any case, with *out_sources NULL before
  * the call. The evidence belongs to it.
  *

@@ -29,8 +29,6 @@ enum hf_status hf_ha_archive_path(const char *argument, char out[HF_GC_FILES_PAT
     return HF_OK;
 }
 
-const char *const hf_ha_kinds[HF_HA_KIND_COUNT] = {"holdfast", "kubernetes", "zookeeper"};
-
 /* "HOSTS/ROOT" becomes --zookeeper and --zookeeper-root, and a context --context. */
 static enum hf_status take_where(struct hf_cli *cli, struct hf_ha_place *p, const char *where,
                                  struct hf_error *err)

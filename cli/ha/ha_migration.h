@@ -11,9 +11,6 @@
  * looked for every 0.5 s, for 10 minutes at most. */
 enum { HF_HA_WAIT_STEP_MS = 500, HF_HA_WAIT_MAX_MS = 10 * 60 * 1000 };
 
-/* The values of --from, --to and --in, which archives have too. */
-extern const char *const hf_ha_kinds[HF_HA_KIND_COUNT];
-
 /* One cluster in one store of HA state. */
 struct hf_ha_place {
     enum hf_ha_kind kind;
