@@ -1,6 +1,6 @@
-"""Makes what the tests take from the network, or build once for this machine, so that their rows need no network.
+"""Makes what the tests take from the network, or build once for this machine, so that their suites need no network.
 
-Without names: all that the rows of table.py's SUITES need. It is kept in ~/.cache/holdfast, or in $HOLDFAST_CACHE.
+Without names: all that the suites of table.py's SUITES need. It is kept in ~/.cache/holdfast, or in $HOLDFAST_CACHE.
 """
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Supply:
     purpose: str
     make: Callable[[], Path]  # gives the path; makes what is there when it is missing
     builds: bool = False  # takes the processor for long: one at a time. The others mostly wait for the network
-    in_table: bool = True  # a row of SUITES needs it, not only a tool
+    in_table: bool = True  # a suite of SUITES needs it, not only a tool
 
 
 def plugin_tests(version: str) -> Path:
@@ -117,7 +117,7 @@ def fetch(supplies: Sequence[Supply]) -> int:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="fetch", description=(__doc__ or "").splitlines()[0])
     parser.add_argument("--list", action="store_true", help="show the names, and what each is for")
-    parser.add_argument("--all-but", action="store_true", help="make what the rows need without the named ones")
+    parser.add_argument("--all-but", action="store_true", help="make what the suites need without the named ones")
     parser.add_argument("--lines", metavar="LINES", default=",".join(maven.PLUGIN_LINES), help="of Flink's lines only these; default: all")
     parser.add_argument("names", metavar="NAME", nargs="*", help="make only these")
     options = parser.parse_args()

@@ -1,4 +1,4 @@
-"""Builds, runs the suites of table.py side by side, and says what passed. Called by ./test."""
+"""Builds the project, runs the suites of table.py in parallel, and reports the results. Called by ./test."""
 from __future__ import annotations
 
 import os
@@ -13,11 +13,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests import doses, table
+from tests import profiles, table
 from tests.lib import junit
 from tests.runner import long_run, results
-from tests.runner.crew import Beat, Crew, Ended, Started, Step, this_machine
-from tests.runner.pack import UNKNOWN_BUILD, Task, Weight, forecast
+from tests.runner.pool import Beat, Ended, Started, Step, WorkerPool, this_machine
+from tests.runner.scheduler import UNKNOWN_BUILD, Task, Weight, forecast
 from tests.runner.stalls import StallWatch
 from tests.runner.times import Times
 
@@ -26,8 +26,25 @@ BUILD = ROOT / "build"
 LOGS = BUILD / "test-logs"
 CI = os.environ.get("CI") == "true"
 BUILD_TIMEOUT_S = 1200
-#: So many rows of a run may be tried again (docs/decisions/0015); more of them are no accident of the machine.
+#: So many suites of a run may be tried again (docs/decisions/0015); more of them are no accident of the machine.
 SECOND_TRIES = 3
+USAGE = """Usage:
+  ./test                   Run all suites in the ci profile.
+  ./test quick             Run the suites of the quick tier.
+  ./test NAME ...          Run the suites of the named groups.
+  ./test long [NAME ...]   Use the long profile: more repetitions, and all variants of each rotation.
+  ./test TOOL [ARGS]       Run a tool, such as a benchmark or a kill campaign.
+  ./test --list            List the suites and tools.
+
+Environment:
+  CI=true                  Treat compiler warnings as errors, and retry up to three failed suites.
+  HF_ROTATION=N            Use the variants and seeds of the run that printed "rotation N". Older name: HF_TURN.
+  HF_FUZZ_SECONDS=N        Run each fuzzer for N seconds.
+  HOLDFAST_CACHE=DIR       Keep downloads in DIR. Default: ~/.cache/holdfast.
+
+Logs and JUnit XML files are written to build/test-logs.
+
+Group, tier, suite and purpose:"""
 
 
 @dataclass
@@ -57,12 +74,12 @@ def results_of(log: Path) -> Path:
 class Run:
     """One call of ./test: what is to be done, and what came of it."""
 
-    def __init__(self, suites: Sequence[table.Suite], dose: str, extra: Sequence[str] = (), echo: bool = False) -> None:
-        self.suites = {suite.row: suite for suite in suites}
-        self.times, self.machine, self.stalls = Times(dose), this_machine(), StallWatch()
-        self.patience = doses.PATIENCE[dose]
+    def __init__(self, suites: Sequence[table.Suite], profile: str, extra: Sequence[str] = (), echo: bool = False) -> None:
+        self.suites = {suite.name: suite for suite in suites}
+        self.times, self.machine, self.stalls = Times(profile), this_machine(), StallWatch()
+        self.timeout_factor = profiles.TIMEOUT_FACTOR[profile]
         self.values = {"root": str(ROOT), "build": str(BUILD), "logs": str(LOGS), "jobs": str(int(self.machine.cores)),
-                       **doses.values(dose, doses.next_turn())}
+                       **profiles.values(profile, profiles.next_rotation())}
         self.extra, self.echo = list(extra), echo
         self.results: list[Result] = []
         self.begin = time.monotonic()
@@ -73,7 +90,7 @@ class Run:
     # ---------------------------------------------------------------------------------------------- what is to be done
 
     def fetching(self) -> list[Step]:
-        """What rows take from the network or from the machine's cache. Those that need it wait; once it is there, for a moment."""
+        """What suites take from the network or from the machine's cache. Those that need it wait; once it is there, for a moment."""
         return [Step(Task(name, self.times.weight(name), fetches=True), table.script("tests/fetch.py", *(thing.format(**self.values) for thing in things)), log_of(name),
                      table.FETCH_TIMEOUT_S, offline=False) for name, things in table.FETCHES.items()]
 
@@ -88,8 +105,8 @@ class Run:
 
     def step(self, suite: table.Suite, again: bool = False) -> Step:
         after = set() if again else table.fetches_of(suite) | ({f"build {suite.build}"} if suite.build else set())
-        task = Task(suite.row, self.times.weight(suite.row), frozenset(after), suite.row in table.ALONE)
-        log = log_of(suite.row + ("-again" if again else ""))
+        task = Task(suite.name, self.times.weight(suite.name), frozenset(after), suite.name in table.ALONE)
+        log = log_of(suite.name + ("-again" if again else ""))
         directory = results_of(log)
         shutil.rmtree(directory, ignore_errors=True)
         command = [word for part in suite.command if (word := part.format(results=directory, **self.values))] + self.extra
@@ -97,15 +114,15 @@ class Run:
             directory.mkdir()
             # Plugins that happen to be installed must not change how tests run.
             command = ["env", f"{junit.DIRECTORY_VARIABLE}={directory}", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1", *command]
-        return Step(task, command, log, suite.timeout * self.patience, offline=suite.tier != "tool", echo=self.echo)
+        return Step(task, command, log, suite.timeout * self.timeout_factor, offline=suite.tier != "tool", echo=self.echo)
 
     # --------------------------------------------------------------------------------------------------- what came of it
 
     def missing_files(self, suite: table.Suite) -> bool:
         missing = [path for path in suite.files if not (ROOT / path).exists()]
         if missing:
-            say(f"==> {suite.row}: FAILED: no such file: {', '.join(missing)}")
-            self.results.append(Result(suite.row, 0, 1, Weight(0, 0, 0), "missing: " + ", ".join(missing)))
+            say(f"==> {suite.name}: FAILED: no such file: {', '.join(missing)}")
+            self.results.append(Result(suite.name, 0, 1, Weight(0, 0, 0), "missing: " + ", ".join(missing)))
         return bool(missing)
 
     def judge(self, end: Ended) -> Result:
@@ -130,8 +147,8 @@ class Run:
         return Result(name, passed, failed, end.weight, str(end.step.log) if failed else "", names=names)
 
     def carry_out(self, steps: Sequence[Step]) -> Iterable[Result]:
-        crew = Crew(steps, self.machine, ROOT)
-        for event in crew.events():
+        pool = WorkerPool(steps, self.machine, ROOT)
+        for event in pool.events():
             if isinstance(event, Started):
                 suite = self.suites.get(event.step.task.name)
                 say(f"==> {event.step.task.name}{': ' + suite.proves if suite else ''}")
@@ -141,16 +158,16 @@ class Run:
                 result = self.judge(event)
                 yield result
                 if result.failed and result.name.startswith("build "):
-                    for step in crew.drop_followers(result.name):
+                    for step in pool.drop_followers(result.name):
                         say(f"<== {step.task.name}: FAILED: {result.name} is broken")
                         yield Result(step.task.name, 0, 1, Weight(0, 0, 0), "not built")
 
     def may_try_again(self, result: Result) -> bool:
         suite = self.suites.get(result.name)
-        return bool(CI and suite and result.failed and result.note != "not built" and not {suite.name, suite.row} & table.FIRST_TRY_ONLY)
+        return bool(CI and suite and result.failed and result.note != "not built" and not {suite.group, suite.name} & table.FIRST_TRY_ONLY)
 
     def second_tries(self) -> None:
-        """Rows of real servers that failed beside others, once more and one at a time."""
+        """Suites of real servers that failed beside others, once more and one at a time."""
         for first in [result for result in self.results if self.may_try_again(result)][:SECOND_TRIES]:
             say(f"==> {first.name}: a second try")
             for second in self.carry_out([self.step(self.suites[first.name], again=True)]):
@@ -165,12 +182,12 @@ class Run:
         steps += [step for step in self.fetching() if step.task.name in fetches]
         steps += [self.step(suite) for suite in suites]
         if len(suites) > 1:
-            say(f"{len(suites)} rows on {self.machine.cores:.0f} cores, about {forecast([step.task for step in steps], self.machine) / 60:.0f} min; "
-                + doses.about(self.times.dose, self.values))
+            say(f"{len(suites)} suites on {self.machine.cores:.0f} cores, about {forecast([step.task for step in steps], self.machine) / 60:.0f} min; "
+                + profiles.about(self.times.profile, self.values))
         self.results += self.carry_out(steps)
         self.second_tries()
         self.times.keep()
-        if self.times.dose == "long":
+        if self.times.profile == "long":
             self.write_long_run()
         return self.report()
 
@@ -180,13 +197,13 @@ class Run:
         for result in self.results:
             suite = self.suites.get(result.name)
             if suite and not result.failed:
-                quantities = [f"{name} {self.values[name]}" for name in (*table.QUANTITIES, *table.TURNS)
+                quantities = [f"{name} {self.values[name]}" for name in (*table.QUANTITIES, *table.ROTATIONS)
                               if self.values[name] and any("{" + name + "}" in part for part in suite.command)]
                 found[result.name] = long_run.Entry(result.name, str(result.passed), f"{result.weight.seconds / 60:.1f}",
                                                     f"{result.weight.processor_s / 60:.1f}", ", ".join(quantities) or "the same", self.commit,
                                                     time.strftime("%Y-%m-%d"))
-        long_run.write(doses.LONG_RUN, found, [suite.row for suite in table.SUITES])
-        say(f"written: {doses.LONG_RUN.relative_to(ROOT)}")
+        long_run.write(profiles.LONG_RUN, found, [suite.name for suite in table.SUITES])
+        say(f"written: {profiles.LONG_RUN.relative_to(ROOT)}")
 
     def report(self) -> int:
         say("")
@@ -199,9 +216,9 @@ class Run:
         passed, failed = sum(r.passed for r in self.results), sum(r.failed for r in self.results)
         say(f"{'all':34} {passed:7} {failed:7} {time.monotonic() - self.begin:8.1f} {sum(r.weight.processor_s for r in self.results):9.1f}")
         if len(self.results) > 3:
-            say("Most processor time: " + ", ".join(f"{row} {weight.processor_s:.0f} s" for row, weight in self.times.slowest()))
-        for row, before, now in self.times.slower():
-            say(f"SLOWER: {row} took {now.processor_s:.0f} s of processor time, {before.processor_s:.0f} s before")
+            say("Most processor time: " + ", ".join(f"{suite} {weight.processor_s:.0f} s" for suite, weight in self.times.slowest()))
+        for suite, before, now in self.times.slower():
+            say(f"SLOWER: {suite} took {now.processor_s:.0f} s of processor time, {before.processor_s:.0f} s before")
         again = [result.name for result in self.results if result.second_try and not result.failed]
         if again:
             say(f"UNSTEADY, passed only when tried again, to be looked into: {', '.join(again)}")
@@ -234,20 +251,20 @@ def choose(arguments: list[str]) -> tuple[list[table.Suite], list[str]]:
         arguments = arguments[:at] + arguments[at + 2:]
     chosen: list[table.Suite] = []
     for name in arguments:
-        found = [s for s in table.SUITES if s.name == name or (name == "quick" and s.tier == "quick")]
+        found = [s for s in table.SUITES if s.group == name or (name == "quick" and s.tier == "quick")]
         if not found:
-            names = sorted({s.name for s in table.SUITES} | set(table.TOOLS))
+            names = sorted({s.group for s in table.SUITES} | set(table.TOOLS))
             sys.exit(f"test: no suite named {name}; there are: quick long {' '.join(names)}")
         chosen += [s for s in found if s not in chosen]
     return chosen, []
 
 
 def check_table() -> None:
-    """What table.py says of rows by their name has to name rows."""
-    words = {word for suite in table.SUITES for word in (suite.name, suite.row)}
+    """Exits if table.py has an unknown kind of result, or refers to a suite that does not exist."""
+    words = {word for suite in table.SUITES for word in (suite.group, suite.name)}
     for suite in (*table.SUITES, *table.TOOLS.values()):
         if suite.results not in ("junit", "exit"):
-            sys.exit(f'test: {suite.row} in table.py has results="{suite.results}". Use "junit" (for a unittest file, with pytest(FILE)) or "exit".')
+            sys.exit(f'test: {suite.name} in table.py has results="{suite.results}". Use "junit" (for a unittest file, with pytest(FILE)) or "exit".')
     for name in ("FIRST_TRY_ONLY", "ALONE", "ON_KUBERNETES", "NEED_NOTHING"):
         if unknown := getattr(table, name) - words:
             sys.exit(f"test: {name} of table.py names what is not a suite: {', '.join(sorted(unknown))}")
@@ -256,20 +273,22 @@ def check_table() -> None:
 def main() -> int:
     arguments = sys.argv[1:]
     if arguments in (["--list"], ["--help"], ["-h"]):
+        if arguments != ["--list"]:
+            say(USAGE)
         for suite in table.SUITES + list(table.TOOLS.values()):
-            say(f"{suite.name:10} {suite.tier:6} {suite.row:30} {suite.proves}")
+            say(f"{suite.group:10} {suite.tier:6} {suite.name:30} {suite.proves}")
         return 0
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     LOGS.mkdir(parents=True, exist_ok=True)
     check_table()
-    dose = "small"
+    profile = "ci"
     if arguments[:1] == ["long"]:
-        dose, arguments = "long", arguments[1:]
+        profile, arguments = "long", arguments[1:]
     suites, extra = choose(arguments)
     # The output of most tools is for a reader; of one whose tests are counted it goes to the log.
     echo = bool(arguments) and is_tool(arguments) and suites[0].results == "exit"
     try:
-        return Run(suites, dose, extra, echo).all()
+        return Run(suites, profile, extra, echo).all()
     except KeyboardInterrupt:
         say("test: interrupted")
         return 130

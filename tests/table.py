@@ -1,6 +1,6 @@
-"""The table of test suites: what there is, when it runs, what it proves.
+"""The table of test suites: the command of each suite, when it runs, and what it verifies.
 
-A suite whose file is missing fails, so a row is added here together with its files.
+A suite whose files are missing fails, so add a suite together with its files.
 """
 
 from __future__ import annotations
@@ -9,59 +9,59 @@ from typing import NamedTuple
 
 
 class Suite(NamedTuple):
-    """One row: a script, and how to read what it prints."""
+    """One command that the runner schedules and reports on."""
 
-    name: str  # several rows may share one: ./test NAME runs them all
-    row: str
+    group: str  # ./test GROUP runs all suites of the group
+    name: str  # unique; the key in times.json
     tier: str  # quick: ./test quick and ./test; full: ./test; tool: by its name alone
     build: str | None  # the build folder it needs, see BUILDS
     results: str  # junit: it writes JUnit XML (lib/junit.py); exit: it is a single test, decided by its exit code
-    timeout: int  # seconds; in a long run doses.PATIENCE times as many
+    timeout: int  # seconds; multiplied by profiles.TIMEOUT_FACTOR
     command: list[str]  # "{name}" stands for an item of QUANTITIES, or for root, build, logs, results or jobs
     files: list[str]  # what must exist
     proves: str
 
 
 class Quantity(NamedTuple):
-    """How much of one thing a run does: in ./test and in CI, and in ./test long."""
+    """A number of repetitions in each profile: ci (./test) and long (./test long)."""
 
-    small: float | str
+    ci: float | str
     long: float | str
     proves: str
 
 
-# The two doses. Both run every row, every store and every planted defect; they differ in these repetitions alone.
+# Both profiles run every suite, every store and every planted defect. They differ only in these repetitions.
 QUANTITIES = {
-    "fuzz_seconds": Quantity(8, 300, "small: each decoder takes its seeds and what earlier runs learned; long: new paths through it"),
-    "detector_seeds": Quantity(30000, 1000000, "small: each fault meets each configuration; long: rare timings of overlapping faults"),
-    "sim_seeds": Quantity(10000, 400000, "small: each kind of fault meets each state often; long: what needs three of them in one order"),
-    "crash_step": Quantity(3, 1, "small: power fails, or a call, at each third call to the file system, at others in the next run; long: at each"),
-    "gc_seeds": Quantity(500, 20000, "small: each defect of the collection is found; long: rare orders of failovers and deletions"),
-    "names": Quantity(2000, 10000, "small: listings of several pages; long: of many"),
-    "hdfs_lists": Quantity("--no-lists", "", "small: an HDFS with a standby, with Kerberos or behind a gateway lists as the others do; long: each kind is made to"),
-    "kills": Quantity(3, 25, "small: a failover works and loses nothing; long: at moments that one kill in twenty meets"),
-    "door_kills": Quantity(2, 50, "small: a standby of an unmodified Flink leads at once; long: whatever the killed one was doing"),
-    "door_requests": Quantity(10000, 1000000, "small: each kind of request in some hundred states; long: what takes a rare order of several clients"),
+    "fuzz_seconds": Quantity(8, 300, "ci: each decoder takes its seeds and what earlier runs learned; long: new paths through it"),
+    "detector_seeds": Quantity(30000, 1000000, "ci: each fault meets each configuration; long: rare timings of overlapping faults"),
+    "sim_seeds": Quantity(10000, 400000, "ci: each kind of fault meets each state often; long: what needs three of them in one order"),
+    "crash_step": Quantity(3, 1, "ci: power fails, or a call, at each third call to the file system, at others in the next run; long: at each"),
+    "gc_seeds": Quantity(500, 20000, "ci: each defect of the collection is found; long: rare orders of failovers and deletions"),
+    "names": Quantity(2000, 10000, "ci: listings of several pages; long: of many"),
+    "hdfs_lists": Quantity("--no-lists", "", "ci: an HDFS with a standby, with Kerberos or behind a gateway lists as the others do; long: each kind is made to"),
+    "kills": Quantity(3, 25, "ci: a failover works and loses nothing; long: at moments that one kill in twenty meets"),
+    "door_kills": Quantity(2, 50, "ci: a standby of an unmodified Flink leads at once; long: whatever the killed one was doing"),
+    "door_requests": Quantity(10000, 1000000, "ci: each kind of request in some hundred states; long: what takes a rare order of several clients"),
     "replica_kills": Quantity(3, 25, "the same for the leading replica of holdfastd"),
     "leak_kills": Quantity(3, 15, "the same while Flink deletes files"),
     "breaks": Quantity(50, 1000, "a connection that breaks is told from a death; long: at moments that one break in some hundred meets"),
-    "vanish_kills": Quantity(1, 50, "small: a checkpoint that is away at a failover is waited for; long: at moments and for times of each kind"),
-    "clean_up_kills": Quantity(5, 40, "small: a clean-up cut off is untouched or completable; long: between any two of its steps"),
+    "vanish_kills": Quantity(1, 50, "ci: a checkpoint that is away at a failover is waited for; long: at moments and for times of each kind"),
+    "clean_up_kills": Quantity(5, 40, "ci: a clean-up cut off is untouched or completable; long: between any two of its steps"),
     "import_kills": Quantity(4, 20, "the same for imports of HA state"),
-    "minutes_alone": Quantity(0.4, 10, "small: a history of some thousand calls with kills in it has an order; long: of 200,000"),
+    "minutes_alone": Quantity(0.4, 10, "ci: a history of some thousand calls with kills in it has an order; long: of 200,000"),
     "minutes_replicas": Quantity(0.7, 28, "the same for three replicas"),
-    "fault_seconds": Quantity(20, 300, "small: each fault of a store a few times; long: faults on top of faults"),
-    "flood_seconds": Quantity(6, 60, "small: a hundred JobManagers renew their sessions some times under floods; long: for longer than any session lives without"),
-    "fault_matrix": Quantity("", "--cells=all/all/all", "small: some Holdfast cells have their expected outcome; long: all cells, compared with Flink's own HA"),
-    "soak_resets": Quantity(100, 1000, "small: a reset of a live leader's connections causes no failover; long: whenever it arrives"),
+    "fault_seconds": Quantity(20, 300, "ci: each fault of a store a few times; long: faults on top of faults"),
+    "flood_seconds": Quantity(6, 60, "ci: a hundred JobManagers renew their sessions some times under floods; long: for longer than any session lives without"),
+    "fault_matrix": Quantity("", "--cells=all/all/all", "ci: some Holdfast cells have their expected outcome; long: all cells, compared with Flink's own HA"),
+    "soak_resets": Quantity(100, 1000, "ci: a reset of a live leader's connections causes no failover; long: whenever it arrives"),
     "soak_losses": Quantity("12", "4,6,8,10,12,14,16,18", "the same for packet loss of so many seconds"),
-    "soak_probes": Quantity("blocked", "allowed,blocked", "small: without the evidence of probes; long: also with it"),
-    "tidy_since": Quantity("", "", "small: files that changed since the last long run, and a share of those that include them; long: all files"),
-    "model_again": Quantity("", "--again", "small: models and rules that changed are searched whole; long: all of them"),
+    "soak_probes": Quantity("blocked", "allowed,blocked", "ci: without the evidence of probes; long: also with it"),
+    "tidy_since": Quantity("", "", "ci: files that changed since the last long run, and a share of those that include them; long: all files"),
+    "model_again": Quantity("", "--again", "ci: models and rules that changed are searched whole; long: all of them"),
 }
 
-class Turns(NamedTuple):
-    """Things of which a small run takes some, and the next run the next ones; a long run takes all."""
+class Rotation(NamedTuple):
+    """Variants that successive runs of the ci profile cycle through. The long profile runs all variants."""
 
     each_run: int
     of: tuple[str, ...]
@@ -76,26 +76,25 @@ FAULT_CELLS = (
     "lost-response/plugin/no-restarts", "kill+sigterm/server/no-restarts", "packet-loss+service-restart/proxy/no-restarts",
     "partition-in/plugin/no-restarts", "sidecar/plugin/restarts", "partition-out/server/restarts")
 
-TURNS = {
-    "plugin_lines": Turns(2, ("1.15", "1.19", "2.1", "1.16", "1.17", "1.20", "2.2", "1.18", "2.0", "2.3"),
+ROTATIONS = {
+    "plugin_lines": Rotation(2, ("1.15", "1.19", "2.1", "1.16", "1.17", "1.20", "2.2", "1.18", "2.0", "2.3"),
                           "the plugin keeps the contracts of these lines of Flink: all in five runs"),
-    "campaign_lines": Turns(1, ("1.18", "2.1", "1.15", "1.19", "2.2", "1.16", "2.0", "1.17"),
-                            "a failover on these lines of Flink, which no other row runs, loses nothing: all in eight runs"),
-    "door_lines": Turns(1, ("2.3", "1.20"), "the door serves the ZooKeeper HA of these lines of Flink: both in two runs"),
-    "silent": Turns(1, ("jobmanager", "network", "holdfastd"), "whoever is silent for less than a session's time costs no lead: each in three runs"),
-    "java_suites": Turns(1, ("flink", "curator-framework", "zookeeper", "curator-caches", "curator-locks", "curator-leaders", "curator-queues"),
+    "campaign_lines": Rotation(1, ("1.18", "2.1", "1.15", "1.19", "2.2", "1.16", "2.0", "1.17"),
+                            "a failover on these lines of Flink, which no other suite runs, loses nothing: all in eight runs"),
+    "door_lines": Rotation(1, ("2.3", "1.20"), "the door serves the ZooKeeper HA of these lines of Flink: both in two runs"),
+    "silent": Rotation(1, ("jobmanager", "network", "holdfastd"), "whoever is silent for less than a session's time costs no lead: each in three runs"),
+    "java_suites": Rotation(1, ("flink", "curator-framework", "zookeeper", "curator-caches", "curator-locks", "curator-leaders", "curator-queues"),
                          "their own tests pass with holdfastd as ZooKeeper: all in seven runs"),
-    "fault_cells": Turns(1, FAULT_CELLS, "Holdfast survives these faults as expected: all in fifteen runs"),
-    "oracle_lines": Turns(1, ("1.20", "2.3"), "our reader of _metadata reads as these lines of Flink do: both in two runs"),
+    "fault_cells": Rotation(1, FAULT_CELLS, "Holdfast survives these faults as expected: all in fifteen runs"),
+    "oracle_lines": Rotation(1, ("1.20", "2.3"), "our reader of _metadata reads as these lines of Flink do: both in two runs"),
 }
 
-# What rows take from the network or build once for the machine: a step of the runner -> arguments of fetch.py. Rows of the quick tier
-# need next to nothing, all others wait for the first step. Those that start an API server wait for the second as well, which takes ten
-# minutes on a new machine.
+# Downloads and one-time builds: runner step -> arguments of fetch.py. Suites of the full tier wait for the first step. Suites that start
+# an API server also wait for the second, which takes seconds with micromamba and about ten minutes on a new machine without it.
 FETCHES = {"fetch": ["--all-but", "kube-apiserver", "--lines", "1.20,2.3,{plugin_lines},{campaign_lines}"], "fetch, API server": ["kube-apiserver"],
            "fetch, plugin": ["plugin", "plugin-tests-1.20", "flink-1.20", "junit"]}
 FETCH_TIMEOUT_S = 3600
-# Rows of the full tier that need none of it: on a new machine they run while it is fetched.
+# Suites of the full tier that need no download, and can run during the fetch steps.
 NEED_NOTHING = frozenset((
     "clang-tidy", "crash", "unit, ASan+UBSan", "contract, ASan+UBSan", "sim, many worlds", "sim, failure detector",
     "mutants", "threads, TSan", "fuzz", "model",
@@ -106,11 +105,11 @@ ON_KUBERNETES = frozenset((
     "kill -9 in a clean-up", "plugin, its owner", "owners, Flink 2.3", "orphan story", "replicas, Kubernetes", "migration of a job, Flink 1.20",
     "Flink's Kubernetes operator", "fault matrix"))
 
-# Rows that judge times which a busy core would falsify. They run last, one at a time.
+# Suites whose timing checks fail on a busy machine. They run last, one at a time.
 ALONE: frozenset[str] = frozenset(("limits",))
 
-# Suites and rows that are never tried again (docs/decisions/0015): what they find is found, however busy the machine was.
-# They either run from a seed with a clock of their own, or look for a loss, a leak, a doubled or a stale answer.
+# Groups and suites that are never retried (docs/decisions/0015), because load cannot explain their failures. They are either
+# deterministic, or check for lost data, leaks, and duplicate or stale responses.
 FIRST_TRY_ONLY = frozenset((
     "lint", "tidy", "unit", "crash", "verdicts", "sanitize", "sim", "mutants", "threads", "fuzz", "model", "plugin", "packages",
     "contract, memory and folder", "contract, S3", "contract, OSS", "gc, worlds from a seed", "linearizability", "store-faults",
@@ -133,12 +132,12 @@ TARGETS = {"tsan": ["tests/threads/all"]}
 
 
 def fetches_of(suite: Suite) -> set[str]:
-    """The steps of FETCHES that a row waits for."""
+    """The steps of FETCHES that a suite waits for."""
     if suite.tier == "quick":
-        return {"fetch, plugin"} if suite.name == "plugin" else set()
-    if suite.row in NEED_NOTHING:
+        return {"fetch, plugin"} if suite.group == "plugin" else set()
+    if suite.name in NEED_NOTHING:
         return set()
-    return {"fetch", "fetch, API server"} if suite.row in ON_KUBERNETES else {"fetch"}
+    return {"fetch", "fetch, API server"} if suite.name in ON_KUBERNETES else {"fetch"}
 
 
 def ctest(folder: str, label: str) -> list[str]:
@@ -157,12 +156,12 @@ def script(path: str, *arguments: str) -> list[str]:
 SUITES = [
     Suite("runner", "runner of these tests", "quick", None, "junit", 120,
           pytest("tests/runner/test_runner.py"), ["tests/runner/test_runner.py", "tests/suites.py"],
-          "rows are packed by what they weigh, counted by what they print, and leave nothing running"),
+          "suites are scheduled by their measured load, judged by their JUnit XML, and leave no process running"),
     Suite("lint", "lint", "quick", "release", "junit", 300,
           script("tests/lint/lint.py", "--self-test"), ["tests/lint/lint.py"],
           "dependencies point one way, no banned call, one format, no dead link; planted violations are found"),
     Suite("tidy", "clang-tidy", "full", None, "junit", 1800,
-          script("tests/lint/tidy.py", "--jobs", "{jobs}", "{tidy_since}", "{tidy_turn}"), ["tests/lint/tidy.py", ".clang-tidy"],
+          script("tests/lint/tidy.py", "--jobs", "{jobs}", "{tidy_since}", "{tidy_rotation}"), ["tests/lint/tidy.py", ".clang-tidy"],
           "clang-tidy finds nothing in any C file, and finds planted mistakes"),
     Suite("unit", "unit", "quick", "release", "junit", 300,
           ctest("release", "unit"), ["tests/unit/test_journal.c", "tests/unit/test_keyspace.c"],
@@ -171,7 +170,7 @@ SUITES = [
           ctest("release", "contract"), ["tests/contract/CMakeLists.txt"],
           "every backend keeps what its port promises"),
     Suite("crash", "crash", "full", "release", "junit", 600,
-          ["env", "HF_CRASH_STEP={crash_step}", "HF_TURN={turn}", *ctest("release", "crash")], ["tests/crash/CMakeLists.txt", "tests/crash/test_operations.c"],
+          ["env", "HF_CRASH_STEP={crash_step}", "HF_TURN={rotation}", *ctest("release", "crash")], ["tests/crash/CMakeLists.txt", "tests/crash/test_operations.c"],
           "power lost, a kill or a failed call at every call to the file system: what was acknowledged is found again"),
     Suite("contract", "contract, S3", "full", "release", "junit", 300,
           script("tests/contract/store.py", "--store", "s3"), ["tests/contract/store.py"],
@@ -480,7 +479,7 @@ SUITES = [
     Suite("e2e", "campaign, other Flinks", "full", "release", "exit", 3600,
           script("tests/e2e/each_line.py", "--flink", "{campaign_lines}", "--kills", "2"),
           ["tests/e2e/each_line.py"],
-          "the same on a line of Flink that no other row runs, and with checkpoints that vanish"),
+          "the same on a line of Flink that no other suite runs, and with checkpoints that vanish"),
     Suite("e2e", "campaign, holdfastd killed", "full", "release", "exit", 900,
           script("tests/e2e/campaign.py", "--kills", "{kills}", "--target", "daemon", "--flink", "2.3",
                  "--json", "{logs}/campaign-daemon.json"),

@@ -6,7 +6,7 @@ import re
 import subprocess
 from collections.abc import Iterable, Mapping
 
-TURNS = 4
+ROTATIONS = 4
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.M)
 
 
@@ -38,16 +38,16 @@ def reached(changed: Iterable[str], texts: Mapping[str, str]) -> set[str]:
     return found & texts.keys()
 
 
-def part(changed: Iterable[str], texts: Mapping[str, str], compiled: Iterable[str], turn: int) -> set[str]:
+def part(changed: Iterable[str], texts: Mapping[str, str], compiled: Iterable[str], rotation: int) -> set[str]:
     """Of the compiled files that a change reaches, those to look at this time: what itself changed, for each changed header one file that
-    includes it, and a share of all others, which is another one in the next turn."""
+    includes it, and a share of all others, which is another one in the next rotation."""
     compiled, changed = set(compiled), set(changed)
     chosen = compiled & changed
     for header in changed - compiled:
         users = sorted(reached({header}, texts) & compiled)
-        chosen |= set(users[turn % len(users):][:1]) if users else set()
+        chosen |= set(users[rotation % len(users):][:1]) if users else set()
     others = sorted((reached(changed, texts) & compiled) - chosen)
-    return chosen | set(others[turn % TURNS::TURNS])
+    return chosen | set(others[rotation % ROTATIONS::ROTATIONS])
 
 
 #: A header's change has to reach a file that includes another header that includes it, and no file beside.
@@ -60,5 +60,5 @@ def misjudged() -> list[str]:
     if found != PLANTED.keys() - {"b/other.c"}:
         return [f"a change of a/low.h is said to reach {', '.join(sorted(found))}"]
     compiled = [path for path in PLANTED if path.endswith(".c")]
-    turns = [part({"a/low.h"}, PLANTED, compiled, turn) for turn in range(TURNS)]
-    return [] if all(turns) and set().union(*turns) == {"b/user.c", "a/near.c"} else [f"the turns look at {turns}"]
+    rotations = [part({"a/low.h"}, PLANTED, compiled, rotation) for rotation in range(ROTATIONS)]
+    return [] if all(rotations) and set().union(*rotations) == {"b/user.c", "a/near.c"} else [f"the rotations look at {rotations}"]

@@ -1,6 +1,6 @@
 """clang-tidy over every C file, as .clang-tidy says; any warning fails.
 
-    python3 -m tests.lint.tidy [--build DIR] [--jobs N] [--since REVISION [--turn N]] [FILE ...]     without FILE: all that a build of everything compiles
+    python3 -m tests.lint.tidy [--build DIR] [--jobs N] [--since REVISION [--rotation N]] [FILE ...]     without FILE: all that a build of everything compiles
 With --since only files that changed since then, and those that include them; all, when the clone lacks the revision or .clang-tidy changed.
 The compilation database is configured here, with clang, tests and fuzzers. Before the tree, a file with planted
 mistakes has to be found out. What was found clean is remembered outside the tree, under a digest of all that clang-tidy
@@ -47,12 +47,12 @@ def arguments():
     parser.add_argument("--build", metavar="DIR", default=os.path.join(ROOT, "build", "tidy"))
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1)
     parser.add_argument("--since", metavar="REVISION")
-    parser.add_argument("--turn", type=int, help="with --since: of the files that only include what changed, this share")
+    parser.add_argument("--rotation", type=int, help="with --since: of the files that only include what changed, this share")
     parser.add_argument("files", nargs="*")
     return parser.parse_args()
 
 
-def chosen(compiled, since, turn):
+def chosen(compiled, since, rotation):
     """The compiled files that a change since the revision reaches, or a share of them."""
     changes = changed.changed_since(ROOT, since)
     if changes is None or ".clang-tidy" in changes:
@@ -62,8 +62,8 @@ def chosen(compiled, since, turn):
              if os.path.exists(os.path.join(ROOT, path))}
     found = changed.reached(changes, texts) & compiled.keys()
     count = len(found)
-    if turn is not None:
-        found = changed.part(changes, texts, compiled, turn)
+    if rotation is not None:
+        found = changed.part(changes, texts, compiled, rotation)
     print(f"{len(found)} of the {count} files that a change since {since} reaches, of {len(compiled)}", flush=True)
     return [path for path in compiled if path in found]
 
@@ -125,7 +125,7 @@ def main():
     compiled = configure(args.build)
     tracked = subprocess.run(["git", "ls-files", "-z", "*.c"], cwd=ROOT, capture_output=True, text=True, check=True)
     tracked = {path for path in tracked.stdout.split("\0") if path and os.path.exists(os.path.join(ROOT, path))}
-    files = [os.path.relpath(path, ROOT) for path in args.files] or (chosen(compiled, args.since, args.turn) if args.since else list(compiled))
+    files = [os.path.relpath(path, ROOT) for path in args.files] or (chosen(compiled, args.since, args.rotation) if args.since else list(compiled))
     files.sort(key=lambda path: -os.path.getsize(os.path.join(ROOT, path)))  # the long ones first: all workers end together
     results, seen = Results("clang-tidy"), set()
 

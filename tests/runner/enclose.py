@@ -1,8 +1,8 @@
-"""Runs one row of tests by itself: enclose.py [--offline] --report FILE -- COMMAND...
+"""Runs one suite of tests by itself: enclose.py [--offline] --report FILE -- COMMAND...
 
-With --offline, as root, the row gets a network of its own that holds nothing but loopback: its ports are its own, and no
-test reaches another machine. Processes that the row leaves behind are ended and named. FILE tells what the row took, as JSON.
-The exit code is the command's; 143 when the row was told to stop.
+With --offline, as root, the suite gets a network of its own that holds nothing but loopback: its ports are its own, and no
+test reaches another machine. Processes that the suite leaves behind are ended and named. FILE tells what the suite took, as JSON.
+The exit code is the command's; 143 when the suite was told to stop.
 """
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from pathlib import Path
 PR_SET_CHILD_SUBREAPER, PR_SET_PDEATHSIG = 36, 1
 CLONE_NEWNET = 0x40000000
 SAMPLE_S = 4.0  # looking costs some milliseconds for each process
-PATIENCE_S = 20.0  # for a row that is told to stop: it has servers of its own to end
+PATIENCE_S = 20.0  # for a suite that is told to stop: it has servers of its own to end
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -101,7 +101,7 @@ def reap() -> None:
 
 
 def end_leftovers() -> list[str]:
-    """Ends what the row left running, and tells what that was. A process that is about to end by itself gets a second."""
+    """Ends what the suite left running, and tells what that was. A process that is about to end by itself gets a second."""
     patience = time.monotonic() + 1
     while time.monotonic() < patience:
         reap()
@@ -156,7 +156,7 @@ def main() -> int:
     parser.add_argument("command", nargs="+")
     options = parser.parse_args()
     LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
-    LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGTERM, 0, 0, 0)  # the runner was killed: nobody waits for the row
+    LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGTERM, 0, 0, 0)  # the runner was killed: nobody waits for the suite
     offline = options.offline and own_network()
     watch = MemoryWatch()
     watch.start()

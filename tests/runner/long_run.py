@@ -1,4 +1,4 @@
-"""docs/long-run.md: what `./test long` found, row by row, written by it. A run of single rows renews just those."""
+"""docs/long-run.md: what `./test long` found, suite by suite, written by it. A run of single suites renews just those."""
 from __future__ import annotations
 
 import re
@@ -8,14 +8,14 @@ from typing import NamedTuple
 
 HEAD = """# The long run
 
-`./test long` does what [`./test`](../CONTRIBUTING.md#tests) does, with more of everything: its numbers, and what each of them proves, stand in
-`QUANTITIES` of `tests/table.py`. It takes hours; `./test long NAME ...` runs single suites. This page is written by it.
+`./test long` runs the suites of [`./test`](../CONTRIBUTING.md#tests) with more repetitions, and generates this page. `QUANTITIES` in
+`tests/table.py` lists the repetitions. A full run takes hours; `./test long NAME ...` runs selected suites.
 """
-TITLES = ("row", "passed", "minutes", "processor minutes", "with", "commit", "day")
+TITLES = ("suite", "passed", "minutes", "processor minutes", "with", "commit", "day")
 
 
 class Entry(NamedTuple):
-    row: str
+    suite: str
     passed: str
     minutes: str
     processor_minutes: str
@@ -25,7 +25,7 @@ class Entry(NamedTuple):
 
 
 def read(path: Path) -> dict[str, Entry]:
-    """By row. A page that is not there has none."""
+    """By suite. A page that is not there has none."""
     if not path.exists():
         return {}
     lines = (re.split(r" *\| *", line.strip().strip("|").strip()) for line in path.read_text("utf-8").splitlines() if line.startswith("|"))
@@ -33,14 +33,14 @@ def read(path: Path) -> dict[str, Entry]:
 
 
 def write(path: Path, found: Mapping[str, Entry], order: Sequence[str]) -> None:
-    """Adds what was found to what stands there; a row that table.py no longer has goes."""
+    """Adds what was found to what stands there; a suite that table.py no longer has goes."""
     entries = {**read(path), **found}
     table = ["| " + " | ".join(TITLES) + " |", "|" + "---|" * len(TITLES)]
-    table += ["| " + " | ".join(entries[row]) + " |" for row in order if row in entries]
+    table += ["| " + " | ".join(entries[suite]) + " |" for suite in order if suite in entries]
     path.write_text(HEAD + "\n" + "\n".join(table) + "\n", "utf-8")
 
 
-def commit_of(path: Path, row: str) -> str | None:
-    """The commit at which a row last passed its long dose."""
-    entry = read(path).get(row)
+def commit_of(path: Path, suite: str) -> str | None:
+    """The commit at which a suite last passed its long profile."""
+    entry = read(path).get(suite)
     return entry.commit if entry else None

@@ -1,4 +1,4 @@
-"""The runner of all other tests: rows side by side, what they printed counted, what they left behind ended."""
+"""Tests of the runner: scheduling, reading results, and stopping leftover processes."""
 from __future__ import annotations
 
 import contextlib
@@ -15,24 +15,24 @@ import unittest
 import unittest.mock
 from pathlib import Path
 
-from tests import doses, suites, table
+from tests import profiles, suites, table
 from tests.bench import disk
 from tests.lib import junit
 from tests.lib.paths import CRITERION, ROOT
 from tests.runner import long_run, results, times
-from tests.runner.crew import ENCLOSE, Crew, Ended, Step
-from tests.runner.pack import UNKNOWN, Machine, Task, Weight, forecast, next_task, urgency
+from tests.runner.pool import ENCLOSE, Ended, Step, WorkerPool
+from tests.runner.scheduler import UNKNOWN, Machine, Task, Weight, forecast, next_task, urgency
 
 TWO_CORES = Machine(2, 16000)
 BUSY, WAITS = Weight(60, 60, 1000), Weight(60, 6, 1000)
 
 
-class Packing(unittest.TestCase):
-    def test_rows_that_wait_run_beside_busy_ones(self) -> None:
+class Scheduling(unittest.TestCase):
+    def test_suites_that_wait_run_beside_busy_ones(self) -> None:
         tasks = [Task(f"busy {n}", BUSY) for n in range(4)] + [Task(f"waits {n}", WAITS) for n in range(2)]
         self.assertEqual(forecast(tasks, TWO_CORES), 120)
 
-    def test_busy_rows_do_not_share_a_core(self) -> None:
+    def test_busy_suites_do_not_share_a_core(self) -> None:
         running = [Task("a", BUSY), Task("b", BUSY)]
         waiting = [Task("c", BUSY)]
         self.assertIsNone(next_task(waiting, running, urgency(waiting), TWO_CORES))
@@ -42,10 +42,10 @@ class Packing(unittest.TestCase):
         large = Weight(60, 1, 9000)
         self.assertEqual(forecast([Task("a", large), Task("b", large)], TWO_CORES), 120)
 
-    def test_a_row_larger_than_the_machine_runs_by_itself(self) -> None:
+    def test_a_suite_larger_than_the_machine_runs_by_itself(self) -> None:
         self.assertEqual(forecast([Task("a", Weight(60, 600, 90000)), Task("b", WAITS)], TWO_CORES), 120)
 
-    def test_a_row_for_a_quiet_machine_comes_last_and_alone(self) -> None:
+    def test_a_suite_for_a_quiet_machine_comes_last_and_alone(self) -> None:
         tasks = [Task("quiet", WAITS, alone=True), Task("also quiet", WAITS, alone=True), Task("a", WAITS), Task("b", WAITS)]
         order = urgency(tasks)
         self.assertEqual(next_task(tasks, [], order, TWO_CORES), tasks[2])
@@ -53,7 +53,7 @@ class Packing(unittest.TestCase):
         self.assertEqual(forecast(tasks, TWO_CORES), 180)
 
     def test_what_others_wait_for_comes_first(self) -> None:
-        tasks = [Task("long", Weight(100, 100, 0)), Task("build", Weight(10, 20, 0)), Task("row", Weight(95, 10, 0), frozenset({"build"}))]
+        tasks = [Task("long", Weight(100, 100, 0)), Task("build", Weight(10, 20, 0)), Task("suite", Weight(95, 10, 0), frozenset({"build"}))]
         self.assertEqual(next_task(tasks, [], urgency(tasks), TWO_CORES), tasks[1])
 
     def test_builds_do_not_wait_for_what_is_fetched(self) -> None:
@@ -170,13 +170,13 @@ class Enclosure(unittest.TestCase):
         code = subprocess.run(self.command(script, *options), check=False, timeout=60).returncode
         return code, json.loads((self.folder / "report").read_text("utf-8"))
 
-    def test_what_a_row_leaves_running_is_ended_and_named(self) -> None:
+    def test_what_a_suite_leaves_running_is_ended_and_named(self) -> None:
         code, report = self.enclosed(f"(setsid sleep 61 & echo $! >{self.folder}/pid); exit 3")
         self.assertEqual((code, report["left"]), (3, ["sleep 61"]))
         with self.assertRaises(ProcessLookupError):
             os.kill(int((self.folder / "pid").read_text("ascii")), 0)
 
-    def test_an_orphan_that_ended_is_gone_while_the_row_runs(self) -> None:
+    def test_an_orphan_that_ended_is_gone_while_the_suite_runs(self) -> None:
         code, _ = self.enclosed(f"(true & echo $! >{self.folder}/pid); for i in $(seq 100); do sleep 0.05; "
                                 f"kill -0 $(cat {self.folder}/pid) 2>/dev/null || exit 0; done; exit 1")
         self.assertEqual(code, 0)
@@ -186,12 +186,12 @@ class Enclosure(unittest.TestCase):
         self.assertGreater(float(str(report["processor_s"])), 0)
 
     @unittest.skipIf(os.geteuid() != 0, "a network of its own needs root")
-    def test_the_network_of_a_row_is_loopback_alone(self) -> None:
+    def test_the_network_of_a_suite_is_loopback_alone(self) -> None:
         code, report = self.enclosed("test \"$(ls /sys/class/net 2>/dev/null; ip -o link | wc -l)\" && test $(ip -o link | wc -l) = 1 && "
                                      "test -z \"$(ip route)\"", "--offline")
         self.assertEqual((code, report["offline"]), (0, True))
 
-    def test_a_row_that_is_told_to_stop_can_stop_its_servers(self) -> None:
+    def test_a_suite_that_is_told_to_stop_can_stop_its_servers(self) -> None:
         child = subprocess.Popen(self.command(f"trap 'touch {self.folder}/clean; exit 0' TERM; touch {self.folder}/up; sleep 60 & wait"))
         while not (self.folder / "up").exists():
             time.sleep(0.02)
@@ -200,51 +200,62 @@ class Enclosure(unittest.TestCase):
         self.assertTrue((self.folder / "clean").exists())
 
 
-class Crews(unittest.TestCase):
+class WorkerPools(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def step(self, name: str, script: str, timeout_s: float = 30, after: frozenset[str] = frozenset()) -> Step:
         return Step(Task(name, WAITS, after), ["sh", "-c", script], self.folder / f"{name}.log", timeout_s)
 
-    def test_rows_run_side_by_side_and_after_what_they_need(self) -> None:
+    def test_suites_run_side_by_side_and_after_what_they_need(self) -> None:
         meet = f"touch {self.folder}/$0; until [ -e {self.folder}/a ] && [ -e {self.folder}/b ]; do sleep 0.02; done"
         steps = [self.step("first", f"sleep 0.2; touch {self.folder}/first"),
                  *(Step(Task(name, WAITS, frozenset({"first"})), ["sh", "-c", f"test -e {self.folder}/first && {meet}", name],
                         self.folder / f"{name}.log", 20) for name in "ab")]
-        with unittest.mock.patch("tests.runner.crew.Room.is_left", return_value=True):  # whatever else this machine does
-            codes = {event.step.task.name: event.code for event in Crew(steps, TWO_CORES, self.folder).events() if isinstance(event, Ended)}
+        with unittest.mock.patch("tests.runner.pool.SpareCapacity.is_available", return_value=True):  # whatever else this machine does
+            codes = {event.step.task.name: event.code for event in WorkerPool(steps, TWO_CORES, self.folder).events() if isinstance(event, Ended)}
         self.assertEqual(codes, {"first": 0, "a": 0, "b": 0})
 
-    def test_a_row_without_an_end_is_stopped(self) -> None:
-        ends = [event for event in Crew([self.step("stuck", "sleep 60", 0.3)], TWO_CORES, self.folder).events() if isinstance(event, Ended)]
+    def test_a_suite_without_an_end_is_stopped(self) -> None:
+        ends = [event for event in WorkerPool([self.step("stuck", "sleep 60", 0.3)], TWO_CORES, self.folder).events() if isinstance(event, Ended)]
         self.assertIsNone(ends[0].code)
         self.assertIn("stopped: no end after", ends[0].text())
 
 
-class Memory(unittest.TestCase):
+class RecordedTimes(unittest.TestCase):
     def setUp(self) -> None:
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.enterContext(unittest.mock.patch.multiple(times, OWN=folder / "build" / "own.json", KEPT=folder / "kept.json"))
 
     def test_what_became_slower_is_told_once(self) -> None:
-        for took_s, expected in ((20, []), (20, []), (40, ["row"]), (40, [])):
-            now = times.Times("small")
-            now.note("row", Weight(60, took_s, 100))
-            self.assertEqual([row for row, _, _ in now.slower()], expected, took_s)
+        for took_s, expected in ((20, []), (20, []), (40, ["suite"]), (40, [])):
+            now = times.Times("ci")
+            now.note("suite", Weight(60, took_s, 100))
+            self.assertEqual([suite for suite, _, _ in now.slower()], expected, took_s)
             now.keep()
-        self.assertEqual(times.Times("small").weight("row"), Weight(60, 40, 100))
-        self.assertEqual(times.Times("long").weight("row"), UNKNOWN)
+        self.assertEqual(times.Times("ci").weight("suite"), Weight(60, 40, 100))
+        self.assertEqual(times.Times("long").weight("suite"), UNKNOWN)
 
     def test_a_file_cut_short_is_no_obstacle(self) -> None:
         times.OWN.parent.mkdir()
-        times.OWN.write_text('{"small": {', "utf-8")
-        self.assertEqual(times.Times("small").weight("row"), UNKNOWN)
+        times.OWN.write_text('{"ci": {', "utf-8")
+        self.assertEqual(times.Times("ci").weight("suite"), UNKNOWN)
 
 
 class Table(unittest.TestCase):
     def test_the_table_is_consistent(self) -> None:
         suites.check_table()
+
+    def test_every_recorded_time_belongs_to_a_step(self) -> None:
+        steps = {suite.name for suite in (*table.SUITES, *table.TOOLS.values())} | {f"build {name}" for name in table.BUILDS} | set(table.FETCHES)
+        for profile, recorded in json.loads(times.KEPT.read_text("utf-8")).items():
+            self.assertIn(profile, profiles.TIMEOUT_FACTOR)
+            self.assertEqual(set(recorded) - steps, set())
+
+    def test_a_rotation_can_be_repeated(self) -> None:
+        for variable in ("HF_ROTATION", "HF_TURN"):
+            with unittest.mock.patch.dict(os.environ, {variable: "0"}, clear=True):
+                self.assertEqual(profiles.next_rotation(), 0)
 
     def test_every_module_in_a_command_exists(self) -> None:
         for suite in (*table.SUITES, *table.TOOLS.values()):
@@ -253,24 +264,24 @@ class Table(unittest.TestCase):
             elif suite.command[:2] == ["python3", "-m"]:
                 self.assertTrue((ROOT / (suite.command[2].replace(".", "/") + ".py")).is_file(), suite.command)
 
-    def test_every_command_can_be_written_out_in_both_doses(self) -> None:
-        for dose in ("small", "long"):
-            known = {"root": "", "build": "", "logs": "", "results": "", "jobs": "2", **doses.values(dose, 7)}
+    def test_every_command_can_be_written_out_in_both_profiles(self) -> None:
+        for profile in ("ci", "long"):
+            known = {"root": "", "build": "", "logs": "", "results": "", "jobs": "2", **profiles.values(profile, 7)}
             for suite in table.SUITES:
                 for part in suite.command:
                     part.format(**known)
 
-    def test_the_long_dose_does_more(self) -> None:
+    def test_the_long_profile_does_more(self) -> None:
         for name, quantity in table.QUANTITIES.items():
             if name != "tidy_since":  # a commit, which depends on the last long run
-                self.assertNotEqual(quantity.long, quantity.small, name)
+                self.assertNotEqual(quantity.long, quantity.ci, name)
 
-    def test_what_is_taken_in_turn_is_covered_within_a_few_runs(self) -> None:
-        for name, turns in table.TURNS.items():
-            runs = -(-len(turns.of) // turns.each_run)
-            taken = {each for turn in range(5, 5 + runs) for each in doses.values("small", turn)[name].split(",")}
-            self.assertEqual(taken, set(turns.of), name)
-            self.assertEqual(doses.values("long", 5)[name], ",".join(turns.of))
+    def test_every_variant_of_a_rotation_is_covered_within_a_few_runs(self) -> None:
+        for name, variants in table.ROTATIONS.items():
+            runs = -(-len(variants.of) // variants.each_run)
+            taken = {each for rotation in range(5, 5 + runs) for each in profiles.values("ci", rotation)[name].split(",")}
+            self.assertEqual(taken, set(variants.of), name)
+            self.assertEqual(profiles.values("long", 5)[name], ",".join(variants.of))
 
 
 class Disks(unittest.TestCase):
@@ -290,15 +301,15 @@ class Disks(unittest.TestCase):
 
 
 class LongRun(unittest.TestCase):
-    def test_a_run_of_one_row_renews_that_row_alone(self) -> None:
+    def test_a_run_of_one_suite_renews_that_suite_alone(self) -> None:
         with tempfile.TemporaryDirectory() as folder:
             page = Path(folder) / "long-run.md"
-            rows = {name: long_run.Entry(name, "5", "1.0", "2.0", "kills 25", "abc", "2026-01-02") for name in ("a, b", "c", "gone")}
-            long_run.write(page, rows, ["c", "a, b", "gone"])
-            self.assertEqual(long_run.read(page), rows)
-            again = rows["c"]._replace(commit="def")
+            suites = {name: long_run.Entry(name, "5", "1.0", "2.0", "kills 25", "abc", "2026-01-02") for name in ("a, b", "c", "gone")}
+            long_run.write(page, suites, ["c", "a, b", "gone"])
+            self.assertEqual(long_run.read(page), suites)
+            again = suites["c"]._replace(commit="def")
             long_run.write(page, {"c": again}, ["c", "a, b"])
-            self.assertEqual(long_run.read(page), {"a, b": rows["a, b"], "c": again})
+            self.assertEqual(long_run.read(page), {"a, b": suites["a, b"], "c": again})
             self.assertEqual(long_run.commit_of(page, "c"), "def")
 
 

@@ -1,18 +1,18 @@
-"""Which rows of table.py run side by side. Pure: it is told what runs and what a row weighs, and names the next one."""
+"""Chooses the next suite to start, from the running suites and their recorded CPU and memory use. Pure functions."""
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
-#: Rows rarely need all that they need on average at the same moment, so more than there is can be promised; room.py sees to the rest.
+#: Suites rarely need all that they need on average at the same moment, so more than there is can be promised; capacity.py sees to the rest.
 OVERCOMMIT = 1.25
-#: Of the memory that is available; the rest is for files that are read again, and for the peaks of two rows at once.
+#: Of the memory that is available; the rest is for files that are read again, and for the peaks of two suites at once.
 MEMORY_SHARE = 0.8
 
 
 @dataclass(frozen=True)
 class Weight:
-    """What a row took when it was last measured."""
+    """What a suite took when it was last measured."""
 
     seconds: float
     processor_s: float
@@ -23,15 +23,15 @@ class Weight:
         return self.processor_s / max(self.seconds, 0.1)
 
 
-#: Of a row that nobody has measured yet: careful enough for a Flink with its servers.
+#: Of a suite that nobody has measured yet: careful enough for a Flink with its servers.
 UNKNOWN = Weight(60, 30, 2500)
-#: Of a build that nobody has measured yet: it takes every core, so that one ends after the other and rows can begin.
+#: Of a build that nobody has measured yet: it takes every core, so that one ends after the other and suites can begin.
 UNKNOWN_BUILD = Weight(100, 1000, 2500)
 
 
 @dataclass(frozen=True)
 class Task:
-    """A row, a build, or a step that fetches what rows need."""
+    """A suite, a build, or a step that fetches what suites need."""
 
     name: str
     weight: Weight = UNKNOWN
@@ -39,7 +39,7 @@ class Task:
     after: frozenset[str] = frozenset()
     #: Judges times that a busy core would falsify.
     alone: bool = False
-    #: Fetches what rows need. Its weight says nothing: it takes no time where all is there, and minutes of waiting on a new machine.
+    #: Fetches what suites need. Its weight says nothing: it takes no time where all is there, and minutes of waiting on a new machine.
     fetches: bool = False
 
 
@@ -60,12 +60,12 @@ def fits(task: Task, running: Collection[Task], machine: Machine) -> bool:
 
 
 def urgency(tasks: Collection[Task]) -> dict[str, float]:
-    """Seconds of each task and of all that waits for it: the build that most rows need comes first, and the longest row."""
+    """Seconds of each task and of all that waits for it: the build that most suites need comes first, and the longest suite."""
     return {task.name: task.weight.seconds + sum(other.weight.seconds for other in tasks if task.name in other.after) for task in tasks}
 
 
 def next_task(waiting: Collection[Task], running: Collection[Task], order: Mapping[str, float], machine: Machine) -> Task | None:
-    """The most urgent task that may start now, or None. Rows that want the machine for themselves come last."""
+    """The most urgent task that may start now, or None. Suites that want the machine for themselves come last."""
     unfinished = {task.name for task in (*waiting, *running)}
     ready = [task for task in waiting if not task.after & unfinished]
     ready.sort(key=lambda task: (task.alone, -order[task.name], task.name))

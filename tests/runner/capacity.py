@@ -1,27 +1,27 @@
-"""Whether the machine has processor time left for another row: by what it did in the last seconds, whoever made it busy."""
+"""Whether the machine has spare CPU capacity for another suite, measured as idle time over the last few seconds."""
 from __future__ import annotations
 
 import os
 import time
 from pathlib import Path
 
-WINDOW_S = 4.0  # long enough for a row that began to show what it takes; a short one shows it sooner
-WINDOW_SHARE = 0.2  # of the seconds that the row takes
+WINDOW_S = 4.0  # long enough for a suite that began to show what it takes; a short one shows it sooner
+WINDOW_SHARE = 0.2  # of the seconds that the suite takes
 WINDOW_S_MIN = 1.0
 IDLE_SHARE = 0.15
 
 
-class Room:
+class SpareCapacity:
     def __init__(self, stat: Path = Path("/proc/stat")) -> None:
         self._stat = stat
         self.begin()
 
-    def begin(self, row_s: float = 0) -> None:
-        """From now on, because a row has begun that takes so long."""
-        self._window_s = max(WINDOW_S_MIN, min(WINDOW_S, row_s * WINDOW_SHARE))
+    def begin(self, suite_s: float = 0) -> None:
+        """Starts a new measurement, because a suite with this expected duration has started."""
+        self._window_s = max(WINDOW_S_MIN, min(WINDOW_S, suite_s * WINDOW_SHARE))
         self._since, self._idle_s = time.monotonic(), self._read()
 
-    def is_left(self) -> bool:
+    def is_available(self) -> bool:
         """False until a whole window has been seen."""
         seconds = time.monotonic() - self._since
         if seconds < self._window_s:

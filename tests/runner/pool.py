@@ -1,4 +1,4 @@
-"""Carries steps out side by side, each in an enclosure of its own (enclose.py), as pack.py allows."""
+"""The worker pool: runs steps in parallel, each isolated by enclose.py, in the order that scheduler.py chooses."""
 from __future__ import annotations
 
 import json
@@ -10,13 +10,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from tests.runner.pack import Machine, Task, Weight, next_task, urgency
-from tests.runner.room import Room
+from tests.runner.capacity import SpareCapacity
+from tests.runner.scheduler import Machine, Task, Weight, next_task, urgency
 
 ENCLOSE = Path(__file__).with_name("enclose.py")
 HEARTBEAT_S = 30.0
 POLL_S = 0.05
-STOP_S = 30.0  # longer than an enclosure gives its row
+STOP_S = 30.0  # longer than an enclosure gives its suite
 
 
 @dataclass(frozen=True)
@@ -41,7 +41,7 @@ class Ended:
     step: Step
     code: int | None  # None: no end in time
     weight: Weight
-    left: list[str] = field(default_factory=list)  # processes that the row did not end
+    left: list[str] = field(default_factory=list)  # processes that the suite did not end
 
     def text(self) -> str:
         return self.step.log.read_text("utf-8", "replace")
@@ -91,18 +91,18 @@ class _Running:
         return Ended(self.step, None if self.overdue else code, weight, found.get("left", []))
 
 
-class Crew:
+class WorkerPool:
     def __init__(self, steps: Sequence[Step], machine: Machine, root: Path) -> None:
         self._root, self._machine = root, machine
         self._waiting = {step.task: step for step in steps}
         self._running: dict[Task, _Running] = {}
         self._order = urgency(self._waiting)
-        self._room = Room()
+        self._capacity = SpareCapacity()
 
     def _next(self) -> Task | None:
-        """What may start now. Weights say what fits on average; beside others a row begins only when the machine really idles."""
+        """What may start now. Weights say what fits on average; beside others a suite begins only when the machine really idles."""
         task = next_task(self._waiting.keys(), self._running.keys(), self._order, self._machine)
-        if task and self._running and not self._room.is_left():
+        if task and self._running and not self._capacity.is_available():
             return None
         return task
 
@@ -119,7 +119,7 @@ class Crew:
             while self._waiting or self._running:
                 while task := self._next():
                     self._running[task] = _Running(self._waiting.pop(task), self._root)
-                    self._room.begin(task.weight.seconds)
+                    self._capacity.begin(task.weight.seconds)
                     yield Started(self._running[task].step)
                 for task, running in list(self._running.items()):
                     if end := running.ended():
@@ -134,7 +134,7 @@ class Crew:
             self._stop()
 
     def _stop(self) -> None:
-        """Ends what still runs: politely, so that rows can stop their own servers."""
+        """Ends what still runs: politely, so that suites can stop their own servers."""
         for running in self._running.values():
             running.process.terminate()
         deadline = time.monotonic() + STOP_S
