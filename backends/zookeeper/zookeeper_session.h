@@ -7,7 +7,7 @@
  *
  * What the library says about the connection is a hint: it learns of an expired session only
  * from a server. Code that needs the session to be alive counts from what a server answered
- * (election_zookeeper_seat.c).
+ * (election_zookeeper.c).
  *
  *    hf_zk_login_check     once, as the session itself does not check its login
  *    hf_zk_session_open    `changed` follows when the handle is open, or could not be opened

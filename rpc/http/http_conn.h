@@ -1,7 +1,5 @@
-/* rpc/http/http_conn.h: what a connection and its request consist of. Private to the server:
- * http_server.c (connections), http_requests.c (what is read), http_responses.c (what is sent),
- * http_limits.c and handshakes.c. The flags are explained where http_server.c sets them in motion,
- * at the top of that file.
+/* rpc/http/http_conn.h: the state of the server, a connection and a request. Private to
+ * http_server.c, http_limits.c and handshakes.c. The top of http_server.c describes the states.
  */
 #ifndef HF_RPC_HTTP_HTTP_CONN_H
 #define HF_RPC_HTTP_HTTP_CONN_H
@@ -211,41 +209,5 @@ struct hf_http_server {
     /* What was in read_buffer, decrypted. */
     char plain_buffer[HF_HTTP_READ_SIZE];
 };
-
-/* -------------------------------------------------------------------- http_server.c */
-
-/* Starts a new time-out, in the place of any other; 0: none. */
-void hf_http_conn_deadline(struct hf_http_conn *conn, uint64_t ms);
-/* The entry after every event: adds what has arrived, and goes on with all that waits, unless that
- * is under way already. May close the connection. */
-void hf_http_conn_run(struct hf_http_conn *conn, const char *data, size_t size);
-/* Ends the connection. on_closed is called within, if a request is under way. Returns false, for
- * functions that say whether the connection goes on. */
-bool hf_http_conn_close(struct hf_http_conn *conn, enum hf_http_end end);
-
-/* ------------------------------------------------------------------- http_responses.c */
-
-/* Sends what TLS has produced: encrypted answers, parts of the handshake, alerts. False: the
- * connection has ended. */
-bool hf_http_conn_flush(struct hf_http_conn *conn);
-bool hf_http_conn_write(struct hf_http_conn *conn, struct hf_bytes bytes);
-/* Answers with an error of the server's own, and ends the connection after it. Made on the
- * stack, so that it works without memory too. If the request was handed over, on_closed is
- * called first. */
-void hf_http_conn_refuse(struct hf_http_conn *conn, int code, const char *why);
-
-/* ------------------------------------------------------------------ http_requests.c */
-
-extern const llhttp_settings_t hf_http_parser_settings;
-/* Hands over the end of the body. Runs outside of the parser, since the handler usually answers
- * now. */
-void hf_http_body_end(struct hf_http_exchange *req);
-/* Frees what the handler may read of the request only until its answer begins. Streams last for
- * days, and need none of it. */
-void hf_http_request_forget_head(struct hf_http_exchange *req);
-/* Tells the handler that its request has ended early; at most once, and never after a complete
- * answer. */
-void hf_http_request_gone(struct hf_http_exchange *req, enum hf_http_end end);
-void hf_http_request_free(struct hf_http_exchange *req);
 
 #endif

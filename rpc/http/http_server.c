@@ -17,16 +17,21 @@
  */
 #include "rpc/http/http_server.h"
 
+#include "base/date.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "loop/clock.h"
 #include "loop/listen.h"
 #include "loop/probe.h"
 #include "rpc/http/handshakes.h"
+#include "rpc/http/http_conn.h"
 #include "rpc/http/http_limits.h"
 
 #include <linux/sockios.h>
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/ioctl.h>
 
 enum {
@@ -43,6 +48,7 @@ enum {
 };
 
 static void conn_read_start(struct hf_http_conn *conn);
+static void conn_run(struct hf_http_conn *conn, const char *data, size_t size);
 
 void hf_http_options_default(struct hf_http_options *options, const struct hf_config *config)
 {
@@ -55,7 +61,8 @@ static uint64_t now_ms(const struct hf_http_server *server)
     return uv_now(server->loop);
 }
 
-void hf_http_conn_deadline(struct hf_http_conn *conn, uint64_t ms)
+/* Starts a new time-out, in the place of any other; 0: none. */
+static void conn_deadline(struct hf_http_conn *conn, uint64_t ms)
 {
     conn->idle_since_ms = 0;
     conn->deadline_ms = ms == 0 ? 0 : now_ms(conn->server) + ms;
@@ -65,11 +72,41 @@ void hf_http_conn_deadline(struct hf_http_conn *conn, uint64_t ms)
  * is_crowded. */
 static void conn_idles(struct hf_http_conn *conn)
 {
-    hf_http_conn_deadline(conn, conn->server->options.config->idle_timeout);
+    conn_deadline(conn, conn->server->options.config->idle_timeout);
     conn->idle_since_ms = now_ms(conn->server);
 }
 
 /* ------------------------------------------------------------------------- closing */
+
+/* Frees what the handler may read of the request only until its answer begins. Streams last for
+ * days, and need none of it. */
+static void request_forget_head(struct hf_http_exchange *req)
+{
+    req->conn->server->bodies_bytes -= req->body.size;
+    hf_buf_release(&req->body);
+    hf_buf_release(&req->head);
+    hf_free(req->headers);
+    req->headers = NULL;
+    req->header_count = 0;
+    req->query = 0;
+}
+
+static void request_free(struct hf_http_exchange *req)
+{
+    if (req != NULL)
+        request_forget_head(req);
+    hf_free(req);
+}
+
+/* Tells the handler that its request has ended early; at most once, and never after a complete
+ * answer. */
+static void request_gone(struct hf_http_exchange *req, enum hf_http_end end)
+{
+    if (!req->handed_over || req->ended || req->gone)
+        return;
+    req->gone = true;
+    req->conn->server->handler.on_closed(req, end);
+}
 
 /* The last handle or connection to go frees the server and calls `closed`. */
 static void server_maybe_closed(struct hf_http_server *server)
@@ -88,7 +125,7 @@ static void conn_closed_cb(uv_handle_t *handle)
 
     LIST_REMOVE(conn, link);
     server->stats.connections--;
-    hf_http_request_free(conn->req);
+    request_free(conn->req);
     hf_buf_release(&conn->tail);
     hf_buf_release(&conn->sealed);
     hf_tls_free(conn->tls);
@@ -98,7 +135,9 @@ static void conn_closed_cb(uv_handle_t *handle)
     server_maybe_closed(server);
 }
 
-bool hf_http_conn_close(struct hf_http_conn *conn, enum hf_http_end end)
+/* Ends the connection. on_closed is called within, if a request is under way. Returns false, for
+ * functions that say whether the connection goes on. */
+static bool conn_close(struct hf_http_conn *conn, enum hf_http_end end)
 {
     struct hf_http_exchange *req = conn->req;
 
@@ -108,9 +147,762 @@ bool hf_http_conn_close(struct hf_http_conn *conn, enum hf_http_end end)
     hf_handshakes_remove(conn);
     uv_close((uv_handle_t *)&conn->tcp, conn_closed_cb);
     if (req != NULL)
-        hf_http_request_gone(req, end);
+        request_gone(req, end);
     return false;
 }
+
+/* ----------------------------------------------------------------------- responses */
+
+/* Bytes are written at once, as far as the kernel accepts them. The rest is copied and queued in
+ * libuv, and conn_wrote continues when the queue is empty. */
+
+/* Bytes that the kernel did not take at once, copied until it has. */
+struct write {
+    uv_write_t uv;
+    struct hf_http_conn *conn;
+    size_t size;
+    uint8_t data[];
+};
+
+/* The value of the header Date, RFC 9110 section 5.6.7. */
+static const char *date_text(struct hf_http_server *server)
+{
+    uint64_t now_s = hf_clock_wall_ms() / 1000;
+
+    if (now_s != server->date_s)
+        hf_date_text(now_s * 1000, "%a, %d %b %Y %H:%M:%S GMT", server->date, sizeof server->date);
+    server->date_s = now_s;
+    return server->date;
+}
+
+/* The kernel has taken everything that was queued: goes on with whatever has waited for that.
+ * While lingering, the client gets a new time-out; an answer in pieces asks its handler for
+ * more; else the next request may come. */
+static void conn_wrote(struct hf_http_conn *conn)
+{
+    struct hf_http_exchange *req = conn->req;
+
+    if (conn->closing || conn->queued > 0)
+        return;
+    if (conn->lingering) {
+        conn_deadline(conn, HF_HTTP_LINGER_MS);
+        return;
+    }
+    if (req != NULL && req->begun && !req->ended) {
+        conn->deadline_ms = 0;
+        if (req->on_drained != NULL)
+            req->on_drained(req);
+        return;
+    }
+    conn_run(conn, NULL, 0);
+}
+
+static void write_cb(uv_write_t *uv, int status)
+{
+    struct write *write = HF_CONTAINER_OF(uv, struct write, uv);
+    struct hf_http_conn *conn = write->conn;
+
+    conn->queued -= write->size;
+    hf_free(write);
+    if (status < 0)
+        conn_close(conn, status == UV_ECANCELED ? HF_HTTP_SERVER_CLOSED : HF_HTTP_PEER_CLOSED);
+    else
+        conn_wrote(conn);
+}
+
+/* Writes bytes to the socket as they are; for TLS they are encrypted already. First without a
+ * copy, as most answers fit into the kernel's buffer; the rest is copied and queued. False: the
+ * connection is being closed, and on_closed has been called. */
+static bool conn_send(struct hf_http_conn *conn, struct hf_bytes bytes)
+{
+    if (conn->closing)
+        return false;
+    conn->written += bytes.size;
+    if (conn->queued == 0 && bytes.size > 0) {
+        uv_buf_t buf = {.base = (char *)(uintptr_t)bytes.data, .len = bytes.size};
+        int n = uv_try_write((uv_stream_t *)&conn->tcp, &buf, 1);
+        if (n < 0 && n != UV_EAGAIN)
+            return conn_close(conn, HF_HTTP_PEER_CLOSED);
+        if (n > 0)
+            bytes = (struct hf_bytes){bytes.data + n, bytes.size - (size_t)n};
+    }
+    if (bytes.size == 0)
+        return true;
+    struct write *write = hf_malloc(sizeof *write + bytes.size);
+    if (write == NULL)
+        return conn_close(conn, HF_HTTP_SERVER_CLOSED);
+    memcpy(write->data, bytes.data, bytes.size);
+    write->conn = conn;
+    write->size = bytes.size;
+    uv_buf_t buf = {.base = (char *)write->data, .len = bytes.size};
+    if (uv_write(&write->uv, (uv_stream_t *)&conn->tcp, &buf, 1, write_cb) != 0) {
+        hf_free(write);
+        return conn_close(conn, HF_HTTP_PEER_CLOSED);
+    }
+    if (conn->queued == 0 || conn->deadline_ms == 0)
+        conn_deadline(conn, conn->server->options.config->stall_timeout);
+    conn->queued += bytes.size;
+    if (conn->queued > conn->server->stats.queued_bytes_peak)
+        conn->server->stats.queued_bytes_peak = conn->queued;
+    return true;
+}
+
+/* Sends what TLS has produced: encrypted answers, parts of the handshake, alerts. False: the
+ * connection has ended. */
+static bool conn_flush(struct hf_http_conn *conn)
+{
+    struct hf_buf *out = hf_tls_out(conn->tls);
+
+    bool sent = out->failed == HF_OK;
+    if (!sent)
+        conn_close(conn, HF_HTTP_SERVER_CLOSED);
+    else if (out->size > 0)
+        sent = conn_send(conn, hf_buf_bytes(out));
+    hf_buf_release(out); /* not kept: most connections are idle */
+    return sent;
+}
+
+/* Encrypts where needed, and sends. False as conn_send. */
+static bool conn_write(struct hf_http_conn *conn, struct hf_bytes bytes)
+{
+    if (conn->tls == NULL || conn->closing)
+        return conn_send(conn, bytes);
+    if (!hf_tls_write(conn->tls, bytes))
+        return conn_close(conn, HF_HTTP_SERVER_CLOSED);
+    return conn_flush(conn);
+}
+
+/* Sends what was put together in `out`. False as conn_send. */
+static bool buf_send(struct hf_http_conn *conn, const struct hf_buf *out)
+{
+    return out->failed == HF_OK ? conn_write(conn, hf_buf_bytes(out))
+                                : conn_close(conn, HF_HTTP_SERVER_CLOSED);
+}
+
+/* The phrase after a status code: RFC 9110 section 15, RFC 6585. For the codes of base/status.h
+ * and those of this server. */
+static const char *reason_of(int code)
+{
+    static const struct {
+        int code;
+        const char *phrase;
+    } reasons[] = {
+        {200, "OK"},
+        {304, "Not Modified"},
+        {400, "Bad Request"},
+        {401, "Unauthorized"},
+        {403, "Forbidden"},
+        {404, "Not Found"},
+        {405, "Method Not Allowed"},
+        {408, "Request Timeout"},
+        {409, "Conflict"},
+        {410, "Gone"},
+        {413, "Content Too Large"},
+        {414, "URI Too Long"},
+        {415, "Unsupported Media Type"},
+        {421, "Misdirected Request"},
+        {428, "Precondition Required"},
+        {429, "Too Many Requests"},
+        {431, "Request Header Fields Too Large"},
+        {500, "Internal Server Error"},
+        {503, "Service Unavailable"},
+        {504, "Gateway Timeout"},
+        {507, "Insufficient Storage"},
+    };
+
+    for (size_t i = 0; i < HF_COUNT_OF(reasons); i++) {
+        if (reasons[i].code == code)
+            return reasons[i].phrase;
+    }
+    return ""; /* RFC 9112 section 4: the phrase may be empty */
+}
+
+/* Writes the header of an answer, and decides whether the connection can serve another request:
+ * not when a part of the request's body was not read, since the rest would be taken for the next
+ * request. */
+static void head_write(struct hf_http_exchange *req, int code, const char *content_type,
+                       const char *headers, int64_t length, struct hf_buf *out)
+{
+    struct hf_http_conn *conn = req->conn;
+
+    if ((!req->complete && hf_http_has_body(req)) || conn->eof || conn->server->closing)
+        conn->keep_alive = false;
+    req->head_only = conn->parser.method == HTTP_HEAD;
+    hf_buf_append_format(out, "HTTP/1.1 %d %s\r\nDate: %s\r\n", code, reason_of(code),
+                         date_text(conn->server));
+    if (content_type != NULL)
+        hf_buf_append_format(out, "Content-Type: %s\r\n", content_type);
+    if (headers != NULL)
+        hf_buf_append_string(out, headers);
+    /* 304 has no body. A Content-Length would be that of the answer 200 (RFC 9110 section 8.6). */
+    if (code == 304)
+        length = 0;
+    else if (length >= 0)
+        hf_buf_append_format(out, "Content-Length: %lld\r\n", (long long)length);
+    else if (conn->parser.http_minor >= 1)
+        hf_buf_append_string(out, "Transfer-Encoding: chunked\r\n");
+    if (length < 0) {
+        req->chunked = conn->parser.http_minor >= 1;
+        if (!req->chunked) /* HTTP/1.0 marks the end of the body by closing */
+            conn->keep_alive = false;
+    }
+    hf_buf_append_string(out, "X-Content-Type-Options: nosniff\r\n");
+    hf_buf_append_string(out, conn->keep_alive ? "\r\n" : "Connection: close\r\n\r\n");
+    req->begun = true;
+}
+
+/* The answer is complete: conn_step frees the request, and takes the next one or ends the
+ * connection. */
+static void answer_finished(struct hf_http_exchange *req)
+{
+    struct hf_http_conn *conn = req->conn;
+
+    req->ended = true;
+    if (!conn->closing)
+        conn_run(conn, NULL, 0);
+}
+
+void hf_http_answer(struct hf_http_exchange *req, int code, const char *content_type,
+                    const char *headers, struct hf_bytes body)
+{
+    struct hf_http_conn *conn = req->conn;
+    hf_auto_buf struct hf_buf out = HF_BUF(SIZE_MAX / 4);
+
+    hf_assert(!req->begun);
+    if (code == 401) /* slows down clients that guess credentials */
+        hf_http_peer_charge_costly(conn);
+    if (conn->closing)
+        return;
+    head_write(req, code, content_type, headers, (int64_t)body.size, &out);
+    if (!req->head_only)
+        hf_buf_append(&out, body.data, body.size);
+    request_forget_head(req);
+    if (buf_send(conn, &out))
+        answer_finished(req);
+}
+
+bool hf_http_answer_begin(struct hf_http_exchange *req, int code, const char *content_type,
+                          const char *headers, int64_t length,
+                          void (*on_drained)(struct hf_http_exchange *req))
+{
+    struct hf_http_conn *conn = req->conn;
+    hf_auto_buf struct hf_buf out = HF_BUF(SIZE_MAX / 4);
+
+    hf_assert(!req->begun);
+    req->on_drained = on_drained;
+    if (conn->closing)
+        return false;
+    conn->deadline_ms = 0;
+    head_write(req, code, content_type, headers, length, &out);
+    request_forget_head(req);
+    return buf_send(conn, &out);
+}
+
+bool hf_http_answer_write(struct hf_http_exchange *req, struct hf_bytes piece)
+{
+    struct hf_http_conn *conn = req->conn;
+    hf_auto_buf struct hf_buf out = HF_BUF(SIZE_MAX / 4);
+
+    if (conn->closing)
+        return false;
+    if (req->head_only || piece.size == 0)
+        return true;
+    /* A reader that does not keep up is disconnected, so that it cannot fill the memory. A
+     * single piece of any size is allowed: it can only be queued as a whole. */
+    if (conn->queued + piece.size > conn->server->options.stream_bytes_max && conn->queued > 0)
+        return conn_close(conn, HF_HTTP_SERVER_CLOSED);
+    if (!req->chunked)
+        return conn_write(conn, piece);
+    hf_buf_append_format(&out, "%zx\r\n", piece.size);
+    hf_buf_append(&out, piece.data, piece.size);
+    hf_buf_append(&out, "\r\n", 2);
+    return buf_send(conn, &out);
+}
+
+size_t hf_http_queued(const struct hf_http_exchange *req)
+{
+    return req->conn->queued;
+}
+
+void hf_http_answer_end(struct hf_http_exchange *req)
+{
+    struct hf_http_conn *conn = req->conn;
+
+    if (conn->closing)
+        return;
+    if (req->chunked && !req->head_only && !conn_write(conn, HF_BYTES_OF_STRING("0\r\n\r\n")))
+        return;
+    answer_finished(req);
+}
+
+void hf_http_abort(struct hf_http_exchange *req)
+{
+    conn_close(req->conn, HF_HTTP_SERVER_CLOSED);
+}
+
+/* Answers with an error of the server's own, and ends the connection after it. Made on the
+ * stack, so that it works without memory too. If the request was handed over, on_closed is
+ * called first. */
+static void conn_refuse(struct hf_http_conn *conn, int code, const char *why)
+{
+    const char *status = code == 408                  ? "TIMEOUT"
+                         : code == 413                ? "TOO_LARGE"
+                         : code == 431 || code == 414 ? "HEADERS"
+                         : code == 429                ? "LIMIT"
+                         : code == 503                ? "NO_MEMORY"
+                                                      : "INVALID";
+    bool may_retry = code == 408 || code == 429 || code == 503;
+    char body[256];
+    char out[640];
+    struct hf_http_exchange *req = conn->req;
+
+    if (conn->closing || conn->lingering)
+        return;
+    if (code < 500)
+        conn->server->stats.bad_requests++;
+    if (req != NULL) {
+        if (req->begun) { /* a second answer inside the first would be garbage */
+            conn_close(conn, HF_HTTP_SERVER_CLOSED);
+            return;
+        }
+        conn->req = NULL;
+        request_gone(req, HF_HTTP_SERVER_CLOSED);
+        request_free(req);
+    }
+    int body_size =
+        snprintf(body, sizeof body, "{\"status\":\"%s\",\"message\":\"%s\",\"retry\":%s}\n", status,
+                 why, may_retry ? "true" : "false");
+    hf_assert(body_size > 0 && (size_t)body_size < sizeof body);
+    int size = snprintf(out, sizeof out,
+                        "HTTP/1.1 %d %s\r\nDate: %s\r\nContent-Type: application/json\r\n"
+                        "Content-Length: %d\r\nConnection: close\r\n\r\n%s",
+                        code, reason_of(code), date_text(conn->server), body_size, body);
+    hf_assert(size > 0 && (size_t)size < sizeof out);
+    conn->keep_alive = false;
+    conn->refused = true;
+    if (conn_write(conn, (struct hf_bytes){(const uint8_t *)out, (size_t)size}))
+        conn_run(conn, NULL, 0);
+}
+
+/* ---------------------------------------------------------------- parsing requests */
+
+/* Nothing may be sent from inside a callback of llhttp. An error found there is kept in
+ * refuse_code, and conn_step responds with it. */
+
+bool hf_http_has_body(const struct hf_http_exchange *req)
+{
+    const llhttp_t *parser = &req->conn->parser;
+
+    return (parser->flags & F_CHUNKED) != 0 ||
+           ((parser->flags & F_CONTENT_LENGTH) != 0 && parser->content_length > 0);
+}
+
+bool hf_http_decode(const char *text, size_t size, char *out, size_t out_size)
+{
+    size_t at = 0;
+
+    for (size_t i = 0; i < size; i++) {
+        unsigned char c = (unsigned char)text[i];
+        if (c == '%') {
+            if (i + 2 >= size || hf_hex_digit(text[i + 1]) < 0 || hf_hex_digit(text[i + 2]) < 0)
+                return false;
+            c = (unsigned char)(hf_hex_digit(text[i + 1]) << 4 | hf_hex_digit(text[i + 2]));
+            i += 2;
+        }
+        if (c < 0x20 || c == 0x7f || c == '/' || at + 1 >= out_size)
+            return false;
+        out[at++] = (char)c;
+    }
+    out[at] = '\0';
+    return true;
+}
+
+/* For callbacks of llhttp: stops the parser, and has conn_step answer with this code. */
+static int parser_refuse(struct hf_http_conn *conn, int code, const char *why)
+{
+    conn->refuse_code = code;
+    conn->refuse_why = why;
+    return HPE_USER;
+}
+
+/* The first byte of a request: from here on it has header_timeout_ms. */
+static int on_message_begin(llhttp_t *parser)
+{
+    struct hf_http_conn *conn = parser->data;
+
+    hf_assert(conn->req == NULL);
+    struct hf_http_exchange *req = hf_calloc(1, sizeof *req);
+    if (req == NULL)
+        return parser_refuse(conn, 503, "out of memory");
+    req->conn = conn;
+    hf_buf_init(&req->head, HF_HTTP_HEAD_MAX + 4096);
+    hf_buf_init(&req->body, 0);
+    conn->server->stats.requests++;
+    conn->req = req;
+    conn->value_last = false;
+    conn_deadline(conn, conn->server->options.config->header_timeout);
+    return 0;
+}
+
+/* Collects target and headers in one buffer. llhttp delivers them in pieces, as they arrive. */
+static int head_append(struct hf_http_conn *conn, const char *data, size_t size, size_t limit,
+                       int code)
+{
+    struct hf_buf *head = &conn->req->head;
+
+    if (head->size + size > limit)
+        return parser_refuse(
+            conn, code,
+            code == 414 ? "the request target is too long" : "the header section is too large");
+    return hf_buf_append(head, data, size) ? 0 : parser_refuse(conn, 503, "out of memory");
+}
+
+/* A new header line begins at the end of `head`. */
+static int field_begin(struct hf_http_conn *conn)
+{
+    struct hf_http_exchange *req = conn->req;
+
+    if (req->header_count == HF_HTTP_HEADERS_MAX)
+        return parser_refuse(conn, 431, "too many header fields");
+    struct hf_http_line *grown = hf_realloc(req->headers, (req->header_count + 1) * sizeof *grown);
+    if (grown == NULL)
+        return parser_refuse(conn, 503, "out of memory");
+    req->headers = grown;
+    req->headers[req->header_count++] = (struct hf_http_line){.name = req->head.size};
+    return 0;
+}
+
+static int on_url(llhttp_t *parser, const char *at, size_t size)
+{
+    struct hf_http_conn *conn = parser->data;
+
+    return head_append(conn, at, size, HF_HTTP_TARGET_MAX, 414);
+}
+
+/* The target, a name or a value is complete. */
+static int on_head_text_complete(llhttp_t *parser)
+{
+    struct hf_http_conn *conn = parser->data;
+
+    if (conn->req->handed_over)
+        return 0;
+    return hf_buf_append_u8(&conn->req->head, 0) ? 0 : parser_refuse(conn, 503, "out of memory");
+}
+
+/* Headers after a chunked body are dropped, but not without limit. The handler has read the
+ * header already, and must not see it change. */
+static int trailer_count(struct hf_http_conn *conn, size_t size)
+{
+    conn->req->trailer_size += size;
+    if (conn->req->trailer_size > HF_HTTP_HEAD_MAX)
+        return parser_refuse(conn, 431, "the trailer section is too large");
+    return 0;
+}
+
+/* Names are stored in lower case, so that hf_http_header needs no other comparison. */
+static int on_header_field(llhttp_t *parser, const char *at, size_t size)
+{
+    struct hf_http_conn *conn = parser->data;
+    struct hf_http_exchange *req = conn->req;
+
+    if (req->handed_over)
+        return trailer_count(conn, size);
+    if (req->header_count == 0 || conn->value_last) {
+        int refused = field_begin(conn);
+        if (refused != 0)
+            return refused;
+        conn->value_last = false;
+    }
+    size_t start = req->head.size;
+    int result = head_append(conn, at, size, HF_HTTP_HEAD_MAX, 431);
+    for (size_t i = start; i < req->head.size; i++) {
+        uint8_t *c = &req->head.data[i];
+        if (*c >= 'A' && *c <= 'Z')
+            *c = (uint8_t)(*c + 'a' - 'A');
+    }
+    return result;
+}
+
+static int on_header_field_complete(llhttp_t *parser)
+{
+    struct hf_http_conn *conn = parser->data;
+    struct hf_http_exchange *req = conn->req;
+    int refused = on_head_text_complete(parser);
+
+    if (refused == 0 && !req->handed_over) {
+        req->headers[req->header_count - 1].value = req->head.size;
+        conn->value_last = true;
+    }
+    return refused;
+}
+
+static int on_header_value(llhttp_t *parser, const char *at, size_t size)
+{
+    struct hf_http_conn *conn = parser->data;
+
+    if (conn->req->handed_over)
+        return trailer_count(conn, size);
+    return head_append(conn, at, size, HF_HTTP_HEAD_MAX, 431);
+}
+
+/* Characters outside of printable ASCII are refused: RFC 3986 has them percent-encoded, and
+ * other programs on the way might read them in another way. */
+static const char *target_wrong(const char *target)
+{
+    if (target[0] != '/')
+        return "the request target must be a path, or http://host/path";
+    for (const char *c = target; *c != '\0'; c++) {
+        if (*c == '#' || (unsigned char)*c <= 0x20 || (unsigned char)*c >= 0x7f)
+            return "the request target holds a character that must be percent-encoded";
+    }
+    return NULL;
+}
+
+/* A target "http://host/path" means /path on that host, whatever the header Host says (RFC 9112
+ * section 3.2.2). The host is moved to the front of the buffer, into the room of the scheme, so
+ * that both parts can end with a NUL; Host then points there. Any other target stays as it is,
+ * and target_wrong judges it. */
+static void target_take_host(struct hf_http_exchange *req)
+{
+    char *head = (char *)req->head.data;
+    size_t scheme = strncasecmp(head, "http://", 7) == 0    ? 7
+                    : strncasecmp(head, "https://", 8) == 0 ? 8
+                                                            : 0;
+    size_t host = strcspn(head + scheme, "/?#@");
+
+    if (scheme == 0 || host == 0 || head[scheme + host] == '@')
+        return;
+    memmove(head, head + scheme, host);
+    head[host] = '\0';
+    req->target = scheme + host;
+    if (head[req->target] != '/') /* "http://host?query" means the path "/" */
+        head[--req->target] = '/';
+    for (unsigned i = 0; i < req->header_count; i++) {
+        if (strcmp(head + req->headers[i].name, "host") == 0)
+            req->headers[i].value = 0;
+    }
+}
+
+/* What llhttp leaves to its user. NULL: the header is fine. An ambiguous length, or two hosts,
+ * could make a proxy in front see other requests than this server does (request smuggling). */
+static const char *head_wrong(const llhttp_t *parser, struct hf_http_exchange *req)
+{
+    unsigned hosts = 0;
+
+    if (parser->http_major != 1 || parser->http_minor > 1)
+        return "only HTTP/1.1 and HTTP/1.0 are spoken here";
+    target_take_host(req);
+    const char *wrong = target_wrong(hf_http_path(req));
+    if (wrong != NULL)
+        return wrong;
+    for (unsigned i = 0; i < req->header_count; i++) {
+        const char *name = (const char *)req->head.data + req->headers[i].name;
+        const char *value = (const char *)req->head.data + req->headers[i].value;
+        hosts += strcmp(name, "host") == 0;
+        if (strcmp(name, "transfer-encoding") == 0 &&
+            (strcasecmp(value, "chunked") != 0 || parser->http_minor == 0))
+            return "the only transfer coding spoken here is chunked, in HTTP/1.1";
+    }
+    if (hosts > 1 || (hosts == 0 && parser->http_minor == 1))
+        return "one Host header is needed";
+    return NULL;
+}
+
+/* Separates the query from the path. */
+static void head_finish(struct hf_http_exchange *req)
+{
+    char *head = (char *)req->head.data;
+    char *mark = strchr(head + req->target, '?');
+
+    if (mark != NULL) {
+        *mark = '\0';
+        req->query = (size_t)(mark + 1 - head);
+    }
+    const char *expect = hf_http_header(req, "expect");
+    req->expects_continue = expect != NULL && strcasecmp(expect, "100-continue") == 0;
+}
+
+/* The header is complete and valid: hands the request to the handler, which may answer at once. */
+static int on_headers_complete(llhttp_t *parser)
+{
+    struct hf_http_conn *conn = parser->data;
+    struct hf_http_exchange *req = conn->req;
+
+    const char *wrong = head_wrong(parser, req);
+    if (wrong != NULL)
+        return parser_refuse(conn, 400, wrong);
+    parser->upgrade = 0; /* an offer to change the protocol is ignored */
+    head_finish(req);
+    req->method = llhttp_method_name((llhttp_method_t)parser->method);
+    conn->keep_alive = llhttp_should_keep_alive(parser) != 0;
+    conn_deadline(conn, hf_http_has_body(req) ? conn->server->options.config->body_timeout : 0);
+    req->handed_over = true;
+    conn->server->handler.on_request(conn->server->handler.arg, req);
+    if (conn->req != req || !req->paused)
+        return 0;
+    conn->halted = true; /* rpc/guard.c waits for a review of the token */
+    return HPE_PAUSED;
+}
+
+/* A piece of the body for a handler that has asked for it. */
+static int body_take(struct hf_http_conn *conn, const char *data, size_t size)
+{
+    struct hf_http_server *server = conn->server;
+    struct hf_http_exchange *req = conn->req;
+
+    req->body_size += size;
+    if (req->body_size > req->body_limit)
+        return parser_refuse(conn, 413, "the body is larger than this call takes");
+    if (req->mode == HF_BODY_STREAM) {
+        req->on_piece(req, (struct hf_bytes){(const uint8_t *)data, size});
+        return 0;
+    }
+    if (server->bodies_bytes + size > server->options.config->bodies_max)
+        return parser_refuse(conn, 429, "there are too many bodies at a time");
+    if (!hf_buf_append(&req->body, data, size))
+        return parser_refuse(conn, 503, "out of memory");
+    server->bodies_bytes += size;
+    return 0;
+}
+
+static int on_body(llhttp_t *parser, const char *at, size_t size)
+{
+    struct hf_http_conn *conn = parser->data;
+    struct hf_http_exchange *req = conn->req;
+
+    if (size == 0 || conn->closing || req == NULL || req->ended || req->begun ||
+        req->mode == HF_BODY_NONE)
+        return 0; /* dropped: the handler has not asked for it */
+    conn_deadline(conn, conn->server->options.config->body_timeout);
+    int refused = body_take(conn, at, size);
+    if (refused != 0)
+        return refused;
+    if (!req->paused)
+        return 0;
+    conn->halted = true; /* the rest of this read stays in the tail */
+    return HPE_PAUSED;
+}
+
+/* The whole request is there. The pause holds pipelined requests back until this one is
+ * answered. */
+static int on_message_complete(llhttp_t *parser)
+{
+    struct hf_http_conn *conn = parser->data;
+    struct hf_http_exchange *req = conn->req;
+
+    req->complete = true;
+    if (conn->queued == 0) /* else the deadline is for reading the answer */
+        conn->deadline_ms = 0;
+    return HPE_PAUSED;
+}
+
+/* Hands over the end of the body. Runs outside of the parser, since the handler usually answers
+ * now. */
+static void body_end(struct hf_http_exchange *req)
+{
+    enum hf_body_mode mode = req->mode;
+
+    req->mode = HF_BODY_NONE;
+    if (req->begun || req->conn->closing)
+        return;
+    if (mode == HF_BODY_COLLECT)
+        req->on_body(req, &req->body);
+    else if (mode == HF_BODY_STREAM)
+        req->on_end(req);
+}
+
+/* The handler wants the body. A Content-Length above the limit is refused before any of the body
+ * is read. */
+static void body_ask(struct hf_http_exchange *req, enum hf_body_mode mode, uint64_t limit)
+{
+    struct hf_http_conn *conn = req->conn;
+
+    hf_assert(req->mode == HF_BODY_NONE);
+    req->mode = mode;
+    req->body_limit = limit;
+    if (req->complete) { /* has no body, and was parsed to its end during a token review */
+        body_end(req);
+        return;
+    }
+    if ((conn->parser.flags & F_CONTENT_LENGTH) != 0 &&
+        conn->parser.content_length > req->body_limit) {
+        conn->refuse_code = 413;
+        conn->refuse_why = "the body is larger than this call takes";
+        return;
+    }
+    if (req->expects_continue && hf_http_has_body(req)) {
+        req->expects_continue = false;
+        conn_write(conn, HF_BYTES_OF_STRING("HTTP/1.1 100 Continue\r\n\r\n"));
+    }
+}
+
+void hf_http_collect(struct hf_http_exchange *req, size_t limit,
+                     void (*cb)(struct hf_http_exchange *req, struct hf_buf *body))
+{
+    req->on_body = cb;
+    req->body.limit = limit;
+    body_ask(req, HF_BODY_COLLECT, limit);
+}
+
+void hf_http_stream_body(struct hf_http_exchange *req, uint64_t limit,
+                         void (*on_piece)(struct hf_http_exchange *req, struct hf_bytes piece),
+                         void (*on_end)(struct hf_http_exchange *req))
+{
+    req->on_piece = on_piece;
+    req->on_end = on_end;
+    body_ask(req, HF_BODY_STREAM, limit);
+}
+
+/* ------------------------------------------------------------ requests, as handlers see them */
+
+const char *hf_http_method(const struct hf_http_exchange *req)
+{
+    return req->method;
+}
+
+const char *hf_http_path(const struct hf_http_exchange *req)
+{
+    return (const char *)req->head.data + req->target;
+}
+
+const char *hf_http_query(const struct hf_http_exchange *req)
+{
+    return req->query != 0 ? (const char *)req->head.data + req->query : "";
+}
+
+const char *hf_http_header(const struct hf_http_exchange *req, const char *lower_case_name)
+{
+    for (unsigned i = 0; i < req->header_count; i++) {
+        if (strcmp((const char *)req->head.data + req->headers[i].name, lower_case_name) == 0)
+            return (const char *)req->head.data + req->headers[i].value;
+    }
+    return NULL;
+}
+
+void hf_http_set_arg(struct hf_http_exchange *req, void *arg)
+{
+    req->arg = arg;
+}
+
+void *hf_http_arg(const struct hf_http_exchange *req)
+{
+    return req->arg;
+}
+
+static const llhttp_settings_t parser_settings = {
+    .on_message_begin = on_message_begin,
+    .on_url = on_url,
+    .on_url_complete = on_head_text_complete,
+    .on_header_field = on_header_field,
+    .on_header_field_complete = on_header_field_complete,
+    .on_header_value = on_header_value,
+    .on_header_value_complete = on_head_text_complete,
+    .on_headers_complete = on_headers_complete,
+    .on_body = on_body,
+    .on_message_complete = on_message_complete,
+};
+
+/* ----------------------------------------------------------------- the connection */
 
 static void shutdown_cb(uv_shutdown_t *shutdown, int status)
 {
@@ -127,18 +919,16 @@ static void conn_linger(struct hf_http_conn *conn)
     hf_buf_release(&conn->tail);
     if (conn->tls != NULL) {
         hf_tls_end(conn->tls);
-        if (!hf_http_conn_flush(conn))
+        if (!conn_flush(conn))
             return;
     }
     if (conn->eof || uv_shutdown(&conn->shutdown, (uv_stream_t *)&conn->tcp, shutdown_cb) != 0) {
-        hf_http_conn_close(conn, HF_HTTP_SERVER_CLOSED);
+        conn_close(conn, HF_HTTP_SERVER_CLOSED);
         return;
     }
-    hf_http_conn_deadline(conn, HF_HTTP_LINGER_MS);
+    conn_deadline(conn, HF_HTTP_LINGER_MS);
     conn_read_start(conn);
 }
-
-/* ----------------------------------------------------------------- the connection */
 
 static void conn_read_stop(struct hf_http_conn *conn)
 {
@@ -163,9 +953,9 @@ void hf_http_resume(struct hf_http_exchange *req)
     if (conn->closing || conn->lingering)
         return;
     if (!req->complete)
-        hf_http_conn_deadline(conn, conn->server->options.config->body_timeout);
+        conn_deadline(conn, conn->server->options.config->body_timeout);
     conn_read_start(conn);
-    hf_http_conn_run(conn, NULL, 0);
+    conn_run(conn, NULL, 0);
 }
 
 /* Feeds the parser. Returns how many bytes it has used, less than `size` when it was paused.
@@ -201,7 +991,7 @@ static bool conn_next(struct hf_http_conn *conn)
     if (conn->queued > 0)
         return false; /* conn_wrote goes on when the answer has been taken */
     conn->req = NULL;
-    hf_http_request_free(req);
+    request_free(req);
     conn_idles(conn);
     return true;
 }
@@ -216,7 +1006,7 @@ static void conn_step(struct hf_http_conn *conn)
         if (conn->refuse_code != 0) {
             int code = conn->refuse_code;
             conn->refuse_code = 0;
-            hf_http_conn_refuse(conn, code, conn->refuse_why);
+            conn_refuse(conn, code, conn->refuse_why);
             continue;
         }
         if (conn->refused) {
@@ -233,7 +1023,7 @@ static void conn_step(struct hf_http_conn *conn)
             return;
         if (conn->tail.size == 0 && !conn->halted) {
             if (conn->eof)
-                hf_http_conn_close(conn, HF_HTTP_PEER_CLOSED);
+                conn_close(conn, HF_HTTP_PEER_CLOSED);
             return;
         }
         if (req == NULL && !hf_http_peer_may(conn)) {
@@ -256,14 +1046,16 @@ static void conn_step(struct hf_http_conn *conn)
         else
             hf_buf_release(&data);
         if (conn->refuse_code == 0 && conn->req != NULL && conn->req->complete)
-            hf_http_body_end(conn->req); /* here the handler may answer */
+            body_end(conn->req); /* here the handler may answer */
     }
 }
 
-void hf_http_conn_run(struct hf_http_conn *conn, const char *data, size_t size)
+/* The entry after every event: adds what has arrived, and goes on with all that waits, unless that
+ * is under way already. May close the connection. */
+static void conn_run(struct hf_http_conn *conn, const char *data, size_t size)
 {
     if (size > 0 && !hf_buf_append(&conn->tail, data, size)) {
-        hf_http_conn_close(conn, HF_HTTP_SERVER_CLOSED);
+        conn_close(conn, HF_HTTP_SERVER_CLOSED);
         return;
     }
     /* Handlers that answer inside a callback end up here again: the conn_step further up goes on
@@ -313,15 +1105,15 @@ static void conn_eof(struct hf_http_conn *conn)
     bool answer_owed = req != NULL && req->complete && !req->begun;
     if (conn->lingering || (!answer_owed && conn->queued == 0) ||
         (req != NULL && req->begun && !req->ended))
-        hf_http_conn_close(conn, HF_HTTP_PEER_CLOSED);
+        conn_close(conn, HF_HTTP_PEER_CLOSED);
 }
 
 /* Plain bytes. The first ones of a request start the time-out for its header. */
 static void conn_received(struct hf_http_conn *conn, const char *data, size_t size)
 {
     if (size > 0 && conn->req == NULL && conn->tail.size == 0)
-        hf_http_conn_deadline(conn, conn->server->options.config->header_timeout);
-    hf_http_conn_run(conn, data, size);
+        conn_deadline(conn, conn->server->options.config->header_timeout);
+    conn_run(conn, data, size);
 }
 
 /* Decrypts, sends what TLS answers (handshake, alerts), and passes the plain bytes on. */
@@ -333,11 +1125,11 @@ static void conn_received_tls(struct hf_http_conn *conn, const char *data, size_
     enum hf_tls_state state =
         hf_tls_read(conn->tls, (struct hf_bytes){(const uint8_t *)data, size},
                     (uint8_t *)server->plain_buffer, sizeof server->plain_buffer, &plain_size);
-    if (!hf_http_conn_flush(conn))
+    if (!conn_flush(conn))
         return;
     /* A client can ask for new keys again and again and read none of the answers. */
     if (conn->queued > server->options.stream_bytes_max) {
-        hf_http_conn_close(conn, HF_HTTP_SERVER_CLOSED);
+        conn_close(conn, HF_HTTP_SERVER_CLOSED);
         return;
     }
     if (plain_size > 0)
@@ -352,7 +1144,7 @@ static void conn_received_tls(struct hf_http_conn *conn, const char *data, size_
     hf_log_debug("rpc.tls_failed", "address=%s error=%s", conn->address,
                  hf_log_quote(hf_tls_why(conn->tls)).text);
     if (conn->req != NULL)
-        hf_http_conn_close(conn, HF_HTTP_PEER_CLOSED);
+        conn_close(conn, HF_HTTP_PEER_CLOSED);
     else
         conn_linger(conn); /* the alert says why; closing at once could lose it */
 }
@@ -381,7 +1173,7 @@ static void shake_cb(uv_idle_t *idle)
         return;
     }
     if (!conn->shaken && peer_has_left(conn)) {
-        hf_http_conn_close(conn, HF_HTTP_PEER_CLOSED);
+        conn_close(conn, HF_HTTP_PEER_CLOSED);
         return;
     }
     if (!conn->shaken)
@@ -399,7 +1191,7 @@ static void shake_cb(uv_idle_t *idle)
 static void conn_shakes(struct hf_http_conn *conn, const char *data, size_t size)
 {
     if (!hf_buf_append(&conn->sealed, data, size)) {
-        hf_http_conn_close(conn, HF_HTTP_SERVER_CLOSED);
+        conn_close(conn, HF_HTTP_SERVER_CLOSED);
         return;
     }
     conn_read_stop(conn);
@@ -416,7 +1208,7 @@ static bool conn_greet(struct hf_http_conn *conn, const char *data)
         return true;
     hf_tls_free(conn->tls);
     conn->tls = NULL;
-    hf_http_conn_refuse(conn, 400, "this port speaks TLS: use https://");
+    conn_refuse(conn, 400, "this port speaks TLS: use https://");
     return false;
 }
 
@@ -434,11 +1226,11 @@ static bool conn_probed(struct hf_http_conn *conn, struct hf_bytes bytes)
     hf_tls_free(conn->tls);
     conn->tls = NULL;
     if (!is_request || conn->queued > conn->server->options.stream_bytes_max) {
-        hf_http_conn_close(conn, HF_HTTP_SERVER_CLOSED);
+        conn_close(conn, HF_HTTP_SERVER_CLOSED);
     } else if (hf_http_peer_may(conn)) {
         hf_http_peer_charge(conn);
-        hf_http_conn_deadline(conn, conn->server->options.config->idle_timeout);
-        hf_http_conn_write(conn, HF_BYTES_OF_STRING(reply));
+        conn_deadline(conn, conn->server->options.config->idle_timeout);
+        conn_write(conn, HF_BYTES_OF_STRING(reply));
     }
     return true;
 }
@@ -453,11 +1245,11 @@ static void read_cb(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     if (n == UV_EOF) {
         conn_eof(conn);
     } else if (n < 0) {
-        hf_http_conn_close(conn, HF_HTTP_PEER_CLOSED);
+        conn_close(conn, HF_HTTP_PEER_CLOSED);
     } else if (conn->lingering) {
         conn->lingered += (size_t)n;
         if (conn->lingered > HF_HTTP_LINGER_BYTES)
-            hf_http_conn_close(conn, HF_HTTP_SERVER_CLOSED);
+            conn_close(conn, HF_HTTP_SERVER_CLOSED);
     } else if (conn_probed(conn, (struct hf_bytes){(const uint8_t *)buf->base, (size_t)n})) {
         return;
     } else if (conn->greeted || conn_greet(conn, buf->base)) {
@@ -576,16 +1368,16 @@ static void connection_cb(uv_stream_t *listener, int status)
     server->stats.accepted++;
     hf_buf_init(&conn->tail, 2 * HF_HTTP_READ_SIZE);
     hf_buf_init(&conn->sealed, HF_HTTP_READ_SIZE);
-    llhttp_init(&conn->parser, HTTP_REQUEST, &hf_http_parser_settings);
+    llhttp_init(&conn->parser, HTTP_REQUEST, &parser_settings);
     conn->parser.data = conn;
     conn->keep_alive = true;
     if (uv_accept(listener, (uv_stream_t *)&conn->tcp) != 0 || !conn_fits(conn)) {
         server->stats.refused++;
-        hf_http_conn_close(conn, HF_HTTP_SERVER_CLOSED);
+        conn_close(conn, HF_HTTP_SERVER_CLOSED);
         return;
     }
     uv_tcp_nodelay(&conn->tcp, 1);
-    hf_http_conn_deadline(conn, server->options.config->header_timeout);
+    conn_deadline(conn, server->options.config->header_timeout);
     conn_read_start(conn);
 }
 
@@ -627,7 +1419,7 @@ static bool reader_goes_on(struct hf_http_conn *conn)
     if (taken <= conn->taken_seen)
         return false;
     conn->taken_seen = taken;
-    hf_http_conn_deadline(conn, conn->server->options.config->stall_timeout);
+    conn_deadline(conn, conn->server->options.config->stall_timeout);
     return true;
 }
 
@@ -643,10 +1435,10 @@ static void conn_timed_out(struct hf_http_conn *conn)
     conn->deadline_ms = 0;
     bool in_request = req != NULL ? !req->complete && !req->begun : conn->tail.size > 0;
     if (!in_request || conn->queued > 0 || conn->lingering) {
-        hf_http_conn_close(conn, HF_HTTP_SERVER_CLOSED);
+        conn_close(conn, HF_HTTP_SERVER_CLOSED);
         return;
     }
-    hf_http_conn_refuse(conn, 408, "the request did not arrive in time");
+    conn_refuse(conn, 408, "the request did not arrive in time");
 }
 
 /* Four times a second: time-outs, and connections that wait because their address had used up
@@ -667,8 +1459,8 @@ static void sweep_cb(uv_timer_t *timer)
         }
         if (!conn->closing && conn->throttled) {
             conn->throttled = false;
-            hf_http_conn_deadline(conn, server->options.config->header_timeout);
-            hf_http_conn_run(conn, NULL, 0);
+            conn_deadline(conn, server->options.config->header_timeout);
+            conn_run(conn, NULL, 0);
         }
     }
     hf_http_peers_forget(server, false);
@@ -749,7 +1541,7 @@ void hf_http_server_close(struct hf_http_server *server, void (*closed)(void *ar
     uv_close((uv_handle_t *)&server->shake, handle_closed_cb);
     for (struct hf_http_conn *conn = LIST_FIRST(&server->conns); conn != NULL;
          conn = LIST_NEXT(conn, link))
-        hf_http_conn_close(conn, HF_HTTP_SERVER_CLOSED);
+        conn_close(conn, HF_HTTP_SERVER_CLOSED);
 }
 
 void hf_http_server_stats(const struct hf_http_server *server, struct hf_http_stats *out_stats)
