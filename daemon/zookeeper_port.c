@@ -6,6 +6,7 @@
 #include "loop/clock.h"
 #include "loop/listen.h"
 #include "rpc/access.h"
+#include "door/proxy/proxy.h"
 
 #include <string.h>
 

@@ -87,4 +87,12 @@ bool hf_door_process_disconnected(struct hf_door_process *process, struct hf_doo
 /* Stops probing; `judged` is not called afterwards. May be called twice, and on a zeroed struct. */
 void hf_door_process_release(struct hf_door_process *process);
 
+/* For the daemon's status, in either mode. The metrics have the other counters. */
+struct hf_door_stats {
+    int port;             /* of `listen` */
+    unsigned connections; /* at present */
+    uint64_t sessions_ended;
+    struct hf_probe_counts probes;
+};
+
 #endif

@@ -1,5 +1,7 @@
 #include "gc/paths.h"
 
+#include "base/text.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -45,6 +47,19 @@ bool hf_gc_chk_parse(struct hf_bytes name, uint64_t *out_id)
         id = id * 10 + (uint64_t)(name.data[i] - '0');
     }
     *out_id = id;
+    return true;
+}
+
+bool hf_gc_path_is_plain(const char *path)
+{
+    if (!hf_text_is_harmless(path))
+        return false;
+    while (path != NULL) {
+        size_t size = strcspn(path, "/");
+        if ((size == 1 && path[0] == '.') || (size == 2 && path[0] == '.' && path[1] == '.'))
+            return false;
+        path = path[size] == '/' ? path + size + 1 : NULL;
+    }
     return true;
 }
 

@@ -23,6 +23,10 @@ bool hf_gc_ids_have(const uint64_t *ids, size_t count, uint64_t id);
 /* Whether this is a job id as Flink writes it: 32 lower-case hex digits. */
 bool hf_gc_job_is_valid(struct hf_bytes name);
 
+/* Whether a path is what it looks like: no part is "." or "..", and every character is
+ * harmless (base/text.h). */
+bool hf_gc_path_is_plain(const char *path);
+
 /* Brings a path to one spelling: percent signs resolved, no empty and no "." segments,
  * no slash at either end. `out` has `room` bytes, and gets no NUL. The folder itself has the
  * size 0. False: it is too long, or has "..", which could lead out of the job's folder. */

@@ -151,13 +151,6 @@ enum hf_status hf_catalog_withdraw(struct hf_edit e, const char *component, bool
 
 /* ---------------------------------------------------------------------- payloads */
 
-/* Entries without an object (an empty name) leave no mark. */
-void hf_payload_drop(struct hf_txn *txn, const char *blob)
-{
-    if (blob[0] != '\0')
-        hf_txn_put(txn, hf_key_of(HF_DELETING_PREFIX, "%s", blob).text, HF_BYTES_OF_STRING("1"));
-}
-
 static enum hf_status not_there(struct hf_edit e, const char *kind, const char *id)
 {
     return hf_error_set(e.err, HF_NOT_FOUND, "%s/%s does not exist", kind, id);

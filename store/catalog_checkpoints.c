@@ -155,12 +155,6 @@ static enum hf_status ids_reserve(struct hf_edit e, const char *job, uint64_t at
     return HF_OK;
 }
 
-void hf_handed_path(const char *cluster_path, const char *job, char *out)
-{
-    snprintf(out, HF_KEY_SIZE_MAX, HF_HANDED_PREFIX "%s/%s/", cluster_path + strlen("/clusters/"),
-             job);
-}
-
 /* Walks the keys: the lists are bounded, so this is at most HF_HANDED_MAX steps. */
 static size_t count_below(struct hf_keyspace ks, const char *prefix)
 {

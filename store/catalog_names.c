@@ -1,4 +1,4 @@
-/* Names of namespaces, clusters and jobs as parts of keys, and walks over keys.
+/* Names of namespaces and clusters as parts of keys.
  *
  * Names are percent-encoded, so that a '/' in a key always ends a part. They must be text that
  * can be seen: two names that look alike, or one that acts on a terminal, would let an operator
@@ -8,7 +8,6 @@
 
 #include "base/text.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -135,59 +134,4 @@ bool hf_cluster_ref_find(struct hf_cluster_ref *ref, struct hf_keyspace ks, cons
                   hf_cluster_get(ks, ref, &info)))
         return true;
     return find_kept(ref, ks, ns, cluster) || valid;
-}
-
-bool hf_job_id_is_valid(const char *id)
-{
-    return strlen(id) == HF_JOB_ID_SIZE - 1 && strspn(id, "0123456789abcdef") == HF_JOB_ID_SIZE - 1;
-}
-
-struct hf_key hf_key_of(const char *path, const char *format, ...)
-{
-    struct hf_key key;
-    va_list args;
-
-    size_t used = (size_t)snprintf(key.text, sizeof key.text, "%s", path);
-    va_start(args, format);
-    vsnprintf(key.text + used, sizeof key.text - used, format, args);
-    va_end(args);
-    return key;
-}
-
-void hf_walk_init(struct hf_walk *walk, struct hf_keyspace ks, const char *path, const char *suffix)
-{
-    snprintf(walk->prefix, sizeof walk->prefix, "%s%s", path, suffix);
-    hf_keyspace_seek(&walk->iter, ks, HF_BYTES_OF_STRING(walk->prefix));
-}
-
-bool hf_walk_step(struct hf_walk *walk)
-{
-    struct hf_entry *entry = &walk->entry;
-    size_t n = strlen(walk->prefix);
-
-    if (!hf_keyspace_next(&walk->iter, entry) ||
-        !hf_bytes_start_with(entry->key, HF_BYTES_OF_STRING(walk->prefix)))
-        return false;
-    snprintf(walk->rest, sizeof walk->rest, "%.*s", (int)(entry->key.size - n),
-             (const char *)entry->key.data + n);
-    return true;
-}
-
-bool hf_walk_next_job(struct hf_walk *walk, char id[HF_JOB_ID_SIZE])
-{
-    while (hf_walk_step(walk)) {
-        if (strncmp(walk->rest, id, HF_JOB_ID_SIZE - 1) == 0)
-            continue;
-        snprintf(id, HF_JOB_ID_SIZE, "%.32s", walk->rest);
-        return true;
-    }
-    return false;
-}
-
-bool hf_any_below(struct hf_keyspace ks, const char *prefix)
-{
-    struct hf_walk walk;
-
-    hf_walk_init(&walk, ks, prefix, "");
-    return hf_walk_step(&walk);
 }

@@ -57,21 +57,6 @@ static struct hf_key former_key(const struct hf_cluster_ref *ref, const char *id
     return hf_key_of(ref->path, "/former/%s", id);
 }
 
-bool hf_named_next(struct hf_keyspace ks, const char *prefix, char id[33], struct hf_entry *out)
-{
-    struct hf_keyspace_iter iter;
-    size_t size = strlen(prefix);
-    /* Behind all that is below the last one: '0' comes after '/'. */
-    struct hf_key from = hf_key_of(prefix, id[0] != '\0' ? "%s0" : "%s", id);
-
-    hf_keyspace_seek(&iter, ks, HF_BYTES_OF_STRING(from.text));
-    if (!hf_keyspace_next(&iter, out) ||
-        !hf_bytes_start_with(out->key, HF_BYTES_OF_STRING(prefix)) || out->key.size != size + 32)
-        return false;
-    snprintf(id, 33, "%.32s", (const char *)out->key.data + size);
-    return true;
-}
-
 bool hf_former_next(struct hf_keyspace ks, const struct hf_cluster_ref *ref, char id[33],
                     struct hf_former_info *out)
 {
@@ -79,27 +64,6 @@ bool hf_former_next(struct hf_keyspace ks, const struct hf_cluster_ref *ref, cha
 
     return hf_named_next(ks, former_key(ref, "").text, id, &entry) &&
            hf_value_read(entry.value, former_fields, out);
-}
-
-bool hf_former_walk_next(struct hf_keyspace ks, const char *cluster_path,
-                         struct hf_former_walk *walk)
-{
-    struct hf_entry entry;
-    struct hf_key prefix = hf_key_of(cluster_path, "/former/");
-
-    if (!walk->in_trash) {
-        if (hf_named_next(ks, prefix.text, walk->id, &entry)) {
-            snprintf(walk->prefix, sizeof walk->prefix, "%s/former/%s", cluster_path, walk->id);
-            return true;
-        }
-        walk->in_trash = true;
-        walk->id[0] = '\0';
-    }
-    if (hf_named_next(ks, hf_key_of(cluster_path, "/trashed/").text, walk->id, &entry)) {
-        snprintf(walk->prefix, sizeof walk->prefix, "/trash/%s/former", walk->id);
-        return true;
-    }
-    return false;
 }
 
 static bool former_get(struct hf_edit e, const char *id)

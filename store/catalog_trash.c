@@ -13,26 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct hf_field trash_fields[] = {HF_FIELD(TEXT, struct hf_trash_info, cluster),
-                                               HF_FIELD(TEXT, struct hf_trash_info, job),
-                                               HF_FIELD(U64, struct hf_trash_info, deleted_ms),
-                                               {0}};
-
-bool hf_trash_decode(struct hf_bytes value, struct hf_trash_info *out)
-{
-    return hf_value_read(value, trash_fields, out);
-}
-
-void hf_trash_put(struct hf_txn *txn, const char *trash_id, const char *cluster_path,
-                  const char *job, uint64_t wall_ms)
-{
-    struct hf_trash_info info = {.deleted_ms = wall_ms};
-
-    snprintf(info.cluster, sizeof info.cluster, "%s", cluster_path);
-    snprintf(info.job, sizeof info.job, "%s", job);
-    hf_value_put(txn, hf_key_of("/trash/", "%s", trash_id).text, trash_fields, &info, hf_nobody);
-}
-
 /* Before a job's data are deleted for good. Its files are still to be deleted then, so its discards
  * go to the daemon. `data`: where the job's data are. */
 static void job_outlives(struct hf_keyspace ks, const char *data, const char *cluster_path,
@@ -198,11 +178,6 @@ enum hf_status hf_catalog_cluster_delete(struct hf_edit e, const char *trash_id,
     }
     *out_trashed = end.trashed;
     return hf_catalog_finish(e);
-}
-
-bool hf_catalog_trash_get(struct hf_keyspace ks, const char *trash_id, struct hf_trash_info *out)
-{
-    return hf_value_get(ks, hf_key_of("/trash/", "%s", trash_id).text, trash_fields, out);
 }
 
 enum hf_status hf_catalog_trash_restore(struct hf_edit e, const char *trash_id)

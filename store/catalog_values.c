@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <stdio.h>
 
 const struct hf_session_id hf_nobody;
 
@@ -186,6 +187,31 @@ bool hf_payload_is_ended(struct hf_keyspace ks, const struct hf_cluster_ref *ref
     return result.state != HF_RESULT_TOMBSTONE || payload->create_revision < result.mod_revision;
 }
 
+static const struct hf_field trash_fields[] = {HF_FIELD(TEXT, struct hf_trash_info, cluster),
+                                               HF_FIELD(TEXT, struct hf_trash_info, job),
+                                               HF_FIELD(U64, struct hf_trash_info, deleted_ms),
+                                               {0}};
+
+bool hf_trash_decode(struct hf_bytes value, struct hf_trash_info *out)
+{
+    return hf_value_read(value, trash_fields, out);
+}
+
+void hf_trash_put(struct hf_txn *txn, const char *trash_id, const char *cluster_path,
+                  const char *job, uint64_t wall_ms)
+{
+    struct hf_trash_info info = {.deleted_ms = wall_ms};
+
+    snprintf(info.cluster, sizeof info.cluster, "%s", cluster_path);
+    snprintf(info.job, sizeof info.job, "%s", job);
+    hf_value_put(txn, hf_key_of("/trash/", "%s", trash_id).text, trash_fields, &info, hf_nobody);
+}
+
+bool hf_catalog_trash_get(struct hf_keyspace ks, const char *trash_id, struct hf_trash_info *out)
+{
+    return hf_value_get(ks, hf_key_of("/trash/", "%s", trash_id).text, trash_fields, out);
+}
+
 uint64_t hf_counter_of(struct hf_keyspace ks, const char *data)
 {
     uint64_t next;
@@ -314,4 +340,11 @@ bool hf_catalog_fence(struct hf_edit e)
                  "session and fence are not the current leadership of this cluster; a newer "
                  "leader has taken over, or this one has ended. Nothing was written");
     return false;
+}
+
+/* Entries without an object (an empty name) leave no mark. */
+void hf_payload_drop(struct hf_txn *txn, const char *blob)
+{
+    if (blob[0] != '\0')
+        hf_txn_put(txn, hf_key_of(HF_DELETING_PREFIX, "%s", blob).text, HF_BYTES_OF_STRING("1"));
 }

@@ -168,7 +168,9 @@ static bool list_go_on(const struct page *page)
     return true;
 }
 
-void hf_object_list_take(struct hf_object_op *op)
+/* Judges the answer 200 to a list: ends the operation, or asks for the next page when this one
+ * holds no name of ours. */
+static void list_parse(struct hf_object_op *op)
 {
     /* Searched in the whole document, since servers may put this element behind the keys. */
     static const char encoded[] = "<EncodingType>url</EncodingType>";
@@ -218,6 +220,7 @@ static void list_start(struct hf_blob *blob, struct hf_blob_req *req, const char
         return;
     }
     op->by_folder = by_folder;
+    op->parse = list_parse;
     op->http.response.limit = LIST_ANSWER_MAX;
     list_set_query(op);
     hf_object_op_start(op, (struct hf_bytes){0});

@@ -796,10 +796,9 @@ static void op_judge(struct hf_object_op *op)
         complete_judge(op);
     } else if (is_good && op->call == HF_OBJECT_COPY) {
         copy_judge(op);
-    } else if (is_good && op->call == HF_OBJECT_REMOVE_MANY) {
-        hf_object_batch_take(op);
-    } else if (code == 200 && op->call == HF_OBJECT_LIST) {
-        hf_object_list_take(op);
+    } else if ((is_good && op->call == HF_OBJECT_REMOVE_MANY) ||
+               (code == 200 && op->call == HF_OBJECT_LIST)) {
+        op->parse(op);
     } else if (code == 404 && op->call == HF_OBJECT_COPY && said_is(op, "NoSuchKey")) {
         op_refuse(op, HF_NOT_FOUND);
     } else if (is_good ||

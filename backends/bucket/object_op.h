@@ -57,6 +57,8 @@ struct hf_object_op {
      * questions. */
     struct hf_blob_req *req;
     struct hf_object_writer *writer;
+    /* Lists and batch removals only: parses the body of a successful response. */
+    void (*parse)(struct hf_object_op *op);
     /* Takes the outcome, with its text in `error`, and frees the operation. May start others. */
     void (*done)(struct hf_object_op *op, enum hf_status status);
     /* Of the list in which it waits: for the bucket's check, for the next turn, or in a batch. */
@@ -217,9 +219,6 @@ bool hf_object_number(const char *text, const char **out_end, uint64_t *out);
 
 /* ---------------------------------------------------------------------------- object_list.c */
 
-/* Judges the answer 200 to a list: ends the operation, or asks for the next page when this one
- * holds no name of ours. */
-void hf_object_list_take(struct hf_object_op *op);
 /* The port's `list` (store/blob.h). */
 void hf_object_list(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
                     const char *after);
@@ -229,8 +228,6 @@ void hf_object_list(struct hf_blob *blob, struct hf_blob_req *req, const char *p
 /* The port's `remove`. Waits for the next turn of the loop, so that many removals share a request.
  */
 void hf_object_remove(struct hf_blob *blob, struct hf_blob_req *req, const char *name);
-/* Marks the removals that the answer names as done, and ends the batch. */
-void hf_object_batch_take(struct hf_object_op *op);
 
 /* -------------------------------------------------------------------------- object_writer.c */
 

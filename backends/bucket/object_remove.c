@@ -3,7 +3,7 @@
  *
  *   hf_object_remove            parks the removal until the next turn
  *   removals_start_cb           batches of them, or a single DELETE for one
- *   hf_object_batch_take        marks what the answer names as deleted
+ *   batch_parse                 marks what the answer names as deleted
  *   batch_done_cb               ends those; sends the rest as single DELETEs, whose answers say why
  *
  * Only names that the answer confirms count as removed. A server that does not know the request is
@@ -53,7 +53,8 @@ static bool batch_take_cb(void *arg, const char *path, const char *text, struct 
     return true;
 }
 
-void hf_object_batch_take(struct hf_object_op *op)
+/* Marks the removals that the answer names as done, and ends the batch. */
+static void batch_parse(struct hf_object_op *op)
 {
     struct removed removed = {op, strlen(op->store->prefix)};
     struct hf_error error = {0};
@@ -95,6 +96,7 @@ static void batch_start(struct hf_object_store *store, struct hf_object_op *batc
 {
     struct hf_object_op *op;
 
+    batch->parse = batch_parse;
     batch->done = batch_done_cb;
     batch->http.response.limit = LIST_ANSWER_MAX;
     hf_object_op_ask(batch, "delete", "");

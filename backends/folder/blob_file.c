@@ -35,24 +35,6 @@
 
 enum { WORKERS_DEFAULT = 4 };
 
-/* open(2) takes variable arguments, so its address does not fit into the table. */
-static int plain_open(const char *path, int flags, mode_t mode)
-{
-    return open(path, flags, mode);
-}
-
-struct hf_file_calls hf_file_calls = {
-    .open = plain_open,
-    .write = write,
-    .pread = pread,
-    .fsync = fsync,
-    .fdatasync = fdatasync,
-    .link = link,
-    .unlink = unlink,
-    .mkdir = mkdir,
-    .syncfs = syncfs,
-};
-
 enum { READ_TRIES = 100 };
 
 struct blob_file {

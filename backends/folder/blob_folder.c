@@ -11,6 +11,25 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+#include <sys/stat.h>
+
+/* open(2) takes variable arguments, so its address does not fit into the table. */
+static int plain_open(const char *path, int flags, mode_t mode)
+{
+    return open(path, flags, mode);
+}
+
+struct hf_file_calls hf_file_calls = {
+    .open = plain_open,
+    .write = write,
+    .pread = pread,
+    .fsync = fsync,
+    .fdatasync = fdatasync,
+    .link = link,
+    .unlink = unlink,
+    .mkdir = mkdir,
+    .syncfs = syncfs,
+};
 
 void hf_folder_path(const struct hf_folder *folder, const char *name, char *out)
 {

@@ -297,8 +297,8 @@ static void writer_answer(struct hf_hdfs_writer *w, enum hf_status status)
 }
 
 /* Before commit that can only be a failure: it is kept for the next call. */
-void hf_hdfs_writer_ended(struct hf_hdfs_writer *w, enum hf_status status,
-                          const struct hf_error *err)
+static void writer_ended(struct hf_hdfs_writer *w, enum hf_status status,
+                         const struct hf_error *err)
 {
     w->op = NULL;
     w->error = *err;
@@ -388,6 +388,7 @@ struct hf_blob_writer *hf_hdfs_writer_open(struct hf_blob *blob, const char *nam
         return NULL;
     }
     w->op->writer = w;
+    w->op->writer_ended = writer_ended;
     return &w->base;
 }
 

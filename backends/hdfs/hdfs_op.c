@@ -47,11 +47,13 @@ void hf_hdfs_op_finish(struct hf_hdfs_op *op, enum hf_status status)
     struct hf_hdfs *hdfs = op->hdfs;
     struct hf_blob_req *req = op->req;
     struct hf_hdfs_writer *writer = op->writer;
+    void (*writer_ended)(struct hf_hdfs_writer *, enum hf_status, const struct hf_error *) =
+        op->writer_ended;
     struct hf_error error = op->error;
 
     hf_hdfs_op_free(op);
     if (writer != NULL) {
-        hf_hdfs_writer_ended(writer, status, &error);
+        writer_ended(writer, status, &error);
     } else if (req != NULL) {
         if (status != HF_OK)
             req->error = error;

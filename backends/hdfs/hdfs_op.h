@@ -124,6 +124,9 @@ struct hf_hdfs_op {
     struct hf_hdfs_level *levels[DEPTH_MAX];
     size_t depth;
     struct hf_hdfs_writer *writer; /* NULL: it is no writer's */
+    /* Set together with `writer`. Called when the operation has ended and has been freed. */
+    void (*writer_ended)(struct hf_hdfs_writer *writer, enum hf_status status,
+                         const struct hf_error *err);
 };
 
 /* One store. */
@@ -221,9 +224,6 @@ void hf_hdfs_temp_forget(struct hf_hdfs *hdfs, const char *temp);
 /* The port's `create`. Each try sends the whole body again, which is borrowed until the answer. */
 void hf_hdfs_create(struct hf_blob *blob, struct hf_blob_req *req, const char *name,
                     struct hf_bytes body);
-/* The end of a writer's operation, which is freed already. */
-void hf_hdfs_writer_ended(struct hf_hdfs_writer *writer, enum hf_status status,
-                          const struct hf_error *err);
 /* The port's writer: one long PUT to a DataNode. Its operation is made here, so that the later
  * calls need no memory for one. */
 struct hf_blob_writer *hf_hdfs_writer_open(struct hf_blob *blob, const char *name);

@@ -11,12 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-void hf_door_maybe_free(struct hf_door *door)
-{
-    if (door->closing && door->handles == 0 && LIST_EMPTY(&door->conns))
-        hf_free(door);
-}
-
 static void closed_cb(uv_handle_t *handle)
 {
     struct hf_door *door = handle->data;

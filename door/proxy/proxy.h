@@ -15,14 +15,6 @@
 
 struct hf_door;
 
-/* For the daemon's own status; hf_door_metrics has the rest. */
-struct hf_door_stats {
-    int port;             /* of `listen` */
-    unsigned connections; /* at present */
-    uint64_t sessions_ended;
-    struct hf_probe_counts probes;
-};
-
 /* Whether hf_door_new would take the settings. HF_INVALID with the setting that is wrong. Opens
  * nothing and looks up no name. */
 HF_MUST_USE enum hf_status hf_door_check(const struct hf_config *config, struct hf_error *err);

@@ -748,3 +748,9 @@ bool hf_conn_accept(struct hf_door *door)
     flow(conn);
     return true;
 }
+
+void hf_door_maybe_free(struct hf_door *door)
+{
+    if (door->closing && door->handles == 0 && LIST_EMPTY(&door->conns))
+        hf_free(door);
+}

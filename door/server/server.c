@@ -18,15 +18,6 @@
 
 enum { LISTEN_RETRY_MS = 1000 };
 
-void hf_door_tree_maybe_free(struct hf_door_tree *tree)
-{
-    if (!tree->is_closed || tree->handles > 0 || !LIST_EMPTY(&tree->conns) ||
-        !LIST_EMPTY(&tree->links) || tree->leader.looks)
-        return;
-    hf_znode_core_free(tree->core);
-    hf_free(tree);
-}
-
 /* ------------------------------------------------------------------- what the core asks */
 
 static void shell_times(void *arg, struct hf_znode_times *out)
@@ -218,20 +209,6 @@ static void leader_follow(struct hf_door_tree *tree)
 }
 
 /* ------------------------------------------------------------------------------- timers */
-
-static void due_cb(uv_timer_t *timer)
-{
-    struct hf_door_tree *tree = timer->data;
-
-    hf_znode_core_tick(tree->core);
-    hf_door_tree_due(tree);
-}
-
-void hf_door_tree_due(struct hf_door_tree *tree)
-{
-    hf_timer_at(&tree->due, due_cb,
-                tree->is_closed ? UINT64_MAX : hf_znode_core_deadline(tree->core));
-}
 
 static void tick_cb(uv_timer_t *tick)
 {

@@ -7,7 +7,7 @@
 #ifndef HF_DOOR_SERVER_SERVER_H
 #define HF_DOOR_SERVER_SERVER_H
 
-#include "door/proxy/proxy.h"
+#include "door/clients.h"
 #include "loop/tls.h"
 #include "znode/core.h"
 

@@ -531,3 +531,17 @@ void hf_tree_conn_tick(struct hf_tree_conn *conn, uint64_t now_ms)
     else
         conn_refuse(conn, "it did not begin to speak ZooKeeper's protocol for 10 s");
 }
+
+static void due_cb(uv_timer_t *timer)
+{
+    struct hf_door_tree *tree = timer->data;
+
+    hf_znode_core_tick(tree->core);
+    hf_door_tree_due(tree);
+}
+
+void hf_door_tree_due(struct hf_door_tree *tree)
+{
+    hf_timer_at(&tree->due, due_cb,
+                tree->is_closed ? UINT64_MAX : hf_znode_core_deadline(tree->core));
+}

@@ -14,6 +14,7 @@
 #include "door/server/leader_address.h"
 #include "door/socket.h"
 #include "door/server/server.h"
+#include "base/memory.h"
 
 #include <sys/queue.h>
 
@@ -97,6 +98,16 @@ struct hf_door_tree {
     uint8_t plain[80 * 1024]; /* the same without TLS: see hf_tls_read */
 };
 
+/* Frees a closed server once nothing refers to it. Call it after freeing a handle, connection or link. */
+static inline void hf_door_tree_maybe_free(struct hf_door_tree *tree)
+{
+    if (!tree->is_closed || tree->handles > 0 || !LIST_EMPTY(&tree->conns) ||
+        !LIST_EMPTY(&tree->links) || tree->leader.looks)
+        return;
+    hf_znode_core_free(tree->core);
+    hf_free(tree);
+}
+
 /* Takes the connection that waits at the listener. False: no memory, and it goes on waiting. */
 bool hf_tree_conn_accept(struct hf_door_tree *tree);
 /* Copies the bytes, and seals them where TLS is spoken. A client that has too much unread is
@@ -115,8 +126,6 @@ void hf_tree_conn_flow(struct hf_tree_conn *conn);
 /* Closes it if it has been waited for long enough. */
 void hf_tree_conn_tick(struct hf_tree_conn *conn, uint64_t now_ms);
 
-/* server.c: to be called after a connection is freed. */
-void hf_door_tree_maybe_free(struct hf_door_tree *tree);
 /* Sets the timer for what is due in the core. To be called after whatever may have changed that. */
 void hf_door_tree_due(struct hf_door_tree *tree);
 

@@ -12,7 +12,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
-#include "gc/sweep/plan.h"
+#include "gc/paths.h"
 
 #include <stdarg.h>
 #include <stdio.h>

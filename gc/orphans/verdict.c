@@ -313,20 +313,6 @@ static void look_for_two_owners(struct hf_verdict_judge *judge)
     }
 }
 
-/* The states of Flink's JobStatus in which a job runs or will run by itself. FINISHED,
- * CANCELED, FAILED, CANCELLING and SUSPENDED are not among them. */
-bool hf_verdict_job_is_active(const char *state)
-{
-    static const char *const active[] = {"CREATED",    "INITIALIZING", "RUNNING",
-                                         "RESTARTING", "FAILING",      "RECONCILING"};
-
-    for (size_t i = 0; i < HF_COUNT_OF(active); i++) {
-        if (strcmp(state, active[i]) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* By name, then by id: jobs of one name stand beside each other. */
 static int rest_job_compare(const void *a, const void *b)
 {

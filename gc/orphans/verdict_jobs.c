@@ -19,6 +19,20 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The states of Flink's JobStatus in which a job runs or will run by itself. FINISHED,
+ * CANCELED, FAILED, CANCELLING and SUSPENDED are not among them. */
+bool hf_verdict_job_is_active(const char *state)
+{
+    static const char *const active[] = {"CREATED",    "INITIALIZING", "RUNNING",
+                                         "RESTARTING", "FAILING",      "RECONCILING"};
+
+    for (size_t i = 0; i < HF_COUNT_OF(active); i++) {
+        if (strcmp(state, active[i]) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* ---------------------------------------------------------------------------- jobs */
 
 /* Java's String.hashCode of the cluster-id, sign-extended to the upper half of the job

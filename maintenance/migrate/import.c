@@ -24,11 +24,10 @@
 #include "gc/sweep/plan.h"
 #include "gc/formats/rewrite.h"
 #include "gc/orphans/verdict.h"
+#include "maintenance/orphans/manifest.h"
 
 #include <stdio.h>
 #include <string.h>
-
-enum { NAME_DIGITS = 12 }; /* of a digest, as many as Flink has random ones */
 
 static enum hf_status no_memory(struct hf_error *err)
 {
@@ -154,18 +153,9 @@ static enum hf_status check_place(const struct hf_import *m, const json_t *file,
         uri);
 }
 
-bool hf_import_has_made(const json_t *file)
-{
-    const char *uri = hf_json_text(file, "uri");
-    size_t size = strlen(uri);
-
-    return size > NAME_DIGITS &&
-           strncmp(uri + size - NAME_DIGITS, hf_json_text(file, "sha256"), NAME_DIGITS) == 0;
-}
-
 /* Adds a file to the plan. how: "copy", "metadata" or "java", the way in which its
  * paths are rewritten. uri NULL: the file goes below the target's storage, named by
- * `prefix` and NAME_DIGITS of its digest. restore: the checkpoint that a job's plan is to
+ * `prefix` and HF_IMPORTED_NAME_DIGITS of its digest. restore: the checkpoint that a job's plan is to
  * begin from, or NULL. */
 static enum hf_status plan_file(struct hf_import *m, json_int_t from, const char *how,
                                 const char *uri, const char *prefix, const char *restore,
@@ -183,7 +173,7 @@ static enum hf_status plan_file(struct hf_import *m, json_int_t from, const char
     hf_digest_of(hf_buf_bytes(&bytes), digest);
     if (status == HF_OK && uri == NULL)
         status = hf_gc_path(made, err, "%s/%s/%s%.*s", m->storage, m->cluster_id, prefix,
-                            NAME_DIGITS, digest);
+                            HF_IMPORTED_NAME_DIGITS, digest);
     if (status == HF_OK &&
         (json_object_set_new(file, "uri", json_string(uri != NULL ? uri : made)) != 0 ||
          json_object_set_new(file, "size", json_integer((json_int_t)bytes.size)) != 0 ||

@@ -104,10 +104,6 @@ HF_MUST_USE enum hf_status hf_import_note(const struct hf_import *m, const char 
 HF_MUST_USE enum hf_status hf_import_open_note(struct hf_import *m, const char *path,
                                                struct hf_error *err);
 
-/* Whether an import has made the file of Flink's HA metadata that an archive lists: its name then
- * ends with digits of its content's digest, and imports from one archive have the same files.
- * Flink's own names end with random digits. */
-bool hf_import_has_made(const json_t *file);
 /* The bytes of a file of the plan as the target needs them, with paths rewritten. `out`
  * was initialised by the caller. */
 HF_MUST_USE enum hf_status hf_import_bytes(const struct hf_import *m, const json_t *file,

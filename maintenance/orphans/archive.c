@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "maintenance/storage/files_folder.h"
 #include "backends/common/safe_folder.h"
+#include "gc/paths.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -335,7 +336,7 @@ static bool is_own_name(const char *name)
     const char *slash = strchr(name, '/');
 
     return (strncmp(name, "objects/", 8) == 0 || strncmp(name, "files/", 6) == 0) &&
-           strchr(slash + 1, '/') == NULL && hf_manifest_is_plain(name);
+           strchr(slash + 1, '/') == NULL && hf_gc_path_is_plain(name);
 }
 
 /* Reads the file of an entry and compares its digest. HF_CORRUPT: it differs, or the

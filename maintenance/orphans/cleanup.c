@@ -21,9 +21,9 @@
 #include "maintenance/sources/observation.h"
 #include "base/memory.h"
 #include "maintenance/orphans/change_set.h"
-#include "maintenance/migrate/import.h"
 #include "gc/formats/handle.h"
 #include "gc/sweep/storage_dir.h"
+#include "maintenance/orphans/manifest.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -103,7 +103,7 @@ static const char *why_it_stays(const struct hf_cleanup *c, const json_t *ref,
     const char *name = strrchr(uri, '/') + 1; /* hf_manifest_is_ha_file has seen to the slash */
     if (hf_gc_refs_has(named, HF_BYTES_OF_STRING(name)))
         return "HA metadata of another cluster names them";
-    return c->needed == NULL && hf_import_has_made(ref)
+    return c->needed == NULL && hf_manifest_is_imported_file(ref)
                ? "an import has made them, and one to another server may need them"
                : NULL;
 }

@@ -7,7 +7,7 @@
 #include "backends/kubernetes/kubernetes_names.h"
 #include "base/bytes.h"
 #include "base/text.h"
-#include "gc/sweep/plan.h"
+#include "gc/paths.h"
 #include "gc/sweep/storage_dir.h"
 
 #include <string.h>
@@ -18,19 +18,6 @@ static enum hf_status refuse(struct hf_error *err, const char *what, const char 
     return hf_error_set(err, HF_CORRUPT,
                         "the archive's manifest.json was changed: '%.200s' is not a valid %s",
                         value, what);
-}
-
-bool hf_manifest_is_plain(const char *path)
-{
-    if (!hf_text_is_harmless(path))
-        return false;
-    while (path != NULL) {
-        size_t size = strcspn(path, "/");
-        if ((size == 1 && path[0] == '.') || (size == 2 && path[0] == '.' && path[1] == '.'))
-            return false;
-        path = path[size] == '/' ? path + size + 1 : NULL;
-    }
-    return true;
 }
 
 const char *hf_manifest_cluster_id(const json_t *manifest)
@@ -68,7 +55,7 @@ static bool is_own_node(const json_t *manifest, const json_t *ref)
     const char *path = hf_json_text(ref, "path");
     size_t size = strlen(id);
 
-    if (path[0] != '/' || !hf_manifest_is_plain(path) || size == 0)
+    if (path[0] != '/' || !hf_gc_path_is_plain(path) || size == 0)
         return false;
     for (const char *at = strchr(path, '/'); at != NULL; at = strchr(at + 1, '/')) {
         if (strncmp(at + 1, id, size) == 0 && (at[size + 1] == '/' || at[size + 1] == '\0'))
@@ -102,7 +89,7 @@ bool hf_manifest_is_ha_file(const char *uri)
     const struct hf_bytes name = HF_BYTES_OF_STRING(slash != NULL ? slash + 1 : "");
 
     return name.size > 0 && hf_storage_dir_state_name(name) == name.size &&
-           hf_manifest_is_plain(uri);
+           hf_gc_path_is_plain(uri);
 }
 
 static bool is_job(const char *id)
@@ -113,7 +100,7 @@ static bool is_job(const char *id)
 /* User jars, as "job_<id>/blob_…" below the cluster's folder for them. */
 static bool is_jar(const char *name)
 {
-    return name[0] != '\0' && name[0] != '/' && hf_manifest_is_plain(name);
+    return name[0] != '\0' && name[0] != '/' && hf_gc_path_is_plain(name);
 }
 
 /* A member that each item of a list has, and what it has to be. */
@@ -132,7 +119,7 @@ static const struct rule state_rules[] = {
     {"applications", "id", is_job, "id of a job"},
     {"results", "id", is_job, "id of a job"},
     {"blobs", "name", is_jar, "name of a user jar"},
-    {"files", "uri", hf_manifest_is_plain, "path of a file"},
+    {"files", "uri", hf_gc_path_is_plain, "path of a file"},
 };
 
 static enum hf_status check_rule(const json_t *of, const struct rule *rule, struct hf_error *err)
@@ -164,7 +151,7 @@ enum hf_status hf_manifest_check(const json_t *manifest, enum hf_archive_kind ki
         status = check_objects(manifest, err);
         return status == HF_OK ? check_rule(manifest, &files_rule, err) : status;
     }
-    if (kind == HF_ARCHIVE_EXPORT && !hf_manifest_is_plain(hf_json_text(manifest, "storage")))
+    if (kind == HF_ARCHIVE_EXPORT && !hf_gc_path_is_plain(hf_json_text(manifest, "storage")))
         return refuse(err, "storage folder", hf_json_text(manifest, "storage"));
     for (size_t i = 0; status == HF_OK && i < HF_COUNT_OF(state_rules); i++)
         status = check_rule(state, &state_rules[i], err);
@@ -196,4 +183,14 @@ json_t *hf_manifest_folders(const json_t *manifest)
         }
     }
     return folders;
+}
+
+bool hf_manifest_is_imported_file(const json_t *file)
+{
+    const char *uri = hf_json_text(file, "uri");
+    size_t size = strlen(uri);
+
+    return size > HF_IMPORTED_NAME_DIGITS &&
+           strncmp(uri + size - HF_IMPORTED_NAME_DIGITS, hf_json_text(file, "sha256"),
+                   HF_IMPORTED_NAME_DIGITS) == 0;
 }

@@ -31,11 +31,15 @@ const char *hf_manifest_cluster_id(const json_t *manifest);
  * ask a person about. The caller's. NULL: no memory. */
 json_t *hf_manifest_folders(const json_t *manifest);
 
-/* Whether a path is what it looks like: no part is "." or "..", and every character is
- * harmless (base/text.h). */
-bool hf_manifest_is_plain(const char *path);
 /* Whether this is the plain path of a file that Flink's HA stores write. A clean-up archives and
  * removes no other one, whatever a pointer says. */
 bool hf_manifest_is_ha_file(const char *uri);
+
+/* Digits of the digest in the name of an imported file: as many as Flink has random digits. */
+enum { HF_IMPORTED_NAME_DIGITS = 12 };
+/* Whether an import has made the file of Flink's HA metadata that an archive lists: its name then
+ * ends with digits of its content's digest, and imports from one archive have the same files.
+ * Flink's own names end with random digits. */
+bool hf_manifest_is_imported_file(const json_t *file);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include "maintenance/storage/files_object.h"
 #include "maintenance/storage/files_folder.h"
-#include "maintenance/orphans/manifest.h"
+#include "gc/paths.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -49,7 +49,7 @@ bool hf_places_is_below(struct hf_places *places, const char *folder, const char
     struct hf_gc_files *folders;
     struct hf_gc_files *files;
 
-    if (!hf_manifest_is_plain(folder) || !hf_manifest_is_plain(uri) ||
+    if (!hf_gc_path_is_plain(folder) || !hf_gc_path_is_plain(uri) ||
         hf_places_find(places, folder, &folders, above, NULL) != HF_OK ||
         hf_places_find(places, uri, &files, path, NULL) != HF_OK || folders != files)
         return false;
