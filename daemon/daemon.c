@@ -24,6 +24,7 @@
 #include "daemon/limits.h"
 #include "daemon/systemd.h"
 #include "loop/clock.h"
+#include "rpc/routes/table.h"
 
 #include <signal.h>
 #include <string.h>
@@ -108,7 +109,7 @@ static enum hf_status start_port(struct hf_daemon *d, int *out_port, struct hf_e
                                 hf_daemon_door_identity(d->door));
     if (d->scanner == NULL)
         return no_memory(err);
-    d->rpc = hf_rpc_new(&d->loop, &d->service, hf_security_tls(d->security));
+    d->rpc = hf_rpc_new(&d->loop, hf_routes, &d->service, hf_security_tls(d->security));
     if (d->rpc == NULL)
         return no_memory(err);
     status = hf_rpc_listen(d->rpc, d->config->listen, out_port, err);

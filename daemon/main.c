@@ -9,7 +9,7 @@
 #include "daemon/check.h"
 #include "daemon/settings.h"
 #include "daemon/systemd.h"
-#include "rpc/rpc.h"
+#include "rpc/routes/table.h"
 
 #include <getopt.h>
 #include <string.h>
@@ -39,9 +39,9 @@ static void print_usage(FILE *out)
 /* One line for each route, for documents and tests: "GET /v1/status any reads". */
 static void print_routes(void)
 {
-    for (const struct hf_route_info *route = hf_rpc_routes(); route->method != NULL; route++)
-        printf("%s %s %s %s\n", route->method, route->pattern, route->need,
-               route->mutates ? "mutates" : "reads");
+    for (const struct hf_route *route = hf_routes; route->method != NULL; route++)
+        printf("%s %s %s %s\n", route->method, route->pattern, hf_access_need_name(route->need),
+               (route->flags & HF_ROUTE_MUTATES) != 0 ? "mutates" : "reads");
 }
 
 /* In the journal with the priority of an error. */

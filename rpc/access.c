@@ -64,45 +64,6 @@ const char *hf_access_need_name(enum hf_access_need need)
     return need_names[need];
 }
 
-/* --------------------------------------------------------------------------- patterns */
-
-/* `size` bytes of `pattern`, which are the text itself, or end in '*' and are the beginning of
- * it. */
-static bool pattern_fits(const char *pattern, size_t size, const char *text)
-{
-    if (size > 0 && pattern[size - 1] == '*')
-        return strncmp(pattern, text, size - 1) == 0;
-    return strlen(text) == size && memcmp(pattern, text, size) == 0;
-}
-
-bool hf_clusters_fit(const char *patterns, const char *ns, const char *cluster)
-{
-    const char *at = patterns;
-
-    if (strcmp(at, "*") == 0)
-        return true;
-    while (*at != '\0') {
-        size_t size = strcspn(at, ",");
-        const char *slash = memchr(at, '/', size);
-        if (slash != NULL && pattern_fits(at, (size_t)(slash - at), ns) &&
-            pattern_fits(slash + 1, (size_t)(at + size - slash - 1), cluster))
-            return true;
-        at += size;
-        at += *at == ',';
-    }
-    return false;
-}
-
-bool hf_clusters_fit_path(const char *patterns, const char *cluster_path)
-{
-    char ns[HF_NAME_MAX + 1];
-    char name[HF_NAME_MAX + 1];
-
-    /* "*" needs no names. Lists may have thousands of clusters, and decoding each takes time. */
-    return strcmp(patterns, "*") == 0 || (hf_cluster_ref_names(cluster_path, ns, name, sizeof ns) &&
-                                          hf_clusters_fit(patterns, ns, name));
-}
-
 /* docs/security.md has this as a table. */
 bool hf_identity_may(const struct hf_identity *identity, enum hf_access_need need, const char *ns,
                      const char *cluster)
@@ -159,7 +120,7 @@ const struct hf_identity *hf_access_by_principal(const struct hf_access *access,
         const struct rule *rule = &access->rules[i];
         size_t size = strcspn(rule->text, "@");
         if (rule->proof == PROOF_PRINCIPAL && strcmp(rule->text + size, realm) == 0 &&
-            pattern_fits(rule->text, size, name))
+            hf_pattern_fits(rule->text, size, name))
             return &rule->identity;
     }
     return NULL;
@@ -180,25 +141,6 @@ const struct hf_identity *hf_access_by_certificate(const struct hf_access *acces
     return NULL;
 }
 
-bool hf_namespace_fill(const char *pattern, const char *ns, char *out, size_t size)
-{
-    static const char word[] = "{namespace}";
-    size_t at = 0;
-
-    while (*pattern != '\0') {
-        bool fill = strncmp(pattern, word, sizeof word - 1) == 0;
-        const char *from = fill ? ns : pattern;
-        size_t n = fill ? strlen(ns) : 1;
-        if (at + n >= size)
-            return false;
-        memcpy(out + at, from, n);
-        at += n;
-        pattern += fill ? sizeof word - 1 : 1;
-    }
-    out[at] = '\0';
-    return true;
-}
-
 bool hf_access_by_service_account(const struct hf_access *access, const char *ns, const char *name,
                                   struct hf_identity *out)
 {
@@ -207,8 +149,8 @@ bool hf_access_by_service_account(const struct hf_access *access, const char *ns
         /* Both parts may be patterns, so each is compared by itself. */
         const char *slash = strchr(rule->text, '/');
         if (rule->proof != PROOF_SERVICE_ACCOUNT || slash == NULL ||
-            !pattern_fits(rule->text, (size_t)(slash - rule->text), ns) ||
-            !pattern_fits(slash + 1, strlen(slash + 1), name))
+            !hf_pattern_fits(rule->text, (size_t)(slash - rule->text), ns) ||
+            !hf_pattern_fits(slash + 1, strlen(slash + 1), name))
             continue;
         *out = rule->identity;
         return hf_namespace_fill(rule->identity.clusters, ns, out->clusters, sizeof out->clusters);

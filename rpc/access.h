@@ -1,6 +1,6 @@
 /* rpc/access.h: who may do what. The access file (docs/security.md) names people and programs:
  * how they prove who they are, their role, and the clusters for which it holds. Each route says
- * which role it takes (the table in rpc/rpc.c).
+ * which role it takes (the table in rpc/routes/table.c).
  *
  * A loaded file does not change. After an edit the daemon loads it again and swaps the pointer.
  */
@@ -9,6 +9,7 @@
 
 #include "base/error.h"
 #include "base/hash.h"
+#include "rpc/patterns.h"
 
 /* Limits of the file; what exceeds one makes hf_access_load fail. */
 enum {
@@ -86,14 +87,6 @@ bool hf_access_has_service_accounts(const struct hf_access *access);
 /* Whether the `folder` lines of the file let a cluster keep its state there: rpc/folders.h. */
 bool hf_access_allows_folder(const struct hf_access *access, const char *ns, const char *cluster,
                              const char *uri);
-
-/* Whether a cluster fits "*", or one of several patterns "ns/cluster" between commas. Either
- * part may end in '*'. */
-bool hf_clusters_fit(const char *patterns, const char *ns, const char *cluster);
-/* The same for a cluster's path in the store, such as "/clusters/default/orders". */
-bool hf_clusters_fit_path(const char *patterns, const char *cluster_path);
-/* Copies a pattern with each {namespace} replaced by `ns`. False: the result is too long. */
-bool hf_namespace_fill(const char *pattern, const char *ns, char *out, size_t size);
 
 /* Whether the caller may use a route. `ns` NULL: the route is of no cluster, and `cluster` is
  * ignored. */

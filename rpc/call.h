@@ -13,7 +13,7 @@
  * Stored state is read in two ways. What a transaction is built on is the *pending* state
  * (service->ops->pending), which includes writes that are still under way. What a client is told
  * is the *confirmed* state (hf_call_confirmed), read in `then`. Handlers of routes that only read
- * are called as `then` themselves (PROVEN in rpc.c).
+ * are called as `then` themselves (HF_ROUTE_PROVEN).
  */
 #ifndef HF_RPC_CALL_H
 #define HF_RPC_CALL_H
@@ -25,15 +25,9 @@
 
 #include <sys/queue.h>
 
-/* Parameters of a path, and the bytes of each with its NUL; longer ones do not fit any route. */
-enum { HF_CALL_PARAMS_MAX = 4, HF_CALL_PARAM_SIZE = 256 };
 /* Bytes of ?after= with its NUL: the names of any cluster, encoded as in its path, and a job. A
  * marker that is cut would bring the same entry on every page. */
 enum { HF_CALL_AFTER_SIZE = HF_PATH_MAX + HF_JOB_ID_SIZE };
-
-struct hf_call;
-struct hf_route;
-typedef void (*hf_call_handler)(struct hf_call *call);
 
 /* What hf_http_arg of a request points to: a call, a stream (rpc/streams.c) or a payload's
  * transfer (rpc/routes/payloads.c). `closed` is called when the connection ends before the answer
@@ -42,7 +36,7 @@ struct hf_rpc_owner {
     void (*closed)(struct hf_rpc_owner *owner, enum hf_http_end end);
 };
 
-/* Fields are set by rpc/rpc.c before the handler runs, unless their comment says otherwise. */
+/* Fields are set before the handler runs, unless their comment says otherwise. */
 struct hf_call {
     struct hf_rpc_owner owner;
     /* What submission.arg points to: leads from the journal's answer back to the call. */
@@ -119,6 +113,11 @@ struct hf_call {
     void (*arg_free)(void *arg);
 };
 
+/* For rpc/rpc.c: allocates the call of a request whose header is complete. NULL: out of memory,
+ * and the client has received that response. */
+struct hf_call *hf_call_new(struct hf_rpc *rpc, struct hf_http_exchange *req);
+/* For rpc/rpc.c: responds to the calls that have waited for the journal for timeout.request. */
+void hf_calls_expire(struct hf_rpc *rpc);
 /* For rpc/guard.c, once it lets the caller in. */
 void hf_call_start(struct hf_call *call);
 
@@ -186,93 +185,5 @@ bool hf_call_sees(const struct hf_call *call, const json_t *object);
 void hf_digest_text(const struct hf_hash *hash, char out[80]);
 /* Parses a session id: 32 lower-case hex digits. False: something else. */
 bool hf_sid_parse(const char *text, struct hf_session_id *out);
-
-/* Turns the call into an endless answer: a session's events, or the changes of a leader map
- * (docs/protocol.md sections 2 and 3). */
-void hf_rpc_stream_session(struct hf_call *call);
-/* For a session that the table in memory has ended: answers GONE, but only after a barrier has
- * shown that its end is durable. Until then a restart would bring the session back, and another
- * replica may lead that has kept it. */
-void hf_call_session_gone(struct hf_call *call);
-void hf_rpc_stream_watch(struct hf_call *call);
-/* The leader map of docs/protocol.md section 3 as a new object. */
-json_t *hf_leader_map(struct hf_keyspace ks, const char *cluster_path);
-/* New reference: the list of jobs of a cluster or, with the path of a quarantine, of what an
- * earlier owner left. */
-json_t *hf_jobs_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref);
-
-/* Goes on to the next cluster of a list: hf_cluster_next or hf_observed_next. */
-typedef bool (*hf_clusters_next)(struct hf_keyspace ks, struct hf_cluster_ref *ref);
-/* What a list shows of a cluster; NULL leaves the cluster out. */
-typedef json_t *(*hf_clusters_view)(struct hf_call *call, struct hf_keyspace ks,
-                                    const struct hf_cluster_ref *ref);
-/* New reference: the page that the query asks for, with its clusters in the order of their paths
- * as `field`. */
-json_t *hf_clusters_page(struct hf_call *call, const char *field, hf_clusters_next next,
-                         hf_clusters_view view);
-
-/* Handlers, one file for each resource: rpc/routes/. The table of routes in rpc/rpc.c says which
- * path each serves, docs/protocol.md what it takes and answers. */
-void hf_res_session_open(struct hf_call *call);
-void hf_res_session_renew(struct hf_call *call);
-void hf_res_session_events(struct hf_call *call);
-void hf_res_session_close(struct hf_call *call);
-void hf_res_leader_get(struct hf_call *call);
-void hf_res_leader_watch(struct hf_call *call);
-void hf_res_leader_put(struct hf_call *call);
-void hf_res_leader_delete(struct hf_call *call);
-void hf_res_payload_list(struct hf_call *call);
-void hf_res_payload_get(struct hf_call *call);
-void hf_res_payload_info(struct hf_call *call);
-void hf_res_payload_put(struct hf_call *call);
-void hf_res_payload_delete(struct hf_call *call);
-void hf_res_payload_quarantine(struct hf_call *call);
-void hf_res_checkpoint_commit(struct hf_call *call);
-void hf_res_checkpoint_list(struct hf_call *call);
-void hf_res_checkpoint_delete(struct hf_call *call);
-void hf_res_checkpoint_clear(struct hf_call *call);
-void hf_res_checkpoint_quarantine(struct hf_call *call);
-void hf_res_discards_done(struct hf_call *call);
-void hf_res_counter_reserve(struct hf_call *call);
-void hf_res_counter_raise(struct hf_call *call);
-void hf_res_result_put(struct hf_call *call);
-void hf_res_result_clean(struct hf_call *call);
-void hf_res_result_list(struct hf_call *call);
-void hf_res_result_get(struct hf_call *call);
-void hf_res_result_quarantine(struct hf_call *call);
-void hf_res_job_clean(struct hf_call *call);
-void hf_res_cluster_delete(struct hf_call *call);
-void hf_res_step_down(struct hf_call *call);
-void hf_res_backup(struct hf_call *call);
-void hf_res_status(struct hf_call *call);
-void hf_res_clusters(struct hf_call *call);
-void hf_res_cluster(struct hf_call *call);
-void hf_res_jobs(struct hf_call *call);
-void hf_res_job(struct hf_call *call);
-void hf_res_leaders(struct hf_call *call);
-void hf_res_trash(struct hf_call *call);
-void hf_res_deployment(struct hf_call *call);
-void hf_res_quarantines(struct hf_call *call);
-void hf_res_quarantine_adopt(struct hf_call *call);
-void hf_res_quarantine_discard(struct hf_call *call);
-void hf_res_audit(struct hf_call *call);
-void hf_res_orphans(struct hf_call *call);
-void hf_res_observed_list(struct hf_call *call);
-void hf_res_observed_cluster(struct hf_call *call);
-void hf_res_observed_job(struct hf_call *call);
-void hf_res_observed_forget(struct hf_call *call);
-void hf_res_admission(struct hf_call *call);
-void hf_res_alerts(struct hf_call *call);
-void hf_res_alerts_test(struct hf_call *call);
-void hf_res_trash_restore(struct hf_call *call);
-void hf_res_gc(struct hf_call *call);
-void hf_res_gc_jobs(struct hf_call *call);
-void hf_res_gc_job(struct hf_call *call);
-void hf_res_gc_plan(struct hf_call *call);
-void hf_res_gc_run(struct hf_call *call);
-void hf_res_web(struct hf_call *call);
-void hf_res_healthz(struct hf_call *call);
-void hf_res_readyz(struct hf_call *call);
-void hf_res_metrics(struct hf_call *call);
 
 #endif

@@ -15,7 +15,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "rpc/browser.h"
-#include "rpc/streams.h"
+#include "rpc/rpc_state.h"
 
 #include <inttypes.h>
 #include <string.h>

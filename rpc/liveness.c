@@ -4,7 +4,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "loop/clock.h"
-#include "rpc/streams.h"
+#include "rpc/rpc_state.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +15,7 @@ struct hf_jobmanager {
     struct hf_session_id sid;
     struct hf_rpc *rpc;
     struct hf_monitor *monitor;
+    hf_liveness_send send_event;
     /* The session that it was told to probe; all zeros: none. */
     struct hf_session_id peer;
     uint64_t report;       /* number of the latest one */
@@ -60,9 +61,9 @@ static void peer_send(struct hf_jobmanager *jm, const struct hf_jobmanager *peer
     jm->needs_peer_event = false;
     hf_hex_encode(jm->peer.bytes, sizeof jm->peer.bytes, sid);
     hf_json_begin();
-    hf_rpc_stream_event(view.stream, json_pack("{s:s, s:s?, s:s?}", "event", "peer", "session",
-                                               peer != NULL ? sid : NULL, "address",
-                                               peer != NULL ? peer->address : NULL));
+    jm->send_event(view.stream, json_pack("{s:s, s:s?, s:s?}", "event", "peer", "session",
+                                          peer != NULL ? sid : NULL, "address",
+                                          peer != NULL ? peer->address : NULL));
 }
 
 static void peer_set(struct hf_jobmanager *jm, const struct hf_jobmanager *peer)
@@ -214,7 +215,7 @@ static enum hf_status address_of(struct hf_call *call, char out[ADDRESS_SIZE])
     return HF_OK;
 }
 
-enum hf_status hf_liveness_attaching(struct hf_call *call)
+enum hf_status hf_liveness_attaching(struct hf_call *call, hf_liveness_send send_event)
 {
     struct hf_jobmanager *jm = find(call->rpc, call->fence.session);
     char address[ADDRESS_SIZE];
@@ -225,6 +226,7 @@ enum hf_status hf_liveness_attaching(struct hf_call *call)
         jm = jobmanager_new(call, address);
     if (jm == NULL)
         return HF_NO_MEMORY;
+    jm->send_event = send_event;
     jm->needs_peer_event = true;
     jm->line_changed = true;
     hf_detector_connected(hf_monitor_event(jm->monitor), hf_clock_now_ms());

@@ -11,8 +11,12 @@
 
 struct hf_jobmanager;
 
+/* Writes an event to a session's stream, as hf_session_view has it, and takes over the reference.
+ * If the event cannot be sent, the stream ends within this call. */
+typedef void (*hf_liveness_send)(void *stream, json_t *event);
+
 /* The call attaches a stream to the session in call->fence. HF_INVALID, HF_NO_MEMORY. */
-HF_MUST_USE enum hf_status hf_liveness_attaching(struct hf_call *call);
+HF_MUST_USE enum hf_status hf_liveness_attaching(struct hf_call *call, hf_liveness_send send_event);
 /* The session's stream has ended. by_peer: by a FIN or a reset. */
 void hf_liveness_detached(struct hf_rpc *rpc, struct hf_session_id sid, bool by_peer);
 /* The cluster's leader map may have changed. A leader that named no address when it attached is

@@ -9,13 +9,13 @@
 #include "loop/monitor.h"
 #include "rpc/http/http_server.h"
 #include "rpc/service.h"
+#include "rpc/router.h"
 
 struct hf_rpc;
 
-/* `service` is borrowed until the server is closed, as is `tls` (NULL: plain HTTP). NULL: no
- * memory. */
-struct hf_rpc *hf_rpc_new(uv_loop_t *loop, struct hf_service *service,
-                          const struct hf_tls_context *tls);
+/* `routes` (rpc/routes/table.h), `service` and `tls` (NULL: plain HTTP) are borrowed until the server is closed. NULL: no memory. */
+struct hf_rpc *hf_rpc_new(uv_loop_t *loop, const struct hf_route *routes,
+                          struct hf_service *service, const struct hf_tls_context *tls);
 /* Listens on "host:port"; see hf_http_listen. */
 HF_MUST_USE enum hf_status hf_rpc_listen(struct hf_rpc *rpc, const char *address, int *out_port,
                                          struct hf_error *err);
@@ -60,16 +60,5 @@ struct hf_rpc_stats {
     uint64_t owner_refusals;
 };
 void hf_rpc_stats(const struct hf_rpc *rpc, struct hf_rpc_stats *out_stats);
-
-/* One route, for the documentation and the tests. */
-struct hf_route_info {
-    const char *method;
-    const char *pattern;
-    /* What it takes to call it: a name of enum hf_access_need, as docs/security.md lists them. */
-    const char *need;
-    bool mutates;
-};
-/* All routes, ended by one whose `method` is NULL. Static memory. */
-const struct hf_route_info *hf_rpc_routes(void);
 
 #endif

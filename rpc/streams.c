@@ -9,6 +9,8 @@
 #include "rpc/streams.h"
 
 #include "base/memory.h"
+#include "rpc/liveness.h"
+#include "rpc/rpc_state.h"
 
 #include <string.h>
 
@@ -116,6 +118,27 @@ static json_t *event_granted(const char *leader_session, uint64_t fence, uint64_
                      "fence", (json_int_t)fence, "remaining_ms", (json_int_t)remaining_ms);
 }
 
+/* The confirmed state has the last word on whether the session has ended. */
+static void session_gone_read(struct hf_call *call)
+{
+    struct hf_session_info session;
+
+    if (hf_session_get(hf_call_confirmed(call), call->fence.session, &session))
+        hf_call_refuse(call, HF_UNAVAILABLE, "the session is about to end");
+    else
+        hf_call_refuse(call, HF_GONE, "the session has ended; open a new one with a new id");
+}
+
+void hf_call_session_gone(struct hf_call *call)
+{
+    hf_call_read(call, session_gone_read);
+}
+
+static void stream_event(void *stream, json_t *event)
+{
+    stream_send(stream, event);
+}
+
 void hf_rpc_stream_session(struct hf_call *call)
 {
     struct hf_service *service = call->service;
@@ -136,7 +159,7 @@ void hf_rpc_stream_session(struct hf_call *call)
     enum hf_status status =
         hf_sessions_renew(sessions, sid, now, service->ops->proof_ms(service), &remaining);
     if (status == HF_OK)
-        status = hf_liveness_attaching(call);
+        status = hf_liveness_attaching(call, stream_event);
     if (status == HF_OK)
         status = hf_sessions_attach(sessions, sid, stream, contends, &replaced);
     if (status != HF_OK) {
@@ -169,11 +192,6 @@ void hf_rpc_stream_session(struct hf_call *call)
             hf_liveness_published(stream->rpc, sid, stream->req);
     }
     service->ops->sessions_kick(service);
-}
-
-void hf_rpc_stream_event(void *stream, json_t *event)
-{
-    stream_send(stream, event);
 }
 
 void hf_rpc_session_granted(void *arg, const char *leader_session, uint64_t fence,

@@ -5,7 +5,7 @@
  * Status, health and metrics are this replica's own and answered at once; everything from the
  * store waits for a barrier (hf_call_read), so that it is never older than the request.
  */
-#include "rpc/call.h"
+#include "rpc/routes/handlers.h"
 
 #include "store/clusters.h"
 

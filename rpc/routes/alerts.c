@@ -2,7 +2,7 @@
  * the replica's own knowledge, so no barrier is needed, and both calls work while the store does
  * not.
  */
-#include "rpc/call.h"
+#include "rpc/routes/handlers.h"
 
 #include "base/memory.h"
 

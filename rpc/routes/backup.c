@@ -10,7 +10,9 @@
  * neither memory nor the time of other requests grows with the state. An object that is missing was
  * either lost by the store, or removed by a replica that leads by now: a barrier tells.
  */
-#include "rpc/streams.h"
+#include "rpc/routes/handlers.h"
+
+#include "rpc/rpc_state.h"
 
 #include "base/log.h"
 #include "base/memory.h"

@@ -1,7 +1,7 @@
 /* What the daemon does about files of old checkpoints: docs/gc.md, docs/protocol.md section 7.
  * This is the leader's own knowledge, not part of the stored state, so no barrier is needed.
  */
-#include "rpc/call.h"
+#include "rpc/routes/handlers.h"
 
 #include <stdio.h>
 

@@ -5,11 +5,11 @@
  * transaction, and ends in hf_call_commit. The rules (retention, what counts as a repetition,
  * what a refusal is) are all in the catalog.
  */
-#include "rpc/call.h"
+#include "rpc/routes/handlers.h"
 
 #include "base/memory.h"
 #include "rpc/guard.h"
-#include "rpc/streams.h"
+#include "rpc/rpc_state.h"
 #include "store/borrowed.h"
 
 #include <inttypes.h>

@@ -3,7 +3,7 @@
  * (store/observed.h); how a cluster is at this moment is known to this leader's observer only,
  * and shown as "live".
  */
-#include "rpc/call.h"
+#include "rpc/routes/handlers.h"
 #include "store/observed.h"
 
 #include <inttypes.h>

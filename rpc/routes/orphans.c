@@ -9,7 +9,7 @@
  * deployments. Its request and answer are an AdmissionReview of admission.k8s.io/v1.
  */
 #include "gc/formats/cluster_id.h"
-#include "rpc/call.h"
+#include "rpc/routes/handlers.h"
 
 #include <stdio.h>
 #include <string.h>

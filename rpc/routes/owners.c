@@ -3,10 +3,10 @@
  * over by another owner or by a new deployment of the application, until a person adopts or
  * discards them.
  */
-#include "rpc/call.h"
+#include "rpc/routes/handlers.h"
 
 #include "base/log.h"
-#include "rpc/streams.h"
+#include "rpc/rpc_state.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -13,7 +13,7 @@
  * A transfer is in use by up to three sides: the request, the call, and one operation of the
  * store (`busy`). It is freed when the last of them is done.
  */
-#include "rpc/call.h"
+#include "rpc/routes/handlers.h"
 
 #include "base/memory.h"
 

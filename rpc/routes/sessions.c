@@ -10,13 +10,15 @@
  *
  * A client hears of a session's end only when that end is durable.
  */
-#include "rpc/call.h"
+#include "rpc/routes/handlers.h"
 
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/text.h"
 #include "rpc/guard.h"
 #include "rpc/streams.h"
+#include "rpc/liveness.h"
+#include "rpc/rpc_state.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -264,22 +266,6 @@ static bool session_of_path(struct hf_call *call)
         strcmp(view.cluster, call->ref.path) != 0)
         return hf_call_refuse(call, HF_NOT_FOUND, "this session belongs to another cluster");
     return true;
-}
-
-/* The confirmed state has the last word on whether the session has ended. */
-static void session_gone_read(struct hf_call *call)
-{
-    struct hf_session_info session;
-
-    if (hf_session_get(hf_call_confirmed(call), call->fence.session, &session))
-        hf_call_refuse(call, HF_UNAVAILABLE, "the session is about to end");
-    else
-        hf_call_refuse(call, HF_GONE, "the session has ended; open a new one with a new id");
-}
-
-void hf_call_session_gone(struct hf_call *call)
-{
-    hf_call_read(call, session_gone_read);
 }
 
 /* Answered from memory, without the storage. What is promised counts from the last proof of

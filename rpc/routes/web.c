@@ -1,7 +1,7 @@
 /* The status page: files that hold no data. The page asks the routes of rpc/routes/admin.c and
  * others, with the credentials of its user. docs/status-page.md.
  */
-#include "rpc/call.h"
+#include "rpc/routes/handlers.h"
 #include "rpc/web_files.h"
 
 #include <stdio.h>

@@ -4,6 +4,7 @@
 #include "backends/common/blob_memory.h"
 #include "rpc/rpc.h"
 #include "tests/fuzz/fuzz.h"
+#include "rpc/routes/table.h"
 
 #include <netinet/in.h>
 #include <string.h>
@@ -266,7 +267,7 @@ static void set_up(void)
     w.service.config = &config;
     w.service.sessions = hf_sessions_new(&sessions);
     hf_assert(w.service.sessions != NULL);
-    w.rpc = hf_rpc_new(&w.loop, &w.service, NULL);
+    w.rpc = hf_rpc_new(&w.loop, hf_routes, &w.service, NULL);
     hf_assert(w.rpc != NULL);
     hf_assert(hf_rpc_listen(w.rpc, "127.0.0.1:0", &w.port, &err) == HF_OK);
 }

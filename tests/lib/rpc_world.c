@@ -6,6 +6,7 @@
 #include "daemon/replica.h"
 #include "loop/clock.h"
 #include "store/observed.h"
+#include "rpc/routes/table.h"
 
 #include <criterion/criterion.h>
 #include <errno.h>
@@ -498,7 +499,7 @@ void world_open(void)
     memset(options.store_id.bytes, 7, sizeof options.store_id.bytes);
     w.replica = hf_replica_new(&w.loop, w.service.blob, &options, &listener);
     cr_assert_not_null(w.replica);
-    w.rpc = hf_rpc_new(&w.loop, &w.service, NULL);
+    w.rpc = hf_rpc_new(&w.loop, hf_routes, &w.service, NULL);
     cr_assert_not_null(w.rpc);
     cr_assert_eq(hf_rpc_listen(w.rpc, "127.0.0.1:0", &w.port, &err), HF_OK, "%s", err.text);
     hf_replica_elected(w.replica);

@@ -13,9 +13,9 @@ METHODS = ("GET", "PUT", "POST", "DELETE")
 
 
 def routes_of_source():
-    """The routes table of rpc/rpc.c, with its two macros written out."""
-    text = Path(ROOT, "rpc/rpc.c").read_text("utf-8")
-    text = text[text.index("routes[] = {"):text.index("hf_rpc_routes")]
+    """The routes table of rpc/routes/table.c, with its two macros written out."""
+    text = Path(ROOT, "rpc/routes/table.c").read_text("utf-8")
+    text = text[text.index("routes[] = {"):]
     text = text.replace("\\", " ").replace("CLUSTER", '"/v1/clusters/{ns}/{cluster}"')
     found = set()
     kinds = [""]

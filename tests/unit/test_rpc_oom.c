@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "loop/clock.h"
 #include "tests/lib/rpc_world.h"
+#include "rpc/routes/table.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -960,7 +961,7 @@ Test(rpc_oom, every_route_has_a_scenario)
     char route[256];
     size_t count = 0;
 
-    for (const struct hf_route_info *info = hf_rpc_routes(); info->method != NULL; info++) {
+    for (const struct hf_route *info = hf_routes; info->method != NULL; info++) {
         snprintf(route, sizeof route, "%s %s", info->method, info->pattern);
         cr_assert(row_is_of(session_rows, HF_COUNT_OF(session_rows), route) ||
                       row_is_of(payload_rows, HF_COUNT_OF(payload_rows), route) ||

@@ -1,0 +1,84 @@
+/* rpc/routes/handlers.h: the request handlers, one file for each resource, and the JSON views that
+ * they share. table.c maps paths to handlers, and rpc/call.h describes how a handler must end. */
+#ifndef HF_RPC_ROUTES_HANDLERS_H
+#define HF_RPC_ROUTES_HANDLERS_H
+
+#include "rpc/call.h"
+
+/* New reference: the list of jobs of a cluster or, with the path of a quarantine, of what an
+ * earlier owner left. */
+json_t *hf_jobs_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref);
+
+/* Goes on to the next cluster of a list: hf_cluster_next or hf_observed_next. */
+typedef bool (*hf_clusters_next)(struct hf_keyspace ks, struct hf_cluster_ref *ref);
+/* What a list shows of a cluster; NULL leaves the cluster out. */
+typedef json_t *(*hf_clusters_view)(struct hf_call *call, struct hf_keyspace ks,
+                                    const struct hf_cluster_ref *ref);
+/* New reference: the page that the query asks for, with its clusters in the order of their paths
+ * as `field`. */
+json_t *hf_clusters_page(struct hf_call *call, const char *field, hf_clusters_next next,
+                         hf_clusters_view view);
+
+void hf_res_session_open(struct hf_call *call);
+void hf_res_session_renew(struct hf_call *call);
+void hf_res_session_events(struct hf_call *call);
+void hf_res_session_close(struct hf_call *call);
+void hf_res_leader_get(struct hf_call *call);
+void hf_res_leader_watch(struct hf_call *call);
+void hf_res_leader_put(struct hf_call *call);
+void hf_res_leader_delete(struct hf_call *call);
+void hf_res_payload_list(struct hf_call *call);
+void hf_res_payload_get(struct hf_call *call);
+void hf_res_payload_info(struct hf_call *call);
+void hf_res_payload_put(struct hf_call *call);
+void hf_res_payload_delete(struct hf_call *call);
+void hf_res_payload_quarantine(struct hf_call *call);
+void hf_res_checkpoint_commit(struct hf_call *call);
+void hf_res_checkpoint_list(struct hf_call *call);
+void hf_res_checkpoint_delete(struct hf_call *call);
+void hf_res_checkpoint_clear(struct hf_call *call);
+void hf_res_checkpoint_quarantine(struct hf_call *call);
+void hf_res_discards_done(struct hf_call *call);
+void hf_res_counter_reserve(struct hf_call *call);
+void hf_res_counter_raise(struct hf_call *call);
+void hf_res_result_put(struct hf_call *call);
+void hf_res_result_clean(struct hf_call *call);
+void hf_res_result_list(struct hf_call *call);
+void hf_res_result_get(struct hf_call *call);
+void hf_res_result_quarantine(struct hf_call *call);
+void hf_res_job_clean(struct hf_call *call);
+void hf_res_cluster_delete(struct hf_call *call);
+void hf_res_step_down(struct hf_call *call);
+void hf_res_backup(struct hf_call *call);
+void hf_res_status(struct hf_call *call);
+void hf_res_clusters(struct hf_call *call);
+void hf_res_cluster(struct hf_call *call);
+void hf_res_jobs(struct hf_call *call);
+void hf_res_job(struct hf_call *call);
+void hf_res_leaders(struct hf_call *call);
+void hf_res_trash(struct hf_call *call);
+void hf_res_deployment(struct hf_call *call);
+void hf_res_quarantines(struct hf_call *call);
+void hf_res_quarantine_adopt(struct hf_call *call);
+void hf_res_quarantine_discard(struct hf_call *call);
+void hf_res_audit(struct hf_call *call);
+void hf_res_orphans(struct hf_call *call);
+void hf_res_observed_list(struct hf_call *call);
+void hf_res_observed_cluster(struct hf_call *call);
+void hf_res_observed_job(struct hf_call *call);
+void hf_res_observed_forget(struct hf_call *call);
+void hf_res_admission(struct hf_call *call);
+void hf_res_alerts(struct hf_call *call);
+void hf_res_alerts_test(struct hf_call *call);
+void hf_res_trash_restore(struct hf_call *call);
+void hf_res_gc(struct hf_call *call);
+void hf_res_gc_jobs(struct hf_call *call);
+void hf_res_gc_job(struct hf_call *call);
+void hf_res_gc_plan(struct hf_call *call);
+void hf_res_gc_run(struct hf_call *call);
+void hf_res_web(struct hf_call *call);
+void hf_res_healthz(struct hf_call *call);
+void hf_res_readyz(struct hf_call *call);
+void hf_res_metrics(struct hf_call *call);
+
+#endif
