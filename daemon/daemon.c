@@ -5,13 +5,7 @@
  *           served, then start_serving: listen, build the parts, campaign. A standby answers
  *           requests by naming the leader.
  *   lead    the candidate has the replica take over: see leadership.c
- *   stop    hf_daemon_stop: drain (a leader only), step down, then close the parts one after the
- *           other, each in the callback of the one before, until the loop has no handle left
- *
- * The order of closing matters. Requests are answered before the replica goes. The parts that
- * submit transactions are closed after the replica, when all their submissions have come
- * back. The lease is given up only after that, so that no other replica leads while a write
- * is on its way.
+ *   stop    hf_daemon_stop: see shutdown.c
  */
 #include "daemon/daemon.h"
 
@@ -29,10 +23,7 @@
 #include <signal.h>
 #include <string.h>
 
-enum {
-    HOUSEKEEPING_MS = 1000,
-    UPLOADS_MS = 10, /* between looks at whether the store has done with all uploads */
-};
+enum { HOUSEKEEPING_MS = 1000 };
 
 /* Once a second, leader or not. */
 static void housekeeping_cb(uv_timer_t *timer)
@@ -61,20 +52,6 @@ static void housekeeping_cb(uv_timer_t *timer)
 }
 
 /* --------------------------------------------------------------------------- start */
-
-/* People and scripts get a sentence; programs that read the log get a line of it. */
-void hf_daemon_start_failed(struct hf_daemon *d, enum hf_status status, const char *what,
-                            const char *text)
-{
-    bool is_read = strcmp(d->config->log_format, "json") == 0 || hf_log_priority(HF_LOG_ERROR)[0];
-
-    if (!is_read)
-        fprintf(stderr, "holdfastd: %s: %s\n", what, text);
-    else
-        hf_log_error("daemon.start_failed", "status=%s at=%s error=%s", hf_status_name(status),
-                     what, hf_log_quote(text).text);
-    hf_daemon_stop(d, hf_status_exit(status));
-}
 
 /* With port 0 in `listen` the system chooses the port: this file tells it to tests and
  * scripts. True when the setting is empty. */
@@ -130,7 +107,18 @@ static enum hf_status start_workers(struct hf_daemon *d, const char **what, stru
         *what = "observe";
         return status;
     }
-    d->alert_sources = hf_alert_sources_new(d);
+    const struct hf_alert_inputs inputs = {
+        .config = d->config,
+        .service = &d->service,
+        .alerts = d->alerts,
+        .meter = &d->meter,
+        .candidate = d->candidate,
+        .collector = d->collector,
+        .observer = d->observer,
+        .scanner = d->scanner,
+        .security = d->security,
+    };
+    d->alert_sources = hf_alert_sources_new(&inputs);
     return d->alert_sources != NULL ? HF_OK : no_memory(err);
 }
 
@@ -165,6 +153,11 @@ static enum hf_status start_campaign(struct hf_daemon *d, struct hf_error *err)
     return status;
 }
 
+static void alerts_check(void *sources)
+{
+    hf_alert_sources_tick(sources);
+}
+
 /* The store may be served: builds the parts in the order in which they need each other. Where a
  * step fails, hf_daemon_stop closes what exists by then. */
 static void start_serving(struct hf_daemon *d)
@@ -191,7 +184,7 @@ static void start_serving(struct hf_daemon *d)
         hf_daemon_start_failed(d, status, what, err.text);
         return;
     }
-    hf_alerts_start(d->alerts);
+    hf_alerts_start(d->alerts, alerts_check, d->alert_sources);
     /* Replicas serve by naming the leader. A daemon that is alone serves when it leads. */
     if (strcmp(d->config->election, "standalone") != 0)
         hf_systemd_notify("READY=1\nSTATUS=waits, as a standby");
@@ -208,91 +201,6 @@ static void store_started(struct hf_store_start *start, enum hf_status status)
         start_serving(d);
     else
         hf_daemon_start_failed(d, status, "store", start->error);
-}
-
-/* ---------------------------------------------------------------------------- stop */
-
-/* The last step of a stop, once the store has done with uploads that were broken off. The loop ends
- * by itself when the last handle is closed. */
-static void stop_handles(uv_timer_t *timer)
-{
-    struct hf_daemon *d = timer->data;
-
-    if (d->service.uploads > 0) {
-        uv_timer_start(timer, stop_handles, UPLOADS_MS, 0);
-        return;
-    }
-    uv_close((uv_handle_t *)&d->sessions_timer, NULL);
-    uv_close((uv_handle_t *)&d->housekeeping, NULL);
-    for (size_t i = 0; i < HF_COUNT_OF(d->signals); i++)
-        uv_close((uv_handle_t *)&d->signals[i], NULL);
-    hf_daemon_door_close(d->door);
-    d->door = NULL;
-    hf_security_close(d->security);
-    if (d->blob != NULL)
-        hf_blob_close(d->blob, NULL, NULL);
-}
-
-/* Closes the next parts, and runs again when the one is gone that the others have to wait for.
- * Those that the start has not reached are NULL, and gone at once. */
-static void stop_next(void *arg)
-{
-    struct hf_daemon *d = arg;
-
-    switch (d->closed_parts++) {
-    case 0: /* all requests are answered and all connections closed */
-        hf_replica_close(d->replica, stop_next, d);
-        break;
-    case 1: /* all transactions have come back, also those of the parts that are closed here */
-        hf_observer_close(d->observer);
-        hf_alerts_close(d->alerts);
-        hf_collector_close(d->collector, stop_next, d);
-        break;
-    case 2: /* nothing of this replica is on its way to the store: the lease may go */
-        hf_candidate_close(d->candidate, stop_next, d);
-        break;
-    case 3: /* The door serves on: a look at orphans can take longer than the sessions of its clients,
-             * who may have no other door, or go through that door itself. */
-        d->candidate = NULL;
-        hf_scanner_close(d->scanner, stop_next, d);
-        break;
-    default:
-        stop_handles(&d->sessions_timer);
-    }
-}
-
-/* Runs in a turn of its own, since a stop may be asked for within a callback of a part that
- * is to be closed. */
-static void stop_now(uv_timer_t *timer)
-{
-    struct hf_daemon *d = timer->data;
-
-    uv_timer_stop(timer);
-    d->draining = false;
-    hf_candidate_stop(d->candidate);
-    hf_alerts_stop(d->alerts);
-    /* hf_replica_unelected brings back every submission, so that requests that wait for the
-     * storage get an answer before their connections are closed. */
-    if (d->replica != NULL)
-        hf_replica_unelected(d->replica);
-    if (d->rpc != NULL)
-        hf_rpc_close(d->rpc, stop_next, d);
-    else
-        stop_next(d);
-}
-
-void hf_daemon_stop(struct hf_daemon *d, int exit_code)
-{
-    if (d->stopping)
-        return;
-    d->stopping = true;
-    d->exit_code = exit_code;
-    hf_systemd_notify("STOPPING=1");
-    d->draining = false; /* the end of a step-down's drain must not take the stop's timer */
-    if (d->leads)
-        hf_daemon_drain(d, stop_now);
-    else
-        uv_timer_start(&d->sessions_timer, stop_now, 0, 0);
 }
 
 /* SIGHUP is sent by "reload", by log rotation, or when the terminal closes. None of these may end a

@@ -1,7 +1,8 @@
 /* daemon/daemon_parts.h: one holdfastd, for the files that its life is told in. Include
  * daemon/daemon.h elsewhere.
  *
- *   daemon.c            start and stop
+ *   daemon.c            start-up and signals
+ *   shutdown.c          drain and stop
  *   leadership.c        what this replica does when it wins the lead, loses it or gives it up
  *   daemon_sessions.c   JobManagers' sessions and leaderships are written and told
  *   service.c           what rpc/ and the parts of the daemon ask
@@ -11,7 +12,7 @@
 #define HF_DAEMON_DAEMON_PARTS_H
 
 #include "backends/common/blob_meter.h"
-#include "daemon/monitor/alert_sources.h"
+#include "daemon/alert_sources.h"
 #include "daemon/candidate.h"
 #include "daemon/gc/collector.h"
 #include "daemon/zookeeper_port.h"
@@ -69,8 +70,11 @@ struct hf_daemon {
     int exit_code;
 };
 
-/* daemon.c */
+/* shutdown.c */
 
+/* A leader only: takes no more requests and waits until the transactions of those that were taken
+ * are durable, a second at most. Then `drained` runs, as the callback of sessions_timer. */
+void hf_daemon_drain(struct hf_daemon *d, uv_timer_cb drained);
 /* Begins to stop; the first exit code counts. Returns at once, and may be called from any
  * callback. */
 void hf_daemon_stop(struct hf_daemon *d, int exit_code);
@@ -83,9 +87,6 @@ void hf_daemon_start_failed(struct hf_daemon *d, enum hf_status status, const ch
 
 /* The callbacks to make the replica with. */
 struct hf_replica_listener hf_daemon_replica_listener(struct hf_daemon *d);
-/* A leader only: takes no more requests and waits until the transactions of those that were taken
- * are durable, a second at most. Then `drained` runs, as the callback of sessions_timer. */
-void hf_daemon_drain(struct hf_daemon *d, uv_timer_cb drained);
 /* A leader only: drains, and hands the lead to a standby. Returns at once. */
 void hf_daemon_step_down(struct hf_daemon *d);
 

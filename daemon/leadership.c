@@ -16,10 +16,6 @@
 
 #include <inttypes.h>
 
-/* How long a leader that stops waits for the storage. Clients whose write takes longer hear that
- * its outcome is unknown, and ask the next leader. */
-enum { DRAIN_MS = 1000 };
-
 /* ------------------------------------------------------------------------- won and lost */
 
 /* The takeover is complete: the state is there and writes are accepted. Sessions come first,
@@ -115,32 +111,6 @@ struct hf_replica_listener hf_daemon_replica_listener(struct hf_daemon *d)
 }
 
 /* ----------------------------------------------------------------------------- given up */
-
-/* The barrier is back, whatever its status: nothing is left to wait for. A timer of 0 ms
- * brings the next step into a turn of its own, since this runs within a step of the journal. */
-static void drain_done(struct hf_own_txn *drain, enum hf_status status)
-{
-    struct hf_daemon *d = HF_CONTAINER_OF(drain, struct hf_daemon, drain);
-
-    (void)status;
-    if (d->draining)
-        uv_timer_start(&d->sessions_timer, d->drained, 0, 0);
-}
-
-/* The clients of what is under way hear yes or no, and not that the outcome is unknown. The record
- * of alerts is submitted before the barrier, to be durable as well. */
-void hf_daemon_drain(struct hf_daemon *d, uv_timer_cb drained)
-{
-    d->leads = false;
-    hf_daemon_door_drain(d->door);
-    hf_collector_lost_lead(d->collector);
-    hf_observer_lost_lead(d->observer);
-    d->draining = true;
-    d->drained = drained;
-    uv_timer_start(&d->sessions_timer, drained, DRAIN_MS, 0);
-    hf_alerts_flush(d->alerts);
-    hf_own_barrier(&d->drain, &d->service, drain_done);
-}
 
 /* After the drain of a requested step-down. */
 static void step_down_now(uv_timer_t *timer)

@@ -3,7 +3,7 @@
  * (collector, observer, alerts, door) use the same functions, so tests can give each of them a
  * small service.
  *
- * Many are functions of the part that knows the answer, and stand in its file. State is read as it
+ * Many only forward to a part of the daemon, so that no part needs struct hf_daemon. State is read as it
  * is *pending*, to build a transaction on, or as it is *confirmed*, to be shown. */
 #include "daemon/daemon_parts.h"
 
@@ -154,6 +154,44 @@ static void service_admitted(struct hf_service *service, bool refused, bool warn
     hf_daemon_of(service)->admissions[refused ? 2 : warned ? 1 : 0]++;
 }
 
+static json_t *service_alerts(struct hf_service *service)
+{
+    return hf_alerts_report(hf_daemon_of(service)->alerts);
+}
+
+static void service_alerts_test(struct hf_service *service, struct hf_alert_test *test)
+{
+    hf_alerts_test(hf_daemon_of(service)->alerts, test);
+}
+
+static json_t *service_observed(struct hf_service *service, const char *cluster_path)
+{
+    return hf_observer_live(hf_daemon_of(service)->observer, cluster_path);
+}
+
+static json_t *service_gc_status(struct hf_service *service)
+{
+    return hf_collector_status(hf_daemon_of(service)->collector);
+}
+
+static json_t *service_gc_jobs(struct hf_service *service, const char *clusters, const char *after,
+                               uint64_t limit)
+{
+    return hf_collector_jobs(hf_daemon_of(service)->collector, clusters, after, limit);
+}
+
+static bool service_gc_job(struct hf_service *service, const char *cluster_path, const char *job,
+                           json_t **out_job)
+{
+    return hf_collector_job(hf_daemon_of(service)->collector, cluster_path, job, out_job);
+}
+
+static enum hf_status service_gc_ask(struct hf_service *service, const char *cluster_path,
+                                     const char *job, bool run, struct hf_error *err)
+{
+    return hf_collector_ask(hf_daemon_of(service)->collector, cluster_path, job, run, err);
+}
+
 const struct hf_service_ops hf_daemon_service_ops = {
     .leads = service_leads,
     .leader = service_leader,
@@ -172,13 +210,13 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .orphan = service_orphan,
     .unmodified = hf_door_clusters,
     .admitted = service_admitted,
-    .alerts = hf_alerts_report,
-    .alerts_test = hf_alerts_test,
-    .observed = hf_observer_live,
+    .alerts = service_alerts,
+    .alerts_test = service_alerts_test,
+    .observed = service_observed,
     .metrics = hf_daemon_metrics,
-    .gc_status = hf_collector_status,
-    .gc_jobs = hf_collector_jobs,
-    .gc_job = hf_collector_job,
+    .gc_status = service_gc_status,
+    .gc_jobs = service_gc_jobs,
+    .gc_job = service_gc_job,
     .gc_others = hf_collect_others,
-    .gc_ask = hf_collector_ask,
+    .gc_ask = service_gc_ask,
 };

@@ -25,7 +25,6 @@
 #include "daemon/gc/collect_zookeeper.h"
 #include "daemon/gc/collect_facts.h"
 #include "daemon/gc/collect_folder.h"
-#include "daemon/daemon_parts.h"
 #include "loop/clock.h"
 
 #include <inttypes.h>
@@ -554,10 +553,9 @@ void hf_collector_close(struct hf_collector *c, void (*closed)(void *arg), void 
 
 /* ---------------------------------------------------------------------------- asked by a person */
 
-enum hf_status hf_collector_ask(struct hf_service *service, const char *cluster_path,
-                                const char *job, bool run, struct hf_error *err)
+enum hf_status hf_collector_ask(struct hf_collector *c, const char *cluster_path, const char *job,
+                                bool run, struct hf_error *err)
 {
-    struct hf_collector *c = hf_daemon_of(service)->collector;
     struct hf_watched *w = hf_collector_find(c, cluster_path, job);
 
     if (run && strcmp(c->config->gc_policy, "clean") != 0)

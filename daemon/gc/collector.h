@@ -40,19 +40,19 @@ void hf_collector_lost_lead(struct hf_collector *collector);
 void hf_collector_close(struct hf_collector *collector, void (*closed)(void *arg), void *arg);
 
 /* For the routes under /v1/gc, as in struct hf_service_ops; the answers are new references. */
-json_t *hf_collector_status(struct hf_service *service);
+json_t *hf_collector_status(const struct hf_collector *c);
 /* One page. clusters: patterns as in hf_identity, others are left out. after: "next" of the
  * page before, or "". */
-json_t *hf_collector_jobs(struct hf_service *service, const char *clusters, const char *after,
+json_t *hf_collector_jobs(const struct hf_collector *c, const char *clusters, const char *after,
                           uint64_t limit);
 /* False: the job is not in the table (yet). out_job may be NULL. */
-bool hf_collector_job(struct hf_service *service, const char *cluster_path, const char *job,
+bool hf_collector_job(const struct hf_collector *c, const char *cluster_path, const char *job,
                       json_t **out_job);
 /* Has one job judged (run false) or swept (run true) as soon as the worker is free, whatever
  * is due. HF_CONFLICT: a sweep was asked for and gc.policy is not clean. HF_NOT_FOUND: the
  * job is not in the table yet; try again in a moment. */
-enum hf_status hf_collector_ask(struct hf_service *service, const char *cluster_path,
-                                const char *job, bool run, struct hf_error *err);
+enum hf_status hf_collector_ask(struct hf_collector *c, const char *cluster_path, const char *job,
+                                bool run, struct hf_error *err);
 
 /* Raises and clears gc-failing and discards-stuck. Does nothing before all jobs have been looked at
  * since the lead began: until then the absence of a job means nothing. */

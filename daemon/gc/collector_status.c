@@ -2,9 +2,9 @@
 #include "daemon/gc/collector_parts.h"
 
 #include "base/metric.h"
-#include "daemon/daemon_parts.h"
 #include "loop/clock.h"
 #include "rpc/access.h"
+#include "rpc/patterns.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -63,9 +63,8 @@ static struct sums sums_of(const struct hf_collector *c)
     return sums;
 }
 
-json_t *hf_collector_status(struct hf_service *service)
+json_t *hf_collector_status(const struct hf_collector *c)
 {
-    const struct hf_collector *c = hf_daemon_of(service)->collector;
     struct sums sums = sums_of(c);
 
     return json_pack("{s:s, s:o, s:I, s:I, s:I, s:I, s:I, s:{s:I, s:I, s:I, s:I, s:I, s:I}}",
@@ -115,11 +114,10 @@ static json_t *job_json(const struct hf_watched *w)
     return job;
 }
 
-bool hf_collector_job(struct hf_service *service, const char *cluster_path, const char *job,
+bool hf_collector_job(const struct hf_collector *c, const char *cluster_path, const char *job,
                       json_t **out_job)
 {
-    const struct hf_watched *w =
-        hf_collector_find(hf_daemon_of(service)->collector, cluster_path, job);
+    const struct hf_watched *w = hf_collector_find(c, cluster_path, job);
 
     if (w != NULL && out_job != NULL)
         *out_job = job_json(w);
@@ -129,10 +127,9 @@ bool hf_collector_job(struct hf_service *service, const char *cluster_path, cons
 /* `after` and "next" are "<ns> <cluster> <job>", with names encoded as in keys: a '/' would
  * need escaping in a query. The job `after` may have disappeared meanwhile: the page then
  * begins where it would have been. */
-json_t *hf_collector_jobs(struct hf_service *service, const char *clusters, const char *after,
+json_t *hf_collector_jobs(const struct hf_collector *c, const char *clusters, const char *after,
                           uint64_t limit)
 {
-    const struct hf_collector *c = hf_daemon_of(service)->collector;
     char cluster[HF_PATH_MAX];
     char next[HF_PATH_MAX + HF_JOB_ID_SIZE];
     size_t at = 0;

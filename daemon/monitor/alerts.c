@@ -16,7 +16,6 @@
 #include "base/memory.h"
 #include "base/metric.h"
 #include "daemon/monitor/alert_sender.h"
-#include "daemon/daemon_parts.h"
 #include "daemon/common/internal_txn.h"
 #include "loop/clock.h"
 
@@ -46,6 +45,8 @@ struct hf_alerts {
     struct hf_alert_sender *sender;
     unsigned channels; /* that are told alerts, a bit each; 0 with alerts.enabled: false */
     uv_timer_t timer;
+    void (*check)(void *arg); /* see hf_alerts_start */
+    void *check_arg;
     bool stopped;
     struct told told[HF_ALERT_CHANNELS];
     struct hf_alert_times leads; /* when replicas began to lead, for leader-changes */
@@ -263,7 +264,7 @@ static void timer_cb(uv_timer_t *timer)
 {
     struct hf_alerts *alerts = timer->data;
 
-    hf_alert_sources_tick(hf_daemon_of(alerts->service)->alert_sources);
+    alerts->check(alerts->check_arg);
     hf_alert_tick(alerts->engine, now_of());
     send_due(alerts);
     if (hf_alert_told_changed(alerts->engine))
@@ -334,9 +335,8 @@ static enum hf_status test_choose(const struct hf_alerts *alerts, struct hf_aler
 
 /* All channels at the same time. under_way begins at 1, so that a channel that fails at once
  * cannot end the test before the others have been started. */
-void hf_alerts_test(struct hf_service *service, struct hf_alert_test *test)
+void hf_alerts_test(struct hf_alerts *alerts, struct hf_alert_test *test)
 {
-    struct hf_alerts *alerts = hf_daemon_of(service)->alerts;
     struct hf_alert_message message = {.is_test = true,
                                        .name = alerts->config->alerts_name,
                                        .replica = alerts->config->replica_name,
@@ -391,8 +391,10 @@ enum hf_status hf_alerts_new(struct hf_alerts **out_alerts, uv_loop_t *loop,
     return hf_alert_sender_new(&alerts->sender, loop, config, err);
 }
 
-void hf_alerts_start(struct hf_alerts *alerts)
+void hf_alerts_start(struct hf_alerts *alerts, void (*check)(void *arg), void *arg)
 {
+    alerts->check = check;
+    alerts->check_arg = arg;
     uv_timer_start(&alerts->timer, timer_cb, TICK_MS, TICK_MS);
 }
 
@@ -468,9 +470,8 @@ static json_t *channel_json(const struct hf_alerts *alerts, enum hf_alert_channe
 
 /* GET /v1/alerts. "noted": the store has all that was told, so that a new leader would repeat
  * nothing. */
-json_t *hf_alerts_report(struct hf_service *service)
+json_t *hf_alerts_report(const struct hf_alerts *alerts)
 {
-    const struct hf_alerts *alerts = hf_daemon_of(service)->alerts;
     json_t *list = json_array();
     json_t *channels = json_array();
     const struct hf_alert *alert;

@@ -61,8 +61,8 @@ const struct hf_alert *hf_alerts_find(const struct hf_alerts *alerts, enum hf_al
 HF_MUST_USE enum hf_status hf_alerts_new(struct hf_alerts **out_alerts, uv_loop_t *loop,
                                          const struct hf_config *config, struct hf_service *service,
                                          struct hf_error *err);
-/* From here on the daemon looks for conditions twice a second, and messages are sent. */
-void hf_alerts_start(struct hf_alerts *alerts);
+/* From now on, calls `check` twice a second to raise and clear alerts, and sends notifications. */
+void hf_alerts_start(struct hf_alerts *alerts, void (*check)(void *arg), void *arg);
 /* The replica leads: reads from the store what earlier leaders have told, and notes this
  * change of leader. */
 void hf_alerts_lead(struct hf_alerts *alerts);
@@ -81,8 +81,8 @@ void hf_alerts_stop(struct hf_alerts *alerts);
 void hf_alerts_close(struct hf_alerts *alerts);
 
 /* The functions behind the routes; see hf_service_ops in rpc/service.h. */
-json_t *hf_alerts_report(struct hf_service *service);
-void hf_alerts_test(struct hf_service *service, struct hf_alert_test *test);
+json_t *hf_alerts_report(const struct hf_alerts *alerts);
+void hf_alerts_test(struct hf_alerts *alerts, struct hf_alert_test *test);
 void hf_alerts_metrics(const struct hf_alerts *alerts, struct hf_buf *out);
 
 #endif

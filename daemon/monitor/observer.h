@@ -38,11 +38,12 @@ void hf_observer_close(struct hf_observer *observer);
 
 /* New reference: state of the cluster at its last look, for GET /v1/observed. NULL: the
  * cluster is not observed, or no memory. cluster_path: "/clusters/<ns>/<cluster>". */
-json_t *hf_observer_live(struct hf_service *service, const char *cluster_path);
-/* Raises checkpoint-old for jobs of observed clusters, except those that are on Holdfast:
- * daemon/monitor/alert_sources.c judges these from the store. Call this within a round of that rule
+json_t *hf_observer_live(const struct hf_observer *o, const char *cluster_path);
+typedef bool (*hf_observer_skips)(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                                  const char *job);
+/* Raises checkpoint-old for jobs of observed clusters, except those for which `skips` returns true because the caller checks them against the store. Call this within a round of that rule
  * (hf_alerts_begin). All other conditions are raised and cleared after each answer. */
-void hf_observer_alert_old(const struct hf_observer *observer);
+void hf_observer_alert_old(const struct hf_observer *observer, hf_observer_skips skips);
 /* Appends Prometheus text. clusters: patterns as in hf_identity; jobs of other clusters get
  * no series. */
 void hf_observer_metrics(const struct hf_observer *observer, const char *clusters,

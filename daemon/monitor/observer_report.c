@@ -2,8 +2,6 @@
  * /v1/observed, and metrics. Reads the observer's state and changes nothing in it.
  */
 #include "base/metric.h"
-#include "daemon/monitor/alert_sources.h"
-#include "daemon/daemon_parts.h"
 #include "daemon/monitor/observer_state.h"
 #include "loop/clock.h"
 #include "rpc/access.h"
@@ -53,10 +51,10 @@ static void alert_age(const struct hf_observer *o, const struct hf_observer_clus
 
 /* When a cluster does not answer, its checkpoints get older here though it may make new ones.
  * So its jobs are left out: cluster-silent is raised for the cluster. Clusters that were
- * found through Holdfast are left out as well, since daemon/monitor/alert_sources.c judges them from
+ * found through Holdfast are left out as well, since daemon/alert_sources.c judges them from
  * the store. A cluster on Holdfast may also be named in observe.clusters; then each of its
  * jobs is judged by one of the two. */
-void hf_observer_alert_old(const struct hf_observer *o)
+void hf_observer_alert_old(const struct hf_observer *o, hf_observer_skips skips)
 {
     struct hf_keyspace ks = o->service->ops->confirmed(o->service, NULL);
 
@@ -67,7 +65,7 @@ void hf_observer_alert_old(const struct hf_observer *o)
         for (size_t k = 0; k < c->job_count; k++) {
             const struct hf_observer_job *job = c->jobs[k];
             if (job->was_seen && !hf_observed_state_is_final(job->state) &&
-                !hf_alert_sources_judge(ks, &c->ref, job->id))
+                !skips(ks, &c->ref, job->id))
                 alert_age(o, c, job);
         }
     }
@@ -139,10 +137,8 @@ static json_t *job_json(const struct hf_observer_job *job)
                      job->knows_restarts ? json_integer((json_int_t)job->restarts) : json_null());
 }
 
-json_t *hf_observer_live(struct hf_service *service, const char *cluster_path)
+json_t *hf_observer_live(const struct hf_observer *o, const char *cluster_path)
 {
-    const struct hf_observer *o = hf_daemon_of(service)->observer;
-
     for (size_t i = 0; i < o->count; i++) {
         const struct hf_observer_cluster *c = o->clusters[i];
         if (!c->is_wanted || strcmp(c->ref.path, cluster_path) != 0)

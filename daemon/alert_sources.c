@@ -8,11 +8,16 @@
  * Conditions are raised as soon as they are seen. How long one has to last before people are
  * told is in alerts/rules.h.
  */
-#include "daemon/monitor/alert_sources.h"
+#include "daemon/alert_sources.h"
 
 #include "base/memory.h"
 #include "base/text.h"
-#include "daemon/daemon_parts.h"
+#include "backends/common/blob_meter.h"
+#include "daemon/candidate.h"
+#include "daemon/gc/collector.h"
+#include "daemon/monitor/observer.h"
+#include "daemon/orphan_scanner.h"
+#include "daemon/security.h"
 #include "loop/clock.h"
 #include "store/clusters.h"
 
@@ -52,7 +57,7 @@ struct seen {
 };
 
 struct hf_alert_sources {
-    struct hf_daemon *d;
+    struct hf_alert_inputs in;
     uint64_t look_at_ms;
     uint64_t slow_at_ms;
     /* Calls to the storage as they were counted at the last look, by outcome. */
@@ -83,7 +88,7 @@ struct hf_alert_sources {
 static bool has_counted(struct hf_alert_sources *s, enum hf_alert_rule rule,
                         const struct hf_alert_labels *labels)
 {
-    const struct hf_alert *alert = hf_alerts_find(s->d->alerts, rule, labels);
+    const struct hf_alert *alert = hf_alerts_find(s->in.alerts, rule, labels);
 
     return alert != NULL && !alert->unconfirmed;
 }
@@ -103,7 +108,7 @@ static bool is_harm(enum hf_status status)
  * is full until a write succeeds: reads say nothing about room. */
 static void look_at_store(struct hf_alert_sources *s, uint64_t now)
 {
-    const struct hf_blob_meter *m = &s->d->meter;
+    const struct hf_blob_meter *m = s->in.meter;
     uint64_t good = 0;
     uint64_t bad = 0;
     uint64_t full = 0;
@@ -139,29 +144,29 @@ static void look_at_store(struct hf_alert_sources *s, uint64_t now)
     s->bad = bad;
     s->full = full;
     s->written = written;
-    hf_alerts_set(s->d->alerts, s->is_bad || stuck, HF_ALERT_STORE_UNREACHABLE, NULL,
+    hf_alerts_set(s->in.alerts, s->is_bad || stuck, HF_ALERT_STORE_UNREACHABLE, NULL,
                   HF_ALERT_CRITICAL,
                   "Calls to the store (%.100s) fail or have no answer; nothing is acknowledged "
                   "meanwhile, running jobs go on",
-                  s->d->config->store);
-    hf_alerts_set(s->d->alerts, s->is_full, HF_ALERT_STORE_FULL, NULL, HF_ALERT_CRITICAL,
+                  s->in.config->store);
+    hf_alerts_set(s->in.alerts, s->is_full, HF_ALERT_STORE_FULL, NULL, HF_ALERT_CRITICAL,
                   "The store (%.100s) takes no more: checkpoints cannot be recorded",
-                  s->d->config->store);
+                  s->in.config->store);
 }
 
 /* A warning before the certificate ends, critical once it has: then clients refuse to
  * connect. */
 static void look_at_certificate(struct hf_alert_sources *s)
 {
-    int64_t ends_s = hf_security_certificate_ends_s(s->d->security);
+    int64_t ends_s = hf_security_certificate_ends_s(s->in.security);
     int64_t left_s = ends_s - (int64_t)(hf_clock_wall_ms() / 1000);
-    bool is = ends_s != 0 && left_s < (int64_t)(s->d->config->alerts_certificate_left / 1000);
+    bool is = ends_s != 0 && left_s < (int64_t)(s->in.config->alerts_certificate_left / 1000);
 
     if (is && left_s <= 0)
-        hf_alerts_set(s->d->alerts, true, HF_ALERT_CERTIFICATE, NULL, HF_ALERT_CRITICAL,
+        hf_alerts_set(s->in.alerts, true, HF_ALERT_CERTIFICATE, NULL, HF_ALERT_CRITICAL,
                       "The certificate of listen.tls.certificate-file has run out");
     else
-        hf_alerts_set(s->d->alerts, is, HF_ALERT_CERTIFICATE, NULL, HF_ALERT_WARNING,
+        hf_alerts_set(s->in.alerts, is, HF_ALERT_CERTIFICATE, NULL, HF_ALERT_WARNING,
                       "The certificate of listen.tls.certificate-file runs out in %" PRId64
                       " days and %" PRId64 " hours",
                       left_s / 86400, left_s % 86400 / 3600);
@@ -170,16 +175,16 @@ static void look_at_certificate(struct hf_alert_sources *s)
 /* What each replica sees for itself, whether it leads or not. */
 static void look_at_replica(struct hf_alert_sources *s, uint64_t now)
 {
-    struct hf_service *service = &s->d->service;
+    struct hf_service *service = s->in.service;
     bool leads = service->ops->leads(service);
 
     look_at_store(s, now);
     look_at_certificate(s);
-    hf_alerts_set(s->d->alerts, service->ops->leader(service) == NULL, HF_ALERT_NO_LEADER, NULL,
+    hf_alerts_set(s->in.alerts, service->ops->leader(service) == NULL, HF_ALERT_NO_LEADER, NULL,
                   HF_ALERT_CRITICAL,
                   "This replica sees none that leads: JobManagers cannot register, fail over or "
                   "complete checkpoints");
-    hf_alerts_set(s->d->alerts, leads && !hf_candidate_holds_lease(s->d->candidate),
+    hf_alerts_set(s->in.alerts, leads && !hf_candidate_holds_lease(s->in.candidate),
                   HF_ALERT_ELECTION_AWAY, NULL, HF_ALERT_WARNING,
                   "This replica leads without a lease, since the election backend does not answer: "
                   "all is served, but nobody could take over");
@@ -191,10 +196,10 @@ static void look_at_replica(struct hf_alert_sources *s, uint64_t now)
  * that fails again and again. */
 static void look_at_leads(struct hf_alert_sources *s)
 {
-    const struct hf_config *c = s->d->config;
-    size_t leads = hf_alerts_leads_within(s->d->alerts, c->alerts_window);
+    const struct hf_config *c = s->in.config;
+    size_t leads = hf_alerts_leads_within(s->in.alerts, c->alerts_window);
 
-    hf_alerts_set(s->d->alerts, leads > c->alerts_leader_changes, HF_ALERT_LEADER_CHANGES, NULL,
+    hf_alerts_set(s->in.alerts, leads > c->alerts_leader_changes, HF_ALERT_LEADER_CHANGES, NULL,
                   HF_ALERT_WARNING, "%zu replicas began to lead in the last %" PRIu64 " s", leads,
                   c->alerts_window / 1000);
 }
@@ -202,7 +207,7 @@ static void look_at_leads(struct hf_alert_sources *s)
 /* The number of the span that a moment lies in. */
 static uint64_t span_of(const struct hf_alert_sources *s, uint64_t now)
 {
-    uint64_t span_ms = s->d->config->alerts_window / BUCKETS;
+    uint64_t span_ms = s->in.config->alerts_window / BUCKETS;
 
     return now / (span_ms > 0 ? span_ms : 1);
 }
@@ -227,11 +232,11 @@ static void look_at_sessions(struct hf_alert_sources *s, uint64_t now)
 
     for (size_t i = 0; i < BUCKETS; i++)
         sum += s->lost_at[i] + BUCKETS > span ? s->lost[i] : 0;
-    bool is = sum >= s->d->config->alerts_sessions_lost;
+    bool is = sum >= s->in.config->alerts_sessions_lost;
     if (is || has_counted(s, HF_ALERT_SESSION_CHURN, NULL))
-        hf_alerts_set(s->d->alerts, is, HF_ALERT_SESSION_CHURN, NULL, HF_ALERT_WARNING,
+        hf_alerts_set(s->in.alerts, is, HF_ALERT_SESSION_CHURN, NULL, HF_ALERT_WARNING,
                       "%" PRIu64 " sessions of JobManagers were lost in the last %" PRIu64 " s",
-                      sum, s->d->config->alerts_window / 1000);
+                      sum, s->in.config->alerts_window / 1000);
 }
 
 /* Without room the cluster is not counted. */
@@ -256,7 +261,7 @@ void hf_alert_sources_granted(struct hf_alert_sources *s, const char *cluster_pa
 /* Clusters without a grant in the window are forgotten. */
 static void look_at_grants(struct hf_alert_sources *s, uint64_t now)
 {
-    const struct hf_config *c = s->d->config;
+    const struct hf_config *c = s->in.config;
     size_t kept = 0;
 
     for (size_t i = 0; i < s->flapping_count; i++) {
@@ -265,7 +270,7 @@ static void look_at_grants(struct hf_alert_sources *s, uint64_t now)
         size_t recent = hf_alert_times_within(&f->granted, c->alerts_window, now);
         bool is = recent > c->alerts_jobmanager_changes;
         if (is || has_counted(s, HF_ALERT_JOBMANAGER_FLAPPING, &labels))
-            hf_alerts_set(s->d->alerts, is, HF_ALERT_JOBMANAGER_FLAPPING, &labels, HF_ALERT_WARNING,
+            hf_alerts_set(s->in.alerts, is, HF_ALERT_JOBMANAGER_FLAPPING, &labels, HF_ALERT_WARNING,
                           "Its leadership went to a JobManager %zu times in the last %" PRIu64 " s",
                           recent, c->alerts_window / 1000);
         if (recent > 0)
@@ -325,7 +330,7 @@ static uint64_t interval_of(struct hf_alert_sources *s, const char *cluster_path
 static void look_at_job(struct hf_alert_sources *s, struct hf_keyspace ks, const char *cluster_path,
                         const char *job, uint64_t led_ms)
 {
-    const struct hf_config *c = s->d->config;
+    const struct hf_config *c = s->in.config;
     struct hf_checkpoint_info newest;
     const struct hf_alert_labels labels = {.path = cluster_path, .job = job};
 
@@ -345,14 +350,14 @@ static void look_at_job(struct hf_alert_sources *s, struct hf_keyspace ks, const
      * JobManager's lead. */
     uint64_t from_ms = newest.completed_ms > led_ms ? newest.completed_ms : led_ms;
     bool old = wall > from_ms && wall - from_ms > limit_ms;
-    const struct hf_alert *told = hf_alerts_find(s->d->alerts, HF_ALERT_CHECKPOINT_OLD, &labels);
+    const struct hf_alert *told = hf_alerts_find(s->in.alerts, HF_ALERT_CHECKPOINT_OLD, &labels);
     /* A new leader does not know the interval yet. An alert that is firing stays until a
      * checkpoint has come since it was raised. */
     if (!old && told != NULL && told->state == HF_ALERT_FIRING && gap_ms == 0 &&
         newest.completed_ms < told->since_ms)
         old = true;
     if (old)
-        hf_alerts_set(s->d->alerts, true, HF_ALERT_CHECKPOINT_OLD, &labels, HF_ALERT_WARNING,
+        hf_alerts_set(s->in.alerts, true, HF_ALERT_CHECKPOINT_OLD, &labels, HF_ALERT_WARNING,
                       "Checkpoint %" PRIu64 " was completed %" PRIu64 " s ago; %s%" PRIu64 " s",
                       newest.id, (wall - newest.completed_ms) / 1000,
                       gap_ms > 0 ? "they used to come every " : "the limit is ",
@@ -374,7 +379,7 @@ static void look_at_application_job(struct hf_alert_sources *s, struct hf_keyspa
     if (first[0] == '\0')
         snprintf(first, HF_JOB_ID_SIZE, "%.32s", job);
     else if (!hf_job_ids_are_related(first, job))
-        hf_alerts_set(s->d->alerts, true, HF_ALERT_APPLICATION_TWO_JOBS,
+        hf_alerts_set(s->in.alerts, true, HF_ALERT_APPLICATION_TWO_JOBS,
                       &(struct hf_alert_labels){.path = path}, HF_ALERT_CRITICAL,
                       "Jobs %s and %.32s both run in this application cluster and may write to the "
                       "same sinks. Cancel the job that does not belong to the current deployment",
@@ -407,14 +412,13 @@ static void look_at_cluster(struct hf_alert_sources *s, struct hf_keyspace ks, c
             look_at_application_job(s, ks, path, walk.rest, first);
     }
     if (running > 0 && !led)
-        hf_alerts_set(s->d->alerts, true, HF_ALERT_CLUSTER_NO_LEADER,
+        hf_alerts_set(s->in.alerts, true, HF_ALERT_CLUSTER_NO_LEADER,
                       &(struct hf_alert_labels){.path = path}, HF_ALERT_CRITICAL,
                       "%zu job(s) of it have not ended, and no JobManager leads it", running);
 }
 
 /* The conditions under which look_at_cluster and look_at_job come to a finding. */
-bool hf_alert_sources_judge(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
-                            const char *job)
+static bool is_judged_here(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *job)
 {
     struct hf_checkpoint_info newest;
     struct hf_leader_info leader;
@@ -431,14 +435,14 @@ static void look_at_quotas(struct hf_alert_sources *s, struct hf_keyspace ks, co
     char ns[HF_NAME_MAX + 1] = "";
     char name[HF_NAME_MAX + 1];
 
-    hf_quota_uses(ks, &s->d->service.quotas, path, uses);
+    hf_quota_uses(ks, &s->in.service->quotas, path, uses);
     if (path != NULL && !hf_cluster_ref_names(path, ns, name, sizeof ns))
         return;
     for (size_t i = 0; i < HF_QUOTA_MAX; i++) {
         const struct hf_quota_use *use = &uses[i];
         uint64_t percent = use->limit > 0 ? use->used * 100 / use->limit : 0;
         if (percent >= QUOTA_NEAR_PERCENT)
-            hf_alerts_set(s->d->alerts, true, HF_ALERT_QUOTA,
+            hf_alerts_set(s->in.alerts, true, HF_ALERT_QUOTA,
                           &(struct hf_alert_labels){.ns = ns, .job = use->what},
                           percent >= 100 ? HF_ALERT_CRITICAL : HF_ALERT_WARNING,
                           "%" PRIu64 " of %" PRIu64
@@ -452,7 +456,7 @@ static void look_at_quotas(struct hf_alert_sources *s, struct hf_keyspace ks, co
  * cleared by its end, so a round that is left in the middle clears nothing. */
 static void look_at_clusters(struct hf_alert_sources *s, uint64_t now)
 {
-    struct hf_keyspace ks = s->d->service.ops->confirmed(&s->d->service, NULL);
+    struct hf_keyspace ks = s->in.service->ops->confirmed(s->in.service, NULL);
 
     if (!s->in_round) {
         if (now < s->round_at_ms)
@@ -461,20 +465,20 @@ static void look_at_clusters(struct hf_alert_sources *s, uint64_t now)
         s->in_round = true;
         s->round++;
         s->at.path[0] = '\0';
-        hf_alerts_begin(s->d->alerts, HF_ALERT_CLUSTER_NO_LEADER);
-        hf_alerts_begin(s->d->alerts, HF_ALERT_APPLICATION_TWO_JOBS);
-        hf_alerts_begin(s->d->alerts, HF_ALERT_CHECKPOINT_OLD);
-        hf_alerts_begin(s->d->alerts, HF_ALERT_QUOTA);
+        hf_alerts_begin(s->in.alerts, HF_ALERT_CLUSTER_NO_LEADER);
+        hf_alerts_begin(s->in.alerts, HF_ALERT_APPLICATION_TWO_JOBS);
+        hf_alerts_begin(s->in.alerts, HF_ALERT_CHECKPOINT_OLD);
+        hf_alerts_begin(s->in.alerts, HF_ALERT_QUOTA);
         look_at_quotas(s, ks, NULL);
     }
     for (int i = 0; i < CLUSTERS_MAX; i++) {
         struct hf_cluster_ref before = s->at;
         if (!hf_cluster_next(ks, &s->at)) {
-            hf_alerts_end(s->d->alerts, HF_ALERT_QUOTA);
-            hf_alerts_end(s->d->alerts, HF_ALERT_CLUSTER_NO_LEADER);
-            hf_alerts_end(s->d->alerts, HF_ALERT_APPLICATION_TWO_JOBS);
-            hf_observer_alert_old(s->d->observer);
-            hf_alerts_end(s->d->alerts, HF_ALERT_CHECKPOINT_OLD);
+            hf_alerts_end(s->in.alerts, HF_ALERT_QUOTA);
+            hf_alerts_end(s->in.alerts, HF_ALERT_CLUSTER_NO_LEADER);
+            hf_alerts_end(s->in.alerts, HF_ALERT_APPLICATION_TWO_JOBS);
+            hf_observer_alert_old(s->in.observer, is_judged_here);
+            hf_alerts_end(s->in.alerts, HF_ALERT_CHECKPOINT_OLD);
             s->in_round = false;
             return;
         }
@@ -528,20 +532,20 @@ static void look_at_orphans(struct hf_alert_sources *s)
     json_t *item;
     size_t i;
 
-    if (!hf_scanner_knows(s->d->scanner))
+    if (!hf_scanner_knows(s->in.scanner))
         return;
-    json_auto_t *report = hf_scanner_report(s->d->scanner);
+    json_auto_t *report = hf_scanner_report(s->in.scanner);
     if (report == NULL)
         return;
-    hf_alerts_begin(s->d->alerts, HF_ALERT_ORPHANS);
-    hf_alerts_begin(s->d->alerts, HF_ALERT_ZOMBIE_PAIR);
+    hf_alerts_begin(s->in.alerts, HF_ALERT_ORPHANS);
+    hf_alerts_begin(s->in.alerts, HF_ALERT_ZOMBIE_PAIR);
     json_array_foreach(json_object_get(report, "clusters"), i, item)
     {
         if (json_is_true(json_object_get(item, "orphan")))
             leftover_add(list, &count, item);
     }
     for (i = 0; i < count; i++)
-        hf_alerts_set(s->d->alerts, true, HF_ALERT_ORPHANS,
+        hf_alerts_set(s->in.alerts, true, HF_ALERT_ORPHANS,
                       &(struct hf_alert_labels){.ns = list[i].ns},
                       list[i].harmful > 0 ? HF_ALERT_CRITICAL : HF_ALERT_WARNING,
                       "%zu cluster(s), of which %zu would revive or override jobs: %s. See: "
@@ -549,12 +553,12 @@ static void look_at_orphans(struct hf_alert_sources *s)
                       list[i].count, list[i].harmful, list[i].names);
     json_array_foreach(json_object_get(report, "pairs"), i, item)
     {
-        hf_alerts_set(s->d->alerts, true, HF_ALERT_ZOMBIE_PAIR,
+        hf_alerts_set(s->in.alerts, true, HF_ALERT_ZOMBIE_PAIR,
                       &(struct hf_alert_labels){.job = json_string_value(item)}, HF_ALERT_CRITICAL,
                       "%s", json_string_value(item));
     }
-    hf_alerts_end(s->d->alerts, HF_ALERT_ORPHANS);
-    hf_alerts_end(s->d->alerts, HF_ALERT_ZOMBIE_PAIR);
+    hf_alerts_end(s->in.alerts, HF_ALERT_ORPHANS);
+    hf_alerts_end(s->in.alerts, HF_ALERT_ZOMBIE_PAIR);
 }
 
 /* ---------------------------------------------------------------------------- turns */
@@ -567,7 +571,7 @@ void hf_alert_sources_tick(struct hf_alert_sources *s)
         s->look_at_ms = now + LOOK_MS;
         look_at_replica(s, now);
     }
-    if (!s->d->service.ops->leads(&s->d->service))
+    if (!s->in.service->ops->leads(s->in.service))
         return;
     look_at_clusters(s, now);
     if (now < s->slow_at_ms)
@@ -576,7 +580,7 @@ void hf_alert_sources_tick(struct hf_alert_sources *s)
     look_at_leads(s);
     look_at_sessions(s, now);
     look_at_grants(s, now);
-    hf_collector_alert(s->d->collector, s->d->alerts);
+    hf_collector_alert(s->in.collector, s->in.alerts);
     look_at_orphans(s);
 }
 
@@ -590,13 +594,13 @@ void hf_alert_sources_reset(struct hf_alert_sources *s)
     s->slow_at_ms = 0;
 }
 
-struct hf_alert_sources *hf_alert_sources_new(struct hf_daemon *d)
+struct hf_alert_sources *hf_alert_sources_new(const struct hf_alert_inputs *inputs)
 {
     struct hf_alert_sources *s = hf_calloc(1, sizeof *s);
 
     if (s == NULL)
         return NULL;
-    s->d = d;
+    s->in = *inputs;
     s->moved_ms = hf_clock_now_ms();
     return s;
 }

@@ -1,4 +1,4 @@
-/* daemon/monitor/alert_sources.h: the conditions that the daemon can see by itself, raised and
+/* daemon/alert_sources.h: the conditions that the daemon can see by itself, raised and
  * cleared through daemon/monitor/alerts.h.
  *
  *   every replica    storage, leader, lease, certificate
@@ -9,17 +9,27 @@
  * from daemon/gc/collector_status.c. What each rule means to
  * an operator is in docs/alerts.md.
  */
-#ifndef HF_DAEMON_MONITOR_ALERT_SOURCES_H
-#define HF_DAEMON_MONITOR_ALERT_SOURCES_H
-
-#include "store/catalog.h"
+#ifndef HF_DAEMON_ALERT_SOURCES_H
+#define HF_DAEMON_ALERT_SOURCES_H
 
 struct hf_alert_sources;
-struct hf_daemon;
 
-/* Looks at the parts of the daemon, which must live until the last call of hf_alert_sources_tick.
+/* The parts of the daemon that the sources read. Alerts are raised through `alerts`. */
+struct hf_alert_inputs {
+    const struct hf_config *config;
+    struct hf_service *service;
+    struct hf_alerts *alerts;
+    const struct hf_blob_meter *meter;
+    const struct hf_candidate *candidate;
+    const struct hf_collector *collector;
+    const struct hf_observer *observer;
+    struct hf_scanner *scanner;
+    const struct hf_security *security;
+};
+
+/* Copies `inputs`. The parts must live until the last call of hf_alert_sources_tick.
  * NULL: no memory. To be freed with hf_free. */
-struct hf_alert_sources *hf_alert_sources_new(struct hf_daemon *d);
+struct hf_alert_sources *hf_alert_sources_new(const struct hf_alert_inputs *inputs);
 /* Call this about twice a second. Each source has a pace of its own, and a large installation
  * is walked a part at a time, so that one call never holds up the loop. */
 void hf_alert_sources_tick(struct hf_alert_sources *sources);
@@ -33,9 +43,5 @@ void hf_alert_sources_granted(struct hf_alert_sources *sources, const char *clus
 /* Counts a session that ended by silence or by a broken connection, for session-churn.
  * Sessions that their JobManager closed must not be counted. */
 void hf_alert_sources_session_lost(struct hf_alert_sources *sources);
-/* Whether checkpoint-old is decided for this job by the checkpoints that it commits to
- * Holdfast. No other source may raise it then. */
-bool hf_alert_sources_judge(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
-                            const char *job);
 
 #endif
