@@ -1,0 +1,115 @@
+#include "maintenance/roots/roots.h"
+
+#include "backends/common/json_buf.h"
+#include "base/memory.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+/* In the order of their enums. These names are part of the HTTP API. */
+static const char *const kinds[] = {"checkpoint", "handle", "files", "writer"};
+static const char *const states[] = {"active", "quarantined", "trash", "declared", "pinned"};
+
+/* All texts of a root share one allocation, which begins at `uri`. */
+void hf_roots_add(struct hf_roots *roots, const struct hf_root *root)
+{
+    struct hf_root copy = *root;
+    const char **texts[] = {&copy.uri, &copy.source, &copy.cluster, &copy.job};
+    size_t size = 0;
+
+    for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
+        if (*texts[i] == NULL)
+            *texts[i] = "";
+        size += strlen(*texts[i]) + 1;
+    }
+    struct hf_root *at = hf_grow(roots->at, roots->count, sizeof *at);
+    if (at != NULL)
+        roots->at = at;
+    char *next = at != NULL ? hf_malloc(size) : NULL;
+    if (next == NULL) {
+        hf_roots_fail(roots, HF_NO_MEMORY, "no memory for the list of needed checkpoints");
+        return;
+    }
+    for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
+        size_t length = strlen(*texts[i]) + 1;
+        *texts[i] = memcpy(next, *texts[i], length);
+        next += length;
+    }
+    roots->at[roots->count++] = copy;
+}
+
+void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *format, ...)
+{
+    va_list args;
+
+    if (roots->incomplete.status != HF_OK)
+        return;
+    va_start(args, format);
+    hf_error_vset(&roots->incomplete, status, format, args);
+    va_end(args);
+}
+
+void hf_roots_not_checked(struct hf_roots *roots, const char *format, ...)
+{
+    char text[sizeof roots->not_checked];
+    size_t used = strlen(roots->not_checked);
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (strstr(roots->not_checked, text) == NULL)
+        snprintf(roots->not_checked + used, sizeof roots->not_checked - used, "%s%s",
+                 used > 0 ? "; " : "", text);
+}
+
+void hf_roots_release(struct hf_roots *roots)
+{
+    for (size_t i = 0; i < roots->count; i++)
+        hf_free((char *)(uintptr_t)roots->at[i].uri);
+    hf_free(roots->at);
+    *roots = (struct hf_roots){.count = 0};
+}
+
+json_t *hf_root_to_json(const struct hf_root *root)
+{
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:I}", "kind", kinds[root->kind], "state",
+                     states[root->state], "uri", root->uri, "source", root->source, "cluster",
+                     root->cluster, "job", root->job, "checkpoint", (json_int_t)root->checkpoint,
+                     "started_ms", (json_int_t)root->started_ms);
+}
+
+/* `count` if the name is not in the list. */
+static size_t index_of(const char *const *names, size_t count, const char *name)
+{
+    size_t i = 0;
+
+    while (i < count && strcmp(names[i], name) != 0)
+        i++;
+    return i;
+}
+
+void hf_roots_add_json(struct hf_roots *roots, const json_t *entry)
+{
+    size_t kind = index_of(kinds, HF_COUNT_OF(kinds), hf_json_text(entry, "kind"));
+    size_t state = index_of(states, HF_COUNT_OF(states), hf_json_text(entry, "state"));
+    const char *uri = json_string_value(json_object_get(entry, "uri"));
+
+    if (kind == HF_COUNT_OF(kinds) || state == HF_COUNT_OF(states) || uri == NULL) {
+        hf_roots_fail(roots, HF_FOREIGN,
+                      "the daemon lists a root that this program does not understand; use the "
+                      "holdfast of the daemon's version");
+        return;
+    }
+    hf_roots_add(roots, &(struct hf_root){
+                            .kind = (enum hf_root_kind)kind,
+                            .state = (enum hf_root_state)state,
+                            .uri = uri,
+                            .source = hf_json_text(entry, "source"),
+                            .cluster = hf_json_text(entry, "cluster"),
+                            .job = hf_json_text(entry, "job"),
+                            .checkpoint = (uint64_t)hf_json_int(entry, "checkpoint"),
+                            .started_ms = (uint64_t)hf_json_int(entry, "started_ms"),
+                        });
+}

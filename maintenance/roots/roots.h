@@ -1,0 +1,93 @@
+/* maintenance/roots/roots.h: everything that a job could be restored from, according to all sources
+ * of HA metadata that are available. See docs/decisions/0026-one-rule-for-deletion.md.
+ *
+ * Sources only add roots; they do not decide what is deleted. references.h turns roots into the
+ * answer to "is this file needed?". This module does no I/O. */
+#ifndef HF_MAINTENANCE_ROOTS_ROOTS_H
+#define HF_MAINTENANCE_ROOTS_ROOTS_H
+
+#include "base/error.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+enum hf_root_kind {
+    /* The directory of a checkpoint or savepoint. It is needed, with every file that its _metadata
+     * references. Restore paths of job graphs and of FlinkDeployments have this kind too. */
+    HF_ROOT_CHECKPOINT,
+    /* A file in high-availability.storageDir that holds a serialized completed checkpoint or job
+     * graph. It is needed, and so is the checkpoint or restore path in it. */
+    HF_ROOT_HANDLE,
+    /* A file or directory that is needed as it is, such as a job's directory of jars. */
+    HF_ROOT_FILES,
+    /* A directory to which a job that may be running writes checkpoints. It protects no file by
+     * itself, but the directory does not belong to an ended job, and its completed checkpoints may
+     * be newer than the other roots. */
+    HF_ROOT_WRITER,
+};
+
+/* What holds the root. Every state protects files equally; messages differ. */
+enum hf_root_state {
+    HF_ROOT_ACTIVE,
+    HF_ROOT_QUARANTINED,
+    HF_ROOT_IN_TRASH,
+    /* A spec, status or job graph names the path. Flink may have subsumed it long ago, so a
+     * missing file is no error. */
+    HF_ROOT_DECLARED,
+    HF_ROOT_PINNED,
+};
+
+/* In a struct hf_roots no text is NULL; "" means unknown or not applicable. */
+struct hf_root {
+    enum hf_root_kind kind;
+    enum hf_root_state state;
+    /* As the source spells it. "" with HF_ROOT_CHECKPOINT: the state is stored in the daemon. */
+    const char *uri;
+    /* "holdfast", "kubernetes" or "zookeeper". */
+    const char *source;
+    /* "namespace/cluster", or the cluster-id on ZooKeeper. */
+    const char *cluster;
+    const char *job;
+    uint64_t checkpoint;
+    /* When the checkpoint was triggered, by the JobManager's clock. */
+    uint64_t started_ms;
+};
+
+/* Zeroed: no roots, and no source was read. */
+struct hf_roots {
+    struct hf_root *at;
+    size_t count;
+    /* How many sources were read. Without a source, only the storage itself is evidence. */
+    size_t source_count;
+    /* Why a source that was named could not be read completely. Nothing may be deleted unless its
+     * status is HF_OK. */
+    struct hf_error incomplete;
+    /* What the sources do not cover, such as other namespaces; "" if nothing is known to be
+     * missing. It does not stop a deletion, but every plan shows it as "not checked". */
+    char not_checked[HF_ERROR_TEXT_MAX];
+};
+
+/* Loads the current roots of all sources into a zeroed struct. The executor calls it again just
+ * before it deletes. A source that cannot be read makes the roots incomplete, or fails the call. */
+struct hf_roots_loader {
+    enum hf_status (*load)(void *arg, struct hf_roots *out, struct hf_error *err);
+    void *arg;
+};
+
+/* Copies the root and its texts, which may be NULL. Without memory the roots become incomplete, so
+ * a source does not have to check each call. */
+void hf_roots_add(struct hf_roots *roots, const struct hf_root *root);
+/* Records the first reason why the roots are incomplete. */
+void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *format, ...)
+    HF_PRINTF(3, 4);
+/* Appends to not_checked. */
+void hf_roots_not_checked(struct hf_roots *roots, const char *format, ...) HF_PRINTF(2, 3);
+void hf_roots_release(struct hf_roots *roots);
+
+/* One entry of GET /v1/roots. NULL: no memory, or a text is not UTF-8. */
+json_t *hf_root_to_json(const struct hf_root *root);
+/* An entry that is not understood makes the roots incomplete. */
+void hf_roots_add_json(struct hf_roots *roots, const json_t *entry);
+
+#endif
