@@ -3,8 +3,8 @@
  *
  * Grants the lease on the turn of the loop after the campaign, and never takes it back: `lost`
  * comes only after a resignation. It does not keep a second daemon off the same store. On a folder
- * the store's lock does that (backends/folder/blob_file.h); on a bucket or HDFS a second daemon seals the
- * log of the first one and takes over. */
+ * the store's lock does that (backends/folder/blob_file.h); on a bucket or HDFS a second daemon
+ * seals the log of the first one and takes over. */
 #ifndef HF_BACKENDS_ELECTION_STANDALONE_H
 #define HF_BACKENDS_ELECTION_STANDALONE_H
 

@@ -39,8 +39,8 @@ bool hf_bytes_start_with(struct hf_bytes bytes, struct hf_bytes prefix);
 /* Copies them as a text. False: they do not fit, or have a NUL, which would end the text early;
  * `out` is as it was then. */
 bool hf_bytes_text(struct hf_bytes bytes, char *out, size_t size);
-/* The length of a path without the slashes at its end. least: 1 where "/" is a path of its own, else
- * 0. */
+/* The length of a path without the slashes at its end. least: 1 where "/" is a path of its own,
+ * else 0. */
 size_t hf_path_size(const char *path, size_t least);
 /* Whether the path goes through the folder, at any depth. Slashes at the folder's end do not
  * count. */

@@ -5,7 +5,8 @@
 #include <ctype.h>
 #include <time.h>
 
-/* GCC cannot check a format of strftime that is no constant here; it checks those of the callers. */
+/* GCC cannot check a format of strftime that is no constant here; it checks those of the
+ * callers. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
 const char *hf_date_text(uint64_t wall_ms, const char *format, char *out, size_t size)

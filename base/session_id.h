@@ -1,5 +1,5 @@
-/* base/session_id.h: which session, for those who keep them (election/sessions.h) and for the entries
- * that belong to one (store/keyspace.h). */
+/* base/session_id.h: which session, for those who keep them (election/sessions.h) and for the
+ * entries that belong to one (store/keyspace.h). */
 #ifndef HF_BASE_SESSION_ID_H
 #define HF_BASE_SESSION_ID_H
 
@@ -8,7 +8,7 @@
 enum { HF_SESSION_ID_SIZE = 16 };
 
 /* A JobManager draws random bytes for its own. A ZooKeeper client's begins with the 8 bytes that
- * ZooKeeper's protocol has for it (znode/stored.h). */
+ * ZooKeeper's protocol has for it (znode/storage_format.h). */
 struct hf_session_id {
     uint8_t bytes[HF_SESSION_ID_SIZE];
 };

@@ -5,9 +5,9 @@
  *   the leader only  leader changes, lost sessions, changes of JobManagers, running jobs without
  *                    new checkpoints, quotas, garbage collection, orphaned HA metadata
  *
- * Conditions of observed clusters come from daemon/monitor/observer_report.c, those of garbage collection
- * from daemon/gc/collector_status.c. What each rule means to
- * an operator is in docs/alerts.md.
+ * Conditions of observed clusters come from daemon/monitor/observer_report.c, those of garbage
+ * collection from daemon/gc/collector_status.c. What each rule means to an operator is in
+ * docs/alerts.md.
  */
 #ifndef HF_DAEMON_ALERT_SOURCES_H
 #define HF_DAEMON_ALERT_SOURCES_H

@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "loop/clock.h"
-#include "loop/monitor.h"
+#include "loop/process_monitor.h"
 #include "rpc/service.h"
 
 #include <inttypes.h>

@@ -7,7 +7,7 @@
  *                          because the election backend is away, this one is needed. Without a
  *                          lease it asks the storage once a second for a proof that it still
  *                          leads, and steps down when the answer is another replica's seal.
- *   the leader is dead     its address refuses connections (loop/peer.h): its lease is taken
+ *   the leader is dead     its address refuses connections (loop/probe.h): its lease is taken
  *                          from it before it runs out, where the backend can do that
  *
  * The lease decides about time only. Data are fenced by the log in any case: see

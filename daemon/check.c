@@ -29,7 +29,7 @@ enum hf_status hf_settings_check(const struct hf_config *config, struct hf_error
     if (status == HF_OK)
         status = hf_trial_store_settings(config, err);
     if (status == HF_OK)
-        status = hf_daemon_door_check(config, err);
+        status = hf_zookeeper_port_check(config, err);
     if (status != HF_OK)
         return status;
     uv_loop_init(&loop);

@@ -45,7 +45,7 @@ static void housekeeping_cb(uv_timer_t *timer)
         hf_security_refresh(d->security);
         const struct hf_access *access = hf_security_access(d->security);
         if (access != d->service.access) /* the old one was there when the new one was read */
-            hf_daemon_door_access(d->door);
+            hf_zookeeper_port_access(d->door);
         d->service.access = access;
     }
     hf_purger_tick(d->purger);
@@ -82,8 +82,8 @@ static enum hf_status start_port(struct hf_daemon *d, int *out_port, struct hf_e
     enum hf_status status = hf_alerts_new(&d->alerts, &d->loop, d->config, &d->service, err);
     if (status != HF_OK)
         return status;
-    d->scanner = hf_scanner_new(&d->loop, d->config, hf_daemon_door_port(d->door),
-                                hf_daemon_door_identity(d->door));
+    d->scanner = hf_scanner_new(&d->loop, d->config, hf_zookeeper_port_number(d->door),
+                                hf_zookeeper_port_identity(d->door));
     if (d->scanner == NULL)
         return no_memory(err);
     d->rpc = hf_rpc_new(&d->loop, hf_routes, &d->service, hf_security_tls(d->security));
@@ -263,8 +263,8 @@ static enum hf_status start_store(struct hf_daemon *d, struct hf_error *err)
     if (status == HF_OK)
         status = hf_port_check(config->listen, err);
     if (status == HF_OK)
-        status = hf_daemon_door_open(&d->door, &d->loop, config, hf_security_tls(d->security),
-                                     &d->service, err);
+        status = hf_zookeeper_port_open(&d->door, &d->loop, config, hf_security_tls(d->security),
+                                        &d->service, err);
     if (status == HF_OK)
         status = hf_registry_blob_open(&d->blob, &d->loop, config->store, &store, err);
     if (status != HF_OK)

@@ -47,7 +47,7 @@ struct hf_daemon {
     struct hf_scanner *scanner;
     struct hf_alerts *alerts;
     struct hf_alert_sources *alert_sources;
-    struct hf_daemon_door *door;
+    struct hf_zookeeper_port *door;
     uint64_t admissions[3]; /* of the webhook: allowed, warned, refused */
     char address[300];      /* "host:port" by which clients and replicas find this one */
     void (*reload)(void);   /* for SIGHUP */
@@ -65,7 +65,7 @@ struct hf_daemon {
     bool steps_down;     /* on request, see hf_daemon_step_down */
     uv_timer_cb drained; /* what follows the drain */
     /* A barrier: comes back when every transaction that was submitted before it is durable. */
-    struct hf_own_txn drain;
+    struct hf_internal_txn drain;
     struct hf_purger *purger;
     int exit_code;
 };

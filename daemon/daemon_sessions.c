@@ -20,7 +20,7 @@
 /* A session's end, a grant of leadership, or both: written in one transaction, then told to
  * the JobManagers that it is about. Freed in effect_done. */
 struct effect {
-    struct hf_own_txn own;
+    struct hf_internal_txn own;
     struct hf_daemon *daemon;
     struct hf_sessions_effect what;
 };
@@ -75,7 +75,7 @@ static void effect_tell(struct hf_daemon *d, const struct hf_sessions_effect *ef
 
 /* The transaction is back. Unless it is durable, hf_sessions_done has the effect tried again
  * after a pause. The stream has to be read before that call, which forgets the ended session. */
-static void effect_done(struct hf_own_txn *txn, enum hf_status status)
+static void effect_done(struct hf_internal_txn *txn, enum hf_status status)
 {
     struct effect *own = HF_CONTAINER_OF(txn, struct effect, own);
     struct hf_daemon *d = own->daemon;
@@ -113,7 +113,7 @@ static void effect_start(struct hf_daemon *d, const struct hf_sessions_effect *e
     struct hf_keyspace ks = hf_journal_pending(hf_replica_journal(d->replica), NULL);
     own->daemon = d;
     own->what = *effect;
-    hf_own_txn_init(&own->own);
+    hf_internal_txn_init(&own->own);
     if (effect->kind != HF_SESSIONS_GRANT)
         hf_catalog_session_end(ks, effect->ended, &own->own.txn);
     if (effect->kind != HF_SESSIONS_END) {
@@ -121,7 +121,7 @@ static void effect_start(struct hf_daemon *d, const struct hf_sessions_effect *e
         hf_catalog_grant(ks, effect->cluster, effect->granted, uuid, hf_clock_wall_ms(),
                          &own->own.txn);
     }
-    hf_own_txn_submit(&own->own, &d->service, effect_done);
+    hf_internal_txn_submit(&own->own, &d->service, effect_done);
 }
 
 static void sessions_timer_cb(uv_timer_t *timer)

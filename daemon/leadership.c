@@ -34,7 +34,7 @@ static void on_became_leader(void *arg)
     hf_systemd_notify("READY=1\nSTATUS=leads");
     hf_daemon_sessions_kick(d);
     hf_purger_kick(d->purger);
-    hf_daemon_door_lead(d->door);
+    hf_zookeeper_port_lead(d->door);
     hf_collector_lead(d->collector);
     hf_alert_sources_reset(d->alert_sources);
     hf_alerts_lead(d->alerts);
@@ -58,7 +58,7 @@ static void on_stepped_down(void *arg, const struct hf_error *why)
     hf_alerts_lost_lead(d->alerts);
     hf_observer_lost_lead(d->observer);
     hf_sessions_reset(d->service.sessions);
-    hf_daemon_door_lost_lead(d->door);
+    hf_zookeeper_port_lost_lead(d->door);
     hf_rpc_lost_lead(d->rpc);
     hf_candidate_stepped_down(d->candidate);
 }
@@ -70,7 +70,7 @@ static void on_halted(void *arg, const struct hf_error *why)
     struct hf_daemon *d = arg;
 
     d->leads = false;
-    hf_daemon_door_lost_lead(d->door);
+    hf_zookeeper_port_lost_lead(d->door);
     hf_collector_lost_lead(d->collector);
     hf_observer_lost_lead(d->observer);
     if (why->status == HF_UNAVAILABLE) {

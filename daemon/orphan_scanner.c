@@ -109,8 +109,8 @@ static bool cleans_on(void *arg)
 }
 
 /* Cleans up every cluster that was judged an orphan. Each is archived first and looked at
- * once more (maintenance/orphans/orphans.h). A failure concerns its cluster only and is tried again with
- * the next look.
+ * once more (maintenance/orphans/orphans.h). A failure concerns its cluster only and is tried again
+ * with the next look.
  *
  * A cluster whose objects have begun to go is brought to its end also without the lead: its
  * archive is in this replica's folder, where no other one looks. */

@@ -1,7 +1,7 @@
-/* daemon/orphan_scanner.h: looks every orphans.interval for Flink clusters that are not on Holdfast,
- * and for HA metadata that clusters left behind. Keeps the last result for the routes, the
- * metrics and the admission webhook. The work is done by maintenance/orphans/orphans.h on a worker
- * thread; docs/orphans.md has the rules.
+/* daemon/orphan_scanner.h: looks every orphans.interval for Flink clusters that are not on
+ * Holdfast, and for HA metadata that clusters left behind. Keeps the last result for the routes,
+ * the metrics and the admission webhook. The work is done by maintenance/orphans/orphans.h on a
+ * worker thread; docs/orphans.md has the rules.
  *
  * Every replica looks for itself, since an API server may send the webhook's questions to any
  * of them. Only the leader cleans up, and only with orphans.policy: clean or quarantine.
@@ -20,7 +20,7 @@ struct hf_scanner;
 /* Starts the first look at once, when orphans.* names a place to look at. config must outlive
  * the scanner. door_port: where this process serves ZooKeeper's clients while it leads, or 0. If
  * orphans.zookeeper.quorum is that port, ZooKeeper is looked at while this replica leads, with
- * door_identity (hf_daemon_door_identity), which is copied.
+ * door_identity (hf_zookeeper_port_identity), which is copied.
  * NULL: no memory or no thread. */
 struct hf_scanner *hf_scanner_new(uv_loop_t *loop, const struct hf_config *config, int door_port,
                                   const char *door_identity);

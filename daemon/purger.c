@@ -35,7 +35,7 @@ struct hf_purger {
     bool removes_payload;
     char payload[HF_BLOB_NAME_MAX + 1];
     struct hf_blob_req payload_req;
-    struct hf_own_txn payload_txn;
+    struct hf_internal_txn payload_txn;
 };
 
 struct hf_purger *hf_purger_new(struct hf_service *service)
@@ -65,7 +65,7 @@ static bool purger_leads(const struct hf_purger *p)
 /* ------------------------------------------------------------------ payloads */
 
 /* Goes on with the next payload. After a failure the next tick does. */
-static void tombstone_removed(struct hf_own_txn *own, enum hf_status status)
+static void tombstone_removed(struct hf_internal_txn *own, enum hf_status status)
 {
     struct hf_purger *p = HF_CONTAINER_OF(own, struct hf_purger, payload_txn);
 
@@ -86,9 +86,9 @@ static void payload_removed(struct hf_blob_req *req, enum hf_status status)
         return;
     }
     snprintf(key, sizeof key, HF_DELETING_PREFIX "%s", p->payload);
-    hf_own_txn_init(&p->payload_txn);
+    hf_internal_txn_init(&p->payload_txn);
     hf_txn_delete(&p->payload_txn.txn, key);
-    hf_own_txn_submit(&p->payload_txn, p->service, tombstone_removed);
+    hf_internal_txn_submit(&p->payload_txn, p->service, tombstone_removed);
 }
 
 /* Looks at the confirmed state: a tombstone that is not durable might vanish with a failover,
@@ -113,7 +113,7 @@ void hf_purger_kick(struct hf_purger *p)
 /* ------------------------------------------------------------------ trash, clusters */
 
 /* A purge that failed is not repeated here: the next round finds the same things. */
-static void purge_done(struct hf_own_txn *own, enum hf_status status)
+static void purge_done(struct hf_internal_txn *own, enum hf_status status)
 {
     (void)status;
     hf_free(own);
@@ -122,15 +122,15 @@ static void purge_done(struct hf_own_txn *own, enum hf_status status)
 /* Takes over the transaction. An empty one is dropped. */
 static void purge_submit(struct hf_purger *p, struct hf_txn *txn)
 {
-    struct hf_own_txn *own = txn->op_count > 0 ? hf_calloc(1, sizeof *own) : NULL;
+    struct hf_internal_txn *own = txn->op_count > 0 ? hf_calloc(1, sizeof *own) : NULL;
 
     if (own == NULL) {
         hf_txn_release(txn);
         return;
     }
-    hf_own_txn_init(own);
+    hf_internal_txn_init(own);
     own->txn = *txn;
-    hf_own_txn_submit(own, p->service, purge_done);
+    hf_internal_txn_submit(own, p->service, purge_done);
 }
 
 /* Keys below "/trash/<id>/" are the data of the entry "/trash/<id>", and go with it. */

@@ -3,8 +3,8 @@
  * (collector, observer, alerts, door) use the same functions, so tests can give each of them a
  * small service.
  *
- * Many only forward to a part of the daemon, so that no part needs struct hf_daemon. State is read as it
- * is *pending*, to build a transaction on, or as it is *confirmed*, to be shown. */
+ * Many only forward to a part of the daemon, so that no part needs struct hf_daemon. State is read
+ * as it is *pending*, to build a transaction on, or as it is *confirmed*, to be shown. */
 #include "daemon/daemon_parts.h"
 
 #include "daemon/gc/collect_facts.h"
@@ -131,7 +131,7 @@ static json_t *service_status(struct hf_service *service)
         json_object_set_new(status, "probes",
                             json_pack("{s:I, s:I}", "reachable", (json_int_t)probes.reachable,
                                       "unreachable", (json_int_t)probes.unreachable));
-    hf_daemon_door_status(d->door, status);
+    hf_zookeeper_port_status(d->door, status);
     return status;
 }
 
@@ -208,7 +208,7 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .review = hf_security_review,
     .orphans = service_orphans,
     .orphan = service_orphan,
-    .unmodified = hf_door_clusters,
+    .unmodified = hf_zookeeper_clusters,
     .admitted = service_admitted,
     .alerts = service_alerts,
     .alerts_test = service_alerts_test,

@@ -50,7 +50,7 @@ static void rpc_metrics(const struct hf_rpc *server, struct hf_buf *out)
 
 struct hf_probe_counts hf_daemon_probes(const struct hf_daemon *d)
 {
-    struct hf_probe_counts counts = hf_daemon_door_probes(d->door);
+    struct hf_probe_counts counts = hf_zookeeper_port_probes(d->door);
     struct hf_rpc_stats rpc;
 
     hf_rpc_stats(d->rpc, &rpc);
@@ -167,6 +167,6 @@ void hf_daemon_metrics(struct hf_service *service, const char *clusters, struct 
     quotas_print(ks, &d->service.quotas, clusters, "holdfast_quota_limit", true, out);
     hf_scanner_metrics(d->scanner, out);
     hf_alerts_metrics(d->alerts, out);
-    hf_daemon_door_metrics(d->door, out);
+    hf_zookeeper_port_metrics(d->door, out);
     admission_metrics(d->admissions, out);
 }

@@ -22,7 +22,7 @@ enum { UPLOADS_MS = 10 }; /* between two checks for unfinished uploads */
 
 /* The barrier is back, whatever its status: nothing is left to wait for. A timer of 0 ms
  * brings the next step into a turn of its own, since this runs within a step of the journal. */
-static void drain_done(struct hf_own_txn *drain, enum hf_status status)
+static void drain_done(struct hf_internal_txn *drain, enum hf_status status)
 {
     struct hf_daemon *d = HF_CONTAINER_OF(drain, struct hf_daemon, drain);
 
@@ -36,14 +36,14 @@ static void drain_done(struct hf_own_txn *drain, enum hf_status status)
 void hf_daemon_drain(struct hf_daemon *d, uv_timer_cb drained)
 {
     d->leads = false;
-    hf_daemon_door_drain(d->door);
+    hf_zookeeper_port_drain(d->door);
     hf_collector_lost_lead(d->collector);
     hf_observer_lost_lead(d->observer);
     d->draining = true;
     d->drained = drained;
     uv_timer_start(&d->sessions_timer, drained, DRAIN_MS, 0);
     hf_alerts_flush(d->alerts);
-    hf_own_barrier(&d->drain, &d->service, drain_done);
+    hf_internal_barrier(&d->drain, &d->service, drain_done);
 }
 
 /* The last step of a stop, once the store has done with uploads that were broken off. The loop ends
@@ -60,7 +60,7 @@ static void stop_handles(uv_timer_t *timer)
     uv_close((uv_handle_t *)&d->housekeeping, NULL);
     for (size_t i = 0; i < HF_COUNT_OF(d->signals); i++)
         uv_close((uv_handle_t *)&d->signals[i], NULL);
-    hf_daemon_door_close(d->door);
+    hf_zookeeper_port_close(d->door);
     d->door = NULL;
     hf_security_close(d->security);
     if (d->blob != NULL)

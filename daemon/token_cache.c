@@ -8,18 +8,19 @@
 
 static size_t place_of(const struct hf_hash *digest)
 {
-    return (digest->bytes[0] | (size_t)digest->bytes[1] << 8) % HF_TOKENS_PLACES;
+    return (digest->bytes[0] | (size_t)digest->bytes[1] << 8) % HF_TOKEN_CACHE_PLACES;
 }
 
 /* NULL: HF_UNKNOWN, in no list. */
-static struct hf_tokens_list *list_of(struct hf_tokens *tokens, const struct hf_token *token)
+static struct hf_token_cache_list *list_of(struct hf_token_cache *tokens,
+                                           const struct hf_token *token)
 {
     return token->status == HF_OK                ? &tokens->good
            : token->status == HF_UNAUTHENTICATED ? &tokens->bad
                                                  : NULL;
 }
 
-static void list_leave(struct hf_tokens_list *list, struct hf_token *token)
+static void list_leave(struct hf_token_cache_list *list, struct hf_token *token)
 {
     if (list == NULL)
         return;
@@ -27,7 +28,8 @@ static void list_leave(struct hf_tokens_list *list, struct hf_token *token)
     list->count--;
 }
 
-struct hf_token *hf_tokens_find(const struct hf_tokens *tokens, const struct hf_hash *digest)
+struct hf_token *hf_token_cache_find(const struct hf_token_cache *tokens,
+                                     const struct hf_hash *digest)
 {
     struct hf_token *one = LIST_FIRST(&tokens->places[place_of(digest)]);
 
@@ -36,7 +38,7 @@ struct hf_token *hf_tokens_find(const struct hf_tokens *tokens, const struct hf_
     return one;
 }
 
-struct hf_token *hf_tokens_add(struct hf_tokens *tokens, const struct hf_hash *digest)
+struct hf_token *hf_token_cache_add(struct hf_token_cache *tokens, const struct hf_hash *digest)
 {
     struct hf_token *made = hf_calloc(1, sizeof *made);
 
@@ -48,19 +50,20 @@ struct hf_token *hf_tokens_add(struct hf_tokens *tokens, const struct hf_hash *d
     return made;
 }
 
-void hf_tokens_forget(struct hf_tokens *tokens, struct hf_token *token)
+void hf_token_cache_forget(struct hf_token_cache *tokens, struct hf_token *token)
 {
     LIST_REMOVE(token, place);
     list_leave(list_of(tokens, token), token);
     hf_free(token);
 }
 
-void hf_tokens_use(struct hf_tokens *tokens, struct hf_token *token, enum hf_status status)
+void hf_token_cache_use(struct hf_token_cache *tokens, struct hf_token *token,
+                        enum hf_status status)
 {
     list_leave(list_of(tokens, token), token);
     token->status = status;
-    struct hf_tokens_list *list = list_of(tokens, token);
-    unsigned max = list == &tokens->good ? HF_TOKENS_GOOD_MAX : HF_TOKENS_BAD_MAX;
+    struct hf_token_cache_list *list = list_of(tokens, token);
+    unsigned max = list == &tokens->good ? HF_TOKEN_CACHE_GOOD_MAX : HF_TOKEN_CACHE_BAD_MAX;
     if (list->count++ == 0)
         TAILQ_INIT(&list->tokens); /* zeroed at first */
     TAILQ_INSERT_TAIL(&list->tokens, token, use);
@@ -68,15 +71,15 @@ void hf_tokens_use(struct hf_tokens *tokens, struct hf_token *token, enum hf_sta
     for (struct hf_token *one = TAILQ_FIRST(&list->tokens); one != token && list->count > max;) {
         struct hf_token *newer = TAILQ_NEXT(one, use);
         if (one->asking == NULL)
-            hf_tokens_forget(tokens, one);
+            hf_token_cache_forget(tokens, one);
         one = newer;
     }
 }
 
-void hf_tokens_release(struct hf_tokens *tokens)
+void hf_token_cache_release(struct hf_token_cache *tokens)
 {
-    for (size_t i = 0; i < HF_TOKENS_PLACES; i++) {
+    for (size_t i = 0; i < HF_TOKEN_CACHE_PLACES; i++) {
         while (!LIST_EMPTY(&tokens->places[i]))
-            hf_tokens_forget(tokens, LIST_FIRST(&tokens->places[i]));
+            hf_token_cache_forget(tokens, LIST_FIRST(&tokens->places[i]));
     }
 }

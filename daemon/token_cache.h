@@ -2,8 +2,9 @@
  * digests, never the tokens themselves. Tokens of accounts and refused tokens have a limit
  * each, so that a client that guesses tokens can only push out refused ones.
  *
- * Order of calls for a token: hf_tokens_find; if there is none, hf_tokens_add; when the API server
- * has answered, hf_tokens_use. There is no clock here: the caller sets and compares the times.
+ * Order of calls for a token: hf_token_cache_find; if there is none, hf_token_cache_add; when the
+ * API server has answered, hf_token_cache_use. There is no clock here: the caller sets and compares
+ * the times.
  */
 #ifndef HF_DAEMON_TOKEN_CACHE_H
 #define HF_DAEMON_TOKEN_CACHE_H
@@ -14,11 +15,11 @@
 #include <sys/queue.h>
 
 enum {
-    HF_TOKENS_GOOD_MAX = 20000, /* as many as limit.sessions is by default */
+    HF_TOKEN_CACHE_GOOD_MAX = 20000, /* as many as limit.sessions is by default */
     /* Refusals are remembered as well, for ten seconds at most, so that a client that repeats
      * a bad token does not cost a question to the API server each time. */
-    HF_TOKENS_BAD_MAX = 1024,
-    HF_TOKENS_PLACES = 4096 /* of the hash table */
+    HF_TOKEN_CACHE_BAD_MAX = 1024,
+    HF_TOKEN_CACHE_PLACES = 4096 /* of the hash table */
 };
 
 /* One token. The three times are monotonic. Until renew_ms the answer is used as it is; from
@@ -43,31 +44,33 @@ struct hf_token {
 };
 
 /* The tokens of one status in the order of their last use, so that the least used go first. */
-struct hf_tokens_list {
+struct hf_token_cache_list {
     TAILQ_HEAD(, hf_token) tokens;
     unsigned count;
 };
 
 /* Some 32 KiB; zeroed before its first use. */
-struct hf_tokens {
-    struct hf_tokens_list good;
-    struct hf_tokens_list bad;
-    LIST_HEAD(, hf_token) places[HF_TOKENS_PLACES];
+struct hf_token_cache {
+    struct hf_token_cache_list good;
+    struct hf_token_cache_list bad;
+    LIST_HEAD(, hf_token) places[HF_TOKEN_CACHE_PLACES];
 };
 
 /* NULL: nothing is known of the token. */
-struct hf_token *hf_tokens_find(const struct hf_tokens *tokens, const struct hf_hash *digest);
-/* Adds a token that hf_tokens_find does not find. Its status is HF_UNKNOWN, and it is in
- * neither list: the caller has to call hf_tokens_use or hf_tokens_forget, or it stays for
+struct hf_token *hf_token_cache_find(const struct hf_token_cache *tokens,
+                                     const struct hf_hash *digest);
+/* Adds a token that hf_token_cache_find does not find. Its status is HF_UNKNOWN, and it is in
+ * neither list: the caller has to call hf_token_cache_use or hf_token_cache_forget, or it stays for
  * good. NULL: no memory. */
-struct hf_token *hf_tokens_add(struct hf_tokens *tokens, const struct hf_hash *digest);
+struct hf_token *hf_token_cache_add(struct hf_token_cache *tokens, const struct hf_hash *digest);
 /* Sets the status, HF_OK or HF_UNAUTHENTICATED, and marks the token as the last one used.
  * When there are too many of that status, those that were not used for longest are forgotten. So
  * pointers to other tokens may be invalid afterwards, except to those with a question under way. */
-void hf_tokens_use(struct hf_tokens *tokens, struct hf_token *token, enum hf_status status);
+void hf_token_cache_use(struct hf_token_cache *tokens, struct hf_token *token,
+                        enum hf_status status);
 /* Removes the token from the table and frees it. `asking` must be NULL. */
-void hf_tokens_forget(struct hf_tokens *tokens, struct hf_token *token);
+void hf_token_cache_forget(struct hf_token_cache *tokens, struct hf_token *token);
 /* Frees all tokens. No question may be under way. */
-void hf_tokens_release(struct hf_tokens *tokens);
+void hf_token_cache_release(struct hf_token_cache *tokens);
 
 #endif

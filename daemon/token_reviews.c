@@ -59,7 +59,7 @@ struct hf_reviews {
     bool was_away;           /* the API server, at the last answer: for the log */
     bool closing;
     int open; /* handles and workers that are not closed yet */
-    struct hf_tokens tokens;
+    struct hf_token_cache tokens;
 };
 
 /* ------------------------------------------------------------------------------ telling */
@@ -132,7 +132,7 @@ static void verdict_keep(struct hf_reviews *reviews, const struct hf_asking *ask
     token->renew_ms = now + fresh / 2;
     token->fresh_ms = now + fresh;
     token->stale_ms = now + (is_good && config->token_stale > fresh ? config->token_stale : fresh);
-    hf_tokens_use(&reviews->tokens, token, asking->status);
+    hf_token_cache_use(&reviews->tokens, token, asking->status);
 }
 
 /* Whether the last answer may still be used when the API server gives no newer one. */
@@ -243,7 +243,7 @@ static void ask_done(struct hf_job *job)
     else
         tell_waiting(reviews, token, HF_UNAVAILABLE, asking->error.text);
     if (token->status == HF_UNKNOWN)
-        hf_tokens_forget(&reviews->tokens, token);
+        hf_token_cache_forget(&reviews->tokens, token);
     explicit_bzero(asking->token, strlen(asking->token));
     hf_free(asking);
 }
@@ -292,7 +292,7 @@ static void wait_for_answer(struct hf_reviews *reviews, struct hf_token *token,
     } else {
         review_answer(reviews, review, status, "too many new tokens at a time; try again");
         if (token->status == HF_UNKNOWN)
-            hf_tokens_forget(&reviews->tokens, token);
+            hf_token_cache_forget(&reviews->tokens, token);
     }
 }
 
@@ -305,9 +305,9 @@ void hf_review_start(struct hf_reviews *reviews, struct hf_review *review)
         review_answer(reviews, review, HF_CANCELED, "this replica is being stopped");
         return;
     }
-    struct hf_token *token = hf_tokens_find(&reviews->tokens, &digest);
+    struct hf_token *token = hf_token_cache_find(&reviews->tokens, &digest);
     if (token == NULL)
-        token = hf_tokens_add(&reviews->tokens, &digest);
+        token = hf_token_cache_add(&reviews->tokens, &digest);
     if (token == NULL) {
         review_answer(reviews, review, HF_NO_MEMORY, "out of memory");
         return;
@@ -316,7 +316,7 @@ void hf_review_start(struct hf_reviews *reviews, struct hf_review *review)
         wait_for_answer(reviews, token, review, now);
         return;
     }
-    hf_tokens_use(&reviews->tokens, token, token->status);
+    hf_token_cache_use(&reviews->tokens, token, token->status);
     tell_verdict(reviews, token, review);
     if (token->status == HF_OK && now >= token->renew_ms && token->asking == NULL)
         /* Ahead of its end, so that no request has to wait. When there is no place, a later
@@ -338,7 +338,7 @@ static void reviews_free(struct hf_reviews *reviews)
 {
     hf_token_reviewer_free(reviews->known.reviewer);
     hf_token_reviewer_free(reviews->unknown.reviewer);
-    hf_tokens_release(&reviews->tokens);
+    hf_token_cache_release(&reviews->tokens);
     hf_free(reviews);
 }
 

@@ -7,7 +7,7 @@
 #include "daemon/zookeeper_clusters.h"
 
 #include "gc/formats/handle.h"
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -64,7 +64,7 @@ static bool base_of(const char *root, size_t root_size, struct hf_bytes path,
     return true;
 }
 
-json_t *hf_door_clusters(struct hf_service *service)
+json_t *hf_zookeeper_clusters(struct hf_service *service)
 {
     const struct hf_config *config = service->config;
     const char *root = config->orphans_zookeeper_root;

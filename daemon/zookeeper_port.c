@@ -14,9 +14,9 @@
 enum { OWN_TOKEN_SIZE = 32 };
 
 /* One of the two is there. */
-struct hf_daemon_door {
-    struct hf_door *forwards;
-    struct hf_door_tree *serves;
+struct hf_zookeeper_port {
+    struct hf_door_proxy *forwards;
+    struct hf_door_server *serves;
     struct hf_service *service;
     struct hf_service_done done; /* of all submissions: each knows whose it is */
     /* For door.credentials. */
@@ -30,14 +30,14 @@ static bool is_forwarded(const struct hf_config *config)
     return config->door_upstream[0] != '\0';
 }
 
-enum hf_status hf_daemon_door_check(const struct hf_config *config, struct hf_error *err)
+enum hf_status hf_zookeeper_port_check(const struct hf_config *config, struct hf_error *err)
 {
     struct sockaddr_storage address;
 
     if (config->door_listen[0] == '\0')
         return HF_OK;
     enum hf_status status =
-        is_forwarded(config) ? hf_door_check(config, err)
+        is_forwarded(config) ? hf_door_proxy_check(config, err)
                              : hf_listen_address("door.listen", config->door_listen, &address, err);
     if (status == HF_OK && config->door_keytab[0] != '\0')
         status = hf_kerberos_check(config->door_keytab, config->door_principal, err);
@@ -60,21 +60,21 @@ enum hf_status hf_daemon_door_check(const struct hf_config *config, struct hf_er
 
 static struct hf_keyspace journal_pending(void *arg)
 {
-    struct hf_daemon_door *door = arg;
+    struct hf_zookeeper_port *door = arg;
 
     return door->service->ops->pending(door->service);
 }
 
 static struct hf_keyspace journal_confirmed(void *arg, uint64_t *out_revision)
 {
-    struct hf_daemon_door *door = arg;
+    struct hf_zookeeper_port *door = arg;
 
     return door->service->ops->confirmed(door->service, out_revision);
 }
 
 static void journal_submit(void *arg, struct hf_submission *submission)
 {
-    struct hf_daemon_door *door = arg;
+    struct hf_zookeeper_port *door = arg;
 
     submission->arg = &door->done;
     door->service->ops->submit(door->service, submission);
@@ -82,21 +82,21 @@ static void journal_submit(void *arg, struct hf_submission *submission)
 
 static uint64_t journal_proof(void *arg)
 {
-    struct hf_daemon_door *door = arg;
+    struct hf_zookeeper_port *door = arg;
 
     return door->service->ops->proof_ms(door->service);
 }
 
 static const char *journal_leader(void *arg)
 {
-    struct hf_daemon_door *door = arg;
+    struct hf_zookeeper_port *door = arg;
 
     return door->service->ops->leader(door->service);
 }
 
 static void submission_done(struct hf_service_done *done, struct hf_submission *submission)
 {
-    hf_door_tree_done(HF_CONTAINER_OF(done, struct hf_daemon_door, done)->serves, submission);
+    hf_door_server_done(HF_CONTAINER_OF(done, struct hf_zookeeper_port, done)->serves, submission);
 }
 
 /* ----------------------------------------------------------------------- the access file */
@@ -111,7 +111,7 @@ static struct hf_znode_rights rights_of(const struct hf_identity *who)
 
 static struct hf_znode_rights users_find(void *arg, const char *user, const struct hf_hash *token)
 {
-    struct hf_daemon_door *door = arg;
+    struct hf_zookeeper_port *door = arg;
     const struct hf_access *access = door->service->access;
 
     if (strcmp(user, OWN_USER) == 0 && hf_hash_equal(token, &door->own_token))
@@ -122,7 +122,7 @@ static struct hf_znode_rights users_find(void *arg, const char *user, const stru
 
 static struct hf_znode_rights users_find_principal(void *arg, const char *principal)
 {
-    const struct hf_daemon_door *door = arg;
+    const struct hf_zookeeper_port *door = arg;
     const struct hf_access *access = door->service->access;
 
     return rights_of(access != NULL ? hf_access_by_principal(access, principal) : NULL);
@@ -134,7 +134,7 @@ static bool users_fits(const char *clusters, const char *cluster)
     return hf_clusters_fit(clusters, "default", cluster);
 }
 
-static void identity_make(struct hf_daemon_door *door)
+static void identity_make(struct hf_zookeeper_port *door)
 {
     uint8_t token[OWN_TOKEN_SIZE];
     char *text = door->identity + sizeof OWN_USER;
@@ -145,12 +145,12 @@ static void identity_make(struct hf_daemon_door *door)
     door->own_token = hf_hash_of(HF_BYTES_OF_STRING(text));
 }
 
-const char *hf_daemon_door_identity(const struct hf_daemon_door *door)
+const char *hf_zookeeper_port_identity(const struct hf_zookeeper_port *door)
 {
     return door != NULL && door->identity[0] != '\0' ? door->identity : NULL;
 }
 
-void hf_daemon_door_access(struct hf_daemon_door *door)
+void hf_zookeeper_port_access(struct hf_zookeeper_port *door)
 {
     if (door != NULL)
         door->users.version++;
@@ -158,7 +158,7 @@ void hf_daemon_door_access(struct hf_daemon_door *door)
 
 /* -------------------------------------------------------------------------------- life */
 
-static enum hf_status door_serve(struct hf_daemon_door *door, uv_loop_t *loop,
+static enum hf_status door_serve(struct hf_zookeeper_port *door, uv_loop_t *loop,
                                  const struct hf_config *config, const struct hf_tls_context *tls,
                                  struct hf_error *err)
 {
@@ -180,16 +180,17 @@ static enum hf_status door_serve(struct hf_daemon_door *door, uv_loop_t *loop,
         .proof_ms = journal_proof,
         .leader = journal_leader};
 
-    return hf_door_tree_new(&door->serves, loop, &options, config->door_tls ? tls : NULL, &journal,
-                            err);
+    return hf_door_server_new(&door->serves, loop, &options, config->door_tls ? tls : NULL,
+                              &journal, err);
 }
 
-enum hf_status hf_daemon_door_open(struct hf_daemon_door **out_door, uv_loop_t *loop,
-                                   const struct hf_config *config, const struct hf_tls_context *tls,
-                                   struct hf_service *service, struct hf_error *err)
+enum hf_status hf_zookeeper_port_open(struct hf_zookeeper_port **out_door, uv_loop_t *loop,
+                                      const struct hf_config *config,
+                                      const struct hf_tls_context *tls, struct hf_service *service,
+                                      struct hf_error *err)
 {
     *out_door = NULL;
-    enum hf_status status = hf_daemon_door_check(config, err);
+    enum hf_status status = hf_zookeeper_port_check(config, err);
     if (status != HF_OK || config->door_listen[0] == '\0')
         return status;
     if (hf_config_door_is_open(config))
@@ -198,12 +199,12 @@ enum hf_status hf_daemon_door_open(struct hf_daemon_door **out_door, uv_loop_t *
                     : !config->door_credentials
                         ? "whoever reaches it can change what Flink keeps there"
                         : "credentials and what Flink keeps there can be read on the way");
-    struct hf_daemon_door *door = hf_calloc(1, sizeof *door);
+    struct hf_zookeeper_port *door = hf_calloc(1, sizeof *door);
     if (door == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "door.listen: no memory");
     door->service = service;
     door->done.done = submission_done;
-    status = is_forwarded(config) ? hf_door_new(&door->forwards, loop, config, err)
+    status = is_forwarded(config) ? hf_door_proxy_new(&door->forwards, loop, config, err)
                                   : door_serve(door, loop, config, tls, err);
     if (status != HF_OK)
         hf_free(door);
@@ -212,50 +213,50 @@ enum hf_status hf_daemon_door_open(struct hf_daemon_door **out_door, uv_loop_t *
     return status;
 }
 
-void hf_daemon_door_lead(struct hf_daemon_door *door)
+void hf_zookeeper_port_lead(struct hf_zookeeper_port *door)
 {
     if (door != NULL && door->serves != NULL)
-        hf_door_tree_lead(door->serves);
+        hf_door_server_lead(door->serves);
 }
 
-void hf_daemon_door_drain(struct hf_daemon_door *door)
+void hf_zookeeper_port_drain(struct hf_zookeeper_port *door)
 {
     if (door != NULL && door->serves != NULL)
-        hf_door_tree_drain(door->serves);
+        hf_door_server_drain(door->serves);
 }
 
-void hf_daemon_door_lost_lead(struct hf_daemon_door *door)
+void hf_zookeeper_port_lost_lead(struct hf_zookeeper_port *door)
 {
     if (door != NULL && door->serves != NULL)
-        hf_door_tree_lost(door->serves);
+        hf_door_server_lost(door->serves);
 }
 
-int hf_daemon_door_port(const struct hf_daemon_door *door)
+int hf_zookeeper_port_number(const struct hf_zookeeper_port *door)
 {
     struct hf_door_stats stats = {0};
 
     if (door != NULL && door->serves != NULL)
-        hf_door_tree_stats(door->serves, &stats);
+        hf_door_server_stats(door->serves, &stats);
     return stats.port;
 }
 
-static struct hf_door_stats stats_of(const struct hf_daemon_door *door)
+static struct hf_door_stats stats_of(const struct hf_zookeeper_port *door)
 {
     struct hf_door_stats stats = {0};
 
     if (door != NULL && door->serves != NULL)
-        hf_door_tree_stats(door->serves, &stats);
+        hf_door_server_stats(door->serves, &stats);
     else if (door != NULL)
-        hf_door_stats(door->forwards, &stats);
+        hf_door_proxy_stats(door->forwards, &stats);
     return stats;
 }
 
-struct hf_probe_counts hf_daemon_door_probes(const struct hf_daemon_door *door)
+struct hf_probe_counts hf_zookeeper_port_probes(const struct hf_zookeeper_port *door)
 {
     return stats_of(door).probes;
 }
 
-void hf_daemon_door_status(const struct hf_daemon_door *door, json_t *status)
+void hf_zookeeper_port_status(const struct hf_zookeeper_port *door, json_t *status)
 {
     struct hf_door_stats stats = stats_of(door);
 
@@ -266,23 +267,23 @@ void hf_daemon_door_status(const struct hf_daemon_door *door, json_t *status)
                                   "sessions_ended", (json_int_t)stats.sessions_ended));
 }
 
-void hf_daemon_door_metrics(const struct hf_daemon_door *door, struct hf_buf *out)
+void hf_zookeeper_port_metrics(const struct hf_zookeeper_port *door, struct hf_buf *out)
 {
     if (door == NULL)
         return;
     if (door->serves != NULL)
-        hf_door_tree_metrics(door->serves, out);
+        hf_door_server_metrics(door->serves, out);
     else
-        hf_door_metrics(door->forwards, out);
+        hf_door_proxy_metrics(door->forwards, out);
 }
 
-void hf_daemon_door_close(struct hf_daemon_door *door)
+void hf_zookeeper_port_close(struct hf_zookeeper_port *door)
 {
     if (door == NULL)
         return;
     if (door->serves != NULL)
-        hf_door_tree_close(door->serves);
+        hf_door_server_close(door->serves);
     else
-        hf_door_close(door->forwards);
+        hf_door_proxy_close(door->forwards);
     hf_free(door);
 }

@@ -1,5 +1,5 @@
-/* door/clients.h: what proxy mode and server mode share about their ZooKeeper clients: the counters,
- * and the probing of a client's process when its connection ends.
+/* door/clients.h: what proxy mode and server mode share about their ZooKeeper clients: the
+ * counters, and the probing of a client's process when its connection ends.
  *
  * ZooKeeper promises that a session lasts for its timeout, and Flink's safety depends on that. So a
  * session ends early only if its process is proven dead (election/detector.h). Only a JobManager
@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/config.h"
-#include "loop/monitor.h"
+#include "loop/process_monitor.h"
 
 enum {
     HF_DOOR_TICK_MS = 250, /* of timeouts and retries */

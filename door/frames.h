@@ -69,9 +69,9 @@ bool hf_frame_reads_config(const struct hf_frames *request);
 /* The answer to a request that a function below has made; its enum hf_znode_error. */
 bool hf_frame_is_own_answer(const struct hf_frames *answer, int32_t *out_error);
 
-/* Whether `response`, a whole frame without its size, returns an ephemeral node of `session` in which
- * Flink has published a leader's address. Flink reads each such node after writing it and after
- * every reconnect, so the address is known on each connection of a leading JobManager. */
+/* Whether `response`, a whole frame without its size, returns an ephemeral node of `session` in
+ * which Flink has published a leader's address. Flink reads each such node after writing it and
+ * after every reconnect, so the address is known on each connection of a leading JobManager. */
 bool hf_frame_own_address(struct hf_bytes response, uint64_t session, char *out, size_t size);
 
 /* Requests with their size in front; return their length. */

@@ -1,4 +1,5 @@
-/* door/socket.h: what the kernel knows of a client's connection. Ask before the handle is closed. */
+/* door/socket.h: what the kernel knows of a client's connection. Ask before the handle is
+ * closed. */
 #ifndef HF_DOOR_SOCKET_H
 #define HF_DOOR_SOCKET_H
 

@@ -12,8 +12,8 @@
 HF_MUST_USE enum hf_status hf_listen_address(const char *setting, const char *address,
                                              struct sockaddr_storage *out, struct hf_error *err);
 
-/* Takes "host:port" and "[host]:port" apart: the last colon divides, and brackets, as IPv6 needs them,
- * are left out. False: there is no host, or no room for it. */
+/* Takes "host:port" and "[host]:port" apart: the last colon divides, and brackets, as IPv6 needs
+ * them, are left out. False: there is no host, or no room for it. */
 bool hf_address_split(const char *address, char *host, size_t size, const char **out_port);
 
 /* Binds `listener`, which the caller has initialised and closes whatever comes of it, and listens.

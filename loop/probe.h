@@ -11,7 +11,8 @@
 
 #include <uv.h>
 
-/* The start of the request for a replica, by which rpc/http/http_server.c knows it on a TLS port too. */
+/* The start of the request for a replica, by which rpc/http/http_server.c knows it on a TLS port
+ * too. */
 #define HF_PROBE_REPLICA_REQUEST "GET /healthz HTTP/1.1\r\nUser-Agent: holdfast-probe\r\n"
 
 enum hf_probe_protocol {

@@ -13,8 +13,8 @@
 enum { HF_SMTP_RECIPIENTS_MAX = 64 };
 
 /* By the settings alerts.email.* and what they share with the other channels; the password is what
- * is in their file. message: header and body as RFC 5322 has them, lines ended by CRLF. cancel: may be
- * set by another thread: the function then returns HF_CANCELED within about two seconds.
+ * is in their file. message: header and body as RFC 5322 has them, lines ended by CRLF. cancel: may
+ * be set by another thread: the function then returns HF_CANCELED within about two seconds.
  *
  * HF_OK: the server has taken the mail for at least one recipient; the log names those that it
  * refused. HF_INVALID: an address or the URL is wrong, and nothing was sent. Otherwise the mail

@@ -105,7 +105,8 @@ const struct hf_identity *hf_access_by_hash(const struct hf_access *access,
     return NULL;
 }
 
-/* A name may have anything in it behind a backslash, also what looks like the end of another one. */
+/* A name may have anything in it behind a backslash, also what looks like the end of another
+ * one. */
 const struct hf_identity *hf_access_by_principal(const struct hf_access *access,
                                                  const char *principal)
 {

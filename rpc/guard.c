@@ -1,6 +1,6 @@
 /* Finds out who calls, and whether the caller may use the route. In this order:
  *
- *    1. a web page of another site           FORBIDDEN         rpc/browser.h
+ *    1. a web page of another site           FORBIDDEN         rpc/cross_site.h
  *    2. no access file                       everything is allowed
  *    3. a route that needs no credentials    allowed
  *    4. Authorization: Bearer                the access file, then Kubernetes (a service account)
@@ -14,7 +14,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
-#include "rpc/browser.h"
+#include "rpc/cross_site.h"
 #include "rpc/rpc_state.h"
 
 #include <inttypes.h>
@@ -175,7 +175,7 @@ void hf_guard(struct hf_call *call, enum hf_access_need need, bool of_cluster)
 
     call->need = need;
     call->of_cluster = of_cluster;
-    const char *refused = hf_browser_refuses(call);
+    const char *refused = hf_cross_site_refuses(call);
     if (refused != NULL) {
         denied_log(call, HF_FORBIDDEN);
         hf_call_refuse(call, HF_FORBIDDEN, "%s", refused);

@@ -1,8 +1,9 @@
 /* rpc/liveness.h: runs the failure detector for plugin sessions. Private to rpc/.
  *
- * Each session that has attached an event stream has a monitor (loop/monitor.h) until the session
- * ends. The leader of a cluster and its first standby receive each other's RPC address in a "peer"
- * event, probe each other, and report the results with their renewals (docs/protocol.md section 2).
+ * Each session that has attached an event stream has a monitor (loop/process_monitor.h) until the
+ * session ends. The leader of a cluster and its first standby receive each other's RPC address in a
+ * "peer" event, probe each other, and report the results with their renewals (docs/protocol.md
+ * section 2).
  */
 #ifndef HF_RPC_LIVENESS_H
 #define HF_RPC_LIVENESS_H

@@ -59,7 +59,8 @@ const struct hf_route *hf_router_find(const struct hf_route *routes, const char 
                                       const char *path,
                                       char params[HF_CALL_PARAMS_MAX][HF_CALL_PARAM_SIZE],
                                       bool *out_path_known);
-/* Writes and returns the header `Allow`, which RFC 9110 section 15.5.6 requires in a 405 response. */
+/* Writes and returns the header `Allow`, which RFC 9110 section 15.5.6 requires in a 405
+ * response. */
 const char *hf_router_allow(const struct hf_route *routes, const char *path,
                             char out[HF_ROUTER_ALLOW_SIZE]);
 /* Whether the route's first two parameters are a namespace and a cluster. */

@@ -6,14 +6,15 @@
 #ifndef HF_RPC_RPC_H
 #define HF_RPC_RPC_H
 
-#include "loop/monitor.h"
+#include "loop/process_monitor.h"
 #include "rpc/http/http_server.h"
 #include "rpc/service.h"
 #include "rpc/router.h"
 
 struct hf_rpc;
 
-/* `routes` (rpc/routes/table.h), `service` and `tls` (NULL: plain HTTP) are borrowed until the server is closed. NULL: no memory. */
+/* `routes` (rpc/routes/table.h), `service` and `tls` (NULL: plain HTTP) are borrowed until the
+ * server is closed. NULL: no memory. */
 struct hf_rpc *hf_rpc_new(uv_loop_t *loop, const struct hf_route *routes,
                           struct hf_service *service, const struct hf_tls_context *tls);
 /* Listens on "host:port"; see hf_http_listen. */

@@ -151,7 +151,7 @@ struct hf_service {
     const struct hf_access *access;
     /* For a daemon that only its own machine can reach: the "host:port" of `advertise`, or "",
      * which browsers may call it by besides localhost. NULL: others can reach it, under names
-     * that are not known here. See rpc/browser.h. */
+     * that are not known here. See rpc/cross_site.h. */
     const char *name;
     /* Backups under way. Objects of an earlier state are in them, so none is removed meanwhile. */
     unsigned backups;

@@ -111,8 +111,9 @@ struct restored {
     struct hf_keyspace ks;
 };
 
-/* Writes the counter from which the job's next checkpoint gets its id: above `next`, so that it meets
- * no folder of a checkpoint that was made after the backup. `entry` has the key, which may be new. */
+/* Writes the counter from which the job's next checkpoint gets its id: above `next`, so that it
+ * meets no folder of a checkpoint that was made after the backup. `entry` has the key, which may be
+ * new. */
 static bool counter_put(struct restored *r, const struct hf_entry *entry, uint64_t next)
 {
     struct hf_entry raised = *entry;

@@ -37,7 +37,7 @@ uint64_t hf_restored_checkpoint(const struct hf_restored_from *from, uint64_t ne
 
 /* The state to begin with: without sessions, leaderships and the addresses of leaders, and with the
  * counters of checkpoint ids raised. A job without a counter gets one. *out is a new reference, and
- * `old` stays the caller's. False: no memory. ZooKeeper's tree comes first: znode/restored.h. */
+ * `old` stays the caller's. False: no memory. ZooKeeper's tree comes first: znode/restore.h. */
 HF_MUST_USE bool hf_restored_state(struct hf_keyspace old, const struct hf_restored_from *from,
                                    struct hf_keyspace *out);
 

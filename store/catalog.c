@@ -95,8 +95,8 @@ void hf_catalog_grant(struct hf_keyspace ks, const char *cluster_path, struct hf
     hf_value_put(txn, hf_key_of(cluster_path, "/leader").text, hf_leader_fields, &leader, sid);
 }
 
-/* Looks whether the session may write, and makes the key of the address of a leader's component. Its
- * length is checked, since a key that was cut could be that of another component. */
+/* Looks whether the session may write, and makes the key of the address of a leader's component.
+ * Its length is checked, since a key that was cut could be that of another component. */
 static enum hf_status component_find(struct hf_edit e, const char *component, struct hf_key *out)
 {
     static const char folder[] = "/leaders/";

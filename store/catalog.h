@@ -216,8 +216,8 @@ bool hf_payload_is_ended(struct hf_keyspace ks, const struct hf_cluster_ref *ref
  * a former owner's job of this id has used count too: its files are in the same folder. */
 uint64_t hf_counter_get(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *job);
 
-/* Goes over the keys below "<path><suffix>" in their order. The keyspace must outlive the walk. What
- * is put or deleted meanwhile makes a new keyspace, so the walk does not see it. */
+/* Goes over the keys below "<path><suffix>" in their order. The keyspace must outlive the walk.
+ * What is put or deleted meanwhile makes a new keyspace, so the walk does not see it. */
 struct hf_walk {
     struct hf_entry entry;          /* the present one */
     char rest[HF_KEY_SIZE_MAX + 1]; /* what follows the prefix in its key */
@@ -229,8 +229,8 @@ void hf_walk_init(struct hf_walk *walk, struct hf_keyspace ks, const char *path,
                   const char *suffix);
 /* False: that was all. */
 bool hf_walk_step(struct hf_walk *walk);
-/* Goes on to the next job id behind the prefix; the keys of one job follow each other. Begin with id
- * "". */
+/* Goes on to the next job id behind the prefix; the keys of one job follow each other. Begin with
+ * id "". */
 bool hf_walk_next_job(struct hf_walk *walk, char id[HF_JOB_ID_SIZE]);
 
 /* Finds the next key "<prefix><32 characters>" and skips everything below the one before it, so
@@ -393,8 +393,8 @@ enum hf_status hf_catalog_cluster_delete(struct hf_edit e, const char *trash_id,
 /* Puts an entry of the trash back where it was. HF_NOT_FOUND. HF_EXISTS: the job has newer data.
  * There is no fence: people ask for this, and the cluster may have no leader. */
 enum hf_status hf_catalog_trash_restore(struct hf_edit e, const char *trash_id);
-/* Deletes an entry of the trash for good, and leaves marks for the objects of its payloads. Discards
- * go to the daemon's list; files of other checkpoints are not touched. */
+/* Deletes an entry of the trash for good, and leaves marks for the objects of its payloads.
+ * Discards go to the daemon's list; files of other checkpoints are not touched. */
 void hf_catalog_trash_purge(struct hf_keyspace ks, const char *trash_id, struct hf_txn *txn);
 
 /* The head of an entry in the trash. The daemon purges it when trash.keep has passed since
@@ -408,7 +408,8 @@ bool hf_trash_decode(struct hf_bytes value, struct hf_trash_info *out);
 bool hf_catalog_trash_get(struct hf_keyspace ks, const char *trash_id, struct hf_trash_info *out);
 
 /* Discards that no JobManager will finish, so the daemon does: those of jobs that are cleaned
- * up or purged from the trash, and the oldest of a list that is full. "/discards/<ns>/<cluster>/<job>/<19 digits>". */
+ * up or purged from the trash, and the oldest of a list that is full.
+ * "/discards/<ns>/<cluster>/<job>/<19 digits>". */
 #define HF_HANDED_PREFIX "/discards/"
 /* The prefix of a job's discards there, with '/' at its end. `out` holds HF_KEY_SIZE_MAX bytes. */
 void hf_handed_path(const char *cluster_path, const char *job, char *out);

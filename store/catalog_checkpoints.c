@@ -15,7 +15,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
-#include "store/borrowed.h"
+#include "store/borrowed_files.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -198,8 +198,8 @@ static struct hf_key discards_of(const char *cluster_path, const char *job)
     return hf_key_of(cluster_path, "/jobs/%s/discards/", job);
 }
 
-/* Returns how many of them were in the list. Unknown ids are skipped: a JobManager reports a discard
- * again when the answer was lost. */
+/* Returns how many of them were in the list. Unknown ids are skipped: a JobManager reports a
+ * discard again when the answer was lost. */
 static uint64_t discards_strike(struct hf_keyspace ks, const char *list, const uint64_t *ids,
                                 size_t count, struct hf_txn *txn)
 {

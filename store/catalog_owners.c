@@ -432,14 +432,16 @@ static bool set_has_others(struct hf_keyspace ks, const char *set, const char *j
     return hf_any_below(ks, hf_key_of(set, "/applications/").text);
 }
 
-/* Moves the checkpoints of `job` out of the set and drops its old graph, unless the job had ended. */
+/* Moves the checkpoints of `job` out of the set and drops its old graph, unless the job had
+ * ended. */
 static void job_resume(struct hf_edit e, const struct hf_cluster_ref *set, const char *job)
 {
     struct hf_payload_info graph;
     struct hf_result_info result;
     bool has_graph = hf_payload_get(e.ks, set, "graphs", job, &graph);
 
-    /* A graph that is in the set next to a tombstone is newer than the tombstone: see ended_drop. */
+    /* A graph that is in the set next to a tombstone is newer than the tombstone: see
+     * ended_drop. */
     if (hf_result_get(e.ks, set, "results", job, &result) &&
         (result.state != HF_RESULT_TOMBSTONE || !has_graph))
         return;

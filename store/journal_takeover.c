@@ -551,8 +551,9 @@ static void epoch_open(struct hf_journal *j)
 
 /* ------------------------------------------------------------------------------- steps */
 
-/* What the states of a takeover do, also when they try again after a pause, and what with the answer
- * to their call. At most one such call is under way, so the state tells what an answer is for. */
+/* What the states of a takeover do, also when they try again after a pause, and what with the
+ * answer to their call. At most one such call is under way, so the state tells what an answer is
+ * for. */
 static const struct {
     void (*begin)(struct hf_journal *j);
     void (*answered)(struct hf_journal *j);

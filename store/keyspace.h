@@ -22,7 +22,7 @@
 enum { HF_KEY_SIZE_MAX = 1024, HF_VALUE_SIZE_MAX = 1024 * 1024 };
 
 /* One key with its value. Revisions are numbers of transactions, counted over the whole store,
- * not times; store/times.h tells roughly when one was written. */
+ * not times; store/write_times.h tells roughly when one was written. */
 struct hf_entry {
     struct hf_bytes key;
     struct hf_bytes value;

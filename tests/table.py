@@ -305,7 +305,7 @@ SUITES = [
           pytest("tests/security/test_every_route.py"), ["tests/security/test_every_route.py", "docs/openapi.yaml"],
           "another team's names, job ids, folders and sessions in each field of each route: nothing of that team changes or shows"),
     Suite("authz", "web pages", "quick", "release", "junit", 300,
-          pytest("tests/security/test_browsers.py"), ["tests/security/test_browsers.py", "rpc/browser.c"],
+          pytest("tests/security/test_browsers.py"), ["tests/security/test_browsers.py", "rpc/cross_site.c"],
           "a daemon without an access file answers no page of another site, and none whose name was made to lead to this machine"),
     Suite("limits", "limits", "full", "release", "junit", 300,
           script("tests/security/test_limits.py", "--seconds", "{flood_seconds}"), ["tests/security/test_limits.py", "rpc/http/handshakes.c", "daemon/token_reviews.c"],

@@ -105,7 +105,8 @@ static enum hf_znode_error do_create(struct hf_znode_work *work,
     bool is_container = request->type == HF_ZNODE_OP_CREATE_CONTAINER;
     bool is_ephemeral = !is_container && (request->flags & 1) != 0;
     /* The name may have got a number. A node above those of all clusters must not keep others out:
-     * whoever may not set its ACL can make it, but not as an ephemeral one, and it is open to all. */
+     * whoever may not set its ACL can make it, but not as an ephemeral one, and it is open to
+     * all. */
     struct hf_znode_login *login = work->caller->login;
     if (!hf_znode_login_permits(login, path, is_ephemeral ? HF_ZNODE_USE_SET : HF_ZNODE_USE_MAKE))
         return HF_ZNODE_NO_AUTH;

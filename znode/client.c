@@ -9,8 +9,8 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "znode/fence.h"
-#include "znode/last.h"
-#include "znode/stored.h"
+#include "znode/last_write.h"
+#include "znode/storage_format.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -563,8 +563,9 @@ static bool is_outside(const struct hf_znode_request *request)
     return request->kind == HF_ZNODE_KIND_PING || request->kind == HF_ZNODE_KIND_AUTH;
 }
 
-static void frame_look(struct hf_znode_client *client, struct hf_znode_request *request,
-                       struct hf_bytes frame)
+/* Responds to the request, queues it behind earlier writes, or submits it to the journal. */
+static void request_dispatch(struct hf_znode_client *client, struct hf_znode_request *request,
+                             struct hf_bytes frame)
 {
     struct hf_znode_call *call;
 
@@ -816,7 +817,7 @@ static void back_answer(struct hf_znode_client *client, struct hf_znode_call *ca
 }
 
 /* Answers a frame whose turn has come: all requests before it have their answers. */
-static void frame_answer(struct hf_znode_client *client, const struct hf_znode_call *call)
+static void queued_request_respond(struct hf_znode_client *client, const struct hf_znode_call *call)
 {
     struct hf_znode_request request;
 
@@ -846,12 +847,12 @@ static void client_run(struct hf_znode_client *client)
             answer_count(client->core, call->came_ms);
         } else if (call != NULL && call->kind == HF_ZNODE_CALL_FRAME) {
             calls_take(&client->queue);
-            frame_answer(client, call);
+            queued_request_respond(client, call);
         } else if (!client->is_blocked && (call = calls_take(&client->held)) != NULL) {
             struct hf_bytes frame = {call->frame, call->frame_size};
             client->came_ms = call->came_ms;
             if (hf_znode_decode(frame, &request))
-                frame_look(client, &request, frame);
+                request_dispatch(client, &request, frame);
         } else {
             break;
         }
@@ -898,7 +899,7 @@ void hf_znode_client_ended(struct hf_znode_client *client, struct hf_bytes answe
 }
 
 /* Pings and `auth` are answered past all that waits, but not before the client has its session. */
-static void frame_take(struct hf_znode_client *client, struct hf_bytes frame)
+static void frame_dispatch_or_hold(struct hf_znode_client *client, struct hf_bytes frame)
 {
     struct hf_znode_core *core = client->core;
     struct hf_znode_request request;
@@ -914,7 +915,7 @@ static void frame_take(struct hf_znode_client *client, struct hf_bytes frame)
                           core->times.proof_ms, &remaining) == HF_GONE)
         return;
     if (!client->is_blocked || (client->is_open && is_outside(&request))) {
-        frame_look(client, &request, frame);
+        request_dispatch(client, &request, frame);
         client_run(client);
         return;
     }
@@ -935,7 +936,7 @@ void hf_znode_client_frame(struct hf_znode_client *client, struct hf_bytes frame
     client->came_ms = core->times.now_ms;
     core->requests++;
     if (client->is_greeted)
-        frame_take(client, frame);
+        frame_dispatch_or_hold(client, frame);
     else
         client_connect(client, frame);
     hf_znode_core_leave(core);

@@ -22,7 +22,7 @@
 enum hf_znode_call_kind {
     HF_ZNODE_CALL_FRAME,   /* is with a client: not looked at yet, or a read that waits */
     HF_ZNODE_CALL_WRITE,   /* or the refusal of one */
-    HF_ZNODE_CALL_AGAIN,   /* a write that was carried out before: see znode/last.h */
+    HF_ZNODE_CALL_AGAIN,   /* a write that was carried out before: see znode/last_write.h */
     HF_ZNODE_CALL_SYNC,    /* answered by its frame */
     HF_ZNODE_CALL_PROVEN,  /* who the client is: see hf_znode_proven_put */
     HF_ZNODE_CALL_OPEN,    /* a session */

@@ -8,7 +8,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 #include <string.h>
 

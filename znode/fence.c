@@ -3,7 +3,7 @@
 #include "znode/fence.h"
 
 #include "base/mutant.h"
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,16 +6,17 @@
  *   A's session ends, B leads, and its job goes on from 16
  *   A wakes, has a new session at once, and adds 17, before it hears about B
  *
- * ZooKeeper takes that, and if B's job fails before its next checkpoint, it goes on from 17: a state
- * that it never had. Here it is known who leads: each JobManager has an ephemeral node in the same
- * folder, the latch (Curator's LeaderLatch), and leads while its own has the lowest number. So a
- * checkpoint that comes from one session while another one leads is refused, and so is a change of
- * the counter that hands out their numbers.
+ * ZooKeeper takes that, and if B's job fails before its next checkpoint, it goes on from 17: a
+ * state that it never had. Here it is known who leads: each JobManager has an ephemeral node in the
+ * same folder, the latch (Curator's LeaderLatch), and leads while its own has the lowest number. So
+ * a checkpoint that comes from one session while another one leads is refused, and so is a change
+ * of the counter that hands out their numbers.
  *
- * It may also clean up. While A slept, its job lost its tasks; on waking A takes the job for failed,
- * and deletes its HA data, or in application mode those of the whole cluster. Then B completes no
- * checkpoint any more, and who leads next begins without any. So a JobManager that waits in line
- * deletes nothing of the cluster but what concerns the election, and the nodes of its own session.
+ * It may also clean up. While A slept, its job lost its tasks; on waking A takes the job for
+ * failed, and deletes its HA data, or in application mode those of the whole cluster. Then B
+ * completes no checkpoint any more, and who leads next begins without any. So a JobManager that
+ * waits in line deletes nothing of the cluster but what concerns the election, and the nodes of its
+ * own session.
  *
  * The answer is that of the pending state, on which the write is prepared in the same step. So it
  * holds at the moment of the write, without a compare (znode/tree.h).
@@ -37,8 +38,8 @@
  *                              died without a word
  *   it led when it left it     a JobManager that ends its cluster gives its latch back first
  *
- * All else that Flink writes passes. A job graph that a deposed JobManager adds is one that a client
- * has submitted, and the leader takes it up. */
+ * All else that Flink writes passes. A job graph that a deposed JobManager adds is one that a
+ * client has submitted, and the leader takes it up. */
 #ifndef HF_ZNODE_FENCE_H
 #define HF_ZNODE_FENCE_H
 

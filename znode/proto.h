@@ -162,9 +162,9 @@ enum { HF_ZNODE_PASSWORD_SIZE = 16 };
 void hf_znode_encode_connected(struct hf_buf *out, uint64_t session, uint32_t timeout_ms,
                                const uint8_t password[HF_ZNODE_PASSWORD_SIZE], bool has_read_only);
 
-/* A replica that does not lead passes its clients on, each by a connection of its own to the one that
- * does (znode/relay.h). On that, this stands in front of the client's first frame, within the same
- * size. */
+/* A replica that does not lead passes its clients on, each by a connection of its own to the one
+ * that does (znode/relay.h). On that, this stands in front of the client's first frame, within the
+ * same size. */
 struct hf_znode_relayed {
     uint64_t id; /* of the client's connection, drawn at random; 0: the client came itself */
     /* Its requests that have an answer; pings, `auth` and HF_ZNODE_XID_RELAY do not count. */
@@ -175,8 +175,8 @@ enum {
     HF_ZNODE_XID_RELAY = 0x7ffffff0, /* of the replica's own requests */
     /* Type of its last one: the client was killed. Has no answer. */
     HF_ZNODE_OP_KILLED = 0x7ffffff0,
-    /* The leading replica's last frame, if it closes the connection for good. Without it, the client
-     * is to go on with whoever leads next. */
+    /* The leading replica's last frame, if it closes the connection for good. Without it, the
+     * client is to go on with whoever leads next. */
     HF_ZNODE_XID_RELAY_OVER = 0x7ffffff1,
 };
 void hf_znode_append_relayed(struct hf_buf *out, const struct hf_znode_relayed *relayed);

@@ -1,6 +1,6 @@
 /* Reads append their body behind a header that says "fine", and what they appended is taken back
  * when the answer turns out to be an error. */
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 #include "base/mutant.h"
 

@@ -423,7 +423,8 @@ static bool answer_take(struct hf_znode_relay *relay, int32_t xid, int32_t error
     return pass(relay, frame, out) && ok && (!leaves || over(relay, NULL));
 }
 
-/* Some clients number this request as all others, though its answer stands outside of their order. */
+/* Some clients number this request as all others, though its answer stands outside of their
+ * order. */
 static bool is_proof(const struct hf_znode_relay *relay, int32_t xid)
 {
     struct hf_reader all;

@@ -25,7 +25,8 @@ enum hf_watch_kind {
     HF_WATCH_RECURSIVE = 8,
     HF_WATCH_ANY = 15,
 };
-/* The kinds that a request to check or remove watches means by its mode. 0: there is no such mode. */
+/* The kinds that a request to check or remove watches means by its mode. 0: there is no such
+ * mode. */
 unsigned hf_watch_kinds(int32_t mode);
 
 struct hf_watch;

@@ -7,7 +7,7 @@
 #ifndef HF_ZNODE_WORK_H
 #define HF_ZNODE_WORK_H
 
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 /* In the private state, the revision of the transaction that is being filled. The journal gives the
  * real one, which hf_znode_write_done puts in its place. */

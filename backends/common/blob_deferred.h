@@ -1,6 +1,6 @@
-/* backends/common/blob_deferred.h: answers that a store gives on the next turn of the loop, since a call of
- * the port (store/blob.h) must not be answered before it has returned. And the last step of its
- * close.
+/* backends/common/blob_deferred.h: answers that a store gives on the next turn of the loop, since a
+ * call of the port (store/blob.h) must not be answered before it has returned. And the last step of
+ * its close.
  *
  * Nothing here allocates, so want of memory can be answered too.
  */
@@ -27,8 +27,8 @@ void hf_blob_turn_answer(struct hf_blob_turn *turn, struct hf_blob_req *req, enu
 /* To be called once everything else of the store has ended. Gives the answers that are still owed,
  * frees the store's memory and calls blob->closed, all on a later turn. */
 void hf_blob_turn_close(struct hf_blob_turn *turn);
-/* For each of several parts that close side by side: the last of parts_open calls the above. arg: the
- * turn. */
+/* For each of several parts that close side by side: the last of parts_open calls the above. arg:
+ * the turn. */
 void hf_blob_turn_part_closed_cb(void *arg);
 
 #endif

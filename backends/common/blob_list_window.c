@@ -37,8 +37,8 @@ static int by_name(const void *name, const void *entry)
     return strcmp(name, ((const struct hf_blob_entry *)entry)->name);
 }
 
-bool hf_blob_window_add(struct hf_blob_window *window, const char *name, uint64_t size,
-                        uint64_t modified_ms)
+bool hf_blob_list_window_add(struct hf_blob_list_window *window, const char *name, uint64_t size,
+                             uint64_t modified_ms)
 {
     size_t at = hf_search(name, window->entries, window->count, sizeof *window->entries, by_name);
 
@@ -61,10 +61,10 @@ bool hf_blob_window_add(struct hf_blob_window *window, const char *name, uint64_
     return true;
 }
 
-void hf_blob_window_release(struct hf_blob_window *window)
+void hf_blob_list_window_release(struct hf_blob_list_window *window)
 {
     for (size_t i = 0; i < window->count; i++)
         hf_free(window->entries[i].name);
     hf_free(window->entries);
-    *window = (struct hf_blob_window){0};
+    *window = (struct hf_blob_list_window){0};
 }

@@ -1,6 +1,6 @@
-/* backends/common/blob_list_window.h: lists of names. Some stores have a server or disk that lists one folder
- * at a time, in its own order, while the port (store/blob.h) wants a page of all names in the order
- * of memcmp.
+/* backends/common/blob_list_window.h: lists of names. Some stores have a server or disk that lists
+ * one folder at a time, in its own order, while the port (store/blob.h) wants a page of all names
+ * in the order of memcmp.
  *
  * A folder stands in its window as "name/", which is how it sorts among full names: "a-b" comes
  * before "a/x". So a list goes through the entries in order, and into each folder at its place.
@@ -16,7 +16,7 @@ HF_MUST_USE bool hf_blob_req_add(struct hf_blob_req *req, const char *name, uint
 
 /* The smallest names of a folder, one more than a page has: so a folder of any size needs bounded
  * memory. Zeroed before its first use. */
-struct hf_blob_window {
+struct hf_blob_list_window {
     struct hf_blob_entry *entries; /* sorted by name */
     size_t count;
     bool is_cut; /* there are names after the last one */
@@ -27,9 +27,9 @@ struct hf_blob_window {
 bool hf_blob_is_listed(const char *name, const char *prefix, const char *after);
 
 /* Keeps a copy of the name, unless it is too large. False: no memory. */
-HF_MUST_USE bool hf_blob_window_add(struct hf_blob_window *window, const char *name, uint64_t size,
-                                    uint64_t modified_ms);
+HF_MUST_USE bool hf_blob_list_window_add(struct hf_blob_list_window *window, const char *name,
+                                         uint64_t size, uint64_t modified_ms);
 /* Frees the names and leaves the window empty. */
-void hf_blob_window_release(struct hf_blob_window *window);
+void hf_blob_list_window_release(struct hf_blob_list_window *window);
 
 #endif

@@ -1,6 +1,6 @@
-/* backends/common/blob_meter.h: counts the calls of any store by outcome, their time and their bytes, and
- * prints them for Prometheus. The meter is the store's listener (store/blob.h), so backends know
- * nothing of it.
+/* backends/common/blob_meter.h: counts the calls of any store by outcome, their time and their
+ * bytes, and prints them for Prometheus. The meter is the store's listener (store/blob.h), so
+ * backends know nothing of it.
  */
 #ifndef HF_BACKENDS_COMMON_BLOB_METER_H
 #define HF_BACKENDS_COMMON_BLOB_METER_H

@@ -1,4 +1,5 @@
-/* backends/common/blob_wait.h: calls of a store for code that waits for each answer, on a loop of its own.
+/* backends/common/blob_wait.h: calls of a store for code that waits for each answer, on a loop of
+ * its own.
  *
  *   struct hf_blob_waited call = {0};
  *   hf_blob_read(blob, &call.req, name, 0, 0, size, hf_blob_waited_cb);

@@ -1,6 +1,6 @@
-/* backends/common/json_buf.h: what jansson lacks: JSON written into a struct hf_buf, whose size has a
- * limit, where json_dumps would take as much memory as the value needs; members that are made when
- * they are missing, and texts that are never NULL. */
+/* backends/common/json_buf.h: what jansson lacks: JSON written into a struct hf_buf, whose size has
+ * a limit, where json_dumps would take as much memory as the value needs; members that are made
+ * when they are missing, and texts that are never NULL. */
 #ifndef HF_BACKENDS_COMMON_JSON_BUF_H
 #define HF_BACKENDS_COMMON_JSON_BUF_H
 

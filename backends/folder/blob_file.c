@@ -115,11 +115,11 @@ static enum hf_status create_once(struct task *task)
 static enum hf_status task_create(struct task *task)
 {
     task->call.uses_reserve = task->call.uses_reserve || task->req->uses_reserve;
-    enum hf_status status = hf_folder_room_check(&task->call);
+    enum hf_status status = hf_folder_space_check(&task->call);
     if (status != HF_OK)
         return status;
     status = create_once(task);
-    if (status == HF_FULL && task->call.uses_reserve && hf_folder_room_release(&task->call))
+    if (status == HF_FULL && task->call.uses_reserve && hf_folder_space_release(&task->call))
         status = create_once(task);
     return status;
 }
@@ -220,7 +220,7 @@ static enum hf_status remove_name(struct task *task)
     int result = hf_file_calls.unlink(path);
     int error = errno;
     /* A file system that copies on write may need room to remove. */
-    if (result != 0 && hf_folder_is_full(error) && hf_folder_room_release(&task->call)) {
+    if (result != 0 && hf_folder_is_full(error) && hf_folder_space_release(&task->call)) {
         result = hf_file_calls.unlink(path);
         error = errno;
     }
@@ -260,7 +260,7 @@ static enum hf_status task_write(struct task *task)
     struct writer *w = task->writer;
 
     if (w->fd < 0) {
-        enum hf_status status = hf_folder_room_check(&task->call);
+        enum hf_status status = hf_folder_space_check(&task->call);
         if (status != HF_OK)
             return status;
         w->fd = hf_folder_temp_open(&task->blob->folder, w->temp);
@@ -399,7 +399,7 @@ static void removal_run(struct hf_job *job)
         first = end;
     }
     if (atomic_load(&blob->folder.ballast_is_out) && !atomic_load(&blob->folder.poisoned))
-        hf_folder_room_make(&blob->folder, false);
+        hf_folder_space_make(&blob->folder, false);
 }
 
 static bool task_ends_writer(const struct task *task)

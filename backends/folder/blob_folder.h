@@ -1,5 +1,5 @@
-/* backends/folder/blob_folder.h: the folder that a folder store keeps its objects in. Only the store
- * itself (blob_file.c) includes this; each part has a file of its own:
+/* backends/folder/blob_folder.h: the folder that a folder store keeps its objects in. Only the
+ * store itself (blob_file.c) includes this; each part has a file of its own:
  *
  *   blob_folder.c        folders, made and flushed; what is said of a failure
  *   blob_folder_claim.c  the start: locks, and what dead processes left
@@ -111,14 +111,14 @@ void hf_folder_poison(struct hf_folder *folder, const char *path, int error);
 
 /* Removes the ballast. True when that, or another thread's removal since the call last looked, made
  * room: then the write is worth another try. */
-bool hf_folder_room_release(struct hf_folder_call *call);
+bool hf_folder_space_release(struct hf_folder_call *call);
 /* Makes the ballast: at the start from any free space, later only when twice as much is free, so
  * that making it does not fill the disk again. */
-void hf_folder_room_make(struct hf_folder *folder, bool at_start);
+void hf_folder_space_make(struct hf_folder *folder, bool at_start);
 /* While the ballast is out, the room it left is for writes with uses_reserve only: the rest is
  * refused with HF_FULL until the ballast is back. Tries to make it first, so the first write after
  * somebody has cleaned up the disk goes through. */
-enum hf_status hf_folder_room_check(struct hf_folder_call *call);
+enum hf_status hf_folder_space_check(struct hf_folder_call *call);
 
 /* ---------------------------------------------------------------------------------------- writing */
 

@@ -234,7 +234,7 @@ enum hf_status hf_folder_claim(struct hf_folder *folder, const char *path, bool 
     if (status != HF_OK)
         return status;
     hf_folder_spares_begin(folder, shared);
-    hf_folder_room_make(folder, true);
+    hf_folder_space_make(folder, true);
     if (atomic_load(&folder->ballast_is_out))
         hf_log_warn("blob.no_ballast", "folder=%s bytes=%" PRIu64 " effect=%s",
                     hf_log_quote(folder->path).text, folder->ballast_bytes,

@@ -39,7 +39,7 @@ static bool entry_is_folder(DIR *dir, const struct dirent *entry)
 
 /* Gathers the entries of a folder that the list wants and that come after `last`. */
 static enum hf_status window_fill(struct list *list, const char *folder, const char *last,
-                                  struct hf_blob_window *window)
+                                  struct hf_blob_list_window *window)
 {
     char path[HF_FOLDER_PATH_MAX];
     struct dirent *entry;
@@ -60,7 +60,7 @@ static enum hf_status window_fill(struct list *list, const char *folder, const c
         snprintf(name, sizeof name, "%s%s%s", folder, entry->d_name,
                  entry_is_folder(dir, entry) ? "/" : "");
         if (list_wants(list, name) && strcmp(name, last) > 0 &&
-            !hf_blob_window_add(window, name, 0, 0))
+            !hf_blob_list_window_add(window, name, 0, 0))
             status =
                 hf_error_set(&list->call->req->error, HF_NO_MEMORY, "no memory to list '%s'", path);
         errno = 0;
@@ -103,7 +103,7 @@ static enum hf_status list_folder(struct list *list, const char *folder)
     bool again = true;
 
     while (status == HF_OK && again && !*is_full) {
-        struct hf_blob_window window = {0};
+        struct hf_blob_list_window window = {0};
         status = window_fill(list, folder, last, &window);
         for (size_t i = 0; status == HF_OK && i < window.count && !*is_full; i++) {
             const char *name = window.entries[i].name;
@@ -112,7 +112,7 @@ static enum hf_status list_folder(struct list *list, const char *folder)
         again = window.is_cut;
         if (window.count > 0)
             snprintf(last, sizeof last, "%s", window.entries[window.count - 1].name);
-        hf_blob_window_release(&window);
+        hf_blob_list_window_release(&window);
     }
     return status;
 }

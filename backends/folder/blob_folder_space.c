@@ -15,7 +15,7 @@ static void ballast_path(const struct hf_folder *folder, char *out)
     hf_folder_path(folder, "tmp/ballast", out);
 }
 
-bool hf_folder_room_release(struct hf_folder_call *call)
+bool hf_folder_space_release(struct hf_folder_call *call)
 {
     struct hf_folder *folder = call->folder;
     char path[HF_FOLDER_PATH_MAX];
@@ -55,7 +55,7 @@ static bool ballast_fill(const struct hf_folder *folder, const char *path)
     return error == 0;
 }
 
-void hf_folder_room_make(struct hf_folder *folder, bool at_start)
+void hf_folder_space_make(struct hf_folder *folder, bool at_start)
 {
     char path[HF_FOLDER_PATH_MAX];
     struct statvfs fs;
@@ -74,13 +74,13 @@ void hf_folder_room_make(struct hf_folder *folder, bool at_start)
     pthread_mutex_unlock(&folder->lock);
 }
 
-enum hf_status hf_folder_room_check(struct hf_folder_call *call)
+enum hf_status hf_folder_space_check(struct hf_folder_call *call)
 {
     struct hf_folder *folder = call->folder;
 
     if (!atomic_load(&folder->ballast_is_out))
         return HF_OK;
-    hf_folder_room_make(folder, false);
+    hf_folder_space_make(folder, false);
     if (call->uses_reserve || !atomic_load(&folder->ballast_is_out))
         return HF_OK;
     return hf_error_set(&call->req->error, HF_FULL,

@@ -32,7 +32,7 @@ int hf_folder_write(struct hf_folder_call *call, int fd, struct hf_bytes body)
         ssize_t n = hf_file_calls.write(fd, body.data, body.size);
         int error = n < 0 ? errno : EIO;
         if (n < 0 && (error == EINTR || (hf_folder_is_full(error) && call->uses_reserve &&
-                                         hf_folder_room_release(call))))
+                                         hf_folder_space_release(call))))
             continue;
         if (n <= 0) {
             errno = error;

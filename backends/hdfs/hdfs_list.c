@@ -60,8 +60,8 @@ static bool level_take(struct hf_hdfs_op *op, struct hf_hdfs_level *level, const
     if (is_folder)
         snprintf(full, sizeof full, "%s%s/", level->folder, suffix);
     return !hf_blob_is_listed(full, op->name, op->after) ||
-           hf_blob_window_add(&level->window, full, size > 0 ? (uint64_t)size : 0,
-                              modified > 0 ? (uint64_t)modified : 0);
+           hf_blob_list_window_add(&level->window, full, size > 0 ? (uint64_t)size : 0,
+                                   modified > 0 ? (uint64_t)modified : 0);
 }
 
 /* Asks for the next page of the deepest folder. */
@@ -126,7 +126,7 @@ static void level_leave(struct hf_hdfs_op *op)
     struct hf_hdfs_level *level = op->levels[op->depth - 1];
 
     if (level->window.is_cut) { /* there is more of it, after the last that was used */
-        hf_blob_window_release(&level->window);
+        hf_blob_list_window_release(&level->window);
         level->at = 0;
         level->start_after[0] = '\0';
         level_fetch(op);

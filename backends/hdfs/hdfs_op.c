@@ -29,7 +29,7 @@ struct hf_hdfs_op *hf_hdfs_op_new(struct hf_hdfs *hdfs, struct hf_blob_req *req,
 
 void hf_hdfs_level_free(struct hf_hdfs_level *level)
 {
-    hf_blob_window_release(&level->window);
+    hf_blob_list_window_release(&level->window);
     hf_free(level);
 }
 

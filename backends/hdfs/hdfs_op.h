@@ -58,7 +58,7 @@ typedef void (*hf_hdfs_step)(struct hf_hdfs_op *op, enum hf_hdfs_answer answer);
  * pages, then used from the first on. */
 struct hf_hdfs_level {
     char folder[HF_BLOB_PATH_MAX + 2];      /* "" or with '/' at its end */
-    struct hf_blob_window window;           /* full names */
+    struct hf_blob_list_window window;      /* full names */
     size_t at;                              /* the next one of them */
     char start_after[HF_BLOB_PATH_MAX + 2]; /* for the next page of the NameNode */
 };

@@ -1,5 +1,5 @@
-/* backends/kubernetes/kubernetes_access.h: how to reach an API server: its address, the authority to trust,
- * and the credentials, from a kubeconfig or from the service account of a pod.
+/* backends/kubernetes/kubernetes_access.h: how to reach an API server: its address, the authority
+ * to trust, and the credentials, from a kubeconfig or from the service account of a pod.
  *
  *    hf_kube_access_find      once, or one of the two functions that take a single source
  *    hf_kube_access_client    the options of the HTTP client: trust, certificate, proxy

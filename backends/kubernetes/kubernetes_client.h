@@ -1,5 +1,5 @@
-/* backends/kubernetes/kubernetes_client.h: calls to an API server that wait for their answer, for the CLI
- * and for worker threads of the daemon. Never on the daemon's loop thread.
+/* backends/kubernetes/kubernetes_client.h: calls to an API server that wait for their answer, for
+ * the CLI and for worker threads of the daemon. Never on the daemon's loop thread.
  *
  * Each client has a loop of its own and shares nothing, so several threads may have one each.
  * One client serves one thread at a time.

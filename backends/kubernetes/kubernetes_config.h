@@ -1,5 +1,5 @@
-/* backends/kubernetes/kubernetes_config.h: reads kubeconfigs as kubectl does: one file, or several whose
- * entries count together. kubernetes_access.h makes an access to an API server out of them.
+/* backends/kubernetes/kubernetes_config.h: reads kubeconfigs as kubectl does: one file, or several
+ * whose entries count together. kubernetes_access.h makes an access to an API server out of them.
  *
  * What kubectl takes is taken, since people have such files already and try them with kubectl
  * first: an entry that is there twice counts as in the first file, paths are relative to the file

@@ -1,6 +1,6 @@
-/* backends/kubernetes/kubernetes_documents.h: reads manifests and what kubectl prints, in the forms in which
- * people save them: YAML or JSON, one document or several, UTF-8 or UTF-16 (as PowerShell writes
- * it), with a byte order mark or without. */
+/* backends/kubernetes/kubernetes_documents.h: reads manifests and what kubectl prints, in the forms
+ * in which people save them: YAML or JSON, one document or several, UTF-8 or UTF-16 (as PowerShell
+ * writes it), with a byte order mark or without. */
 #ifndef HF_BACKENDS_KUBERNETES_KUBERNETES_DOCUMENTS_H
 #define HF_BACKENDS_KUBERNETES_KUBERNETES_DOCUMENTS_H
 

@@ -1,5 +1,5 @@
-/* backends/kubernetes/kubernetes_exec.h: credentials from the program that a kubeconfig's user names under
- * `exec`, such as aws (EKS), gke-gcloud-auth-plugin (GKE) or kubelogin (AKS).
+/* backends/kubernetes/kubernetes_exec.h: credentials from the program that a kubeconfig's user
+ * names under `exec`, such as aws (EKS), gke-gcloud-auth-plugin (GKE) or kubelogin (AKS).
  *
  * Runs it as client-go does (client.authentication.k8s.io v1 and v1beta1), without a shell. It gets
  * the environment of this process and writes its messages to this process's standard error. It may

@@ -1,6 +1,6 @@
-/* backends/kubernetes/kubernetes_files.h: answers the calls of kubernetes_client.h from files that kubectl
- * has written, for those who may not give a program access to the API server. Nothing is ever
- * changed.
+/* backends/kubernetes/kubernetes_files.h: answers the calls of kubernetes_client.h from files that
+ * kubectl has written, for those who may not give a program access to the API server. Nothing is
+ * ever changed.
  *
  * A file shows what there is, and seldom what there is not: without any Job in it there may be
  * none, or nobody has asked for them. Only a list proves that a kind is complete, in the

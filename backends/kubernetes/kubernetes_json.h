@@ -1,6 +1,7 @@
-/* backends/kubernetes/kubernetes_json.h: short ways into the JSON of Kubernetes' objects. Most fields are
- * optional there: a missing one, or one of another type, reads as "" (hf_json_text), NULL or 0. A
- * NULL object has no fields, so calls can be nested. All results are borrowed from the object.
+/* backends/kubernetes/kubernetes_json.h: short ways into the JSON of Kubernetes' objects. Most
+ * fields are optional there: a missing one, or one of another type, reads as "" (hf_json_text),
+ * NULL or 0. A NULL object has no fields, so calls can be nested. All results are borrowed from the
+ * object.
  *
  * Nothing here tells "missing" from "empty". Where that decides whether something may be deleted,
  * the caller asks for the JSON itself: an object of another form then counts as one that was not

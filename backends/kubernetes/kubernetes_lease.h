@@ -1,5 +1,5 @@
-/* backends/kubernetes/kubernetes_lease.h: reads a Lease of Kubernetes (coordination.k8s.io/v1), and makes
- * the one that replaces it. Pure: no clock and no call. election_kubernetes.c decides when to
+/* backends/kubernetes/kubernetes_lease.h: reads a Lease of Kubernetes (coordination.k8s.io/v1), and
+ * makes the one that replaces it. Pure: no clock and no call. election_kubernetes.c decides when to
  * use which.
  *
  * Taking a Lease, renewing it and giving it up are one step: hf_kube_lease_claim turns the Lease as

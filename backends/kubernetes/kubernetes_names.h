@@ -1,5 +1,5 @@
-/* backends/kubernetes/kubernetes_names.h: names of Kubernetes' objects, and the API paths that are built
- * from them. Names come from settings, from users and from ConfigMaps, so nothing in them is
+/* backends/kubernetes/kubernetes_names.h: names of Kubernetes' objects, and the API paths that are
+ * built from them. Names come from settings, from users and from ConfigMaps, so nothing in them is
  * trusted. */
 #ifndef HF_BACKENDS_KUBERNETES_KUBERNETES_NAMES_H
 #define HF_BACKENDS_KUBERNETES_KUBERNETES_NAMES_H

@@ -1,6 +1,6 @@
-/* backends/kubernetes/kubernetes_watch.h: tells when objects of some kinds come and go on an API server.
- * For code that looks at all of them from time to time anyway, and wants to look sooner after a
- * change. Runs on the loop, without a thread.
+/* backends/kubernetes/kubernetes_watch.h: tells when objects of some kinds come and go on an API
+ * server. For code that looks at all of them from time to time anyway, and wants to look sooner
+ * after a change. Runs on the loop, without a thread.
  *
  * Each kind is one request that stays open (Kubernetes API concepts, "Efficient detection of
  * changes"). After a break it goes on behind the last event. When the API server has forgotten

@@ -1,5 +1,5 @@
-/* backends/kubernetes/token_review.h: asks a Kubernetes API server which service account a token belongs
- * to. Needs the right to create tokenreviews.authentication.k8s.io.
+/* backends/kubernetes/token_review.h: asks a Kubernetes API server which service account a token
+ * belongs to. Needs the right to create tokenreviews.authentication.k8s.io.
  *
  * Nothing is remembered between two reviews of one token: a caller that sees it with each request
  * keeps the answer for a while. */
@@ -12,8 +12,8 @@ enum { HF_TOKEN_ACCOUNT_MAX = 255 }; /* of a namespace and of an account's name 
 
 struct hf_token_reviewer;
 
-/* By the settings security.kubernetes.*, which are borrowed until the reviewer is freed. call_ms: for
- * one review with all its tries. threads: that may ask at a time, so many connections are kept.
+/* By the settings security.kubernetes.*, which are borrowed until the reviewer is freed. call_ms:
+ * for one review with all its tries. threads: that may ask at a time, so many connections are kept.
  *
  * Makes no call and reads no file. The first review does, so a wrong kubeconfig shows there as
  * HF_UNAVAILABLE. NULL: no memory. */

@@ -1,5 +1,5 @@
-/* backends/kubernetes/yaml_json.h: turns a part of a YAML document into JSON, so that what reads objects of
- * Kubernetes needs to know no YAML. */
+/* backends/kubernetes/yaml_json.h: turns a part of a YAML document into JSON, so that what reads
+ * objects of Kubernetes needs to know no YAML. */
 #ifndef HF_BACKENDS_KUBERNETES_YAML_JSON_H
 #define HF_BACKENDS_KUBERNETES_YAML_JSON_H
 

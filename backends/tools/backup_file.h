@@ -1,5 +1,6 @@
-/* backends/tools/backup_file.h: reads a backup file (store/backup.h) and checks all of it. Blocks until
- * the end. The state is in memory afterwards, as it would be in the daemon; job graphs are not.
+/* backends/tools/backup_file.h: reads a backup file (store/backup.h) and checks all of it. Blocks
+ * until the end. The state is in memory afterwards, as it would be in the daemon; job graphs are
+ * not.
  *
  * A restore reads the file twice: here, so that a damaged one is found out before anything is
  * written, and then for its job graphs (store_restore.h).

@@ -1,5 +1,5 @@
-/* backends/tools/backup_target.h: where a backup is written to: a file, a folder that gets files named
- * after the time, or a pipe.
+/* backends/tools/backup_target.h: where a backup is written to: a file, a folder that gets files
+ * named after the time, or a pipe.
  *
  * The file is written as FILE.part, flushed, and gets its name last, so what bears the name is
  * whole. Each byte also goes through the reader of backups: one that did not arrive whole is never

@@ -1,6 +1,6 @@
-/* backends/tools/store_copy.h: copies all objects of one store into another, of the same kind or not: to
- * move a store, to back it up and to bring it back. For `holdfast store copy`: blocks until the
- * end.
+/* backends/tools/store_copy.h: copies all objects of one store into another, of the same kind or
+ * not: to move a store, to back it up and to bring it back. For `holdfast store copy`: blocks until
+ * the end.
  */
 #ifndef HF_BACKENDS_TOOLS_STORE_COPY_H
 #define HF_BACKENDS_TOOLS_STORE_COPY_H

@@ -15,7 +15,7 @@
 #include "backends/registry.h"
 #include "base/memory.h"
 #include "loop/clock.h"
-#include "znode/restored.h"
+#include "znode/restore.h"
 
 #include <string.h>
 

@@ -1,5 +1,6 @@
-/* backends/tools/store_restore.h: makes a new store of a backup, for `holdfast restore`. Blocks until the
- * end. What of the old state comes back is decided in store/backup_state.h and znode/restored.h.
+/* backends/tools/store_restore.h: makes a new store of a backup, for `holdfast restore`. Blocks
+ * until the end. What of the old state comes back is decided in store/backup_state.h and
+ * znode/restore.h.
  *
  * The new store has an id of its own. Records and replicas of the old store, which may still exist,
  * do not belong to it.

@@ -66,8 +66,8 @@ static void opening_run(void *arg)
     opening->zh = hf_zk_handle_open(opening->login, NULL, NULL, opening->err);
 }
 
-/* On a thread of its own: names are looked up with all signals blocked, which may take a minute, and
- * Ctrl-C has to reach the thread that waits. */
+/* On a thread of its own: names are looked up with all signals blocked, which may take a minute,
+ * and Ctrl-C has to reach the thread that waits. */
 static zhandle_t *handle_open(const struct hf_zk_login *login, struct hf_error *err)
 {
     struct opening opening = {.login = login, .err = err};

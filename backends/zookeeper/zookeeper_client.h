@@ -1,5 +1,5 @@
-/* backends/zookeeper/zookeeper_client.h: calls to ZooKeeper that wait for their answer, for the CLI and
- * for worker threads of the daemon. Never on the daemon's loop thread.
+/* backends/zookeeper/zookeeper_client.h: calls to ZooKeeper that wait for their answer, for the CLI
+ * and for worker threads of the daemon. Never on the daemon's loop thread.
  *
  * Each client has a session and threads of its own, and may be used by one thread at a time. A
  * session that has expired is replaced by the next call. */

@@ -1,5 +1,5 @@
-/* backends/zookeeper/zookeeper_handle.h: which servers of ZooKeeper to call and with which credentials, and
- * how a handle of the ZooKeeper library is opened with them.
+/* backends/zookeeper/zookeeper_handle.h: which servers of ZooKeeper to call and with which
+ * credentials, and how a handle of the ZooKeeper library is opened with them.
  *
  * Two use it: zookeeper_session.h for code on the loop, and zookeeper_client.h for code that waits.
  * The library has two threads of its own for each handle, and a log of its own, whose lines go into

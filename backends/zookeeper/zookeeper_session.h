@@ -1,5 +1,5 @@
-/* backends/zookeeper/zookeeper_session.h: one handle of the ZooKeeper library, as the loop thread may use
- * it.
+/* backends/zookeeper/zookeeper_session.h: one handle of the ZooKeeper library, as the loop thread
+ * may use it.
  *
  * The library has threads of its own, looks up names and may take seconds to close. Here its
  * threads only post mail, it is opened and closed on a worker, and every call answers later on

@@ -3,28 +3,28 @@
 /* No client's scope is "": this transaction builds on no client's write. When one of those before
  * it is refused because the store is full, this one is tried again instead of being refused as
  * well. */
-void hf_own_txn_init(struct hf_own_txn *own)
+void hf_internal_txn_init(struct hf_internal_txn *own)
 {
     hf_txn_init(&own->txn);
     own->submission = (struct hf_submission){.txn = &own->txn, .makes_room = true, .scope = ""};
 }
 
-void hf_own_txn_release(struct hf_own_txn *own)
+void hf_internal_txn_release(struct hf_internal_txn *own)
 {
     hf_txn_release(&own->txn);
 }
 
 static void own_done(struct hf_service_done *done, struct hf_submission *submission)
 {
-    struct hf_own_txn *own = HF_CONTAINER_OF(done, struct hf_own_txn, done);
+    struct hf_internal_txn *own = HF_CONTAINER_OF(done, struct hf_internal_txn, done);
 
     if (submission->txn != NULL)
         hf_txn_release(&own->txn);
     own->back(own, submission->status);
 }
 
-void hf_own_txn_submit(struct hf_own_txn *own, struct hf_service *service,
-                       void (*back)(struct hf_own_txn *own, enum hf_status status))
+void hf_internal_txn_submit(struct hf_internal_txn *own, struct hf_service *service,
+                            void (*back)(struct hf_internal_txn *own, enum hf_status status))
 {
     own->back = back;
     own->done.done = own_done;
@@ -32,9 +32,9 @@ void hf_own_txn_submit(struct hf_own_txn *own, struct hf_service *service,
     service->ops->submit(service, &own->submission);
 }
 
-void hf_own_barrier(struct hf_own_txn *own, struct hf_service *service,
-                    void (*back)(struct hf_own_txn *own, enum hf_status status))
+void hf_internal_barrier(struct hf_internal_txn *own, struct hf_service *service,
+                         void (*back)(struct hf_internal_txn *own, enum hf_status status))
 {
     own->submission = (struct hf_submission){.answer = HF_OK};
-    hf_own_txn_submit(own, service, back);
+    hf_internal_txn_submit(own, service, back);
 }

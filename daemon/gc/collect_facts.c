@@ -18,7 +18,7 @@
 #include "rpc/json.h"
 #include "store/clusters.h"
 #include "store/observed.h"
-#include "store/times.h"
+#include "store/write_times.h"
 
 #include <stdio.h>
 #include <string.h>

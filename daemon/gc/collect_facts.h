@@ -11,7 +11,7 @@
 
 /* Whether a recorded deletion is older than the grace period (gc.discard-grace). Until then
  * its JobManager is expected to delete the files. The age counts from when the record was
- * written, by the leader's clock (store/times.h), since times that clients send are not
+ * written, by the leader's clock (store/write_times.h), since times that clients send are not
  * trusted. False also while that time is not known yet. */
 bool hf_collect_is_due(struct hf_keyspace ks, const struct hf_entry *discard, uint64_t grace_ms,
                        uint64_t now_ms);
@@ -30,8 +30,8 @@ void hf_collect_discards_path(const char *cluster, const char *job, char out[HF_
  * others. */
 HF_MUST_USE bool hf_collect_task_fill(struct hf_collect_task *task, struct hf_keyspace ks,
                                       uint64_t now_ms);
-/* Parts of hf_collect_task_fill, for daemon/gc/collect_zookeeper.h. The ages of files that may go, by the
- * state of the job: */
+/* Parts of hf_collect_task_fill, for daemon/gc/collect_zookeeper.h. The ages of files that may go,
+ * by the state of the job: */
 void hf_collect_settings(struct hf_collect_task *task, enum hf_gc_state state);
 /* and what is on Holdfast of jobs with this id: what this cluster retains there, if it has
  * moved, and other clusters, those that are observed too; and jobs that were started from one of

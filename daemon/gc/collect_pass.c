@@ -1,6 +1,6 @@
-/* The order is that of gc/sweep/sibling_jobs.c: each job's own checkpoints first, then those of all jobs in
- * the folder. It may take minutes, and the last task may run hours after the marks, which then
- * still are right: what no checkpoint names is never named again.
+/* The order is that of gc/sweep/sibling_jobs.c: each job's own checkpoints first, then those of all
+ * jobs in the folder. It may take minutes, and the last task may run hours after the marks, which
+ * then still are right: what no checkpoint names is never named again.
  *
  * Pins are looked for only where the pass has seen a folder .holdfast. A task whose checkpoint
  * turns out to be pinned is marked anew, with that one as a checkpoint that stays. */
@@ -107,7 +107,7 @@ static void mark_own(struct hf_collect_pass *pass)
     /* All first: Flink deletes the files of retained checkpoints while others are marked. */
     STAILQ_FOREACH(task, &pass->tasks, next) {
         if (task->status == HF_OK && task->is_on_door)
-            hf_door_task_find(task);
+            hf_collect_zookeeper_task_find(task);
     }
     STAILQ_FOREACH(task, &pass->tasks, next) {
         if (task->status != HF_OK || task->root == NULL)

@@ -4,8 +4,8 @@
  * others name. A pass reads every job once for all tasks, and requests grow with the number of
  * jobs. The files of each job are judged afterwards, by the task alone.
  *
- * Order of calls: hf_collect_pass_init, then the caller adds tasks, which stay its own, and `job` goes
- * to the worker. */
+ * Order of calls: hf_collect_pass_init, then the caller adds tasks, which stay its own, and `job`
+ * goes to the worker. */
 #ifndef HF_DAEMON_GC_COLLECT_PASS_H
 #define HF_DAEMON_GC_COLLECT_PASS_H
 

@@ -20,7 +20,7 @@
 #include "base/config.h"
 #include "gc/sweep/sweep.h"
 #include "loop/worker.h"
-#include "store/borrowed.h"
+#include "store/borrowed_files.h"
 
 #include <stdatomic.h>
 
@@ -165,8 +165,8 @@ void hf_collect_storage(const char *root, char out[HF_COLLECT_STORAGE_SIZE]);
 /* On the worker: reads the job's own checkpoints. task->status and task->plan have the
  * outcome; recall: see struct hf_gc_beside. */
 void hf_collect_task_mark(struct hf_collect_task *task, struct hf_gc_recall *recall);
-/* On the worker: asked with the task while files are read. False: the lead is lost, and the work ends
- * with HF_CANCELED. */
+/* On the worker: asked with the task while files are read. False: the lead is lost, and the work
+ * ends with HF_CANCELED. */
 bool hf_collect_task_goes_on(void *task);
 /* On the worker: the storage that the marked job is on. Borrowed until the next task is marked or
  * run, which may open another bucket. */

@@ -10,7 +10,7 @@
 #include "daemon/gc/collect_facts.h"
 #include "gc/formats/handle.h"
 #include "store/observed.h"
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,7 +21,7 @@
 #define CHECKPOINTS "/checkpoints"
 #define JOBS "/jobs/"
 
-bool hf_door_has_jobs(const struct hf_config *config)
+bool hf_collect_zookeeper_has_jobs(const struct hf_config *config)
 {
     return config->door_listen[0] != '\0' && config->door_upstream[0] == '\0';
 }
@@ -50,9 +50,9 @@ static bool node_get(struct hf_keyspace ks, const char *path, struct hf_znode_no
 
 /* Every node that has had children has an entry with their number, and there are far fewer of those
  * than nodes. */
-bool hf_door_job_next(struct hf_keyspace ks, const struct hf_config *config,
-                      char cursor[HF_KEY_SIZE_MAX + 2], uint64_t *steps, uint64_t most,
-                      struct hf_door_job *out)
+bool hf_collect_zookeeper_job_next(struct hf_keyspace ks, const struct hf_config *config,
+                                   char cursor[HF_KEY_SIZE_MAX + 2], uint64_t *steps, uint64_t most,
+                                   struct hf_collect_zookeeper_job *out)
 {
     char prefix[HF_CONFIG_TEXT_MAX + 16];
     char key[HF_KEY_SIZE_MAX + 1];
@@ -131,7 +131,8 @@ static bool handle_take(struct hf_collect_task *task, const char *cluster, uint6
     return added;
 }
 
-bool hf_door_task_other(struct hf_collect_task *task, struct hf_keyspace ks, const char *cluster)
+bool hf_collect_zookeeper_task_other(struct hf_collect_task *task, struct hf_keyspace ks,
+                                     const char *cluster)
 {
     char path[HF_KEY_SIZE_MAX];
     struct hf_keyspace_iter iter;
@@ -172,10 +173,10 @@ static bool has_plan(const struct hf_collect_task *task, struct hf_keyspace ks)
 
 /* When the tasks were last restarted is not known to the tree: folders of merged files that a
  * retained checkpoint uses stay. */
-bool hf_door_task_fill(struct hf_collect_task *task, struct hf_keyspace ks)
+bool hf_collect_zookeeper_task_fill(struct hf_collect_task *task, struct hf_keyspace ks)
 {
     hf_collect_settings(task, has_plan(task, ks) ? HF_GC_RUNNING : HF_GC_UNKNOWN);
-    return hf_door_task_other(task, ks, "") && hf_collect_others_take(task, ks);
+    return hf_collect_zookeeper_task_other(task, ks, "") && hf_collect_others_take(task, ks);
 }
 
 /* ---------------------------------------------------------------------------- on the worker */
@@ -244,9 +245,9 @@ static void listed_sort(struct hf_collect_places *listed)
     listed->count = kept;
 }
 
-void hf_door_task_find(struct hf_collect_task *task)
+void hf_collect_zookeeper_task_find(struct hf_collect_task *task)
 {
-    struct hf_places places = {.config = task->config};
+    struct hf_files_by_uri places = {.config = task->config};
     struct hf_flink_files_reader reader;
 
     hf_flink_files_init(&reader, &places, NULL);
@@ -257,5 +258,5 @@ void hf_door_task_find(struct hf_collect_task *task)
                                     "no retained checkpoint tells where the job's files are");
     listed_sort(&task->listed);
     hf_flink_files_release(&reader);
-    hf_places_release(&places);
+    hf_files_by_uri_release(&places);
 }

@@ -1,11 +1,11 @@
-/* daemon/gc/collect_zookeeper.h: garbage collection for Flink clusters on door.listen, whose HA metadata
- * are nodes of the tree that this store keeps in ZooKeeper's place. The tree says which
+/* daemon/gc/collect_zookeeper.h: garbage collection for Flink clusters on door.listen, whose HA
+ * metadata are nodes of the tree that this store keeps in ZooKeeper's place. The tree says which
  * checkpoints a job retains, but not where they are: that is in a file of Flink for each, which
  * only a worker thread may read.
  *
- *   loop     hf_door_job_next    finds the jobs
- *   loop     hf_door_task_fill   copies what the tree says, in place of hf_collect_task_fill
- *   worker   hf_door_task_find   reads Flink's files: now the task is like any other
+ *   loop     hf_collect_zookeeper_job_next    finds the jobs
+ *   loop     hf_collect_zookeeper_task_fill   copies the facts; replaces hf_collect_task_fill
+ *   worker   hf_collect_zookeeper_task_find   reads Flink's files: now the task is like any other
  *
  * What cannot be read keeps everything. Flink deletes by itself what it no longer retains, so
  * there are no recorded deletions. */
@@ -15,7 +15,7 @@
 #include "daemon/gc/collect_task.h"
 
 /* A job with checkpoints in the tree, of Flink 1.13 or later. */
-struct hf_door_job {
+struct hf_collect_zookeeper_job {
     char cluster[HF_PATH_MAX]; /* "/clusters/default/<cluster-id>": ZooKeeper has no namespaces */
     char id[HF_JOB_ID_SIZE];
     /* Revision by which the present JobManager's address was written; 0: none leads. */
@@ -23,20 +23,21 @@ struct hf_door_job {
 };
 
 /* Whether the daemon keeps the state of such clusters at all. */
-bool hf_door_has_jobs(const struct hf_config *config);
+bool hf_collect_zookeeper_has_jobs(const struct hf_config *config);
 /* The next job behind the cursor, "" for the first. False with an empty cursor: there are no more;
  * with another one: `most` steps were made. */
-bool hf_door_job_next(struct hf_keyspace ks, const struct hf_config *config,
-                      char cursor[HF_KEY_SIZE_MAX + 2], uint64_t *steps, uint64_t most,
-                      struct hf_door_job *out);
+bool hf_collect_zookeeper_job_next(struct hf_keyspace ks, const struct hf_config *config,
+                                   char cursor[HF_KEY_SIZE_MAX + 2], uint64_t *steps, uint64_t most,
+                                   struct hf_collect_zookeeper_job *out);
 
 /* As hf_collect_task_fill. */
-HF_MUST_USE bool hf_door_task_fill(struct hf_collect_task *task, struct hf_keyspace ks);
+HF_MUST_USE bool hf_collect_zookeeper_task_fill(struct hf_collect_task *task,
+                                                struct hf_keyspace ks);
 /* Adds what another such cluster has of a job with the same id: both may write to one folder.
  * cluster "": what the task's own has. */
-HF_MUST_USE bool hf_door_task_other(struct hf_collect_task *task, struct hf_keyspace ks,
-                                    const char *cluster);
+HF_MUST_USE bool hf_collect_zookeeper_task_other(struct hf_collect_task *task,
+                                                 struct hf_keyspace ks, const char *cluster);
 /* Sets the root of the task and what is retained there, or its status. */
-void hf_door_task_find(struct hf_collect_task *task);
+void hf_collect_zookeeper_task_find(struct hf_collect_task *task);
 
 #endif

@@ -146,7 +146,7 @@ static uint64_t struck_by(const struct hf_collect_task *task)
 }
 
 /* A transaction that failed is no loss: see strike_off. */
-static void strike_done(struct hf_own_txn *strike, enum hf_status status)
+static void strike_done(struct hf_internal_txn *strike, enum hf_status status)
 {
     struct hf_collector *c = HF_CONTAINER_OF(strike, struct hf_collector, strike);
 
@@ -163,7 +163,7 @@ static void strike_off(struct hf_collector *c)
     const struct hf_collect_task *task = c->task;
     struct hf_txn *txn = &c->strike.txn;
 
-    hf_own_txn_init(&c->strike);
+    hf_internal_txn_init(&c->strike);
     hf_catalog_discards_collected(c->service->ops->pending(c->service), task->cluster, task->id,
                                   task->discards, struck_by(task), txn);
     for (size_t i = 0; i < task->borrowers.count; i++) {
@@ -171,9 +171,9 @@ static void strike_off(struct hf_collector *c)
             hf_borrowed_return(task->id, task->borrowers.at[i].job, txn);
     }
     if (txn->op_count > 0) {
-        hf_own_txn_submit(&c->strike, c->service, strike_done);
+        hf_internal_txn_submit(&c->strike, c->service, strike_done);
     } else {
-        hf_own_txn_release(&c->strike);
+        hf_internal_txn_release(&c->strike);
         task_free(c);
     }
 }
@@ -326,7 +326,8 @@ static bool door_others_fill(struct hf_collector *c, struct hf_keyspace ks,
     for (size_t i = 0; i < c->count; i++) {
         const struct hf_watched *w = c->jobs[i];
         if (w->is_on_door && strcmp(w->id, task->id) == 0 &&
-            strcmp(w->cluster, task->cluster) != 0 && !hf_door_task_other(task, ks, w->cluster))
+            strcmp(w->cluster, task->cluster) != 0 &&
+            !hf_collect_zookeeper_task_other(task, ks, w->cluster))
             return false;
     }
     return true;
@@ -350,7 +351,7 @@ static void task_fill(struct hf_collector *c, struct hf_collect_task *task)
     struct hf_keyspace ks = c->service->ops->confirmed(c->service, NULL);
 
     bool filled = task->is_on_door
-                      ? hf_door_task_fill(task, ks) && door_others_fill(c, ks, task)
+                      ? hf_collect_zookeeper_task_fill(task, ks) && door_others_fill(c, ks, task)
                       : hf_collect_task_fill(task, ks, c->service->ops->wall_ms(c->service));
     if (!task->is_on_door && task->status == HF_OK)
         heed_move(c, task);
@@ -365,7 +366,7 @@ static void task_fill(struct hf_collector *c, struct hf_collect_task *task)
 
 /* HF_OK: the durable state is of this moment, and this replica leads. The facts of many tasks
  * are copied in several turns of the loop, which has others to serve. */
-static void barrier_done(struct hf_own_txn *barrier, enum hf_status status)
+static void barrier_done(struct hf_internal_txn *barrier, enum hf_status status)
 {
     struct hf_collector *c = HF_CONTAINER_OF(barrier, struct hf_collector, barrier);
 
@@ -378,7 +379,7 @@ static void barrier_done(struct hf_own_txn *barrier, enum hf_status status)
         c->filling = STAILQ_NEXT(c->filling, next);
     }
     if (c->filling != NULL) {
-        hf_own_barrier(&c->barrier, c->service, barrier_done);
+        hf_internal_barrier(&c->barrier, c->service, barrier_done);
         return;
     }
     c->pass->job.done = pass_done;
@@ -404,7 +405,7 @@ static void pass_start(struct hf_collector *c, struct hf_watched *w, enum hf_col
     c->busy_since = now;
     c->busy_reign = c->reign;
     c->filling = STAILQ_FIRST(&c->pass->tasks);
-    hf_own_barrier(&c->barrier, c->service, barrier_done);
+    hf_internal_barrier(&c->barrier, c->service, barrier_done);
 }
 
 /* The next task that is marked. Those without anything to do, and those that have failed

@@ -9,7 +9,7 @@
 #include "daemon/gc/collect_folder.h"
 #include "loop/clock.h"
 #include "store/clusters.h"
-#include "store/times.h"
+#include "store/write_times.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -212,7 +212,7 @@ static void job_look(struct hf_collector *c, struct hf_keyspace ks, const char *
     w->is_on_door = !led && hf_collector_met_on_door(c, w);
 }
 
-static void door_look(struct hf_collector *c, const struct hf_door_job *job)
+static void door_look(struct hf_collector *c, const struct hf_collect_zookeeper_job *job)
 {
     struct hf_watched *w = job_watch(c, job->cluster, job->id);
     uint64_t now = hf_clock_now_ms();
@@ -241,10 +241,10 @@ static bool look_at_next(struct hf_collector *c, struct hf_keyspace ks, uint64_t
 {
     char cluster[HF_PATH_MAX];
     char id[HF_JOB_ID_SIZE];
-    struct hf_door_job job;
+    struct hf_collect_zookeeper_job job;
 
     if (c->part == HF_ROUND_DOOR) {
-        if (!hf_door_job_next(ks, c->config, c->cursor, steps, STEPS_MAX, &job))
+        if (!hf_collect_zookeeper_job_next(ks, c->config, c->cursor, steps, STEPS_MAX, &job))
             return false;
         door_look(c, &job);
         return true;
@@ -265,7 +265,7 @@ void hf_collector_look_on(struct hf_collector *c)
             continue;
         if (c->part == HF_ROUND_JOBS) {
             c->part = HF_ROUND_HANDED;
-        } else if (c->part == HF_ROUND_HANDED && hf_door_has_jobs(c->config)) {
+        } else if (c->part == HF_ROUND_HANDED && hf_collect_zookeeper_has_jobs(c->config)) {
             c->part = HF_ROUND_DOOR;
         } else {
             forget_gone(c);
@@ -278,7 +278,7 @@ void hf_collector_look_on(struct hf_collector *c)
 }
 
 /* A note that was not written is made again with the next tick. */
-static void note_done(struct hf_own_txn *note, enum hf_status status)
+static void note_done(struct hf_internal_txn *note, enum hf_status status)
 {
     (void)status;
     HF_CONTAINER_OF(note, struct hf_collector, note)->notes = false;
@@ -303,10 +303,10 @@ void hf_collector_note_time(struct hf_collector *c)
         return;
     if (hf_times_last(ks, &last, &last_ms) && now >= last_ms && now - last_ms < step)
         return;
-    hf_own_txn_init(&c->note);
+    hf_internal_txn_init(&c->note);
     hf_times_note(ks, revision, now, now > needed ? now - needed : 0, &c->note.txn);
     c->notes = true;
-    hf_own_txn_submit(&c->note, c->service, note_done);
+    hf_internal_txn_submit(&c->note, c->service, note_done);
 }
 
 bool hf_collector_is_off(const struct hf_collector *c)

@@ -44,8 +44,8 @@ struct hf_watched {
     bool ended;
     bool is_led; /* by a JobManager on Holdfast */
     /* The job of a Flink without our jar, whose state is in ZooKeeper's tree
-     * (daemon/gc/collect_zookeeper.h). After a move between there and Holdfast both may have it: then it
-     * is swept as one that is there, with what both retain, unless a JobManager leads it on
+     * (daemon/gc/collect_zookeeper.h). After a move between there and Holdfast both may have it:
+     * then it is swept as one that is there, with what both retain, unless a JobManager leads it on
      * Holdfast. */
     bool is_on_door;
     uint64_t door_round; /* in which it was last met in the tree; 0: never */
@@ -85,23 +85,23 @@ struct hf_collector {
     enum { HF_ROUND_JOBS, HF_ROUND_HANDED, HF_ROUND_DOOR } part;
     bool has_all;            /* a whole round has been made since the lead began */
     uint64_t newest_discard; /* revision of the newest recorded deletion that rounds have met */
-    /* A note of the time for store/times.h, while its transaction is under way. */
+    /* A note of the time for store/write_times.h, while its transaction is under way. */
     bool notes;
-    struct hf_own_txn note;
+    struct hf_internal_txn note;
     /* The worker is busy with a pass that marks tasks, or with one task. Between them `ready`
      * has the tasks that are marked and wait for their turn. */
     struct hf_collect_pass *pass;
     struct hf_collect_task *task;
     struct hf_collect_task *filling; /* of the pass: the next whose facts are to be copied */
     struct hf_collect_tasks ready;
-    struct hf_gc_recall *recall; /* used by the worker alone while a pass runs */
-    struct hf_own_txn strike;    /* takes what the task has finished off the state */
+    struct hf_gc_recall *recall;   /* used by the worker alone while a pass runs */
+    struct hf_internal_txn strike; /* takes what the task has finished off the state */
     /* The results of the work under way change table and state only while busy_reign is the present
      * reign, since another leader may have changed the state in between. */
     uint64_t busy_reign;
     uint64_t busy_since;
     /* Before each pass, so that its facts are of a moment at which this replica led. */
-    struct hf_own_txn barrier;
+    struct hf_internal_txn barrier;
     struct hf_gc_files *bucket;    /* used by the worker alone while a task runs */
     struct hf_state_dir state_dir; /* for plans and audits of buckets */
     /* Totals since the start of the process; runs by enum hf_collect_what. */

@@ -54,7 +54,7 @@ struct hf_alerts {
     bool dirty;  /* the record in the store is out of date */
     bool saving; /* its transaction is under way */
     uint64_t saved_at_ms;
-    struct hf_own_txn save;
+    struct hf_internal_txn save;
     /* The test that is under way, the caller's; NULL: none. */
     struct hf_alert_test *test;
     uint64_t test_began_ms;
@@ -140,7 +140,7 @@ const struct hf_alert *hf_alerts_find(const struct hf_alerts *alerts, enum hf_al
 /* ---------------------------------------------------------------------------- the record */
 
 /* A record that was not written is written again after the next pause. */
-static void save_done(struct hf_own_txn *save, enum hf_status status)
+static void save_done(struct hf_internal_txn *save, enum hf_status status)
 {
     struct hf_alerts *alerts = HF_CONTAINER_OF(save, struct hf_alerts, save);
 
@@ -158,17 +158,17 @@ static void record_save(struct hf_alerts *alerts)
     if (!alerts->leading || !alerts->dirty || alerts->saving || alerts->channels == 0)
         return;
     alerts->saved_at_ms = hf_clock_now_ms();
-    hf_own_txn_init(&alerts->save);
+    hf_internal_txn_init(&alerts->save);
     alerts->save.submission.makes_room = false;
     if (hf_alert_record_encode(alerts->engine, &alerts->leads, &value))
         hf_txn_put(&alerts->save.txn, RECORD_KEY, hf_buf_bytes(&value));
     alerts->saving = value.failed == HF_OK && hf_txn_status(&alerts->save.txn) == HF_OK;
     if (!alerts->saving) {
-        hf_own_txn_release(&alerts->save);
+        hf_internal_txn_release(&alerts->save);
         return;
     }
     alerts->dirty = false;
-    hf_own_txn_submit(&alerts->save, alerts->service, save_done);
+    hf_internal_txn_submit(&alerts->save, alerts->service, save_done);
 }
 
 /* A record that cannot be read, of a newer version for example, costs messages that are sent

@@ -1,6 +1,6 @@
-/* daemon/monitor/alerts.h: raises and clears alerts, and has them sent. The engine (alerts/engine.h)
- * decides which channel is told what, when and how often; this file gives it the time, a
- * sender, and a place in the store for what was told.
+/* daemon/monitor/alerts.h: raises and clears alerts, and has them sent. The engine
+ * (alerts/engine.h) decides which channel is told what, when and how often; this file gives it the
+ * time, a sender, and a place in the store for what was told.
  *
  * An alert is a rule of HF_ALERT_RULES (alerts/rules.h) and labels that say what it is about.
  * Raising an alert that is raised already changes its text and severity only, so that a

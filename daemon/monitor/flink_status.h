@@ -1,6 +1,6 @@
-/* daemon/monitor/flink_status.h: reads what a JobManager's REST interface says of its jobs and their
- * checkpoints, for store/observed.h. Pure. The answers are not trusted: lists, texts and numbers
- * are bounded, and an answer of another form is HF_FOREIGN.
+/* daemon/monitor/flink_status.h: reads what a JobManager's REST interface says of its jobs and
+ * their checkpoints, for store/observed.h. Pure. The answers are not trusted: lists, texts and
+ * numbers are bounded, and an answer of another form is HF_FOREIGN.
  *
  * A JobManager keeps the last few checkpoints only, and forgets all when it ends. What is read here
  * is therefore one look; store/observed.h puts looks together into a history. Times are by the

@@ -49,12 +49,12 @@ static void chain_next(struct hf_observer_cluster *c);
 
 /* A transaction on its way; freed when it is back. */
 struct submission {
-    struct hf_own_txn own;
+    struct hf_internal_txn own;
     struct hf_observer *observer;
 };
 
 /* NOT_LEADER is no failure: the next leader sees the same. */
-static void submission_done(struct hf_own_txn *own, enum hf_status status)
+static void submission_done(struct hf_internal_txn *own, enum hf_status status)
 {
     struct submission *submission = HF_CONTAINER_OF(own, struct submission, own);
     struct hf_observer *o = submission->observer;
@@ -79,12 +79,12 @@ static void observer_submit(struct hf_observer *o, struct hf_txn *txn)
         return;
     }
     submission->observer = o;
-    hf_own_txn_init(&submission->own);
+    hf_internal_txn_init(&submission->own);
     submission->own.txn = *txn;
     submission->own.submission.makes_room = false;
     submission->own.submission.scope = "/observed";
     o->submitting++;
-    hf_own_txn_submit(&submission->own, o->service, submission_done);
+    hf_internal_txn_submit(&submission->own, o->service, submission_done);
 }
 
 static void not_recorded(struct hf_observer_cluster *c, const struct hf_error *err)

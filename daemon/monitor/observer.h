@@ -1,5 +1,5 @@
-/* daemon/monitor/observer.h: asks the JobManagers of Flink clusters by their REST interface for jobs
- * and checkpoints, and records the answers (store/observed.h). Only the leader does this. See
+/* daemon/monitor/observer.h: asks the JobManagers of Flink clusters by their REST interface for
+ * jobs and checkpoints, and records the answers (store/observed.h). Only the leader does this. See
  * docs/observed.md.
  *
  * A cluster is asked for its jobs about once a second, and for the checkpoints of a job every
@@ -41,7 +41,8 @@ void hf_observer_close(struct hf_observer *observer);
 json_t *hf_observer_live(const struct hf_observer *o, const char *cluster_path);
 typedef bool (*hf_observer_skips)(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
                                   const char *job);
-/* Raises checkpoint-old for jobs of observed clusters, except those for which `skips` returns true because the caller checks them against the store. Call this within a round of that rule
+/* Raises checkpoint-old for jobs of observed clusters, except those for which `skips` returns true
+ * because the caller checks them against the store. Call this within a round of that rule
  * (hf_alerts_begin). All other conditions are raised and cleared after each answer. */
 void hf_observer_alert_old(const struct hf_observer *observer, hf_observer_skips skips);
 /* Appends Prometheus text. clusters: patterns as in hf_identity; jobs of other clusters get

@@ -1,6 +1,6 @@
 /* daemon/monitor/observer_state.h: what the observer remembers while it leads. Private to
- * daemon/monitor/observer.c, which asks JobManagers, and daemon/monitor/observer_report.c, which turns the
- * answers into alerts, JSON and metrics.
+ * daemon/monitor/observer.c, which asks JobManagers, and daemon/monitor/observer_report.c, which
+ * turns the answers into alerts, JSON and metrics.
  *
  * Nothing here has to survive a change of leader: what does is in the store
  * (store/observed.h). Times are monotonic milliseconds where a comment does not say "wall".

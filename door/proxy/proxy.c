@@ -13,39 +13,39 @@
 
 static void closed_cb(uv_handle_t *handle)
 {
-    struct hf_door *door = handle->data;
+    struct hf_door_proxy *door = handle->data;
 
     door->handles--;
-    hf_door_maybe_free(door);
+    hf_door_proxy_maybe_free(door);
 }
 
 static void connected_cb(uv_stream_t *listener, int status)
 {
-    struct hf_door *door = listener->data;
+    struct hf_door_proxy *door = listener->data;
 
     /* libuv reports the next connection only after this one was accepted. */
     if (status == 0 && !door->closing)
-        door->is_waiting = !hf_conn_accept(door);
+        door->is_waiting = !hf_proxy_conn_accept(door);
 }
 
 static void tick_cb(uv_timer_t *tick)
 {
-    struct hf_door *door = tick->data;
+    struct hf_door_proxy *door = tick->data;
 
     if (door->is_waiting)
         connected_cb((uv_stream_t *)&door->listener, 0);
 }
 
-enum hf_status hf_door_check(const struct hf_config *config, struct hf_error *err)
+enum hf_status hf_door_proxy_check(const struct hf_config *config, struct hf_error *err)
 {
-    struct hf_door_servers servers;
+    struct hf_upstream servers;
     struct sockaddr_storage address;
 
     enum hf_status status = hf_listen_address("door.listen", config->door_listen, &address, err);
     if (status == HF_OK)
-        status = hf_door_servers_parse(config->door_upstream, &servers, err);
+        status = hf_upstream_parse(config->door_upstream, &servers, err);
     for (unsigned i = 0; status == HF_OK && i < servers.count; i++) {
-        char server[HF_DOOR_HOST_MAX + 8];
+        char server[HF_UPSTREAM_HOST_MAX + 8];
         snprintf(server, sizeof server, "%s:%s", servers.at[i].host, servers.at[i].port);
         if (strcmp(server, config->door_listen) == 0)
             return hf_error_set(err, HF_INVALID, "door.upstream: %s is door.listen itself", server);
@@ -53,14 +53,14 @@ enum hf_status hf_door_check(const struct hf_config *config, struct hf_error *er
     return status;
 }
 
-enum hf_status hf_door_new(struct hf_door **out_door, uv_loop_t *loop,
-                           const struct hf_config *config, struct hf_error *err)
+enum hf_status hf_door_proxy_new(struct hf_door_proxy **out_door, uv_loop_t *loop,
+                                 const struct hf_config *config, struct hf_error *err)
 {
-    struct hf_door *door = hf_calloc(1, sizeof *door);
+    struct hf_door_proxy *door = hf_calloc(1, sizeof *door);
 
     if (door == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "door.listen: no memory");
-    enum hf_status status = hf_door_servers_parse(config->door_upstream, &door->servers, err);
+    enum hf_status status = hf_upstream_parse(config->door_upstream, &door->servers, err);
     if (status != HF_OK) {
         hf_free(door);
         return status;
@@ -75,7 +75,7 @@ enum hf_status hf_door_new(struct hf_door **out_door, uv_loop_t *loop,
     status = hf_listen(&door->listener, "door.listen", config->door_listen, connected_cb,
                        &door->port, err);
     if (status != HF_OK) {
-        hf_door_close(door);
+        hf_door_proxy_close(door);
         return status;
     }
     uv_timer_start(&door->tick, tick_cb, HF_DOOR_TICK_MS, HF_DOOR_TICK_MS);
@@ -85,13 +85,13 @@ enum hf_status hf_door_new(struct hf_door **out_door, uv_loop_t *loop,
     return HF_OK;
 }
 
-void hf_door_stats(const struct hf_door *door, struct hf_door_stats *out)
+void hf_door_proxy_stats(const struct hf_door_proxy *door, struct hf_door_stats *out)
 {
     *out = (struct hf_door_stats){door->port, door->clients.connections, door->clients.ended,
                                   door->clients.probes};
 }
 
-void hf_door_metrics(const struct hf_door *door, struct hf_buf *out)
+void hf_door_proxy_metrics(const struct hf_door_proxy *door, struct hf_buf *out)
 {
     hf_door_client_metrics(&door->clients, out);
     hf_metric(out, "holdfast_door_connections_unserved_total",
@@ -104,10 +104,10 @@ void hf_door_metrics(const struct hf_door *door, struct hf_buf *out)
               "Sessions of killed clients that ZooKeeper was not able to end.", door->unended);
 }
 
-void hf_door_close(struct hf_door *door)
+void hf_door_proxy_close(struct hf_door_proxy *door)
 {
     door->closing = true;
-    hf_conns_close(door);
+    hf_proxy_conns_close(door);
     uv_close((uv_handle_t *)&door->listener, closed_cb);
     uv_close((uv_handle_t *)&door->tick, closed_cb);
 }

@@ -57,9 +57,9 @@ struct side {
     bool reads;
 };
 
-struct hf_conn {
-    struct hf_door *door;
-    LIST_ENTRY(hf_conn) entry;
+struct hf_proxy_conn {
+    struct hf_door_proxy *door;
+    LIST_ENTRY(hf_proxy_conn) entry;
     enum state state;
     bool closing;
     unsigned refs; /* handles and requests that libuv still knows */
@@ -87,13 +87,13 @@ struct hf_conn {
     char address[HF_SOCKET_ADDRESS_MAX]; /* of the client, for the log */
 };
 
-static void reach(struct hf_conn *conn);
+static void reach(struct hf_proxy_conn *conn);
 
 /* ------------------------------------------------------------------------------ life */
 
-static void unref(struct hf_conn *conn)
+static void unref(struct hf_proxy_conn *conn)
 {
-    struct hf_door *door = conn->door;
+    struct hf_door_proxy *door = conn->door;
 
     if (--conn->refs > 0)
         return;
@@ -104,7 +104,7 @@ static void unref(struct hf_conn *conn)
     hf_buf_release(&conn->server.next);
     hf_buf_release(&conn->server.flight);
     hf_free(conn);
-    hf_door_maybe_free(door);
+    hf_door_proxy_maybe_free(door);
 }
 
 static void closed_cb(uv_handle_t *handle)
@@ -120,7 +120,7 @@ static void side_close(struct side *side)
     side->is_connected = false;
 }
 
-static void conn_close(struct hf_conn *conn)
+static void conn_close(struct hf_proxy_conn *conn)
 {
     if (conn->closing)
         return;
@@ -131,15 +131,15 @@ static void conn_close(struct hf_conn *conn)
     uv_close((uv_handle_t *)&conn->timer, closed_cb);
 }
 
-void hf_conns_close(struct hf_door *door)
+void hf_proxy_conns_close(struct hf_door_proxy *door)
 {
-    struct hf_conn *conn;
+    struct hf_proxy_conn *conn;
 
     LIST_FOREACH(conn, &door->conns, entry)
         conn_close(conn);
 }
 
-static void refuse(struct hf_conn *conn, const char *why)
+static void refuse(struct hf_proxy_conn *conn, const char *why)
 {
     hf_door_refused(&conn->door->clients, conn->address, why);
     conn_close(conn);
@@ -149,7 +149,7 @@ static void refuse(struct hf_conn *conn, const char *why)
 
 static void alloc_cb(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
-    struct hf_conn *conn = handle->data;
+    struct hf_proxy_conn *conn = handle->data;
 
     (void)suggested;
     *buf = uv_buf_init(conn->door->chunk, sizeof conn->door->chunk);
@@ -170,7 +170,7 @@ static void side_read(struct side *side, bool wanted)
 
 /* Each side is read while the other has room for it. After the client has gone the server's
  * answers are read and dropped. */
-static void flow(struct hf_conn *conn)
+static void flow(struct hf_proxy_conn *conn)
 {
     if (conn->closing)
         return;
@@ -180,7 +180,7 @@ static void flow(struct hf_conn *conn)
 
 static void write_cb(uv_write_t *write, int status);
 
-static void flight_start(struct hf_conn *conn, struct side *side)
+static void flight_start(struct hf_proxy_conn *conn, struct side *side)
 {
     uv_buf_t buf = uv_buf_init((char *)side->flight.data, (unsigned)side->flight.size);
 
@@ -196,7 +196,7 @@ static void flight_start(struct hf_conn *conn, struct side *side)
 
 /* Writes what may go, if nothing is being written. What the client sends before the server has
  * answered waits, since another server may have to get it. */
-static void push(struct hf_conn *conn, struct side *side)
+static void push(struct hf_proxy_conn *conn, struct side *side)
 {
     if (conn->closing || !side->is_connected || side->writes || side->whole == 0 ||
         (side == &conn->server && conn->state < OPEN))
@@ -217,7 +217,7 @@ static void push(struct hf_conn *conn, struct side *side)
 
 static void write_cb(uv_write_t *write, int status)
 {
-    struct hf_conn *conn = write->data;
+    struct hf_proxy_conn *conn = write->data;
     struct side *side = HF_CONTAINER_OF(write, struct side, write);
 
     side->writes = false;
@@ -234,7 +234,7 @@ static void write_cb(uv_write_t *write, int status)
 }
 
 /* Appends and lets all of it go. */
-static void say(struct hf_conn *conn, struct side *side, struct hf_bytes bytes)
+static void say(struct hf_proxy_conn *conn, struct side *side, struct hf_bytes bytes)
 {
     if (!hf_buf_append(&side->next, bytes.data, bytes.size)) {
         conn_close(conn);
@@ -244,12 +244,13 @@ static void say(struct hf_conn *conn, struct side *side, struct hf_bytes bytes)
     push(conn, side);
 }
 
-static void timer_start(struct hf_conn *conn, uint64_t ms);
+static void timer_start(struct hf_proxy_conn *conn, uint64_t ms);
 
 /* ----------------------------------------------------------------------- the client */
 
 /* The first four bytes decide what the client is. `taken` are those that were read last. */
-static void hello_read(struct hf_conn *conn, enum hf_frames_found found, struct hf_bytes taken)
+static void hello_read(struct hf_proxy_conn *conn, enum hf_frames_found found,
+                       struct hf_bytes taken)
 {
     const struct hf_frames *frame = &conn->requests;
     struct hf_buf hello = {
@@ -282,7 +283,7 @@ static void hello_read(struct hf_conn *conn, enum hf_frames_found found, struct 
 }
 
 /* A request stands at the end of server.next, or its end does if it was sent on in pieces. */
-static void request_read(struct hf_conn *conn)
+static void request_read(struct hf_proxy_conn *conn)
 {
     const struct hf_frames *request = &conn->requests;
     struct hf_buf *next = &conn->server.next;
@@ -305,7 +306,7 @@ static void request_read(struct hf_conn *conn)
     conn->server.whole = next->size;
 }
 
-static void client_read(struct hf_conn *conn, struct hf_bytes bytes)
+static void client_read(struct hf_proxy_conn *conn, struct hf_bytes bytes)
 {
     size_t size;
 
@@ -342,7 +343,7 @@ static void client_read(struct hf_conn *conn, struct hf_bytes bytes)
 }
 
 /* The client is not there any more; only what is said to the server still matters. */
-static void client_forget(struct hf_conn *conn, enum state state, uint64_t ms)
+static void client_forget(struct hf_proxy_conn *conn, enum state state, uint64_t ms)
 {
     conn->state = state;
     side_close(&conn->client);
@@ -356,7 +357,7 @@ static void client_forget(struct hf_conn *conn, enum state state, uint64_t ms)
 /* closeSession cannot follow a part of a frame. */
 static void process_judged_cb(struct hf_door_process *process, bool is_dead)
 {
-    struct hf_conn *conn = HF_CONTAINER_OF(process, struct hf_conn, process);
+    struct hf_proxy_conn *conn = HF_CONTAINER_OF(process, struct hf_proxy_conn, process);
     uint8_t made[HF_FRAME_MADE_MAX];
 
     if (!is_dead || conn->in_pieces || conn->is_unreadable) {
@@ -368,7 +369,7 @@ static void process_judged_cb(struct hf_door_process *process, bool is_dead)
     say(conn, &conn->server, (struct hf_bytes){made, hf_frame_make_question(made)});
 }
 
-static void client_gone(struct hf_conn *conn, int status)
+static void client_gone(struct hf_proxy_conn *conn, int status)
 {
     struct hf_door_session session = {.id = conn->is_read_only ? 0 : conn->session,
                                       .timeout_ms = conn->timeout_ms,
@@ -393,17 +394,17 @@ static void client_gone(struct hf_conn *conn, int status)
 
 /* ----------------------------------------------------------------------- the server */
 
-static struct hf_door_server *server_of(struct hf_conn *conn)
+static struct hf_upstream_server *server_of(struct hf_proxy_conn *conn)
 {
-    struct hf_door_servers *servers = &conn->door->servers;
+    struct hf_upstream *servers = &conn->door->servers;
 
     return &servers->at[(conn->turn + conn->attempt) % servers->count];
 }
 
 /* Whether the server is reached is logged when it changes. */
-static void server_log(struct hf_conn *conn, const char *why)
+static void server_log(struct hf_proxy_conn *conn, const char *why)
 {
-    struct hf_door_server *server = server_of(conn);
+    struct hf_upstream_server *server = server_of(conn);
 
     if (why != NULL && !server->is_down)
         hf_log_warn("door.server_failed", "server=%s port=%s error=%s", server->host, server->port,
@@ -416,16 +417,16 @@ static void server_log(struct hf_conn *conn, const char *why)
 /* The handle of the last attempt is closed, so that the next one can use its memory. */
 static void server_closed_cb(uv_handle_t *handle)
 {
-    struct hf_conn *conn = handle->data;
+    struct hf_proxy_conn *conn = handle->data;
 
     if (!conn->closing)
         reach(conn);
     unref(conn);
 }
 
-static void attempt_failed(struct hf_conn *conn, const char *why)
+static void attempt_failed(struct hf_proxy_conn *conn, const char *why)
 {
-    struct hf_door *door = conn->door;
+    struct hf_door_proxy *door = conn->door;
     unsigned attempts = door->servers.count < ATTEMPTS_MIN ? ATTEMPTS_MIN : door->servers.count;
     bool was_open = conn->server.is_open;
 
@@ -448,7 +449,7 @@ static void attempt_failed(struct hf_conn *conn, const char *why)
 
 static void connect_cb(uv_connect_t *connect, int status)
 {
-    struct hf_conn *conn = connect->data;
+    struct hf_proxy_conn *conn = connect->data;
 
     if (conn->closing || !conn->server.is_open)
         return; /* the attempt was given up */
@@ -470,7 +471,7 @@ static void connect_cb(uv_connect_t *connect, int status)
     flow(conn);
 }
 
-static void connect_to(struct hf_conn *conn, const struct sockaddr *address)
+static void connect_to(struct hf_proxy_conn *conn, const struct sockaddr *address)
 {
     uv_tcp_init(conn->door->loop, &conn->server.tcp);
     conn->server.tcp.data = conn;
@@ -485,7 +486,7 @@ static void connect_to(struct hf_conn *conn, const struct sockaddr *address)
 /* A name may have several addresses: each attempt takes the next one. */
 static void resolved_cb(uv_getaddrinfo_t *resolve, int status, struct addrinfo *found)
 {
-    struct hf_conn *conn = resolve->data;
+    struct hf_proxy_conn *conn = resolve->data;
     unsigned count = 0;
 
     if (!conn->closing && status != 0) {
@@ -505,10 +506,10 @@ static void resolved_cb(uv_getaddrinfo_t *resolve, int status, struct addrinfo *
 }
 
 /* Looks for the server whose turn it is. */
-static void reach(struct hf_conn *conn)
+static void reach(struct hf_proxy_conn *conn)
 {
     static const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG};
-    const struct hf_door_server *server = server_of(conn);
+    const struct hf_upstream_server *server = server_of(conn);
     struct sockaddr_storage address = {0};
     int port = (int)strtol(server->port, NULL, 10);
 
@@ -528,21 +529,21 @@ static void reach(struct hf_conn *conn)
     }
 }
 
-static void session_log(const struct hf_conn *conn, enum hf_log_level level, const char *event,
-                        const char *note)
+static void session_log(const struct hf_proxy_conn *conn, enum hf_log_level level,
+                        const char *event, const char *note)
 {
     hf_log(level, event, "client=%s session=0x%" PRIx64 " note=%s", conn->address, conn->session,
            hf_log_quote(note).text);
 }
 
-static void ended(struct hf_conn *conn)
+static void ended(struct hf_proxy_conn *conn)
 {
     conn->door->clients.ended++;
     session_log(conn, HF_LOG_INFO, "door.session_ended", "its client was killed");
     conn_close(conn);
 }
 
-static void resumed(struct hf_conn *conn)
+static void resumed(struct hf_proxy_conn *conn)
 {
     conn->door->resumed++;
     session_log(conn, HF_LOG_INFO, "door.session_kept",
@@ -550,7 +551,7 @@ static void resumed(struct hf_conn *conn)
     conn_close(conn);
 }
 
-static void own_answer_read(struct hf_conn *conn, int32_t error)
+static void own_answer_read(struct hf_proxy_conn *conn, int32_t error)
 {
     uint8_t made[HF_FRAME_MADE_MAX];
 
@@ -567,7 +568,7 @@ static void own_answer_read(struct hf_conn *conn, int32_t error)
 }
 
 /* A whole frame of the server. */
-static void answer_read(struct hf_conn *conn)
+static void answer_read(struct hf_proxy_conn *conn)
 {
     struct hf_connect_answer answer = {0};
     int32_t error;
@@ -587,7 +588,7 @@ static void answer_read(struct hf_conn *conn)
     conn->is_read_only = answer.is_read_only;
 }
 
-static void answers_scan(struct hf_conn *conn, struct hf_bytes bytes)
+static void answers_scan(struct hf_proxy_conn *conn, struct hf_bytes bytes)
 {
     size_t size;
 
@@ -601,7 +602,7 @@ static void answers_scan(struct hf_conn *conn, struct hf_bytes bytes)
     }
 }
 
-static void server_read(struct hf_conn *conn, struct hf_bytes bytes)
+static void server_read(struct hf_proxy_conn *conn, struct hf_bytes bytes)
 {
     if (conn->state == GREETING) {
         conn->state = OPEN;
@@ -615,7 +616,7 @@ static void server_read(struct hf_conn *conn, struct hf_bytes bytes)
         say(conn, &conn->client, bytes);
 }
 
-static void server_gone(struct hf_conn *conn, const char *why)
+static void server_gone(struct hf_proxy_conn *conn, const char *why)
 {
     switch (conn->state) {
     case GREETING:
@@ -650,7 +651,7 @@ static void server_gone(struct hf_conn *conn, const char *why)
 
 static void read_cb(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
-    struct hf_conn *conn = stream->data;
+    struct hf_proxy_conn *conn = stream->data;
     bool is_client = stream == (uv_stream_t *)&conn->client.tcp;
     struct hf_bytes bytes = {(const uint8_t *)buf->base, n > 0 ? (size_t)n : 0};
 
@@ -669,7 +670,7 @@ static void read_cb(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 
 static void timer_cb(uv_timer_t *timer)
 {
-    struct hf_conn *conn = timer->data;
+    struct hf_proxy_conn *conn = timer->data;
 
     switch (conn->state) {
     case HELLO:
@@ -701,15 +702,15 @@ static void timer_cb(uv_timer_t *timer)
     }
 }
 
-static void timer_start(struct hf_conn *conn, uint64_t ms)
+static void timer_start(struct hf_proxy_conn *conn, uint64_t ms)
 {
     if (!conn->closing)
         uv_timer_start(&conn->timer, timer_cb, ms, 0);
 }
 
-bool hf_conn_accept(struct hf_door *door)
+bool hf_proxy_conn_accept(struct hf_door_proxy *door)
 {
-    struct hf_conn *conn = hf_calloc(1, sizeof *conn);
+    struct hf_proxy_conn *conn = hf_calloc(1, sizeof *conn);
     char host[HF_SOCKET_HOST_MAX];
 
     if (conn == NULL)
@@ -749,7 +750,7 @@ bool hf_conn_accept(struct hf_door *door)
     return true;
 }
 
-void hf_door_maybe_free(struct hf_door *door)
+void hf_door_proxy_maybe_free(struct hf_door_proxy *door)
 {
     if (door->closing && door->handles == 0 && LIST_EMPTY(&door->conns))
         hf_free(door);

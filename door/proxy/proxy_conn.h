@@ -1,4 +1,5 @@
-/* door/proxy/proxy_conn.h: one client and its server, and what they share with the others. For door/ alone.
+/* door/proxy/proxy_conn.h: one client and its server, and what they share with the others. For
+ * door/ alone.
  *
  * A connection frees itself when both sides are closed and libuv knows none of its handles any
  * more. What becomes of it in between, and of its client's session, is in proxy_conn.c.
@@ -15,21 +16,21 @@
 
 #include <sys/queue.h>
 
-/* Made and freed by proxy.c. The figures are counted by proxy_conn.c, and are those of hf_door_metrics.
- * Everything runs on the thread of the loop. */
-struct hf_door {
+/* Made and freed by proxy.c. The figures are counted by proxy_conn.c, and are those of
+ * hf_door_proxy_metrics. Everything runs on the thread of the loop. */
+struct hf_door_proxy {
     uv_loop_t *loop;
     uv_tcp_t listener;
     uv_timer_t tick;
     unsigned handles; /* of the two above, those that are open */
-    bool closing;     /* by hf_door_close: freed with the last handle and connection */
+    bool closing;     /* by hf_door_proxy_close: freed with the last handle and connection */
     bool is_waiting;  /* there was no memory for a connection: the tick takes it up */
     int port;
-    struct hf_door_servers servers;
+    struct hf_upstream servers;
     unsigned turn; /* counts clients, to spread them over the servers and their addresses */
     const struct hf_config *config;
     /* All of them, the newest first, with those that are being closed. */
-    LIST_HEAD(, hf_conn) conns;
+    LIST_HEAD(, hf_proxy_conn) conns;
     struct hf_door_clients clients;
     uint64_t unserved;        /* no server could be reached */
     uint64_t attempts_failed; /* to reach a server */
@@ -41,11 +42,11 @@ struct hf_door {
 
 /* Takes the connection that waits at the listener. False: no memory, and it goes on waiting. libuv
  * tells of no other before this one was taken, so the caller has to try again. */
-bool hf_conn_accept(struct hf_door *door);
+bool hf_proxy_conn_accept(struct hf_door_proxy *door);
 /* Closes all connections without a judgement: their sessions live on. They are freed in later turns
  * of the loop. */
-void hf_conns_close(struct hf_door *door);
-/* To be called after a connection is freed, and by hf_door_close. */
-void hf_door_maybe_free(struct hf_door *door);
+void hf_proxy_conns_close(struct hf_door_proxy *door);
+/* To be called after a connection is freed, and by hf_door_proxy_close. */
+void hf_door_proxy_maybe_free(struct hf_door_proxy *door);
 
 #endif

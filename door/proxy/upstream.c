@@ -6,7 +6,7 @@
 
 /* Splits at the last colon that is not within brackets, and not one of several: "::1" has no
  * port. */
-static enum hf_status server_parse(char *text, struct hf_door_server *out, struct hf_error *err)
+static enum hf_status server_parse(char *text, struct hf_upstream_server *out, struct hf_error *err)
 {
     char *end;
     char *colon = strrchr(text, ':');
@@ -35,10 +35,9 @@ static enum hf_status server_parse(char *text, struct hf_door_server *out, struc
     return HF_OK;
 }
 
-enum hf_status hf_door_servers_parse(const char *text, struct hf_door_servers *out,
-                                     struct hf_error *err)
+enum hf_status hf_upstream_parse(const char *text, struct hf_upstream *out, struct hf_error *err)
 {
-    char one[HF_DOOR_HOST_MAX + 16];
+    char one[HF_UPSTREAM_HOST_MAX + 16];
 
     out->count = 0;
     if (strchr(text, '/') != NULL)
@@ -52,9 +51,9 @@ enum hf_status hf_door_servers_parse(const char *text, struct hf_door_servers *o
         size_t end = size;
         while (end > 0 && text[end - 1] == ' ')
             end--;
-        if (out->count == HF_DOOR_SERVERS_MAX)
+        if (out->count == HF_UPSTREAM_SERVERS_MAX)
             return hf_error_set(err, HF_INVALID, "door.upstream: more than %d servers",
-                                HF_DOOR_SERVERS_MAX);
+                                HF_UPSTREAM_SERVERS_MAX);
         if (end >= sizeof one)
             end = sizeof one - 1; /* still too long for a host */
         memcpy(one, text, end);

@@ -120,8 +120,8 @@ enum hf_status hf_kerberos_check(const char *keytab, const char *principal, stru
     return status;
 }
 
-/* The library keeps what it has seen in /var/tmp. Containers whose file system is closed to them have
- * /tmp at most. */
+/* The library keeps what it has seen in /var/tmp. Containers whose file system is closed to them
+ * have /tmp at most. */
 static void cache_place(void)
 {
     if (getenv("KRB5RCACHEDIR") == NULL && getenv("TMPDIR") == NULL &&

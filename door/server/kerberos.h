@@ -1,6 +1,6 @@
-/* door/server/kerberos.h: how ZooKeeper's clients prove who they are by Kerberos: the server's side of SASL
- * with the mechanism GSSAPI (RFC 4752), on the Kerberos library. That one reads the keytab and
- * writes a cache against replays, so it runs on a thread of its own.
+/* door/server/kerberos.h: how ZooKeeper's clients prove who they are by Kerberos: the server's side
+ * of SASL with the mechanism GSSAPI (RFC 4752), on the Kerberos library. That one reads the keytab
+ * and writes a cache against replays, so it runs on a thread of its own.
  */
 #ifndef HF_DOOR_SERVER_KERBEROS_H
 #define HF_DOOR_SERVER_KERBEROS_H
@@ -20,8 +20,8 @@ struct hf_kerberos;
 /* One exchange. */
 struct hf_proof;
 
-/* principal: the one in the keytab that clients have tickets for, as zookeeper/host@REALM; "": any of
- * it. HF_INVALID: the keytab cannot be read, or does not have it. */
+/* principal: the one in the keytab that clients have tickets for, as zookeeper/host@REALM; "": any
+ * of it. HF_INVALID: the keytab cannot be read, or does not have it. */
 HF_MUST_USE enum hf_status hf_kerberos_check(const char *keytab, const char *principal,
                                              struct hf_error *err);
 /* Checks the same, and starts the thread. A keytab that is replaced counts at once.
@@ -29,11 +29,12 @@ HF_MUST_USE enum hf_status hf_kerberos_check(const char *keytab, const char *pri
 HF_MUST_USE enum hf_status hf_kerberos_new(struct hf_kerberos **out_kerberos, uv_loop_t *loop,
                                            const char *keytab, const char *principal,
                                            struct hf_error *err);
-/* No step is begun any more; proofs may be freed later. Calls `closed` in a later turn of the loop. */
+/* No step is begun any more; proofs may be freed later. Calls `closed` in a later turn of the
+ * loop. */
 void hf_kerberos_close(struct hf_kerberos *kerberos, void (*closed)(void *arg), void *arg);
 
-/* Called on the loop thread, once for each step, and never within one. `why` is for people: what was
- * wrong; NULL: nothing. The proof may be freed within the call. */
+/* Called on the loop thread, once for each step, and never within one. `why` is for people: what
+ * was wrong; NULL: nothing. The proof may be freed within the call. */
 typedef void (*hf_proof_cb)(void *arg, const struct hf_znode_proof *step, const char *why);
 
 /* NULL: no memory. */

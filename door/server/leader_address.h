@@ -1,5 +1,5 @@
-/* door/server/leader_address.h: where the leading replica serves ZooKeeper's clients: on the host that the election
- * names, at the port of this replica's own door.listen.
+/* door/server/leader_address.h: where the leading replica serves ZooKeeper's clients: on the host
+ * that the election names, at the port of this replica's own door.listen.
  *
  * The election has one address for each replica, that of its HTTP port. So door.listen needs the
  * same port on all of them. */

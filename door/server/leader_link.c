@@ -9,7 +9,7 @@
 enum { IN_MAX = 64 * 1024 * 1024, OUT_MAX = 16 * 1024 * 1024, KEEP_MAX = 16 * 1024 };
 
 struct hf_link {
-    struct hf_door_tree *tree;
+    struct hf_door_server *server;
     LIST_ENTRY(hf_link) entry;
     struct hf_link_user user;
     uv_tcp_t tcp;
@@ -30,7 +30,7 @@ struct hf_link {
 static void closed_cb(uv_handle_t *handle)
 {
     struct hf_link *link = handle->data;
-    struct hf_door_tree *tree = link->tree;
+    struct hf_door_server *server = link->server;
 
     LIST_REMOVE(link, entry);
     hf_buf_release(&link->in);
@@ -38,7 +38,7 @@ static void closed_cb(uv_handle_t *handle)
     hf_buf_release(&link->flight);
     hf_tls_free(link->tls);
     hf_free(link);
-    hf_door_tree_maybe_free(tree);
+    hf_door_server_maybe_free(server);
 }
 
 void hf_link_close(struct hf_link *link)
@@ -48,11 +48,11 @@ void hf_link_close(struct hf_link *link)
     link->is_closing = true;
 }
 
-void hf_links_close(struct hf_door_tree *tree)
+void hf_links_close(struct hf_door_server *server)
 {
     struct hf_link *link;
 
-    LIST_FOREACH(link, &tree->links, entry) {
+    LIST_FOREACH(link, &server->links, entry) {
         if (link->is_last)
             hf_link_close(link);
     }
@@ -85,7 +85,8 @@ static void write_cb(uv_write_t *write, int status)
         link->user.pause(link->user.arg);
 }
 
-/* With TLS what is to be sent waits for the end of the handshake. False: there is nothing to write. */
+/* With TLS what is to be sent waits for the end of the handshake. False: there is nothing to
+ * write. */
 static bool flight_fill(struct hf_link *link)
 {
     struct hf_buf *from = &link->out;
@@ -133,7 +134,7 @@ size_t hf_link_waiting(const struct hf_link *link)
 void hf_link_finish(struct hf_link *link)
 {
     link->is_last = true;
-    if (link->is_connected && !link->tree->is_closed)
+    if (link->is_connected && !link->server->is_closed)
         link_push(link);
     else
         hf_link_close(link);
@@ -164,42 +165,43 @@ static void alloc_cb(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     struct hf_link *link = handle->data;
 
     (void)suggested;
-    *buf = uv_buf_init(link->tree->chunk, sizeof link->tree->chunk);
+    *buf = uv_buf_init(link->server->chunk, sizeof link->server->chunk);
 }
 
 /* Clients are better off with the leading replica itself then: server.c closes the port. */
 static void distrust(struct hf_link *link)
 {
-    struct hf_door_tree *tree = link->tree;
+    struct hf_door_server *server = link->server;
 
-    if (tree->distrusted != tree->leader.version)
-        hf_log_warn("door.leader_distrusted", "leader=%s note=%s", tree->leader.address,
+    if (server->distrusted != server->leader.version)
+        hf_log_warn("door.leader_distrusted", "leader=%s note=%s", server->leader.address,
                     hf_log_quote("clients are not passed on to it: its certificate is not this "
                                  "replica's own, and none for its host that "
                                  "listen.tls.client-ca-file vouches for")
                         .text);
-    tree->distrusted = tree->leader.version;
+    server->distrusted = server->leader.version;
     link_lost(link, UV_ECONNABORTED);
 }
 
 /* Takes the bytes out of TLS. False: the connection is lost. */
 static bool sealed_read(struct hf_link *link, struct hf_bytes bytes)
 {
-    struct hf_door_tree *tree = link->tree;
+    struct hf_door_server *server = link->server;
     char host[HF_DOOR_LEADER_MAX] = "";
     const char *port;
     size_t size = 0;
     bool was_established = hf_tls_is_established(link->tls);
-    enum hf_tls_state state = hf_tls_read(link->tls, bytes, tree->plain, sizeof tree->plain, &size);
+    enum hf_tls_state state =
+        hf_tls_read(link->tls, bytes, server->plain, sizeof server->plain, &size);
 
-    hf_address_split(tree->leader.address, host, sizeof host, &port);
+    hf_address_split(server->leader.address, host, sizeof host, &port);
     if (!was_established && hf_tls_is_established(link->tls) &&
         !hf_tls_is_replica(link->tls, host)) {
         distrust(link);
         return false;
     }
     link_push(link);
-    if (state == HF_TLS_OPEN && hf_buf_append(&link->in, tree->plain, size))
+    if (state == HF_TLS_OPEN && hf_buf_append(&link->in, server->plain, size))
         return true;
     link_lost(link, UV_ECONNABORTED);
     return false;
@@ -257,26 +259,26 @@ static void connect_cb(uv_connect_t *connect, int status)
     link_push(link);
 }
 
-struct hf_link *hf_link_open(struct hf_door_tree *tree, const struct sockaddr *at,
+struct hf_link *hf_link_open(struct hf_door_server *server, const struct sockaddr *at,
                              struct hf_link_user user)
 {
     struct hf_link *link = hf_calloc(1, sizeof *link);
 
     if (link == NULL)
         return NULL;
-    link->tree = tree;
+    link->server = server;
     link->user = user;
-    uv_tcp_init(tree->loop, &link->tcp);
+    uv_tcp_init(server->loop, &link->tcp);
     link->tcp.data = link;
     link->connect.data = link;
     link->write.data = link;
     hf_buf_init(&link->in, IN_MAX);
     hf_buf_init(&link->out, OUT_MAX);
     hf_buf_init(&link->flight, OUT_MAX);
-    LIST_INSERT_HEAD(&tree->links, link, entry);
-    if (tree->tls != NULL)
-        link->tls = hf_tls_call(tree->tls);
-    if ((tree->tls == NULL || link->tls != NULL) &&
+    LIST_INSERT_HEAD(&server->links, link, entry);
+    if (server->tls != NULL)
+        link->tls = hf_tls_call(server->tls);
+    if ((server->tls == NULL || link->tls != NULL) &&
         uv_tcp_connect(&link->connect, &link->tcp, at, connect_cb) == 0)
         return link;
     hf_link_close(link);

@@ -1,8 +1,8 @@
-/* door/server/leader_link.h: a connection to the replica that leads, for one client of this one. For server.c and
- * relay.c alone.
+/* door/server/leader_link.h: a connection to the replica that leads, for one client of this one.
+ * For server.c and relay_conn.c alone.
  *
- * It knows frames and nothing of what they mean. When it ends, relay.c decides what its client is
- * told, and asks for another one: the client's own connection stays open through a change of
+ * It knows frames and nothing of what they mean. When it ends, relay_conn.c decides what its client
+ * is told, and asks for another one: the client's own connection stays open through a change of
  * leader. */
 #ifndef HF_DOOR_SERVER_LEADER_LINK_H
 #define HF_DOOR_SERVER_LEADER_LINK_H
@@ -11,7 +11,7 @@
 
 #include <uv.h>
 
-struct hf_door_tree;
+struct hf_door_server;
 struct hf_link;
 
 /* Called in turns of the loop, never within the functions below. */
@@ -26,7 +26,7 @@ struct hf_link_user {
 };
 
 /* NULL: no memory, or no way to that address. */
-struct hf_link *hf_link_open(struct hf_door_tree *tree, const struct sockaddr *at,
+struct hf_link *hf_link_open(struct hf_door_server *server, const struct sockaddr *at,
                              struct hf_link_user user);
 /* Bytes for the leading replica, which wait until the connection is there. False: no memory. */
 bool hf_link_write(struct hf_link *link, struct hf_bytes bytes);
@@ -37,7 +37,7 @@ void hf_link_read(struct hf_link *link, bool wanted);
 void hf_link_finish(struct hf_link *link);
 /* Closes it at once. */
 void hf_link_close(struct hf_link *link);
-/* The tree is closed: those that have no user any more are closed at once. */
-void hf_links_close(struct hf_door_tree *tree);
+/* The server is closed: those that have no user any more are closed at once. */
+void hf_links_close(struct hf_door_server *server);
 
 #endif

@@ -3,7 +3,7 @@
  */
 #include "door/server/kerberos.h"
 #include "door/server/leader_link.h"
-#include "door/server/relay.h"
+#include "door/server/relay_conn.h"
 
 #include "base/log.h"
 #include "base/memory.h"
@@ -22,11 +22,11 @@ enum { LISTEN_RETRY_MS = 1000 };
 
 static void shell_times(void *arg, struct hf_znode_times *out)
 {
-    struct hf_door_tree *tree = arg;
+    struct hf_door_server *server = arg;
 
     out->now_ms = hf_clock_now_ms();
     out->wall_ms = hf_clock_wall_ms();
-    out->proof_ms = tree->leads ? tree->daemon.proof_ms(tree->daemon.journal.arg) : 0;
+    out->proof_ms = server->leads ? server->daemon.proof_ms(server->daemon.journal.arg) : 0;
 }
 
 static void shell_random(void *arg, void *out, size_t size)
@@ -37,42 +37,42 @@ static void shell_random(void *arg, void *out, size_t size)
 
 static void shell_send(void *connection, struct hf_bytes frames)
 {
-    struct hf_tree_conn *conn = connection;
+    struct hf_server_conn *conn = connection;
 
-    conn->tree->sent++;
-    hf_tree_conn_send(conn, frames);
+    conn->server->sent++;
+    hf_server_conn_send(conn, frames);
 }
 
 static void shell_close(void *connection, const char *why)
 {
-    struct hf_tree_conn *conn = connection;
+    struct hf_server_conn *conn = connection;
 
     if (!conn->is_closing)
-        hf_tree_conn_leave(conn, why);
+        hf_server_conn_leave(conn, why);
 }
 
 static void shell_read(void *connection, bool wanted)
 {
-    struct hf_tree_conn *conn = connection;
+    struct hf_server_conn *conn = connection;
 
     conn->is_unwanted = !wanted;
-    hf_tree_conn_flow(conn);
+    hf_server_conn_flow(conn);
 }
 
 static void shell_ended(void *arg, uint64_t session, const char *reason)
 {
-    struct hf_door_tree *tree = arg;
+    struct hf_door_server *server = arg;
     bool is_closed = strcmp(reason, HF_SESSIONS_CLOSED) == 0;
 
     if (strcmp(reason, HF_SESSIONS_DEAD) == 0)
-        tree->clients.ended++;
+        server->clients.ended++;
     hf_log(is_closed ? HF_LOG_DEBUG : HF_LOG_INFO, "door.session_ended",
            "session=0x%" PRIx64 " reason=%s", session, hf_log_quote(reason).text);
 }
 
 static void shell_fenced(void *connection, uint64_t leader)
 {
-    const struct hf_tree_conn *conn = connection;
+    const struct hf_server_conn *conn = connection;
 
     hf_log_warn(
         "door.fenced", "client=%s session=0x%" PRIx64 " leader=0x%" PRIx64 " note=%s",
@@ -83,89 +83,90 @@ static void shell_fenced(void *connection, uint64_t leader)
 
 static void shell_prove(void *connection, struct hf_bytes token)
 {
-    hf_tree_conn_prove(connection, token);
+    hf_server_conn_prove(connection, token);
 }
 
 /* ---------------------------------------------------------------------------- listener */
 
 static void connected_cb(uv_stream_t *listener, int status)
 {
-    struct hf_door_tree *tree = listener->data;
+    struct hf_door_server *server = listener->data;
 
     /* libuv reports the next connection only after this one was accepted. */
-    if (status == 0 && tree->wants)
-        tree->is_waiting = !hf_tree_conn_accept(tree);
+    if (status == 0 && server->wants)
+        server->is_waiting = !hf_server_conn_accept(server);
 }
 
 static void listener_closed_cb(uv_handle_t *handle);
 
-static void listener_close(struct hf_door_tree *tree)
+static void listener_close(struct hf_door_server *server)
 {
-    if (tree->listens && !uv_is_closing((uv_handle_t *)&tree->listener))
-        uv_close((uv_handle_t *)&tree->listener, listener_closed_cb);
+    if (server->listens && !uv_is_closing((uv_handle_t *)&server->listener))
+        uv_close((uv_handle_t *)&server->listener, listener_closed_cb);
 }
 
 /* With the port that was found at the start, also if the setting leaves it to the system. */
-static enum hf_status listener_open(struct hf_door_tree *tree, struct hf_error *err)
+static enum hf_status listener_open(struct hf_door_server *server, struct hf_error *err)
 {
     char address[HF_CONFIG_TEXT_MAX];
-    const char *listen = tree->config->door_listen;
+    const char *listen = server->config->door_listen;
 
     snprintf(address, sizeof address, "%s", listen);
-    if (tree->port != 0)
+    if (server->port != 0)
         snprintf(address, sizeof address, "%.*s:%d", (int)(strrchr(listen, ':') - listen), listen,
-                 tree->port);
-    uv_tcp_init(tree->loop, &tree->listener);
-    tree->listener.data = tree;
-    tree->handles++;
-    tree->listens = true;
-    tree->is_waiting = false;
-    return hf_listen(&tree->listener, "door.listen", address, connected_cb, &tree->port, err);
+                 server->port);
+    uv_tcp_init(server->loop, &server->listener);
+    server->listener.data = server;
+    server->handles++;
+    server->listens = true;
+    server->is_waiting = false;
+    return hf_listen(&server->listener, "door.listen", address, connected_cb, &server->port, err);
 }
 
-static void listen_when_wanted(struct hf_door_tree *tree)
+static void listen_when_wanted(struct hf_door_server *server)
 {
     struct hf_error err;
 
-    if (!tree->wants || tree->listens || tree->is_closed)
+    if (!server->wants || server->listens || server->is_closed)
         return;
-    if (listener_open(tree, &err) == HF_OK) {
-        hf_log_info("door.listening", "address=%s port=%d", tree->config->door_listen, tree->port);
+    if (listener_open(server, &err) == HF_OK) {
+        hf_log_info("door.listening", "address=%s port=%d", server->config->door_listen,
+                    server->port);
         return;
     }
     hf_log_error("door.not_listening", "error=%s", hf_log_quote(err.text).text);
-    tree->listen_at_ms = hf_clock_now_ms() + LISTEN_RETRY_MS;
-    listener_close(tree);
+    server->listen_at_ms = hf_clock_now_ms() + LISTEN_RETRY_MS;
+    listener_close(server);
 }
 
 static void listener_closed_cb(uv_handle_t *handle)
 {
-    struct hf_door_tree *tree = handle->data;
+    struct hf_door_server *server = handle->data;
 
-    tree->handles--;
-    tree->listens = false;
-    if (tree->listen_at_ms == 0)
-        listen_when_wanted(tree);
-    hf_door_tree_maybe_free(tree);
+    server->handles--;
+    server->listens = false;
+    if (server->listen_at_ms == 0)
+        listen_when_wanted(server);
+    hf_door_server_maybe_free(server);
 }
 
 static void shell_serves(void *arg)
 {
-    struct hf_door_tree *tree = arg;
+    struct hf_door_server *server = arg;
 
-    tree->serves = true;
-    tree->wants = true;
-    listen_when_wanted(tree);
+    server->serves = true;
+    server->wants = true;
+    listen_when_wanted(server);
 }
 
 /* ------------------------------------------------------------------- while another one leads */
 
-static void relays_tick(struct hf_door_tree *tree)
+static void relays_tick(struct hf_door_server *server)
 {
     uint64_t now = hf_clock_now_ms();
-    struct hf_tree_conn *conn;
+    struct hf_server_conn *conn;
 
-    LIST_FOREACH(conn, &tree->conns, entry) {
+    LIST_FOREACH(conn, &server->conns, entry) {
         if (conn->relay != NULL)
             hf_relay_tick(conn->relay, now);
     }
@@ -173,69 +174,69 @@ static void relays_tick(struct hf_door_tree *tree)
 
 static void leader_looked_cb(struct hf_door_leader *leader)
 {
-    struct hf_door_tree *tree = HF_CONTAINER_OF(leader, struct hf_door_tree, leader);
+    struct hf_door_server *server = HF_CONTAINER_OF(leader, struct hf_door_server, leader);
 
-    if (tree->is_closed)
-        hf_door_tree_maybe_free(tree);
+    if (server->is_closed)
+        hf_door_server_maybe_free(server);
     else
-        relays_tick(tree);
+        relays_tick(server);
 }
 
 /* Clients that were passed on go on so when this replica leads itself. */
-static void leader_follow(struct hf_door_tree *tree)
+static void leader_follow(struct hf_door_server *server)
 {
     struct sockaddr_storage own;
     struct hf_error err;
-    const char *address = tree->leads ? NULL : tree->daemon.leader(tree->daemon.journal.arg);
+    const char *address = server->leads ? NULL : server->daemon.leader(server->daemon.journal.arg);
 
-    if (!tree->relays ||
-        hf_listen_address("door.listen", tree->config->door_listen, &own, &err) != HF_OK)
+    if (!server->relays ||
+        hf_listen_address("door.listen", server->config->door_listen, &own, &err) != HF_OK)
         return;
-    if (tree->serves)
-        hf_door_leader_own(&tree->leader, &own);
+    if (server->serves)
+        hf_door_leader_own(&server->leader, &own);
     else if (address != NULL &&
-             (tree->is_leader_lost || !hf_door_leader_is(&tree->leader, address)))
-        hf_door_leader_look(&tree->leader, tree->loop, address, tree->port, leader_looked_cb);
-    tree->is_leader_lost = false;
-    if (!tree->leads && tree->wants && tree->distrusted == tree->leader.version) {
-        tree->wants = false;
-        listener_close(tree);
+             (server->is_leader_lost || !hf_door_leader_is(&server->leader, address)))
+        hf_door_leader_look(&server->leader, server->loop, address, server->port, leader_looked_cb);
+    server->is_leader_lost = false;
+    if (!server->leads && server->wants && server->distrusted == server->leader.version) {
+        server->wants = false;
+        listener_close(server);
     }
-    if (tree->distrusted == tree->leader.version || tree->wants || tree->leads ||
-        !hf_door_leader_is(&tree->leader, address) || hf_door_leader_is_at(&tree->leader, &own))
+    if (server->distrusted == server->leader.version || server->wants || server->leads ||
+        !hf_door_leader_is(&server->leader, address) || hf_door_leader_is_at(&server->leader, &own))
         return;
-    tree->wants = true;
-    listen_when_wanted(tree);
+    server->wants = true;
+    listen_when_wanted(server);
 }
 
 /* ------------------------------------------------------------------------------- timers */
 
 static void tick_cb(uv_timer_t *tick)
 {
-    struct hf_door_tree *tree = tick->data;
-    struct hf_tree_conn *conn;
+    struct hf_door_server *server = tick->data;
+    struct hf_server_conn *conn;
     uint64_t now = hf_clock_now_ms();
 
-    if (tree->listen_at_ms != 0 && now >= tree->listen_at_ms) {
-        tree->listen_at_ms = 0;
-        listen_when_wanted(tree);
+    if (server->listen_at_ms != 0 && now >= server->listen_at_ms) {
+        server->listen_at_ms = 0;
+        listen_when_wanted(server);
     }
-    if (tree->is_waiting)
-        connected_cb((uv_stream_t *)&tree->listener, 0);
-    leader_follow(tree);
-    LIST_FOREACH(conn, &tree->conns, entry)
-        hf_tree_conn_tick(conn, now);
-    hf_door_tree_due(tree);
+    if (server->is_waiting)
+        connected_cb((uv_stream_t *)&server->listener, 0);
+    leader_follow(server);
+    LIST_FOREACH(conn, &server->conns, entry)
+        hf_server_conn_tick(conn, now);
+    hf_door_server_due(server);
 }
 
 /* --------------------------------------------------------------------------------- life */
 
 static void part_closed(void *arg)
 {
-    struct hf_door_tree *tree = arg;
+    struct hf_door_server *server = arg;
 
-    tree->handles--;
-    hf_door_tree_maybe_free(tree);
+    server->handles--;
+    hf_door_server_maybe_free(server);
 }
 
 static void handle_closed_cb(uv_handle_t *handle)
@@ -243,16 +244,16 @@ static void handle_closed_cb(uv_handle_t *handle)
     part_closed(handle->data);
 }
 
-enum hf_status hf_door_tree_new(struct hf_door_tree **out_tree, uv_loop_t *loop,
-                                const struct hf_znode_options *options,
-                                const struct hf_tls_context *tls,
-                                const struct hf_door_journal *journal, struct hf_error *err)
+enum hf_status hf_door_server_new(struct hf_door_server **out_server, uv_loop_t *loop,
+                                  const struct hf_znode_options *options,
+                                  const struct hf_tls_context *tls,
+                                  const struct hf_door_journal *journal, struct hf_error *err)
 {
-    struct hf_door_tree *tree = hf_calloc(1, sizeof *tree);
+    struct hf_door_server *server = hf_calloc(1, sizeof *server);
     const struct hf_config *config = options->config;
     const struct hf_znode_shell shell = {
         .journal = journal->journal,
-        .arg = tree,
+        .arg = server,
         .times = shell_times,
         .random = shell_random,
         .serves = shell_serves,
@@ -264,109 +265,109 @@ enum hf_status hf_door_tree_new(struct hf_door_tree **out_tree, uv_loop_t *loop,
         .prove = config->door_keytab[0] != '\0' ? shell_prove : NULL};
     enum hf_status status = HF_OK;
 
-    if (tree != NULL)
-        tree->core = hf_znode_core_new(options, &shell);
-    if (tree == NULL || tree->core == NULL)
+    if (server != NULL)
+        server->core = hf_znode_core_new(options, &shell);
+    if (server == NULL || server->core == NULL)
         status = hf_error_set(err, HF_NO_MEMORY, "door.listen: no memory");
     else if (config->door_keytab[0] != '\0')
-        status = hf_kerberos_new(&tree->kerberos, loop, config->door_keytab, config->door_principal,
-                                 err);
+        status = hf_kerberos_new(&server->kerberos, loop, config->door_keytab,
+                                 config->door_principal, err);
     if (status != HF_OK) {
-        if (tree != NULL)
-            hf_znode_core_free(tree->core);
-        hf_free(tree);
+        if (server != NULL)
+            hf_znode_core_free(server->core);
+        hf_free(server);
         return status;
     }
-    tree->loop = loop;
-    tree->daemon = *journal;
-    tree->config = config;
-    tree->tls = tls;
-    uv_timer_init(loop, &tree->tick);
-    uv_timer_init(loop, &tree->due);
-    tree->tick.data = tree;
-    tree->due.data = tree;
-    tree->handles = 2;
-    status = listener_open(tree, err);
-    listener_close(tree);
+    server->loop = loop;
+    server->daemon = *journal;
+    server->config = config;
+    server->tls = tls;
+    uv_timer_init(loop, &server->tick);
+    uv_timer_init(loop, &server->due);
+    server->tick.data = server;
+    server->due.data = server;
+    server->handles = 2;
+    status = listener_open(server, err);
+    listener_close(server);
     if (status != HF_OK) {
-        hf_door_tree_close(tree);
+        hf_door_server_close(server);
         return status;
     }
     /* Where each replica gets a port from the system, none of them knows that of another one. */
-    tree->relays = config->door_standbys && strcmp(strrchr(config->door_listen, ':'), ":0") != 0;
-    uv_timer_start(&tree->tick, tick_cb, HF_DOOR_TICK_MS, HF_DOOR_TICK_MS);
-    *out_tree = tree;
+    server->relays = config->door_standbys && strcmp(strrchr(config->door_listen, ':'), ":0") != 0;
+    uv_timer_start(&server->tick, tick_cb, HF_DOOR_TICK_MS, HF_DOOR_TICK_MS);
+    *out_server = server;
     return HF_OK;
 }
 
-void hf_door_tree_lead(struct hf_door_tree *tree)
+void hf_door_server_lead(struct hf_door_server *server)
 {
-    tree->leads = true;
-    hf_znode_core_lead(tree->core);
-    hf_door_tree_due(tree);
+    server->leads = true;
+    hf_znode_core_lead(server->core);
+    hf_door_server_due(server);
 }
 
-void hf_door_tree_drain(struct hf_door_tree *tree)
+void hf_door_server_drain(struct hf_door_server *server)
 {
-    struct hf_tree_conn *conn;
+    struct hf_server_conn *conn;
 
-    tree->leads = false;
-    tree->serves = false;
-    tree->wants = false;
-    listener_close(tree);
-    LIST_FOREACH(conn, &tree->conns, entry)
-        hf_tree_conn_flow(conn);
+    server->leads = false;
+    server->serves = false;
+    server->wants = false;
+    listener_close(server);
+    LIST_FOREACH(conn, &server->conns, entry)
+        hf_server_conn_flow(conn);
 }
 
-void hf_door_tree_lost(struct hf_door_tree *tree)
+void hf_door_server_lost(struct hf_door_server *server)
 {
-    struct hf_tree_conn *conn;
+    struct hf_server_conn *conn;
 
-    hf_door_tree_drain(tree);
-    hf_znode_core_lost(tree->core);
-    LIST_FOREACH(conn, &tree->conns, entry) {
+    hf_door_server_drain(server);
+    hf_znode_core_lost(server->core);
+    LIST_FOREACH(conn, &server->conns, entry) {
         if (conn->client == NULL && conn->relay == NULL)
-            hf_tree_conn_close(conn);
+            hf_server_conn_close(conn);
     }
-    hf_door_tree_due(tree);
+    hf_door_server_due(server);
 }
 
-void hf_door_tree_done(struct hf_door_tree *tree, struct hf_submission *submission)
+void hf_door_server_done(struct hf_door_server *server, struct hf_submission *submission)
 {
-    hf_znode_core_done(tree->core, submission);
+    hf_znode_core_done(server->core, submission);
 }
 
-void hf_door_tree_close(struct hf_door_tree *tree)
+void hf_door_server_close(struct hf_door_server *server)
 {
-    struct hf_tree_conn *conn;
+    struct hf_server_conn *conn;
 
-    tree->is_closed = true;
-    hf_door_tree_lost(tree);
-    LIST_FOREACH(conn, &tree->conns, entry)
-        hf_tree_conn_close(conn);
-    hf_links_close(tree);
-    if (tree->kerberos != NULL) {
-        tree->handles++;
-        hf_kerberos_close(tree->kerberos, part_closed, tree);
+    server->is_closed = true;
+    hf_door_server_lost(server);
+    LIST_FOREACH(conn, &server->conns, entry)
+        hf_server_conn_close(conn);
+    hf_links_close(server);
+    if (server->kerberos != NULL) {
+        server->handles++;
+        hf_kerberos_close(server->kerberos, part_closed, server);
     }
-    uv_close((uv_handle_t *)&tree->tick, handle_closed_cb);
-    uv_close((uv_handle_t *)&tree->due, handle_closed_cb);
+    uv_close((uv_handle_t *)&server->tick, handle_closed_cb);
+    uv_close((uv_handle_t *)&server->due, handle_closed_cb);
 }
 
 /* ------------------------------------------------------------------------------ figures */
 
-void hf_door_tree_stats(const struct hf_door_tree *tree, struct hf_door_stats *out)
+void hf_door_server_stats(const struct hf_door_server *server, struct hf_door_stats *out)
 {
-    *out = (struct hf_door_stats){tree->port, tree->clients.connections, tree->clients.ended,
-                                  tree->clients.probes};
+    *out = (struct hf_door_stats){server->port, server->clients.connections, server->clients.ended,
+                                  server->clients.probes};
 }
 
-void hf_door_tree_metrics(const struct hf_door_tree *tree, struct hf_buf *out)
+void hf_door_server_metrics(const struct hf_door_server *server, struct hf_buf *out)
 {
     struct hf_znode_stats stats;
 
-    hf_znode_core_stats(tree->core, &stats);
-    hf_door_client_metrics(&tree->clients, out);
+    hf_znode_core_stats(server->core, &stats);
+    hf_door_client_metrics(&server->clients, out);
     hf_metric(out, "holdfast_door_sessions", "Sessions of ZooKeeper clients, connected or not.",
               stats.sessions);
     hf_metric(out, "holdfast_door_watches", "Paths that ZooKeeper clients watch.", stats.watches);
@@ -378,5 +379,5 @@ void hf_door_tree_metrics(const struct hf_door_tree *tree, struct hf_buf *out)
               stats.fenced);
     hf_metric(out, "holdfast_door_clients_moved_total",
               "Times that a client went on with another leading replica, on the same connection.",
-              tree->moved);
+              server->moved);
 }

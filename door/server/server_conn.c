@@ -12,7 +12,7 @@
 #include "base/memory.h"
 #include "door/frames.h"
 #include "door/server/kerberos.h"
-#include "door/server/relay.h"
+#include "door/server/relay_conn.h"
 #include "door/server/four_letter_words.h"
 #include "loop/clock.h"
 
@@ -36,29 +36,29 @@ enum {
     LAST_MS = 5000,
 };
 
-static void client_read(struct hf_tree_conn *conn, struct hf_bytes bytes);
+static void client_read(struct hf_server_conn *conn, struct hf_bytes bytes);
 
 static void conn_closed_cb(uv_handle_t *handle)
 {
-    struct hf_tree_conn *conn = handle->data;
-    struct hf_door_tree *tree = conn->tree;
+    struct hf_server_conn *conn = handle->data;
+    struct hf_door_server *server = conn->server;
 
     if (conn->client != NULL)
         hf_znode_client_gone(conn->client, conn->is_killed);
     hf_relay_free(conn->relay, conn->is_killed);
     hf_proof_free(conn->proof);
     LIST_REMOVE(conn, entry);
-    tree->clients.connections--;
+    server->clients.connections--;
     hf_buf_release(&conn->in);
     hf_buf_release(&conn->next_out);
     hf_buf_release(&conn->flight);
     hf_tls_free(conn->tls);
     hf_free(conn);
-    hf_door_tree_due(tree);
-    hf_door_tree_maybe_free(tree);
+    hf_door_server_due(server);
+    hf_door_server_maybe_free(server);
 }
 
-void hf_tree_conn_close(struct hf_tree_conn *conn)
+void hf_server_conn_close(struct hf_server_conn *conn)
 {
     hf_door_process_release(&conn->process);
     if (!conn->is_closing)
@@ -66,21 +66,21 @@ void hf_tree_conn_close(struct hf_tree_conn *conn)
     conn->is_closing = true;
 }
 
-static void conn_refuse(struct hf_tree_conn *conn, const char *why)
+static void conn_refuse(struct hf_server_conn *conn, const char *why)
 {
-    hf_door_refused(&conn->tree->clients, conn->address, why);
-    hf_tree_conn_close(conn);
+    hf_door_refused(&conn->server->clients, conn->address, why);
+    hf_server_conn_close(conn);
 }
 
 static void write_cb(uv_write_t *write, int status);
 
-static void conn_push(struct hf_tree_conn *conn)
+static void conn_push(struct hf_server_conn *conn)
 {
     if (conn->is_closing || conn->writes)
         return;
     if (conn->next_out.size == 0) {
         if (conn->is_last)
-            hf_tree_conn_close(conn);
+            hf_server_conn_close(conn);
         return;
     }
     struct hf_buf empty = conn->flight;
@@ -89,33 +89,33 @@ static void conn_push(struct hf_tree_conn *conn)
     uv_buf_t buf = uv_buf_init((char *)conn->flight.data, (unsigned)conn->flight.size);
     conn->writes = uv_write(&conn->write, (uv_stream_t *)&conn->tcp, &buf, 1, write_cb) == 0;
     if (!conn->writes)
-        hf_tree_conn_close(conn);
+        hf_server_conn_close(conn);
 }
 
 /* After an error the end of the connection is still to be read, and judged. */
 static void write_cb(uv_write_t *write, int status)
 {
-    struct hf_tree_conn *conn = write->data;
+    struct hf_server_conn *conn = write->data;
 
     conn->writes = false;
     hf_buf_clear_to(&conn->flight, KEEP_MAX);
     if (status != 0) {
         if (conn->is_last)
-            hf_tree_conn_close(conn);
+            hf_server_conn_close(conn);
         /* The client takes no more answers, and those left would keep the end from being read. */
         hf_buf_clear(&conn->next_out);
-        hf_tree_conn_flow(conn);
+        hf_server_conn_flow(conn);
         return;
     }
     conn->told_ms = hf_clock_now_ms();
     conn_push(conn);
     if (conn->in.size > 0 && !conn->is_closing && !conn->is_last && !conn->is_probed)
         client_read(conn, (struct hf_bytes){0}); /* what was held back */
-    hf_tree_conn_flow(conn);
+    hf_server_conn_flow(conn);
 }
 
 /* Takes over what TLS has for the client. False: no memory. */
-static bool sealed_take(struct hf_tree_conn *conn)
+static bool sealed_take(struct hf_server_conn *conn)
 {
     struct hf_buf *sealed = hf_tls_out(conn->tls);
     bool ok = sealed->failed == HF_OK &&
@@ -125,7 +125,7 @@ static bool sealed_take(struct hf_tree_conn *conn)
     return ok;
 }
 
-static struct hf_znode_client_view client_view(const struct hf_tree_conn *conn)
+static struct hf_znode_client_view client_view(const struct hf_server_conn *conn)
 {
     if (conn->client != NULL)
         return hf_znode_client_view(conn->client);
@@ -133,7 +133,7 @@ static struct hf_znode_client_view client_view(const struct hf_tree_conn *conn)
 }
 
 /* A relayed client is probed by the replica that it is connected to. */
-static void responses_scan(struct hf_tree_conn *conn, struct hf_bytes frames)
+static void responses_scan(struct hf_server_conn *conn, struct hf_bytes frames)
 {
     struct hf_znode_client_view view = client_view(conn);
     struct hf_reader reader;
@@ -143,7 +143,7 @@ static void responses_scan(struct hf_tree_conn *conn, struct hf_bytes frames)
         hf_door_process_response(&conn->process, view.session, hf_reader_sized(&reader));
 }
 
-void hf_tree_conn_send(struct hf_tree_conn *conn, struct hf_bytes bytes)
+void hf_server_conn_send(struct hf_server_conn *conn, struct hf_bytes bytes)
 {
     if (conn->is_closing || conn->is_last || conn->is_probed)
         return;
@@ -156,7 +156,7 @@ void hf_tree_conn_send(struct hf_tree_conn *conn, struct hf_bytes bytes)
 }
 
 /* When all was sent. */
-void hf_tree_conn_finish(struct hf_tree_conn *conn)
+void hf_server_conn_finish(struct hf_server_conn *conn)
 {
     if (conn->tls != NULL && !conn->is_last) {
         hf_tls_end(conn->tls);
@@ -167,14 +167,14 @@ void hf_tree_conn_finish(struct hf_tree_conn *conn)
     conn_push(conn);
 }
 
-void hf_tree_conn_leave(struct hf_tree_conn *conn, const char *why)
+void hf_server_conn_leave(struct hf_server_conn *conn, const char *why)
 {
     if (why == NULL)
-        conn->tree->clients.gone[HF_GONE_LEFT]++;
+        conn->server->clients.gone[HF_GONE_LEFT]++;
     else
         hf_log_info("door.client_closed", "client=%s reason=%s", conn->address,
                     hf_log_quote(why).text);
-    hf_tree_conn_finish(conn);
+    hf_server_conn_finish(conn);
 }
 
 /* ---------------------------------------------------------------------------- Kerberos */
@@ -183,7 +183,7 @@ void hf_tree_conn_leave(struct hf_tree_conn *conn, const char *why)
  * before. */
 static void proof_stepped(void *arg, const struct hf_znode_proof *step, const char *why)
 {
-    struct hf_tree_conn *conn = arg;
+    struct hf_server_conn *conn = arg;
     struct hf_proof *done = NULL;
     char text[320];
 
@@ -193,7 +193,7 @@ static void proof_stepped(void *arg, const struct hf_znode_proof *step, const ch
     }
     if (why != NULL) {
         snprintf(text, sizeof text, "Kerberos: %s", why);
-        hf_door_refused(&conn->tree->clients, conn->address, text);
+        hf_door_refused(&conn->server->clients, conn->address, text);
     }
     bool is_known = hf_znode_client_proven(conn->client, step);
     if (step->principal.size > 0) {
@@ -206,10 +206,10 @@ static void proof_stepped(void *arg, const struct hf_znode_proof *step, const ch
     hf_proof_free(done);
 }
 
-void hf_tree_conn_prove(struct hf_tree_conn *conn, struct hf_bytes token)
+void hf_server_conn_prove(struct hf_server_conn *conn, struct hf_bytes token)
 {
     if (conn->proof == NULL) {
-        conn->proof = hf_proof_new(conn->tree->kerberos, proof_stepped, conn);
+        conn->proof = hf_proof_new(conn->server->kerberos, proof_stepped, conn);
         conn->proof_end_ms = hf_clock_now_ms() + PROOF_MS;
     }
     if (conn->proof != NULL)
@@ -220,23 +220,23 @@ void hf_tree_conn_prove(struct hf_tree_conn *conn, struct hf_bytes token)
 
 /* ------------------------------------------------------------------------------ frames */
 
-static uint64_t nodes_count(struct hf_door_tree *tree)
+static uint64_t nodes_count(struct hf_door_server *server)
 {
     struct hf_keyspace_iter iter;
     struct hf_entry entry;
     struct hf_bytes prefix = HF_BYTES_OF_STRING("/zk/n");
     uint64_t now = hf_clock_now_ms();
-    const struct hf_znode_journal *journal = &tree->daemon.journal;
+    const struct hf_znode_journal *journal = &server->daemon.journal;
 
     /* It walks over all of them, so not for each question. */
-    if (tree->nodes_at_ms != 0 && now < tree->nodes_at_ms + 1000)
-        return tree->nodes;
-    tree->nodes = 0;
-    tree->nodes_at_ms = now;
+    if (server->nodes_at_ms != 0 && now < server->nodes_at_ms + 1000)
+        return server->nodes;
+    server->nodes = 0;
+    server->nodes_at_ms = now;
     hf_keyspace_seek(&iter, journal->confirmed(journal->arg, NULL), prefix);
     while (hf_keyspace_next(&iter, &entry) && hf_bytes_start_with(entry.key, prefix))
-        tree->nodes++;
-    return tree->nodes;
+        server->nodes++;
+    return server->nodes;
 }
 
 /* Writes when the program was made: the time of its file, which packages keep. The form is that of
@@ -250,24 +250,25 @@ static void built_when(char *out, size_t size)
         strftime(out, size, "%m/%d/%Y %H:%M GMT", &utc);
 }
 
-static void word_answer(struct hf_tree_conn *conn, uint32_t word)
+static void word_answer(struct hf_server_conn *conn, uint32_t word)
 {
-    struct hf_door_tree *tree = conn->tree;
-    bool has_nodes = tree->serves && hf_words_has_nodes(word);
-    struct hf_words_facts facts = {
-        .sent = tree->sent, .follows = !tree->serves, .nodes = has_nodes ? nodes_count(tree) : 0};
+    struct hf_door_server *server = conn->server;
+    bool has_nodes = server->serves && hf_words_has_nodes(word);
+    struct hf_words_facts facts = {.sent = server->sent,
+                                   .follows = !server->serves,
+                                   .nodes = has_nodes ? nodes_count(server) : 0};
     hf_auto_buf struct hf_buf answer = HF_BUF(4096);
 
     built_when(facts.built, sizeof facts.built);
-    hf_znode_core_stats(tree->core, &facts.core);
+    hf_znode_core_stats(server->core, &facts.core);
     facts.received = facts.core.requests;
     hf_words_answer(word, &facts, &answer);
-    hf_tree_conn_send(conn, hf_buf_bytes(&answer));
-    hf_tree_conn_finish(conn);
+    hf_server_conn_send(conn, hf_buf_bytes(&answer));
+    hf_server_conn_finish(conn);
 }
 
 /* The first four bytes say what the client is. False: it is no client, and was dealt with. */
-static bool hello_read(struct hf_tree_conn *conn, uint32_t size)
+static bool hello_read(struct hf_server_conn *conn, uint32_t size)
 {
     if (hf_frame_is_word(size))
         word_answer(conn, size);
@@ -283,21 +284,21 @@ static bool hello_read(struct hf_tree_conn *conn, uint32_t size)
 }
 
 /* Its first frame is there. False: it is refused. */
-static bool client_begin(struct hf_tree_conn *conn, struct hf_bytes hello)
+static bool client_begin(struct hf_server_conn *conn, struct hf_bytes hello)
 {
-    struct hf_door_tree *tree = conn->tree;
+    struct hf_door_server *server = conn->server;
     struct hf_znode_relayed relayed;
     char host[HF_SOCKET_HOST_MAX];
     char address[HF_SOCKET_ADDRESS_MAX]; /* conn->address stays, as the client may have gone */
 
-    if (!tree->serves && hf_znode_take_relayed(&hello, &relayed)) {
-        hf_tree_conn_close(conn); /* another replica takes this one for the leading one */
+    if (!server->serves && hf_znode_take_relayed(&hello, &relayed)) {
+        hf_server_conn_close(conn); /* another replica takes this one for the leading one */
         return false;
     }
     conn->end_ms = 0;
     hf_socket_peer(&conn->tcp, host, address);
-    if (tree->serves)
-        conn->client = hf_znode_client_new(tree->core, conn, host);
+    if (server->serves)
+        conn->client = hf_znode_client_new(server->core, conn, host);
     else
         conn->relay = hf_relay_new(conn);
     if (conn->client == NULL && conn->relay == NULL)
@@ -305,7 +306,8 @@ static bool client_begin(struct hf_tree_conn *conn, struct hf_bytes hello)
     return !conn->is_closing;
 }
 
-static void frame_read(struct hf_tree_conn *conn, struct hf_bytes frame)
+/* Passes a complete frame to the znode core, or to the relay on a standby. */
+static void frame_forward(struct hf_server_conn *conn, struct hf_bytes frame)
 {
     if (conn->client == NULL && conn->relay == NULL && !client_begin(conn, frame))
         return;
@@ -315,7 +317,7 @@ static void frame_read(struct hf_tree_conn *conn, struct hf_bytes frame)
         hf_relay_frame(conn->relay, frame);
     } else if (view.is_relayed && hf_znode_is_killed(frame)) {
         conn->is_killed = true;
-        hf_tree_conn_close(conn);
+        hf_server_conn_close(conn);
     } else {
         hf_znode_client_frame(conn->client, frame);
     }
@@ -323,7 +325,7 @@ static void frame_read(struct hf_tree_conn *conn, struct hf_bytes frame)
 
 /* Hands out the whole frames in `bytes`, as long as there is room for answers, and says how much of
  * `bytes` they were. */
-static size_t frames_read(struct hf_tree_conn *conn, struct hf_bytes bytes)
+static size_t frames_split(struct hf_server_conn *conn, struct hf_bytes bytes)
 {
     size_t at = 0;
 
@@ -340,16 +342,16 @@ static size_t frames_read(struct hf_tree_conn *conn, struct hf_bytes bytes)
         }
         if (bytes.size - at - 4 < size)
             break;
-        frame_read(conn, (struct hf_bytes){bytes.data + at + 4, size});
+        frame_forward(conn, (struct hf_bytes){bytes.data + at + 4, size});
         at += 4 + size;
     }
     return at;
 }
 
-static void client_read(struct hf_tree_conn *conn, struct hf_bytes bytes)
+static void client_read(struct hf_server_conn *conn, struct hf_bytes bytes)
 {
     if (conn->in.size == 0) {
-        size_t taken = frames_read(conn, bytes);
+        size_t taken = frames_split(conn, bytes);
         bytes = (struct hf_bytes){bytes.data + taken, bytes.size - taken};
         if (conn->is_closing || conn->is_last || bytes.size == 0)
             return;
@@ -358,19 +360,19 @@ static void client_read(struct hf_tree_conn *conn, struct hf_bytes bytes)
         conn_refuse(conn, "there is no memory for it");
         return;
     }
-    hf_buf_consume(&conn->in, frames_read(conn, hf_buf_bytes(&conn->in)));
+    hf_buf_consume(&conn->in, frames_split(conn, hf_buf_bytes(&conn->in)));
     if (conn->in.size == 0 && conn->in.capacity > KEEP_MAX)
         hf_buf_release(&conn->in);
 }
 
 /* The first byte of a client says whether it speaks TLS. False: it has to, and was refused.
  * Programs on this machine may do without, as holdfastd itself does (daemon/orphan_scanner.c). */
-static bool secure_begin(struct hf_tree_conn *conn, uint8_t first)
+static bool secure_begin(struct hf_server_conn *conn, uint8_t first)
 {
     enum { HANDSHAKE = 0x16 };
 
     conn->is_begun = true;
-    if (conn->tree->tls == NULL || (first != HANDSHAKE && hf_socket_is_local(&conn->tcp)))
+    if (conn->server->tls == NULL || (first != HANDSHAKE && hf_socket_is_local(&conn->tcp)))
         return true;
     if (first != HANDSHAKE) {
         conn_refuse(conn,
@@ -378,19 +380,20 @@ static bool secure_begin(struct hf_tree_conn *conn, uint8_t first)
                     "zookeeper.client.secure to true");
         return false;
     }
-    conn->tls = hf_tls_new(conn->tree->tls);
+    conn->tls = hf_tls_new(conn->server->tls);
     if (conn->tls == NULL)
         conn_refuse(conn, "there is no memory for it");
     return conn->tls != NULL;
 }
 
 /* After the end of TLS comes that of the connection, which is judged as without TLS. */
-static void sealed_read(struct hf_tree_conn *conn, struct hf_bytes bytes)
+static void sealed_read(struct hf_server_conn *conn, struct hf_bytes bytes)
 {
-    struct hf_door_tree *tree = conn->tree;
+    struct hf_door_server *server = conn->server;
     char why[256];
     size_t size = 0;
-    enum hf_tls_state state = hf_tls_read(conn->tls, bytes, tree->plain, sizeof tree->plain, &size);
+    enum hf_tls_state state =
+        hf_tls_read(conn->tls, bytes, server->plain, sizeof server->plain, &size);
 
     if (!sealed_take(conn)) {
         conn_refuse(conn, "there is no memory for it");
@@ -398,25 +401,25 @@ static void sealed_read(struct hf_tree_conn *conn, struct hf_bytes bytes)
     }
     conn_push(conn);
     if (size > 0 && !conn->is_closing)
-        client_read(conn, (struct hf_bytes){tree->plain, size});
+        client_read(conn, (struct hf_bytes){server->plain, size});
     if (state != HF_TLS_FAILED || conn->is_closing || conn->is_last)
         return;
     snprintf(why, sizeof why, "TLS: %s", hf_tls_why(conn->tls));
-    hf_door_refused(&tree->clients, conn->address, why);
-    hf_tree_conn_finish(conn); /* with the alert that tells the client why */
+    hf_door_refused(&server->clients, conn->address, why);
+    hf_server_conn_finish(conn); /* with the alert that tells the client why */
 }
 
 static void process_judged_cb(struct hf_door_process *process, bool is_dead)
 {
-    struct hf_tree_conn *conn = HF_CONTAINER_OF(process, struct hf_tree_conn, process);
+    struct hf_server_conn *conn = HF_CONTAINER_OF(process, struct hf_server_conn, process);
 
     conn->is_killed = is_dead;
-    hf_tree_conn_close(conn);
+    hf_server_conn_close(conn);
 }
 
 /* The client keeps its place in the core, or its link to the leading replica, while its process is
  * probed. If it resumes its session meanwhile, the core closes this connection. */
-static void client_gone(struct hf_tree_conn *conn)
+static void client_gone(struct hf_server_conn *conn)
 {
     struct hf_znode_client_view view = client_view(conn);
     struct hf_door_session session = {view.session, view.timeout_ms, view.leaves};
@@ -426,20 +429,20 @@ static void client_gone(struct hf_tree_conn *conn)
     if (conn->is_probed)
         uv_read_stop((uv_stream_t *)&conn->tcp);
     else
-        hf_tree_conn_close(conn);
+        hf_server_conn_close(conn);
 }
 
 static void alloc_cb(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
-    struct hf_tree_conn *conn = handle->data;
+    struct hf_server_conn *conn = handle->data;
 
     (void)suggested;
-    *buf = uv_buf_init(conn->tree->chunk, sizeof conn->tree->chunk);
+    *buf = uv_buf_init(conn->server->chunk, sizeof conn->server->chunk);
 }
 
 static void read_cb(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
-    struct hf_tree_conn *conn = stream->data;
+    struct hf_server_conn *conn = stream->data;
 
     if (n == 0 || conn->is_closing)
         return;
@@ -457,15 +460,15 @@ static void read_cb(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
             sealed_read(conn, bytes);
         else
             client_read(conn, bytes);
-        hf_tree_conn_flow(conn);
+        hf_server_conn_flow(conn);
     }
 }
 
 /* A client that has too much waiting is not read until it has less. */
-void hf_tree_conn_flow(struct hf_tree_conn *conn)
+void hf_server_conn_flow(struct hf_server_conn *conn)
 {
     bool is_taken = conn->relay != NULL    ? !hf_relay_is_full(conn->relay)
-                    : conn->client != NULL ? conn->tree->leads
+                    : conn->client != NULL ? conn->server->leads
                                            : true;
     bool wanted = !conn->is_unwanted && conn->next_out.size < WINDOW && is_taken;
 
@@ -477,48 +480,48 @@ void hf_tree_conn_flow(struct hf_tree_conn *conn)
     if (!wanted)
         uv_read_stop((uv_stream_t *)&conn->tcp);
     else if (uv_read_start((uv_stream_t *)&conn->tcp, alloc_cb, read_cb) != 0)
-        hf_tree_conn_close(conn);
+        hf_server_conn_close(conn);
 }
 
 /* ------------------------------------------------------------------------ the listener */
 
-bool hf_tree_conn_accept(struct hf_door_tree *tree)
+bool hf_server_conn_accept(struct hf_door_server *server)
 {
     char host[HF_SOCKET_HOST_MAX];
-    struct hf_tree_conn *conn = hf_calloc(1, sizeof *conn);
+    struct hf_server_conn *conn = hf_calloc(1, sizeof *conn);
 
     if (conn == NULL)
         return false;
-    conn->tree = tree;
-    uv_tcp_init(tree->loop, &conn->tcp);
+    conn->server = server;
+    uv_tcp_init(server->loop, &conn->tcp);
     conn->tcp.data = conn;
     conn->write.data = conn;
-    LIST_INSERT_HEAD(&tree->conns, conn, entry);
-    tree->clients.connections++;
-    hf_buf_init(&conn->in, FRAME_MAX + 4 + sizeof tree->plain);
+    LIST_INSERT_HEAD(&server->conns, conn, entry);
+    server->clients.connections++;
+    hf_buf_init(&conn->in, FRAME_MAX + 4 + sizeof server->plain);
     hf_buf_init(&conn->next_out, OUT_MAX);
     hf_buf_init(&conn->flight, OUT_MAX);
-    if (uv_accept((uv_stream_t *)&tree->listener, (uv_stream_t *)&conn->tcp) != 0) {
-        hf_tree_conn_close(conn);
+    if (uv_accept((uv_stream_t *)&server->listener, (uv_stream_t *)&conn->tcp) != 0) {
+        hf_server_conn_close(conn);
         return true;
     }
-    tree->clients.accepted++;
+    server->clients.accepted++;
     hf_socket_peer(&conn->tcp, host, conn->address);
-    conn->process = (struct hf_door_process){.clients = &tree->clients,
-                                             .config = tree->config,
+    conn->process = (struct hf_door_process){.clients = &server->clients,
+                                             .config = server->config,
                                              .connection = &conn->tcp,
                                              .address = conn->address};
     conn->end_ms = hf_clock_now_ms() + HELLO_MS;
-    if (tree->clients.connections > tree->config->door_connections) {
+    if (server->clients.connections > server->config->door_connections) {
         conn_refuse(conn, "door.connections is reached");
         return true;
     }
     uv_tcp_nodelay(&conn->tcp, 1);
-    hf_tree_conn_flow(conn);
+    hf_server_conn_flow(conn);
     return true;
 }
 
-void hf_tree_conn_tick(struct hf_tree_conn *conn, uint64_t now_ms)
+void hf_server_conn_tick(struct hf_server_conn *conn, uint64_t now_ms)
 {
     if (conn->relay != NULL)
         hf_relay_tick(conn->relay, now_ms);
@@ -527,21 +530,21 @@ void hf_tree_conn_tick(struct hf_tree_conn *conn, uint64_t now_ms)
     if (conn->end_ms == 0 || now_ms < conn->end_ms || conn->is_closing)
         return;
     if (conn->is_last)
-        hf_tree_conn_close(conn);
+        hf_server_conn_close(conn);
     else
         conn_refuse(conn, "it did not begin to speak ZooKeeper's protocol for 10 s");
 }
 
 static void due_cb(uv_timer_t *timer)
 {
-    struct hf_door_tree *tree = timer->data;
+    struct hf_door_server *server = timer->data;
 
-    hf_znode_core_tick(tree->core);
-    hf_door_tree_due(tree);
+    hf_znode_core_tick(server->core);
+    hf_door_server_due(server);
 }
 
-void hf_door_tree_due(struct hf_door_tree *tree)
+void hf_door_server_due(struct hf_door_server *server)
 {
-    hf_timer_at(&tree->due, due_cb,
-                tree->is_closed ? UINT64_MAX : hf_znode_core_deadline(tree->core));
+    hf_timer_at(&server->due, due_cb,
+                server->is_closed ? UINT64_MAX : hf_znode_core_deadline(server->core));
 }

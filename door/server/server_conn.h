@@ -1,8 +1,8 @@
-/* door/server/server_conn.h: one client of the port that holdfastd serves itself, and what it shares with
- * the others. For server.c and server_conn.c alone.
+/* door/server/server_conn.h: one client of the port that holdfastd serves itself, and what it
+ * shares with the others. For server.c and server_conn.c alone.
  *
  * Bytes are read into a buffer that all share, cut into frames, and given to the core of znode/,
- * which answers through hf_tree_conn_send. One write is under way at a time; what comes meanwhile
+ * which answers through hf_server_conn_send. One write is under way at a time; what comes meanwhile
  * is the next one.
  *
  * All of it runs on the loop's thread, and each client is bounded in what it can make the others
@@ -25,9 +25,9 @@ struct hf_relay;
 
 /* Freed when its handle is closed, by the loop. Only then does the core hear that the client has
  * gone, never from within a call of the core. */
-struct hf_tree_conn {
-    struct hf_door_tree *tree;
-    LIST_ENTRY(hf_tree_conn) entry;
+struct hf_server_conn {
+    struct hf_door_server *server;
+    LIST_ENTRY(hf_server_conn) entry;
     uv_tcp_t tcp;
     uv_write_t write;
     /* Both NULL: it has not sent a frame. */
@@ -59,13 +59,13 @@ struct hf_tree_conn {
     char address[HF_SOCKET_ADDRESS_MAX];
 };
 
-/* Lives from hf_door_tree_new until all handles and connections are closed. The listener comes and
- * goes with the leadership. */
-struct hf_door_tree {
+/* Lives from hf_door_server_new until all handles and connections are closed. The listener comes
+ * and goes with the leadership. */
+struct hf_door_server {
     uv_loop_t *loop;
     uv_tcp_t listener;
     uv_timer_t tick;  /* for time-outs, and for what has to be tried again */
-    uv_timer_t due;   /* for the core: see hf_door_tree_due */
+    uv_timer_t due;   /* for the core: see hf_door_server_due */
     unsigned handles; /* of the three above and Kerberos, those that are open */
     const struct hf_config *config;
     int port;
@@ -73,7 +73,7 @@ struct hf_door_tree {
     struct hf_kerberos *kerberos; /* NULL: none */
     struct hf_door_journal daemon;
     struct hf_znode_core *core;
-    LIST_HEAD(, hf_tree_conn) conns;
+    LIST_HEAD(, hf_server_conn) conns;
     struct hf_door_clients clients;
     /* The listener is opened and closed by the loop, so what is wanted may be ahead of what is. */
     bool wants;   /* to listen */
@@ -87,7 +87,7 @@ struct hf_door_tree {
     bool is_leader_lost; /* a connection to it has ended: it may have moved */
     LIST_HEAD(, hf_link) links;
     uint64_t moved;        /* clients that went on with another leading replica */
-    bool is_closed;        /* by hf_door_tree_close */
+    bool is_closed;        /* by hf_door_server_close */
     bool is_waiting;       /* there was no memory for a connection: the tick takes it up */
     uint64_t listen_at_ms; /* when to try again, as the port could not be opened; 0: not planned */
     uint64_t sent;
@@ -98,35 +98,36 @@ struct hf_door_tree {
     uint8_t plain[80 * 1024]; /* the same without TLS: see hf_tls_read */
 };
 
-/* Frees a closed server once nothing refers to it. Call it after freeing a handle, connection or link. */
-static inline void hf_door_tree_maybe_free(struct hf_door_tree *tree)
+/* Frees a closed server once nothing refers to it. Call it after freeing a handle, connection or
+ * link. */
+static inline void hf_door_server_maybe_free(struct hf_door_server *server)
 {
-    if (!tree->is_closed || tree->handles > 0 || !LIST_EMPTY(&tree->conns) ||
-        !LIST_EMPTY(&tree->links) || tree->leader.looks)
+    if (!server->is_closed || server->handles > 0 || !LIST_EMPTY(&server->conns) ||
+        !LIST_EMPTY(&server->links) || server->leader.looks)
         return;
-    hf_znode_core_free(tree->core);
-    hf_free(tree);
+    hf_znode_core_free(server->core);
+    hf_free(server);
 }
 
 /* Takes the connection that waits at the listener. False: no memory, and it goes on waiting. */
-bool hf_tree_conn_accept(struct hf_door_tree *tree);
+bool hf_server_conn_accept(struct hf_door_server *server);
 /* Copies the bytes, and seals them where TLS is spoken. A client that has too much unread is
  * closed. Nothing happens on a connection that is to be closed. */
-void hf_tree_conn_send(struct hf_tree_conn *conn, struct hf_bytes bytes);
+void hf_server_conn_send(struct hf_server_conn *conn, struct hf_bytes bytes);
 /* Closes it when all was sent, or after some seconds, and reads no more requests. */
-void hf_tree_conn_finish(struct hf_tree_conn *conn);
+void hf_server_conn_finish(struct hf_server_conn *conn);
 /* The same, and tells the log why. NULL: as the client wanted. */
-void hf_tree_conn_leave(struct hf_tree_conn *conn, const char *why);
+void hf_server_conn_leave(struct hf_server_conn *conn, const char *why);
 /* At once. May be called twice. */
-void hf_tree_conn_close(struct hf_tree_conn *conn);
+void hf_server_conn_close(struct hf_server_conn *conn);
 /* Has the next token of its proof by Kerberos looked at, and tells the core what came of it. */
-void hf_tree_conn_prove(struct hf_tree_conn *conn, struct hf_bytes token);
+void hf_server_conn_prove(struct hf_server_conn *conn, struct hf_bytes token);
 /* Reads from it, or does not, as the moment demands. */
-void hf_tree_conn_flow(struct hf_tree_conn *conn);
+void hf_server_conn_flow(struct hf_server_conn *conn);
 /* Closes it if it has been waited for long enough. */
-void hf_tree_conn_tick(struct hf_tree_conn *conn, uint64_t now_ms);
+void hf_server_conn_tick(struct hf_server_conn *conn, uint64_t now_ms);
 
 /* Sets the timer for what is due in the core. To be called after whatever may have changed that. */
-void hf_door_tree_due(struct hf_door_tree *tree);
+void hf_door_server_due(struct hf_door_server *server);
 
 #endif

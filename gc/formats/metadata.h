@@ -140,7 +140,8 @@ struct hf_metadata_source {
                            struct hf_error *err);
 };
 
-/* A source for bytes in memory. *left is what has not been read yet, and has to stay where it is. */
+/* A source for bytes in memory. *left is what has not been read yet, and has to stay where it
+ * is. */
 struct hf_metadata_source hf_metadata_source_of(struct hf_bytes *left);
 
 /* Reads a whole `_metadata`. HF_INVALID: it is none, was cut short, or has a form that

@@ -1,8 +1,8 @@
 /* gc/formats/rewrite.h: writes in the formats of Flink's HA stores and checkpoints: new state
  * handles, and copies of Java object streams and `_metadata` with other paths in them.
- * Pure. The readers (gc/formats/java.h, gc/formats/metadata.h) tell where the paths are, so that a text
- * that only looks like a path is not changed, and input that they do not understand to
- * its last byte is refused. */
+ * Pure. The readers (gc/formats/java.h, gc/formats/metadata.h) tell where the paths are, so that a
+ * text that only looks like a path is not changed, and input that they do not understand to its
+ * last byte is refused. */
 #ifndef HF_GC_FORMATS_REWRITE_H
 #define HF_GC_FORMATS_REWRITE_H
 

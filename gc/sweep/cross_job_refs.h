@@ -1,5 +1,5 @@
-/* gc/sweep/cross_job_refs.h: which files of *other* jobs a checkpoint names. A job that was started from
- * another one's checkpoint goes on using its files.
+/* gc/sweep/cross_job_refs.h: which files of *other* jobs a checkpoint names. A job that was started
+ * from another one's checkpoint goes on using its files.
  *
  * A checkpoint's own files are by far the most, and only its own job's sweep has to know
  * them. Its links are few, so they can be remembered: `_metadata` is written once, so the

@@ -1,5 +1,5 @@
-/* gc/sweep/sibling_jobs.h: one pass over all jobs whose folders lie in one folder. They may use each
- * other's files, so each job's plan has to know what all others name there. The pass reads
+/* gc/sweep/sibling_jobs.h: one pass over all jobs whose folders lie in one folder. They may use
+ * each other's files, so each job's plan has to know what all others name there. The pass reads
  * every job once for all plans. */
 #ifndef HF_GC_SWEEP_SIBLING_JOBS_H
 #define HF_GC_SWEEP_SIBLING_JOBS_H

@@ -3,9 +3,10 @@
  * (gc/sweep/plan.h). Deletes nothing.
  *
  * hf_gc_sweep_mark does it for one job alone. For many jobs in one folder, call
- * hf_gc_sweep_mark_own for each, then hf_gc_beside_mark (gc/sweep/sibling_jobs.h) once with all plans, and
- * then hf_gc_sweep_mark_borrowers for each: in this order, for the reasons given in
- * gc/sweep/sibling_jobs.c. The number of requests then grows with the jobs, and not with their square.
+ * hf_gc_sweep_mark_own for each, then hf_gc_beside_mark (gc/sweep/sibling_jobs.h) once with all
+ * plans, and then hf_gc_sweep_mark_borrowers for each: in this order, for the reasons given in
+ * gc/sweep/sibling_jobs.c. The number of requests then grows with the jobs, and not with their
+ * square.
  *
  * Memory grows with the number of files that checkpoints name, some 32 bytes for each,
  * and not with the files that are there. */

@@ -58,7 +58,7 @@ enum hf_status hf_checkpoint_files(struct hf_bytes metadata, const char *folder,
 static enum hf_status look_for(void *arg, const char *uri, uint64_t size, struct hf_error *err)
 {
     struct hf_gc_entry entry;
-    enum hf_status status = hf_places_look(arg, uri, &entry, err);
+    enum hf_status status = hf_files_by_uri_look(arg, uri, &entry, err);
 
     if (status == HF_NOT_FOUND)
         return hf_error_set(err, HF_NOT_FOUND, "%.1000s is gone", uri);
@@ -69,7 +69,7 @@ static enum hf_status look_for(void *arg, const char *uri, uint64_t size, struct
     return status;
 }
 
-enum hf_status hf_checkpoint_is_whole(struct hf_places *places, const char *folder,
+enum hf_status hf_checkpoint_is_whole(struct hf_files_by_uri *places, const char *folder,
                                       struct hf_error *err)
 {
     char uri[HF_GC_FILES_PATH_MAX];
@@ -78,11 +78,11 @@ enum hf_status hf_checkpoint_is_whole(struct hf_places *places, const char *fold
 
     enum hf_status status = hf_gc_path(uri, err, "%s/_metadata", folder);
     if (status == HF_OK)
-        status = hf_places_look(places, uri, &entry, err);
+        status = hf_files_by_uri_look(places, uri, &entry, err);
     if (status == HF_NOT_FOUND)
         return hf_error_set(err, HF_NOT_FOUND, "%.1000s is gone", uri);
     if (status == HF_OK)
-        status = hf_places_read(places, uri, &bytes, err);
+        status = hf_files_by_uri_read(places, uri, &bytes, err);
     /* A storage that ends an answer too early would look like a file that is cut short. */
     if (status == HF_OK && bytes.size != entry.size)
         status = hf_error_set(err, HF_UNAVAILABLE, "%.1000s changed while it was read", uri);

@@ -26,7 +26,7 @@ HF_MUST_USE enum hf_status hf_checkpoint_files(struct hf_bytes metadata, const c
  * says which. HF_INVALID: the storage is not set up here, or `_metadata` has a form that is
  * not known. HF_FOREIGN: it has a version that is not known. Any other status: the storage
  * did not answer. */
-HF_MUST_USE enum hf_status hf_checkpoint_is_whole(struct hf_places *places, const char *folder,
-                                                  struct hf_error *err);
+HF_MUST_USE enum hf_status hf_checkpoint_is_whole(struct hf_files_by_uri *places,
+                                                  const char *folder, struct hf_error *err);
 
 #endif

@@ -18,8 +18,8 @@
 
 enum { RESULT_BYTES_MAX = 1024 * 1024 };
 
-enum hf_status hf_export_begin(struct hf_export *x, const char *path, struct hf_places *places,
-                               struct hf_error *err)
+enum hf_status hf_export_begin(struct hf_export *x, const char *path,
+                               struct hf_files_by_uri *places, struct hf_error *err)
 {
     *x = (struct hf_export){
         .places = places,
@@ -235,7 +235,7 @@ static enum hf_status add_result(struct hf_export *x, const struct hf_evidence *
 
     if (row->folder[0] != '\0')
         return HF_OK;
-    enum hf_status status = hf_places_read(x->places, uri, &bytes, err);
+    enum hf_status status = hf_files_by_uri_read(x->places, uri, &bytes, err);
     hf_json_replace_nul(bytes.data, bytes.size);
     if (status == HF_OK)
         text = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
@@ -360,7 +360,7 @@ static enum hf_status add_blobs(struct hf_export *x, const char *storage, const 
     enum hf_status status =
         hf_gc_path(b.folder, err, "%s/%s/blob", storage, cluster + (cluster[0] == '/'));
     if (status == HF_OK)
-        status = hf_places_find(x->places, b.folder, &files, path, err);
+        status = hf_files_by_uri_find(x->places, b.folder, &files, path, err);
     if (status == HF_OK)
         status = files->ops->list(files, path, true, add_blob, &b, err);
     return status == HF_NOT_FOUND ? HF_OK : status;

@@ -1,7 +1,7 @@
-/* maintenance/migrate/export.h: puts the HA state of a cluster into an archive (maintenance/orphans/archive.h),
- * in one form for all HA stores, so that maintenance/migrate/import.h can bring it to any other.
- * The manifest has everything but the payloads. These are files of the archive, and the
- * manifest names them by their index:
+/* maintenance/migrate/export.h: puts the HA state of a cluster into an archive
+ * (maintenance/orphans/archive.h), in one form for all HA stores, so that
+ * maintenance/migrate/import.h can bring it to any other. The manifest has everything but the
+ * payloads. These are files of the archive, and the manifest names them by their index:
  *
  *   version 2, cluster_id, namespace, backend, store, flink ("1" or "2"),
  *   storage (high-availability.storageDir)
@@ -22,7 +22,7 @@
 struct hf_export {
     struct hf_archive archive;
     /* Borrowed. */
-    struct hf_places *places;
+    struct hf_files_by_uri *places;
     /* Members of the manifest, as they grow, and by themselves; they belong to `lists`. */
     json_t *lists;
     json_t *jobs;
@@ -38,7 +38,7 @@ struct hf_export {
 /* Begins an export. path: absolute; what was left there by an export that was cut short
  * is removed. HF_EXISTS: something else is there. */
 HF_MUST_USE enum hf_status hf_export_begin(struct hf_export *x, const char *path,
-                                           struct hf_places *places, struct hf_error *err);
+                                           struct hf_files_by_uri *places, struct hf_error *err);
 /* Frees everything. An export that was not ended is removed. */
 void hf_export_release(struct hf_export *x);
 

@@ -130,7 +130,7 @@ static bool is_in_storage(const struct hf_import *m, const char *uri)
         snprintf(folder, sizeof folder, "%s%s%s%s", m->storage, was_named ? "" : "/",
                  was_named ? "" : m->cluster_id, was_named ? "" : "/blob") >= (int)sizeof folder)
         return false;
-    return hf_places_is_below(m->places, folder, uri);
+    return hf_files_by_uri_is_below(m->places, folder, uri);
 }
 
 /* The archive says where its state files go, and it may have been written by anybody.
@@ -155,8 +155,8 @@ static enum hf_status check_place(const struct hf_import *m, const json_t *file,
 
 /* Adds a file to the plan. how: "copy", "metadata" or "java", the way in which its
  * paths are rewritten. uri NULL: the file goes below the target's storage, named by
- * `prefix` and HF_IMPORTED_NAME_DIGITS of its digest. restore: the checkpoint that a job's plan is to
- * begin from, or NULL. */
+ * `prefix` and HF_IMPORTED_NAME_DIGITS of its digest. restore: the checkpoint that a job's plan is
+ * to begin from, or NULL. */
 static enum hf_status plan_file(struct hf_import *m, json_int_t from, const char *how,
                                 const char *uri, const char *prefix, const char *restore,
                                 json_int_t *out_index, struct hf_error *err)
@@ -507,8 +507,8 @@ static enum hf_status look_at(struct hf_import *m, const json_t *file, enum ther
 {
     const json_t *ref = archived(m, hf_json_int(file, "file"));
     char digest[HF_DIGEST_SIZE];
-    enum hf_status status = hf_places_digest(m->places, hf_json_text(file, "uri"),
-                                             HF_ARCHIVE_FILE_BYTES_MAX, digest, err);
+    enum hf_status status = hf_files_by_uri_digest(m->places, hf_json_text(file, "uri"),
+                                                   HF_ARCHIVE_FILE_BYTES_MAX, digest, err);
 
     *out = status == HF_NOT_FOUND                              ? ABSENT
            : strcmp(digest, hf_json_text(file, "sha256")) == 0 ? SAME
@@ -572,7 +572,7 @@ static enum hf_status write_file(struct hf_import *m, const json_t *file, struct
         m->there += status == HF_OK;
         return status;
     }
-    status = hf_places_find(m->places, hf_json_text(file, "uri"), &files, path, err);
+    status = hf_files_by_uri_find(m->places, hf_json_text(file, "uri"), &files, path, err);
     if (status == HF_OK && there == ABSENT)
         status = hf_import_record_file(m, hf_json_text(file, "uri"), err);
     if (status == HF_OK)
@@ -637,7 +637,7 @@ static const char *needed_by(const struct hf_import *m, const char *uri)
 
     json_object_foreach(m->files.needed_below, folder, value)
     {
-        if (who == NULL && hf_places_is_below(m->places, folder, uri))
+        if (who == NULL && hf_files_by_uri_is_below(m->places, folder, uri))
             who = json_string_value(value);
     }
     return who;
@@ -662,7 +662,7 @@ static enum hf_status remove_file(struct hf_import *m, const json_t *file, bool 
         return HF_OK;
     }
     if (!look_only)
-        status = hf_places_find(m->places, uri, &files, path, err);
+        status = hf_files_by_uri_find(m->places, uri, &files, path, err);
     if (status == HF_OK && !look_only)
         status = files->ops->remove(files, path, err);
     m->created += status == HF_OK;

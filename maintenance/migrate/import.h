@@ -1,5 +1,5 @@
-/* maintenance/migrate/import.h: brings the HA state of a cluster from an archive (maintenance/migrate/export.h)
- * to a store of HA metadata.
+/* maintenance/migrate/import.h: brings the HA state of a cluster from an archive
+ * (maintenance/migrate/export.h) to a store of HA metadata.
  *
  * What is written follows from the archive and the target alone, names of files
  * included. An import that was cut short is therefore simply repeated: what is there in
@@ -34,7 +34,7 @@ struct hf_import_files {
  * `places` are borrowed. */
 struct hf_import {
     struct hf_archive archive;
-    struct hf_places *places; /* Borrowed. */
+    struct hf_files_by_uri *places; /* Borrowed. */
     enum hf_ha_kind target;
     /* For Kubernetes. */
     const char *namespace_;

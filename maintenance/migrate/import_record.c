@@ -1,5 +1,5 @@
-/* Records of imports (maintenance/migrate/import_record.h). Lines are only ever added, and one that a crash has
- * cut short counts as not written. */
+/* Records of imports (maintenance/migrate/import_record.h). Lines are only ever added, and one that
+ * a crash has cut short counts as not written. */
 #include "maintenance/migrate/import_record.h"
 
 #include "backends/common/json_buf.h"
@@ -57,8 +57,8 @@ static enum hf_status line_add(const char *path, const char *line, struct hf_err
  * caller. */
 static enum hf_status lines_read(const char *path, struct hf_buf *out, struct hf_error *err)
 {
-    struct hf_places here = {0};
-    enum hf_status status = hf_places_read(&here, path, out, err);
+    struct hf_files_by_uri here = {0};
+    enum hf_status status = hf_files_by_uri_read(&here, path, out, err);
 
     if (status == HF_NOT_FOUND)
         status = HF_OK;

@@ -1,6 +1,6 @@
-/* maintenance/migrate/import_record.h: records of imports, by which an undo removes what they have made and
- * nothing else. They lie in the archive, by target and server, and in the note of each import
- * (hf_import_note):
+/* maintenance/migrate/import_record.h: records of imports, by which an undo removes what they have
+ * made and nothing else. They lie in the archive, by target and server, and in the note of each
+ * import (hf_import_note):
  *
  *   <archive>/imported/<16 digits>         files that imports into this cluster have made
  *   <archive>/imported/<16 digits>.steps   how far the last import or undo has come

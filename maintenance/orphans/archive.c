@@ -240,7 +240,7 @@ enum hf_status hf_archive_add_bytes(struct hf_archive *archive, const char *uri,
                : hf_error_set(err, HF_NO_MEMORY, "no memory for a file");
 }
 
-enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_places *places,
+enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_files_by_uri *places,
                                    const char *uri, struct hf_error *err)
 {
     json_t *files = json_object_get(archive->manifest, "files");
@@ -248,7 +248,7 @@ enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_places 
     hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
     json_t *ref;
 
-    enum hf_status status = hf_places_look(places, uri, &entry, err);
+    enum hf_status status = hf_files_by_uri_look(places, uri, &entry, err);
     if (status == HF_NOT_FOUND || status == HF_INVALID) {
         ref = json_pack("{s:s, s:b}", "uri", uri, status == HF_INVALID ? "left" : "missing", 1);
         return json_array_append_new(files, ref) == 0
@@ -256,7 +256,7 @@ enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_places 
                    : hf_error_set(err, HF_NO_MEMORY, "no memory for a file");
     }
     if (status == HF_OK)
-        status = hf_places_read(places, uri, &bytes, err);
+        status = hf_files_by_uri_read(places, uri, &bytes, err);
     if (status == HF_OK && bytes.size != entry.size)
         status = hf_error_set(err, HF_CONFLICT, "%s changed while it was read", uri);
     if (status == HF_OK)
@@ -346,7 +346,7 @@ enum hf_status hf_archive_file(const struct hf_archive *archive, const json_t *r
 {
     const char *name = json_string_value(json_object_get(ref, "kept_as"));
     const char *said = json_string_value(json_object_get(ref, "sha256"));
-    struct hf_places places = {0};
+    struct hf_files_by_uri places = {0};
     char path[HF_GC_FILES_PATH_MAX];
     char digest[HF_DIGEST_SIZE];
 
@@ -355,7 +355,7 @@ enum hf_status hf_archive_file(const struct hf_archive *archive, const json_t *r
                             archive->path);
     enum hf_status status = within(archive, name, path, err);
     if (status == HF_OK)
-        status = hf_places_read(&places, path, out, err);
+        status = hf_files_by_uri_read(&places, path, out, err);
     if (status != HF_OK)
         return status;
     hf_digest_of(hf_buf_bytes(out), digest);
@@ -419,7 +419,7 @@ enum hf_status hf_archive_open(struct hf_archive *archive, const char *path,
                                         [HF_ARCHIVE_EXPORT] = "an export",
                                         [HF_ARCHIVE_REPAIR] = "a repair",
                                         [HF_ARCHIVE_IMPORT] = "an import"};
-    struct hf_places places = {0};
+    struct hf_files_by_uri places = {0};
     hf_auto_buf struct hf_buf text = HF_BUF(HF_ARCHIVE_MANIFEST_BYTES_MAX);
     char manifest[HF_GC_FILES_PATH_MAX];
     json_error_t where;
@@ -428,7 +428,7 @@ enum hf_status hf_archive_open(struct hf_archive *archive, const char *path,
     snprintf(archive->path, sizeof archive->path, "%s", path);
     enum hf_status status = within(archive, "manifest.json", manifest, err);
     if (status == HF_OK)
-        status = hf_places_read(&places, manifest, &text, err);
+        status = hf_files_by_uri_read(&places, manifest, &text, err);
     if (status == HF_OK) {
         archive->manifest = json_loadb((const char *)text.data, text.size, 0, &where);
         const char *id = json_string_value(json_object_get(archive->manifest, "id"));

@@ -50,8 +50,9 @@ HF_MUST_USE enum hf_status hf_archive_add_object(struct hf_archive *archive, jso
 /* Adds a copy of a file. One that does not exist is noted as "missing", and one whose
  * storage is not set up here as "left", because it stays where it is. One that exists
  * and cannot be read is a failure: it could not be brought back. */
-HF_MUST_USE enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_places *places,
-                                               const char *uri, struct hf_error *err);
+HF_MUST_USE enum hf_status hf_archive_add_file(struct hf_archive *archive,
+                                               struct hf_files_by_uri *places, const char *uri,
+                                               struct hf_error *err);
 /* The same for bytes at hand. uri: what they are, for people. */
 HF_MUST_USE enum hf_status hf_archive_add_bytes(struct hf_archive *archive, const char *uri,
                                                 struct hf_bytes bytes, uint64_t modified_ms,

@@ -1,12 +1,13 @@
-/* maintenance/orphans/change_set.h: changes ConfigMaps or znodes of a Flink cluster so that no state of a
- * JobManager is written over. Clean-up, repair, import and the undo of each say what an object
- * is to become. The rest is the same for all:
+/* maintenance/orphans/change_set.h: changes ConfigMaps or znodes of a Flink cluster so that no
+ * state of a JobManager is written over. Clean-up, repair, import and the undo of each say what an
+ * object is to become. The rest is the same for all:
  *
  * 1. Look at every object. If one is not as expected, nothing is touched.
  * 2. Write each, on condition that it is still in the version that was looked at.
  *
  * What is already as it is to be stays, so a change that was cut short is finished by the same
- * call. What it was before is in an archive, which the caller has made (maintenance/orphans/archive.h). */
+ * call. What it was before is in an archive, which the caller has made
+ * (maintenance/orphans/archive.h). */
 #ifndef HF_MAINTENANCE_ORPHANS_CHANGE_SET_H
 #define HF_MAINTENANCE_ORPHANS_CHANGE_SET_H
 

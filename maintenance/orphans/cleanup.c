@@ -73,7 +73,8 @@ static enum hf_status remove_file(struct hf_cleanup *c, const json_t *ref, struc
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_files *files;
     struct hf_gc_entry entry;
-    enum hf_status status = hf_places_find(c->places, hf_json_text(ref, "uri"), &files, path, err);
+    enum hf_status status =
+        hf_files_by_uri_find(c->places, hf_json_text(ref, "uri"), &files, path, err);
 
     if (status == HF_OK)
         status = files->ops->stat(files, path, &entry, err);
@@ -145,7 +146,7 @@ static enum hf_status remove_files(struct hf_cleanup *c, struct hf_error *err)
     json_auto_t *needed = c->needed != NULL ? c->needed(c->store, c->archive.manifest) : NULL;
 
     hf_gc_refs_init(&named, HF_STORAGE_DIR_NAMES_MAX);
-    enum hf_status status = has_files(c) ? hf_named_files(&c->everywhere, &named, err) : HF_OK;
+    enum hf_status status = has_files(c) ? hf_referenced_files(&c->everywhere, &named, err) : HF_OK;
     bool blind = status == HF_FORBIDDEN;
     if (blind) {
         snprintf(c->left_why, sizeof c->left_why, "another cluster may need them: %.300s",
@@ -176,7 +177,7 @@ static enum hf_status create_file(struct hf_cleanup *c, const json_t *ref, struc
 
     enum hf_status status = hf_archive_file(&c->archive, ref, &kept, err);
     if (status == HF_OK)
-        status = hf_places_find(c->places, hf_json_text(ref, "uri"), &files, path, err);
+        status = hf_files_by_uri_find(c->places, hf_json_text(ref, "uri"), &files, path, err);
     if (status == HF_OK)
         status = files->ops->create(files, path, hf_buf_bytes(&kept), err);
     c->files += status == HF_OK;
@@ -191,7 +192,7 @@ static enum hf_status restore_file(struct hf_cleanup *c, const json_t *ref, bool
     const char *uri = hf_json_text(ref, "uri");
     char digest[HF_DIGEST_SIZE];
     enum hf_status status =
-        hf_places_digest(c->places, uri, HF_ARCHIVE_FILE_BYTES_MAX, digest, err);
+        hf_files_by_uri_digest(c->places, uri, HF_ARCHIVE_FILE_BYTES_MAX, digest, err);
 
     if (status == HF_NOT_FOUND && look_only) {
         c->files += c->look_only;
@@ -560,7 +561,7 @@ static enum hf_status check_places(struct hf_cleanup *c, struct hf_error *err)
     json_object_foreach(folders, folder, count)
     {
         if (status == HF_OK &&
-            (c->storage == NULL || !hf_places_is_below(c->places, c->storage, folder)))
+            (c->storage == NULL || !hf_files_by_uri_is_below(c->places, c->storage, folder)))
             status = hf_error_set(err, HF_INVALID,
                                   "the archive is not one of this --state-dir, and has files for "
                                   "%.250s: say with --storage-dir below which folder files may be "

@@ -25,7 +25,7 @@ struct hf_cleanup {
     struct hf_archive archive;
     /* Open: its lock is held, and its audit is written. */
     struct hf_gc_store *store;
-    struct hf_places *places;
+    struct hf_files_by_uri *places;
     /* One of the two is set: where the cluster's metadata is. */
     struct hf_kube_client *kube;
     struct hf_zk_client *zookeeper;

@@ -73,7 +73,7 @@ void hf_orphans_close(struct hf_orphans *o)
     hf_kube_client_close(o->kube);
     hf_kube_files_close(o->files);
     hf_zk_client_close(o->zk);
-    hf_places_release(&o->places);
+    hf_files_by_uri_release(&o->places);
     if (o->store.folder[0] != '\0')
         hf_gc_store_close(&o->store);
     json_decref(o->sightings);
@@ -170,13 +170,13 @@ static bool sighting_write(json_t *sightings, const struct hf_ev_cluster *cluste
 static enum hf_status sightings_load(struct hf_orphans *o, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
-    struct hf_places places = {0};
+    struct hf_files_by_uri places = {0};
     hf_auto_buf struct hf_buf text = HF_BUF(SIGHTINGS_BYTES_MAX);
     enum hf_status status = hf_gc_store_path(&o->store, "sightings.json", "", "", path, err);
 
     if (status != HF_OK || o->sightings != NULL)
         return status;
-    if (hf_places_read(&places, path, &text, NULL) == HF_OK)
+    if (hf_files_by_uri_read(&places, path, &text, NULL) == HF_OK)
         o->sightings = json_loadb((const char *)text.data, text.size, 0, NULL);
     if (!json_is_object(o->sightings)) {
         json_decref(o->sightings);

@@ -18,8 +18,8 @@ struct hf_orphans_settings {
     const char *kubeconfig;
     const char *context;
     /* Files with what kubectl has printed, read in place of an API server
-     * (backends/kubernetes/kubernetes_files.h). They can be looked at and not cleaned, and nothing is
-     * written, also no sightings. */
+     * (backends/kubernetes/kubernetes_files.h). They can be looked at and not cleaned, and nothing
+     * is written, also no sightings. */
     const char *const *files;
     size_t file_count;
     bool files_are_complete;
@@ -87,7 +87,7 @@ struct hf_orphans {
     /* private */
     struct hf_kube_client *kube;
     struct hf_zk_client *zk;
-    struct hf_places places;
+    struct hf_files_by_uri places;
     struct hf_gc_store store;
     json_t *sightings;
 };

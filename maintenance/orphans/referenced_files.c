@@ -105,8 +105,8 @@ static enum hf_status take_znodes(const struct hf_ha_stores *stores, struct hf_g
     return status;
 }
 
-enum hf_status hf_named_files(const struct hf_ha_stores *stores, struct hf_gc_refs *names,
-                              struct hf_error *err)
+enum hf_status hf_referenced_files(const struct hf_ha_stores *stores, struct hf_gc_refs *names,
+                                   struct hf_error *err)
 {
     enum hf_status status = HF_OK;
 

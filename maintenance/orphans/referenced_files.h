@@ -1,5 +1,5 @@
-/* maintenance/orphans/referenced_files.h: lists the files that the HA metadata of all clusters names, so
- * that the clean-up of one cluster leaves the files that another one needs.
+/* maintenance/orphans/referenced_files.h: lists the files that the HA metadata of all clusters
+ * names, so that the clean-up of one cluster leaves the files that another one needs.
  *
  * Files are identified by their last segment, as in gc/sweep/storage_dir.h, because the same
  * folder has several spellings. */
@@ -20,7 +20,7 @@ struct hf_ha_stores {
 /* Adds the last segments of all files to `names`. HF_FORBIDDEN: some metadata could not
  * be read or understood, and err says which. A file that is not in `names` may then
  * still be needed, so remove none. */
-HF_MUST_USE enum hf_status hf_named_files(const struct hf_ha_stores *stores,
-                                          struct hf_gc_refs *names, struct hf_error *err);
+HF_MUST_USE enum hf_status hf_referenced_files(const struct hf_ha_stores *stores,
+                                               struct hf_gc_refs *names, struct hf_error *err);
 
 #endif

@@ -27,10 +27,10 @@ static bool text_of(const struct hf_java *object, const char *name, char *out, s
 }
 
 /* Only HF_NOT_FOUND proves that a file is missing. */
-static enum hf_ev_file look_for(struct hf_places *places, const char *uri)
+static enum hf_ev_file look_for(struct hf_files_by_uri *places, const char *uri)
 {
     struct hf_gc_entry entry;
-    enum hf_status status = hf_places_look(places, uri, &entry, NULL);
+    enum hf_status status = hf_files_by_uri_look(places, uri, &entry, NULL);
 
     return status == HF_OK          ? HF_EV_THERE
            : status == HF_NOT_FOUND ? HF_EV_MISSING
@@ -66,7 +66,7 @@ static enum hf_status take_whole(struct hf_flink_files_reader *reader, struct hf
 
     hf_buf_release(&reader->bytes);
     hf_buf_init(&reader->bytes, WHOLE_BYTES_MAX);
-    enum hf_status status = hf_places_read(reader->places, row->path, &reader->bytes, err);
+    enum hf_status status = hf_files_by_uri_read(reader->places, row->path, &reader->bytes, err);
     if (status == HF_TOO_LARGE)
         return HF_OK; /* too large to be looked into, but there */
     if (status != HF_OK)
@@ -90,7 +90,7 @@ static enum hf_status files_look(void *arg, struct hf_ev_pointer *row, bool whol
 {
     struct hf_flink_files_reader *reader = arg;
     struct hf_gc_entry entry;
-    enum hf_status status = hf_places_look(reader->places, row->path, &entry, err);
+    enum hf_status status = hf_files_by_uri_look(reader->places, row->path, &entry, err);
 
     if (status == HF_INVALID) {
         row->file = HF_EV_NOT_LOOKED;
@@ -154,7 +154,7 @@ static enum hf_status result_visit(void *arg, const struct hf_gc_entry *entry)
         return HF_OK;
     snprintf(folder, sizeof folder, "%.*s", slash != NULL ? (int)(slash - entry->path) : 0,
              entry->path);
-    enum hf_status status = hf_places_read(r->reader->places, uri, &bytes, &err);
+    enum hf_status status = hf_files_by_uri_read(r->reader->places, uri, &bytes, &err);
     hf_json_replace_nul(bytes.data, bytes.size);
     json_t *text =
         status == HF_OK ? json_loadb((const char *)bytes.data, bytes.size, 0, NULL) : NULL;
@@ -196,15 +196,17 @@ static void files_results(void *arg, struct hf_evidence *evidence)
     struct hf_gc_files *files;
     struct hf_error err = {0};
 
-    if (storage == NULL || hf_places_find(reader->places, storage, &files, path, &err) != HF_OK ||
+    if (storage == NULL ||
+        hf_files_by_uri_find(reader->places, storage, &files, path, &err) != HF_OK ||
         files->ops->stat(files, path, &entry, &err) != HF_OK)
         return; /* the storage folder is not known or not reachable here */
     for (size_t i = 0; i < HF_COUNT_OF(stores); i++) {
         struct results r = {.reader = reader, .evidence = evidence, .application = i == 1};
         int n = snprintf(r.uri, sizeof r.uri, "%s/%s/%s", storage, stores[i], evidence->cluster.id);
-        enum hf_status status = n > 0 && (size_t)n < sizeof r.uri
-                                    ? hf_places_find(reader->places, r.uri, &files, path, &err)
-                                    : HF_TOO_LARGE;
+        enum hf_status status =
+            n > 0 && (size_t)n < sizeof r.uri
+                ? hf_files_by_uri_find(reader->places, r.uri, &files, path, &err)
+                : HF_TOO_LARGE;
         if (status == HF_OK)
             status = files->ops->list(files, path, true, result_visit, &r, &err);
         if (status != HF_OK && status != HF_NOT_FOUND)
@@ -213,7 +215,7 @@ static void files_results(void *arg, struct hf_evidence *evidence)
     hf_evidence_looked(evidence, HF_EV_DOMAIN_RESULTS);
 }
 
-void hf_flink_files_init(struct hf_flink_files_reader *reader, struct hf_places *places,
+void hf_flink_files_init(struct hf_flink_files_reader *reader, struct hf_files_by_uri *places,
                          const char *storage)
 {
     *reader = (struct hf_flink_files_reader){

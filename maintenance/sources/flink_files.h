@@ -10,7 +10,7 @@
 struct hf_flink_files_reader {
     /* Give this to an observer. It points back to the reader, which must not move. */
     struct hf_flink_files files;
-    struct hf_places *places;
+    struct hf_files_by_uri *places;
     /* high-availability.storageDir; NULL: taken from the pointers. */
     const char *storage;
     /* Read every checkpoint, not only the newest one. Exports and repairs need that. False
@@ -25,7 +25,7 @@ struct hf_flink_files_reader {
 
 /* places and storage are borrowed. Files on storage that is not set up here are
  * reported as not looked at, which is no failure. */
-void hf_flink_files_init(struct hf_flink_files_reader *reader, struct hf_places *places,
+void hf_flink_files_init(struct hf_flink_files_reader *reader, struct hf_files_by_uri *places,
                          const char *storage);
 void hf_flink_files_release(struct hf_flink_files_reader *reader);
 

@@ -1,5 +1,5 @@
-/* maintenance/sources/flink_kubernetes.h: observes unmodified Flink on Kubernetes: the HA ConfigMaps of
- * every version, and everything that could own them: Deployments, StatefulSets, Jobs,
+/* maintenance/sources/flink_kubernetes.h: observes unmodified Flink on Kubernetes: the HA
+ * ConfigMaps of every version, and everything that could own them: Deployments, StatefulSets, Jobs,
  * OpenShift's DeploymentConfigs, pods, and the resources of Flink's operator.
  *
  * Rights (docs/orphans.md):

@@ -1,5 +1,5 @@
-/* maintenance/sources/flink_kubernetes_maps.h: the ConfigMaps in which Flink keeps its HA metadata: finds
- * them all, and tells what their names and keys mean.
+/* maintenance/sources/flink_kubernetes_maps.h: the ConfigMaps in which Flink keeps its HA metadata:
+ * finds them all, and tells what their names and keys mean.
  *
  * Every Flink since 1.12 is known, since clusters of several versions stand side by side, and what
  * an old one has left behind is read by a new one of the same cluster-id. A key that no version is

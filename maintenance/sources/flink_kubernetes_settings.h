@@ -1,6 +1,6 @@
-/* maintenance/sources/flink_kubernetes_settings.h: finds the cluster-ids that the settings of a pod give to
- * Flink, wherever its manifest has them: arguments, environment (also `valueFrom` and `envFrom`)
- * and mounted ConfigMaps (also in projected volumes). Secrets are never read. */
+/* maintenance/sources/flink_kubernetes_settings.h: finds the cluster-ids that the settings of a pod
+ * give to Flink, wherever its manifest has them: arguments, environment (also `valueFrom` and
+ * `envFrom`) and mounted ConfigMaps (also in projected volumes). Secrets are never read. */
 #ifndef HF_MAINTENANCE_SOURCES_FLINK_KUBERNETES_SETTINGS_H
 #define HF_MAINTENANCE_SOURCES_FLINK_KUBERNETES_SETTINGS_H
 

@@ -1,5 +1,5 @@
-/* maintenance/sources/flink_zookeeper.h: observes unmodified Flink with ZooKeeper: the znodes of every
- * version below high-availability.zookeeper.path.root. Needs the right to read only.
+/* maintenance/sources/flink_zookeeper.h: observes unmodified Flink with ZooKeeper: the znodes of
+ * every version below high-availability.zookeeper.path.root. Needs the right to read only.
  *
  * Running JobManagers show by their ephemeral nodes. What could start them again is not seen
  * here: on Kubernetes hf_flink_kubernetes_owners finds it; elsewhere a person has to say that a

@@ -11,14 +11,15 @@
 
 enum { PIECE_SIZE = 64 * 1024 };
 
-void hf_places_release(struct hf_places *places)
+void hf_files_by_uri_release(struct hf_files_by_uri *places)
 {
     while (places->count > 0)
         hf_files_object_close(places->open[--places->count]);
 }
 
-enum hf_status hf_places_find(struct hf_places *places, const char *uri,
-                              struct hf_gc_files **out_files, char *out_path, struct hf_error *err)
+enum hf_status hf_files_by_uri_find(struct hf_files_by_uri *places, const char *uri,
+                                    struct hf_gc_files **out_files, char *out_path,
+                                    struct hf_error *err)
 {
     if (hf_files_folder_path(uri, out_path) != NULL) {
         *out_files = hf_files_folder();
@@ -30,7 +31,7 @@ enum hf_status hf_places_find(struct hf_places *places, const char *uri,
             return HF_OK;
         }
     }
-    if (places->config == NULL || places->count == HF_PLACES_MAX)
+    if (places->config == NULL || places->count == HF_FILES_BY_URI_MAX)
         return hf_error_set(err, HF_INVALID,
                             "%.300s: its storage is not set up here: give --config", uri);
     struct hf_gc_files *files;
@@ -42,7 +43,7 @@ enum hf_status hf_places_find(struct hf_places *places, const char *uri,
     return HF_OK;
 }
 
-bool hf_places_is_below(struct hf_places *places, const char *folder, const char *uri)
+bool hf_files_by_uri_is_below(struct hf_files_by_uri *places, const char *folder, const char *uri)
 {
     char above[HF_GC_FILES_PATH_MAX];
     char path[HF_GC_FILES_PATH_MAX];
@@ -50,8 +51,8 @@ bool hf_places_is_below(struct hf_places *places, const char *folder, const char
     struct hf_gc_files *files;
 
     if (!hf_gc_path_is_plain(folder) || !hf_gc_path_is_plain(uri) ||
-        hf_places_find(places, folder, &folders, above, NULL) != HF_OK ||
-        hf_places_find(places, uri, &files, path, NULL) != HF_OK || folders != files)
+        hf_files_by_uri_find(places, folder, &folders, above, NULL) != HF_OK ||
+        hf_files_by_uri_find(places, uri, &files, path, NULL) != HF_OK || folders != files)
         return false;
     size_t size = hf_path_size(above, 0);
     return strncmp(path, above, size) == 0 && (path[size] == '/' || path[size] == '\0');
@@ -78,8 +79,8 @@ static bool is_mounted(const char *path)
 }
 
 /* Reads the first bytes too: an object may be listed and still not be readable. */
-enum hf_status hf_places_look(struct hf_places *places, const char *uri,
-                              struct hf_gc_entry *out_entry, struct hf_error *err)
+enum hf_status hf_files_by_uri_look(struct hf_files_by_uri *places, const char *uri,
+                                    struct hf_gc_entry *out_entry, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_files *files;
@@ -88,7 +89,7 @@ enum hf_status hf_places_look(struct hf_places *places, const char *uri,
     char first[16];
     size_t got;
 
-    enum hf_status status = hf_places_find(places, uri, &files, path, err);
+    enum hf_status status = hf_files_by_uri_find(places, uri, &files, path, err);
     if (status == HF_OK)
         status = files->ops->stat(files, path, &entry, err);
     if (status == HF_NOT_FOUND && files == hf_files_folder() && !is_mounted(path))
@@ -106,15 +107,15 @@ enum hf_status hf_places_look(struct hf_places *places, const char *uri,
     return status;
 }
 
-enum hf_status hf_places_read(struct hf_places *places, const char *uri, struct hf_buf *out,
-                              struct hf_error *err)
+enum hf_status hf_files_by_uri_read(struct hf_files_by_uri *places, const char *uri,
+                                    struct hf_buf *out, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_files *files;
     struct hf_gc_stream *stream;
     size_t got = 1;
 
-    enum hf_status status = hf_places_find(places, uri, &files, path, err);
+    enum hf_status status = hf_files_by_uri_find(places, uri, &files, path, err);
     if (status == HF_OK)
         status = files->ops->open(files, path, &stream, err);
     if (status != HF_OK)
@@ -136,12 +137,12 @@ void hf_digest_of(struct hf_bytes bytes, char out[HF_DIGEST_SIZE])
     hf_hex_encode(hash.bytes, sizeof hash.bytes, out);
 }
 
-enum hf_status hf_places_digest(struct hf_places *places, const char *uri, size_t most,
-                                char out[HF_DIGEST_SIZE], struct hf_error *err)
+enum hf_status hf_files_by_uri_digest(struct hf_files_by_uri *places, const char *uri, size_t most,
+                                      char out[HF_DIGEST_SIZE], struct hf_error *err)
 {
     hf_auto_buf struct hf_buf bytes = HF_BUF(most);
 
-    enum hf_status status = hf_places_read(places, uri, &bytes, err);
+    enum hf_status status = hf_files_by_uri_read(places, uri, &bytes, err);
     hf_digest_of(hf_buf_bytes(&bytes), out);
     return status;
 }

@@ -1,6 +1,6 @@
-/* maintenance/storage/files_folder.h: gc/files.h on a mounted file system, where other users may write as
- * well. No symbolic link is ever followed, in any segment of a path (backends/common/safe_folder.h): a
- * user could else lead a removal to the files of another job. */
+/* maintenance/storage/files_folder.h: gc/files.h on a mounted file system, where other users may
+ * write as well. No symbolic link is ever followed, in any segment of a path
+ * (backends/common/safe_folder.h): a user could else lead a removal to the files of another job. */
 #ifndef HF_MAINTENANCE_STORAGE_FILES_FOLDER_H
 #define HF_MAINTENANCE_STORAGE_FILES_FOLDER_H
 

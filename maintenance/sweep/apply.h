@@ -18,9 +18,9 @@ struct hf_gc_done {
     uint64_t large;
 };
 
-/* What to carry out: the plan `id`, which hf_gc_planning_store has made of `planning`. Folders of an
- * ended job that are left empty go too. Those of a running job stay, because TaskManagers write into
- * them. */
+/* What to carry out: the plan `id`, which hf_gc_planning_store has made of `planning`. Folders of
+ * an ended job that are left empty go too. Those of a running job stay, because TaskManagers write
+ * into them. */
 struct hf_gc_apply {
     const struct hf_gc_planning *planning;
     const char *id;

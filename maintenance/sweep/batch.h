@@ -29,8 +29,8 @@ struct hf_gc_batch;
 typedef enum hf_status (*hf_gc_batch_cb)(void *arg, const struct hf_gc_batched *item,
                                          enum hf_status status, struct hf_error *err);
 
-/* moves: every file has a `to`. fresh: see move_many in gc/files.h. most: files in one call, so that
- * a rate is kept; 0: as many as it takes. NULL: no memory. */
+/* moves: every file has a `to`. fresh: see move_many in gc/files.h. most: files in one call, so
+ * that a rate is kept; 0: as many as it takes. NULL: no memory. */
 struct hf_gc_batch *hf_gc_batch_new(struct hf_gc_files *files, bool moves, bool fresh,
                                     uint64_t most, hf_gc_batch_cb cb, void *arg);
 /* Frees the batch; NULL is fine. Files that wait in it are forgotten and stay where

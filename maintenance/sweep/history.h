@@ -2,8 +2,8 @@
  * brings files back, and empties the trash. Files are moved on store->files.
  *
  * A plan is a folder that never changes once it is written; what has become of it is told by
- * empty files beside it (maintenance/sweep/work_dir.h). So a run, an undo or a purge that was killed can
- * be seen, and the same command completes it. */
+ * empty files beside it (maintenance/sweep/work_dir.h). So a run, an undo or a purge that was
+ * killed can be seen, and the same command completes it. */
 #ifndef HF_MAINTENANCE_SWEEP_HISTORY_H
 #define HF_MAINTENANCE_SWEEP_HISTORY_H
 

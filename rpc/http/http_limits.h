@@ -1,4 +1,5 @@
-/* rpc/http/http_limits.h: what one address may take of the server: connections and requests a second.
+/* rpc/http/http_limits.h: what one address may take of the server: connections and requests a
+ * second.
  *
  * An address may begin a second's worth of requests at once (limit.requests-per-second), and gets
  * them back with time. An address that has used them up waits; others are not affected.

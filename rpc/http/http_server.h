@@ -1,5 +1,5 @@
-/* rpc/http/http_server.h: HTTP/1.1 on libuv, parsed by llhttp. Routes, JSON and Holdfast are unknown
- * here; rpc/rpc.c is the only user.
+/* rpc/http/http_server.h: HTTP/1.1 on libuv, parsed by llhttp. Routes, JSON and Holdfast are
+ * unknown here; rpc/rpc.c is the only user.
  *
  * A request is handed over when its header is complete. The handler then asks for the body
  * (whole, or in pieces) or not, and answers, now or later. Once the answer is complete, or
@@ -37,8 +37,8 @@ enum { HF_HTTP_ADDRESS_SIZE = 48 };
  *   timeout.header, timeout.body                       408
  *   timeout.idle, timeout.stall                        closed
  *
- * Its own limits are in rpc/http/http_conn.h: too large a header is answered with 431, and too long a
- * path with its query with 414. */
+ * Its own limits are in rpc/http/http_conn.h: too large a header is answered with 431, and too long
+ * a path with its query with 414. */
 struct hf_http_options {
     const struct hf_config *config;   /* borrowed, like `tls`, until the server is closed */
     const struct hf_tls_context *tls; /* NULL: plain HTTP */

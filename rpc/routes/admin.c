@@ -21,7 +21,7 @@ enum { PAGE_DEFAULT = 500, PAGE_MAX = 5000, METRICS_MAX = 64 * 1024 * 1024 };
 
 /* For probes, without credentials: alive, and with ?ready also whether a leader is known.
  * Nothing else is told, since every client may ask. */
-void hf_res_healthz(struct hf_call *call)
+void hf_handler_healthz(struct hf_call *call)
 {
     const struct hf_service_ops *ops = call->service->ops;
     bool ready = ops->leads(call->service) || ops->leader(call->service) != NULL;
@@ -33,7 +33,7 @@ void hf_res_healthz(struct hf_call *call)
 }
 
 /* For monitoring: ready means that a leader is known, which may be another replica. */
-void hf_res_readyz(struct hf_call *call)
+void hf_handler_readyz(struct hf_call *call)
 {
     if (call->service->ops->leads(call->service))
         hf_call_answer(call, json_pack("{s:s, s:b}", "status", "OK", "leads", 1));
@@ -55,18 +55,18 @@ static void step_down(struct hf_call *call)
         hf_call_answer(call, json_pack("{s:b}", "stepping_down", 1));
 }
 
-void hf_res_step_down(struct hf_call *call)
+void hf_handler_step_down(struct hf_call *call)
 {
     hf_call_audit(call, step_down);
 }
 
-void hf_res_status(struct hf_call *call)
+void hf_handler_status(struct hf_call *call)
 {
     hf_call_answer(call, call->service->ops->status(call->service));
 }
 
 /* Prometheus text format 0.0.4, the only answer here that is not JSON. */
-void hf_res_metrics(struct hf_call *call)
+void hf_handler_metrics(struct hf_call *call)
 {
     struct hf_http_exchange *req = call->req;
     hf_auto_buf struct hf_buf text = HF_BUF(METRICS_MAX);
@@ -253,7 +253,7 @@ static json_t *unmodified_json(struct hf_call *call)
     return list;
 }
 
-void hf_res_clusters(struct hf_call *call)
+void hf_handler_clusters(struct hf_call *call)
 {
     json_t *answer = hf_clusters_page(call, "clusters", hf_cluster_next, cluster_json);
     json_t *unmodified = unmodified_json(call);
@@ -263,7 +263,7 @@ void hf_res_clusters(struct hf_call *call)
     hf_call_answer(call, answer);
 }
 
-void hf_res_leaders(struct hf_call *call)
+void hf_handler_leaders(struct hf_call *call)
 {
     hf_call_answer(call, hf_clusters_page(call, "leaders", hf_cluster_next, leader_json));
 }
@@ -285,7 +285,7 @@ static const char *advice_of(struct hf_call *call)
     return advice;
 }
 
-void hf_res_cluster(struct hf_call *call)
+void hf_handler_cluster(struct hf_call *call)
 {
     json_t *one = cluster_json(call, hf_call_confirmed(call), &call->ref);
 
@@ -365,7 +365,7 @@ json_t *hf_jobs_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref)
     return list;
 }
 
-void hf_res_jobs(struct hf_call *call)
+void hf_handler_jobs(struct hf_call *call)
 {
     json_t *jobs = hf_jobs_json(hf_call_confirmed(call), &call->ref);
 
@@ -373,7 +373,7 @@ void hf_res_jobs(struct hf_call *call)
 }
 
 /* Reads all jobs of the cluster for one of them; clusters have few. */
-void hf_res_job(struct hf_call *call)
+void hf_handler_job(struct hf_call *call)
 {
     json_auto_t *seen = jobs_seen(hf_call_confirmed(call), &call->ref);
     json_t *job = json_incref(json_object_get(seen, call->params[2]));
@@ -388,7 +388,7 @@ void hf_res_job(struct hf_call *call)
 /* --------------------------------------------------------------------------- trash */
 
 /* What was deleted and can still be restored. Ids are random, so the order means nothing. */
-void hf_res_trash(struct hf_call *call)
+void hf_handler_trash(struct hf_call *call)
 {
     char after[HF_CALL_PARAM_SIZE] = "";
     uint64_t limit = hf_call_query_number(call, "limit", PAGE_DEFAULT, PAGE_MAX);
@@ -424,7 +424,7 @@ void hf_res_trash(struct hf_call *call)
 
 /* Brings a job or a whole quarantine back. Refused if there is newer data, docs/protocol.md
  * section 7. */
-void hf_res_trash_restore(struct hf_call *call)
+void hf_handler_trash_restore(struct hf_call *call)
 {
     struct hf_trash_info info = {0};
 
@@ -461,7 +461,7 @@ static json_t *audit_json(const struct hf_entry *entry)
 }
 
 /* Entries are numbered and kept in this order. The newest 10,000 are there. */
-void hf_res_audit(struct hf_call *call)
+void hf_handler_audit(struct hf_call *call)
 {
     char after[32] = "";
     char number[32];

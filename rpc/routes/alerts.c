@@ -10,7 +10,7 @@
 #include <string.h>
 
 /* Alerts that are about no cluster are shown to every caller. */
-void hf_res_alerts(struct hf_call *call)
+void hf_handler_alerts(struct hf_call *call)
 {
     json_t *answer = call->service->ops->alerts(call->service);
     json_t *alerts = json_object_get(answer, "alerts");
@@ -66,7 +66,7 @@ static void test_done(struct hf_alert_test *test)
 
 /* Not in the audit trail: nothing stored changes, and the test has to work when nothing can be
  * written. The log has it. */
-void hf_res_alerts_test(struct hf_call *call)
+void hf_handler_alerts_test(struct hf_call *call)
 {
     struct trial *trial = hf_calloc(1, sizeof *trial);
 

@@ -326,7 +326,7 @@ static void backup_begin(struct hf_call *call)
         backup_next(b);
 }
 
-void hf_res_backup(struct hf_call *call)
+void hf_handler_backup(struct hf_call *call)
 {
     if (!is_refused(call))
         hf_call_audit(call, backup_begin);

@@ -7,7 +7,7 @@
 
 enum { PAGE_DEFAULT = 500, PAGE_MAX = 5000 };
 
-void hf_res_gc(struct hf_call *call)
+void hf_handler_gc(struct hf_call *call)
 {
     json_t *answer = call->service->ops->gc_status(call->service);
     const json_t *now = json_object_get(answer, "now");
@@ -17,7 +17,7 @@ void hf_res_gc(struct hf_call *call)
     hf_call_answer(call, answer);
 }
 
-void hf_res_gc_jobs(struct hf_call *call)
+void hf_handler_gc_jobs(struct hf_call *call)
 {
     char after[HF_CALL_AFTER_SIZE] = "";
     uint64_t limit = hf_call_query_number(call, "limit", PAGE_DEFAULT, PAGE_MAX);
@@ -37,7 +37,7 @@ static bool is_known(struct hf_call *call, json_t **out_job)
     return hf_call_refuse(call, HF_NOT_FOUND, "job %s is not looked after (yet)", call->params[2]);
 }
 
-void hf_res_gc_job(struct hf_call *call)
+void hf_handler_gc_job(struct hf_call *call)
 {
     json_t *job = NULL;
 
@@ -57,7 +57,7 @@ static void collection_ask(struct hf_call *call, bool run)
         hf_call_answer(call, json_pack("{s:b}", "accepted", 1));
 }
 
-void hf_res_gc_plan(struct hf_call *call)
+void hf_handler_gc_plan(struct hf_call *call)
 {
     collection_ask(call, false);
 }
@@ -68,7 +68,7 @@ static void run_asked(struct hf_call *call)
 }
 
 /* Deletes files, so it is recorded first. */
-void hf_res_gc_run(struct hf_call *call)
+void hf_handler_gc_run(struct hf_call *call)
 {
     if (is_known(call, NULL))
         hf_call_audit(call, run_asked);

@@ -10,7 +10,7 @@
 #include "base/memory.h"
 #include "rpc/guard.h"
 #include "rpc/rpc_state.h"
-#include "store/borrowed.h"
+#include "store/borrowed_files.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -145,7 +145,7 @@ static json_t *commit_answer(const struct hf_commit_result *result)
 
 /* A completed checkpoint: one request and one transaction for the new entry, retention, finished
  * discards and the reservation of ids. */
-void hf_res_checkpoint_commit(struct hf_call *call)
+void hf_handler_checkpoint_commit(struct hf_call *call)
 {
     struct commit_texts t = {0};
     struct hf_commit commit = {0};
@@ -239,7 +239,7 @@ static json_t *borrowers_json(struct hf_keyspace ks, const char *job)
     return list;
 }
 
-void hf_res_checkpoint_list(struct hf_call *call)
+void hf_handler_checkpoint_list(struct hf_call *call)
 {
     uint64_t revision;
     struct hf_keyspace ks = call->service->ops->confirmed(call->service, &revision);
@@ -276,7 +276,7 @@ void hf_res_checkpoint_list(struct hf_call *call)
 }
 
 /* The entry leaves the list and becomes a discard; its files are deleted afterwards. */
-void hf_res_checkpoint_delete(struct hf_call *call)
+void hf_handler_checkpoint_delete(struct hf_call *call)
 {
     uint64_t id;
     bool removed = false;
@@ -289,7 +289,7 @@ void hf_res_checkpoint_delete(struct hf_call *call)
 }
 
 /* Removes all entries without discards, for Flink's clearEntries: the files stay. */
-void hf_res_checkpoint_clear(struct hf_call *call)
+void hf_handler_checkpoint_clear(struct hf_call *call)
 {
     uint64_t removed = 0;
 
@@ -298,7 +298,7 @@ void hf_res_checkpoint_clear(struct hf_call *call)
     hf_call_commit(call, status, json_pack("{s:I}", "removed", (json_int_t)removed));
 }
 
-void hf_res_checkpoint_quarantine(struct hf_call *call)
+void hf_handler_checkpoint_quarantine(struct hf_call *call)
 {
     uint64_t id;
     const char *reason;
@@ -311,7 +311,7 @@ void hf_res_checkpoint_quarantine(struct hf_call *call)
 
 /* The client has deleted the files of these checkpoints. Unknown ids are skipped, so the call
  * can be repeated. */
-void hf_res_discards_done(struct hf_call *call)
+void hf_handler_discards_done(struct hf_call *call)
 {
     json_t *array;
     hf_auto_free uint64_t *ids = NULL;
@@ -341,7 +341,7 @@ static bool number_of_body(struct hf_call *call, const char *key, json_int_t *ou
 
 /* Ids for the next checkpoints. A range is never handed out twice: two checkpoints with one id
  * would write to the same folder. */
-void hf_res_counter_reserve(struct hf_call *call)
+void hf_handler_counter_reserve(struct hf_call *call)
 {
     json_int_t count;
     uint64_t from = 0;
@@ -357,7 +357,7 @@ void hf_res_counter_reserve(struct hf_call *call)
 
 /* Flink's CheckpointIDCounter.setCount, used when a job starts from a savepoint. The counter
  * never goes down. */
-void hf_res_counter_raise(struct hf_call *call)
+void hf_handler_counter_raise(struct hf_call *call)
 {
     json_int_t to;
     uint64_t next = 0;
@@ -385,7 +385,7 @@ static json_t *result_json(const char *id, const struct hf_result_info *info)
 }
 
 /* Records how a job has ended. From then on its graph is not offered for recovery. */
-void hf_res_result_put(struct hf_call *call)
+void hf_handler_result_put(struct hf_call *call)
 {
     json_t *result;
 
@@ -402,7 +402,7 @@ void hf_res_result_put(struct hf_call *call)
 
 /* The JobManager has cleaned up after the job. `keep` false turns the result into a tombstone,
  * which still keeps an old graph from coming back. */
-void hf_res_result_clean(struct hf_call *call)
+void hf_handler_result_clean(struct hf_call *call)
 {
     int keep;
 
@@ -413,7 +413,7 @@ void hf_res_result_clean(struct hf_call *call)
             json_object());
 }
 
-void hf_res_result_quarantine(struct hf_call *call)
+void hf_handler_result_quarantine(struct hf_call *call)
 {
     const char *reason;
 
@@ -425,7 +425,7 @@ void hf_res_result_quarantine(struct hf_call *call)
 }
 
 /* Tombstones are not results for Flink, and are left out. */
-void hf_res_result_list(struct hf_call *call)
+void hf_handler_result_list(struct hf_call *call)
 {
     char suffix[64];
     char wanted[16] = "";
@@ -446,7 +446,7 @@ void hf_res_result_list(struct hf_call *call)
     hf_call_answer(call, json_pack("{s:o}", call->kind, list));
 }
 
-void hf_res_result_get(struct hf_call *call)
+void hf_handler_result_get(struct hf_call *call)
 {
     struct hf_result_info info;
 
@@ -461,7 +461,7 @@ void hf_res_result_get(struct hf_call *call)
 
 /* Removes a job's state; a job whose end is not recorded goes to the trash, where it can be
  * restored. */
-void hf_res_job_clean(struct hf_call *call)
+void hf_handler_job_clean(struct hf_call *call)
 {
     char trash[33];
     bool removed = false;
@@ -476,7 +476,7 @@ void hf_res_job_clean(struct hf_call *call)
 }
 
 /* After the application has ended gracefully: removes all HA data of the cluster. */
-void hf_res_cluster_delete(struct hf_call *call)
+void hf_handler_cluster_delete(struct hf_call *call)
 {
     char trash[33];
     bool removed = false;

@@ -112,7 +112,7 @@ static json_t *listed_json(struct hf_call *call, struct hf_keyspace ks,
     return one;
 }
 
-void hf_res_observed_list(struct hf_call *call)
+void hf_handler_observed_list(struct hf_call *call)
 {
     hf_call_answer(call, hf_clusters_page(call, "observed", hf_observed_next, listed_json));
 }
@@ -123,7 +123,7 @@ static void refuse_unknown(struct hf_call *call)
                    call->params[0], call->params[1]);
 }
 
-void hf_res_observed_cluster(struct hf_call *call)
+void hf_handler_observed_cluster(struct hf_call *call)
 {
     struct hf_observed_job job;
     struct hf_walk walk;
@@ -167,7 +167,7 @@ static json_t *checkpoints_json(struct hf_call *call, struct hf_keyspace ks)
     return list;
 }
 
-void hf_res_observed_job(struct hf_call *call)
+void hf_handler_observed_job(struct hf_call *call)
 {
     struct hf_observed_job job;
     struct hf_keyspace ks = hf_call_confirmed(call);
@@ -184,7 +184,7 @@ void hf_res_observed_job(struct hf_call *call)
 
 /* Forgets what was recorded. No file is touched, and a cluster that is still in observe.clusters
  * begins a new history. */
-void hf_res_observed_forget(struct hf_call *call)
+void hf_handler_observed_forget(struct hf_call *call)
 {
     struct hf_observed_cluster cluster;
     bool known = hf_observed_cluster_get(hf_call_pending(call), &call->ref, &cluster);

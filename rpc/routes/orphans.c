@@ -17,7 +17,7 @@
 /* DEPTH_MAX: how deep containers are searched. ID_MAX: the longest name of a Kubernetes object. */
 enum { DEPTH_MAX = 32, ID_MAX = 253 };
 
-void hf_res_orphans(struct hf_call *call)
+void hf_handler_orphans(struct hf_call *call)
 {
     json_t *answer = call->service->ops->orphans(call->service);
     json_t *clusters = json_object_get(answer, "clusters");
@@ -152,7 +152,7 @@ static bool would_harm(const json_t *cluster)
             strcmp(verdict, "leftover-would-override") == 0);
 }
 
-void hf_res_admission(struct hf_call *call)
+void hf_handler_admission(struct hf_call *call)
 {
     struct hf_service *service = call->service;
     const char *policy = service->config->admission_policy;

@@ -39,7 +39,7 @@ static json_t *quarantine_json(struct hf_keyspace ks, const struct hf_cluster_re
                      ids_below(ks, below.path, "/applications/"), "jobs", hf_jobs_json(ks, &below));
 }
 
-void hf_res_quarantines(struct hf_call *call)
+void hf_handler_quarantines(struct hf_call *call)
 {
     struct hf_keyspace ks = hf_call_confirmed(call);
     struct hf_former_info info;
@@ -62,7 +62,7 @@ static void quarantine_adopted(struct hf_call *call)
 
 /* Gives the jobs back to the cluster. The JobManager that leads at the moment does not look for
  * them; the next one does. */
-void hf_res_quarantine_adopt(struct hf_call *call)
+void hf_handler_quarantine_adopt(struct hf_call *call)
 {
     struct hf_deployment_info deployment;
     json_t *answer = json_pack("{s:b}", "adopted", 1);
@@ -74,7 +74,7 @@ void hf_res_quarantine_adopt(struct hf_call *call)
 }
 
 /* Moves the quarantine to the trash, under the same id. */
-void hf_res_quarantine_discard(struct hf_call *call)
+void hf_handler_quarantine_discard(struct hf_call *call)
 {
     uint64_t now_ms = call->service->ops->wall_ms(call->service);
 
@@ -92,7 +92,7 @@ static void deployment_quarantined(struct hf_call *call)
 }
 
 /* The route is exempt from quotas, because the application cannot recover its job without it. */
-void hf_res_deployment(struct hf_call *call)
+void hf_handler_deployment(struct hf_call *call)
 {
     struct hf_deployment_info deployment = {0};
     struct hf_owner_report report;

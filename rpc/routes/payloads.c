@@ -302,7 +302,7 @@ static bool upload_headers(struct hf_call *call, struct transfer *t)
 
 /* Checks all that can be known before the body: a refused upload of 64 MiB would be a waste. The
  * transaction at the end checks again. */
-void hf_res_payload_put(struct hf_call *call)
+void hf_handler_payload_put(struct hf_call *call)
 {
     struct hf_service *service = call->service;
     uint8_t random[16];
@@ -560,7 +560,7 @@ static void payload_get_again(struct hf_call *call)
     payload_get_read(call);
 }
 
-void hf_res_payload_get(struct hf_call *call)
+void hf_handler_payload_get(struct hf_call *call)
 {
     hf_call_read(call, payload_get_read);
 }
@@ -580,7 +580,7 @@ static json_t *payload_json(const char *id, const struct hf_payload_info *payloa
 }
 
 /* Graphs of jobs that have ended are left out: a JobManager would start them again. */
-void hf_res_payload_list(struct hf_call *call)
+void hf_handler_payload_list(struct hf_call *call)
 {
     char suffix[64];
     struct hf_keyspace ks = hf_call_confirmed(call);
@@ -598,7 +598,7 @@ void hf_res_payload_list(struct hf_call *call)
     hf_call_answer(call, json_pack("{s:o}", call->kind, list));
 }
 
-void hf_res_payload_info(struct hf_call *call)
+void hf_handler_payload_info(struct hf_call *call)
 {
     struct hf_payload_info payload;
 
@@ -606,7 +606,7 @@ void hf_res_payload_info(struct hf_call *call)
         hf_call_answer(call, payload_json(call->params[2], &payload));
 }
 
-void hf_res_payload_delete(struct hf_call *call)
+void hf_handler_payload_delete(struct hf_call *call)
 {
     bool removed = false;
 
@@ -616,7 +616,7 @@ void hf_res_payload_delete(struct hf_call *call)
 }
 
 /* For a payload that Flink cannot read: it is kept, but recovery ignores it. */
-void hf_res_payload_quarantine(struct hf_call *call)
+void hf_handler_payload_quarantine(struct hf_call *call)
 {
     const char *reason;
 

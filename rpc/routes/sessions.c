@@ -179,7 +179,7 @@ static enum hf_status session_to_table(struct hf_call *call, uint64_t ttl_ms)
 }
 
 /* Registers the cluster too when it is new. All checks come before the table is changed. */
-void hf_res_session_open(struct hf_call *call)
+void hf_handler_session_open(struct hf_call *call)
 {
     const struct hf_config *config = call->service->config;
     struct hf_session_info session = {0};
@@ -271,7 +271,7 @@ static bool session_of_path(struct hf_call *call)
 /* Answered from memory, without the storage. What is promised counts from the last proof of
  * leadership, so it ends before another replica of the daemon could grant the leadership to a
  * second JobManager. */
-void hf_res_session_renew(struct hf_call *call)
+void hf_handler_session_renew(struct hf_call *call)
 {
     struct hf_service *service = call->service;
     uint64_t remaining = 0;
@@ -292,7 +292,7 @@ void hf_res_session_renew(struct hf_call *call)
     hf_call_answer(call, json_pack("{s:I}", "remaining_ms", (json_int_t)remaining));
 }
 
-void hf_res_session_events(struct hf_call *call)
+void hf_handler_session_events(struct hf_call *call)
 {
     if (session_of_path(call))
         hf_rpc_stream_session(call);
@@ -327,7 +327,7 @@ static void session_close_read(struct hf_call *call)
     hf_call_read(call, session_close_written);
 }
 
-void hf_res_session_close(struct hf_call *call)
+void hf_handler_session_close(struct hf_call *call)
 {
     struct hf_session_info session;
 
@@ -342,12 +342,12 @@ void hf_res_session_close(struct hf_call *call)
 
 /* ---------------------------------------------------------------------- leader map */
 
-void hf_res_leader_get(struct hf_call *call)
+void hf_handler_leader_get(struct hf_call *call)
 {
     hf_call_answer(call, hf_leader_map(hf_call_confirmed(call), call->ref.path));
 }
 
-void hf_res_leader_watch(struct hf_call *call)
+void hf_handler_leader_watch(struct hf_call *call)
 {
     hf_rpc_stream_watch(call);
 }
@@ -367,7 +367,7 @@ static void address_written(struct hf_call *call)
 
 /* Publishes the address of a component, "dispatcher" for example, for TaskManagers and clients
  * to find. */
-void hf_res_leader_put(struct hf_call *call)
+void hf_handler_leader_put(struct hf_call *call)
 {
     struct hf_address_info address = {{0}, {0}};
     const char *leader_session;
@@ -387,7 +387,7 @@ void hf_res_leader_put(struct hf_call *call)
 }
 
 /* An address that is not there is a success with "removed":false. */
-void hf_res_leader_delete(struct hf_call *call)
+void hf_handler_leader_delete(struct hf_call *call)
 {
     bool removed = false;
 

@@ -57,7 +57,7 @@ bool hf_web_etag_matches(const char *if_none_match, const char *etag)
     return false;
 }
 
-void hf_res_web(struct hf_call *call)
+void hf_handler_web(struct hf_call *call)
 {
     struct hf_http_exchange *req = call->req;
     const struct hf_web_file *file = hf_web_file_find(call->kind);

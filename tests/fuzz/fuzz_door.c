@@ -53,7 +53,7 @@ static uint64_t read_all(const uint8_t *data, size_t size, size_t step)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct hf_door_servers servers;
+    struct hf_upstream servers;
     struct hf_error err;
     char text[TEXT_MAX];
 
@@ -65,7 +65,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     size_t length = size - 1 < sizeof text - 1 ? size - 1 : sizeof text - 1;
     memcpy(text, data + 1, length);
     text[length] = '\0';
-    if (hf_door_servers_parse(text, &servers, &err) == HF_OK)
+    if (hf_upstream_parse(text, &servers, &err) == HF_OK)
         hf_assert(servers.count > 0 && servers.at[0].host[0] != '\0');
     return 0;
 }

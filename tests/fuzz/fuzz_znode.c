@@ -3,7 +3,7 @@
  * nodes belong to a session. */
 #include "store/txn.h"
 #include "tests/fuzz/fuzz.h"
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 
 #include "tests/lib/hf_test.h"
 
-#include "store/borrowed.h"
+#include "store/borrowed_files.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* A replica's port for ZooKeeper's clients: what door/server/server.c, tree_conn.c, clients.c and relay.c do
+/* A replica's port for ZooKeeper's clients: what door/server/ and door/clients.c do
  * around the cores of znode/ and the failure detector, with wires for sockets. While another
  * replica leads, each client has a link to that one. */
 #include "zk.h"

@@ -1,4 +1,4 @@
-/* Runs the failure detector for one process, as loop/monitor.c does, on the world's clock. */
+/* Runs the failure detector for one process, as loop/process_monitor.c does, on the world's clock. */
 #include "sim.h"
 
 enum { RESULTS = HF_PROBE_UNREACHABLE + 1 };

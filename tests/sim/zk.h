@@ -1,7 +1,7 @@
 /* tests/sim/zk.h: ZooKeeper's clients in a world, and the doors of the replicas that serve them.
  *
  *   wire.c    connections: whole frames in order, or a silence that nobody is told of
- *   door.c    a replica's port for them: what door/server/server.c, tree_conn.c and relay.c do around znode/
+ *   door.c    a replica's port for them: what door/server/server.c, server_conn.c and relay.c do around znode/
  *   zk.c      a client's library: its session, answers in order, watches, reconnects
  *   flink.c   what a JobManager does with that, and requests of all kinds beside it
  *   tree.c    the tree of nodes as H has it: what each answer has to say

@@ -2,7 +2,7 @@
 #include "tests/lib/hf_test.h"
 
 #include "store/clusters.h"
-#include "store/times.h"
+#include "store/write_times.h"
 
 #include <stdio.h>
 #include <string.h>

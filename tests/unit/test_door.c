@@ -198,10 +198,10 @@ HF_TEST(frames, commands_and_tls_are_told_from_sizes)
 
 HF_TEST(servers, are_taken_as_flink_has_them)
 {
-    struct hf_door_servers servers;
+    struct hf_upstream servers;
     struct hf_error err;
 
-    cr_assert_eq(hf_door_servers_parse("zk1:2182, zk2 ,[::1]:2183,::1,10.0.0.9", &servers, &err),
+    cr_assert_eq(hf_upstream_parse("zk1:2182, zk2 ,[::1]:2183,::1,10.0.0.9", &servers, &err),
                  HF_OK);
     cr_assert_eq(servers.count, 5);
     static const char *const expected[][2] = {
@@ -217,12 +217,12 @@ HF_TEST(servers, that_cannot_be_are_refused)
     static const char *const bad[] = {"",      ",",     "zk1,", "zk1:0",         "zk1:65536",
                                       "zk1:x", ":2181", "[]:1", "zk1:2181/flink"};
     char host[400];
-    struct hf_door_servers servers;
+    struct hf_upstream servers;
     struct hf_error err;
 
     for (size_t i = 0; i < HF_COUNT_OF(bad); i++)
-        cr_assert_eq(hf_door_servers_parse(bad[i], &servers, &err), HF_INVALID, "%s", bad[i]);
+        cr_assert_eq(hf_upstream_parse(bad[i], &servers, &err), HF_INVALID, "%s", bad[i]);
     memset(host, 'z', sizeof host - 1);
     host[sizeof host - 1] = '\0';
-    cr_assert_eq(hf_door_servers_parse(host, &servers, &err), HF_INVALID);
+    cr_assert_eq(hf_upstream_parse(host, &servers, &err), HF_INVALID);
 }

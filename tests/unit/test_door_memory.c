@@ -40,7 +40,7 @@ struct address_response {
 
 struct world {
     uv_loop_t loop;
-    struct hf_door *door;
+    struct hf_door_proxy *door;
     int port;
     int listener;
     uint16_t rpc_port; /* of the JobManager */
@@ -162,7 +162,7 @@ static void probe_await(struct world *w, uint64_t patience_ms)
 
     for (int i = 0; stats.probes.reachable == 0 && (i < 100 || uv_hrtime() / 1000000 < end); i++) {
         turn(w);
-        hf_door_stats(w->door, &stats);
+        hf_door_proxy_stats(w->door, &stats);
     }
 }
 
@@ -194,7 +194,7 @@ static bool client_lives_and_dies(struct world *w, uint64_t probe_patience_ms)
     uint64_t end = uv_hrtime() / 1000000 + PATIENCE_MS;
     do {
         turn(w);
-        hf_door_stats(w->door, &stats);
+        hf_door_proxy_stats(w->door, &stats);
         cr_assert(uv_hrtime() / 1000000 < end, "the door does not let go");
     } while (stats.connections > 0);
     return served && w->has_closed_session;
@@ -215,9 +215,9 @@ HF_TEST(door, every_allocation_may_fail)
     snprintf(config.door_listen, sizeof config.door_listen, "127.0.0.1:0");
     snprintf(config.door_upstream, sizeof config.door_upstream, "127.0.0.1:%d", port);
     uv_loop_init(&w.loop);
-    cr_assert_eq(hf_door_new(&w.door, &w.loop, &config, &err), HF_OK, "%s", err.text);
+    cr_assert_eq(hf_door_proxy_new(&w.door, &w.loop, &config, &err), HF_OK, "%s", err.text);
     struct hf_door_stats stats;
-    hf_door_stats(w.door, &stats);
+    hf_door_proxy_stats(w.door, &stats);
     w.port = stats.port;
     cr_assert(client_lives_and_dies(&w, PATIENCE_MS));
     for (long k = 0; failed; k++) {
@@ -227,7 +227,7 @@ HF_TEST(door, every_allocation_may_fail)
         failed = hf_test_allocations_restore();
     }
     cr_assert(client_lives_and_dies(&w, PATIENCE_MS));
-    hf_door_close(w.door);
+    hf_door_proxy_close(w.door);
     uv_run(&w.loop, UV_RUN_DEFAULT);
     cr_assert_eq(uv_loop_close(&w.loop), 0);
     if (w.server >= 0)

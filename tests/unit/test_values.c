@@ -4,7 +4,7 @@
 #include "store/catalog.h"
 #include "tests/lib/hf_test.h"
 #include "tests/lib/znode_world.h"
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,11 +1,11 @@
-/* store/times.h: when a key was written, by the clock of the daemon that led.
+/* store/write_times.h: when a key was written, by the clock of the daemon that led.
  *
  * Keys have revisions, not times, and the times in their values are what clients said. So the
  * leader notes from time to time which revision was the newest. A key of that revision or a
  * lower one existed when the note was made. Recorded deletions wait by this clock: a client
  * whose clock is wrong cannot make the daemon delete files early. */
-#ifndef HF_STORE_TIMES_H
-#define HF_STORE_TIMES_H
+#ifndef HF_STORE_WRITE_TIMES_H
+#define HF_STORE_WRITE_TIMES_H
 
 #include "store/txn.h"
 

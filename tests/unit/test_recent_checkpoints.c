@@ -1,7 +1,7 @@
 #include "tests/lib/hf_test.h"
 
 #include "rpc/json.h"
-#include "rpc/recent.h"
+#include "rpc/recent_checkpoints.h"
 
 #include <stdio.h>
 

@@ -1,9 +1,9 @@
-/* door/server/relay.h: a client of this replica while another one leads: between its connection and the one
- * to the leading replica. What is said on both is decided in znode/relay.h. For server.c and
- * server_conn.c alone.
+/* door/server/relay_conn.h: a client of this replica while another one leads: between its
+ * connection and the one to the leading replica. What is said on both is decided in znode/relay.h.
+ * For server.c and server_conn.c alone.
  */
-#ifndef HF_DOOR_SERVER_RELAY_H
-#define HF_DOOR_SERVER_RELAY_H
+#ifndef HF_DOOR_SERVER_RELAY_CONN_H
+#define HF_DOOR_SERVER_RELAY_CONN_H
 
 #include "door/server/server_conn.h"
 #include "znode/relay.h"
@@ -11,7 +11,7 @@
 struct hf_relay;
 
 /* NULL: no memory. */
-struct hf_relay *hf_relay_new(struct hf_tree_conn *conn);
+struct hf_relay *hf_relay_new(struct hf_server_conn *conn);
 void hf_relay_frame(struct hf_relay *relay, struct hf_bytes frame);
 /* Nothing more is to be read from the client for now. */
 bool hf_relay_is_full(const struct hf_relay *relay);

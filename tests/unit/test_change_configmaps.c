@@ -83,7 +83,7 @@ static enum hf_status gone(void *arg, const json_t *map, json_t *now, json_t **o
     return HF_OK;
 }
 
-HF_TEST(change_maps, a_try_deletes_nothing_when_memory_runs_out)
+HF_TEST(change_configmaps, a_try_deletes_nothing_when_memory_runs_out)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     struct server server = {.listener = socket(AF_INET, SOCK_STREAM, 0)};

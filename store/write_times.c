@@ -1,7 +1,7 @@
 /* One value with up to 64 pairs of a revision and the time when it was the newest, oldest
  * first. Few notes are enough: they are used to tell whether something is older than a grace
  * period, not how old it is. */
-#include "store/times.h"
+#include "store/write_times.h"
 
 #include "store/value.h"
 

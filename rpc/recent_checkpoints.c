@@ -2,7 +2,7 @@
  * of their insertion; a history is taken out and put in again at each commit, so the first one
  * is always the job whose last commit is longest ago, and makes room for a new job.
  */
-#include "rpc/recent.h"
+#include "rpc/recent_checkpoints.h"
 
 #include "base/assert.h"
 #include "base/hash_table.h"

@@ -5,7 +5,7 @@
  *                   daemons without credentials and TLS that other machines cannot reach.
  *    is_own_page    The page that sends the request is the daemon's own.
  */
-#include "rpc/browser.h"
+#include "rpc/cross_site.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -83,7 +83,7 @@ static bool is_own_page(const struct hf_call *call)
     return authority != NULL && host != NULL && strcasecmp(authority + 3, host) == 0;
 }
 
-const char *hf_browser_refuses(const struct hf_call *call)
+const char *hf_cross_site_refuses(const struct hf_call *call)
 {
     if (!is_known_host(call))
         return "without security.access-file this daemon answers browsers under localhost, an "

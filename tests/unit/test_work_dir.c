@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-HF_TEST(own_folder, a_killed_process_of_the_same_id_is_not_in_the_way)
+HF_TEST(work_dir, a_killed_process_of_the_same_id_is_not_in_the_way)
 {
     const char *scratch = hf_test_folder();
     struct hf_gc_store store;

@@ -1,4 +1,4 @@
-#include "loop/monitor.h"
+#include "loop/process_monitor.h"
 
 #include "base/log.h"
 #include "loop/clock.h"

@@ -1,5 +1,5 @@
-/* rpc/recent.h: the checkpoints that were committed through this replica since it leads, for the
- * status page. The store keeps only as many as each job retains.
+/* rpc/recent_checkpoints.h: the checkpoints that were committed through this replica since it
+ * leads, for the status page. The store keeps only as many as each job retains.
  *
  * In memory only, and bounded: the HF_RECENT_JOBS_MAX jobs that committed last, the newest
  * HF_RECENT_MAX checkpoints of each.
@@ -7,8 +7,8 @@
  * Nothing depends on it. After a change of the leading replica the page begins with what is stored,
  * and without memory a checkpoint is missing in it. So no call waits for this table or
  * fails by it. */
-#ifndef HF_RPC_RECENT_H
-#define HF_RPC_RECENT_H
+#ifndef HF_RPC_RECENT_CHECKPOINTS_H
+#define HF_RPC_RECENT_CHECKPOINTS_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -1,4 +1,4 @@
-#include "door/server/relay.h"
+#include "door/server/relay_conn.h"
 
 #include "base/log.h"
 #include "base/memory.h"
@@ -16,7 +16,7 @@ enum {
 };
 
 struct hf_relay {
-    struct hf_tree_conn *conn;
+    struct hf_server_conn *conn;
     struct hf_znode_relay *state;
     struct hf_link *link; /* NULL: none */
     unsigned leader;      /* to which it leads: version in struct hf_door_leader */
@@ -29,14 +29,14 @@ struct hf_relay {
 static void relay_over(struct hf_relay *relay)
 {
     if (!relay->is_over)
-        hf_tree_conn_leave(relay->conn, hf_znode_relay_why(relay->state));
+        hf_server_conn_leave(relay->conn, hf_znode_relay_why(relay->state));
     relay->is_over = true;
 }
 
 static void send_all(struct hf_relay *relay)
 {
     if (relay->out.size > 0)
-        hf_tree_conn_send(relay->conn, hf_buf_bytes(&relay->out));
+        hf_server_conn_send(relay->conn, hf_buf_bytes(&relay->out));
     hf_buf_release(&relay->out);
 }
 
@@ -53,7 +53,7 @@ static void link_frame(void *arg, struct hf_bytes frame)
     bool goes_on = hf_znode_relay_answer(relay->state, frame, &relay->out);
     if (!was_served && hf_znode_relay_is_served(relay->state)) {
         relay->alone_ms = 0;
-        relay->conn->tree->moved += had_session && goes_on;
+        relay->conn->server->moved += had_session && goes_on;
     }
     if (goes_on)
         return;
@@ -66,7 +66,7 @@ static void link_pause(void *arg)
     struct hf_relay *relay = arg;
 
     send_all(relay);
-    hf_tree_conn_flow(relay->conn);
+    hf_server_conn_flow(relay->conn);
 }
 
 /* A client that has no session yet is better off at its next address: this replica may be cut off
@@ -77,29 +77,29 @@ static void link_lost(void *arg, const char *why)
     struct hf_znode_client_view view = hf_znode_relay_view(relay->state);
 
     relay->link = NULL;
-    relay->conn->tree->is_leader_lost = true;
+    relay->conn->server->is_leader_lost = true;
     send_all(relay);
     if (relay->alone_ms == 0)
         relay->alone_ms = hf_clock_now_ms();
     hf_log_debug("door.leader_lost", "client=%s session=0x%" PRIx64 " reason=%s",
                  relay->conn->address, view.session, hf_log_quote(why).text);
     if (view.session == 0)
-        hf_tree_conn_finish(relay->conn);
+        hf_server_conn_finish(relay->conn);
 }
 
 /* Nothing is tried before the client has said hello. */
 static void link_begin(struct hf_relay *relay)
 {
-    struct hf_door_tree *tree = relay->conn->tree;
+    struct hf_door_server *server = relay->conn->server;
     struct hf_link_user user = {relay, link_frame, link_pause, link_lost};
     hf_auto_buf struct hf_buf first = HF_BUF(OUT_MAX);
 
-    if (tree->leader.version == 0 || relay->is_over)
+    if (server->leader.version == 0 || relay->is_over)
         return;
-    relay->link = hf_link_open(tree, (const struct sockaddr *)&tree->leader.at, user);
+    relay->link = hf_link_open(server, (const struct sockaddr *)&server->leader.at, user);
     if (relay->link == NULL)
         return;
-    relay->leader = tree->leader.version;
+    relay->leader = server->leader.version;
     uint64_t silent_ms = hf_clock_now_ms() - relay->conn->told_ms;
     if (!hf_znode_relay_begin(relay->state, silent_ms, &first) ||
         !hf_link_write(relay->link, hf_buf_bytes(&first)))
@@ -108,13 +108,13 @@ static void link_begin(struct hf_relay *relay)
 
 void hf_relay_tick(struct hf_relay *relay, uint64_t now_ms)
 {
-    struct hf_tree_conn *conn = relay->conn;
+    struct hf_server_conn *conn = relay->conn;
     struct hf_znode_client_view view = hf_znode_relay_view(relay->state);
     uint64_t patience = view.session != 0 ? view.timeout_ms : GREET_MS;
 
     if (conn->is_closing || conn->is_last || conn->is_probed || relay->is_over)
         return;
-    if (relay->link != NULL && relay->leader != conn->tree->leader.version) {
+    if (relay->link != NULL && relay->leader != conn->server->leader.version) {
         hf_link_close(relay->link);
         relay->link = NULL;
         relay->alone_ms = relay->alone_ms != 0 ? relay->alone_ms : now_ms;
@@ -122,7 +122,7 @@ void hf_relay_tick(struct hf_relay *relay, uint64_t now_ms)
     if (relay->alone_ms != 0 && now_ms >= relay->alone_ms + patience) {
         hf_log_warn("door.client_closed", "client=%s reason=%s", conn->address,
                     hf_log_quote("no leading replica has answered it in time").text);
-        hf_tree_conn_finish(conn);
+        hf_server_conn_finish(conn);
     } else if (relay->link == NULL) {
         link_begin(relay);
     }
@@ -130,7 +130,7 @@ void hf_relay_tick(struct hf_relay *relay, uint64_t now_ms)
 
 /* ------------------------------------------------------------------------------ the client */
 
-struct hf_relay *hf_relay_new(struct hf_tree_conn *conn)
+struct hf_relay *hf_relay_new(struct hf_server_conn *conn)
 {
     struct hf_relay *relay = hf_calloc(1, sizeof *relay);
     uint64_t id;

@@ -7,7 +7,7 @@
  * The second kind answers two questions when a job adds a checkpoint: which loans need its
  * folder, and, when a third job starts from its checkpoint, whose files that job borrows as
  * well. */
-#include "store/borrowed.h"
+#include "store/borrowed_files.h"
 
 #include "store/value.h"
 

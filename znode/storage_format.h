@@ -1,4 +1,5 @@
-/* znode/stored.h: the keys and values of the tree, as docs/storage-format.md has them. Pure.
+/* znode/storage_format.h: the keys and values of the tree, as docs/storage-format.md has them.
+ * Pure.
  *
  *   /zk/n<parent>//<name>       a node; that of the root is /zk/n//
  *   /zk/c<path>                 how many children it has, and has had
@@ -12,8 +13,8 @@
  * All that a key's entry knows anyway is not in its value: revisions of creation and of the last
  * change are zxids, and how often it was put is the node's version. Borrowed bytes are the
  * keyspace's. */
-#ifndef HF_ZNODE_STORED_H
-#define HF_ZNODE_STORED_H
+#ifndef HF_ZNODE_STORAGE_FORMAT_H
+#define HF_ZNODE_STORAGE_FORMAT_H
 
 #include "store/value.h"
 #include "znode/tree.h"
@@ -26,8 +27,8 @@ struct hf_znode_key {
 struct hf_znode_key hf_znode_key_node(struct hf_bytes path);
 struct hf_znode_key hf_znode_key_counts(struct hf_bytes path);
 struct hf_znode_key hf_znode_key_acl(struct hf_bytes path);
-/* `kind` is 's' for the session itself, 'w' for its last write (znode/last.h), and 'p' for whom it has
- * proven to be. */
+/* `kind` is 's' for the session itself, 'w' for its last write (znode/last_write.h), and 'p' for
+ * whom it has proven to be. */
 struct hf_znode_key hf_znode_key_session(char kind, uint64_t session);
 /* An ephemeral node's entry below its session; an empty path gives what all of them begin with, but
  * for the slash. */

@@ -1,8 +1,8 @@
-/* loop/monitor.h: runs the failure detector (election/detector.h) for one process: its timer, its
- * probes, and the report of a port that cannot be probed.
+/* loop/process_monitor.h: runs the failure detector (election/detector.h) for one process: its
+ * timer, its probes, and the report of a port that cannot be probed.
  */
-#ifndef HF_LOOP_MONITOR_H
-#define HF_LOOP_MONITOR_H
+#ifndef HF_LOOP_PROCESS_MONITOR_H
+#define HF_LOOP_PROCESS_MONITOR_H
 
 #include "loop/probe.h"
 

@@ -1,6 +1,6 @@
 /* Names of nodes have no slash, so "//" in a key can only be what stands between a parent and its
  * child: all children of a node, and only they, stand side by side. */
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 #include "base/text.h"
 

@@ -2,7 +2,7 @@
  * are numbered on. */
 #include "tests/lib/hf_test.h"
 #include "tests/lib/znode_world.h"
-#include "znode/restored.h"
+#include "znode/restore.h"
 
 #include <string.h>
 
@@ -24,7 +24,7 @@ static void restore(uint64_t checkpoint)
     world.revision = from.revision;
 }
 
-HF_TEST(znode_restored, sessions_are_gone_with_all_that_they_held)
+HF_TEST(znode_restore, sessions_are_gone_with_all_that_they_held)
 {
     hf_znode_world_open(&world);
     ASK("create /a .", "/a");
@@ -46,7 +46,7 @@ HF_TEST(znode_restored, sessions_are_gone_with_all_that_they_held)
 }
 
 /* "aaaa" is 1633771873 for Flink, and "bbbb" 1650614882. */
-HF_TEST(znode_restored, checkpoints_are_numbered_on_from_the_time_of_the_restore)
+HF_TEST(znode_restore, checkpoints_are_numbered_on_from_the_time_of_the_restore)
 {
     hf_znode_world_open(&world);
     ASK("create /o .", "/o");
@@ -62,7 +62,7 @@ HF_TEST(znode_restored, checkpoints_are_numbered_on_from_the_time_of_the_restore
     hf_znode_world_close(&world);
 }
 
-HF_TEST(znode_restored, without_memory_it_says_so)
+HF_TEST(znode_restore, without_memory_it_says_so)
 {
     const struct hf_restored_from from = {.epoch = 1, .revision = 100, .checkpoint = 1650614882};
     bool is_restored = false;

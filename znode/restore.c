@@ -1,8 +1,8 @@
 /* Each change is one that a client could have made, so that counts, versions and zxids fit. */
-#include "znode/restored.h"
+#include "znode/restore.h"
 
 #include "znode/fence.h"
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
-/* znode/last.h: the last write of a client that another replica passes on (znode/relay.h), kept with
- * its answer. It is written in the same transaction, so whoever leads next knows whether the write
- * was carried out, and can give the answer once more. Pure. */
-#ifndef HF_ZNODE_LAST_H
-#define HF_ZNODE_LAST_H
+/* znode/last_write.h: the last write of a client that another replica passes on (znode/relay.h),
+ * kept with its answer. It is written in the same transaction, so whoever leads next knows whether
+ * the write was carried out, and can give the answer once more. Pure. */
+#ifndef HF_ZNODE_LAST_WRITE_H
+#define HF_ZNODE_LAST_WRITE_H
 
 #include "znode/tree.h"
 

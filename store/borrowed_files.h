@@ -1,12 +1,12 @@
-/* store/borrowed.h: which jobs use files of which other jobs.
+/* store/borrowed_files.h: which jobs use files of which other jobs.
  *
  * A job that is started from a checkpoint of another one with claim mode CLAIM goes on using
  * the files of that checkpoint, for months where RocksDB keeps them. Its own checkpoints may
  * lie in another folder, so a clean-up of the first job's folder would find no reference to
  * those files and delete them. Flink adds the checkpoint that a job is started from to the
  * job's own list, and its pointer shows whose it is. */
-#ifndef HF_STORE_BORROWED_H
-#define HF_STORE_BORROWED_H
+#ifndef HF_STORE_BORROWED_FILES_H
+#define HF_STORE_BORROWED_FILES_H
 
 #include "store/catalog.h"
 

@@ -1,6 +1,6 @@
-#include "znode/last.h"
+#include "znode/last_write.h"
 
-#include "znode/stored.h"
+#include "znode/storage_format.h"
 
 #include <string.h>
 
