@@ -9,9 +9,19 @@
     \
     X(jobs) \
     \
-    X(checkpoints) \
+    X(checkpoints_list) \
+    X(checkpoints_show) \
+    X(checkpoints_verify) \
+    X(checkpoints_restore_advice) \
+    X(checkpoints_pin) \
+    X(checkpoints_unpin) \
+    X(checkpoints_delete) \
     \
-    X(gc) \
+    X(gc_plan) \
+    X(gc_run) \
+    X(gc_status) \
+    X(gc_undo) \
+    X(gc_purge) \
     \
     X(orphans) \
     \
@@ -31,7 +41,7 @@
     \
     X(drill) \
     \
-    X(metadata) \
+    X(metadata_show) \
     \
     X(doctor) \
     \

@@ -1,5 +1,4 @@
-/* `holdfast metadata show FILE`: what a checkpoint or savepoint holds. Needs no
- * daemon.
+/* `holdfast metadata show` and `checkpoints show`: the contents of a checkpoint or savepoint.
  *
  *   $ holdfast metadata show /checkpoints/0a1b…/chk-16 --summary
  *   checkpoint 16, format version 4, 5 operator(s)
@@ -11,11 +10,10 @@
  * memory does not grow with the file. */
 #include "base/bytes.h"
 #include "base/memory.h"
-#include "cli/checkpoints/gc.h"
+#include "cli/checkpoints/checkpoint.h"
 #include "cli/common/command.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
-#include "cli/common/verbs.h"
 #include "gc/formats/metadata.h"
 #include "gc/sweep/checkpoints.h"
 
@@ -423,7 +421,7 @@ static enum hf_status print_json(struct show *show, const struct hf_metadata_sou
     return status;
 }
 
-int hf_cmd_metadata(struct hf_cli *cli)
+static int show_metadata(struct hf_cli *cli, const char *name)
 {
     struct show show = {.cli = cli};
     const struct hf_metadata_visitor counting = {.arg = &show.totals,
@@ -435,18 +433,15 @@ int hf_cmd_metadata(struct hf_cli *cli)
     struct hf_error err = {0};
     struct hf_gc_source file;
 
-    if (strcmp(cli->args[0], "show") != 0)
-        return hf_cli_refuse(HF_INVALID, "'metadata %s': only 'metadata show FILE' is there",
-                             cli->args[0]);
     struct hf_gc_target *target = hf_gc_target_new();
-    enum hf_status status = target != NULL ? file_find(cli, cli->args[1], target, path, &err)
+    enum hf_status status = target != NULL ? file_find(cli, name, target, path, &err)
                                            : hf_error_set(&err, HF_NO_MEMORY, "no memory");
     if (status == HF_OK)
         status = hf_gc_source_open(&file, target->sweep.files, path, &err);
     if (status == HF_OK) {
         status = hf_metadata_read(&file.source, &counting, &err);
         if (status != HF_OK)
-            hf_error_wrap(&err, status, "%s", cli->args[1]);
+            hf_error_wrap(&err, status, "%s", name);
         hf_gc_source_close(&file);
     }
     if (status == HF_OK)
@@ -466,18 +461,53 @@ int hf_cmd_metadata(struct hf_cli *cli)
     if (status == HF_OK)
         return 0;
     if (err.status == HF_OK)
-        return hf_cli_refuse(status, "%s: %s", cli->args[1],
+        return hf_cli_refuse(status, "%s: %s", name,
                              ferror(cli->out) ? "the output cannot be written" : "no memory");
     return hf_cli_fail(&err);
 }
 
-const struct hf_cli_command hf_command_metadata = {
-    .name = "metadata",
-    .args = "show FILE",
-    .summary = "shows what a checkpoint's _metadata contains; needs no daemon",
-    .run = hf_cmd_metadata,
-    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes config summary",
+static int run_metadata_show(struct hf_cli *cli)
+{
+    return show_metadata(cli, cli->args[0]);
+}
+
+static int run_checkpoints_show(struct hf_cli *cli)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_error err = {0};
+
+    return hf_cli_checkpoint_uri(cli, uri, &err) == HF_OK ? show_metadata(cli, uri)
+                                                          : hf_cli_fail(&err);
+}
+
+const struct hf_cli_command hf_command_metadata_show = {
+    .name = "metadata show",
+    .args = "FILE",
+    .summary = "Show the operators and state files in a checkpoint's _metadata",
+    .description =
+        "FILE is the path or URI of a _metadata file, or of the checkpoint or savepoint directory "
+        "that contains it. No daemon is needed.",
+    .run = run_metadata_show,
+    .options = "no-headers config summary",
     .outputs = "wide json name tree",
+    .rules = {{"no-headers", .excludes = "summary"}},
     .examples = {{"metadata show /checkpoints/chk-7/_metadata --summary",
-                  "totals of a checkpoint"}},
+                  "Show the totals of a checkpoint"}},
+    .exits = {{4, "the file does not exist"}, {10, "the file is corrupt"}},
+};
+
+const struct hf_cli_command hf_command_checkpoints_show = {
+    .name = "checkpoints show",
+    .args = HF_CLI_CHECKPOINT_ARGS,
+    .summary = "Show the operators and state files of a checkpoint",
+    .description =
+        "DIR is the path or URI of a checkpoint or savepoint. Without ID, the job's latest "
+        "checkpoint is shown; JOB is optional if the cluster has one job.",
+    .run = run_checkpoints_show,
+    .options = HF_CLI_CHECKPOINT_OPTIONS "no-headers summary",
+    .outputs = "wide json name tree",
+    .rules = {{"no-headers", .excludes = "summary"}},
+    .examples = {{"checkpoints show flink/orders 2d387a 16 --summary",
+                  "Show the totals of checkpoint 16"}},
+    .exits = {{4, "the cluster, job or checkpoint does not exist"}, {10, "_metadata is corrupt"}},
 };

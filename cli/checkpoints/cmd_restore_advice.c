@@ -11,7 +11,6 @@
 #include "cli/common/list.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
-#include "cli/common/verbs.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -236,18 +235,21 @@ static enum hf_status advise_all(struct advice *a, struct hf_error *err)
 }
 
 /* Without a job's id all jobs of the cluster, without a cluster those of all clusters. */
-int hf_cmd_restore_advice(struct hf_cli *cli)
+static int run_restore_advice(struct hf_cli *cli)
 {
     struct advice advice = {.cli = cli, .is_all_there = true};
-    const char *cluster = cli->arg_count > 1 ? cli->args[1] : NULL;
-    char path[HF_CLI_PATH_MAX];
+    const char *cluster = cli->args[0];
+    char job[HF_CLI_JOB_SIZE];
+    char path[HF_CLI_PATH_MAX] = "";
     struct hf_error err = {0};
     json_auto_t *answer = NULL;
     enum hf_status status;
 
-    if (cluster != NULL && !hf_cli_observed_path(cli, cluster, path))
+    if (cluster != NULL && !hf_ha_sources_given(cli) && !hf_cli_observed_path(cli, cluster, path))
         return hf_cli_refuse(HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
-    advice.job = cli->arg_count > 2 ? cli->args[2] : NULL;
+    advice.job = cli->args[1];
+    if (advice.job != NULL && hf_cli_job_complete(cli, cluster, &advice.job, job, &err) != HF_OK)
+        return hf_cli_fail(&err);
     advice.jobs = json_array();
     if (hf_ha_sources_given(cli))
         status = hf_restore_unmodified(cli, cluster, &answer, &err);
@@ -272,3 +274,26 @@ int hf_cmd_restore_advice(struct hf_cli *cli)
         return hf_cli_fail(&err);
     return advice.is_all_there ? 0 : hf_status_exit(HF_NOT_FOUND);
 }
+
+const struct hf_cli_command hf_command_checkpoints_restore_advice = {
+    .name = "checkpoints restore-advice",
+    .args = "[CLUSTER] [JOB]",
+    .summary = "Show which checkpoint or savepoint to restore each job from",
+    .description =
+        "Prints the path, the reason for the choice, whether the checkpoint is readable from this "
+        "machine, and the `flink run` command. Without CLUSTER, covers all clusters of the "
+        "namespace.",
+    .run = run_restore_advice,
+    .options =
+        HF_CLI_DAEMON HF_CLI_HA_SOURCE "holdfast file namespace all-namespaces config state-dir",
+    .outputs = "json name",
+    .ignored_args = 1,
+    .has_ha_source = true,
+    .rules = {HF_CLI_HA_SOURCE_RULES, {"holdfast", .excludes = HF_CLI_ON_STOCK_HA}},
+    .examples = {{"checkpoints restore-advice flink/orders",
+                  "Show the advice for the jobs of a cluster"},
+                 {"checkpoints restore-advice orders 2d387a -q",
+                  "Print only the path for one job"}},
+    .exits = {{4,
+               "the cluster or job does not exist, or a job has no checkpoint whose files exist"}},
+};

@@ -1,21 +1,21 @@
-/* cli/checkpoints/gc.h: what the verbs `gc`, `checkpoints` and `observed` share: finding a
- * job's folders and what is known of the job, as a struct hf_gc_target.
- *
- * Functions that return int are whole commands: they print, and return the exit
- * code. */
+/* cli/checkpoints/gc.h: finds a job's directories and retained checkpoints for the `gc` and
+ * `checkpoints` commands, as a struct hf_gc_target. */
 #ifndef HF_CLI_CHECKPOINTS_GC_H
 #define HF_CLI_CHECKPOINTS_GC_H
 
-#include "cli/common/cli.h"
+#include "cli/checkpoints/scope.h"
 #include "maintenance/sweep/apply.h"
 #include "maintenance/sweep/planning.h"
 #include "maintenance/sweep/target.h"
 #include "gc/sweep/sweep.h"
 
-/* Finds a job by `CLUSTER JOB` behind the subcommand, or by --job-folder, and makes it
- * ready for a sweep (gc_target.c). NULL: it failed, and err says why.
- * hf_gc_target_free it. */
-struct hf_gc_target *hf_gc_find(struct hf_cli *cli, struct hf_error *err);
+/* Finds the job that the scope selects by cluster and job, or by job_folder, and prepares it for a
+ * sweep. NULL: err has the cause. Free the result with hf_gc_target_free. */
+struct hf_gc_target *hf_gc_find(struct hf_cli *cli, const struct hf_gc_scope *scope,
+                                struct hf_error *err);
+
+/* The larger of --min-age and --older-than, or `fallback_ms` if neither is given. */
+uint64_t hf_gc_min_age(const struct hf_cli *cli, uint64_t fallback_ms);
 
 /* Adds a folder of the job (a path, or s3://, oss://, hdfs://) to the target.
  * The first one is the folder of its checkpoints, and decides which storage is
@@ -33,7 +33,7 @@ HF_MUST_USE enum hf_status hf_gc_add_checkpoint(struct hf_cli *cli, struct hf_gc
                                                 struct hf_error *err);
 
 /* The folder that all jobs of a cluster have their checkpoints in, as it has registered it. remedy:
- * ends the message of HF_NOT_FOUND, "; give --folder". */
+ * ends the message of HF_NOT_FOUND, "; use --folder". */
 HF_MUST_USE enum hf_status hf_gc_folder_of_cluster(struct hf_cli *cli, const char *cluster,
                                                    const char *remedy,
                                                    char out[HF_GC_FILES_PATH_MAX],
@@ -41,25 +41,5 @@ HF_MUST_USE enum hf_status hf_gc_folder_of_cluster(struct hf_cli *cli, const cha
 /* Where the job's id begins in "…/<job id>/chk-N"; NULL: the path has another form, as that of a
  * savepoint. */
 const char *hf_gc_job_in(const char *path);
-
-/* Deletes one checkpoint of the target's job with the files that it alone owns,
- * after a plan and a question, as `gc run` does. Files in shared/ stay: the
- * next `gc run` finds those without a checkpoint that names them. Frees the
- * target. */
-int hf_gc_delete_checkpoint(struct hf_cli *cli, struct hf_gc_target *target, uint64_t id);
-
-/* Adds files and bytes of each verdict: "keep": {"files": 3, "bytes": 4096}, … */
-void hf_gc_add_sums(json_t *object, const struct hf_gc_planning *plan);
-
-/* `gc plan CLUSTER`: one line for each job folder of a cluster, or of --folder. */
-int hf_gc_plan_jobs(struct hf_cli *cli);
-/* `gc undo ID`, `gc status` and `gc purge`: the past runs of one store
- * (gc_run.c). */
-int hf_gc_undo(struct hf_cli *cli);
-int hf_gc_status(struct hf_cli *cli);
-/* `gc status` without a folder: what the daemon collects by itself
- * (gc_daemon.c). */
-int hf_gc_daemon_status(struct hf_cli *cli);
-int hf_gc_purge(struct hf_cli *cli);
 
 #endif

@@ -7,7 +7,7 @@
  * Nothing is changed. A job that cannot be judged gets its error in the column
  * NOTE, and the others go on. */
 #include "base/memory.h"
-#include "cli/checkpoints/gc.h"
+#include "cli/checkpoints/gc_plan.h"
 #include "cli/common/client.h"
 #include "cli/common/list.h"
 #include "cli/common/names.h"
@@ -106,20 +106,16 @@ static const char *newest_cell(const json_t *job, char *out)
                                                : "-";
 }
 
-/* The target of one folder, by the command line that a person would type for it:
- * CLUSTER JOB --job-folder DIR for a job that the daemon lists, else
- * --job-folder DIR. NULL: err says why. */
+/* The daemon is queried only for a job that it lists. NULL: err has the cause. */
 static struct hf_gc_target *find_one(struct jobs *jobs, const struct job *job, struct hf_error *err)
 {
-    struct hf_cli one = *jobs->cli;
     char folder[HF_GC_FILES_PATH_MAX];
 
     snprintf(folder, sizeof folder, "%s/%s", jobs->uri, job->id);
-    one.opt.job_folder = folder;
-    one.arg_count = job->is_known ? 3 : 1;
-    one.args[1] = jobs->cluster;
-    one.args[2] = job->id;
-    return hf_gc_find(&one, err);
+    const struct hf_gc_scope scope = {.cluster = job->is_known ? jobs->cluster : NULL,
+                                      .job = job->is_known ? job->id : NULL,
+                                      .job_folder = folder};
+    return hf_gc_find(jobs->cli, &scope, err);
 }
 
 /* Reads the job's own checkpoints. The target goes, as each has a connection of its own. */
@@ -198,7 +194,7 @@ static void judge_job(struct jobs *jobs, struct job *job)
     hf_gc_target_free(p.target);
 }
 
-int hf_gc_plan_jobs(struct hf_cli *cli)
+int hf_gc_plan_jobs(struct hf_cli *cli, const struct hf_gc_scope *scope)
 {
     static const struct hf_cli_list list = {
         .name = {.key = "job"},
@@ -214,19 +210,18 @@ int hf_gc_plan_jobs(struct hf_cli *cli)
     };
     char uri[HF_GC_FILES_PATH_MAX];
     hf_auto_free struct job *found = hf_calloc(JOBS_MAX, sizeof *found);
-    struct jobs jobs = {.cli = cli,
-                        .uri = uri,
-                        .cluster = cli->arg_count == 2 ? cli->args[1] : NULL,
-                        .jobs = found};
-    const char *folder = cli->opt.folder;
+    struct jobs jobs = {.cli = cli, .uri = uri, .cluster = scope->cluster, .jobs = found};
+    json_auto_t *cluster = NULL;
     struct hf_error err = {0};
 
     hf_assert(found != NULL);
     enum hf_status status = HF_OK;
-    if (folder != NULL)
-        snprintf(uri, sizeof uri, "%s", folder);
+    if (scope->folder == NULL)
+        status = hf_gc_folder_of_cluster(cli, jobs.cluster, "; use --folder", uri, &err);
     else
-        status = hf_gc_folder_of_cluster(cli, jobs.cluster, "; give --folder", uri, &err);
+        status = hf_gc_path(uri, &err, "%s", scope->folder);
+    if (status == HF_OK && scope->folder != NULL && jobs.cluster != NULL)
+        status = hf_cli_get_cluster(cli, jobs.cluster, &cluster, &err);
     if (status == HF_OK) {
         uri[hf_path_size(uri, 1)] = '\0';
         status = find_jobs(&jobs, &err);

@@ -165,14 +165,16 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
 {
     *s = (struct hf_storage_dir_settings){
         .now_ms = hf_clock_wall_ms(), /* before HA metadata is read */
-        .min_age_ms = hf_cli_number_or(cli->opt.min_age, 24ull * HOUR),
+        .min_age_ms = hf_gc_min_age(cli, 24ull * HOUR),
         .looked = cli->opt.holdfast || hf_ha_sources_given(cli),
         .partial = hf_ha_sources_partial(cli),
         .sole = cli->opt.sole,
         .ended = cli->opt.ended_cluster,
     };
-    if (cli->opt.job_folder != NULL || cli->arg_count != 1)
-        return hf_error_set(err, HF_INVALID, "--ha-folder is about no single job");
+    if (cli->opt.job_folder != NULL || cli->arg_count > 0)
+        return hf_error_set(
+            err, HF_INVALID,
+            "--ha-folder covers all clusters in the directory; omit CLUSTER, JOB and --job-folder");
     return HF_OK;
 }
 

@@ -51,7 +51,7 @@ enum hf_status hf_gc_add_checkpoint(struct hf_cli *cli, struct hf_gc_target *tar
         size -= 10;
     const char *name = memrchr(uri, '/', size);
     if (name == NULL || size >= sizeof parent)
-        return hf_error_set(err, HF_INVALID, "'%s' is not a checkpoint's folder", uri);
+        return hf_error_set(err, HF_INVALID, "'%s' is not a checkpoint directory", uri);
     snprintf(parent, sizeof parent, "%.*s", (int)(name - uri), uri);
     enum hf_status status = hf_gc_add_root(cli, target, parent, err);
     if (status != HF_OK)
@@ -75,7 +75,7 @@ enum hf_status hf_gc_folder_of_cluster(struct hf_cli *cli, const char *cluster, 
     return out[0] != '\0'
                ? HF_OK
                : hf_error_set(err, HF_NOT_FOUND,
-                              "the cluster has not told where its checkpoints are%s", remedy);
+                              "the cluster has not registered a checkpoint directory%s", remedy);
 }
 
 const char *hf_gc_job_in(const char *path)
@@ -174,9 +174,8 @@ static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target
     json_auto_t *known = NULL;
     json_auto_t *lists = NULL;
 
-    if (!hf_cli_cluster_path(cli, cluster, path, sizeof path) ||
-        !hf_gc_job_is_valid(HF_BYTES_OF_STRING(job)))
-        return hf_error_set(err, HF_INVALID, "'%s' '%s' are no cluster and job", cluster, job);
+    if (!hf_cli_cluster_path(cli, cluster, path, sizeof path))
+        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
     enum hf_status status = hf_cli_get(cli, path, &about, err);
     if (status != HF_OK)
         return status;
@@ -185,7 +184,7 @@ static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target
         snprintf(full, sizeof full, "%s/%s", folder, job);
         status = folder[0] == '\0'
                      ? hf_error_set(err, HF_NOT_FOUND,
-                                    "the cluster has not told where its checkpoints are; give "
+                                    "the cluster has not registered a checkpoint directory; use "
                                     "--job-folder")
                      : hf_gc_add_root(cli, target, full, err);
     }
@@ -258,7 +257,7 @@ static enum hf_status take_pointers(struct hf_cli *cli, struct hf_gc_target *tar
         status = root_of(cli, target, rows[i]->job, rows[i]->external, err);
     if (status == HF_OK && target->sweep.root_count == 0)
         return hf_error_set(err, HF_NOT_FOUND,
-                            "no retained checkpoint tells where the job's are; give --job-folder");
+                            "the job retains no checkpoint in its own directory; use --job-folder");
     for (size_t i = 0; status == HF_OK && i < count; i++)
         status = hf_gc_target_listed(target, rows[i]->checkpoint, rows[i]->triggered_ms,
                                      rows[i]->external, false, err);
@@ -301,8 +300,6 @@ static enum hf_status ask_sources(struct hf_cli *cli, struct hf_gc_target *targe
     struct hf_ha_sources *sources = NULL;
     const struct hf_evidence *e = NULL;
 
-    if (!hf_gc_job_is_valid(HF_BYTES_OF_STRING(job)))
-        return hf_error_set(err, HF_INVALID, "'%s' is not a job's id", job);
     enum hf_status status = hf_ha_sources_observe(cli, cluster, &sources, &e, err);
     if (status == HF_OK && (e->incomplete != HF_OK || !hf_evidence_knows(e, HF_EV_DOMAIN_OBJECTS) ||
                             !hf_evidence_knows(e, HF_EV_DOMAIN_ENTRIES)))
@@ -320,18 +317,27 @@ static enum hf_status ask_sources(struct hf_cli *cli, struct hf_gc_target *targe
  * given here is used instead of the one that the cluster has told, which may be
  * mounted elsewhere. */
 static enum hf_status take_options(struct hf_cli *cli, struct hf_gc_target *target,
-                                   struct hf_error *err)
+                                   const char *job_folder, struct hf_error *err)
 {
     enum hf_status status = HF_OK;
 
-    if (cli->opt.job_folder != NULL)
-        status = hf_gc_add_root(cli, target, cli->opt.job_folder, err);
+    if (job_folder != NULL)
+        status = hf_gc_add_root(cli, target, job_folder, err);
     for (size_t i = 0; status == HF_OK && i < cli->opt.also.count; i++)
         status = hf_gc_target_also(target, cli->opt.also.at[i], err);
     return status;
 }
 
-/* How old a file must be: --min-age, else an hour, or a day for a job of which
+uint64_t hf_gc_min_age(const struct hf_cli *cli, uint64_t fallback_ms)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+
+    if (!opt->min_age.given && !opt->older_than.given)
+        return fallback_ms;
+    return opt->min_age.value > opt->older_than.value ? opt->min_age.value : opt->older_than.value;
+}
+
+/* How old a file must be: hf_gc_min_age, else an hour, or a day for a job of which
  * nothing is known. Files of TaskManagers need seven times that, as a
  * checkpoint may name them hours after they were written. */
 static enum hf_status take_times(struct hf_cli *cli, struct hf_gc_target *target,
@@ -344,12 +350,10 @@ static enum hf_status take_times(struct hf_cli *cli, struct hf_gc_target *target
     s->now_ms = hf_clock_wall_ms();
     if (cli->opt.ended) {
         if (s->state == HF_GC_RUNNING)
-            return hf_error_set(err, HF_CONFLICT,
-                                "--ended: the daemon says that the job is running");
+            return hf_error_set(err, HF_CONFLICT, "--ended: the job is still running");
         s->state = HF_GC_ENDED;
     }
-    s->min_age_ms =
-        hf_cli_number_or(cli->opt.min_age, s->state == HF_GC_UNKNOWN ? 24 * HOUR : HOUR);
+    s->min_age_ms = hf_gc_min_age(cli, s->state == HF_GC_UNKNOWN ? 24 * HOUR : HOUR);
     s->task_owned_age_ms = 7 * s->min_age_ms;
     return HF_OK;
 }
@@ -398,7 +402,8 @@ static enum hf_status take_unlisted(struct hf_gc_target *target, struct hf_error
 }
 
 /* The steps in the order that maintenance/sweep/target.h asks for. */
-struct hf_gc_target *hf_gc_find(struct hf_cli *cli, struct hf_error *err)
+struct hf_gc_target *hf_gc_find(struct hf_cli *cli, const struct hf_gc_scope *scope,
+                                struct hf_error *err)
 {
     struct hf_gc_target *target = hf_gc_target_new();
     struct hf_gc_entry entry;
@@ -408,13 +413,14 @@ struct hf_gc_target *hf_gc_find(struct hf_cli *cli, struct hf_error *err)
         hf_error_set(err, HF_NO_MEMORY, "no memory");
         return NULL;
     }
-    status = take_options(cli, target, err);
-    if (status == HF_OK && hf_ha_sources_given(cli) && cli->arg_count == 3)
-        status = ask_sources(cli, target, cli->args[1], cli->args[2], err);
-    else if (status == HF_OK && cli->arg_count == 3)
-        status = ask_daemon(cli, target, cli->args[1], cli->args[2], err);
-    else if (status == HF_OK && (cli->arg_count != 1 || target->sweep.root_count == 0))
-        status = hf_error_set(err, HF_INVALID, "give CLUSTER JOB, or --job-folder and the folder");
+    status = take_options(cli, target, scope->job_folder, err);
+    if (status == HF_OK && hf_ha_sources_given(cli) && scope->job != NULL)
+        status = ask_sources(cli, target, scope->cluster, scope->job, err);
+    else if (status == HF_OK && scope->job != NULL)
+        status = ask_daemon(cli, target, scope->cluster, scope->job, err);
+    else if (status == HF_OK && (scope->cluster != NULL || target->sweep.root_count == 0))
+        status = hf_error_set(err, HF_INVALID,
+                              "specify one job: CLUSTER JOB, or the job's checkpoint directory");
     if (status == HF_OK)
         status = target->sweep.files->ops->stat(target->sweep.files, target->roots[0], &entry, err);
     for (size_t i = 0; status == HF_OK && i < cli->opt.changelog_folder.count; i++)

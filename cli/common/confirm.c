@@ -33,7 +33,7 @@ static bool user_agrees(void)
 
 bool hf_cli_confirm(struct hf_cli *cli, const struct hf_cli_change *change, int *out_code)
 {
-    bool asks = cli->command->confirms && !cli->opt.yes && !cli->opt.dry_run;
+    bool asks = cli->command->confirms && !change->never_asks && !cli->opt.yes && !cli->opt.dry_run;
 
     *out_code = 0;
     fflush(cli->out); /* the plan comes before the question */

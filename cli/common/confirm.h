@@ -18,6 +18,8 @@ struct hf_cli_change {
     const char *scope;
     /* Printed with --yes, --quiet and --dry-run too. NULL entries are skipped. */
     const char *warnings[HF_CLI_WARNINGS_MAX];
+    /* The change needs no confirmation, even in a command that confirms other changes. */
+    bool never_asks;
 };
 
 /* Prints the change and its warnings on stderr, and asks unless --yes was given. True: make the

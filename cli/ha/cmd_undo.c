@@ -11,6 +11,7 @@
  * with its checks and its question. Without an ID, the archives of --state-dir
  * and the daemon's trash are listed. */
 #include "cli/checkpoints/gc_folders.h"
+#include "cli/checkpoints/gc_runs.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/contexts.h"
@@ -220,34 +221,6 @@ static int undo_archive(struct hf_cli *cli, const char *archive, const json_t *m
     }
 }
 
-/* "20261223T171500Z-04d2"; "…-auto" for what the daemon has collected. */
-static bool is_of_gc(const char *id)
-{
-    return strlen(id) >= 21 && id[8] == 'T' && id[15] == 'Z' && id[16] == '-';
-}
-
-/* Unless the folder is named, it is looked for. */
-static int undo_gc(struct hf_cli *cli, const char *id)
-{
-    bool is_named =
-        cli->opt.folder != NULL || cli->opt.job_folder != NULL || cli->opt.ha_folder != NULL;
-    json_auto_t *place = is_named ? json_object() : hf_gc_folder_of(cli, id);
-    const char *key;
-    json_t *value;
-
-    if (place == NULL)
-        return hf_cli_refuse(HF_NOT_FOUND,
-                             "nothing of the id %.40s is known here: of a garbage collection, say "
-                             "--job-folder or --ha-folder as for that run; of anything else, the "
-                             "--state-dir that it had",
-                             id);
-    json_object_foreach(place, key, value)
-    {
-        option_give(cli, key, json_string_value(value));
-    }
-    return command_run(cli, hf_cmd_gc, id);
-}
-
 /* Finds the archive that `id` names: by its folder, or below --state-dir. A
  * folder below --state-dir is told by its last name too, so that both ways to
  * name it are the same. */
@@ -283,9 +256,9 @@ int hf_cmd_undo(struct hf_cli *cli)
     if (manifest == NULL && strchr(id, '/') != NULL)
         return hf_cli_refuse(HF_NOT_FOUND, "%.1000s is not an archive: it has no manifest.json",
                              id);
-    return manifest != NULL ? undo_archive(cli, archive, manifest, is_ours)
-           : is_of_gc(id)   ? undo_gc(cli, id)
-                            : command_run(cli, hf_cmd_clusters, id);
+    return manifest != NULL      ? undo_archive(cli, archive, manifest, is_ours)
+           : hf_gc_is_run_id(id) ? hf_gc_undo(cli, id)
+                                 : command_run(cli, hf_cmd_clusters, id);
 }
 
 const struct hf_cli_command hf_command_undo = {

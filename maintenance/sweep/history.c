@@ -56,12 +56,12 @@ struct undoing {
     const char *id;
     struct hf_error *err;
     uint64_t back;
+    uint64_t bytes;
     /* Files that stay in the trash, because another file has their place. */
     uint64_t taken;
     /* Delete the files for good, instead of moving them back. */
     bool purge;
-    /* Only count the files that are in the trash. */
-    bool look_only;
+    enum hf_gc_history_mode mode;
     bool is_cut; /* the plan is not whole */
     struct hf_gc_batch *batch;
 };
@@ -93,6 +93,24 @@ static bool is_in_store(const struct hf_gc_store *store, const char *trash)
 {
     return store->files != hf_files_folder() ||
            strncmp(trash, store->folder, strlen(store->folder)) == 0;
+}
+
+static void count_file(struct undoing *u, const struct hf_gc_batched *item)
+{
+    struct hf_gc_files *files = u->store->files;
+    bool checks = u->mode == HF_GC_COUNT || strcmp(u->head->state, "done") != 0;
+    struct hf_gc_entry entry;
+    struct hf_error ignored;
+
+    if (checks && files->ops->stat(files, item->from, &entry, &ignored) != HF_OK)
+        return;
+    if (checks && item->to != NULL &&
+        files->ops->stat(files, item->to, &entry, &ignored) == HF_OK) {
+        u->taken++;
+        return;
+    }
+    u->back++;
+    u->bytes += item->size;
 }
 
 /* One line of the plan: moves the file back, or purges it. */
@@ -127,15 +145,15 @@ static enum hf_status on_undo(void *arg, const json_t *line)
         .to = u->purge ? NULL : to,
         .size = (uint64_t)hf_json_int(line, "size"),
     };
-    /* Where files go one by one, look first, so that only existing ones are counted. A call
-     * for many passes over missing files at no cost. */
-    if ((u->look_only || (u->purge && !hf_gc_batch_is_many(u->batch))) &&
-        files->ops->stat(files, from, &entry, u->err) != HF_OK)
-        return HF_OK;
-    if (u->look_only) {
-        u->back++;
+    if (u->mode != HF_GC_PERFORM) {
+        count_file(u, &item);
         return HF_OK;
     }
+    /* Where files go one by one, look first, so that only existing ones are counted. A call
+     * for many passes over missing files at no cost. */
+    if (u->purge && !hf_gc_batch_is_many(u->batch) &&
+        files->ops->stat(files, from, &entry, u->err) != HF_OK)
+        return HF_OK;
     return hf_gc_batch_add(u->batch, &item, u->err);
 }
 
@@ -197,22 +215,40 @@ static enum hf_status walk_plan(struct hf_gc_store *store, const char *id, struc
     hf_gc_batch_free(u->batch);
     if (status == HF_OK)
         status = hf_gc_store_path(store, "plans", id, mark, path, u->err);
-    return status == HF_OK && !u->look_only ? hf_gc_store_touch(path, u->err) : status;
+    return status == HF_OK && u->mode == HF_GC_PERFORM ? hf_gc_store_touch(path, u->err) : status;
+}
+
+enum hf_status hf_gc_history_read(struct hf_gc_store *store, const char *id,
+                                  enum hf_gc_history_depth depth, struct hf_gc_history *out,
+                                  struct hf_error *err)
+{
+    if (hf_gc_store_id_is_valid(id) && is_there(store, id, "plan"))
+        return read_plan(store, id, depth, out, err);
+    hf_error_set(err, HF_NOT_FOUND, "there is no plan %.40s in %s", id, store->folder);
+    return HF_NOT_FOUND;
+}
+
+/* Compares only the directory's name, because the storage may be mounted at another path now. */
+bool hf_gc_history_is_of(const struct hf_gc_history *plan, const char *job)
+{
+    const char *slash = plan->root_count > 0 && !plan->inside ? strrchr(plan->roots[0], '/') : NULL;
+
+    return job == NULL || (slash != NULL && strcmp(slash + 1, job) == 0);
 }
 
 enum hf_status hf_gc_history_check(struct hf_gc_store *store, const char *id, struct hf_error *err)
 {
     struct hf_gc_history plan;
+    enum hf_status status = hf_gc_history_read(store, id, HF_GC_SUMS, &plan, err);
 
-    if (!hf_gc_store_id_is_valid(id) || !is_there(store, id, "plan"))
-        return hf_error_set(err, HF_NOT_FOUND, "there is no plan %.40s in %s", id, store->folder);
+    if (status == HF_NOT_FOUND)
+        return status;
     if (is_there(store, id, "purged"))
         return hf_error_set(err, HF_CONFLICT,
                             "the trash of %s was emptied, by `gc purge` or after trash.keep: "
                             "nothing can come back, unless the storage itself keeps backups or "
                             "older versions",
                             id);
-    enum hf_status status = read_plan(store, id, HF_GC_SUMS, &plan, err);
     if (status == HF_OK && !plan.trash && plan.files > 0)
         return hf_error_set(
             err, HF_CONFLICT,
@@ -222,14 +258,14 @@ enum hf_status hf_gc_history_check(struct hf_gc_store *store, const char *id, st
     return status;
 }
 
-enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id, bool look_only,
-                                  uint64_t *out_back, uint64_t *out_taken, struct hf_error *err)
+enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
+                                  enum hf_gc_history_mode mode, struct hf_gc_undone *out,
+                                  struct hf_error *err)
 {
-    struct undoing u = {.err = err, .look_only = look_only};
+    struct undoing u = {.err = err, .mode = mode};
 
     enum hf_status status = walk_plan(store, id, &u, "undone");
-    *out_back = u.back;
-    *out_taken = u.taken;
+    *out = (struct hf_gc_undone){.files = u.back, .bytes = u.bytes, .taken = u.taken};
     return status;
 }
 
@@ -274,19 +310,33 @@ enum hf_status hf_gc_history_list(struct hf_gc_store *store, enum hf_gc_history_
     return each_plan(&every, on_plan);
 }
 
-/* Purges a plan if it is old enough, has the right suffix, and was not purged before. */
+static bool is_selected(const struct every *every, const char *id)
+{
+    const struct hf_gc_purge *purge = every->purge;
+    struct hf_gc_history plan;
+    struct hf_error ignored = {0};
+
+    if (purge->id != NULL && strcmp(id, purge->id) != 0)
+        return false;
+    return purge->job == NULL ||
+           (read_plan(every->store, id, HF_GC_HEADS, &plan, &ignored) == HF_OK &&
+            hf_gc_history_is_of(&plan, purge->job));
+}
+
+/* Purges a plan if it is old enough, is selected, and was not purged before. */
 static enum hf_status on_purge(void *arg, const struct hf_gc_entry *entry)
 {
     struct every *every = arg;
     struct hf_gc_purge *purge = every->purge;
-    struct undoing u = {.err = every->err, .purge = true, .look_only = purge->look_only};
+    struct undoing u = {.err = every->err, .purge = true, .mode = purge->mode};
     const char *suffix = purge->suffix != NULL ? purge->suffix : "";
     size_t size = strlen(entry->path);
 
     if (entry->kind != HF_GC_DIRECTORY || !hf_gc_store_id_is_valid(entry->path) ||
         is_there(every->store, entry->path, "purged") || entry->modified_ms > purge->now_ms ||
         purge->now_ms - entry->modified_ms < purge->older_ms || size < strlen(suffix) ||
-        strcmp(entry->path + size - strlen(suffix), suffix) != 0)
+        strcmp(entry->path + size - strlen(suffix), suffix) != 0 ||
+        !is_selected(every, entry->path))
         return HF_OK;
     enum hf_status status = walk_plan(every->store, entry->path, &u, "purged");
     /* Of a run that was killed before it had moved a file. Others come after it. */
@@ -294,6 +344,7 @@ static enum hf_status on_purge(void *arg, const struct hf_gc_entry *entry)
         return HF_OK;
     purge->plans += status == HF_OK;
     purge->files += u.back;
+    purge->bytes += u.bytes;
     return status;
 }
 
@@ -303,7 +354,7 @@ enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge
     struct every every = {.store = store, .err = err, .purge = purge};
 
     enum hf_status status = each_plan(&every, on_purge);
-    if (status != HF_OK || purge->plans == 0 || purge->look_only)
+    if (status != HF_OK || purge->plans == 0 || purge->mode != HF_GC_PERFORM)
         return status;
     return hf_gc_store_audit(store,
                              json_pack("{s:s, s:I, s:I}", "action", "purge", "plans",

@@ -38,32 +38,58 @@ HF_MUST_USE enum hf_status hf_gc_history_list(struct hf_gc_store *store,
                                               hf_gc_history_visit visit, void *arg,
                                               struct hf_error *err);
 
+/* Reads one plan. HF_NOT_FOUND: there is no such plan. */
+HF_MUST_USE enum hf_status hf_gc_history_read(struct hf_gc_store *store, const char *id,
+                                              enum hf_gc_history_depth depth,
+                                              struct hf_gc_history *out, struct hf_error *err);
+/* Whether the plan belongs to the job with this ID. NULL matches every plan. */
+bool hf_gc_history_is_of(const struct hf_gc_history *plan, const char *job);
+
+enum hf_gc_history_mode {
+    /* Moves or deletes the files. The store must be open. */
+    HF_GC_PERFORM,
+    /* Counts the files in the trash, with one request for each, and writes nothing. */
+    HF_GC_COUNT,
+    /* The same, but assumes without a request that a completed run has moved all of its files. */
+    HF_GC_ESTIMATE,
+};
+
+struct hf_gc_undone {
+    uint64_t files;
+    /* Not set by HF_GC_PERFORM. */
+    uint64_t bytes;
+    /* Files that stay in the trash because another file has their name. */
+    uint64_t taken;
+};
+
 /* Whether a plan can be undone. HF_NOT_FOUND: there is no such plan. HF_CONFLICT: its
  * trash has been emptied, or it deleted its files without one. */
 HF_MUST_USE enum hf_status hf_gc_history_check(struct hf_gc_store *store, const char *id,
                                                struct hf_error *err);
-/* Moves the files of a plan back from the trash. The store has to be open. Also for a
- * run that was interrupted, and again after a failure. *out_back: files that came back.
- * *out_taken: files that stay in the trash, because another file has their name.
- * look_only: counts those in the trash, and moves none. */
+/* Moves the files of a plan back from the trash. Also works for an interrupted run, and can be
+ * repeated after a failure. */
 HF_MUST_USE enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
-                                              bool look_only, uint64_t *out_back,
-                                              uint64_t *out_taken, struct hf_error *err);
+                                              enum hf_gc_history_mode mode,
+                                              struct hf_gc_undone *out, struct hf_error *err);
 
 /* Which plans to purge, and what came of it. Times are in milliseconds. */
 struct hf_gc_purge {
     /* Only plans whose id ends like this; NULL: all. */
     const char *suffix;
+    /* Only this plan, and only the plans of this job; NULL: all. */
+    const char *id;
+    const char *job;
     uint64_t now_ms;
     uint64_t older_ms;
-    /* Count, and delete nothing. */
-    bool look_only;
+    enum hf_gc_history_mode mode;
     /* Out: plans whose trash was emptied, and files that were deleted. */
     uint64_t plans;
     uint64_t files;
+    /* Not set by HF_GC_PERFORM. */
+    uint64_t bytes;
 };
 /* Deletes the trash of all plans whose folder was last changed `older_ms` before
- * `now_ms`. The store has to be open. What it deletes cannot be brought back. */
+ * `now_ms`. This cannot be undone. */
 HF_MUST_USE enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge *purge,
                                                struct hf_error *err);
 

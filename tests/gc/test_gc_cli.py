@@ -87,6 +87,16 @@ class Base(unittest.TestCase):
         self.assertEqual(done.returncode, code, (arguments, done.stdout, done.stderr))
         return done.stdout if code == 0 else done.stderr
 
+    def declined(self, *arguments):
+        """Answers "n" on a terminal, and returns stderr."""
+        master, slave = os.openpty()
+        self.addCleanup(os.close, master)
+        self.addCleanup(os.close, slave)
+        os.write(master, b"n\n")
+        done = subprocess.run([CLI, *map(str, arguments)], capture_output=True, text=True, stdin=slave, timeout=BOUND_S)
+        self.assertEqual(done.returncode, 2, done.stderr)
+        return done.stderr
+
     def gc(self, verb, *arguments, code=0):
         return self.cli("gc", verb, "--job-folder", self.job, *arguments, code=code)
 
@@ -155,8 +165,12 @@ class Folders(Base):
         self.file("shared")
         self.checkpoint(7)
         before = self.tree()
-        self.assertIn("no checkpoint names it", self.gc("run"))
         self.assertIn("no checkpoint names it", self.gc("run", "--dry-run", "--yes"))
+        self.assertIn("_metadata", self.cli("checkpoints", "delete", self.job / "chk-7", "--dry-run"))
+        self.assertFalse((self.dir / ".holdfast").exists() or Path(os.environ["XDG_STATE_HOME"]).exists())
+        self.assertIn(f"Move to the trash: 1 file (10 B) in {self.job}", self.gc("run", code=2))
+        self.assertIn("cancelled", self.declined("gc", "run", self.job))
+        self.assertIn("cancelled", self.declined("checkpoints", "delete", self.job / "chk-7"))
         self.assertEqual(self.tree(), before)
         self.assertEqual(json.loads(self.gc("status", "-o", "json"))["plans"], [])
 
@@ -235,7 +249,7 @@ class Folders(Base):
         self.assertIn("1 file(s) of 1 plan(s)", self.gc("purge", "--yes", "--older-than", "0s"))
 
     def test_a_no_has_one_exit_code(self):
-        self.assertIn("say --yes", self.gc("purge", code=2))
+        self.assertIn("Use --yes", self.gc("purge", code=2))
         self.assertIn("say --yes", self.cli("store", "copy", "--from", f"file://{self.dir}", "--to", f"file://{self.dir}/there", code=2))
 
     def test_a_run_that_was_killed_loses_nothing_and_is_finished_by_the_next(self):
@@ -413,7 +427,7 @@ class Folders(Base):
         self.assertIn("pinned", self.cli("checkpoints", "delete", folder, "--yes", code=5))
         self.assertIn("pinned", self.cli("checkpoints", "list", "--job-folder", self.job))
         self.cli("checkpoints", "unpin", folder)
-        self.cli("checkpoints", "delete", folder)
+        self.cli("checkpoints", "delete", folder, code=2)
         self.assertEqual(self.tree(), before)
         plan = json.loads(self.cli("checkpoints", "delete", folder, "--yes", "-o", "json"))["plan"]
         self.assertFalse(folder.exists() or private.exists())
@@ -422,6 +436,92 @@ class Folders(Base):
         self.gc("undo", plan)
         self.assertEqual(self.tree(), before)
         self.cli("checkpoints", "pin", Path(self.scratch.name), code=2)
+
+
+class Scopes(Base):
+    """Arguments and options limit what a command changes."""
+
+    def trash(self, job):
+        """Moves one file of a job to the trash, and returns the run ID."""
+        self.checkpoint(7, job=job)
+        self.file("shared", job=job)
+        return json.loads(self.cli("gc", "run", "--job-folder", job, "--yes", "-o", "json"))["plan"]
+
+    def states(self, *arguments):
+        return {run["id"]: run["state"] for run in json.loads(self.cli("gc", "status", *arguments, "-o", "json"))["plans"]}
+
+    def test_older_than_is_a_minimum_age(self):
+        self.checkpoint(7)
+        young, old = self.file("shared", age=3 * DAYS), self.file("shared", age=40 * DAYS)
+        for ages in (["--older-than", "50d", "--min-age", "1d"], ["--older-than", "1d", "--min-age", "50d"]):
+            self.assertEqual(self.run_gc(*ages)["files"], 0)
+        self.assertEqual(self.plan("--older-than", "30d")[1]["delete"]["files"], 1)
+        self.run_gc("--older-than", "30d", "--delete")
+        self.assertEqual((young.exists(), old.exists()), (True, False))
+
+    def test_purge_of_one_run(self):
+        first, second = self.trash(self.job), self.trash(self.job)
+        for unknown in ("20200101T000000Z-0000", "TYPO"):
+            self.cli("gc", "purge", unknown, "--folder", self.dir, "--older-than", "0s", "--yes", code=4)
+            self.cli("gc", "status", unknown, "--folder", self.dir, code=4)
+        self.assertIn("0 file(s)", self.cli("gc", "purge", first, "--older-than", "1d", "--yes"))
+        self.assertIn("1 file(s) of 1 plan(s)", self.cli("gc", "purge", first, "--yes"))
+        self.assertEqual(self.states(self.dir), {first: "purged", second: "done"})
+        self.assertEqual(self.states(second), {second: "done"})
+        self.assertIn("1 file(s) are back", self.cli("gc", "undo", second))
+
+    def test_a_job_folder_covers_only_that_job(self):
+        own, other = self.trash(self.job), self.trash(self.dir / OTHER)
+        self.assertEqual(self.states("--job-folder", self.job), {own: "done"})
+        self.assertIn(OTHER, self.gc("undo", other, code=4))
+        self.gc("purge", other, "--yes", code=4)
+        asked = self.declined("gc", "purge", "--job-folder", self.job, "--older-than", "0s")
+        self.assertIn(f"Delete permanently: 1 file (10 B) in the trash of 1 run of {self.job}\nContinue?", asked)
+        self.gc("purge", "--older-than", "0s", "--yes")
+        self.assertEqual(self.states("--folder", self.dir), {own: "purged", other: "done"})
+        self.cli("gc", "status", "--job-folder", self.dir / ("1" * 32), code=4)
+
+    def test_dry_runs_write_nothing(self):
+        folder = self.checkpoint(7)
+        self.cli("checkpoints", "pin", folder, "--dry-run")
+        self.gc("purge", "--dry-run")
+        self.assertFalse((self.dir / ".holdfast").exists())
+        run = self.trash(self.job)
+        self.cli("checkpoints", "pin", folder)
+        (self.dir / ".holdfast" / "lock").unlink()
+
+        def everything():
+            return {path: path.stat().st_mtime_ns for path in Path(self.scratch.name).rglob("*")}
+        before = everything()
+        for command in (["checkpoints", "unpin", folder], ["gc", "undo", run], ["gc", "purge", run]):
+            self.cli(*command, "--dry-run")
+            self.assertEqual(everything(), before, command)
+
+    def test_a_directory_is_an_argument(self):
+        self.checkpoint(7)
+        garbage = self.file("shared")
+        self.assertEqual(self.cli("gc", "plan", self.job, "-q").split(), [str(garbage)])
+        self.assertEqual(self.cli("gc", "plan", f"file://{self.dir}/", "-q").split(), [JOB])
+        for place in (self.dir, self.job):
+            self.assertEqual(self.cli("checkpoints", "list", place, "-q").split(), [str(self.job / "chk-7")])
+        for command in (["checkpoints", "verify", "chk-7"], ["gc", "run", ".", "--yes"]):
+            subprocess.run([CLI, *command], cwd=self.job, check=True, capture_output=True)
+        self.assertFalse(garbage.exists())
+        self.cli("gc", "plan", self.dir / "typo", code=4)
+
+    def test_unused_options_are_rejected_before_anything_changes(self):
+        self.checkpoint(7)
+        garbage = self.file("shared")
+        for option in (["--sole"], ["--holdfast"], ["-n", "flink"], ["--folder", self.dir]):
+            self.assertIn("does not use", self.gc("run", "--yes", *option, code=2))
+        self.assertIn("does not use", self.gc("purge", "--yes", "--min-age", "30d", code=2))
+        self.assertTrue(garbage.exists())
+
+    def test_the_claim_mode_warning_is_printed_with_yes(self):
+        self.checkpoint(7)
+        self.file("shared")
+        done = subprocess.run([CLI, "gc", "run", "--job-folder", self.job, "--yes"], check=True, capture_output=True, text=True)
+        self.assertRegex(done.stderr, "warning: .*CLAIM.*--also")
 
 
 class WithDaemon(Base):
@@ -540,6 +640,28 @@ class WithDaemon(Base):
         self.cli("checkpoints", "verify", "c1", JOB, "7", *end)
         self.assertIn("retains", self.cli("checkpoints", "delete", "c1", JOB, "7", "--yes", *end, code=5))
         self.cli("checkpoints", "verify", "c1", JOB, "6", *end, code=4)
+        self.checkpoint(8)
+        self.commit(8, age=5, num_retained=5)
+        for words in (["default/c1"], ["/c1", JOB[:6]]):
+            self.assertIn(" 8: ", self.cli("checkpoints", "verify", *words, *end))
+        self.cli("checkpoints", "pin", "default/c1", *end, code=2)
+
+    def test_an_unknown_cluster_or_job_is_exit_4(self):
+        self.checkpoint(7)
+        self.commit(7, age=10)
+        end = ["--endpoint", f"http://127.0.0.1:{self.daemon.port}"]
+        for command in ("gc status", "gc plan", "gc purge", "checkpoints list", "checkpoints verify", "checkpoints restore-advice"):
+            for words in (["TYPO"], ["c1", OTHER], ["c1", "TYPO"]):
+                self.cli(*command.split(), *words, *end, code=4)
+        self.cli("gc", "plan", "TYPO", "--folder", self.dir, *end, code=4)
+        self.cli("gc", "status", "default/c1", JOB[:6], *end)
+
+    def test_a_job_is_purged_by_its_name(self):
+        self.checkpoint(7)
+        self.commit(7, age=10)
+        self.file("shared")
+        self.managed("run", "--yes")
+        self.assertIn("1 file(s) of 1 plan(s)", self.managed("purge", "--older-than", "0s", "--yes"))
 
 
 if __name__ == "__main__":

@@ -34,7 +34,7 @@ class Leftovers(Base):
         return self.put(f"{cluster}/blob/{group}/blob_p-{uuid.uuid4().hex}")
 
     def ha(self, verb, *arguments, code=0):
-        return self.cli("gc", verb, "--ha-folder", self.dir, *self.sources, *arguments, code=code)
+        return self.cli("gc", verb, "--ha-folder", self.dir, *(self.sources if verb in ("plan", "run") else ()), *arguments, code=code)
 
     def reasons(self, *arguments):
         answer = json.loads(self.ha("plan", "-o", "json", *arguments))

@@ -91,7 +91,7 @@ class Show(unittest.TestCase):
     def test_another_verb_has_no_tree(self):
         done = subprocess.run([CLI, "version", "-o", "tree"], capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 2)
-        self.assertIn("no form -o tree", done.stderr)
+        self.assertIn("no format -o tree", done.stderr)
 
     def test_memory_does_not_grow_with_the_file(self):
         handles = 300_000

@@ -125,7 +125,7 @@ class Typed(unittest.TestCase):
         self.assertIn("'--yes' takes no value", self.cli("gc", "plan", "--yes=1", code=2))
         self.assertIn("none of list, show,", self.cli("clusters", "ls", code=2))
         for words, told in ((["gc"], "say `holdfast gc plan|run|"), (["backup"], "say `holdfast backup FILE"), (["jobs", "a", "b"], "say `holdfast jobs [CLUSTER]`"),
-                            (["checkpoints", "verify"], "give the checkpoint's folder")):
+                            (["checkpoints", "verify"], "holdfast checkpoints verify DIR|CLUSTER")):
             self.assertIn(told, self.cli(*words, code=2))
         for words in ("explain", "clean", "undo"):
             self.assertIn("say which ", self.cli("orphans", words, code=2))

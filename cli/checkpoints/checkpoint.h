@@ -1,0 +1,72 @@
+/* cli/checkpoints/checkpoint.h: one completed checkpoint or savepoint, as the `checkpoints`
+ * commands find and read it. */
+#ifndef HF_CLI_CHECKPOINTS_CHECKPOINT_H
+#define HF_CLI_CHECKPOINTS_CHECKPOINT_H
+
+#include "cli/checkpoints/gc.h"
+#include "cli/common/command.h"
+
+/* One complete checkpoint or savepoint: a folder with a `_metadata`. */
+struct hf_cli_checkpoint {
+    /* The job's folder is its root. */
+    struct hf_gc_target *target;
+    struct hf_gc_files *files;
+    /* As Flink names it, and as people can paste it. */
+    char uri[HF_GC_FILES_PATH_MAX];
+    /* The same as a path of the opened storage. */
+    char folder[HF_GC_FILES_PATH_MAX];
+    char job[33]; /* empty: not in a job's folder */
+    uint64_t id;
+};
+
+/* One reading of a `_metadata`: what it says, and how its files compare with
+ * that. */
+struct hf_cli_verify {
+    const struct hf_gc_target *target;
+    struct hf_gc_files *files;
+    const char *folder;
+    /* Look at each file. False: only add up what `_metadata` says, which is
+     * fast. */
+    bool look;
+    /* [{path, problem}] */
+    json_t *wrong;
+    uint64_t references;
+    uint64_t bytes;
+    uint64_t inline_bytes;
+    uint64_t checkpoint_id;
+    const char *type;
+    /* The file that was looked at last. Segments of one file come one after the
+     * other, and it is asked for its size once. */
+    char last[HF_GC_FILES_PATH_MAX];
+    uint64_t last_size;
+};
+
+/* For the row of a command that calls hf_cli_checkpoint_run. */
+#define HF_CLI_CHECKPOINT_ARGS "DIR|CLUSTER [JOB] [ID]"
+#define HF_CLI_CHECKPOINT_OPTIONS HF_CLI_DAEMON "namespace config state-dir "
+
+/* The path or URI of the checkpoint that the arguments name. A read-only command may omit ID for
+ * the latest checkpoint, and JOB if the cluster has only one job. */
+HF_MUST_USE enum hf_status hf_cli_checkpoint_uri(struct hf_cli *cli, char out[HF_GC_FILES_PATH_MAX],
+                                                 struct hf_error *err);
+/* Opens that checkpoint and returns the exit code of `run`. To keep the target, `run` sets
+ * c->target to NULL. */
+int hf_cli_checkpoint_run(struct hf_cli *cli,
+                          int (*run)(struct hf_cli *cli, struct hf_cli_checkpoint *c));
+
+/* Sets job and id from a folder "…/<job id>/chk-N". A savepoint's directory has neither. */
+void hf_cli_checkpoint_identify(struct hf_cli_checkpoint *c);
+/* Reads `_metadata` and, with `look`, the sizes of all files. The caller releases v->wrong, also
+ * after a failure. */
+HF_MUST_USE enum hf_status hf_cli_checkpoint_read(struct hf_cli_verify *v,
+                                                  const struct hf_gc_target *target,
+                                                  const char *folder, bool look,
+                                                  struct hf_error *err);
+
+/* The file that marks the checkpoint as pinned. HF_INVALID: the checkpoint is not in a job's
+ * directory, so Holdfast never deletes it. */
+HF_MUST_USE enum hf_status hf_cli_checkpoint_pin_path(const struct hf_cli_checkpoint *c, char *out,
+                                                      struct hf_error *err);
+bool hf_cli_checkpoint_is_pinned(const struct hf_cli_checkpoint *c);
+
+#endif

@@ -1,0 +1,298 @@
+/* `holdfast checkpoints list`. The list comes from the checkpoint storage, or for CLUSTER JOB from
+ * the daemon. */
+#include "base/memory.h"
+#include "cli/checkpoints/checkpoint.h"
+#include "cli/common/client.h"
+#include "cli/common/ha_sources.h"
+#include "cli/common/list.h"
+#include "cli/common/output.h"
+#include "gc/sweep/checkpoints.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* A list that is being made from folders. */
+struct catalogue {
+    struct hf_gc_target *target;
+    struct hf_gc_files *files;
+    /* The folder that is being listed, as a path of the storage. */
+    const char *folder;
+    json_t *list;
+    bool look;
+    struct hf_error *err;
+};
+
+/* In a bucket a path alone says nothing: puts the URI of the root in front. */
+static void uri_of(const struct catalogue *cat, const char *folder, char *out)
+{
+    const struct hf_gc_target *target = cat->target;
+    size_t size = hf_path_size(target->uri, 0);
+
+    if (target->opened == NULL)
+        snprintf(out, HF_GC_FILES_PATH_MAX, "%s", folder);
+    else
+        snprintf(out, HF_GC_FILES_PATH_MAX, "%.*s%s", (int)size, target->uri,
+                 folder + strlen(target->roots[0]));
+}
+
+static bool is_savepoint(const char *name)
+{
+    return strncmp(name, "savepoint-", 10) == 0;
+}
+
+/* Adds a folder to the list if it is a checkpoint's or savepoint's and
+ * complete. One that cannot be read is listed with the error as its state. */
+static enum hf_status on_found(void *arg, const struct hf_gc_entry *entry)
+{
+    struct catalogue *cat = arg;
+    struct hf_cli_checkpoint c = {.files = cat->files};
+    struct hf_cli_verify v;
+    char metadata[HF_GC_FILES_PATH_MAX + 16];
+    struct hf_gc_entry at;
+    struct hf_error why = {0};
+    uint64_t id;
+
+    int n = snprintf(c.folder, sizeof c.folder, "%s/%s", cat->folder, entry->path);
+    snprintf(metadata, sizeof metadata, "%s/_metadata", c.folder);
+    if (entry->kind == HF_GC_DIRECTORY && n > 0 && (size_t)n < sizeof c.folder &&
+        (hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &id) || is_savepoint(entry->path)) &&
+        cat->files->ops->stat(cat->files, metadata, &at, &why) == HF_OK) {
+        hf_cli_checkpoint_identify(&c);
+        enum hf_status status = hf_cli_checkpoint_read(&v, cat->target, c.folder, cat->look, &why);
+        size_t problems = json_array_size(v.wrong);
+        uri_of(cat, c.folder, c.uri);
+        const char *state = status != HF_OK ? why.text
+                            : !cat->look    ? "not verified"
+                            : problems > 0  ? "files missing or of another size"
+                                            : "whole";
+        json_array_append_new(
+            cat->list, json_pack("{s:s, s:I, s:s, s:I, s:I, s:I, s:s, s:b, s:s}", "job", c.job,
+                                 "id", (json_int_t)(c.job[0] != '\0' ? c.id : v.checkpoint_id),
+                                 "type", v.type, "completed_ms", (json_int_t)at.modified_ms,
+                                 "bytes", (json_int_t)v.bytes + (json_int_t)v.inline_bytes,
+                                 "references", (json_int_t)v.references, "state", state, "pinned",
+                                 hf_cli_checkpoint_is_pinned(&c), "folder", c.uri));
+        json_decref(v.wrong);
+    }
+    return HF_OK;
+}
+
+/* An entry of the folder above the jobs': a savepoint, or a job's folder, which
+ * is listed in turn. A job's folder that goes meanwhile is no error. */
+static enum hf_status on_job(void *arg, const struct hf_gc_entry *entry)
+{
+    struct catalogue *cat = arg;
+    const char *parent = cat->folder;
+    char folder[HF_GC_FILES_PATH_MAX];
+
+    if (is_savepoint(entry->path))
+        return on_found(cat, entry);
+    if (entry->kind != HF_GC_DIRECTORY || !hf_gc_job_is_valid(HF_BYTES_OF_STRING(entry->path)))
+        return HF_OK;
+    int n = snprintf(folder, sizeof folder, "%s/%s", parent, entry->path);
+    if (n < 0 || (size_t)n >= sizeof folder)
+        return HF_OK;
+    cat->folder = folder;
+    enum hf_status status =
+        cat->files->ops->list(cat->files, folder, false, on_found, cat, cat->err);
+    cat->folder = parent;
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+/* For qsort: newest first. By time, as ids begin anew with each job id. */
+static int by_age(const void *a, const void *b)
+{
+    json_int_t first = hf_json_int(*(json_t *const *)a, "completed_ms");
+    json_int_t second = hf_json_int(*(json_t *const *)b, "completed_ms");
+
+    return (first < second) - (first > second);
+}
+
+static void sort_list(json_t *list)
+{
+    size_t count = json_array_size(list);
+    hf_auto_free json_t **entries = hf_calloc(count + 1, sizeof(json_t *));
+
+    hf_assert(entries != NULL);
+    for (size_t i = 0; i < count; i++)
+        entries[i] = json_incref(json_array_get(list, i));
+    qsort(entries, count, sizeof(json_t *), by_age);
+    for (size_t i = 0; i < count; i++)
+        json_array_set_new(list, i, entries[i]);
+}
+
+static const char *pinned_cell(const json_t *checkpoint, char *out)
+{
+    (void)out;
+    return json_is_true(json_object_get(checkpoint, "pinned")) ? "pinned" : "";
+}
+
+static int tell_list(struct hf_cli *cli, const char *uri, json_t *list)
+{
+    static const struct hf_cli_list checkpoints = {
+        .name = {.key = "folder"},
+        .spare = "REFERENCES,BYTES,JOB,NOTE",
+        .columns = {{"JOB", .key = "job"},
+                    {"ID", .key = "id", HF_CLI_NUMBER},
+                    {"TYPE", .key = "type"},
+                    {"AGE", .key = "completed_ms", HF_CLI_WHEN},
+                    {"BYTES", .key = "bytes", HF_CLI_BYTES},
+                    {"REFERENCES", .key = "references", HF_CLI_NUMBER},
+                    {"STATE", .key = "state"},
+                    {"FOLDER", .key = "folder"},
+                    {"NOTE", .cell = pinned_cell}},
+    };
+
+    sort_list(list);
+    return hf_cli_list_print(cli, &checkpoints, json_pack("{s:O}", "checkpoints", list),
+                             "checkpoints", "no complete checkpoints in %.300s (%zu looked at)",
+                             uri, json_array_size(list));
+}
+
+/* Complete checkpoints of one job's folder (one_job), or of all jobs in a
+ * folder. Files are looked at with -o wide and -o json only: that takes a
+ * request for each in a bucket. */
+static int list_folder(struct hf_cli *cli, const char *uri, bool one_job)
+{
+    struct hf_error err = {0};
+    struct catalogue cat = {.target = hf_gc_target_new(), .err = &err};
+
+    hf_assert(cat.target != NULL);
+    enum hf_status status = hf_gc_add_root(cli, cat.target, uri, &err);
+    cat.files = cat.target->sweep.files;
+    cat.folder = cat.target->roots[0];
+    cat.look = cli->output == HF_CLI_WIDE || cli->output == HF_CLI_JSON;
+    cat.list = json_array();
+    if (status == HF_OK)
+        status = cat.files->ops->list(cat.files, cat.folder, false, one_job ? on_found : on_job,
+                                      &cat, &err);
+    int code = status == HF_OK ? tell_list(cli, uri, cat.list) : hf_cli_end(status, &err);
+    json_decref(cat.list);
+    hf_gc_target_free(cat.target);
+    return code;
+}
+
+/* Checkpoints as the daemon would offer them for recovery; quarantined ones
+ * have their reason in NOTE. */
+static int list_daemon(struct hf_cli *cli, const char *cluster, const char *job)
+{
+    static const struct hf_cli_list checkpoints = {
+        .name = {.key = "id", .form = HF_CLI_NUMBER},
+        .spare = "SIZE,NOTE",
+        .columns = {{"ID", .key = "id", HF_CLI_NUMBER},
+                    {"TYPE", .key = "properties.type"},
+                    {"SIZE", .key = "size", HF_CLI_BYTES},
+                    {"AGE", .key = "completed_ms", HF_CLI_WHEN},
+                    {"POINTER", .key = "pointer", .none = "(inline)"},
+                    {"NOTE", .key = "quarantined", .none = ""}},
+    };
+    char path[HF_CLI_PATH_MAX];
+    struct hf_error err;
+    json_auto_t *answer = NULL;
+    json_auto_t *found = NULL;
+
+    if (!hf_cli_cluster_path(cli, cluster, path, sizeof path))
+        return hf_cli_refuse(HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
+    if (hf_cli_get_at(cli, &answer, &err, "%s/jobs/%s/checkpoints", path, job) != HF_OK)
+        return hf_cli_fail(&err);
+    json_t *list = json_object_get(answer, "checkpoints");
+    /* A job that does not exist has an empty list as well. */
+    bool exists = json_array_size(list) > 0 ||
+                  hf_cli_get_at(cli, &found, &err, "%s/jobs/%s", path, job) == HF_OK;
+    if (!exists || hf_cli_select(cli, list, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    json_auto_t *newest_first = json_array();
+    for (size_t i = 0; i < json_array_size(list); i++)
+        json_array_insert(newest_first, 0, json_array_get(list, i));
+    struct hf_cli_table *table = hf_cli_list_table(cli, &checkpoints, newest_first);
+    hf_cli_list_empty(table, "no checkpoints of job %s of %s", job, cluster);
+    return hf_cli_list_end(cli, table, json_incref(answer));
+}
+
+/* For an unmodified Flink: the first retained checkpoint tells in which folder
+ * all jobs have theirs. */
+static int list_observed(struct hf_cli *cli, struct hf_gc_scope *scope)
+{
+    struct hf_ha_sources *sources = NULL;
+    const struct hf_evidence *e = NULL;
+    struct hf_error err = {0};
+    char folder[HF_GC_FILES_PATH_MAX] = "";
+
+    enum hf_status status = hf_ha_sources_observe(cli, scope->cluster, &sources, &e, &err);
+    for (size_t i = 0; status == HF_OK && i < e->count_pointer && folder[0] == '\0'; i++) {
+        const char *external = e->rows_pointer[i].external;
+        const char *job = hf_gc_job_in(external);
+        if (job != NULL)
+            snprintf(folder, sizeof folder, "%.*s", (int)(job - 1 - external), external);
+    }
+    if (status == HF_OK && folder[0] == '\0')
+        status = hf_error_set(
+            &err, HF_NOT_FOUND,
+            "the cluster retains no checkpoint that shows its checkpoint directory; use --folder");
+    hf_ha_sources_close(sources);
+    if (status == HF_OK && scope->job != NULL)
+        status = hf_gc_scope_job_in(scope, folder, &err);
+    if (status != HF_OK)
+        return hf_cli_end(status, &err);
+    return list_folder(cli, scope->job != NULL ? scope->job_folder : folder, scope->job != NULL);
+}
+
+static int run_list(struct hf_cli *cli)
+{
+    bool has_folder = cli->opt.folder != NULL || cli->opt.job_folder != NULL;
+    char where[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_scope scope;
+    struct hf_error err = {0};
+
+    if (hf_gc_scope_take(cli, has_folder ? 0 : cli->arg_count, &scope, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (hf_gc_scope_has_folder(&scope)) {
+        if (hf_ha_sources_given(cli))
+            hf_cli_warn("'checkpoints list' does not use HA metadata for a directory");
+        if (hf_gc_without_cluster(cli, &err) != HF_OK)
+            return hf_cli_fail(&err);
+        return list_folder(cli, scope.folder != NULL ? scope.folder : scope.job_folder,
+                           scope.folder == NULL);
+    }
+    if (scope.cluster == NULL)
+        return hf_cli_refuse(
+            HF_INVALID,
+            "specify CLUSTER [JOB], or a checkpoint directory; see `holdfast checkpoints --help`");
+    if (hf_ha_sources_given(cli))
+        return list_observed(cli, &scope);
+    if (scope.job != NULL)
+        return list_daemon(cli, scope.cluster, scope.job);
+    enum hf_status status = hf_gc_folder_of_cluster(
+        cli, scope.cluster, "; specify --folder, or one of its jobs (`holdfast jobs` lists them)",
+        where, &err);
+    return status == HF_OK ? list_folder(cli, where, false) : hf_cli_fail(&err);
+}
+
+const struct hf_cli_command hf_command_checkpoints_list = {
+    .name = "checkpoints list",
+    .args = "[CLUSTER|DIR] [JOB]",
+    .summary = "List completed checkpoints and savepoints, newest first",
+    .description =
+        "For a cluster or a directory, lists the checkpoints in the checkpoint storage, including "
+        "those of earlier jobs; -o wide and -o json also verify their files. For CLUSTER JOB, "
+        "lists the checkpoints that the daemon retains for the job's recovery.",
+    .run = run_list,
+    .options = HF_CLI_DAEMON HF_CLI_LIST HF_CLI_HA_SOURCE
+    "holdfast file namespace all-namespaces config state-dir job-folder folder",
+    .outputs = "wide json name",
+    .ignored_args = 1,
+    .is_default = true,
+    .has_ha_source = true,
+    .rules = {HF_CLI_HA_SOURCE_RULES,
+              {"holdfast", .excludes = HF_CLI_ON_STOCK_HA "folder job-folder"},
+              {"all-namespaces", .needs = HF_CLI_ON_KUBERNETES},
+              {"CLUSTER", .excludes = "folder job-folder"},
+              {"job-folder", .excludes = "folder", .help = "the checkpoint directory of one job"}},
+    .examples = {{"checkpoints flink/orders",
+                  "List the checkpoints in the cluster's checkpoint directory"},
+                 {"checkpoints orders 2d387a",
+                  "List the retained checkpoints of the job whose ID begins with 2d387a"},
+                 {"checkpoints list s3://bucket/checkpoints -o wide",
+                  "List and verify checkpoints without a daemon"}},
+    .exits = {{4, "the cluster, job or directory does not exist"}},
+};

@@ -1,0 +1,49 @@
+/* `holdfast gc plan`: lists the files that no checkpoint references (docs/gc.md). */
+#include "cli/checkpoints/gc_plan.h"
+
+static int run_gc_plan(struct hf_cli *cli)
+{
+    struct hf_error err = {0};
+    struct hf_gc_scope scope;
+    struct hf_gc_cli_plan p;
+
+    if (hf_gc_plan_scope(cli, &scope, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (scope.job == NULL && scope.job_folder == NULL && scope.ha_folder == NULL &&
+        (scope.cluster != NULL ? !hf_ha_sources_given(cli) : scope.folder != NULL))
+        return hf_gc_plan_jobs(cli, &scope);
+    if (cli->opt.no_headers)
+        hf_cli_warn("'gc plan' does not use --no-headers for a list of files");
+    if (!hf_gc_cli_plan_find(&p, cli, &scope, &err))
+        return hf_cli_fail(&err);
+    p.show = true;
+    enum hf_status status = hf_gc_planning_make(&p.plan, &err);
+    if (status == HF_OK)
+        hf_gc_cli_plan_summary(&p);
+    hf_gc_cli_plan_release(&p);
+    return hf_cli_end(status, &err);
+}
+
+const struct hf_cli_command hf_command_gc_plan = {
+    .name = "gc plan",
+    .args = "[CLUSTER|DIR] [JOB]",
+    .summary = "List the files that no checkpoint references",
+    .description =
+        "For one job, lists each file that `gc run` would delete, with the reason; -o wide also "
+        "lists the retained files. For a cluster, or a directory that contains several jobs, "
+        "prints the totals of each job. DIR is a path or URI, and needs no daemon. This command is "
+        "read-only.",
+    .run = run_gc_plan,
+    .options = HF_GC_PLAN_OPTIONS "no-headers",
+    .outputs = "wide json name",
+    .has_ha_source = true,
+    .rules = {HF_GC_PLAN_RULES},
+    .examples = {{"gc plan flink/orders", "Show the totals of each job of a cluster"},
+                 {"gc plan orders 2d387a", "List the unreferenced files of one job"},
+                 {"gc plan s3://bucket/checkpoints",
+                  "Scan a checkpoint directory without a daemon"},
+                 {"gc plan --ha-folder /flink/ha --holdfast",
+                  "List the leftovers in high-availability.storageDir"}},
+    .exits = {{4, "the cluster, job or directory does not exist"},
+              {5, "another cluster uses the job's directory, or --ended names a running job"}},
+};

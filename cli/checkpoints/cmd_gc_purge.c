@@ -1,0 +1,118 @@
+/* `holdfast gc purge`: permanently deletes files in the trash. */
+#include "cli/checkpoints/gc_runs.h"
+#include "cli/common/command.h"
+#include "cli/common/confirm.h"
+#include "cli/common/output.h"
+
+#include <inttypes.h>
+
+/* The default of --older-than: 7 days. */
+enum { PURGE_MS = 7 * 24 * 3600 * 1000 };
+
+/* A cluster alone is refused, because other clusters may share its checkpoint directory. */
+static enum hf_status take_cluster(struct hf_cli *cli, struct hf_gc_scope *scope,
+                                   struct hf_error *err)
+{
+    char folder[HF_GC_FILES_PATH_MAX];
+
+    if (hf_gc_scope_has_folder(scope))
+        return hf_cli_unused(cli, err, "CLUSTER JOB together with a directory");
+    enum hf_status status =
+        hf_gc_folder_of_cluster(cli, scope->cluster, "; use --job-folder", folder, err);
+    if (status != HF_OK)
+        return status;
+    if (scope->job == NULL)
+        return hf_error_set(err, HF_INVALID,
+                            "specify JOB, or use --folder %.300s to purge the trash of all jobs in "
+                            "that directory, including those of other clusters",
+                            folder);
+    return hf_gc_scope_job_in(scope, folder, err);
+}
+
+static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs)
+{
+    struct hf_gc_store *store = &runs->target->store;
+    struct hf_gc_purge purge = {.id = runs->id,
+                                .job = runs->job,
+                                .now_ms = hf_clock_wall_ms(),
+                                .older_ms = hf_cli_number_or(cli->opt.older_than, PURGE_MS)};
+    struct hf_error err = {0};
+    char scope[HF_GC_FILES_PATH_MAX + 64];
+    int code;
+
+    if (runs->id != NULL && !cli->opt.older_than.given)
+        purge.now_ms = UINT64_MAX; /* any age */
+    struct hf_gc_purge found = purge;
+    found.mode = cli->opt.yes && !cli->opt.dry_run ? HF_GC_ESTIMATE : HF_GC_COUNT;
+    enum hf_status status = hf_gc_history_purge(store, &found, &err);
+    if (status != HF_OK)
+        return hf_cli_end(status, &err);
+    snprintf(scope, sizeof scope, "the trash of %" PRIu64 " run%s of %s", found.plans,
+             found.plans == 1 ? "" : "s", runs->folder);
+    const struct hf_cli_change change = {.action = "Delete permanently",
+                                         .count = found.files,
+                                         .unit = "file",
+                                         .bytes = found.bytes,
+                                         .scope = scope};
+    if (!hf_cli_confirm(cli, &change, &code)) {
+        if (code == 0)
+            hf_cli_print(cli->out, "%" PRIu64 " file(s) of %" PRIu64 " plan(s) would go\n",
+                         found.files, found.plans);
+        return code;
+    }
+    if (found.plans > 0)
+        status = hf_gc_store_open(store, &err);
+    if (found.plans > 0 && status == HF_OK)
+        status = hf_gc_history_purge(store, &purge, &err);
+    if (status == HF_OK)
+        hf_cli_print(cli->out, "%" PRIu64 " file(s) of %" PRIu64 " plan(s) are gone\n", purge.files,
+                     purge.plans);
+    return hf_cli_end(status, &err);
+}
+
+static int run_gc_purge(struct hf_cli *cli)
+{
+    const char *id = hf_gc_run_argument(cli);
+    struct hf_error err = {0};
+    struct hf_gc_scope scope;
+    struct hf_gc_runs runs;
+
+    enum hf_status status = hf_gc_scope_take(cli, id != NULL ? 0 : cli->arg_count, &scope, &err);
+    if (status == HF_OK && scope.cluster != NULL)
+        status = take_cluster(cli, &scope, &err);
+    else if (status == HF_OK && hf_gc_scope_has_folder(&scope))
+        status = hf_gc_without_cluster(cli, &err);
+    else if (status == HF_OK && cli->opt.namespace_ != NULL)
+        status = hf_cli_unused(cli, &err, "--namespace without a cluster");
+    if (status != HF_OK || hf_gc_runs_open(cli, &scope, id, &runs, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    int code = purge_runs(cli, &runs);
+    hf_gc_target_free(runs.target);
+    return code;
+}
+
+const struct hf_cli_command hf_command_gc_purge = {
+    .name = "gc purge",
+    .args = "[ID|DIR|CLUSTER] [JOB]",
+    .summary = "Permanently delete the files that GC runs moved to the trash",
+    .description =
+        "Purges one run, the runs of one job, or all runs in a checkpoint directory. Shows the "
+        "number and size of the files before it asks for confirmation. This cannot be undone.",
+    .run = run_gc_purge,
+    .options = HF_CLI_DAEMON "namespace config state-dir job-folder folder ha-folder older-than",
+    .changes = true,
+    .confirms = true,
+    .rules =
+        {{"folder", .excludes = "ha-folder"},
+         {"job-folder",
+          .help = "the checkpoint directory of one job; runs of other jobs are excluded"},
+         {"ha-folder",
+          .help = "the high-availability.storageDir directory of `gc run --ha-folder`"},
+         {"older-than",
+          .help =
+              "purge only runs that are older than this (default: 7d, or any age if ID is given)"}},
+    .examples = {{"gc purge /checkpoints", "Purge the runs of all jobs that are older than 7 days"},
+                 {"gc purge 20261223T171500Z-04d2", "Purge one run now"}},
+    .exits = {{4, "the run, cluster, job or directory does not exist"},
+              {5, "another run holds the lock"}},
+};

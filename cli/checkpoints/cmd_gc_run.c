@@ -1,0 +1,276 @@
+/* `holdfast gc run` and `holdfast checkpoints delete`: the commands that carry out a GC plan
+ * (docs/gc.md).
+ *
+ *   1. Find the job's directories and retained checkpoints       gc_target.c
+ *   2. Read every _metadata, and classify every file             maintenance/sweep/planning.h
+ *   3. Store the plan durably, and ask for confirmation
+ *   4. Move or delete each file, with an audit line              maintenance/sweep/apply.h */
+#include "cli/checkpoints/checkpoint.h"
+#include "cli/checkpoints/gc_folders.h"
+#include "cli/checkpoints/gc_plan.h"
+#include "cli/common/confirm.h"
+#include "cli/common/output.h"
+
+#include <inttypes.h>
+
+enum { RATE_MAX = 1000 * 1000 };
+
+/* Removes a plan that is not carried out, so that `gc status` lists only what
+ * was run. */
+static void forget_plan(struct hf_gc_cli_plan *p, const char *id)
+{
+    struct hf_error err;
+
+    if (hf_gc_planning_forget(&p->plan, id, &err) != HF_OK)
+        hf_cli_print(stderr, "holdfast: the plan %s is left: %s\n", id, err.text);
+}
+
+/* Prints what was done. "changed": files that were written since the plan was
+ * made, which may be in use again, and stay. */
+static int tell_run(struct hf_gc_cli_plan *p, const char *id, const struct hf_gc_done *done,
+                    bool trash)
+{
+    FILE *out = p->cli->out;
+    char folder[2 * HF_GC_FILES_PATH_MAX];
+    char bytes[32];
+    const char *unreadable = p->plan.target->sweep.unreadable.text;
+
+    if (p->cli->output == HF_CLI_JSON) {
+        json_t *answer =
+            json_pack("{s:s, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:s*}", "plan", id, "trash", trash,
+                      "files", (json_int_t)done->files, "bytes", (json_int_t)done->bytes, "changed",
+                      (json_int_t)done->changed, "kept",
+                      (json_int_t)hf_gc_planning_sum(p->plan.count, HF_GC_KEEP), "uncertain",
+                      (json_int_t)hf_gc_planning_sum(p->plan.count, HF_GC_UNCERTAIN), "planned",
+                      (json_int_t)hf_gc_planning_sum(p->plan.count, HF_GC_DELETE), "unreadable",
+                      unreadable[0] != '\0' ? unreadable : NULL);
+        return hf_cli_end_json(p->cli, answer);
+    }
+    if (p->cli->output == HF_CLI_NAME) {
+        hf_cli_print(out, "%s\n", id);
+        return 0;
+    }
+    hf_cli_print(out, "%" PRIu64 " file(s), %s, %s\n", done->files,
+                 hf_cli_bytes((json_int_t)done->bytes, bytes),
+                 trash ? "moved to the trash" : "deleted");
+    if (unreadable[0] != '\0' && done->files > 0)
+        hf_cli_print(out, "the rest is left to `holdfast gc run`: %s\n", unreadable);
+    else if (unreadable[0] != '\0' && !p->show)
+        hf_cli_print(out,
+                     "NOTHING IS DELETED: %s\nif that checkpoint is not needed: holdfast "
+                     "checkpoints delete DIR\n",
+                     unreadable);
+    if (done->large > 0)
+        hf_cli_print(out, "%" PRIu64 " file(s) are too large to copy to the trash: use --delete\n",
+                     done->large);
+    if (done->changed > 0)
+        hf_cli_print(out, "%" PRIu64 " file(s) had changed since the plan and were left alone\n",
+                     done->changed);
+    if (trash && done->files > 0 && hf_cli_shell_word(p->plan.target->uri, folder, sizeof folder))
+        hf_cli_print(out, "bring them back with: holdfast gc undo %s --%s %s\n", id,
+                     p->plan.leftovers != NULL ? "ha-folder" : "job-folder", folder);
+    return 0;
+}
+
+/* False: stop with *out_code. */
+static bool confirm(struct hf_gc_cli_plan *p, uint64_t files, int *out_code)
+{
+    const struct hf_cli_change change = {
+        .action = p->cli->opt.delete_ ? "Delete permanently" : "Move to the trash",
+        .count = files,
+        .unit = "file",
+        .bytes = hf_gc_planning_sum(p->plan.bytes, HF_GC_DELETE),
+        .scope = p->plan.target->uri,
+        .warnings = {hf_gc_cli_plan_warning(p)},
+    };
+
+    return hf_cli_confirm(p->cli, &change, out_code);
+}
+
+struct going {
+    struct hf_cli_progress progress;
+    uint64_t planned;
+};
+
+/* True: the run goes on. */
+static bool print_progress(void *arg, const struct hf_gc_done *done)
+{
+    struct going *going = arg;
+
+    hf_cli_progress(&going->progress, done->files, going->planned);
+    return true;
+}
+
+/* Prints the plan without storing it, for --dry-run or a missing --apply. */
+static enum hf_status preview(struct hf_gc_cli_plan *p, int *out_code, struct hf_error *err)
+{
+    p->show = true;
+    enum hf_status status = hf_gc_planning_make(&p->plan, err);
+    if (status != HF_OK)
+        return status;
+    hf_gc_cli_plan_summary(p);
+    uint64_t planned = hf_gc_planning_sum(p->plan.count, HF_GC_DELETE);
+    if (p->cli->opt.dry_run) {
+        (void)!confirm(p, planned, out_code);
+    } else if (planned > 0) {
+        if (hf_gc_cli_plan_warning(p) != NULL)
+            hf_cli_warn("%s", hf_gc_cli_plan_warning(p));
+        hf_cli_print(p->cli->output == HF_CLI_TABLE ? p->cli->out : stderr,
+                     "nothing was changed: use --apply\n");
+    }
+    return HF_OK;
+}
+
+/* Takes the lock before it plans, so that no other run changes the files meanwhile. */
+static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf_error *err)
+{
+    bool trash = !p->cli->opt.delete_;
+    struct hf_gc_done done = {0};
+    char id[HF_GC_ID_SIZE];
+
+    enum hf_status status = hf_gc_store_open(&p->plan.target->store, err);
+    if (status != HF_OK)
+        return status;
+    hf_gc_store_id(id);
+    p->show = !p->cli->opt.yes;
+    status = hf_gc_planning_store(&p->plan, id, trash, err);
+    if (status == HF_OK)
+        hf_gc_cli_plan_summary(p);
+    const struct hf_gc_target *target = p->plan.target; /* the planning may have replaced it */
+    uint64_t planned = hf_gc_planning_sum(p->plan.count, HF_GC_DELETE);
+    if (status != HF_OK || planned == 0 || !confirm(p, planned, out_code)) {
+        forget_plan(p, id);
+        if (status == HF_OK && !p->show)
+            *out_code = tell_run(p, "", &done, trash);
+        return status;
+    }
+    if (trash)
+        hf_gc_folder_note(p->cli, target, p->plan.leftovers != NULL);
+    struct going going = {{.what = trash ? "moving" : "deleting"}, planned};
+    const struct hf_gc_apply apply = {
+        .planning = &p->plan,
+        .id = id,
+        .trash = trash,
+        .rate = p->cli->opt.rate.value,
+        .go_on = print_progress,
+        .arg = &going,
+    };
+    status = hf_gc_apply(&apply, &done, err);
+    hf_cli_progress_end(&going.progress);
+    if (status == HF_OK && p->plan.leftovers != NULL && !target->sweep.files->ops->flat)
+        status = hf_gc_planning_tidy(&p->plan, &done.folders, err);
+    if (status == HF_OK)
+        *out_code = tell_run(p, id, &done, trash);
+    return status;
+}
+
+/* Returns the exit code, and releases the plan. */
+static int run_plan(struct hf_gc_cli_plan *p)
+{
+    const struct hf_cli_options *opt = &p->cli->opt;
+    /* Flink's own HA metadata shows less than the daemon knows, so deletion requires --apply. */
+    bool lacks_apply = hf_ha_sources_given(p->cli) && !opt->apply;
+    struct hf_error err = {0};
+    enum hf_status status;
+    int code = 0;
+
+    if (opt->rate.value > RATE_MAX)
+        status = hf_error_set(&err, HF_INVALID, "--rate is at most %d files per second", RATE_MAX);
+    else if (!opt->delete_ && !lacks_apply && p->plan.target->sweep.files->ops->move == NULL)
+        status = hf_error_set(&err, HF_INVALID,
+                              "this storage cannot move files, so it has no trash; use --delete");
+    else
+        status = opt->dry_run || lacks_apply ? preview(p, &code, &err) : perform(p, &code, &err);
+    hf_gc_cli_plan_release(p);
+    return status == HF_OK ? code : hf_cli_end(status, &err);
+}
+
+static int run_gc_run(struct hf_cli *cli)
+{
+    struct hf_error err = {0};
+    struct hf_gc_scope scope;
+    struct hf_gc_cli_plan p;
+
+    if (hf_gc_plan_scope(cli, &scope, &err) != HF_OK || !hf_gc_cli_plan_find(&p, cli, &scope, &err))
+        return hf_cli_fail(&err);
+    return run_plan(&p);
+}
+
+/* The checkpoint is treated as if its discard were recorded: its exclusive files are deleted
+ * regardless of their age. */
+static int delete_checkpoint(struct hf_cli *cli, struct hf_cli_checkpoint *c)
+{
+    char pin[HF_GC_FILES_PATH_MAX];
+    struct hf_error err = {0};
+    struct hf_gc_cli_plan p;
+
+    if (hf_cli_checkpoint_pin_path(c, pin, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (cli->arg_count > 1) /* the daemon lists it */
+        return hf_cli_refuse(
+            HF_CONFLICT,
+            "the job retains chk-%" PRIu64 " for its recovery, so it cannot be deleted", c->id);
+    if (hf_cli_checkpoint_is_pinned(c))
+        return hf_cli_refuse(HF_CONFLICT,
+                             "chk-%" PRIu64 " is pinned; use `holdfast checkpoints unpin` first",
+                             c->id);
+    c->target->sweep.settings.now_ms = hf_clock_wall_ms();
+    enum hf_status status = hf_gc_target_discard(c->target, c->id, &err);
+    if (status == HF_OK)
+        status = hf_gc_target_ready(c->target, &err);
+    if (status != HF_OK)
+        return hf_cli_end(status, &err);
+    hf_gc_cli_plan_init(&p, cli, c->target);
+    c->target = NULL;
+    p.plan.discarded = true;
+    return run_plan(&p);
+}
+
+static int run_delete(struct hf_cli *cli)
+{
+    return hf_cli_checkpoint_run(cli, delete_checkpoint);
+}
+
+const struct hf_cli_command hf_command_gc_run = {
+    .name = "gc run",
+    .args = "[CLUSTER|DIR] [JOB]",
+    .summary = "Move the files that no checkpoint references to the trash",
+    .description =
+        "Shows the plan for one job or for --ha-folder, asks for confirmation, and prints a run ID "
+        "for `holdfast undo`. DIR is the path or URI of the job's checkpoint directory, and needs "
+        "no daemon. The job can keep running.",
+    .run = run_gc_run,
+    .options = HF_GC_PLAN_OPTIONS "delete rate apply",
+    .outputs = "wide json name",
+    .changes = true,
+    .confirms = true,
+    .has_ha_source = true,
+    .rules = {HF_GC_PLAN_RULES, {"folder", .needs = "JOB"}},
+    .examples = {{"gc run flink/orders 2d387a", "Clean up the job whose ID begins with 2d387a"},
+                 {"gc run /checkpoints/JOB_ID --older-than 30d --yes",
+                  "Move unreferenced files older than 30 days, without a daemon"},
+                 {"gc run orders JOB_ID --kubernetes --apply",
+                  "Clean up a job that uses Kubernetes HA"}},
+    .exits = {{4, "the cluster, job or directory does not exist"},
+              {5,
+               "another run holds the lock, another cluster uses the job's directory, or --ended "
+               "names a running job"}},
+};
+
+const struct hf_cli_command hf_command_checkpoints_delete = {
+    .name = "checkpoints delete",
+    .args = HF_CLI_CHECKPOINT_ARGS,
+    .summary = "Move a checkpoint and its exclusive files to the trash",
+    .description =
+        "DIR is the path or URI of the checkpoint. Shared files remain until the next `gc run`. "
+        "CLUSTER JOB ID names a checkpoint that the job retains for recovery, and is refused.",
+    .run = run_delete,
+    .options = HF_CLI_CHECKPOINT_OPTIONS "delete rate",
+    .outputs = "wide json name",
+    .changes = true,
+    .confirms = true,
+    .examples = {{"checkpoints delete /checkpoints/JOB_ID/chk-16",
+                  "Show the files, and ask for confirmation"}},
+    .exits = {{4, "the cluster, job or checkpoint does not exist"},
+              {5, "the checkpoint is pinned or retained, or another run holds the lock"}},
+};

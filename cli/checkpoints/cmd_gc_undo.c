@@ -1,0 +1,84 @@
+/* `holdfast gc undo`: restores the files of a GC run from the trash. */
+#include "cli/checkpoints/gc_runs.h"
+#include "cli/common/command.h"
+#include "cli/common/confirm.h"
+#include "cli/common/output.h"
+
+#include <inttypes.h>
+
+static enum hf_status undo_run(struct hf_cli *cli, const struct hf_gc_runs *runs,
+                               struct hf_gc_undone *out, struct hf_error *err)
+{
+    struct hf_gc_store *store = &runs->target->store;
+    int code;
+
+    enum hf_status status = hf_gc_history_check(store, runs->id, err);
+    if (status == HF_OK && !cli->opt.dry_run)
+        status = hf_gc_store_open(store, err);
+    if (status == HF_OK)
+        status = hf_gc_history_undo(store, runs->id,
+                                    cli->opt.dry_run ? HF_GC_COUNT : HF_GC_ESTIMATE, out, err);
+    if (status != HF_OK)
+        return status;
+    const struct hf_cli_change change = {.action = "Restore from the trash",
+                                         .count = out->files,
+                                         .unit = "file",
+                                         .bytes = out->bytes,
+                                         .scope = runs->folder,
+                                         .never_asks = true};
+    if (!hf_cli_confirm(cli, &change, &code))
+        return HF_OK; /* a dry run */
+    return hf_gc_history_undo(store, runs->id, HF_GC_PERFORM, out, err);
+}
+
+int hf_gc_undo(struct hf_cli *cli, const char *id)
+{
+    struct hf_error err = {0};
+    struct hf_gc_undone undone = {0};
+    struct hf_gc_scope scope;
+    struct hf_gc_runs runs;
+
+    if (hf_gc_scope_take(cli, 0, &scope, &err) != HF_OK ||
+        (hf_gc_scope_has_folder(&scope) && hf_gc_without_cluster(cli, &err) != HF_OK) ||
+        hf_gc_runs_open(cli, &scope, id, &runs, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    enum hf_status status = undo_run(cli, &runs, &undone, &err);
+    hf_gc_target_free(runs.target);
+    if (status != HF_OK)
+        return hf_cli_end(status, &err);
+    hf_cli_print(cli->out, "%" PRIu64 " file(s) %s back\n", undone.files,
+                 cli->opt.dry_run ? "would come" : "are");
+    if (undone.taken == 0)
+        return 0;
+    return hf_cli_refuse(
+        HF_EXISTS, "%" PRIu64 " file(s) stay in the trash because other files have their names",
+        undone.taken);
+}
+
+static int run_gc_undo(struct hf_cli *cli)
+{
+    return hf_gc_undo(cli, cli->args[0]);
+}
+
+const struct hf_cli_command hf_command_gc_undo = {
+    .name = "gc undo",
+    .args = "ID",
+    .summary = "Restore the files of a GC run from the trash",
+    .description =
+        "`gc run` prints the run ID, and `gc status` lists it. Without a directory option, the run "
+        "is searched for in the directories that this user has cleaned, and then in those that the "
+        "daemon knows. Existing files are never overwritten.",
+    .run = run_gc_undo,
+    .options = HF_CLI_DAEMON "config state-dir job-folder folder ha-folder",
+    .changes = true,
+    .rules = {{"folder", .excludes = "ha-folder"},
+              {"job-folder",
+               .help = "the checkpoint directory of one job; runs of other jobs are excluded"},
+              {"ha-folder",
+               .help = "the high-availability.storageDir directory of `gc run --ha-folder`"}},
+    .examples = {{"gc undo 20261223T171500Z-04d2", "Restore the files of a run"}},
+    .exits = {{4, "the run does not exist, or belongs to another job than --job-folder"},
+              {5,
+               "the files were deleted or purged, other files have their names, or another run "
+               "holds the lock"}},
+};

@@ -1,0 +1,252 @@
+/* The retained checkpoints are always read before the directories are listed, so a checkpoint that
+ * completes meanwhile references only files that are young or already referenced. With --ha-folder,
+ * HA metadata takes the place of checkpoints (gc_leftovers.c). */
+#include "cli/checkpoints/gc_plan.h"
+
+#include "base/text.h"
+#include "cli/checkpoints/gc_leftovers.h"
+#include "cli/common/output.h"
+#include "maintenance/sweep/batch.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* In the order of enum hf_gc_verdict. */
+static const char *const verdict_names[] = {"keep", "delete", "uncertain"};
+
+/* Called for each file of the job's folders. Prints it at once: a folder may have
+ * millions, which are never held in memory. A table leaves out files that stay, unless
+ * -o wide; -o name has only those that go. */
+static enum hf_status on_judged(void *arg, size_t root, const struct hf_gc_entry *entry,
+                                enum hf_gc_reason reason)
+{
+    struct hf_gc_cli_plan *p = arg;
+    FILE *out = p->cli->out;
+    enum hf_gc_verdict verdict = hf_gc_reason_verdict(reason);
+    const char *name = entry->path[0] != '\0' ? entry->path : ".";
+    char shown[HF_GC_FILES_PATH_MAX];
+    char bytes[32];
+    char age[32];
+
+    if (!p->show)
+        return HF_OK;
+    if (p->cli->output == HF_CLI_JSON) {
+        if (!hf_text_is_utf8(name)) /* which JSON cannot hold */
+            name = hf_text_show(name, shown, sizeof shown);
+        json_auto_t *line = json_pack(
+            "{s:s, s:s, s:s, s:I, s:I, s:s}", "folder", p->plan.target->sweep.roots[root], "path",
+            name, "verdict", verdict_names[verdict], "size", (json_int_t)entry->size, "modified_ms",
+            (json_int_t)entry->modified_ms, "reason", hf_gc_reason_name(reason));
+        if (line != NULL) {
+            hf_cli_print(out, p->first ? "\n  " : ",\n  ");
+            hf_cli_dump_json(out, line, JSON_COMPACT);
+            p->first = false;
+        }
+    } else if (p->cli->output == HF_CLI_NAME) {
+        if (verdict == HF_GC_DELETE)
+            hf_cli_print(out, "%s/%s\n", p->plan.target->sweep.roots[root], name);
+    } else if (verdict != HF_GC_KEEP || p->cli->output == HF_CLI_WIDE) {
+        hf_cli_print(out, "%-9s %10s %6s  %s%s  (%s)\n", verdict_names[verdict],
+                     hf_cli_bytes((json_int_t)entry->size, bytes),
+                     hf_cli_age((json_int_t)entry->modified_ms, age), name,
+                     entry->kind == HF_GC_DIRECTORY ? "/" : "", hf_gc_reason_text(reason));
+    }
+    return HF_OK;
+}
+
+/* Called when all checkpoints have been read, before the first file: the
+ * earliest moment at which output is certain to follow. After HF_CONFLICT the
+ * marking begins anew, so nothing may be printed before. */
+static void on_marked(void *arg)
+{
+    struct hf_gc_cli_plan *p = arg;
+
+    p->first = true;
+    if (p->show && p->cli->output == HF_CLI_JSON)
+        fputs("{\"files\": [", p->cli->out);
+}
+
+void hf_gc_add_sums(json_t *object, const struct hf_gc_planning *plan)
+{
+    for (int v = HF_GC_KEEP; v <= HF_GC_UNCERTAIN; v++)
+        json_object_set_new(
+            object, verdict_names[v],
+            json_pack("{s:I, s:I}", "files",
+                      (json_int_t)hf_gc_planning_sum(plan->count, (enum hf_gc_verdict)v), "bytes",
+                      (json_int_t)hf_gc_planning_sum(plan->bytes, (enum hf_gc_verdict)v)));
+}
+
+/* Closes the JSON that on_marked began: it is written piece by piece, as the
+ * list of files may not fit into memory. */
+static void show_summary_json(struct hf_gc_cli_plan *p)
+{
+    const struct hf_gc_marks *marks = &p->plan.marks;
+    json_t *summary = json_object();
+    json_t *reasons = json_object();
+    FILE *out = p->cli->out;
+
+    hf_gc_add_sums(summary, &p->plan);
+    for (int r = 0; r < HF_GC_REASON_COUNT; r++) {
+        if (p->plan.count[r] > 0)
+            json_object_set_new(reasons, hf_gc_reason_name((enum hf_gc_reason)r),
+                                json_integer((json_int_t)p->plan.count[r]));
+    }
+    json_object_set_new(summary, "reasons", reasons);
+    if (p->plan.leftovers == NULL)
+        json_object_set_new(
+            summary, "checkpoints",
+            json_pack("{s:I, s:I, s:I, s:I}", "kept", (json_int_t)marks->kept, "discarded",
+                      (json_int_t)marks->discarded, "elsewhere", (json_int_t)marks->elsewhere,
+                      "unreadable", (json_int_t)marks->unreadable));
+    if (p->plan.target->sweep.unreadable.text[0] != '\0')
+        json_object_set_new(summary, "unreadable",
+                            json_string(p->plan.target->sweep.unreadable.text));
+    fputs("],\n\"summary\": ", out);
+    hf_cli_dump_json(out, summary, JSON_INDENT(2));
+    fputs("\n}\n", out);
+    json_decref(summary);
+}
+
+const char *hf_gc_cli_plan_warning(const struct hf_gc_cli_plan *p)
+{
+#define NOT_SCANNED                                                                            \
+    "other checkpoint directories were not scanned. A job that was restored from this job in " \
+    "CLAIM mode may still use these files"
+    const struct hf_gc_planning *plan = &p->plan;
+
+    if (hf_gc_planning_sum(plan->count, HF_GC_DELETE) == plan->count[HF_GC_EMPTY] ||
+        plan->leftovers != NULL || plan->target->knows_borrowers ||
+        plan->target->sweep.also_count > 0)
+        return NULL;
+    return plan->discarded ? NOT_SCANNED : NOT_SCANNED "; specify that job's directory with --also";
+}
+
+/* Sums for each reason. A bucket moves nothing, so its requests are counted:
+ * they cost money. The last two notes say why less was found, or more could be
+ * wrong, than the list shows. */
+static void show_summary(struct hf_gc_cli_plan *p)
+{
+    const struct hf_gc_marks *marks = &p->plan.marks;
+    FILE *out = p->cli->out;
+    char bytes[32];
+
+    if (p->cli->output == HF_CLI_NAME)
+        return;
+    if (p->plan.leftovers == NULL)
+        hf_cli_print(out,
+                     "checkpoints read: %" PRIu64 " kept, %" PRIu64 " discarded, %" PRIu64
+                     " elsewhere; they name %" PRIu64 " file(s) here\n",
+                     marks->kept, marks->discarded, marks->elsewhere, marks->names);
+    for (int r = 0; r < HF_GC_REASON_COUNT; r++) {
+        if (p->plan.count[r] > 0)
+            hf_cli_print(out, "%-9s %10s in %8" PRIu64 "  %s\n",
+                         verdict_names[hf_gc_reason_verdict((enum hf_gc_reason)r)],
+                         hf_cli_bytes((json_int_t)p->plan.bytes[r], bytes), p->plan.count[r],
+                         hf_gc_reason_text((enum hf_gc_reason)r));
+    }
+    uint64_t going = p->plan.count[HF_GC_EMPTY];
+    going = hf_gc_planning_sum(p->plan.count, HF_GC_DELETE) - going;
+    if (going > 0 && p->plan.target->sweep.files->ops->flat)
+        hf_cli_print(out,
+                     "requests: %" PRIu64 " to delete; to move to the trash %" PRIu64
+                     " copies within the bucket as well, and what it holds is paid for until it is "
+                     "purged\n",
+                     (going + HF_GC_BATCH_MAX - 1) / HF_GC_BATCH_MAX, going);
+    /* A command that deletes prints the warning with its confirmation. */
+    if (!p->cli->command->changes && hf_gc_cli_plan_warning(p) != NULL)
+        hf_cli_print(out, "%s\n", hf_gc_cli_plan_warning(p));
+    if (p->plan.target->sweep.unreadable.text[0] != '\0')
+        hf_cli_print(out, "NOTHING IS DELETED: %s\n", p->plan.target->sweep.unreadable.text);
+}
+
+/* Gives the planning a fresh target, when the daemon's list of checkpoints was
+ * overtaken by the job while files were read. The store with its lock and audit
+ * file moves to the new target; the old one must not close them. */
+static struct hf_gc_target *ask_again(void *arg, struct hf_error *err)
+{
+    struct hf_gc_cli_plan *p = arg;
+    struct hf_gc_target *target = hf_gc_find(p->cli, p->scope, err);
+
+    if (target == NULL)
+        return NULL;
+    target->store = p->plan.target->store;
+    target->store.files = target->sweep.files;
+    p->plan.target->store.lock = -1;
+    p->plan.target->store.audit = NULL;
+    hf_gc_target_free(p->plan.target);
+    return target;
+}
+
+/* Only a target that the daemon or HA metadata describes can be asked for
+ * again. */
+void hf_gc_cli_plan_init(struct hf_gc_cli_plan *p, struct hf_cli *cli, struct hf_gc_target *target)
+{
+    *p = (struct hf_gc_cli_plan){.cli = cli};
+    p->plan = (struct hf_gc_planning){
+        .target = target,
+        .marked = on_marked,
+        .judged = on_judged,
+        .again = target->managed ? ask_again : NULL,
+        .arg = p,
+    };
+}
+
+void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
+{
+    if (p->show && p->cli->output == HF_CLI_JSON)
+        show_summary_json(p);
+    else if (p->show)
+        show_summary(p);
+}
+
+bool hf_gc_cli_plan_find(struct hf_gc_cli_plan *p, struct hf_cli *cli,
+                         const struct hf_gc_scope *scope, struct hf_error *err)
+{
+    struct hf_storage_dir *leftovers = NULL;
+    struct hf_gc_target *target = scope->ha_folder != NULL
+                                      ? hf_gc_find_leftovers(cli, &leftovers, err)
+                                      : hf_gc_find(cli, scope, err);
+
+    if (target == NULL)
+        return false;
+    hf_gc_cli_plan_init(p, cli, target);
+    p->scope = scope;
+    p->plan.leftovers = leftovers;
+    return true;
+}
+
+void hf_gc_cli_plan_release(struct hf_gc_cli_plan *p)
+{
+    hf_storage_dir_free(p->plan.leftovers);
+    hf_gc_target_free(p->plan.target);
+}
+
+/* Reports the options for HA metadata that the scope leaves unused. */
+static enum hf_status check_sources(const struct hf_cli *cli, const struct hf_gc_scope *scope,
+                                    struct hf_error *err)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+    bool on_stock_ha = hf_ha_sources_given(cli);
+    bool on_kubernetes = opt->kubernetes || opt->kubeconfig != NULL || opt->context != NULL;
+
+    if (scope->cluster == NULL && !hf_gc_scope_has_folder(scope))
+        return HF_OK; /* hf_gc_find says what is missing */
+    if (scope->cluster == NULL && !on_stock_ha && !opt->holdfast)
+        return hf_gc_without_cluster(cli, err);
+    if (scope->cluster == NULL && scope->ha_folder == NULL)
+        return hf_cli_unused(cli, err, "HA metadata without CLUSTER JOB or --ha-folder");
+    if (scope->cluster != NULL && on_stock_ha && opt->holdfast)
+        return hf_cli_unused(cli, err, "--holdfast for a cluster on Kubernetes HA or ZooKeeper HA");
+    if (opt->namespace_ != NULL && !on_kubernetes && (on_stock_ha || scope->cluster == NULL))
+        return hf_cli_unused(cli, err, "--namespace with this source of HA metadata");
+    return HF_OK;
+}
+
+enum hf_status hf_gc_plan_scope(struct hf_cli *cli, struct hf_gc_scope *out, struct hf_error *err)
+{
+    enum hf_status status = hf_gc_scope_take(cli, cli->arg_count, out, err);
+
+    if (status == HF_OK && out->job != NULL && out->job_folder == NULL && out->folder != NULL)
+        status = hf_gc_scope_job_in(out, out->folder, err);
+    return status == HF_OK ? check_sources(cli, out, err) : status;
+}

@@ -1,0 +1,65 @@
+/* cli/checkpoints/gc_plan.h: makes and prints the GC plan that `gc plan`, `gc run` and
+ * `checkpoints delete` share. */
+#ifndef HF_CLI_CHECKPOINTS_GC_PLAN_H
+#define HF_CLI_CHECKPOINTS_GC_PLAN_H
+
+#include "cli/checkpoints/gc.h"
+#include "cli/common/command.h"
+#include "cli/common/ha_sources.h"
+
+/* The options that select a plan's files, and their rules. */
+#define HF_GC_PLAN_OPTIONS                                                                       \
+    HF_CLI_DAEMON HF_CLI_HA_SOURCE                                                               \
+        "holdfast namespace all-namespaces config state-dir job-folder folder changelog-folder " \
+        "also min-age older-than ended unlisted ha-folder sole ended-cluster "
+/* clang-format off */
+#define HF_GC_PLAN_RULES \
+    HF_CLI_HA_SOURCE_RULES, \
+    {"all-namespaces", .needs = "kubernetes kubeconfig context holdfast"}, \
+    {"folder", .excludes = "job-folder ha-folder"}, \
+    {"changelog-folder", .excludes = "ha-folder"}, \
+    {"also", .excludes = "ha-folder"}, \
+    {"ended", .excludes = "ha-folder"}, \
+    {"unlisted", .excludes = "ha-folder"}, \
+    {"sole", .needs = "ha-folder"}, \
+    {"ended-cluster", .needs = "ha-folder"}, \
+    {"min-age", .help = "keep files that are younger than this (default: 1h if the job's state is known, otherwise 24h)"}, \
+    {"older-than", .help = "same as --min-age; if both are given, the larger value applies"}
+/* clang-format on */
+
+struct hf_gc_cli_plan {
+    struct hf_cli *cli;
+    const struct hf_gc_scope *scope;
+    struct hf_gc_planning plan;
+    /* Print each file, and the summary. */
+    bool show;
+    /* The next file is the first of the JSON list. */
+    bool first;
+};
+
+/* hf_gc_scope_take for a command with HF_GC_PLAN_OPTIONS. Reports options that the scope leaves
+ * unused. */
+HF_MUST_USE enum hf_status hf_gc_plan_scope(struct hf_cli *cli, struct hf_gc_scope *out,
+                                            struct hf_error *err);
+
+/* Takes ownership of the target. */
+void hf_gc_cli_plan_init(struct hf_gc_cli_plan *p, struct hf_cli *cli, struct hf_gc_target *target);
+/* The same with the job or --ha-folder of the scope, which must outlive the plan. False: err has
+ * the cause, and there is nothing to release. */
+bool hf_gc_cli_plan_find(struct hf_gc_cli_plan *p, struct hf_cli *cli,
+                         const struct hf_gc_scope *scope, struct hf_error *err);
+void hf_gc_cli_plan_release(struct hf_gc_cli_plan *p);
+
+/* Prints what follows the list of files, if p->show is set. */
+void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p);
+/* The warning that jobs in other directories may use the plan's files. NULL: it does not apply. */
+const char *hf_gc_cli_plan_warning(const struct hf_gc_cli_plan *p);
+
+/* Adds files and bytes of each verdict: "keep": {"files": 3, "bytes": 4096}, … */
+void hf_gc_add_sums(json_t *object, const struct hf_gc_planning *plan);
+
+/* Prints one line for each job directory of a cluster or of scope->folder (gc_jobs.c). Returns the
+ * exit code. */
+int hf_gc_plan_jobs(struct hf_cli *cli, const struct hf_gc_scope *scope);
+
+#endif

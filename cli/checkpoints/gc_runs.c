@@ -1,0 +1,123 @@
+#include "cli/checkpoints/gc_runs.h"
+
+#include "cli/checkpoints/gc_folders.h"
+#include "cli/common/output.h"
+
+#include <string.h>
+
+bool hf_gc_is_run_id(const char *text)
+{
+    return strlen(text) >= 21 && text[8] == 'T' && text[15] == 'Z' && text[16] == '-';
+}
+
+const char *hf_gc_run_argument(const struct hf_cli *cli)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+    bool has_folder = opt->job_folder != NULL || opt->folder != NULL || opt->ha_folder != NULL;
+
+    return cli->arg_count == 1 && (has_folder || (hf_gc_is_run_id(cli->args[0]) &&
+                                                  !hf_gc_is_location(cli->args[0])))
+               ? cli->args[0]
+               : NULL;
+}
+
+/* The store is next to a job's directory, so for the parent directory a job "x" is appended. */
+static enum hf_status open_store(struct hf_cli *cli, const char *folder, bool is_job,
+                                 struct hf_gc_runs *runs, struct hf_error *err)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    snprintf(runs->folder, sizeof runs->folder, "%s", folder);
+    enum hf_status status = hf_gc_path(uri, err, "%s%s", folder, is_job ? "" : "/x");
+    if (status == HF_OK)
+        status = hf_gc_add_root(cli, runs->target, uri, err);
+    if (status != HF_OK)
+        return status;
+    const char *slash = strrchr(runs->target->roots[0], '/');
+    if (is_job)
+        runs->job = slash != NULL ? slash + 1 : runs->target->roots[0];
+    return hf_gc_target_ready(runs->target, err);
+}
+
+/* A bucket is opened with the configuration file of the run, unless --config is given. */
+static enum hf_status search_store(struct hf_cli *cli, struct hf_gc_runs *runs,
+                                   struct hf_error *err)
+{
+    json_auto_t *place = hf_gc_folder_of(cli, runs->id);
+    struct hf_cli with_config = *cli;
+
+    if (place == NULL)
+        return hf_error_set(err, HF_NOT_FOUND,
+                            "unknown ID %.40s. For a GC run, specify its --job-folder or "
+                            "--ha-folder; if the command had a --state-dir, specify that too",
+                            runs->id);
+    if (cli->opt.config == NULL)
+        with_config.opt.config = hf_cli_text(place, "config", NULL);
+    return open_store(&with_config, hf_cli_text(place, "folder", ""), false, runs, err);
+}
+
+static enum hf_status check_run(const struct hf_gc_runs *runs, struct hf_error *err)
+{
+    struct hf_gc_history run;
+    enum hf_status status =
+        hf_gc_history_read(&runs->target->store, runs->id, HF_GC_HEADS, &run, err);
+
+    if (status == HF_OK && !hf_gc_history_is_of(&run, runs->job))
+        return hf_error_set(err, HF_NOT_FOUND, "run %s belongs to %.300s, not to %.300s", runs->id,
+                            run.roots[0], runs->folder);
+    return status;
+}
+
+/* Stops the listing at the first selected run. */
+static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
+{
+    const struct hf_gc_runs *runs = arg;
+
+    return hf_gc_history_is_of(run, runs->job) ? HF_EXISTS : HF_OK;
+}
+
+/* Distinguishes a mistyped directory from one without runs. A job's directory may have been deleted
+ * since its runs, and an empty prefix of a bucket does not exist. */
+static enum hf_status check_folder(struct hf_gc_runs *runs, struct hf_error *err)
+{
+    struct hf_gc_files *files = runs->target->sweep.files;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+
+    enum hf_status status =
+        hf_gc_history_list(&runs->target->store, HF_GC_HEADS, on_run, runs, err);
+    if (status != HF_OK)
+        return status == HF_EXISTS ? HF_OK : status;
+    if ((runs->job == NULL && files->ops->flat) ||
+        hf_gc_target_path(runs->target, runs->folder, path) == NULL)
+        return HF_OK;
+    return files->ops->stat(files, path, &entry, err);
+}
+
+enum hf_status hf_gc_runs_open(struct hf_cli *cli, const struct hf_gc_scope *scope, const char *id,
+                               struct hf_gc_runs *out, struct hf_error *err)
+{
+    const char *parent = scope->ha_folder != NULL ? scope->ha_folder : scope->folder;
+    enum hf_status status;
+
+    *out = (struct hf_gc_runs){.target = hf_gc_target_new(), .id = id};
+    hf_assert(out->target != NULL);
+    if (parent != NULL && scope->job_folder != NULL)
+        status = hf_error_set(err, HF_INVALID,
+                              "specify only one of --job-folder, --folder and --ha-folder");
+    else if (parent != NULL || scope->job_folder != NULL)
+        status =
+            open_store(cli, parent != NULL ? parent : scope->job_folder, parent == NULL, out, err);
+    else if (id != NULL)
+        status = search_store(cli, out, err);
+    else
+        status = hf_error_set(err, HF_INVALID, "specify a run ID, CLUSTER JOB, or a directory");
+    if (status == HF_OK)
+        status = id != NULL ? check_run(out, err) : check_folder(out, err);
+    if (status != HF_OK) {
+        hf_gc_target_free(out->target);
+        out->target = NULL;
+        err->status = status;
+    }
+    return status;
+}

@@ -1,0 +1,40 @@
+/* cli/checkpoints/gc_runs.h: the past GC runs that `gc status`, `gc undo` and `gc purge` work on.
+ *
+ * Their records are in `.holdfast` next to the jobs' directories (maintenance/sweep/work_dir.h). For
+ * a bucket they are in --state-dir, on the machine that ran the command. */
+#ifndef HF_CLI_CHECKPOINTS_GC_RUNS_H
+#define HF_CLI_CHECKPOINTS_GC_RUNS_H
+
+#include "cli/checkpoints/gc.h"
+#include "maintenance/sweep/history.h"
+
+struct hf_gc_runs {
+    /* Its store has the records. The store is not locked. */
+    struct hf_gc_target *target;
+    /* Only this run, and only the runs of this job; NULL: all. */
+    const char *id;
+    const char *job;
+    /* The selected directory, for messages. */
+    char folder[HF_GC_FILES_PATH_MAX];
+};
+
+/* Whether the text has the form of a run ID, such as "20261223T171500Z-04d2". */
+bool hf_gc_is_run_id(const char *text);
+
+/* The only argument if it names a run: it has that form, or an option gives the directory.
+ * Otherwise NULL. */
+const char *hf_gc_run_argument(const struct hf_cli *cli);
+
+/* Opens the runs in the scope's directory, or only the run `id`. If the scope has no directory,
+ * the run is searched for (gc_folders.h). HF_NOT_FOUND: the run or the directory does not exist, or
+ * the run belongs to another job. On HF_OK, free out->target. */
+HF_MUST_USE enum hf_status hf_gc_runs_open(struct hf_cli *cli, const struct hf_gc_scope *scope,
+                                           const char *id, struct hf_gc_runs *out,
+                                           struct hf_error *err);
+
+/* Restores the files of a run from the trash, as `gc undo ID` does, and returns the exit code.
+ * Honours --job-folder, --folder, --ha-folder, --config, --state-dir and --dry-run. Never asks for
+ * confirmation. */
+int hf_gc_undo(struct hf_cli *cli, const char *id);
+
+#endif

@@ -1,0 +1,107 @@
+#include "cli/checkpoints/scope.h"
+
+#include "cli/checkpoints/gc.h"
+#include "cli/common/command.h"
+#include "cli/common/ha_sources.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static bool is_uri(const char *text)
+{
+    return strstr(text, ":/") != NULL;
+}
+
+bool hf_gc_is_location(const char *text)
+{
+    size_t dots = strspn(text, ".");
+
+    if (text[0] == '/')
+        return strchr(text + 1, '/') != NULL || access(text, F_OK) == 0;
+    return is_uri(text) || ((dots == 1 || dots == 2) && (text[dots] == '/' || text[dots] == '\0'));
+}
+
+enum hf_status hf_gc_location(const char *text, char out[HF_GC_FILES_PATH_MAX],
+                              struct hf_error *err)
+{
+    char resolved[PATH_MAX];
+
+    if (text[0] == '/' || is_uri(text))
+        return hf_gc_path(out, err, "%s", text);
+    if (realpath(text, resolved) == NULL)
+        return hf_error_set(err, errno == ENOENT ? HF_NOT_FOUND : HF_INVALID, "%s: %s", text,
+                            strerror(errno));
+    return hf_gc_path(out, err, "%s", resolved);
+}
+
+bool hf_gc_scope_has_folder(const struct hf_gc_scope *scope)
+{
+    return scope->job_folder != NULL || scope->folder != NULL || scope->ha_folder != NULL;
+}
+
+static enum hf_status take_directory(struct hf_gc_scope *scope, const char *text,
+                                     struct hf_error *err)
+{
+    char *path = scope->folder_storage;
+
+    if (hf_gc_scope_has_folder(scope))
+        return hf_error_set(err, HF_INVALID,
+                            "specify the directory either as an argument or with an option");
+    enum hf_status status = hf_gc_location(text, path, err);
+    if (status != HF_OK)
+        return status;
+    path[hf_path_size(path, 1)] = '\0';
+    const char *slash = strrchr(path, '/');
+    if (slash != NULL && hf_gc_job_is_valid(HF_BYTES_OF_STRING(slash + 1)))
+        scope->job_folder = path;
+    else
+        scope->folder = path;
+    return HF_OK;
+}
+
+enum hf_status hf_gc_scope_take(struct hf_cli *cli, size_t arg_count, struct hf_gc_scope *out,
+                                struct hf_error *err)
+{
+    *out = (struct hf_gc_scope){.job_folder = cli->opt.job_folder,
+                                .folder = cli->opt.folder,
+                                .ha_folder = cli->opt.ha_folder};
+    if (arg_count == 0)
+        return HF_OK;
+    if (arg_count == 1 && !hf_ha_sources_given(cli) && hf_gc_is_location(cli->args[0]))
+        return take_directory(out, cli->args[0], err);
+    out->cluster = cli->args[0];
+    if (arg_count == 1)
+        return HF_OK;
+    out->job = cli->args[1];
+    enum hf_status status =
+        hf_cli_job_complete(cli, out->cluster, &out->job, out->job_storage, err);
+    if (status == HF_OK && !hf_gc_job_is_valid(HF_BYTES_OF_STRING(out->job)))
+        return hf_error_set(err, HF_NOT_FOUND,
+                            "%s has no job '%s'; a job ID has 32 hexadecimal digits", out->cluster,
+                            out->job);
+    return status;
+}
+
+enum hf_status hf_gc_scope_job_in(struct hf_gc_scope *scope, const char *folder,
+                                  struct hf_error *err)
+{
+    scope->job_folder = scope->folder_storage;
+    scope->folder = NULL;
+    return hf_gc_path(scope->folder_storage, err, "%.*s/%s", (int)hf_path_size(folder, 0), folder,
+                      scope->job);
+}
+
+enum hf_status hf_gc_without_cluster(const struct hf_cli *cli, struct hf_error *err)
+{
+    char name[32];
+
+    for (const char *names = HF_CLI_DAEMON; hf_cli_next_word(&names, name, sizeof name);) {
+        if (hf_cli_option_is_set(&cli->opt, hf_cli_option_named(name)))
+            hf_cli_warn("'%s' does not use --%s for a directory", cli->command->name, name);
+    }
+    return cli->opt.namespace_ != NULL ? hf_cli_unused(cli, err, "--namespace without a cluster")
+                                       : HF_OK;
+}
