@@ -1,155 +1,127 @@
-/* Turns `store` and `election` into open backends. Each has a row in a table. A bucket has options
- * of its own, and a function here that fills them. HDFS and the elections read their settings
- * themselves. */
+/* The lists of storage backends and elections. */
 #include "backends/registry.h"
 
-#include "backends/hdfs/blob_hdfs.h"
-#include "backends/common/blob_memory.h"
-#include "backends/oss/blob_oss.h"
-#include "backends/s3/blob_s3.h"
-#include "backends/kubernetes/election_kubernetes.h"
 #include "backends/election_standalone.h"
+#include "backends/kubernetes/election_kubernetes.h"
 #include "backends/zookeeper/election_zookeeper.h"
+#include "base/uri.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static enum hf_status open_file(struct hf_blob **out_blob, uv_loop_t *loop, const char *rest,
-                                const struct hf_registry_options *options, struct hf_error *err)
+/* A test program defines an additional line here, before it includes this file. */
+#ifndef HF_BACKENDS_MORE
+#define HF_BACKENDS_MORE(X)
+#endif
+
+/* One line per backend. X(NAME) refers to the row hf_backend_NAME in the backend's directory. */
+#define HF_BACKENDS(X) \
+    X(file)            \
+    X(s3)              \
+    X(oss)             \
+    X(hdfs)            \
+    X(memory)          \
+    HF_BACKENDS_MORE(X)
+
+#define DECLARATION(name) extern const struct hf_backend hf_backend_##name;
+HF_BACKENDS(DECLARATION)
+#define ADDRESS(name) &hf_backend_##name,
+static const struct hf_backend *const backends[] = {HF_BACKENDS(ADDRESS)};
+
+static const struct hf_backend *backend_of_scheme(const char *scheme)
 {
-    /* file:///path has an empty host; file:/path is allowed as well (RFC 8089). */
-    if (strncmp(rest, "//", 2) == 0)
-        rest += 2;
-    return hf_blob_file_open(out_blob, loop, rest, &options->folder, err);
-}
-
-static enum hf_status open_memory(struct hf_blob **out_blob, uv_loop_t *loop, const char *rest,
-                                  const struct hf_registry_options *options, struct hf_error *err)
-{
-    (void)rest;
-    (void)options;
-    return hf_blob_memory_open(out_blob, loop, err);
-}
-
-typedef enum hf_status (*bucket_open)(struct hf_blob **out_blob, uv_loop_t *loop,
-                                      const struct hf_object_options *options,
-                                      struct hf_error *err);
-
-/* Opens "//bucket/prefix"; a '/' at the end is dropped. The store itself checks both names: a
- * bucket that does not fit becomes "", which it refuses by name. */
-static enum hf_status open_bucket(struct hf_blob **out_blob, uv_loop_t *loop, const char *scheme,
-                                  const char *rest, struct hf_object_options options,
-                                  bucket_open open, struct hf_error *err)
-{
-    char bucket[256];
-    char prefix[HF_OBJECT_PREFIX_MAX + 2];
-
-    if (strncmp(rest, "//", 2) != 0)
-        return hf_error_set(err, HF_INVALID, "store: '%s:%.200s' is not %s://bucket/prefix", scheme,
-                            rest, scheme);
-    rest += 2;
-    size_t size = strcspn(rest, "/");
-    snprintf(bucket, sizeof bucket, "%.*s", (int)(size < sizeof bucket ? size : 0), rest);
-    snprintf(prefix, sizeof prefix, "%s", rest[size] == '/' ? rest + size + 1 : "");
-    size = strlen(prefix);
-    if (size > 0 && prefix[size - 1] == '/')
-        prefix[size - 1] = '\0';
-    options.bucket = bucket;
-    options.prefix = prefix;
-    return open(out_blob, loop, &options, err);
-}
-
-/* The settings of S3 and OSS have the same names behind "s3." and "oss.", with few exceptions. */
-#define OBJECT_OPTIONS(config, dialect, style, token)                                          \
-    (struct hf_object_options)                                                                 \
-    {                                                                                          \
-        .endpoint = (config)->dialect##_endpoint, .region = (config)->dialect##_region,        \
-        .address_style = (config)->dialect##_##style,                                          \
-        .credentials =                                                                         \
-            {                                                                                  \
-                .source = (config)->dialect##_credentials,                                     \
-                .access_key = (config)->dialect##_access_key,                                  \
-                .secret_key = (config)->dialect##_secret_key,                                  \
-                .session_token = (config)->dialect##_##token,                                  \
-                .file = (config)->dialect##_credentials_file,                                  \
-                .profile = (config)->dialect##_profile,                                        \
-                .sts_endpoint = (config)->dialect##_sts_endpoint,                              \
-                .metadata_endpoint = (config)->dialect##_metadata_endpoint,                    \
-            },                                                                                 \
-        .ca_file = (config)->dialect##_ca_file, .proxy = (config)->dialect##_proxy,            \
-        .connections_max = (unsigned)(config)->dialect##_connections,                          \
-        .request_ms = (config)->dialect##_timeout, .retry_ms = (config)->dialect##_retry_time, \
-        .part_bytes = (config)->dialect##_part_size,                                           \
+    for (size_t i = 0; i < HF_COUNT_OF(backends); i++) {
+        const struct hf_backend *backend = backends[i];
+        if (strcmp(backend->scheme, scheme) == 0)
+            return backend;
+        for (size_t k = 0; k < HF_BACKEND_ALIASES_MAX && backend->aliases[k] != NULL; k++) {
+            if (strcmp(backend->aliases[k], scheme) == 0)
+                return backend;
+        }
     }
-
-static enum hf_status open_s3(struct hf_blob **out_blob, uv_loop_t *loop, const char *rest,
-                              const struct hf_registry_options *options, struct hf_error *err)
-{
-    struct hf_object_options s3 = OBJECT_OPTIONS(options->config, s3, path_style, session_token);
-
-    return open_bucket(out_blob, loop, "s3", rest, s3, hf_blob_s3_open, err);
+    return NULL;
 }
 
-static enum hf_status open_oss(struct hf_blob **out_blob, uv_loop_t *loop, const char *rest,
-                               const struct hf_registry_options *options, struct hf_error *err)
+static const char *resolve_alias(const char *scheme)
 {
-    struct hf_object_options oss =
-        OBJECT_OPTIONS(options->config, oss, address_style, security_token);
+    const struct hf_backend *backend = backend_of_scheme(scheme);
 
-    oss.is_internal = options->config->oss_internal != 0;
-    oss.signature = options->config->oss_signature;
-    return open_bucket(out_blob, loop, "oss", rest, oss, hf_blob_oss_open, err);
+    return backend != NULL ? backend->scheme : NULL;
 }
 
-static enum hf_status open_hdfs(struct hf_blob **out_blob, uv_loop_t *loop, const char *rest,
-                                const struct hf_registry_options *options, struct hf_error *err)
+/* An incomplete row, or a scheme that two rows claim, aborts every program at startup. */
+static void assert_complete(const struct hf_backend *backend)
 {
-    /* hdfs://nameservice/path: the name is not resolved; hdfs.namenodes has the addresses. */
-    if (strncmp(rest, "//", 2) != 0 || strchr(rest + 2, '/') == NULL)
-        return hf_error_set(err, HF_INVALID,
-                            "store: 'hdfs:%.200s' is not hdfs://nameservice/folder", rest);
-    return hf_blob_hdfs_open(out_blob, loop, strchr(rest + 2, '/'), options->plain, options->config,
-                             err);
+    const struct hf_backend_permissions *permissions = &backend->permissions;
+
+    hf_assert(backend->scheme != NULL && backend->example != NULL && backend->open != NULL);
+    hf_assert(backend->kind >= HF_BACKEND_MEMORY);
+    hf_assert((backend->kind == HF_BACKEND_OBJECT_STORE) == (backend->bucket != NULL));
+    hf_assert((backend->kind == HF_BACKEND_FILE_SYSTEM) == (backend->rename != NULL));
+    hf_assert(backend->kind == HF_BACKEND_MEMORY ||
+              (permissions->create != NULL && permissions->read != NULL &&
+               permissions->list != NULL && permissions->remove != NULL));
+    hf_assert(backend_of_scheme(backend->scheme) == backend);
+    for (size_t k = 0; k < HF_BACKEND_ALIASES_MAX && backend->aliases[k] != NULL; k++)
+        hf_assert(backend_of_scheme(backend->aliases[k]) == backend);
 }
 
-static const struct {
-    const char *scheme;
-    enum hf_status (*open)(struct hf_blob **out_blob, uv_loop_t *loop, const char *rest,
-                           const struct hf_registry_options *options, struct hf_error *err);
-} blob_table[] = {
-    {"file", open_file}, {"memory", open_memory}, {"s3", open_s3},
-    {"oss", open_oss},   {"hdfs", open_hdfs},
-};
-
-/* The index of the store's kind in blob_table. A bare path is a file:// URL. */
-static enum hf_status blob_find(const char *url, size_t *out, struct hf_error *err)
+/* Runs before main, so that a program that can open a storage cannot compare URIs without the
+ * aliases. The modules below backends/ see the aliases through base/uri.h. */
+__attribute__((constructor)) static void registry_init(void)
 {
-    size_t scheme_size = strcspn(url, ":");
+    for (size_t i = 0; i < HF_COUNT_OF(backends); i++)
+        assert_complete(backends[i]);
+    hf_uri_set_alias_resolver(resolve_alias);
+}
 
-    for (*out = 0; *out < HF_COUNT_OF(blob_table); ++*out) {
-        const char *scheme = blob_table[*out].scheme;
-        if (url[0] == '/' || (url[scheme_size] == ':' && strlen(scheme) == scheme_size &&
-                              memcmp(scheme, url, scheme_size) == 0))
-            return HF_OK;
+const struct hf_backend *hf_registry_find(const char *url)
+{
+    const struct hf_uri uri = hf_uri_parse(url);
+
+    return backend_of_scheme(url[0] == '/' ? hf_backend_file.scheme : uri.scheme);
+}
+
+void hf_registry_examples(bool only_remote, char out[HF_REGISTRY_EXAMPLES_SIZE])
+{
+    const char *examples[HF_COUNT_OF(backends)];
+    size_t count = 0;
+    size_t used = 0;
+
+    for (size_t i = 0; i < HF_COUNT_OF(backends); i++) {
+        if (!only_remote || backends[i]->kind == HF_BACKEND_FILE_SYSTEM ||
+            backends[i]->kind == HF_BACKEND_OBJECT_STORE)
+            examples[count++] = backends[i]->example;
     }
+    out[0] = '\0';
+    for (size_t i = 0; i < count && used < HF_REGISTRY_EXAMPLES_SIZE; i++) {
+        const char *separator = i + 1 < count ? ", " : " or ";
+        used += (size_t)snprintf(out + used, HF_REGISTRY_EXAMPLES_SIZE - used, "%s%s",
+                                 i > 0 ? separator : "", examples[i]);
+    }
+}
+
+static enum hf_status unknown_store(const char *url, struct hf_error *err)
+{
+    char examples[HF_REGISTRY_EXAMPLES_SIZE];
+
+    hf_registry_examples(false, examples);
     return hf_error_set(err, HF_INVALID,
-                        "store: '%.200s' names no store that this build knows; use file:///path, "
-                        "s3://bucket/prefix, oss://bucket/prefix or hdfs://nameservice/folder (or "
-                        "\"memory:\", in quotes, which forgets everything at its end)",
-                        url);
+                        "store: '%.200s' names no store that this build knows; use %s", url,
+                        examples);
 }
 
 enum hf_status hf_registry_blob_open(struct hf_blob **out_blob, uv_loop_t *loop, const char *url,
-                                     const struct hf_registry_options *options,
-                                     struct hf_error *err)
+                                     const struct hf_backend_options *options, struct hf_error *err)
 {
-    size_t kind;
-    enum hf_status status = blob_find(url, &kind, err);
+    const struct hf_backend *backend = hf_registry_find(url);
 
-    return status == HF_OK ? blob_table[kind].open(
-                                 out_blob, loop, url[0] == '/' ? url : url + strcspn(url, ":") + 1,
-                                 options, err)
-                           : status;
+    if (backend == NULL)
+        return unknown_store(url, err);
+    enum hf_status status = backend->open(out_blob, loop, url, options, err);
+    if (status == HF_OK)
+        (*out_blob)->is_object_store = backend->kind == HF_BACKEND_OBJECT_STORE;
+    return status;
 }
 
 static const struct {
@@ -191,7 +163,7 @@ enum hf_status hf_registry_election_open(struct hf_lease **out_lease, uv_loop_t 
 enum hf_status hf_registry_check(const struct hf_config *config, struct hf_error *err)
 {
     size_t kind;
-    enum hf_status status = blob_find(config->store, &kind, err);
 
-    return status == HF_OK ? election_find(config->election, &kind, err) : status;
+    return hf_registry_find(config->store) != NULL ? election_find(config->election, &kind, err)
+                                                   : unknown_store(config->store, err);
 }

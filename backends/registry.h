@@ -1,36 +1,28 @@
-/* backends/registry.h: opens the backend that the configuration names. One line in a table of
- * registry.c makes a backend known (docs/add-a-backend.md).
+/* backends/registry.h: finds and opens the storage backend of a URI, and the election that the
+ * configuration names. One line in registry.c adds a backend (docs/add-a-backend.md).
  */
 #ifndef HF_BACKENDS_REGISTRY_H
 #define HF_BACKENDS_REGISTRY_H
 
-#include "backends/folder/blob_file.h"
-#include "base/config.h"
+#include "backends/backend.h"
 #include "election/lease.h"
-#include "store/blob.h"
 
-#include <uv.h>
+/* The backend for the scheme or alias of a URI, or for an absolute path. NULL if there is none. */
+const struct hf_backend *hf_registry_find(const char *url);
 
-/* Zeroed, all of it means the defaults. */
-struct hf_registry_options {
-    struct hf_blob_file_options folder; /* for the folder store */
-    /* HDFS holds files of others rather than a store (blob_hdfs.h). */
-    bool plain;
-    /* Needed for stores that have a server: s3.*, oss.*, hdfs.*. */
-    const struct hf_config *config;
-};
+/* Writes an example URI for each backend, for messages: "a, b or c". */
+enum { HF_REGISTRY_EXAMPLES_SIZE = 512 };
+void hf_registry_examples(bool only_remote, char out[HF_REGISTRY_EXAMPLES_SIZE]);
 
-/* Opens the store that url names: file:///path (or a bare /path), s3://bucket/prefix,
- * oss://bucket/prefix, hdfs://nameservice/folder or memory:. May block, so call it before the loop
- * runs. HF_INVALID for an unknown scheme; else the status of the backend. *out_blob is closed with
- * hf_blob_close.
+/* Opens the store at `url`. May block, so call it before the loop runs. Returns HF_INVALID for an
+ * unknown scheme, otherwise the status of the backend. Close *out_blob with hf_blob_close.
  *
  * The options and the settings are read here and not kept. After a failure of this function or of
  * hf_registry_election_open, run the loop until it is idle before it is closed: a backend that was
  * made in part may still be closing its handles. */
 HF_MUST_USE enum hf_status hf_registry_blob_open(struct hf_blob **out_blob, uv_loop_t *loop,
                                                  const char *url,
-                                                 const struct hf_registry_options *options,
+                                                 const struct hf_backend_options *options,
                                                  struct hf_error *err);
 
 /* Whether this build knows the store and the election that the settings name. Opens neither, so the

@@ -1,8 +1,9 @@
 /* The forms of texts that other tools take, or make of ours: charts and yq turn `off` into `false`
- * and `true` into `True`, Flink has s3a:// for s3://, etcd wants URLs where we have addresses. */
+ * and `true` into `True`, Flink has aliases for schemes, etcd wants URLs where we have addresses. */
 #include "base/config_forms.h"
 
 #include "base/config.h"
+#include "base/uri.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -104,19 +105,15 @@ static void address_tidy(const char *key, char *value)
     }
 }
 
-/* Hadoop and Flink have several names for S3, one for each of their clients. */
 static void store_tidy(char *value)
 {
-    size_t size = strcspn(value, ":/");
+    char tidy[HF_CONFIG_TEXT_MAX];
 
-    /* YAML wants "memory:" in quotes, and people leave out either. */
+    /* YAML requires quotes around "memory:", so users often omit the colon. */
     if (strcasecmp(value, "memory") == 0)
         snprintf(value, HF_CONFIG_TEXT_MAX, "memory:");
-    if (value[size] != ':')
-        return;
-    text_lower(value, size);
-    if (size == 3 && strncmp(value, "s3", 2) == 0 && strchr("anp", value[2]) != NULL)
-        memmove(value + 2, value + 3, strlen(value + 3) + 1);
+    if (hf_uri_with_canonical_scheme(value, tidy, sizeof tidy))
+        snprintf(value, HF_CONFIG_TEXT_MAX, "%s", tidy);
 }
 
 /* Lists have a comma between their entries here, and a semicolon in Flink's settings. */
@@ -134,7 +131,7 @@ static void list_tidy(const char *key, char *value)
 
 void hf_config_tidy(const char *key, char *value)
 {
-    size_t scheme = strspn(value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789");
+    size_t scheme = hf_uri_scheme_size(value);
 
     if (strncmp(value + scheme, "://", 3) == 0)
         text_lower(value, scheme);

@@ -33,7 +33,7 @@ static void housekeeping_cb(uv_timer_t *timer)
     /* After a failed flush the kernel may have dropped pages that it reports as clean, so
      * that reading them back proves nothing. Only a new process that reads from the disk can
      * tell what is durable. */
-    if (strcmp(d->blob->ops->scheme, "file") == 0 && hf_blob_file_is_poisoned(d->blob)) {
+    if (d->blob->ops->is_poisoned != NULL && d->blob->ops->is_poisoned(d->blob)) {
         hf_log_error("store.poisoned",
                      "error=\"a folder of the store could not be flushed; what is "
                      "on disk is not known any more, so this process ends and its "
@@ -253,7 +253,7 @@ static void service_init(struct hf_service *service, const struct hf_config *con
 static enum hf_status start_store(struct hf_daemon *d, struct hf_error *err)
 {
     const struct hf_config *config = d->config;
-    struct hf_registry_options store = {
+    struct hf_backend_options store = {
         .folder = {.workers = (unsigned)config->store_workers,
                    .ballast_bytes = config->store_ballast,
                    .shared = strcmp(config->election, "standalone") != 0},

@@ -1,6 +1,7 @@
 #include "gc/paths.h"
 
 #include "base/text.h"
+#include "base/uri.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -52,15 +53,7 @@ bool hf_gc_chk_parse(struct hf_bytes name, uint64_t *out_id)
 
 bool hf_gc_path_is_plain(const char *path)
 {
-    if (!hf_text_is_harmless(path))
-        return false;
-    while (path != NULL) {
-        size_t size = strcspn(path, "/");
-        if ((size == 1 && path[0] == '.') || (size == 2 && path[0] == '.' && path[1] == '.'))
-            return false;
-        path = path[size] == '/' ? path + size + 1 : NULL;
-    }
-    return true;
+    return hf_text_is_harmless(path) && !hf_uri_has_dot_segment(path);
 }
 
 bool hf_gc_path_canonical(struct hf_bytes path, char *out, size_t room, size_t *out_size)

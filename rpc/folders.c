@@ -5,9 +5,9 @@
 #include "rpc/folders.h"
 
 #include "base/memory.h"
+#include "base/uri.h"
 #include "rpc/access.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -16,64 +16,11 @@ struct hf_folder_rule {
     char folder[HF_FOLDER_SIZE];
 };
 
-/* Names of Flink and Hadoop for the same storage. "file:" is dropped, so that a URI and a plain
- * path compare equal. */
-static const struct {
-    const char *scheme;
-    const char *means;
-} aliases[] = {{"s3a:", "s3:"}, {"s3n:", "s3:"}, {"s3p:", "s3:"}, {"file:", ""}};
-
-/* Whether a part is "." or "..": "/flink/a/../b" begins like /flink/a and lies outside of it. */
-static bool leads_elsewhere(const char *path)
-{
-    for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {
-        const char *name = *at == '/' ? at + 1 : at;
-        size_t size = strcspn(name, "/");
-        if ((size == 1 && name[0] == '.') || (size == 2 && name[0] == '.' && name[1] == '.'))
-            return true;
-    }
-    return false;
-}
-
-/* Writes the one spelling by which folders are compared: scheme and host in lower case, no slash
- * at the end, and for paths no double slashes. "file:///a//b/" becomes "/a/b", "S3A://Bucket/x"
- * "s3://bucket/x". Object stores keep double slashes: there they are part of the name. False:
- * too long, or with "..". */
+/* Returns false if the URI is too long, or if "." or ".." would defeat the prefix comparison. */
 static bool normal_form(const char *uri, char out[HF_FOLDER_SIZE])
 {
-    const char *authority = strstr(uri, "://");
-    size_t head = authority != NULL               ? (size_t)(authority - uri) + 1
-                  : strncmp(uri, "file:", 5) == 0 ? 5
-                                                  : 0;
-    size_t size = 0;
-
-    if (strlen(uri) >= HF_FOLDER_SIZE || leads_elsewhere(uri))
-        return false;
-    for (; size < head; size++)
-        out[size] = (char)tolower((unsigned char)uri[size]);
-    out[size] = '\0';
-    for (size_t i = 0; i < HF_COUNT_OF(aliases); i++) {
-        if (strcmp(out, aliases[i].scheme) == 0)
-            size = (size_t)snprintf(out, HF_FOLDER_SIZE, "%s", aliases[i].means);
-    }
-    bool is_path = size == 0;
-    bool in_authority = !is_path;
-    const char *at = uri + head;
-    if (in_authority) { /* the two slashes after the scheme */
-        memcpy(out + size, "//", 2);
-        size += 2;
-        at += 2;
-    }
-    for (; *at != '\0'; at++) {
-        in_authority = in_authority && *at != '/';
-        if (is_path && *at == '/' && size > 0 && out[size - 1] == '/')
-            continue;
-        out[size++] = in_authority ? (char)tolower((unsigned char)*at) : *at;
-    }
-    while (size > 1 && out[size - 1] == '/')
-        size--;
-    out[size] = '\0';
-    return true;
+    return strlen(uri) < HF_FOLDER_SIZE && !hf_uri_has_dot_segment(uri) &&
+           hf_uri_canonical(uri, out, HF_FOLDER_SIZE);
 }
 
 const char *hf_folders_add(struct hf_folders *folders, const char *clusters, const char *folder)
@@ -109,7 +56,7 @@ static bool folder_covers(const char *folder, const char *path)
     size_t size = strlen(folder);
 
     return strncmp(path, folder, size) == 0 &&
-           (path[size] == '\0' || path[size] == '/' || folder[size - 1] == '/');
+           (path[size] == '\0' || path[size] == '/' || (size > 0 && folder[size - 1] == '/'));
 }
 
 bool hf_folders_allow(const struct hf_folders *folders, const char *ns, const char *cluster,

@@ -91,7 +91,7 @@ typedef void (*hf_blob_counter_cb)(void *arg, const char *name, const char *help
 /* The port that a backend fills. Callers use the functions at the end of this file, which check
  * names and prepare the request. */
 struct hf_blob_ops {
-    const char *scheme; /* "file" in file:///path */
+    const char *scheme; /* for logs and metrics: "file" in file:///path */
 
     /* Fails requests in flight with HF_CANCELED (HF_UNKNOWN for creates that may have been carried
      * out), then frees the store and calls blob->closed once, on the loop
@@ -141,6 +141,10 @@ struct hf_blob_ops {
     /* What this backend counts beside its calls, each with a name like "retries_total". May be
      * NULL. */
     void (*counters)(const struct hf_blob *blob, hf_blob_counter_cb take, void *arg);
+
+    /* Whether a failed flush has left the durability of the store unknown, so that the process
+     * must restart. May be NULL. */
+    bool (*is_poisoned)(struct hf_blob *blob);
 };
 
 /* First member of each backend's own struct, so that a pointer to one is a pointer to the other. */
@@ -150,6 +154,8 @@ struct hf_blob {
     /* Set after opening a bucket or HDFS whose objects others wrote, as garbage collection
      * reads them: their names may have any UTF-8. A store of ours takes strict names only. */
     bool has_foreign_names;
+    /* Set by the registry from the backend's row; enables backends/common/blob_guard.h. */
+    bool is_object_store;
     bool is_closing; /* hf_blob_close was called: nothing may be asked any more */
     struct hf_closed closed;
 };

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/text.h"
+#include "base/uri.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -71,12 +72,12 @@ static void store_read(struct hf_blob *blob, struct hf_blob_req *req, const char
     hf_object_op_start(op, (struct hf_bytes){0});
 }
 
-uint64_t hf_object_store_copy_max(const struct hf_blob *blob)
+static uint64_t store_copy_max(const struct hf_blob *blob)
 {
     return hf_object_store_of(blob)->dialect->copy_max;
 }
 
-bool hf_object_store_has_versions(const struct hf_blob *blob)
+static bool store_has_versions(const struct hf_blob *blob)
 {
     return hf_object_store_of(blob)->has_told_versioned;
 }
@@ -103,6 +104,13 @@ void hf_object_store_copy(struct hf_blob *blob, struct hf_blob_req *req, const c
     else
         hf_object_op_no_memory(op);
 }
+
+const struct hf_bucket_ops hf_object_store_bucket_ops = {
+    .list_folder = hf_object_store_list_folder,
+    .copy = hf_object_store_copy,
+    .copy_max = store_copy_max,
+    .has_versions = store_has_versions,
+};
 
 /* A bucket shows an object only once it is durable, so nothing is left to flush. */
 static void store_settle(struct hf_blob *blob, struct hf_blob_req *req)
@@ -293,4 +301,28 @@ enum hf_status hf_object_store_open(struct hf_blob **out_blob, uv_loop_t *loop,
     *out_blob = &store->base;
     store = NULL;
     return HF_OK;
+}
+
+/* store_take_names validates both names. A bucket name that is too long becomes "", which
+ * it rejects. */
+enum hf_status hf_object_store_open_url(struct hf_blob **out_blob, uv_loop_t *loop, const char *url,
+                                        struct hf_object_options options, hf_object_open open,
+                                        struct hf_error *err)
+{
+    const struct hf_uri uri = hf_uri_parse(url);
+    char bucket[256];
+    char prefix[HF_OBJECT_PREFIX_MAX + 2];
+
+    if (!uri.has_authority)
+        return hf_error_set(err, HF_INVALID, "store: '%.200s' is not %s://bucket/prefix", url,
+                            uri.scheme);
+    snprintf(bucket, sizeof bucket, "%.*s",
+             (int)(uri.authority_size < sizeof bucket ? uri.authority_size : 0), uri.authority);
+    snprintf(prefix, sizeof prefix, "%s", uri.path_size > 0 ? uri.path + 1 : "");
+    size_t size = strlen(prefix);
+    if (size > 0 && prefix[size - 1] == '/')
+        prefix[size - 1] = '\0';
+    options.bucket = bucket;
+    options.prefix = prefix;
+    return open(out_blob, loop, &options, err);
 }

@@ -22,6 +22,7 @@
 #ifndef HF_BACKENDS_BUCKET_OBJECT_STORE_H
 #define HF_BACKENDS_BUCKET_OBJECT_STORE_H
 
+#include "backends/backend.h"
 #include "backends/cloud/credentials.h"
 #include "backends/cloud/s3_sign.h"
 #include "store/blob.h"
@@ -153,26 +154,45 @@ HF_MUST_USE enum hf_status hf_object_store_open(struct hf_blob **out_blob, uv_lo
                                                 const struct hf_object_options *options,
                                                 struct hf_error *err);
 
-/* Copies an object of this bucket to another name, on the server. Not part of the port: the trash
- * of garbage collection moves files this way.
- * `size`: bytes of the object as far as they are known, since a large one is given more time.
- * HF_EXISTS: `to` exists. Not all servers check that (S3 itself does since 2025), so callers have to
- * look before as well. HF_NOT_FOUND: `from` does not exist. */
+/* The options from the settings whose fields begin with `vendor`_. `style` and `token` name the two
+ * fields that differ between vendors. */
+#define HF_OBJECT_OPTIONS(config, vendor, style, token)                                      \
+    (struct hf_object_options)                                                               \
+    {                                                                                        \
+        .endpoint = (config)->vendor##_endpoint, .region = (config)->vendor##_region,        \
+        .address_style = (config)->vendor##_##style,                                         \
+        .credentials =                                                                       \
+            {                                                                                \
+                .source = (config)->vendor##_credentials,                                    \
+                .access_key = (config)->vendor##_access_key,                                 \
+                .secret_key = (config)->vendor##_secret_key,                                 \
+                .session_token = (config)->vendor##_##token,                                 \
+                .file = (config)->vendor##_credentials_file,                                 \
+                .profile = (config)->vendor##_profile,                                       \
+                .sts_endpoint = (config)->vendor##_sts_endpoint,                             \
+                .metadata_endpoint = (config)->vendor##_metadata_endpoint,                   \
+            },                                                                               \
+        .ca_file = (config)->vendor##_ca_file, .proxy = (config)->vendor##_proxy,            \
+        .connections_max = (unsigned)(config)->vendor##_connections,                         \
+        .request_ms = (config)->vendor##_timeout, .retry_ms = (config)->vendor##_retry_time, \
+        .part_bytes = (config)->vendor##_part_size,                                          \
+    }
+
+typedef enum hf_status (*hf_object_open)(struct hf_blob **out_blob, uv_loop_t *loop,
+                                         const struct hf_object_options *options,
+                                         struct hf_error *err);
+
+/* Calls `open` with `options` and with the bucket and prefix of scheme://bucket/prefix. */
+HF_MUST_USE enum hf_status hf_object_store_open_url(struct hf_blob **out_blob, uv_loop_t *loop,
+                                                    const char *url,
+                                                    struct hf_object_options options,
+                                                    hf_object_open open, struct hf_error *err);
+
+/* The `bucket` of the registry row of every dialect, and its calls (backends/backend.h). */
+extern const struct hf_bucket_ops hf_object_store_bucket_ops;
 void hf_object_store_copy(struct hf_blob *blob, struct hf_blob_req *req, const char *from,
                           const char *to, uint64_t size, hf_blob_cb cb);
-/* Largest object in bytes that hf_object_store_copy can copy. */
-uint64_t hf_object_store_copy_max(const struct hf_blob *blob);
-
-/* Lists what is right below a folder: objects, and folders as names that end with '/', each in
- * order, but not in one order together. `prefix` ends with '/'. A page then holds a thousand
- * folders, however many objects they have. The rest is as in hf_blob_list; to go on behind a
- * folder, `after` has to be greater than all names in it. Not part of the port: garbage
- * collection looks for the jobs in a folder this way. */
 void hf_object_store_list_folder(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
                                  const char *after, hf_blob_cb cb);
-
-/* Whether an answer has shown that the bucket keeps removed objects as versions. Only of stores
- * whose condition works there (S3); false also means that no answer has told yet. */
-bool hf_object_store_has_versions(const struct hf_blob *blob);
 
 #endif

@@ -39,12 +39,6 @@ static const char let_through[] =
     "The server let a put with If-None-Match overwrite " HF_STORE_META_NAME
     ". Two leaders could overwrite each other's records, so no daemon serves from this store.\n";
 
-/* Only object stores can have two places for one name. */
-static bool is_bucket(const struct hf_blob *blob)
-{
-    return strcmp(blob->ops->scheme, "s3") == 0 || strcmp(blob->ops->scheme, "oss") == 0;
-}
-
 struct hf_blob_guard *hf_blob_guard_new(struct hf_blob *blob, struct hf_bytes mark)
 {
     struct hf_blob_guard *g = hf_calloc(1, sizeof *g);
@@ -74,7 +68,8 @@ void hf_blob_guard_free(struct hf_blob_guard *g)
 
 bool hf_blob_guard_is_due(const struct hf_blob_guard *g)
 {
-    return is_bucket(g->blob) && (g->asked_ms == 0 || hf_clock_now_ms() - g->asked_ms >= FRESH_MS);
+    return g->blob->is_object_store &&
+           (g->asked_ms == 0 || hf_clock_now_ms() - g->asked_ms >= FRESH_MS);
 }
 
 /* Empties the list before the first callback, since a callback may ask anew. */

@@ -40,8 +40,8 @@ struct hf_blob_guard *hf_blob_guard_new(struct hf_blob *blob, struct hf_bytes ma
 /* Only when no caller waits: every callback has run. NULL is allowed. */
 void hf_blob_guard_free(struct hf_blob_guard *guard);
 
-/* Whether to ask before the next put, since the last good answer is a minute old. Always false for
- * folders and HDFS, which have one place for each name. */
+/* Whether to ask before the next put, since the last good answer is a minute old. Always false unless
+ * the store is an object store: a file system has one location for each name. */
 bool hf_blob_guard_is_due(const struct hf_blob_guard *guard);
 
 /* Asks the store: nine small requests. Joins a question that is under way already. cb runs on the

@@ -2,6 +2,7 @@
  * loop, as the port demands. */
 #include "backends/common/blob_memory.h"
 
+#include "backends/backend.h"
 #include "backends/common/blob_deferred.h"
 #include "backends/common/blob_list_window.h"
 #include "base/memory.h"
@@ -278,3 +279,18 @@ enum hf_status hf_blob_memory_open(struct hf_blob **out_blob, uv_loop_t *loop, s
     *out_blob = &m->base;
     return HF_OK;
 }
+
+static enum hf_status open_url(struct hf_blob **out_blob, uv_loop_t *loop, const char *url,
+                               const struct hf_backend_options *options, struct hf_error *err)
+{
+    (void)url;
+    (void)options;
+    return hf_blob_memory_open(out_blob, loop, err);
+}
+
+const struct hf_backend hf_backend_memory = {
+    .scheme = "memory",
+    .example = "\"memory:\" (in quotes; not durable)",
+    .kind = HF_BACKEND_MEMORY,
+    .open = open_url,
+};

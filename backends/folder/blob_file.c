@@ -17,9 +17,11 @@
  */
 #include "backends/folder/blob_file.h"
 
+#include "backends/backend.h"
 #include "backends/folder/blob_folder.h"
 #include "backends/common/blob_deferred.h"
 #include "base/memory.h"
+#include "base/uri.h"
 #include "loop/clock.h"
 #include "loop/worker.h"
 
@@ -634,6 +636,7 @@ static const struct hf_blob_ops file_ops = {
     .writer_write = file_writer_write,
     .writer_commit = file_writer_commit,
     .writer_abort = file_writer_abort,
+    .is_poisoned = hf_blob_file_is_poisoned,
 };
 
 enum hf_status hf_blob_file_open(struct hf_blob **out_blob, uv_loop_t *loop, const char *folder,
@@ -670,3 +673,28 @@ bool hf_blob_file_is_poisoned(struct hf_blob *blob)
 {
     return atomic_load(&file_of(blob)->folder.poisoned);
 }
+
+/* The authority is part of the path, so that file://a/b is rejected as a relative path. */
+const char *hf_blob_file_directory(const char *url)
+{
+    return hf_uri_parse(url).authority;
+}
+
+static enum hf_status open_url(struct hf_blob **out_blob, uv_loop_t *loop, const char *url,
+                               const struct hf_backend_options *options, struct hf_error *err)
+{
+    return hf_blob_file_open(out_blob, loop, hf_blob_file_directory(url), &options->folder, err);
+}
+
+#define AS_DAEMON_USER " (run this command as the user of holdfastd)"
+
+const struct hf_backend hf_backend_file = {
+    .scheme = "file",
+    .example = "file:///path",
+    .kind = HF_BACKEND_LOCAL,
+    .open = open_url,
+    .permissions = {.create = "write access to the directory" AS_DAEMON_USER,
+                    .read = "read access to the files" AS_DAEMON_USER,
+                    .list = "read access to the directory" AS_DAEMON_USER,
+                    .remove = "write access to the directory" AS_DAEMON_USER},
+};

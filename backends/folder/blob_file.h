@@ -43,10 +43,13 @@ HF_MUST_USE enum hf_status hf_blob_file_open(struct hf_blob **out_blob, uv_loop_
                                              const struct hf_blob_file_options *options,
                                              struct hf_error *err);
 
+/* The directory of a store whose URL is file:///path, file:/path or /path. Points into `url`. */
+const char *hf_blob_file_directory(const char *url);
+
 /* True after a flush of a folder failed. What was read or answered since may not be durable, every
  * call is answered HF_UNAVAILABLE, and the process must end and start again: the kernel may show
  * bytes that are not on the disk, and only a takeover settles what it reads. Only for a store of
- * this backend (ops->scheme "file"). */
+ * this backend. */
 bool hf_blob_file_is_poisoned(struct hf_blob *blob);
 
 /* Calls of the objects' files and folders go through this table, so that a test can make the k-th

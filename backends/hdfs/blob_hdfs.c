@@ -5,8 +5,10 @@
  */
 #include "backends/hdfs/blob_hdfs.h"
 
+#include "backends/backend.h"
 #include "backends/hdfs/hdfs_op.h"
 #include "base/memory.h"
+#include "base/uri.h"
 #include "loop/clock.h"
 
 #include <inttypes.h>
@@ -391,4 +393,32 @@ static const struct hf_blob_ops hdfs_ops = {
     .writer_commit = hf_hdfs_writer_commit,
     .writer_abort = hf_hdfs_writer_abort,
     .counters = hdfs_counters,
+};
+
+#define EXAMPLE "hdfs://nameservice/folder"
+
+/* The name service is not resolved: hdfs.namenodes has the addresses. */
+static enum hf_status open_url(struct hf_blob **out_blob, uv_loop_t *loop, const char *url,
+                               const struct hf_backend_options *options, struct hf_error *err)
+{
+    const struct hf_uri uri = hf_uri_parse(url);
+
+    if (!uri.has_authority || uri.path_size == 0)
+        return hf_error_set(err, HF_INVALID, "store: '%.200s' is not " EXAMPLE, url);
+    return hf_blob_hdfs_open(out_blob, loop, uri.path, options->plain, options->config, err);
+}
+
+#define FOR_HDFS_USER " for hdfs.user or the Kerberos principal"
+
+const struct hf_backend hf_backend_hdfs = {
+    .scheme = "hdfs",
+    .example = EXAMPLE,
+    .kind = HF_BACKEND_FILE_SYSTEM,
+    .open = open_url,
+    .rename = hf_blob_hdfs_move,
+    .permissions = {.create = "write access to the directory" FOR_HDFS_USER,
+                    .read = "read access to the files" FOR_HDFS_USER,
+                    .list = "read access to the directory" FOR_HDFS_USER,
+                    .remove = "write access to the directory" FOR_HDFS_USER},
+    .plan_directory = "hd",
 };

@@ -32,11 +32,7 @@ HF_MUST_USE enum hf_status hf_blob_hdfs_open(struct hf_blob **out_blob, uv_loop_
                                              const char *path, bool plain,
                                              const struct hf_config *config, struct hf_error *err);
 
-/* Renames a file in one step and makes the folder of `to`. Not part of the port: the trash of
- * garbage collection needs it. The request is used as in hf_blob_create, and counts as a create in
- * the metrics. HF_EXISTS: something has that name, and all is as it was.
- * HF_NOT_FOUND: `from` does not exist. HF_UNKNOWN: the answer was lost, and the file is at one of
- * the two places. */
+/* The `rename` of backends/backend.h. Counts as a create in the metrics. */
 void hf_blob_hdfs_move(struct hf_blob *blob, struct hf_blob_req *req, const char *from,
                        const char *to, hf_blob_cb cb);
 

@@ -210,3 +210,27 @@ enum hf_status hf_blob_oss_open(struct hf_blob **out_blob, uv_loop_t *loop,
         status = place_take(&objects, region, endpoint, err);
     return status == HF_OK ? hf_object_store_open(out_blob, loop, &objects, err) : status;
 }
+
+static enum hf_status open_url(struct hf_blob **out_blob, uv_loop_t *loop, const char *url,
+                               const struct hf_backend_options *options, struct hf_error *err)
+{
+    struct hf_object_options oss =
+        HF_OBJECT_OPTIONS(options->config, oss, address_style, security_token);
+
+    oss.is_internal = options->config->oss_internal != 0;
+    oss.signature = options->config->oss_signature;
+    return hf_object_store_open_url(out_blob, loop, url, oss, hf_blob_oss_open, err);
+}
+
+const struct hf_backend hf_backend_oss = {
+    .scheme = "oss",
+    .example = "oss://bucket/prefix",
+    .kind = HF_BACKEND_OBJECT_STORE,
+    .open = open_url,
+    .bucket = &hf_object_store_bucket_ops,
+    .permissions = {.create = "oss:PutObject",
+                    .read = "oss:GetObject",
+                    .list = "oss:ListObjects",
+                    .remove = "oss:DeleteObject"},
+    .plan_directory = "os",
+};

@@ -142,3 +142,24 @@ enum hf_status hf_blob_s3_open(struct hf_blob **out_blob, uv_loop_t *loop,
     enum hf_status status = style_take(&objects, err);
     return status == HF_OK ? hf_object_store_open(out_blob, loop, &objects, err) : status;
 }
+
+static enum hf_status open_url(struct hf_blob **out_blob, uv_loop_t *loop, const char *url,
+                               const struct hf_backend_options *options, struct hf_error *err)
+{
+    struct hf_object_options s3 = HF_OBJECT_OPTIONS(options->config, s3, path_style, session_token);
+
+    return hf_object_store_open_url(out_blob, loop, url, s3, hf_blob_s3_open, err);
+}
+
+const struct hf_backend hf_backend_s3 = {
+    .scheme = "s3",
+    .aliases = {"s3a", "s3n", "s3p"}, /* of the Hadoop and Presto file systems */
+    .example = "s3://bucket/prefix",
+    .kind = HF_BACKEND_OBJECT_STORE,
+    .open = open_url,
+    .bucket = &hf_object_store_bucket_ops,
+    .permissions = {.create = "s3:PutObject",
+                    .read = "s3:GetObject",
+                    .list = "s3:ListBucket",
+                    .remove = "s3:DeleteObject"},
+};

@@ -7,7 +7,6 @@
 #include "backends/common/blob_guard.h"
 #include "backends/common/blob_probe.h"
 #include "backends/common/blob_wait.h"
-#include "backends/bucket/object_store.h"
 #include "backends/registry.h"
 #include "loop/clock.h"
 #include "loop/wait.h"
@@ -120,7 +119,7 @@ static void random_name(const char *before, char *out, size_t size)
 
 static void try_store(struct hf_store_trial *trial, const struct hf_config *config, const char *url)
 {
-    const struct hf_registry_options options = {.folder.shared = true, .config = config};
+    const struct hf_backend_options options = {.folder.shared = true, .config = config};
     struct attempt a = {.trial = trial};
     struct probing probing = {0};
     struct hf_error err = {0};
@@ -133,14 +132,14 @@ static void try_store(struct hf_store_trial *trial, const struct hf_config *conf
     }
     enum hf_status status = hf_registry_blob_open(&a.blob, &a.loop, url, &options, &err);
     if (trial_note(trial, HF_TRIAL_OPEN, status, &err)) {
-        trial->is_bucket =
-            strcmp(a.blob->ops->scheme, "s3") == 0 || strcmp(a.blob->ops->scheme, "oss") == 0;
+        const struct hf_backend *backend = hf_registry_find(url);
+        trial->is_bucket = backend->kind == HF_BACKEND_OBJECT_STORE;
         random_name("probe/doctor-", name, sizeof name);
         if (try_rights(&a, name)) {
             hf_blob_probe(a.blob, probe_cb, &probing);
             if (probe_finish(&a, &probing) && trial->is_bucket)
                 try_guard(&a);
-            trial->has_versions = trial->is_bucket && hf_object_store_has_versions(a.blob);
+            trial->has_versions = trial->is_bucket && backend->bucket->has_versions(a.blob);
         }
         hf_blob_req_release(&a.call.req);
     }
@@ -157,14 +156,11 @@ static int remove_cb(const char *path, const struct stat *st, int type, struct F
 
 const char *hf_trial_folder(const struct hf_config *config)
 {
-    const char *store = config->store;
+    const struct hf_backend *backend = hf_registry_find(config->store);
 
-    if (store[0] == '/')
-        return store;
-    if (strncmp(store, "file:", 5) != 0)
-        return NULL;
-    store += 5;
-    return strncmp(store, "//", 2) == 0 ? store + 2 : store;
+    return backend != NULL && backend->kind == HF_BACKEND_LOCAL
+               ? hf_blob_file_directory(config->store)
+               : NULL;
 }
 
 /* A folder is locked by the daemon that runs on it, so the trial opens a store in a folder of its
@@ -196,7 +192,7 @@ void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config
 enum hf_status hf_trial_store_settings(const struct hf_config *config, struct hf_error *err)
 {
     /* plain: without the removal of old files, which the store would begin with. */
-    const struct hf_registry_options options = {.plain = true, .config = config};
+    const struct hf_backend_options options = {.plain = true, .config = config};
     struct hf_blob *blob = NULL;
     uv_loop_t loop;
 

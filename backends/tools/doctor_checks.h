@@ -36,7 +36,7 @@ struct hf_store_trial {
     uint64_t before_ms;
     uint64_t after_ms;
     uint64_t modified_ms;
-    /* S3 or OSS: the guard (blob_guard.h) and the versions are looked at too. */
+    /* An object store: the guard (blob_guard.h) and versioning are checked too. */
     bool is_bucket;
     /* An answer has shown that the bucket keeps removed objects as versions. Known after the
      * promises. */

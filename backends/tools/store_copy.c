@@ -318,7 +318,7 @@ static enum hf_status side_open(struct copying *c, struct side *side,
                                 const struct hf_config *config, struct hf_error *err)
 {
     /* Not shared, so that the lock of a folder shows a daemon that runs on it. */
-    const struct hf_registry_options options = {
+    const struct hf_backend_options options = {
         .folder = {.workers = WORKERS, .ballast_bytes = config->store_ballast}, .config = config};
 
     side->name = config->store;

@@ -358,7 +358,7 @@ static enum hf_status blob_open(struct restoring *r, struct hf_error *err)
     const struct hf_config *to = r->restore->to;
     /* Not shared, so that the lock of a folder shows a daemon that runs on it. The ballast is made
      * by the daemon: here it would only take room. */
-    const struct hf_registry_options options = {.folder.workers = WORKERS, .config = to};
+    const struct hf_backend_options options = {.folder.workers = WORKERS, .config = to};
 
     return hf_registry_blob_open(&r->blob, &r->loop, to->store, &options, err);
 }

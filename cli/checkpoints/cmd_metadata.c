@@ -10,6 +10,7 @@
  * memory does not grow with the file. */
 #include "base/bytes.h"
 #include "base/memory.h"
+#include "base/uri.h"
 #include "cli/checkpoints/checkpoint.h"
 #include "cli/common/command.h"
 #include "cli/common/output.h"
@@ -349,10 +350,10 @@ static enum hf_status on_folder(void *arg, struct hf_bytes path, bool shared)
  * read only once. NULL: err says why. */
 static const char *whole_path(const char *name, char out[PATH_MAX], struct hf_error *err)
 {
-    if (hf_gc_target_is_bucket(name))
+    if (hf_uri_is_remote(name))
         return name;
-    if (strncmp(name, "file:", 5) == 0)
-        name += 5;
+    if (hf_uri_is_file(name))
+        name += hf_uri_scheme_size(name) + 1;
     struct stat st;
     if (stat(name, &st) == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode)) {
         hf_error_set(err, HF_INVALID, "%s cannot be read twice: copy it into a file", name);

@@ -11,6 +11,7 @@
  * round, a checkpoint could complete between the two, and its files would look
  * unused. */
 #include "base/memory.h"
+#include "base/uri.h"
 #include "cli/checkpoints/gc.h"
 #include "cli/common/client.h"
 #include "cli/common/ha_sources.h"
@@ -33,7 +34,7 @@ enum hf_status hf_gc_add_root(struct hf_cli *cli, struct hf_gc_target *target, c
     char local[HF_GC_FILES_PATH_MAX] = "";
     hf_auto_free struct hf_config *config = NULL;
 
-    if (hf_gc_target_is_bucket(uri) &&
+    if (hf_uri_is_remote(uri) &&
         (hf_cli_state_dir(cli, local, err) != HF_OK || hf_cli_config(cli, &config, err) != HF_OK))
         return err->status;
     return hf_gc_target_root(target, uri, config, local, err);

@@ -3,6 +3,7 @@
  * is asked but for the election's start. */
 #include "cli/doctor/doctor.h"
 
+#include "backends/registry.h"
 #include "backends/tools/doctor_checks.h"
 
 #include <errno.h>
@@ -55,15 +56,16 @@ static void check_exposure(struct hf_doctor *d)
 static void check_store(struct hf_doctor *d)
 {
     const char *store = d->config->store;
-    const char *path = strncmp(store, "file://", 7) == 0 ? store + 7 : store;
+    const struct hf_backend *backend = hf_registry_find(store);
+    const char *path = hf_trial_folder(d->config);
     static const char *const gone[] = {"/tmp/", "/var/tmp/", "/dev/shm/", "/run/"};
 
-    if (strncmp(store, "memory:", 7) == 0) {
+    if (backend != NULL && backend->kind == HF_BACKEND_MEMORY) {
         hf_doctor_fail(d, "config.store", "store: file:///var/lib/holdfast",
                        "%s forgets everything at its end", store);
         return;
     }
-    for (size_t i = 0; i < HF_COUNT_OF(gone); i++) {
+    for (size_t i = 0; path != NULL && i < HF_COUNT_OF(gone); i++) {
         if (strncmp(path, gone[i], strlen(gone[i])) == 0) {
             hf_doctor_warn(d, "config.store", "store: file:///var/lib/holdfast",
                            "%s is emptied when the machine starts, or before", path);

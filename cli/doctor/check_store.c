@@ -6,8 +6,10 @@
  * exactly one succeeds. All fencing rests on it. */
 #include "cli/doctor/doctor.h"
 
+#include "backends/registry.h"
 #include "backends/tools/doctor_checks.h"
 #include "base/memory.h"
+#include "base/text.h"
 
 #include <errno.h>
 #include <ftw.h>
@@ -30,35 +32,34 @@ enum {
 
 /* ---------------------------------------------------------------------------- what was tried */
 
-/* The steps of a trial that need a right, with the names of the rights on S3
- * and OSS. */
-static const struct {
-    enum hf_trial_step step;
-    const char *what;
-    const char *change;
-} rights[] = {
-    {HF_TRIAL_CREATE, "create",
-     "the right to create objects (S3: s3:PutObject, OSS: oss:PutObject; a folder: run this as "
-     "holdfastd's user), or what the message names"},
-    {HF_TRIAL_READ, "read", "the right to read objects (S3: s3:GetObject, OSS: oss:GetObject)"},
-    {HF_TRIAL_LIST, "list",
-     "the right to list the bucket (S3: s3:ListBucket, OSS: oss:ListObjects)"},
-    {HF_TRIAL_REMOVE, "remove",
-     "the right to remove objects (S3: s3:DeleteObject, OSS: oss:DeleteObject)"},
-};
-
-/* One finding for each step that was refused. A step that was not tried, as an
- * earlier one failed, counts neither way. */
+/* Reports each step that was denied, with the permission that the backend names for it. A step that
+ * was skipped after an earlier failure is not reported. */
 static void tell_rights(struct hf_doctor *d, const struct hf_store_trial *trial)
 {
+    const struct hf_backend *backend = hf_registry_find(d->config->store);
+    char change[HF_DOCTOR_TEXT_MAX];
     size_t fine = 0;
 
+    if (backend == NULL)
+        return;
+    const struct {
+        enum hf_trial_step step;
+        const char *what;
+        const char *permission;
+    } rights[] = {
+        {HF_TRIAL_CREATE, "create", backend->permissions.create},
+        {HF_TRIAL_READ, "read", backend->permissions.read},
+        {HF_TRIAL_LIST, "list", backend->permissions.list},
+        {HF_TRIAL_REMOVE, "remove", backend->permissions.remove},
+    };
     for (size_t i = 0; i < HF_COUNT_OF(rights); i++) {
         const struct hf_trial_result *result = &trial->steps[rights[i].step];
         fine += result->was_tried && result->status == HF_OK;
-        if (result->was_tried && result->status != HF_OK)
-            hf_doctor_fail(d, "store.rights", rights[i].change, "%s: %s", rights[i].what,
-                           result->error.text);
+        if (!result->was_tried || result->status == HF_OK)
+            continue;
+        snprintf(change, sizeof change, "grant %s, or correct the cause in the message",
+                 hf_text_or(rights[i].permission, "the permission"));
+        hf_doctor_fail(d, "store.rights", change, "%s: %s", rights[i].what, result->error.text);
     }
     if (fine == HF_COUNT_OF(rights))
         hf_doctor_ok(d, "store.rights", "create, read, list and remove");

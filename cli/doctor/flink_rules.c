@@ -6,6 +6,7 @@
  * Defaults are those of Flink's documentation. They are named in a message when
  * a setting is missing, since a default is what most clusters run with. */
 #include "cli/doctor/doctor.h"
+#include "base/uri.h"
 #include "cli/doctor/flink_conf.h"
 
 #include <inttypes.h>
@@ -128,14 +129,10 @@ enum place { PLACE_SHARED, PLACE_LOCAL, PLACE_GOES };
  * host cannot be told from its name. */
 static enum place place_of(const struct rules *r, const char *uri)
 {
-    const char *path = strncmp(uri, "file:", 5) == 0 ? uri + 5 : uri;
+    const char *path = hf_uri_local_path(uri);
     const char *scheme = setting_get(r, NAMES("fs.default-scheme"));
 
-    if (uri[0] == '/' && scheme != NULL && strncmp(scheme, "file:", 5) != 0)
-        return PLACE_SHARED;
-    while (path[0] == '/' && path[1] == '/')
-        path++;
-    if (path[0] != '/')
+    if (path == NULL || (uri[0] == '/' && scheme != NULL && !hf_uri_is_file(scheme)))
         return PLACE_SHARED;
     if (strncmp(path, "/tmp/", 5) == 0 || strncmp(path, "/var/tmp/", 9) == 0 ||
         strncmp(path, "/dev/shm/", 9) == 0)

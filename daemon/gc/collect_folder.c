@@ -1,6 +1,7 @@
 #include "daemon/gc/collect_folder.h"
 
 #include "base/text.h"
+#include "base/uri.h"
 
 #include <string.h>
 
@@ -20,7 +21,7 @@ uint64_t hf_collect_folder(const char *checkpoint_dir)
 
 uint64_t hf_collect_requests(const char *checkpoint_dir, uint64_t files)
 {
-    if (strstr(checkpoint_dir, "://") == NULL || strncmp(checkpoint_dir, "file:", 5) == 0)
+    if (!hf_uri_is_remote(checkpoint_dir))
         return 0;
     return REQUESTS + 1 + files / PAGE;
 }

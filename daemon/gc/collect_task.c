@@ -13,6 +13,7 @@
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
 #include "base/memory.h"
+#include "base/uri.h"
 #include "maintenance/sweep/apply.h"
 #include "maintenance/sweep/history.h"
 #include "maintenance/sweep/planning.h"
@@ -160,13 +161,10 @@ bool hf_collect_root(struct hf_bytes pointer, const char *job, struct hf_bytes *
 
 void hf_collect_storage(const char *root, char out[HF_COLLECT_STORAGE_SIZE])
 {
-    const char *server = strstr(root, "://");
-
-    if (server == NULL || strncmp(root, "file:", 5) == 0)
-        snprintf(out, HF_COLLECT_STORAGE_SIZE, "file");
+    if (hf_uri_is_remote(root))
+        (void)hf_uri_storage(root, out, HF_COLLECT_STORAGE_SIZE); /* an invalid one is not opened */
     else
-        snprintf(out, HF_COLLECT_STORAGE_SIZE, "%.2s:%.*s", root, (int)strcspn(server + 3, "/"),
-                 server + 3);
+        snprintf(out, HF_COLLECT_STORAGE_SIZE, "file");
 }
 
 /* ---------------------------------------------------------------------------- on the worker */
@@ -193,7 +191,7 @@ static enum hf_status bucket_take(struct hf_collect_task *task, struct hf_gc_tar
 {
     char path[HF_GC_FILES_PATH_MAX];
 
-    if (!hf_gc_target_is_bucket(task->root))
+    if (!hf_uri_is_remote(task->root))
         return HF_OK;
     if (*task->bucket != NULL && !hf_files_object_path(*task->bucket, task->root, path)) {
         hf_files_object_close(*task->bucket);
@@ -393,7 +391,7 @@ void hf_collect_task_mark(struct hf_collect_task *task, struct hf_gc_recall *rec
 
 struct hf_gc_files *hf_collect_task_files(const struct hf_collect_task *task)
 {
-    return hf_gc_target_is_bucket(task->root) ? *task->bucket : hf_files_folder();
+    return hf_uri_is_remote(task->root) ? *task->bucket : hf_files_folder();
 }
 
 /* A target that knows where the files are, and nothing else. */

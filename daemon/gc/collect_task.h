@@ -157,8 +157,7 @@ bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id);
 /* Sets the job's folder, in the place of the one before. */
 bool hf_collect_task_root(struct hf_collect_task *task, struct hf_bytes root);
 
-/* Tells storages apart: the bucket of a URI, or "file". The first two letters name the protocol,
- * since s3: and s3a: are one. */
+/* Identifies the storage of a URI: "s3://bucket/", or "file". */
 enum { HF_COLLECT_STORAGE_SIZE = 320 };
 void hf_collect_storage(const char *root, char out[HF_COLLECT_STORAGE_SIZE]);
 

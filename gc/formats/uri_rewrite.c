@@ -2,6 +2,8 @@
  * that its two spellings match each other. */
 #include "gc/formats/uri_rewrite.h"
 
+#include "base/uri.h"
+
 #include <string.h>
 
 static const char scheme[] = "file:/";
@@ -12,16 +14,15 @@ struct split {
     struct hf_bytes rest;
 };
 
-static struct split uri_split(struct hf_bytes uri)
+/* Aliases are not resolved, because a rule may change only the scheme: s3a://b=s3p://b. */
+static struct split uri_split(struct hf_bytes text)
 {
-    const char *const forms[] = {"file:///", scheme};
+    const struct hf_uri uri = hf_uri_parse_bytes(text);
 
-    for (size_t i = 0; i < HF_COUNT_OF(forms); i++) {
-        size_t size = strlen(forms[i]);
-        if (hf_bytes_start_with(uri, HF_BYTES_OF_STRING(forms[i])))
-            return (struct split){true, {uri.data + size, uri.size - size}};
-    }
-    return (struct split){false, uri};
+    if (strcmp(uri.scheme, "file") != 0 || uri.authority_size > 0 || uri.path_size == 0 ||
+        uri.path[0] != '/')
+        return (struct split){false, text};
+    return (struct split){true, {(const uint8_t *)uri.path + 1, uri.path_size - 1}};
 }
 
 /* Slashes at the end of a prefix would keep it from ending at a segment. */

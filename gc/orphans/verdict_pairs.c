@@ -9,6 +9,7 @@
 #include "gc/orphans/verdict.h"
 
 #include "base/memory.h"
+#include "base/uri.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,35 +34,19 @@ struct pairing {
 
 /* ---------------------------------------------------------------------------- folders */
 
-/* The path of a URI in one spelling: s3a:, s3n: and s3p: become s3:, and file:/x,
- * file:///x and /x become /x. Other schemes stay as they are. */
-static const char *without_scheme(const char *uri, const char **out_scheme)
-{
-    static const char *const s3[] = {"s3://", "s3a://", "s3n://", "s3p://"};
-
-    for (size_t i = 0; i < HF_COUNT_OF(s3); i++) {
-        if (strncmp(uri, s3[i], strlen(s3[i])) == 0) {
-            *out_scheme = "s3://";
-            return uri + strlen(s3[i]);
-        }
-    }
-    *out_scheme = "";
-    return strncmp(uri, "file:", 5) == 0 ? uri + 5 + strspn(uri + 5, "/") - (uri[5] == '/') : uri;
-}
-
 /* The folder that a cluster has for itself, in one spelling: <storageDir>/<cluster-id>
  * where the setting is known, else the folder of its first pointer. False: not known. */
 static bool find_folder(const struct hf_evidence *evidence, char out[2 * HF_EVIDENCE_TEXT_MAX])
 {
     const char *id = evidence->cluster.id + strspn(evidence->cluster.id, "/");
     const char *path = evidence->cluster.storage;
-    const char *scheme;
-    size_t size;
+    char storage[HF_EVIDENCE_TEXT_MAX + HF_URI_SCHEME_SIZE];
 
     if (path[0] != '\0') {
-        path = without_scheme(path, &scheme);
-        size = hf_path_size(path, 0);
-        snprintf(out, 2 * HF_EVIDENCE_TEXT_MAX, "%s%.*s/%s", scheme, (int)size, path, id);
+        if (!hf_uri_canonical(path, storage, sizeof storage))
+            return false;
+        snprintf(out, 2 * HF_EVIDENCE_TEXT_MAX, "%.*s/%s", (int)hf_path_size(storage, 0), storage,
+                 id);
         return true;
     }
     /* The smallest path, so that the order of the rows does not count. */
@@ -70,13 +55,10 @@ static bool find_folder(const struct hf_evidence *evidence, char out[2 * HF_EVID
         if (other[0] != '\0' && (path[0] == '\0' || strcmp(other, path) < 0))
             path = other;
     }
-    const char *slash = strrchr(path, '/');
+    char *slash = hf_uri_canonical(path, out, 2 * HF_EVIDENCE_TEXT_MAX) ? strrchr(out, '/') : NULL;
     if (slash == NULL)
         return false;
-    size = (size_t)(slash - path);
-    const char *rest = without_scheme(path, &scheme);
-    size -= (size_t)(rest - path);
-    snprintf(out, 2 * HF_EVIDENCE_TEXT_MAX, "%s%.*s", scheme, (int)size, rest);
+    *slash = '\0';
     return true;
 }
 

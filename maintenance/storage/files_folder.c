@@ -12,6 +12,7 @@
 #include "backends/common/safe_folder.h"
 #include "base/bytes.h"
 #include "base/memory.h"
+#include "base/uri.h"
 #include "loop/clock.h"
 
 #include <dirent.h>
@@ -469,14 +470,12 @@ static void path_resolve(char *path)
 
 const char *hf_files_folder_path(const char *uri, char *out)
 {
-    if (strncmp(uri, "file:", 5) == 0)
-        uri += 5;
-    while (uri[0] == '/' && uri[1] == '/')
-        uri++;
-    size_t size = hf_path_size(uri, 1);
-    if (uri[0] != '/' || size >= HF_GC_FILES_PATH_MAX)
+    const char *path = hf_uri_local_path(uri);
+    size_t size = path != NULL ? hf_path_size(path, 1) : 0;
+
+    if (path == NULL || size >= HF_GC_FILES_PATH_MAX)
         return NULL;
-    memcpy(out, uri, size);
+    memcpy(out, path, size);
     out[size] = '\0';
     if (follows_links)
         path_resolve(out);

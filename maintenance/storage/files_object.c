@@ -1,18 +1,17 @@
-/* Garbage collection's view of a bucket or of HDFS, on top of the stores' own drivers
+/* Garbage collection's view of a bucket or a remote file system, on top of the stores' drivers
  * (store/blob.h). Those run on a loop and garbage collection waits for each answer, so every
  * instance has a loop of its own and runs it until a call is done.
  *
  * A bucket has no folders: a shallow list makes them up from the names, and empty ones do not
  * exist. It has no rename either. A move is a copy by the server, then a removal of the original,
  * and never the other way round: a crash in between leaves two copies, which a second move
- * recognises as equal (move_compare) and ends. HDFS has both, and moves by a rename. */
+ * recognises as equal (move_compare) and ends. A file system has both, and moves by a rename. */
 #include "maintenance/storage/files_object.h"
 
-#include "backends/hdfs/blob_hdfs.h"
 #include "backends/common/blob_wait.h"
-#include "backends/bucket/object_store.h"
 #include "backends/registry.h"
 #include "base/memory.h"
+#include "base/uri.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -23,6 +22,7 @@ enum { PIECE = 1024 * 1024 }; /* bytes read at a time */
 struct object_files {
     struct hf_gc_files files;
     uv_loop_t loop;
+    const struct hf_backend *backend;
     struct hf_blob *blob;
     char bucket[320]; /* "s3://bucket/" */
 };
@@ -110,7 +110,8 @@ static enum hf_status list_all(struct listing *l, const char *folder, const char
 /* A server that does not know folders answers with all objects below, which is right too. */
 static void shallow_ask(struct listing *l)
 {
-    hf_object_store_list_folder(l->of->blob, &l->call.req, l->prefix, l->after, hf_blob_waited_cb);
+    l->of->backend->bucket->list_folder(l->of->blob, &l->call.req, l->prefix, l->after,
+                                        hf_blob_waited_cb);
 }
 
 /* In a shallow list a name with a '/' stands for its folder, which is told once: names of one
@@ -469,10 +470,11 @@ static void copy_start(struct many *m, size_t i)
         (!name_of(m->of, move->from, from) || !name_of(m->of, move->to, to)))
         status =
             hf_error_set(why, HF_INVALID, "%s: too long a key for the trash, or odd", move->from);
-    if (status == HF_NOT_FOUND && move->size > hf_object_store_copy_max(m->of->blob))
+    if (status == HF_NOT_FOUND && move->size > m->of->backend->bucket->copy_max(m->of->blob))
         status = hf_error_set(why, HF_TOO_LARGE, "%s: too large to be moved", move->from);
     if (status == HF_NOT_FOUND)
-        hf_object_store_copy(m->of->blob, &copy->req, from, to, move->size, hf_blob_waited_cb);
+        m->of->backend->bucket->copy(m->of->blob, &copy->req, from, to, move->size,
+                                     hf_blob_waited_cb);
     else
         call_answer(copy, status);
 }
@@ -499,7 +501,7 @@ static enum hf_status object_move_many(struct hf_gc_files *files, const struct h
     return many_call(&m, count, removal_start, removal_end, err);
 }
 
-/* One file, on a bucket and on HDFS. */
+/* One file, on a bucket and on a file system. */
 static enum hf_status object_move(struct hf_gc_files *files, const char *from, const char *to,
                                   struct hf_error *err)
 {
@@ -509,7 +511,7 @@ static enum hf_status object_move(struct hf_gc_files *files, const char *from, c
     return files->ops->move_many(files, &move, 1, false, &each, err);
 }
 
-/* ---------------------------------------------------------------------------- HDFS */
+/* ---------------------------------------------------------------------------- file systems */
 
 /* The HTTP client holds back those beyond its number of connections. */
 static void rename_start(struct many *m, size_t i)
@@ -519,7 +521,7 @@ static void rename_start(struct many *m, size_t i)
     char to[HF_BLOB_PATH_MAX + 1];
 
     if (name_of(m->of, move->from, from) && name_of(m->of, move->to, to))
-        hf_blob_hdfs_move(m->of->blob, &m->calls[i].req, from, to, hf_blob_waited_cb);
+        m->of->backend->rename(m->of->blob, &m->calls[i].req, from, to, hf_blob_waited_cb);
     else
         call_answer(&m->calls[i],
                     hf_error_set(&m->calls[i].req.error, HF_INVALID,
@@ -541,9 +543,10 @@ static enum hf_status rename_end(struct many *m, size_t i, struct hf_error *err)
                : status;
 }
 
-static enum hf_status hdfs_move_many(struct hf_gc_files *files, const struct hf_gc_move *moves,
-                                     size_t count, bool fresh, enum hf_status *out_each,
-                                     struct hf_error *err)
+static enum hf_status file_system_move_many(struct hf_gc_files *files,
+                                            const struct hf_gc_move *moves, size_t count,
+                                            bool fresh, enum hf_status *out_each,
+                                            struct hf_error *err)
 {
     struct many m = {
         .of = HF_CONTAINER_OF(files, struct object_files, files), .moves = moves, .each = out_each};
@@ -553,9 +556,9 @@ static enum hf_status hdfs_move_many(struct hf_gc_files *files, const struct hf_
     return many_call(&m, count, rename_start, rename_end, err);
 }
 
-/* DELETE without recursive=true: the NameNode refuses a folder that is not empty. */
-static enum hf_status hdfs_remove_folder(struct hf_gc_files *files, const char *path,
-                                         struct hf_error *err)
+/* The backend refuses to remove a directory that is not empty, with HF_EXISTS. */
+static enum hf_status file_system_remove_folder(struct hf_gc_files *files, const char *path,
+                                                struct hf_error *err)
 {
     enum hf_status status = object_remove(files, path, err);
 
@@ -588,7 +591,7 @@ static const struct hf_gc_files_ops object_ops = {
     .remove_many = object_remove_many,
 };
 
-static const struct hf_gc_files_ops hdfs_ops = {
+static const struct hf_gc_files_ops file_system_ops = {
     .list = object_list,
     .stat = object_stat,
     .open = object_open,
@@ -596,35 +599,31 @@ static const struct hf_gc_files_ops hdfs_ops = {
     .close = object_close,
     .create = object_create,
     .move = object_move,
-    .move_many = hdfs_move_many,
+    .move_many = file_system_move_many,
     .remove = object_remove,
-    .remove_folder = hdfs_remove_folder,
+    .remove_folder = file_system_remove_folder,
     .remove_many = object_remove_many,
 };
 
 /* ---------------------------------------------------------------------------- open, close */
 
-/* Writes "s3://bucket/" of a URI to out and returns the path behind it; NULL for other schemes.
- * Flink's schemes for S3 (s3a, s3n, s3p) all name the same bucket. */
-static const char *uri_split(const char *uri, char *out, size_t size)
+/* NULL if the backend is not remote storage. */
+static const struct hf_gc_files_ops *ops_of(const struct hf_backend *backend)
 {
-    static const struct {
-        const char *scheme;
-        const char *is;
-    } schemes[] = {{"s3://", "s3://"},  {"s3a://", "s3://"},  {"s3n://", "s3://"},
-                   {"s3p://", "s3://"}, {"oss://", "oss://"}, {"hdfs://", "hdfs://"}};
+    if (backend != NULL && backend->kind == HF_BACKEND_OBJECT_STORE)
+        return &object_ops;
+    return backend != NULL && backend->kind == HF_BACKEND_FILE_SYSTEM ? &file_system_ops : NULL;
+}
 
-    for (size_t i = 0; i < HF_COUNT_OF(schemes); i++) {
-        size_t n = strlen(schemes[i].scheme);
-        if (strncmp(uri, schemes[i].scheme, n) != 0)
-            continue;
-        size_t bucket = strcspn(uri + n, "/");
-        if (bucket == 0 ||
-            snprintf(out, size, "%s%.*s/", schemes[i].is, (int)bucket, uri + n) >= (int)size)
-            return NULL;
-        return uri + n + bucket;
-    }
-    return NULL;
+static enum hf_status unsupported(const char *uri, struct hf_error *err)
+{
+    char examples[HF_REGISTRY_EXAMPLES_SIZE];
+
+    hf_registry_examples(true, examples);
+    return hf_error_set(err, HF_INVALID,
+                        "'%.300s' is not %s: mount other storage, for example with gcsfuse or "
+                        "blobfuse2, and use the mounted directory",
+                        uri, examples);
 }
 
 /* Without slashes at the end. False for the bucket itself: nothing may be collected from its root.
@@ -644,23 +643,18 @@ enum hf_status hf_files_object_open(struct hf_gc_files **out_files, const char *
                                     const struct hf_config *config, char *out_path,
                                     struct hf_error *err)
 {
-    const struct hf_registry_options options = {.config = config, .plain = true};
+    const struct hf_backend_options options = {.config = config, .plain = true};
     hf_auto_free struct object_files *of = hf_calloc(1, sizeof *of);
 
     if (of == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "no memory");
-    of->files.ops = &object_ops;
-    const char *rest = uri_split(uri, of->bucket, sizeof of->bucket);
-    if (rest == NULL || !path_take(rest, out_path))
-        return hf_error_set(err, HF_INVALID,
-                            "'%.300s' is not an s3://bucket/path, oss://bucket/path or "
-                            "hdfs://name/path: mount other "
-                            "storage, as gcsfuse and blobfuse2 do, and name the folder there",
-                            uri);
+    of->backend = hf_registry_find(uri);
+    of->files.ops = ops_of(of->backend);
+    if (of->files.ops == NULL || !hf_uri_storage(uri, of->bucket, sizeof of->bucket) ||
+        !path_take(hf_uri_parse(uri).path, out_path))
+        return unsupported(uri, err);
     if (uv_loop_init(&of->loop) != 0)
         return hf_error_set(err, HF_NO_MEMORY, "no loop");
-    if (strncmp(of->bucket, "hdfs:", 5) == 0)
-        of->files.ops = &hdfs_ops;
     enum hf_status status = hf_registry_blob_open(&of->blob, &of->loop, of->bucket, &options, err);
     if (status != HF_OK) {
         hf_blob_loop_close(&of->loop, NULL);
@@ -685,7 +679,7 @@ bool hf_files_object_path(const struct hf_gc_files *files, const char *uri, char
     const struct object_files *of =
         HF_CONTAINER_OF((struct hf_gc_files *)(uintptr_t)files, struct object_files, files);
     char bucket[sizeof of->bucket];
-    const char *rest = uri_split(uri, bucket, sizeof bucket);
 
-    return rest != NULL && strcmp(bucket, of->bucket) == 0 && path_take(rest, out_path);
+    return hf_uri_storage(uri, bucket, sizeof bucket) && strcmp(bucket, of->bucket) == 0 &&
+           path_take(hf_uri_parse(uri).path, out_path);
 }

@@ -14,8 +14,8 @@
 #include "base/config.h"
 #include "gc/files.h"
 
-/* uri: s3://bucket/…, oss://bucket/… or hdfs://name/…; s3a:, s3n: and s3p: count as s3:. Keys,
- * endpoint and NameNodes come from the settings. out_path gets the path in the bucket, and holds
+/* `uri` has the scheme or an alias of a remote backend (backends/registry.h). Credentials and
+ * servers come from the settings. out_path receives the path in the bucket, and holds
  * HF_GC_FILES_PATH_MAX bytes. HF_INVALID: another scheme, a bucket without a path, or a bad
  * setting. The caller closes the files.
  *

@@ -4,9 +4,12 @@
  * towards keeping files: a checkpoint that cannot be read is a failure, not an absence. */
 #include "maintenance/sweep/target.h"
 
+#include "backends/registry.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
 #include "base/memory.h"
+#include "base/text.h"
+#include "base/uri.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -48,11 +51,6 @@ void hf_gc_target_lend(struct hf_gc_target *target, struct hf_gc_files *bucket)
 
 /* ---------------------------------------------------------------------------- places */
 
-bool hf_gc_target_is_bucket(const char *uri)
-{
-    return strstr(uri, "://") != NULL && strncmp(uri, "file:", 5) != 0;
-}
-
 /* Opens the bucket of the first root. Without a configuration, defaults apply, which
  * take credentials from the environment. */
 static enum hf_status open_bucket(struct hf_gc_target *target, const char *uri,
@@ -75,14 +73,17 @@ static enum hf_status open_bucket(struct hf_gc_target *target, const char *uri,
 enum hf_status hf_gc_target_place(const char *uri, const char *state_dir, char *out,
                                   struct hf_error *err)
 {
-    if (!hf_gc_target_is_bucket(uri)) {
+    if (!hf_uri_is_remote(uri)) {
         if (hf_files_folder_path(uri, out) == NULL)
             return hf_error_set(err, HF_INVALID, "'%s' is not a folder here", uri);
         return HF_OK;
     }
-    /* The first two letters name the protocol, so that s3:, s3a: and s3n: share one place. */
-    const char *rest = strstr(uri, "://") + 3;
-    int n = snprintf(out, HF_GC_FILES_PATH_MAX, "%s/%.2s/%s", state_dir, uri, rest);
+    const struct hf_uri parts = hf_uri_parse(uri);
+    const struct hf_backend *backend = hf_registry_find(uri);
+    const char *directory =
+        hf_text_or(backend != NULL ? backend->plan_directory : NULL, parts.scheme);
+    int n = snprintf(out, HF_GC_FILES_PATH_MAX, "%s/%s/%.*s%s", state_dir, directory,
+                     (int)parts.authority_size, parts.authority, parts.path);
     if (n < 0 || n >= HF_GC_FILES_PATH_MAX || state_dir[0] != '/')
         return hf_error_set(err, HF_INVALID, "'%s' is not an absolute path for the plans",
                             state_dir);
@@ -107,7 +108,7 @@ enum hf_status hf_gc_target_root(struct hf_gc_target *target, const char *uri,
 
     if (count == HF_GC_ROOTS_MAX)
         return hf_error_set(err, HF_INVALID, "more than %d folders of one job", HF_GC_ROOTS_MAX);
-    if (count == 0 && hf_gc_target_is_bucket(uri) && target->opened == NULL) {
+    if (count == 0 && hf_uri_is_remote(uri) && target->opened == NULL) {
         enum hf_status status = open_bucket(target, uri, config, err);
         if (status != HF_OK)
             return status;
@@ -257,15 +258,6 @@ enum hf_status hf_gc_target_listed(struct hf_gc_target *target, uint64_t id, uin
     return hf_gc_target_also(target, pointer, err);
 }
 
-/* The path in a URI, without server or bucket. */
-static const char *path_of(const char *uri)
-{
-    const char *authority = strstr(uri, "://");
-    const char *path = authority != NULL ? strchr(authority + 3, '/') : uri;
-
-    return path != NULL ? path : "";
-}
-
 /* Whether one path is the end of the other: a bucket or an HDFS that is mounted has a
  * longer path here than in its URI. */
 static bool ends_alike(const char *a, const char *b)
@@ -286,9 +278,9 @@ enum hf_gc_same hf_gc_target_compare(const struct hf_gc_target *target, const ch
                        (target->opened == NULL && hf_files_folder_is_same(path, target->roots[0]));
         return is_same ? HF_GC_SAME : HF_GC_ELSEWHERE;
     }
-    if (hf_gc_target_is_bucket(uri) && target->opened != NULL)
+    if (hf_uri_is_remote(uri) && target->opened != NULL)
         return HF_GC_ELSEWHERE; /* another bucket */
-    return ends_alike(path_of(uri), target->roots[0]) ? HF_GC_PERHAPS : HF_GC_ELSEWHERE;
+    return ends_alike(hf_uri_parse(uri).path, target->roots[0]) ? HF_GC_PERHAPS : HF_GC_ELSEWHERE;
 }
 
 /* HF_OK with *out_is false also if the checkpoint is not there: the other cluster then

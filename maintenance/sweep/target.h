@@ -117,6 +117,5 @@ HF_MUST_USE enum hf_status hf_gc_target_ready(struct hf_gc_target *target, struc
  * or for a bucket a path below state_dir. `out` has HF_GC_FILES_PATH_MAX bytes. */
 HF_MUST_USE enum hf_status hf_gc_target_place(const char *uri, const char *state_dir, char *out,
                                               struct hf_error *err);
-bool hf_gc_target_is_bucket(const char *uri);
 
 #endif

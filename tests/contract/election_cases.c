@@ -383,7 +383,7 @@ HF_TEST(registry, names_what_it_knows_when_asked_for_what_it_does_not)
 {
     static const char *const urls[] = {"",           "gs://bucket", "file",
                                        "files:///x", "nothing:",    "memory"};
-    struct hf_registry_options options = {0};
+    struct hf_backend_options options = {0};
     struct hf_lease_listener listener = {0};
     struct hf_config config;
     struct hf_error err;

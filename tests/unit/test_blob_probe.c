@@ -253,7 +253,7 @@ static void guard_begin(void)
     struct hf_blob_req req = {0};
 
     probe_begin();
-    lying.scheme = "s3";
+    blob->is_object_store = true;
     hf_blob_create(blob, &req, "meta/store", MARK, ignored_cb);
     uv_run(&loop, UV_RUN_DEFAULT);
     blob->ops = &lying;
@@ -317,7 +317,7 @@ HF_TEST(blob_guard, is_content_for_a_while_when_all_is_refused)
 HF_TEST(blob_guard, has_nothing_to_ask_of_folders)
 {
     guard_begin();
-    lying.scheme = "file";
+    blob->is_object_store = false;
     cr_assert(!hf_blob_guard_is_due(guard));
     guard_end();
 }

@@ -2,6 +2,7 @@
 #define HF_CONFIG_MORE(X) X(SECRET, test_secret, "test.secret", "", 0, 40, "never shown")
 #include "base/config.c"
 
+#include "backends/registry.h"
 #include "base/memory.h"
 #include "tests/lib/hf_test.h"
 
@@ -156,6 +157,7 @@ HF_TEST(config, values_are_taken_in_the_forms_that_people_write)
     static struct hf_config same;
     char other[256];
 
+    cr_assert_not_null(hf_registry_find("s3a://b"), "the registry supplies the aliases");
     for (size_t i = 0; i < HF_COUNT_OF(forms); i++) {
         hf_config_init(&config);
         hf_config_init(&same);

@@ -88,6 +88,8 @@ HF_TEST(rewrite, a_prefix_ends_where_a_segment_ends)
     assert_moved("s3://a/x=s3://b/y", "s3://a/x", "s3://b/y");
     assert_moved("s3://a/x=s3://b/y", "s3://a/xyz/chk-1", NULL);
     assert_moved("s3://a/x=s3://b/y", "hdfs://a/x/chk-1", NULL);
+    assert_moved("s3a://a=s3p://a", "s3a://a/chk-1", "s3p://a/chk-1");
+    assert_moved("s3a://a=s3p://a", "s3://a/chk-1", NULL);
 }
 
 HF_TEST(rewrite, a_file_may_be_written_with_one_slash_or_three)

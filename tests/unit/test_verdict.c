@@ -1,6 +1,7 @@
 /* The matrix of situations: what is seen of a cluster, in words, and the verdict on it. Then what must hold of any evidence
  * whatever: tests/gc/verdict_sim.c has that, from seeds. */
 #include "tests/lib/evidence_words.h"
+#include "backends/registry.h"
 #include "tests/lib/hf_test.h"
 
 #include "gc/orphans/verdict.h"
@@ -467,12 +468,19 @@ HF_TEST(verdict, clusters_of_one_name_are_a_pair_only_over_one_folder)
     struct cluster clusters[] = {{LIVING_A, "prod", WORDS_CLUSTER, "s3://bkt/prod"},
                                  {LIVING_A, "test", WORDS_CLUSTER, "s3://bkt/test"}};
 
+    cr_assert_not_null(hf_registry_find("s3a://b"), "the registry supplies the aliases");
     cr_expect_eq(count_pairs(clusters, 2, &pair), 0, "the job id comes from the name");
     clusters[1].storage = "s3a://bkt/prod//";
     cr_assert_eq(count_pairs(clusters, 2, &pair), 2, "the folder, and the job in it");
     cr_expect_eq(pair.code, HF_VERDICT_FOR_SHARED_STORAGE);
     cr_expect_str_eq(pair.text,
                      "prod/my-app and test/my-app both keep files in s3://bkt/prod/my-app");
+    clusters[0].storage = "hdfs://NN/prod";
+    clusters[1].storage = "hdfs://nn/prod";
+    cr_expect_eq(count_pairs(clusters, 2, &pair), 2, "host names are case-insensitive");
+    clusters[0].storage = "file:///data//prod";
+    clusters[1].storage = "/data/prod";
+    cr_expect_eq(count_pairs(clusters, 2, &pair), 2, "one local directory");
     clusters[0].storage = "";
     clusters[1].storage = "";
     cr_expect_eq(count_pairs(clusters, 2, &pair), 2, "the folder of their pointers");

@@ -1,0 +1,90 @@
+/* backends/backend.h: the row in which a storage backend describes itself. A backend defines
+ * `const struct hf_backend hf_backend_NAME` in its own directory, and backends/registry.c lists
+ * NAME. Other code reads the row and does not test for a scheme. See docs/add-a-backend.md.
+ */
+#ifndef HF_BACKENDS_BACKEND_H
+#define HF_BACKENDS_BACKEND_H
+
+#include "backends/folder/blob_file.h"
+#include "base/config.h"
+#include "store/blob.h"
+
+#include <uv.h>
+
+/* Zero selects the defaults. */
+struct hf_backend_options {
+    struct hf_blob_file_options folder; /* for the directory store */
+    /* The storage holds Flink's files, not a metadata store. The backend must accept the root of
+     * the storage and must not delete anything when it opens. */
+    bool plain;
+    /* Required by backends that connect to a server. */
+    const struct hf_config *config;
+};
+
+/* There is no default: the registry rejects a row without a kind. */
+enum hf_backend_kind {
+    HF_BACKEND_MEMORY = 1,   /* not durable */
+    HF_BACKEND_LOCAL,        /* a mounted file system */
+    HF_BACKEND_FILE_SYSTEM,  /* remote, with directories and an atomic rename */
+    HF_BACKEND_OBJECT_STORE, /* remote, without directories; protected by the overwrite guard */
+};
+
+/* The calls that garbage collection and `holdfast doctor` need from an object store, in addition to
+ * store/blob.h. */
+struct hf_bucket_ops {
+    /* Lists the objects and directories directly below `prefix`, which ends with '/'. Directory
+     * names end with '/'. Objects and directories are each sorted, but not merged. To continue
+     * after a directory, `after` must be greater than every name in it. Otherwise as
+     * hf_blob_list. */
+    void (*list_folder)(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
+                        const char *after, hf_blob_cb cb);
+    /* Copies an object on the server. `size` is its size in bytes, if known, and extends the
+     * timeout. HF_NOT_FOUND: `from` does not exist. HF_EXISTS: `to` exists. Not all servers detect
+     * that, so the caller must also check before the copy. */
+    void (*copy)(struct hf_blob *blob, struct hf_blob_req *req, const char *from, const char *to,
+                 uint64_t size, hf_blob_cb cb);
+    /* The size of the largest object that `copy` accepts, in bytes. */
+    uint64_t (*copy_max)(const struct hf_blob *blob);
+    /* Whether a response has shown that the bucket retains deleted objects as versions. */
+    bool (*has_versions)(const struct hf_blob *blob);
+};
+
+/* The permission that `holdfast doctor` suggests when an operation is denied. */
+struct hf_backend_permissions {
+    const char *create;
+    const char *read;
+    const char *list;
+    const char *remove;
+};
+
+enum { HF_BACKEND_ALIASES_MAX = 8 };
+
+struct hf_backend {
+    /* Both in lower case. An alias is another scheme for the same authority and path. */
+    const char *scheme;
+    const char *aliases[HF_BACKEND_ALIASES_MAX];
+    const char *example; /* for messages: "s3://bucket/prefix" */
+    enum hf_backend_kind kind;
+
+    /* Opens `url`, whose scheme is `scheme` or an alias, without sending a request. HF_INVALID
+     * names the wrong setting. Garbage collection opens "scheme://authority/" with `plain`. */
+    enum hf_status (*open)(struct hf_blob **out_blob, uv_loop_t *loop, const char *url,
+                           const struct hf_backend_options *options, struct hf_error *err);
+
+    /* Required for HF_BACKEND_OBJECT_STORE. */
+    const struct hf_bucket_ops *bucket;
+    /* Required for HF_BACKEND_FILE_SYSTEM. Renames a file atomically and creates the directory of
+     * `to`. HF_NOT_FOUND: `from` does not exist. HF_EXISTS: `to` exists, and nothing has changed.
+     * HF_UNKNOWN: the response was lost, and the file has one of the two names. */
+    void (*rename)(struct hf_blob *blob, struct hf_blob_req *req, const char *from, const char *to,
+                   hf_blob_cb cb);
+
+    /* Required, except for HF_BACKEND_MEMORY. */
+    struct hf_backend_permissions permissions;
+
+    /* The subdirectory of the state directory for garbage collection plans; NULL: the scheme. Set
+     * only by backends whose released versions use another name. */
+    const char *plan_directory;
+};
+
+#endif
