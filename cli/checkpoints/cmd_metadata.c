@@ -494,7 +494,8 @@ const struct hf_cli_command hf_command_metadata_show = {
     .rules = {{"no-headers", .excludes = "summary"}},
     .examples = {{"metadata show /checkpoints/chk-7/_metadata --summary",
                   "Show the totals of a checkpoint"}},
-    .exits = {{4, "the file does not exist"}, {10, "the file is corrupt"}},
+    .exits = {{4, "the file does not exist"},
+              {2, "invalid usage, or the file is not a valid _metadata file"}},
 };
 
 const struct hf_cli_command hf_command_checkpoints_show = {
@@ -510,5 +511,6 @@ const struct hf_cli_command hf_command_checkpoints_show = {
     .rules = {{"no-headers", .excludes = "summary"}},
     .examples = {{"checkpoints show flink/orders 2d387a 16 --summary",
                   "Show the totals of checkpoint 16"}},
-    .exits = {{4, "the cluster, job or checkpoint does not exist"}, {10, "_metadata is corrupt"}},
+    .exits = {{4, "the cluster, job or checkpoint does not exist"},
+              {2, "invalid usage, or the file is not a valid _metadata file"}},
 };

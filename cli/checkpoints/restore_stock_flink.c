@@ -121,18 +121,8 @@ enum hf_status hf_restore_unmodified(struct hf_cli *cli, const char *cluster, js
 {
     struct hf_ha_sources *sources = NULL;
     const struct hf_evidence *e = NULL;
-    const char *slash = cluster != NULL ? strchr(cluster, '/') : NULL;
-    struct hf_cli one = *cli;
-    char namespace_[256];
 
-    /* On ZooKeeper a slash is part of the cluster-id. */
-    if (slash != NULL && slash > cluster && cli->opt.zookeeper == NULL) {
-        snprintf(namespace_, sizeof namespace_, "%.*s", (int)(slash - cluster), cluster);
-        one.namespace_ = namespace_;
-        one.namespace_is_given = true;
-        cluster = slash + 1;
-    }
-    enum hf_status status = hf_ha_sources_observe(&one, cluster, &sources, &e, err);
+    enum hf_status status = hf_ha_sources_observe(cli, cluster, &sources, &e, err);
     if (status == HF_OK) {
         const struct hf_observation *found = &sources->orphans.found;
         json_t *jobs = json_array();

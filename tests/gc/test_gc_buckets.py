@@ -163,7 +163,7 @@ class Tests:
         plan = self.run_gc()["plan"]
         self.file("shared", name=garbage.name, size=11)
         other = self.tree()
-        self.assertIn("something else has their name", self.gc("undo", plan, code=5))
+        self.assertIn("other files have their names", self.gc("undo", plan, code=5))
         self.assertEqual(self.tree(), other)
         self.assertEqual(len(self.trash()), 1)
 
