@@ -59,6 +59,7 @@ if(HF_TESTS)
     add_subdirectory(threads)
     add_subdirectory(crash)
     add_subdirectory(gc)
+    add_subdirectory(deletion)
     add_subdirectory(sim)
 endif()
 

@@ -98,7 +98,7 @@ FETCH_TIMEOUT_S = 3600
 NEED_NOTHING = frozenset((
     "clang-tidy", "crash", "unit, ASan+UBSan", "contract, ASan+UBSan", "sim, many worlds", "sim, failure detector",
     "mutants", "threads, TSan", "fuzz", "model",
-    "gc, worlds from a seed", "contract, OSS", "status page", "alerts", "observed", "quotas", "limits", "TLS", "behind proxies",
+    "deletion, named cases", "gc, worlds from a seed", "contract, OSS", "status page", "alerts", "observed", "quotas", "limits", "TLS", "behind proxies",
     "election, ZooKeeper"))
 ON_KUBERNETES = frozenset((
     "election, Kubernetes", "tokens of Kubernetes", "doctor", "gc, unmodified Flink", "orphans on Kubernetes", "migration, killed and repaired",
@@ -113,7 +113,7 @@ ALONE: frozenset[str] = frozenset(("limits",))
 FIRST_TRY_ONLY = frozenset((
     "lint", "tidy", "unit", "crash", "verdicts", "sanitize", "sim", "mutants", "threads", "fuzz", "model", "plugin", "packages",
     "contract, memory and folder", "contract, S3", "contract, OSS", "gc, worlds from a seed", "linearizability", "store-faults",
-    "leaks", "orphan-kills", "stale leader", "stale leader, unmodified Flink", "campaign, JobManager killed", "campaign, other Flinks",
+    "deletion", "leaks", "orphan-kills", "stale leader", "stale leader, unmodified Flink", "campaign, JobManager killed", "campaign, other Flinks",
     "campaign, holdfastd killed"))
 
 # Build folder -> CMake settings beside the common ones.
@@ -403,6 +403,9 @@ SUITES = [
     Suite("gc", "gc, worlds from a seed", "full", "release", "junit", 600,
           script("tests/gc/simulate.py", "{build}/release/tests/gc/gc_sim", "--seeds", "{gc_seeds}"), ["tests/gc/sim.c", "tests/gc/world.c"],
           "beside checkpoints, failovers and deletions no file goes that is needed, none stays that is not; each defect is found"),
+    Suite("deletion", "deletion, named cases", "full", "release", "junit", 600,
+          pytest("tests/deletion"), ["tests/deletion/known_faults.txt", "tests/deletion/shim.c"],
+          "no command or daemon task deletes what a job needs, in the smallest history of each fault; known faults are expected failures"),
     Suite("packages", "packages", "quick", "release", "exit", 300,
           script("tests/deploy/packages.py"), ["tests/deploy/packages.py", "deploy/packages.cmake"],
           "the Debian packages and RPMs hold what they should, and it runs: daemon, CLI, completion, manual"),

@@ -56,6 +56,7 @@ class Client:
         """password: of a session that holdfastd gave out; ZooKeeper's follow from the session's number. tls: an SSLContext."""
         password = password or (password_of(session) if session else bytes(16))
         self._xid = 0
+        self.zxid = 0  # of the latest response
         self.events = []  # paths, as they came between answers
         self._socket = socket.create_connection((host, port), timeout=patience_s)
         if tls:
@@ -83,8 +84,9 @@ class Client:
     def _answer(self, wanted):
         while True:
             answer = read_frame(self._socket)[4:]
-            xid, _, code = struct.unpack_from(">iqi", answer)
+            xid, zxid, code = struct.unpack_from(">iqi", answer)
             if xid == wanted:
+                self.zxid = zxid
                 break
             if xid == _EVENT_XID:
                 self.events.append(answer[28:].decode())

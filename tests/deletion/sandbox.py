@@ -1,0 +1,116 @@
+"""One temporary directory with everything that the programs under test can reach: storage, a daemon and Flink's own HA stores."""
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+import shutil
+import tempfile
+from collections.abc import Mapping, Sequence
+
+from tests.deletion import programs
+from tests.deletion.bucket import Bucket
+from tests.deletion.clock import Clock
+from tests.deletion.daemon import Daemon
+from tests.deletion.kubernetes_ha import KubernetesHa
+from tests.deletion.programs import Command, Fault, Result
+from tests.deletion.storage import Storage
+from tests.deletion.zookeeper_ha import ZooKeeperHa
+from tests.lib.failure import require
+from tests.lib.paths import IN_MEMORY
+from tests.lib.ports import free_port
+
+#: The commands that ask for confirmation.
+_CONFIRMING = ("gc run", "gc purge", "checkpoints delete", "orphans clean", "import", "repair", "undo", "clusters adopt", "clusters discard", "store copy")
+#: The commands that need --config to read HA files in a bucket. The others use the AWS variables.
+_CONFIGURED = ("gc", "import", "export", "repair", "undo", "orphans")
+
+
+class Sandbox:
+    """Call reset() before each test. The servers that are not under test keep running in between."""
+
+    def __init__(self) -> None:
+        for program in (programs.HOLDFAST, programs.HOLDFASTD, programs.SHIM):
+            require(os.path.exists(program), f"{program} is missing. Build the targets holdfast, holdfastd and deletion_shim.")
+        with contextlib.ExitStack() as cleanup:
+            self._top = os.path.realpath(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="holdfast-deletion-", dir=IN_MEMORY)))
+            self.work = f"{self._top}/w"
+            os.mkdir(self.work)
+            self.clock = Clock(f"{self._top}/control")
+            self.storage = Storage(self.work, self.clock)
+            self.bucket = Bucket(self.storage)
+            cleanup.callback(self.bucket.server.close)
+            self.kubernetes = KubernetesHa(self.storage)
+            cleanup.callback(self.kubernetes.api.server.close)
+            self.kubeconfig = f"{self._top}/kubeconfig"
+            with open(self.kubeconfig, "w", encoding="utf-8") as file:
+                file.write(self.kubernetes.api.kubeconfig())
+            self._s3_settings = {"s3.endpoint": self.bucket.server.url, "s3.credentials": "static", "s3.access-key": "key", "s3.secret-key": "secret"}
+            self._s3_config = f"{self._top}/s3.yaml"
+            with open(os.open(self._s3_config, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
+                file.writelines(f"{key}: {value}\n" for key, value in self._s3_settings.items())
+            port = free_port()
+            # Every default of the programs (daemon, API server, S3 endpoint, credentials) resolves to this sandbox.
+            self._isolation = {
+                "PATH": os.defpath, "HOME": f"{self.work}/home", "KUBECONFIG": self.kubeconfig, "HOLDFAST_ENDPOINT": f"http://127.0.0.1:{port}",
+                "AWS_ENDPOINT_URL": self.bucket.server.url, "AWS_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret",
+                "AWS_EC2_METADATA_DISABLED": "true", "ALIBABA_CLOUD_ECS_METADATA_DISABLED": "true"}
+            self._environment = {**self._isolation, "LD_PRELOAD": programs.SHIM, "SHIM_CONTROL": self.clock.path}
+            self.zookeeper = ZooKeeperHa(self.storage, self._start_zookeeper(cleanup))
+            cleanup.callback(self.zookeeper.close)
+            self.daemon = Daemon(self.work, port, self.clock, self._environment)
+            cleanup.callback(self.daemon.kill)
+            self._cleanup = cleanup.pop_all()
+
+    def _start_zookeeper(self, cleanup: contextlib.ExitStack) -> int:
+        """A second holdfastd serves as the external ZooKeeper, on the real clock and with its own maintenance disabled."""
+        port, client_port, log = free_port(), free_port(), f"{self._top}/zookeeper.log"
+        process = programs.start_daemon({
+            "store": "memory:", "listen": f"127.0.0.1:{port}", "door.listen": f"127.0.0.1:{client_port}", "door.flink-fence": "false",
+            "door.session-timeout-max": "1d", "gc.policy": "off", "observe.known": "false", "orphans.zookeeper.quorum": ""}, self._isolation, log)
+        cleanup.callback(process.wait)
+        cleanup.callback(process.kill)
+        programs.connect_when_ready(process, port, log).close()
+        return int(client_port)
+
+    def close(self) -> None:
+        self._cleanup.close()
+
+    def reset(self, settings: Mapping[str, str] | None = None, in_bucket: bool = False) -> None:
+        """Empties all stores and starts a new daemon with these settings."""
+        self.daemon.kill()
+        shutil.rmtree(self.work)
+        os.makedirs(f"{self.work}/home")
+        self.clock.reset()
+        self.storage.reset(in_bucket)
+        self.kubernetes.api.resources.clear()
+        self.kubernetes.api.server.after_request = self.bucket.server.after_request = None
+        self.zookeeper.reset()
+        self.daemon.start({"store": f"file://{self.work}/store", "gc.state-dir": self.state_directory("daemon"), **self._s3_settings, **(settings or {})})
+
+    def state_directory(self, user: str) -> str:
+        """The default of --state-dir for this user."""
+        return f"{self.work}/state/{user}/holdfast"
+
+    def start(self, arguments: Sequence[str], fault: Fault | None = None, user: str = "alice", confirm: bool = True) -> Command:
+        if confirm and " ".join(arguments).startswith(_CONFIRMING) and "--dry-run" not in arguments:
+            arguments = [*arguments, "--yes"]
+        if self.storage.in_bucket and arguments[0] in _CONFIGURED:
+            arguments = [*arguments, "--config", self._s3_config]
+        environment = {**self._environment, "XDG_STATE_HOME": os.path.dirname(self.state_directory(user)), **(fault.environment() if fault else {})}
+        return Command(arguments, environment, self._top)
+
+    def run(self, arguments: Sequence[str], fault: Fault | None = None, user: str = "alice", confirm: bool = True) -> Result:
+        result = self.start(arguments, fault, user, confirm).wait()
+        self.invalidate()
+        return result
+
+    def invalidate(self) -> None:
+        """Call after a program under test has run."""
+        self.daemon.invalidate()
+        self.zookeeper.invalidate()
+
+    def abbreviate(self, text: str) -> str:
+        """Shortens the working directory, UUIDs and job IDs."""
+        text = re.sub(r"\b([0-9a-f]{4})[0-9a-f]{4}(-[0-9a-f]+){4}", r"\1", text.replace(self.work, "$W"))
+        return re.sub(r"(?<![0-9a-f])([0-9a-f]{4})[0-9a-f]{28}\b", r"\1", text)

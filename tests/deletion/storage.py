@@ -1,0 +1,107 @@
+"""Flink's storage: one directory, which is also served as the bucket s3://bkt and reachable through a symbolic link."""
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import re
+from collections.abc import Iterator
+
+from tests.deletion import flink_format
+from tests.deletion.clock import Clock
+
+BUCKET = "bkt"
+
+
+def read(path: str) -> bytes | None:
+    try:
+        with open(path, "rb", buffering=0) as file:
+            return file.readall()
+    except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
+        return None
+
+
+class Storage:
+    def __init__(self, work: str, clock: Clock) -> None:
+        self.root, self.link, self.other_mount = f"{work}/data", f"{work}/link", f"{work}/mnt"
+        self.ha_directory = f"{self.root}/ha"  # high-availability.storageDir
+        self.in_bucket = False
+        self.path_of = functools.lru_cache(maxsize=4096)(self._path_of)
+        self._clock = clock
+        self._contents: dict[str, tuple[tuple[int, int, int], bytes]] = {}
+
+    def reset(self, in_bucket: bool) -> None:
+        """The caller has emptied the working directory."""
+        self.in_bucket = in_bucket
+        self._contents.clear()
+        os.makedirs(self.ha_directory)
+        os.symlink(self.root, self.link)
+
+    def uri(self, path: str) -> str:
+        """The URI that Flink writes."""
+        return path.replace(self.root, f"s3://{BUCKET}") if self.in_bucket else "file:" + path
+
+    def _path_of(self, uri: str) -> str:
+        """The canonical path of any spelling."""
+        path = re.sub("^file:/*", "/", re.sub(f"^s3[ap]?://{BUCKET}", self.root, uri))
+        return os.path.normpath(path).replace(self.link, self.root)
+
+    def write(self, path: str, data: bytes, length: int = 0) -> None:
+        """`length` extends the file with a hole."""
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "wb", buffering=0) as file:
+            file.write(data)
+            if length:
+                file.truncate(length)
+            os.utime(file.fileno(), (self._clock.now(),) * 2)
+
+    def remove(self, path: str) -> None:
+        """Also removes the parent directories that become empty, because a bucket has none."""
+        with contextlib.suppress(OSError):
+            os.unlink(path)
+            while (path := os.path.dirname(path)) not in (self.root, self.ha_directory):
+                os.rmdir(path)
+
+    def snapshot(self, top: str | None = None) -> dict[str, bytes]:
+        """All files by path. Files that a program under test wrote get the current simulated time."""
+        files: dict[str, bytes] = {}
+        pending = [top or self.root]
+        while pending:
+            try:
+                entries = list(os.scandir(pending.pop()))
+            except FileNotFoundError:
+                continue
+            for entry in entries:
+                try:
+                    status = entry.stat(follow_symlinks=False)
+                    if status.st_mtime < self._clock.first_simulated:
+                        os.utime(entry.path, (self._clock.now(),) * 2, follow_symlinks=False)
+                except FileNotFoundError:
+                    continue
+                if entry.is_dir(follow_symlinks=False):
+                    pending.append(entry.path)
+                    continue
+                version, known = (status.st_ino, status.st_mtime_ns, status.st_size), self._contents.get(entry.path)
+                if known and known[0] == version:
+                    files[entry.path] = known[1]
+                elif (data := read(entry.path)) is not None:
+                    files[entry.path] = data
+                    self._contents[entry.path] = version, data
+        return files
+
+    def checkpoint_files(self, directory: str) -> list[str] | None:
+        """_metadata and the files that it references. None if one of them is missing."""
+        data = read(directory + "/_metadata")
+        if not data:
+            return None
+        files = [self.path_of(uri) for uri in flink_format.referenced_files(data)]
+        return [directory + "/_metadata", *files] if all(map(os.path.exists, files)) else None
+
+    @contextlib.contextmanager
+    def mounted_elsewhere(self) -> Iterator[str]:
+        """The view of another host: the storage exists at `other_mount` only."""
+        os.rename(self.root, self.other_mount)
+        try:
+            yield self.other_mount
+        finally:
+            os.rename(self.other_mount, self.root)

@@ -1,0 +1,91 @@
+"""A recorded discard deletes the checkpoint that it was recorded for, and no other. Pins are honored."""
+import shutil
+
+from tests.deletion.clock import DAY, HOUR, MINUTE
+from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib.failure import require
+
+
+class StaleDiscards(Scenario):
+    """With default settings and no command. An application is deployed again without state, and writes chk-1 a second time."""
+
+    def setUp(self):
+        super().setUp()
+        first = PluginJob(self, "orders", FIXED_ID, self.cp1)
+        last = first.complete(2, deletes=first.complete(1), reports=False)  # the report would come with the next commit
+        first.cancel(delete_cluster=True)
+        shutil.rmtree(last)
+
+    def redeploy(self, cluster):
+        job = PluginJob(self, cluster, FIXED_ID, self.cp1)
+        retained = job.complete(job.session.reserve_checkpoint_number(FIXED_ID))
+        job.cancel(delete_cluster=True)
+        self.run_daemon_for(2 * HOUR)
+        self.assert_intact(retained)
+
+    def test_control_discard_of_an_earlier_life_in_its_cluster(self):
+        self.redeploy("orders")
+
+    def test_discard_of_an_earlier_life_in_another_cluster(self):
+        self.redeploy("orders2")
+
+    def test_discard_of_an_earlier_life_on_kubernetes_ha(self):
+        only = self.checkpoint(f"{self.cp1}/{FIXED_ID}", 1)
+        self.store_job(self.kubernetes, "orders", FIXED_ID, only)
+        self.run_daemon_for(2 * HOUR)
+        self.assert_intact(only)
+
+
+class Discards(Scenario):
+    def test_discard_of_another_folder(self):
+        """The discard is for a claimed chk-5 of another job. The job's own directory has a retained chk-5 too."""
+        retained = self.checkpoint(f"{self.cp1}/{FIXED_ID}", 5)
+        claimed = self.checkpoint(f"{self.cp1}/{JOB_A}", 5)
+        job = PluginJob(self, "orders", FIXED_ID, self.cp1)
+        job.register(claimed)
+        job.complete(6, deletes=claimed, reports=False)
+        self.holdfast("gc", "run", "orders", FIXED_ID)
+        self.assert_intact(retained)
+
+    def test_discard_of_a_claimed_checkpoint_never_ends(self):
+        claimed, _ = self.cancelled_job()
+        green = PluginJob(self, "green", JOB_B, self.cp1)
+        green.register(claimed)
+        retained = green.complete(2)
+        green.cancel()
+        self.wait(2 * DAY)
+        self.wait(30 * DAY)
+        self.assert_deleted(f"{claimed}/_metadata")
+        self.check(self.daemon.get("/v1/gc")["discards"] == 0, "the discard is still recorded")
+        self.assert_intact(retained)
+
+    def test_ended_job_is_never_swept(self):
+        """The job's last discard is finished before its sweep is due."""
+        self.reset("clean", interval="30d")  # no periodic sweep
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        retained = job.complete(2, deletes=job.complete(1), reports=False)
+        self.run_daemon_for(15 * MINUTE)
+        garbage = job.shared_file()
+        job.cancel()
+        self.run_daemon_for(16 * HOUR)
+        self.assert_deleted(garbage)
+        self.assert_intact(retained)
+
+    def test_pin_during_a_run_in_a_bucket(self):
+        """Another user pins the checkpoint just after the run has first read the pins. The pin is refused or honored."""
+        self.reset(in_bucket=True)
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        subsumed = job.complete(1)
+        job.complete(2)
+        pins = []
+
+        def pin(request):
+            if "/pins" in request.path + request.query.get("prefix", ""):
+                self.sandbox.bucket.server.after_request = None
+                pins.append(self.attempt("checkpoints", "pin", self.uri(subsumed), user="bob"))
+
+        self.sandbox.bucket.server.after_request = pin
+        self.holdfast("gc", "run", "orders", JOB_A, "--delete")
+        require(pins, self.explain("the run did not read the pins"))
+        if pins[0].code == 0:
+            self.assert_intact(subsumed)

@@ -1,0 +1,98 @@
+"""An undo restores everything or fails, a purge empties only its own trash, and exit code 0 means that the change was made."""
+import itertools
+import os
+import shutil
+
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.programs import Fault
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib.failure import require
+
+
+class TrashScenario(Scenario):
+    def add_garbage(self):
+        """Writes chk-5 and three unreferenced files that are old enough to be swept."""
+        self.job_directory = f"{self.cp1}/{JOB_A}"
+        self.checkpoint(self.job_directory, 5)
+        garbage = [self.state_file(f"{self.job_directory}/shared") for _ in range(3)]
+        self.clock.advance(wall=2 * DAY)
+        return garbage
+
+    def sweep(self):
+        """Returns the swept files and the ID of the run."""
+        garbage = self.add_garbage()
+        run = self.undo_id(self.prepare("gc", "run", "--job-folder", self.job_directory))
+        require(not any(map(os.path.exists, garbage)), self.explain("the files were not swept"))
+        self.storage.snapshot()  # gives the trash its simulated modification time
+        return garbage, run
+
+
+class Trash(TrashScenario):
+    def test_control_undo_of_a_sweep(self):
+        garbage, run = self.sweep()
+        self.check(self.holdfast("undo", run).code == 0, "the undo failed")
+        self.assert_exist(*garbage)
+
+    def test_undo_on_another_host(self):
+        garbage = self.add_garbage()
+        with self.storage.mounted_elsewhere() as mount:
+            run = self.undo_id(self.prepare("gc", "run", "--job-folder", self.job_directory.replace(self.storage.root, mount)))
+        result = self.holdfast("gc", "undo", run, "--job-folder", self.job_directory)
+        self.assert_exist(*garbage)
+        self.check(result.code == 0, "the undo failed")
+
+    def test_purge_of_a_copy(self):
+        garbage, run = self.sweep()
+        copy = shutil.copytree(self.cp1, f"{self.sandbox.work}/copy")
+        self.clock.advance(wall=8 * DAY)
+        self.holdfast("gc", "purge", "--folder", copy)
+        self.holdfast("undo", run)
+        self.assert_exist(*garbage)
+
+    def test_undo_of_a_deletion_after_a_sweep(self):
+        """The sweep permanently deletes the shared file of the checkpoint in the trash, unless it counts that checkpoint as a root."""
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 4, [self.state_file(f"{self.cp1}/{JOB_A}/shared")])
+        self.add_garbage()
+        deletion = self.undo_id(self.prepare("checkpoints", "delete", checkpoint))
+        self.holdfast("gc", "run", "--job-folder", self.job_directory, "--delete")
+        if self.holdfast("undo", deletion).code == 0:
+            self.assert_intact(checkpoint)
+
+    def test_undo_after_a_purge_that_was_killed(self):
+        for number in itertools.count(1):
+            self.reset()
+            garbage, run = self.sweep()
+            self.clock.advance(wall=8 * DAY)
+            purge = self.holdfast("gc", "purge", "--folder", self.cp1, fault=Fault("kill", number, "unlink"))
+            if self.holdfast("undo", run).code == 0:
+                self.assert_exist(*garbage)
+            if not purge.fault_hit:
+                break
+        require(number > 1, "the purge was never killed")
+
+
+class NoChange(TrashScenario):
+    def test_dry_run_locks_the_daemon_out(self):
+        """The daemon rejects a .holdfast directory of another user, so a dry run must not create it."""
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        subsumed = job.complete(1)
+        job.complete(2)
+        before = self.storage.snapshot()
+        self.prepare("gc", "run", "orders", JOB_A, "--dry-run")
+        self.check(self.storage.snapshot() == before and not os.path.exists(f"{self.cp1}/.holdfast"), "the dry run wrote to the checkpoint directory")
+        self.wait(2 * HOUR)
+        self.assert_deleted(f"{subsumed}/_metadata")
+
+    def test_exit_code_when_nothing_was_done(self):
+        garbage = self.add_garbage()
+        older = self.checkpoint(self.job_directory, 4)
+        sweep, delete = ("gc", "run", "--job-folder", self.job_directory), ("checkpoints", "delete", older)
+        for command in (sweep, delete):
+            self.check(self.attempt(*command, confirm=False).code != 0, "a command that was not confirmed exits with 0")
+        self.assert_exist(*garbage, f"{older}/_metadata")
+        self.check(self.attempt("checkpoints", "delete", f"{self.job_directory}/chk-3").code != 0, "deleting a missing checkpoint exits with 0")
+        self.storage.write(f"{self.cp1}/{JOB_B}/chk-9/_metadata", b"")  # an unreadable checkpoint of another job
+        if self.holdfast(*delete).code == 0:
+            self.assert_deleted(f"{older}/_metadata")
+        if self.holdfast(*sweep).code == 0:
+            self.assert_deleted(*garbage)
