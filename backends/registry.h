@@ -4,7 +4,7 @@
 #ifndef HF_BACKENDS_REGISTRY_H
 #define HF_BACKENDS_REGISTRY_H
 
-#include "backends/backend.h"
+#include "backends/common/backend.h"
 #include "election/lease.h"
 
 /* The backend for the scheme or alias of a URI, or for an absolute path. NULL if there is none. */

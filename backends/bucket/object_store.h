@@ -22,7 +22,7 @@
 #ifndef HF_BACKENDS_BUCKET_OBJECT_STORE_H
 #define HF_BACKENDS_BUCKET_OBJECT_STORE_H
 
-#include "backends/backend.h"
+#include "backends/common/backend.h"
 #include "backends/cloud/credentials.h"
 #include "backends/cloud/s3_sign.h"
 #include "store/blob.h"
@@ -188,7 +188,7 @@ HF_MUST_USE enum hf_status hf_object_store_open_url(struct hf_blob **out_blob, u
                                                     struct hf_object_options options,
                                                     hf_object_open open, struct hf_error *err);
 
-/* The `bucket` of the registry row of every dialect, and its calls (backends/backend.h). */
+/* The `bucket` of the registry row of every dialect, and its calls (backends/common/backend.h). */
 extern const struct hf_bucket_ops hf_object_store_bucket_ops;
 void hf_object_store_copy(struct hf_blob *blob, struct hf_blob_req *req, const char *from,
                           const char *to, uint64_t size, hf_blob_cb cb);

@@ -2,7 +2,7 @@
  * loop, as the port demands. */
 #include "backends/common/blob_memory.h"
 
-#include "backends/backend.h"
+#include "backends/common/backend.h"
 #include "backends/common/blob_deferred.h"
 #include "backends/common/blob_list_window.h"
 #include "base/memory.h"

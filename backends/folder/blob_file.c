@@ -17,7 +17,7 @@
  */
 #include "backends/folder/blob_file.h"
 
-#include "backends/backend.h"
+#include "backends/common/backend.h"
 #include "backends/folder/blob_folder.h"
 #include "backends/common/blob_deferred.h"
 #include "base/memory.h"

@@ -12,22 +12,11 @@
 #ifndef HF_BACKENDS_FOLDER_BLOB_FILE_H
 #define HF_BACKENDS_FOLDER_BLOB_FILE_H
 
+#include "backends/common/backend.h"
 #include "store/blob.h"
 
 #include <sys/types.h>
 #include <uv.h>
-
-struct hf_blob_file_options {
-    /* Threads, up to HF_WORKER_THREADS_MAX (loop/worker.h): so many calls can be with the disk at a
-     * time. 0: 4. */
-    unsigned workers;
-    /* Bytes kept free for records and snapshots without which the daemon could not free space:
-     * given up when the disk is full, made again when twice as much is free. 0: none. */
-    uint64_t ballast_bytes;
-    /* Several processes use the folder, each with this option; an election among them decides which
-     * one writes the log. False: the folder is locked for this process alone. */
-    bool shared;
-};
 
 /* Opens or makes the folder, takes its lock for this process, and removes what a dead process
  * left in tmp/. Blocks meanwhile. The path is absolute. Only its last segment is made: when a

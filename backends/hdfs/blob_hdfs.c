@@ -5,7 +5,7 @@
  */
 #include "backends/hdfs/blob_hdfs.h"
 
-#include "backends/backend.h"
+#include "backends/common/backend.h"
 #include "backends/hdfs/hdfs_op.h"
 #include "base/memory.h"
 #include "base/uri.h"

@@ -7,6 +7,7 @@
 #include "backends/common/blob_guard.h"
 #include "backends/common/blob_probe.h"
 #include "backends/common/blob_wait.h"
+#include "backends/folder/blob_file.h"
 #include "backends/registry.h"
 #include "loop/clock.h"
 #include "loop/wait.h"

@@ -1,19 +1,31 @@
-/* backends/backend.h: the row in which a storage backend describes itself. A backend defines
- * `const struct hf_backend hf_backend_NAME` in its own directory, and backends/registry.c lists
- * NAME. Other code reads the row and does not test for a scheme. See docs/add-a-backend.md.
+/* backends/common/backend.h: the row in which a storage backend describes itself. A backend
+ * defines `const struct hf_backend hf_backend_NAME` in its own directory, and backends/registry.c
+ * lists NAME. Other code reads the row and does not test for a scheme. See docs/add-a-backend.md.
  */
-#ifndef HF_BACKENDS_BACKEND_H
-#define HF_BACKENDS_BACKEND_H
+#ifndef HF_BACKENDS_COMMON_BACKEND_H
+#define HF_BACKENDS_COMMON_BACKEND_H
 
-#include "backends/folder/blob_file.h"
 #include "base/config.h"
 #include "store/blob.h"
 
 #include <uv.h>
 
+/* For the directory store (backends/folder/blob_file.h). */
+struct hf_blob_file_options {
+    /* Threads, up to HF_WORKER_THREADS_MAX (loop/worker.h): so many calls can be with the disk at a
+     * time. 0: 4. */
+    unsigned workers;
+    /* Bytes kept free for records and snapshots without which the daemon could not free space:
+     * given up when the disk is full, made again when twice as much is free. 0: none. */
+    uint64_t ballast_bytes;
+    /* Several processes use the folder, each with this option; an election among them decides which
+     * one writes the log. False: the folder is locked for this process alone. */
+    bool shared;
+};
+
 /* Zero selects the defaults. */
 struct hf_backend_options {
-    struct hf_blob_file_options folder; /* for the directory store */
+    struct hf_blob_file_options folder;
     /* The storage holds Flink's files, not a metadata store. The backend must accept the root of
      * the storage and must not delete anything when it opens. */
     bool plain;
