@@ -1,6 +1,7 @@
 /* A command that has no memory for a part of what it stores does not store the rest. */
 #include "tests/lib/hf_test.h"
 
+#include "base/bytes.h"
 #include "cli/dispatch.h"
 
 #include <stdio.h>

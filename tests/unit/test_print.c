@@ -1,4 +1,5 @@
-#include "cli/cli.h"
+#include "cli/common/print.h"
+#include "cli/common/table.h"
 #include "tests/lib/hf_test.h"
 
 #include <stdlib.h>
