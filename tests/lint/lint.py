@@ -5,6 +5,7 @@ Its last line is "N passed, N failed": one per check.
 """
 
 import argparse
+import fnmatch
 import glob
 import io
 import os
@@ -94,6 +95,36 @@ def dependencies_point_one_way(root, paths):
             elif header.split("/")[0] not in rules.MAY_INCLUDE[folder]:
                 findings.append(f"{path}:{number}: {folder}/ may not include {header}")
     return findings
+
+
+def product_sources(root):
+    """All C files and headers of the modules, regardless of which files are being checked."""
+    return sorted(path for module in rules.MAY_INCLUDE for path in glob.glob(f"{module}/**/*.[ch]", root_dir=root, recursive=True))
+
+
+def shortest_route(edges, start, goal):
+    """The nodes from `start` to `goal`, or None."""
+    routes, seen = [[start]], {start}
+    for route in routes:
+        if route[-1] == goal:
+            return route
+        unseen = sorted(edges.get(route[-1], set()) - seen)
+        routes += [[*route, node] for node in unseen]
+        seen.update(unseen)
+    return None
+
+
+@check
+def directories_have_no_include_cycle(root, paths):
+    """A subdirectory counts as a directory of its own. Reports every include that is part of a cycle."""
+    crossing = [(path, number, header) for path in product_sources(root) for number, quote, header in includes(root, path)
+                if quote == '"' and os.path.dirname(header) != os.path.dirname(path)]
+    edges = {}
+    for path, _, header in crossing:
+        edges.setdefault(os.path.dirname(path), set()).add(os.path.dirname(header))
+    return [f"{path}:{number}: {header} closes the include cycle {' -> '.join([route[-1], *route])}: move the shared code down"
+            for path, number, header in crossing if path in paths
+            for route in [shortest_route(edges, os.path.dirname(header), os.path.dirname(path))] if route]
 
 
 @check
@@ -225,14 +256,19 @@ def typed_python_keeps_its_types(root, paths):
     return done.stdout.splitlines() or ([f"mypy: {done.stderr.strip()[:300]}"] if done.returncode else [])
 
 
+def prose_lines(root, path):
+    """(line number, line) of a Markdown file, with fenced code blocks left empty."""
+    text = re.sub(r"```.*?```", lambda m: "\n" * m.group(0).count("\n"), read(root, path), flags=re.S)
+    return enumerate(text.split("\n"), 1)
+
+
 @check
 def links_in_documents_lead_somewhere(root, paths):
     findings = []
     for path in paths:
         if not path.endswith(".md"):
             continue
-        text = re.sub(r"```.*?```", lambda m: "\n" * m.group(0).count("\n"), read(root, path), flags=re.S)
-        for number, line in enumerate(text.split("\n"), 1):
+        for number, line in prose_lines(root, path):
             for target in re.findall(r"\]\(([^)\s]+)\)", line):
                 if re.match(r"[a-z]+:", target) or target.startswith("#"):
                     continue
@@ -240,6 +276,38 @@ def links_in_documents_lead_somewhere(root, paths):
                 if not os.path.exists(place):
                     findings.append(f"{path}:{number}: link to {target}, which does not exist")
     return findings
+
+
+def is_repository_path(root, name):
+    """Whether a code span names something in the repository, and not a key, a URI, a file of the user or a path with the placeholder NAME."""
+    if not re.fullmatch(r"\w[\w.*-]*(/[\w.*-]+)*/?", name) or re.search(r"(?<![A-Z])NAME(?![A-Z])", name):
+        return False
+    top, slash, _ = name.partition("/")
+    if name.endswith((".c", ".h")) or (slash and name.endswith((".py", ".java"))):
+        return True
+    if top == "flink" and not name.endswith("/") and "." not in name:
+        return False  # a cluster in the namespace flink
+    return bool(slash) and top != "build" and os.path.isdir(os.path.join(root, top))
+
+
+@check
+def paths_in_documents_exist(root, paths):
+    """A path is relative to the repository or to the document. A bare C file name may be in any directory."""
+    c_names = {os.path.basename(path) for path in product_sources(root) + glob.glob("tests/**/*.[ch]", root_dir=root, recursive=True)}
+    return [f"{path}:{number}: `{name}` does not exist in the repository"
+            for path in paths if path.endswith(".md") for number, line in prose_lines(root, path)
+            for name in re.findall(r"`([^`]+)`", line) if is_repository_path(root, name)
+            if not any(glob.glob(name, root_dir=os.path.join(root, base)) for base in ("", os.path.dirname(path)))
+            and not fnmatch.filter(c_names, name)]
+
+
+@check
+def architecture_names_every_source_directory(root, paths):
+    if "ARCHITECTURE.md" not in paths and not any(map(is_product_c, paths)):
+        return []
+    text = read(root, "ARCHITECTURE.md")
+    return [f"ARCHITECTURE.md: describe `{directory}/` in the section on the source tree"
+            for directory in sorted({os.path.dirname(path) for path in product_sources(root)}) if f"`{directory}/`" not in text]
 
 
 @check
@@ -269,12 +337,16 @@ def long_functions(root, paths):
 
 PROXY = "pro" + "xy"  # in pieces, so that this file is not a finding itself
 
-# Check -> a file that it must find fault with, and one that it must let pass.
+# Check -> a file that it must find fault with, and one that it must let pass. Each is (path, text),
+# optionally followed by the path and text of a second file that exists but is not checked.
 PLANTED = {
     "pure_folders_meet_no_outside_world": (
         ("store/a.c", "#include <time.h>\n"), ("store/a.c", "/* #include <time.h> */\n#include <string.h>\n")),
     "dependencies_point_one_way": (
         ("store/a.c", '#include "rpc/rpc.h"\n'), ("rpc/a.c", '#include "store/txn.h"\n')),
+    "directories_have_no_include_cycle": (
+        ("gc/a/a.c", '#include "gc/b.h"\n', "gc/b.c", '#include "gc/a/a.h"\n'),
+        ("gc/a/a.c", '#include "gc/a/a.h"\n#include "gc/b.h"\n', "gc/b.c", '#include "base/a.h"\n')),
     "no_banned_function": (
         ("rpc/a.c", "    strcpy(a, b);\n"), ("rpc/a.c", '    gmtime_r(a, b); x->rand(); say("system(1)");\n')),
     "memory_comes_from_base": (
@@ -295,6 +367,10 @@ PLANTED = {
     "typed_python_keeps_its_types": (
         ("a.py", "from __future__ import annotations\n\n\ndef f(a):\n    return a\n"), ("a.py", "def f(a):\n    return a\n")),
     "tables_in_documents_have_the_columns_of_the_command": (("a.md", "RULE   SINCE LAST\n"), ("a.md", "| RULE | AN ID |\nHTTP\n")),
+    "paths_in_documents_exist": (
+        ("a.md", "`gc/old/`\n", "gc/new/a.c", ""), ("a.md", "`gc/new/`, `gc/new/*.c`, `a.c`, `prod/orders`\n", "gc/new/a.c", "")),
+    "architecture_names_every_source_directory": (
+        ("ARCHITECTURE.md", "`gc/`\n", "gc/new/a.c", ""), ("ARCHITECTURE.md", "`gc/new/`\n", "gc/new/a.c", "")),
     "links_in_documents_lead_somewhere": (("a.md", "[x](b.md)\n"), ("a.md", "[x](a.md) [y](https://x.org)\n")),
 }
 
@@ -303,11 +379,13 @@ def self_test():
     """One finding per check that misses its planted violation or finds one where there is none."""
     missed = []
     for function in CHECKS:
-        for (path, text), should_find in zip(PLANTED[function.__name__], (True, False)):
+        for planted, should_find in zip(PLANTED[function.__name__], (True, False)):
+            path, text = planted[:2]
             with tempfile.TemporaryDirectory() as root:
-                os.makedirs(os.path.join(root, os.path.dirname(path)), exist_ok=True)
-                with open(os.path.join(root, path), "w") as file:
-                    file.write(text)
+                for name, content in zip(planted[::2], planted[1::2]):
+                    os.makedirs(os.path.join(root, os.path.dirname(name)), exist_ok=True)
+                    with open(os.path.join(root, name), "w") as file:
+                        file.write(content)
                 with open(os.path.join(ROOT, ".clang-format")) as style, \
                         open(os.path.join(root, ".clang-format"), "w") as copy:
                     copy.write(style.read())
