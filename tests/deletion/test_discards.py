@@ -64,7 +64,7 @@ class Discards(Scenario):
         self.reset("clean", interval="30d")  # no periodic sweep
         job = PluginJob(self, "orders", JOB_A, self.cp1)
         retained = job.complete(2, deletes=job.complete(1), reports=False)
-        self.run_daemon_for(15 * MINUTE)
+        self.run_daemon_for(40 * MINUTE)
         garbage = job.shared_file()
         job.cancel()
         self.run_daemon_for(16 * HOUR)

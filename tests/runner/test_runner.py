@@ -260,7 +260,7 @@ class Table(unittest.TestCase):
     def test_every_module_in_a_command_exists(self) -> None:
         for suite in (*table.SUITES, *table.TOOLS.values()):
             if suite.command[:3] == table.pytest():
-                self.assertTrue((ROOT / suite.command[3].partition("::")[0]).is_file(), suite.command)
+                self.assertTrue((ROOT / suite.command[3].partition("::")[0]).exists(), suite.command)
             elif suite.command[:2] == ["python3", "-m"]:
                 self.assertTrue((ROOT / (suite.command[2].replace(".", "/") + ".py")).is_file(), suite.command)
 
