@@ -166,6 +166,7 @@ static void scan_run(struct hf_job *job)
         .kubernetes = config->orphans_kubernetes != 0,
         .kubeconfig = config->orphans_kubeconfig,
         .context = config->orphans_context,
+        .prefers_pod = true,
         .namespace_ = config->orphans_namespace[0] != '\0' ? config->orphans_namespace : NULL,
         .zookeeper = scan->zookeeper[0] != '\0' ? &login : NULL,
         .zookeeper_root = config->orphans_zookeeper_root,
@@ -377,6 +378,7 @@ static void watch_open(uv_loop_t *loop, struct hf_scanner *scanner, const char *
     const struct hf_kube_watch_options options = {
         .kubeconfig = config->orphans_kubeconfig,
         .context = config->orphans_context,
+        .prefers_pod = true,
         .namespace_ = namespace_[0] != '\0' ? namespace_ : NULL,
         .kinds = owners,
         .kind_count = HF_COUNT_OF(owners),

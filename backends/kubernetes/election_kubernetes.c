@@ -1073,6 +1073,12 @@ static enum hf_status election_open(struct election *e, uv_loop_t *loop,
     enum hf_status status;
 
     e->access.on_loop = true;
+    /* Not an error, because replicas with this configuration must still start after an upgrade. */
+    if (config->kubernetes_kubeconfig[0] == '\0' && config->kubernetes_context[0] != '\0')
+        hf_log_warn(
+            "election.context_ignored", "context=%s remedy=%s",
+            hf_log_quote(config->kubernetes_context).text,
+            "\"set election.kubernetes.kubeconfig, or remove election.kubernetes.context\"");
     if (config->kubernetes_kubeconfig[0] != '\0')
         status = hf_kube_access_from_file(&e->access, config->kubernetes_kubeconfig,
                                           config->kubernetes_context, err);

@@ -3,8 +3,8 @@
  *
  *    1. the kubeconfig that the caller names
  *    2. the files in $KUBECONFIG
- *    3. the service account of the pod
- *    4. ~/.kube/config
+ *    3. ~/.kube/config
+ *    4. the service account of the pod
  *
  * A kubeconfig can give a token, a file with a token, a certificate, or a program that gives one
  * of them (kubernetes_exec.h). Tokens of files and programs end, so hf_kube_access_refresh
@@ -451,29 +451,35 @@ enum hf_status hf_kube_access_from_pod(struct hf_kube_access *access, const char
 
 /* A function of its own: within the functions around it `access` is a parameter and hides the
  * call. */
-static bool is_readable(const char *path)
+static bool exists(const char *path)
 {
-    return access(path, R_OK) == 0;
+    return access(path, F_OK) == 0;
 }
 
-enum hf_status hf_kube_access_find(struct hf_kube_access *access, const char *kubeconfig,
-                                   const char *context, struct hf_error *err)
+enum hf_status hf_kube_access_find(struct hf_kube_access *access,
+                                   const struct hf_kube_lookup *lookup, struct hf_error *err)
 {
+    const char *list = hf_text_or(getenv("KUBECONFIG"), NULL);
+    const char *context = hf_text_or(lookup->context, NULL);
     char path[HF_KUBE_PATH_MAX + 1];
-    const char *home = getenv("HOME");
 
-    if (kubeconfig != NULL && kubeconfig[0] != '\0')
-        return hf_kube_access_from_file(access, kubeconfig, context, err);
-    kubeconfig = getenv("KUBECONFIG");
-    if (kubeconfig != NULL && kubeconfig[0] != '\0')
-        return from_config(access, kubeconfig, true, context, err);
-    if (getenv("KUBERNETES_SERVICE_HOST") != NULL)
-        return hf_kube_access_from_pod(access, NULL, err);
-    snprintf(path, sizeof path, "%.4000s/.kube/config", home != NULL ? home : "");
-    if (!is_readable(path))
+    if (hf_text_or(lookup->kubeconfig, NULL) != NULL)
+        return hf_kube_access_from_file(access, lookup->kubeconfig, context, err);
+    if (list != NULL)
+        return from_config(access, list, true, context, err);
+    snprintf(path, sizeof path, "%.4000s/.kube/config", hf_text_or(getenv("HOME"), ""));
+    if (context == NULL && getenv("KUBERNETES_SERVICE_HOST") != NULL &&
+        (lookup->prefers_pod || !exists(path) || hf_kube_config_selects_nothing(path)))
+        return hf_kube_access_from_pod(access, lookup->pod_folder, err);
+    if (exists(path))
+        return hf_kube_access_from_file(access, path, context, err);
+    if (context != NULL)
         return hf_error_set(err, HF_INVALID,
-                            "no access to Kubernetes: give --kubeconfig FILE, or set KUBECONFIG");
-    return hf_kube_access_from_file(access, path, context, err);
+                            "no context '%.100s': no kubeconfig was given, KUBECONFIG is not set, "
+                            "and %.200s does not exist; give a kubeconfig or omit the context",
+                            context, path);
+    return hf_error_set(err, HF_INVALID,
+                        "no access to Kubernetes: give --kubeconfig FILE, or set KUBECONFIG");
 }
 
 /* ------------------------------------------------------------------------------ client */

@@ -68,10 +68,21 @@ HF_MUST_USE enum hf_status hf_kube_access_from_file(struct hf_kube_access *acces
 HF_MUST_USE enum hf_status hf_kube_access_from_pod(struct hf_kube_access *access,
                                                    const char *folder, struct hf_error *err);
 
-/* Looks for the access as kubectl does: this kubeconfig; if it is NULL or "", the files in
- * $KUBECONFIG, merged; in a pod, its service account; else ~/.kube/config. */
+/* Where hf_kube_access_find looks. NULL and "" select the defaults. */
+struct hf_kube_lookup {
+    const char *kubeconfig;
+    const char *context;
+    /* For the daemon's settings: in a pod, ~/.kube/config is used only for a named context. A file
+     * in the home directory must not change which cluster checks tokens or is cleaned up. */
+    bool prefers_pod;
+    const char *pod_folder; /* as in hf_kube_access_from_pod */
+};
+
+/* Uses the first of these, in kubectl's order: the named kubeconfig; the files in $KUBECONFIG,
+ * merged; ~/.kube/config, if it selects a context; the service account of the pod. HF_INVALID if
+ * the named context is not found: the service account is never a substitute for it. */
 HF_MUST_USE enum hf_status hf_kube_access_find(struct hf_kube_access *access,
-                                               const char *kubeconfig, const char *context,
+                                               const struct hf_kube_lookup *lookup,
                                                struct hf_error *err);
 
 /* Call before each request, and with is_refused after a 401. Reads the token file again when it

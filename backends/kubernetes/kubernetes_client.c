@@ -109,8 +109,10 @@ enum hf_status hf_kube_client_open(struct hf_kube_client **out_client,
         hf_free(client);
         return hf_error_set(err, HF_NO_MEMORY, "no loop");
     }
-    enum hf_status status =
-        hf_kube_access_find(&client->access, options->kubeconfig, options->context, err);
+    const struct hf_kube_lookup lookup = {.kubeconfig = options->kubeconfig,
+                                          .context = options->context,
+                                          .prefers_pod = options->prefers_pod};
+    enum hf_status status = hf_kube_access_find(&client->access, &lookup, err);
     if (status == HF_OK)
         status = http_open(client, err);
     if (status == HF_OK)

@@ -29,8 +29,10 @@ struct hf_kube_files;
 struct hf_kube_client_options {
     /* Answer from these (kubernetes_files.h) instead of an API server; borrowed. */
     struct hf_kube_files *files;
-    const char *kubeconfig; /* NULL: as hf_kube_access_find */
+    /* These three are as in struct hf_kube_lookup. */
+    const char *kubeconfig;
     const char *context;
+    bool prefers_pod;
     /* For one call with all its tries; 0: 30 s. The time in which a program fetches credentials is
      * not counted, as a person may have to log in. */
     uint64_t call_ms;

@@ -241,6 +241,16 @@ enum hf_status hf_kube_context_read(struct hf_kube_context *out_context, const c
     return status;
 }
 
+bool hf_kube_config_selects_nothing(const char *path)
+{
+    struct hf_error ignored;
+    struct config config = {.path = path, .err = &ignored};
+    bool is_empty = config_load(&config, false) == HF_OK && current_context(&config)[0] == '\0';
+
+    config_release(&config);
+    return is_empty;
+}
+
 void hf_kube_context_release(struct hf_kube_context *context)
 {
     json_decref(context->cluster);

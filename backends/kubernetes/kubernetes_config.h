@@ -40,6 +40,9 @@ HF_MUST_USE enum hf_status hf_kube_context_read(struct hf_kube_context *out_cont
                                                 struct hf_error *err);
 void hf_kube_context_release(struct hf_kube_context *context);
 
+/* Whether the kubeconfig is valid and has no current-context, as an empty file has none. */
+bool hf_kube_config_selects_nothing(const char *path);
+
 /* Reads a whole file of up to `limit` bytes. Initialises `out`, which the caller releases; after
  * a failure that has been done. Files that tell no size, like a pipe or /dev/stdin, are read to
  * their end as well. HF_INVALID: it cannot be read, or is larger. */

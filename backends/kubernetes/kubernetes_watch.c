@@ -241,8 +241,10 @@ enum hf_status hf_kube_watch_open(struct hf_kube_watch **out_watch, uv_loop_t *l
     if (watch == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "no memory for a watch");
     watch->access.on_loop = true;
-    enum hf_status status =
-        hf_kube_access_find(&watch->access, options->kubeconfig, options->context, err);
+    const struct hf_kube_lookup lookup = {.kubeconfig = options->kubeconfig,
+                                          .context = options->context,
+                                          .prefers_pod = options->prefers_pod};
+    enum hf_status status = hf_kube_access_find(&watch->access, &lookup, err);
     if (status == HF_OK) {
         struct hf_http_client_options http = hf_kube_access_client(&watch->access);
         http.connections_max = HF_KUBE_WATCH_KINDS_MAX;

@@ -28,8 +28,10 @@ struct hf_kube_kind {
 };
 
 struct hf_kube_watch_options {
-    const char *kubeconfig; /* with context: as in hf_kube_access_find */
+    /* These three are as in struct hf_kube_lookup. */
+    const char *kubeconfig;
     const char *context;
+    bool prefers_pod;
     const char *namespace_;           /* NULL: all */
     const struct hf_kube_kind *kinds; /* 1 to HF_KUBE_WATCH_KINDS_MAX; borrowed until closed */
     size_t kind_count;

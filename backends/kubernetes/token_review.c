@@ -59,6 +59,7 @@ static enum hf_status client_take(struct hf_token_reviewer *reviewer,
 {
     struct hf_kube_client_options options = {.kubeconfig = reviewer->config->token_kubeconfig,
                                              .context = reviewer->config->token_context,
+                                             .prefers_pod = true,
                                              .call_ms = reviewer->call_ms};
 
     pthread_mutex_lock(&reviewer->lock);

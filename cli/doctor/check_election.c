@@ -331,8 +331,10 @@ static void check_api(struct hf_doctor *d, struct hf_kube_client *client)
 static struct hf_kube_client *client_open(struct hf_doctor *d, const char *kubeconfig,
                                           const char *context, const char *what)
 {
-    const struct hf_kube_client_options options = {
-        .kubeconfig = kubeconfig, .context = context, .call_ms = (uint64_t)d->cli->timeout_ms};
+    const struct hf_kube_client_options options = {.kubeconfig = kubeconfig,
+                                                   .context = context,
+                                                   .prefers_pod = true,
+                                                   .call_ms = (uint64_t)d->cli->timeout_ms};
     struct hf_kube_client *client = NULL;
     struct hf_error err;
 

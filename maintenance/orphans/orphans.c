@@ -85,6 +85,7 @@ enum hf_status hf_orphans_open(struct hf_orphans *o, const struct hf_orphans_set
 {
     struct hf_kube_client_options kube = {.kubeconfig = settings->kubeconfig,
                                           .context = settings->context,
+                                          .prefers_pod = settings->prefers_pod,
                                           .call_ms = settings->call_ms};
 
     *o = (struct hf_orphans){.settings = *settings};

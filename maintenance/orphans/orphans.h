@@ -17,6 +17,7 @@ struct hf_orphans_settings {
     bool kubernetes;
     const char *kubeconfig;
     const char *context;
+    bool prefers_pod; /* as in struct hf_kube_lookup */
     /* Files with what kubectl has printed, read in place of an API server
      * (backends/kubernetes/kubernetes_files.h). They can be looked at and not cleaned, and nothing
      * is written, also no sightings. */

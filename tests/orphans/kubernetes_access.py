@@ -113,3 +113,17 @@ class Access(OnKubernetes):
         (self.scratch / "c").write_text(json.dumps({"users": [{"name": "u", "user": {"token": "another"}}]}), "utf-8")
         files = [str(self.scratch / name) for name in ("none", "a", "b", "c")]
         self.assertEqual(self.clusters(KUBECONFIG=":".join(files)), ["my-app"])
+
+    def in_a_pod(self) -> dict[str, str]:
+        """The environment of a pod whose own API server is not the one of these tests."""
+        return {"HOME": str(self.scratch), "KUBECONFIG": "", "KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": "1"}
+
+    def test_in_a_pod_the_kubeconfig_in_the_home_directory_comes_first(self) -> None:
+        config = self.server.kubeconfig("config-home", {"token": "admin-token"}, context={"namespace": self.namespace})
+        (self.scratch / ".kube").mkdir()
+        (self.scratch / ".kube" / "config").symlink_to(config)
+        self.assertEqual(self.clusters(**self.in_a_pod()), ["my-app"])
+
+    def test_in_a_pod_an_unknown_context_is_an_error(self) -> None:
+        with mock.patch.dict(os.environ, self.in_a_pod()):
+            self.assertIn("no context 'staging'", self.done("list", "--context", "staging", code=INVALID).stderr)

@@ -119,6 +119,14 @@ class Settings(unittest.TestCase):
         self.refused("is not key=value", "-D", "listen")
         self.refused("unknown option", "--nonsense")
 
+    def test_a_context_without_a_kubeconfig_draws_a_warning(self):
+        daemon = Daemon(election="kubernetes", election_kubernetes_context="staging")
+        self.addCleanup(daemon.remove)
+        daemon.environment = {"KUBERNETES_SERVICE_HOST": ""}
+        _, log = daemon.start(expect_failure=True)
+        self.assertRegex(log, 'event=election.context_ignored context="?staging')
+        self.assertIn("not in a pod", log)
+
     def test_files_are_checked_line_by_line(self):
         cases = {"listen: 127.0.0.1:1\nstore-workers: 4\n": ":2: unknown setting",
                  "listen: a\nlisten: b\n": ":2: the setting is given twice",

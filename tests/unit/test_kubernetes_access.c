@@ -213,7 +213,8 @@ static enum hf_status find(const char *list, const char *context)
     }
     setenv("KUBECONFIG", value, 1);
     memset(&err, 0, sizeof err);
-    enum hf_status status = hf_kube_access_find(&kube, NULL, context, &err);
+    enum hf_status status =
+        hf_kube_access_find(&kube, &(struct hf_kube_lookup){.context = context}, &err);
     unsetenv("KUBECONFIG");
     return status;
 }
@@ -363,6 +364,56 @@ HF_TEST(kubernetes_access, says_that_it_is_in_no_pod)
     cr_assert_eq(hf_kube_access_from_pod(&kube, folder, &err), HF_INVALID);
     cr_assert_not_null(strstr(err.text, "namespace: No such file"), "%s", err.text);
     clean();
+}
+
+#define POD "https://127.0.0.1:443"
+#define HOME_CLUSTER "https://api.example:6443"
+
+/* The server that is chosen in a pod with this ~/.kube/config (NULL: none), or the error. */
+static const char *chosen_in_a_pod(const char *home_config, struct hf_kube_lookup lookup)
+{
+    static char chosen[sizeof kube.server];
+
+    pod_make("127.0.0.1");
+    setenv("HOME", folder, 1);
+    unsetenv("KUBECONFIG");
+    cr_assert_eq(mkdir(path_of(".kube"), 0700), 0);
+    if (home_config != NULL)
+        file_write(".kube/config", home_config);
+    lookup.pod_folder = folder;
+    enum hf_status status = hf_kube_access_find(&kube, &lookup, &err);
+    snprintf(chosen, sizeof chosen, "%s", status == HF_OK ? kube.server : err.text);
+    clean();
+    return chosen;
+}
+
+HF_TEST(kubernetes_access, a_pod_uses_its_service_account_only_without_a_kubeconfig)
+{
+    const struct hf_kube_lookup lookup = {0};
+
+    cr_expect_str_eq(chosen_in_a_pod(CONFIG("    token: t\n"), lookup), HOME_CLUSTER);
+    cr_expect_str_eq(chosen_in_a_pod(NULL, lookup), POD);
+    cr_expect_str_eq(chosen_in_a_pod("", lookup), POD);
+    cr_expect_str_eq(chosen_in_a_pod("kind: Config\ncurrent-context: ''\n", lookup), POD);
+    cr_expect_not_null(strstr(chosen_in_a_pod("contexts: [\n", lookup), ".kube/config:"));
+    cr_expect_not_null(strstr(chosen_in_a_pod("current-context: x\n", lookup), "no context 'x'"));
+}
+
+HF_TEST(kubernetes_access, a_named_context_is_never_replaced_by_the_service_account)
+{
+    for (int is_daemon = 0; is_daemon <= 1; is_daemon++) {
+        struct hf_kube_lookup lookup = {.context = "four", .prefers_pod = is_daemon};
+        cr_expect_str_eq(chosen_in_a_pod(CONFIG("    token: t\n"), lookup), HOME_CLUSTER);
+        cr_expect_not_null(strstr(chosen_in_a_pod("", lookup), "no context 'four'"));
+        cr_expect_not_null(strstr(chosen_in_a_pod(NULL, lookup), "no context 'four'"));
+    }
+}
+
+HF_TEST(kubernetes_access, the_daemon_keeps_the_service_account_of_its_pod)
+{
+    const struct hf_kube_lookup lookup = {.kubeconfig = "", .context = "", .prefers_pod = true};
+
+    cr_expect_str_eq(chosen_in_a_pod(CONFIG("    token: t\n"), lookup), POD);
 }
 
 /* Whichever allocation fails: a status, nothing kept. libyaml's own are not ours to fail. */
