@@ -5,7 +5,11 @@
 #define COMMANDS(X) \
     X(status) \
     \
-    X(clusters) \
+    X(clusters_list) \
+    X(clusters_show) \
+    X(clusters_adopt) \
+    X(clusters_discard) \
+    X(clusters_undo) \
     \
     X(jobs) \
     \
@@ -25,7 +29,8 @@
     \
     X(orphans) \
     \
-    X(alerts) \
+    X(alerts_list) \
+    X(alerts_test) \
     \
     X(export) \
     \
@@ -38,6 +43,7 @@
     X(leaders) \
     \
     X(observed) \
+    X(observed_forget) \
     \
     X(drill) \
     \
@@ -46,12 +52,17 @@
     X(doctor) \
     \
     X(backup) \
+    X(backup_show) \
+    X(backup_verify) \
     \
     X(restore) \
     \
-    X(store) \
+    X(store_copy) \
     \
-    X(context) \
+    X(context_list) \
+    X(context_use) \
+    X(context_set) \
+    X(context_delete) \
     \
     X(completion) \
     \

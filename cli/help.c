@@ -14,7 +14,8 @@ enum { WIDTH = 80, TEXT_AT = 30, EXIT_AT = 7, EXIT_CODES = 128 };
 static const char exit_codes[] =
     "Exit codes: 0 success, 1 a check or drill found a problem, 2 invalid usage or not confirmed, "
     "3 access denied, 4 not found, 5 conflict, 6 fenced, 7 not the leader, 8 unavailable, "
-    "9 outcome unknown, 10 corrupt data, 70 internal error.";
+    "9 outcome unknown, 10 corrupt data, 70 internal error. `doctor` exits with 2 if a check "
+    "fails.";
 
 static const char introduction[] =
     "A command that changes anything takes --dry-run, and rejects options that it would not use. "
@@ -163,7 +164,8 @@ static void print_exits(const struct page *page, const struct hf_cli_command *co
 
     texts[2] =
         command->confirms ? "invalid usage, or the change was not confirmed" : "invalid usage";
-    if (hf_cli_has_word(command->options, "endpoint") && !command->without_context) {
+    if (hf_cli_has_word(command->options, "endpoint") && !command->without_context &&
+        !command->tolerates_failed_requests) {
         texts[3] = "access denied";
         texts[8] = "the daemon is unavailable";
         texts[9] = command->changes ? "outcome unknown: check the state before you retry" : NULL;

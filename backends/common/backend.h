@@ -21,6 +21,9 @@ struct hf_blob_file_options {
     /* Several processes use the folder, each with this option; an election among them decides which
      * one writes the log. False: the folder is locked for this process alone. */
     bool shared;
+    /* For dry runs: opening makes the usual checks, but creates, deletes and holds nothing. A
+     * directory that opening would create is an empty store. The caller must only read and list. */
+    bool read_only;
 };
 
 /* Zero selects the defaults. */

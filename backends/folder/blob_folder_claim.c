@@ -41,26 +41,11 @@ static enum hf_status folder_refused(const char *path, int error, struct hf_erro
                         path, strerror(error), (long)geteuid());
 }
 
-/* Makes the last segment of the path only. When a folder above is missing, a disk may not be
- * mounted, so the start ends with a text that says what to do. */
-static enum hf_status folder_prepare(struct hf_folder *folder, struct hf_error *err)
+/* Checks a directory that cannot be created, for the reason in `error`. */
+static enum hf_status existing_check(const char *path, int error, struct hf_error *err)
 {
-    const char *path = folder->path;
-    char parent[HF_FOLDER_PATH_MAX];
     struct stat st;
 
-    if (path[0] != '/')
-        return hf_error_set(err, HF_INVALID,
-                            "store: '%s' is not an absolute path; use file:///path", path);
-    if (mkdir(path, 0700) == 0) {
-        hf_folder_parent(path, parent);
-        int fd = hf_folder_open(parent[0] != '\0' ? parent : "/");
-        if (fd < 0 || hf_folder_flush(folder, fd, parent) != 0)
-            return hf_error_set(err, HF_UNAVAILABLE, "store: flush '%s': %s", parent,
-                                strerror(errno));
-        return HF_OK;
-    }
-    int error = errno;
     if (stat(path, &st) != 0)
         return hf_error_set(err, HF_UNAVAILABLE,
                             "store: make the folder '%s': %s; make it, or name another path", path,
@@ -70,8 +55,28 @@ static enum hf_status folder_prepare(struct hf_folder *folder, struct hf_error *
                             path);
     if (access(path, R_OK | W_OK | X_OK) != 0)
         return folder_refused(path, errno, err);
-    hf_file_owner_take(&folder->owner, path);
     return HF_OK;
+}
+
+/* Makes the last segment of the path only. When a folder above is missing, a disk may not be
+ * mounted, so the start ends with a text that says what to do. */
+static enum hf_status folder_prepare(struct hf_folder *folder, struct hf_error *err)
+{
+    const char *path = folder->path;
+    char parent[HF_FOLDER_PATH_MAX];
+
+    if (mkdir(path, 0700) == 0) {
+        hf_folder_parent(path, parent);
+        int fd = hf_folder_open(parent[0] != '\0' ? parent : "/");
+        if (fd < 0 || hf_folder_flush(folder, fd, parent) != 0)
+            return hf_error_set(err, HF_UNAVAILABLE, "store: flush '%s': %s", parent,
+                                strerror(errno));
+        return HF_OK;
+    }
+    enum hf_status status = existing_check(path, errno, err);
+    if (status == HF_OK)
+        hf_file_owner_take(&folder->owner, path);
+    return status;
 }
 
 /* The holder has written its process id into the file, for this text. */
@@ -206,10 +211,16 @@ static enum hf_status temp_prepare(struct hf_folder *folder, bool shared, struct
     return shared ? alive_take(folder, err) : HF_OK;
 }
 
-static enum hf_status path_take(struct hf_folder *folder, const char *path, struct hf_error *err)
+static enum hf_status folder_init(struct hf_folder *folder, const char *path, struct hf_error *err)
 {
     size_t size = hf_path_size(path, 1);
 
+    folder->lock_fd = -1;
+    folder->alive_fd = -1;
+    pthread_mutex_init(&folder->lock, NULL);
+    if (path[0] != '/')
+        return hf_error_set(err, HF_INVALID,
+                            "store: '%s' is not an absolute path; use file:///path", path);
     if (size >= sizeof folder->path)
         return hf_error_set(err, HF_INVALID, "store: the path is longer than %zu bytes",
                             sizeof folder->path - 1);
@@ -221,10 +232,7 @@ static enum hf_status path_take(struct hf_folder *folder, const char *path, stru
 enum hf_status hf_folder_claim(struct hf_folder *folder, const char *path, bool shared,
                                struct hf_error *err)
 {
-    folder->lock_fd = -1;
-    folder->alive_fd = -1;
-    pthread_mutex_init(&folder->lock, NULL);
-    enum hf_status status = path_take(folder, path, err);
+    enum hf_status status = folder_init(folder, path, err);
     if (status == HF_OK)
         status = folder_prepare(folder, err);
     if (status == HF_OK)
@@ -239,6 +247,27 @@ enum hf_status hf_folder_claim(struct hf_folder *folder, const char *path, bool 
         hf_log_warn("blob.no_ballast", "folder=%s bytes=%" PRIu64 " effect=%s",
                     hf_log_quote(folder->path).text, folder->ballast_bytes,
                     "\"only what makes room is written until there is room for it\"");
+    return HF_OK;
+}
+
+enum hf_status hf_folder_inspect(struct hf_folder *folder, const char *path, struct hf_error *err)
+{
+    char other[HF_FOLDER_PATH_MAX];
+
+    enum hf_status status = folder_init(folder, path, err);
+    if (status != HF_OK)
+        return status;
+    hf_folder_parent(folder->path, other);
+    if (access(folder->path, F_OK) != 0 && errno == ENOENT &&
+        access(other[0] != '\0' ? other : "/", W_OK | X_OK) == 0)
+        return HF_OK;
+    status = existing_check(folder->path, errno, err);
+    if (status != HF_OK)
+        return status;
+    hf_folder_path(folder, "lock", other);
+    hf_auto_fd int fd = open(other, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return lock_refused(folder, fd, false, err);
     return HF_OK;
 }
 

@@ -95,8 +95,6 @@ static enum hf_status part_refused(const struct hf_backup_target *t, struct hf_e
 /* Makes the scratch file, in the place of one that a killed run has left. */
 static enum hf_status part_make(struct hf_backup_target *t, struct hf_error *err)
 {
-    if (part_is_in_use(AT_FDCWD, t->part))
-        return part_refused(t, err);
     if (unlink(t->part) != 0 && errno != ENOENT)
         return file_failed(err, t->part, "cannot delete");
     t->fd = open(t->part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -107,8 +105,8 @@ static enum hf_status part_make(struct hf_backup_target *t, struct hf_error *err
     return HF_OK;
 }
 
-enum hf_status hf_backup_target_open(struct hf_backup_target *t, const char *given, bool overwrites,
-                                     struct hf_error *err)
+enum hf_status hf_backup_target_check(struct hf_backup_target *t, const char *given,
+                                      bool overwrites, struct hf_error *err)
 {
     struct stat st;
 
@@ -122,7 +120,17 @@ enum hf_status hf_backup_target_open(struct hf_backup_target *t, const char *giv
         return status;
     if (!overwrites && lstat(t->path, &st) == 0)
         return there_already(t, err);
-    return part_make(t, err);
+    if (access(t->folder, W_OK | X_OK) != 0)
+        return file_failed(err, t->part, "cannot write");
+    return part_is_in_use(AT_FDCWD, t->part) ? part_refused(t, err) : HF_OK;
+}
+
+enum hf_status hf_backup_target_open(struct hf_backup_target *t, const char *given, bool overwrites,
+                                     struct hf_error *err)
+{
+    enum hf_status status = hf_backup_target_check(t, given, overwrites, err);
+
+    return status != HF_OK || is_pipe(t) ? status : part_make(t, err);
 }
 
 enum hf_status hf_backup_target_begin(struct hf_backup_target *t, struct hf_error *err)
@@ -215,41 +223,57 @@ static enum kind kind_of(const char *name)
     return strcmp(name, NAME_AFTER) == 0 ? WHOLE : strcmp(name, NAME_AFTER PART) == 0 ? CUT : OTHER;
 }
 
-/* Looks through the folder once: how many backups there are, and what is to go first. */
-static unsigned long folder_look(const struct hf_backup_target *t, char oldest[NAME_MAX + 1],
-                                 char cut[NAME_MAX + 1])
+/* Replaces `name` with the next older backup other than `own`, or with "" if there is none. */
+static void next_older(DIR *folder, const char *own, char name[NAME_MAX + 1])
 {
+    char best[NAME_MAX + 1] = "";
     struct dirent *entry;
-    unsigned long count = 0;
+
+    rewinddir(folder);
+    while ((entry = readdir(folder)) != NULL) {
+        const char *other = entry->d_name;
+        if (kind_of(other) == WHOLE && strcmp(other, own) != 0 && strcmp(other, name) < 0 &&
+            strcmp(other, best) > 0)
+            snprintf(best, sizeof best, "%s", other);
+    }
+    memcpy(name, best, sizeof best);
+}
+
+enum hf_status hf_backup_target_expired(const struct hf_backup_target *t, unsigned long keep,
+                                        hf_backup_visit_fn visit, void *arg, struct hf_error *err)
+{
+    const char *own = strrchr(t->path, '/') + 1;
+    char oldest_kept[NAME_MAX + 1] = NAME_BEFORE "~"; /* sorts after every backup */
+    char path[PATH_MAX + NAME_MAX + 2];
+    enum hf_status status = HF_OK;
+    struct dirent *entry;
     DIR *folder = opendir(t->folder);
 
-    oldest[0] = cut[0] = '\0';
-    while (folder != NULL && (entry = readdir(folder)) != NULL) {
-        enum kind kind = kind_of(entry->d_name);
-        count += kind == WHOLE;
-        if (kind == CUT && !part_is_in_use(dirfd(folder), entry->d_name))
-            snprintf(cut, NAME_MAX + 1, "%s", entry->d_name);
-        else if (kind == WHOLE && (oldest[0] == '\0' || strcmp(entry->d_name, oldest) < 0))
-            snprintf(oldest, NAME_MAX + 1, "%s", entry->d_name);
+    if (folder == NULL)
+        return file_failed(err, t->folder, "cannot list");
+    for (unsigned long kept = 1; kept < keep && oldest_kept[0] != '\0'; kept++)
+        next_older(folder, own, oldest_kept);
+    rewinddir(folder);
+    while (status == HF_OK && (entry = readdir(folder)) != NULL) {
+        const char *name = entry->d_name;
+        enum kind kind = kind_of(name);
+        snprintf(path, sizeof path, "%s/%s", t->folder, name);
+        if ((kind == WHOLE && strcmp(name, own) != 0 && strcmp(name, oldest_kept) < 0) ||
+            (kind == CUT && !part_is_in_use(dirfd(folder), name)))
+            status = visit(arg, path, err);
     }
-    if (folder != NULL)
-        closedir(folder);
-    return count;
+    closedir(folder);
+    return status;
+}
+
+static enum hf_status delete_file(void *arg, const char *path, struct hf_error *err)
+{
+    (void)arg;
+    return unlink(path) == 0 ? HF_OK : file_failed(err, path, "cannot delete");
 }
 
 enum hf_status hf_backup_target_tidy(const struct hf_backup_target *t, unsigned long keep,
                                      struct hf_error *err)
 {
-    char oldest[NAME_MAX + 1];
-    char cut[NAME_MAX + 1];
-    char path[PATH_MAX + NAME_MAX + 2];
-
-    for (;;) {
-        unsigned long count = folder_look(t, oldest, cut);
-        if (cut[0] == '\0' && count <= keep)
-            return HF_OK;
-        snprintf(path, sizeof path, "%s/%s", t->folder, cut[0] != '\0' ? cut : oldest);
-        if (unlink(path) != 0)
-            return file_failed(err, path, "cannot delete");
-    }
+    return hf_backup_target_expired(t, keep, delete_file, NULL, err);
 }

@@ -38,6 +38,11 @@ struct hf_backup_target {
  * follow. */
 HF_MUST_USE enum hf_status hf_backup_target_open(struct hf_backup_target *target, const char *given,
                                                  bool overwrites, struct hf_error *err);
+/* Makes the checks of hf_backup_target_open and fills in the names, but creates nothing. No close
+ * follows. */
+HF_MUST_USE enum hf_status hf_backup_target_check(struct hf_backup_target *target,
+                                                  const char *given, bool overwrites,
+                                                  struct hf_error *err);
 /* Before the first byte, and before each new attempt: empties the file. HF_INVALID: a pipe has got
  * bytes already. */
 HF_MUST_USE enum hf_status hf_backup_target_begin(struct hf_backup_target *target,
@@ -62,5 +67,12 @@ HF_MUST_USE enum hf_status hf_backup_target_close(struct hf_backup_target *targe
  * one of them. HF_UNAVAILABLE: one of them cannot be deleted. */
 HF_MUST_USE enum hf_status hf_backup_target_tidy(const struct hf_backup_target *target,
                                                  unsigned long keep, struct hf_error *err);
+
+typedef enum hf_status (*hf_backup_visit_fn)(void *arg, const char *path, struct hf_error *err);
+/* Visits the files that hf_backup_target_tidy deletes, in no particular order. The target's own
+ * backup counts as kept, whether or not it exists yet. */
+HF_MUST_USE enum hf_status hf_backup_target_expired(const struct hf_backup_target *target,
+                                                    unsigned long keep, hf_backup_visit_fn visit,
+                                                    void *arg, struct hf_error *err);
 
 #endif

@@ -44,8 +44,12 @@ struct slot {
     struct hf_error error;
 };
 
+enum mode { COPY, COUNT, COUNT_AND_COMPARE };
+
 struct copying {
     struct hf_store_copy *copy;
+    enum mode mode;
+    uint64_t bytes; /* of all objects of `from` */
     struct slot slots[SLOTS];
     size_t count; /* of the slots that are taken */
     uv_loop_t loop;
@@ -268,8 +272,8 @@ static enum hf_status for_each(struct copying *c, struct side *side, visit_fn vi
 static enum hf_status count_one(struct copying *c, const struct hf_blob_entry *entry,
                                 struct hf_error *err)
 {
-    (void)entry;
     (void)err;
+    c->bytes += entry->size;
     c->copy->all++;
     return HF_OK;
 }
@@ -292,7 +296,43 @@ static enum hf_status expect_ours(struct copying *c, const struct hf_blob_entry 
     return status;
 }
 
-static enum hf_status copy_all(struct copying *c, struct hf_error *err)
+/* For a plan: an object that `to` has with the same bytes needs no copy. */
+static enum hf_status compare_object(struct copying *c, const char *name, struct hf_error *err)
+{
+    struct hf_hash wanted;
+    struct hf_hash found;
+
+    enum hf_status status = hash_of(c, &c->to, name, &found, err);
+    if (status != HF_OK)
+        return status == HF_NOT_FOUND ? HF_OK : status;
+    status = hash_of(c, &c->from, name, &wanted, err);
+    if (status != HF_OK)
+        return status;
+    c->bytes -= c->from.call.req.size;
+    return object_judged(c, name, HF_EXISTS, hf_hash_equal(&wanted, &found), 0, err);
+}
+
+static enum hf_status compare_one(struct copying *c, const struct hf_blob_entry *entry,
+                                  struct hf_error *err)
+{
+    return compare_object(c, entry->name, err);
+}
+
+static enum hf_status plan_all(struct copying *c, struct hf_error *err)
+{
+    enum hf_status status = HF_OK;
+
+    if (c->mode == COUNT_AND_COMPARE) {
+        status = for_each(c, &c->to, compare_one, err);
+        if (status == HF_OK)
+            status = compare_object(c, HF_STORE_META_NAME, err);
+    }
+    c->copy->copied = c->copy->all - c->copy->there;
+    c->copy->copied_bytes = c->bytes;
+    return status;
+}
+
+static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
 {
     enum hf_status status = read_piece(c, &c->from, HF_STORE_META_NAME, 0, err);
 
@@ -300,13 +340,19 @@ static enum hf_status copy_all(struct copying *c, struct hf_error *err)
         return hf_error_set(err, HF_NOT_FOUND,
                             "%.300s is not a store of Holdfast: it has no " HF_STORE_META_NAME,
                             c->from.name);
+    c->bytes = c->from.call.req.size;
     if (status == HF_OK)
         status = for_each(c, &c->to, expect_ours, err);
     if (status == HF_OK)
         status = for_each(c, &c->from, count_one, err);
     c->copy->all++; /* the mark */
-    if (status == HF_OK)
-        status = for_each(c, &c->from, copy_one, err);
+    return status;
+}
+
+static enum hf_status copy_all(struct copying *c, struct hf_error *err)
+{
+    enum hf_status status = for_each(c, &c->from, copy_one, err);
+
     if (status == HF_OK)
         status = slots_copy(c, err);
     if (status == HF_OK)
@@ -317,15 +363,19 @@ static enum hf_status copy_all(struct copying *c, struct hf_error *err)
 static enum hf_status side_open(struct copying *c, struct side *side,
                                 const struct hf_config *config, struct hf_error *err)
 {
-    /* Not shared, so that the lock of a folder shows a daemon that runs on it. */
-    const struct hf_backend_options options = {
-        .folder = {.workers = WORKERS, .ballast_bytes = config->store_ballast}, .config = config};
+    /* Not shared, so that the lock of a folder shows a daemon that runs on it. With `plain`,
+     * HDFS writes nothing when it is opened or read. */
+    const struct hf_backend_options options = {.folder = {.workers = WORKERS,
+                                                          .ballast_bytes = config->store_ballast,
+                                                          .read_only = c->mode != COPY},
+                                               .plain = c->mode != COPY,
+                                               .config = config};
 
     side->name = config->store;
     return hf_registry_blob_open(&side->blob, &c->loop, config->store, &options, err);
 }
 
-enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err)
+static enum hf_status run(struct hf_store_copy *copy, enum mode mode, struct hf_error *err)
 {
     if (strcmp(copy->from->store, copy->to->store) == 0)
         return hf_error_set(err, HF_INVALID, "both are %.300s", copy->to->store);
@@ -333,6 +383,7 @@ enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err)
     if (c == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "no memory for a copy");
     c->copy = copy;
+    c->mode = mode;
     if (uv_loop_init(&c->loop) != 0)
         return hf_error_set(err, HF_LIMIT, "no more file descriptors");
     copy->all = copy->copied = copy->copied_bytes = copy->there = 0;
@@ -340,7 +391,9 @@ enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err)
     if (status == HF_OK)
         status = side_open(c, &c->to, copy->to, err);
     if (status == HF_OK)
-        status = copy_all(c, err);
+        status = check_and_count(c, err);
+    if (status == HF_OK)
+        status = mode == COPY ? copy_all(c, err) : plan_all(c, err);
     for (size_t i = 0; i < SLOTS; i++) {
         hf_blob_req_release(&c->slots[i].from.req);
         hf_blob_req_release(&c->slots[i].to.req);
@@ -351,4 +404,14 @@ enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err)
         hf_blob_close(c->from.blob, NULL, NULL);
     hf_blob_loop_close(&c->loop, c->to.blob);
     return status;
+}
+
+enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err)
+{
+    return run(copy, COPY, err);
+}
+
+enum hf_status hf_store_copy_plan(struct hf_store_copy *copy, bool compares, struct hf_error *err)
+{
+    return run(copy, compares ? COUNT_AND_COMPARE : COUNT, err);
 }

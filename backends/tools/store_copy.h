@@ -35,5 +35,9 @@ struct hf_store_copy {
  *   HF_CONFLICT    `from` has changed meanwhile
  * Any other status comes from one of the stores. */
 HF_MUST_USE enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err);
+/* Makes the checks of hf_store_copy and counts what it would copy, without writing to either store.
+ * compares: also compare the objects that `to` has already, and count them as `there`. */
+HF_MUST_USE enum hf_status hf_store_copy_plan(struct hf_store_copy *copy, bool compares,
+                                              struct hf_error *err);
 
 #endif

@@ -357,10 +357,29 @@ static enum hf_status blob_open(struct restoring *r, struct hf_error *err)
 {
     const struct hf_config *to = r->restore->to;
     /* Not shared, so that the lock of a folder shows a daemon that runs on it. The ballast is made
-     * by the daemon: here it would only take room. */
-    const struct hf_backend_options options = {.folder.workers = WORKERS, .config = to};
+     * by the daemon: here it would only take room. With `plain`, HDFS writes nothing when it is
+     * opened or read. */
+    const struct hf_backend_options options = {
+        .folder = {.workers = WORKERS, .read_only = r->restore->dry_run},
+        .plain = r->restore->dry_run,
+        .config = to};
 
     return hf_registry_blob_open(&r->blob, &r->loop, to->store, &options, err);
+}
+
+static enum hf_status store_write(struct restoring *r, struct hf_error *err)
+{
+    enum hf_status status = payloads_write(r, err);
+
+    if (status == HF_OK)
+        status = expect_no_mark(r, err); /* that may have taken long */
+    if (status == HF_OK)
+        status = state_write(r, err);
+    if (status == HF_OK)
+        status = mark_write(r, err);
+    if (status == HF_OK)
+        left_remove(r);
+    return status;
 }
 
 enum hf_status hf_store_restore(struct hf_store_restore *restore, struct hf_error *err)
@@ -379,16 +398,8 @@ enum hf_status hf_store_restore(struct hf_store_restore *restore, struct hf_erro
     enum hf_status status = blob_open(r, err);
     if (status == HF_OK)
         status = expect_empty(r, err);
-    if (status == HF_OK)
-        status = payloads_write(r, err);
-    if (status == HF_OK)
-        status = expect_no_mark(r, err); /* that may have taken long */
-    if (status == HF_OK)
-        status = state_write(r, err);
-    if (status == HF_OK)
-        status = mark_write(r, err);
-    if (status == HF_OK)
-        left_remove(r);
+    if (status == HF_OK && !restore->dry_run)
+        status = store_write(r, err);
     hf_keyspace_unref(r->left);
     hf_keyspace_unref(r->ours);
     hf_blob_req_release(&r->call.req);

@@ -11,7 +11,7 @@
 #include "backends/tools/backup_file.h"
 #include "base/config.h"
 
-/* The caller fills in the first five fields. */
+/* The caller fills in the fields before `written`. */
 struct hf_store_restore {
     const struct hf_config *to;
     const struct hf_backup_file *backup; /* read before, and whole */
@@ -21,6 +21,7 @@ struct hf_store_restore {
      * be NULL. */
     void (*told)(void *arg, uint64_t done, uint64_t of);
     void *arg;
+    bool dry_run;     /* only checks that the target is usable and empty */
     uint64_t written; /* objects, those of an earlier try not counted */
 };
 

@@ -125,11 +125,14 @@ enum hf_status hf_cli_token_read(const char *path, char *out, size_t size, struc
 
 /* A CA file replaces the system's authorities: CURLOPT_CAPATH would go on
  * adding them, and any public authority could then vouch for the daemon. */
-enum hf_status hf_cli_access_set(const struct hf_cli_access *access, void *curl,
-                                 struct hf_error *err)
+enum hf_status hf_cli_curl_prepare(const struct hf_cli *cli, void *curl, struct hf_error *err)
 {
+    const struct hf_cli_access *access = &cli->access;
     char token[HF_CLI_TOKEN_MAX];
 
+    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, cli->timeout_ms);
     curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     if (access->ca_file != NULL) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, access->ca_file);
@@ -262,12 +265,9 @@ static enum hf_status client_call(struct hf_cli *cli, const char *endpoint,
         return hf_error_set(err, HF_NO_MEMORY, "no memory for a connection");
     struct curl_slist *headers = headers_of(request);
     CURLcode result = CURLE_OK;
-    enum hf_status status = hf_cli_access_set(&cli->access, curl, err);
+    enum hf_status status = hf_cli_curl_prepare(cli, curl, err);
     snprintf(url, sizeof url, "%s%s", endpoint, request->path);
     curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, cli->timeout_ms);
     if (request->stream != NULL) {
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);

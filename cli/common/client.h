@@ -48,11 +48,10 @@ HF_MUST_USE enum hf_status hf_cli_send(struct hf_cli *cli, const struct hf_cli_r
 HF_MUST_USE enum hf_status hf_cli_get_from(struct hf_cli *cli, const char *endpoint,
                                            const char *path, json_t **out_object,
                                            struct hf_error *err);
-/* Gives certificates and token to an easy handle of libcurl (a CURL *), and
- * forbids TLS below 1.2. HF_INVALID: the file of the token cannot be read, or
- * holds something else. */
-HF_MUST_USE enum hf_status hf_cli_access_set(const struct hf_cli_access *access, void *curl,
-                                             struct hf_error *err);
+/* Prepares an easy handle of libcurl (a CURL *) for the daemon: protocols, connect timeout, TLS and
+ * token. HF_INVALID: the token file is unreadable or malformed. */
+HF_MUST_USE enum hf_status hf_cli_curl_prepare(const struct hf_cli *cli, void *curl,
+                                               struct hf_error *err);
 /* Makes a URL of "host:port", as NOT_LEADER names the leader, with the scheme
  * of the endpoint that named it, whose place it may take. */
 void hf_cli_leader_url(const char *endpoint, const char *leader, char *out, size_t size);

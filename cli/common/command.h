@@ -70,6 +70,8 @@ struct hf_cli_command {
     bool without_context;
     /* --from names an HA source, and is translated into its aliases (cli/common/ha_sources.h). */
     bool has_ha_source;
+    /* A failed request to the daemon is part of the report, and has no exit code of its own. */
+    bool tolerates_failed_requests;
     /* These lists end at the first zeroed entry. A name may have several rules. */
     struct hf_cli_rule rules[HF_CLI_RULES_MAX + 1];
     struct hf_cli_example examples[HF_CLI_EXAMPLES_MAX + 1];

@@ -55,3 +55,12 @@ bool hf_cli_confirm(struct hf_cli *cli, const struct hf_cli_change *change, int 
         *out_code = hf_cli_refuse(HF_INVALID, "cancelled. Nothing was changed.");
     return *out_code == 0;
 }
+
+int hf_cli_dry_run(struct hf_cli *cli, const struct hf_cli_change *change)
+{
+    int code;
+
+    hf_assert(cli->opt.dry_run);
+    (void)!hf_cli_confirm(cli, change, &code);
+    return code;
+}

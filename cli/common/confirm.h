@@ -27,5 +27,7 @@ struct hf_cli_change {
  * stdin is not a terminal. A command without hf_cli_command.confirms is never asked about. */
 HF_MUST_USE bool hf_cli_confirm(struct hf_cli *cli, const struct hf_cli_change *change,
                                 int *out_code);
+/* Ends a --dry-run of a command that reports its real run itself. Returns the exit code. */
+int hf_cli_dry_run(struct hf_cli *cli, const struct hf_cli_change *change);
 
 #endif

@@ -33,6 +33,26 @@ static enum hf_status folder_of(char out[PATH_SIZE], struct hf_error *err)
     return n < PATH_SIZE - 32 ? HF_OK : hf_error_set(err, HF_INVALID, "$HOME is too long");
 }
 
+enum hf_status hf_contexts_path(char out[HF_CONTEXTS_PATH_SIZE], struct hf_error *err)
+{
+    char folder[PATH_SIZE];
+    enum hf_status status = folder_of(folder, err);
+
+    if (status == HF_OK)
+        snprintf(out, HF_CONTEXTS_PATH_SIZE, "%s/contexts.yaml", folder);
+    return status;
+}
+
+const json_t *hf_contexts_find(const json_t *contexts, const char *name, struct hf_error *err)
+{
+    const json_t *context = json_object_get(json_object_get(contexts, "contexts"), name);
+
+    if (context == NULL)
+        hf_error_set(err, HF_NOT_FOUND, "there is no context '%s': `holdfast context` lists them",
+                     name);
+    return context;
+}
+
 static enum hf_status on_document(void *arg, json_t *document)
 {
     json_t **out = arg;
@@ -237,11 +257,8 @@ static enum hf_status context_in_use(struct hf_cli *cli, const json_t **out, str
         name = hf_cli_text(cli->contexts, "current", "");
     if (name[0] == '\0')
         return HF_OK;
-    *out = json_object_get(json_object_get(cli->contexts, "contexts"), name);
-    return *out != NULL
-               ? HF_OK
-               : hf_error_set(err, HF_NOT_FOUND,
-                              "there is no context '%s': `holdfast context` lists them", name);
+    *out = hf_contexts_find(cli->contexts, name, err);
+    return *out != NULL ? HF_OK : HF_NOT_FOUND;
 }
 
 static void take_if_missing(const char **member, const char *value)

@@ -16,6 +16,12 @@
 /* What a context may have; NULL ends the list. */
 extern const char *const hf_contexts_keys[];
 
+enum { HF_CONTEXTS_PATH_SIZE = 4096 + 32 };
+/* The path of the file, which need not exist. HF_NOT_FOUND: $HOME is not set. */
+HF_MUST_USE enum hf_status hf_contexts_path(char out[HF_CONTEXTS_PATH_SIZE], struct hf_error *err);
+/* A context of the loaded file. NULL, with HF_NOT_FOUND in err: there is no such context. */
+const json_t *hf_contexts_find(const json_t *contexts, const char *name, struct hf_error *err);
+
 /* Reads the file: YAML or JSON, in any encoding of Unicode. A file that is not there has no
  * contexts. The caller frees the object, which always has an object "contexts". HF_INVALID: err
  * names the file and what is wrong in it. */

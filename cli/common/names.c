@@ -1,6 +1,7 @@
 #include "cli/common/names.h"
 
 #include "cli/common/client.h"
+#include "cli/common/command.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
 
@@ -19,6 +20,27 @@ bool hf_cli_cluster_parse(const struct hf_cli *cli, const char *text, struct hf_
     out->namespace_is_given = slash != NULL || cli->namespace_is_given;
     out->id = slash != NULL ? slash + 1 : text + strspn(text, "/");
     return size < sizeof out->namespace_ && out->id[0] != '\0';
+}
+
+const char *hf_cli_cluster_name(const struct hf_cli *cli, const char *text,
+                                char out[HF_CLI_CELL_SIZE])
+{
+    struct hf_cli_cluster parsed;
+
+    hf_cli_cluster_parse(cli, text, &parsed);
+    snprintf(out, HF_CLI_CELL_SIZE, "%s/%s", parsed.namespace_, parsed.id);
+    return out;
+}
+
+enum hf_status hf_cli_namespace_check(const struct hf_cli *cli, const char *text,
+                                      struct hf_error *err)
+{
+    struct hf_cli_cluster parsed;
+
+    if (cli->opt.namespace_ == NULL || !hf_cli_cluster_parse(cli, text, &parsed) ||
+        strcmp(parsed.namespace_, cli->opt.namespace_) == 0)
+        return HF_OK;
+    return hf_cli_unused(cli, err, "--namespace %s for the cluster %s", cli->opt.namespace_, text);
 }
 
 bool hf_cli_cluster_path(const struct hf_cli *cli, const char *cluster, char *out, size_t size)
@@ -68,6 +90,33 @@ bool hf_cli_entry_path(const struct hf_cli *cli, const json_t *entry, char *out,
     return hf_cli_cluster_path(cli, hf_cli_cluster_cell(entry, name), out, size);
 }
 
+/* Adds to `err` the clusters with this ID in other namespaces. The daemon lists only clusters that
+ * the caller may read. */
+static void suggest_namespaces(struct hf_cli *cli, const char *id, struct hf_error *err)
+{
+    char match[768];
+    char name[HF_CLI_CELL_SIZE];
+    char found[256] = "";
+    struct hf_error cause = *err;
+    struct hf_error ignored;
+    json_auto_t *answer = NULL;
+    const json_t *cluster;
+    size_t i;
+
+    if (!hf_cli_segment(id, match, sizeof match) ||
+        hf_cli_get_at(cli, &answer, &ignored, "/v1/clusters?limit=5000&match=%s", match) != HF_OK)
+        return;
+    json_array_foreach(json_object_get(answer, "clusters"), i, cluster)
+    {
+        size_t used = strlen(found);
+        if (strcmp(hf_cli_text(cluster, "cluster", ""), id) == 0 &&
+            used + strlen(hf_cli_cluster_cell(cluster, name)) + sizeof " or " <= sizeof found)
+            snprintf(found + used, sizeof found - used, "%s%.250s", used > 0 ? " or " : "", name);
+    }
+    if (found[0] != '\0')
+        hf_error_set(err, cause.status, "%s (did you mean %s?)", cause.text, found);
+}
+
 enum hf_status hf_cli_get_cluster(struct hf_cli *cli, const char *name, json_t **out_cluster,
                                   struct hf_error *err)
 {
@@ -75,7 +124,11 @@ enum hf_status hf_cli_get_cluster(struct hf_cli *cli, const char *name, json_t *
 
     if (!hf_cli_cluster_path(cli, name, path, sizeof path))
         return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", name);
-    return hf_cli_get(cli, path, out_cluster, err);
+    enum hf_status status = hf_cli_get(cli, path, out_cluster, err);
+    const char *id = name + strspn(name, "/");
+    if (status == HF_NOT_FOUND && strchr(id, '/') == NULL)
+        suggest_namespaces(cli, id, err);
+    return status;
 }
 
 enum hf_status hf_cli_leader_of(struct hf_cli *cli, const char *cluster, json_t **out_leader,
@@ -95,6 +148,22 @@ enum hf_status hf_cli_leader_of(struct hf_cli *cli, const char *cluster, json_t 
         if (hf_cli_entry_path(cli, leader, path, sizeof path) && strcmp(path, cluster) == 0)
             *out_leader = json_incref(leader);
     }
+    return HF_OK;
+}
+
+enum hf_status hf_cli_job_expect_absent(struct hf_cli *cli, const char *path, const char *job,
+                                        struct hf_error *err)
+{
+    json_auto_t *now = NULL;
+
+    enum hf_status status = hf_cli_get_at(cli, &now, err, "%s/jobs/%s", path, job);
+    if (status != HF_OK)
+        return status == HF_NOT_FOUND ? HF_OK : status;
+    if (json_is_object(json_object_get(now, "graph")) || hf_json_int(now, "checkpoints") > 0 ||
+        hf_json_int(now, "discards") > 0)
+        return hf_error_set(err, HF_EXISTS,
+                            "the cluster has newer data of job %s; cancel or delete that job first",
+                            job);
     return HF_OK;
 }
 

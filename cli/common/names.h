@@ -17,6 +17,13 @@ struct hf_cli_cluster {
 /* False: the namespace is too long, or the id is empty. */
 bool hf_cli_cluster_parse(const struct hf_cli *cli, const char *text, struct hf_cli_cluster *out);
 
+/* "NAMESPACE/CLUSTER" of a name as typed. Returns `out`. */
+const char *hf_cli_cluster_name(const struct hf_cli *cli, const char *text,
+                                char out[HF_CLI_CELL_SIZE]);
+/* Reports -n as unused (hf_cli_unused) if the name is in another namespace. */
+HF_MUST_USE enum hf_status hf_cli_namespace_check(const struct hf_cli *cli, const char *text,
+                                                  struct hf_error *err);
+
 /* "/v1/clusters/<ns>/<cluster>" of `cluster` or `ns/cluster`; without a
  * namespace that of -n counts. False: a name is empty, or the path too long. */
 bool hf_cli_cluster_path(const struct hf_cli *cli, const char *cluster, char *out, size_t size);
@@ -39,6 +46,11 @@ enum { HF_CLI_JOB_SIZE = 33 };
 HF_MUST_USE enum hf_status hf_cli_job_complete(struct hf_cli *cli, const char *cluster,
                                                const char **job, char out[HF_CLI_JOB_SIZE],
                                                struct hf_error *err);
+
+/* For dry runs: HF_EXISTS if the cluster at `path` has a job graph or checkpoints of the job. The
+ * daemon does not restore or adopt a job over such data. */
+HF_MUST_USE enum hf_status hf_cli_job_expect_absent(struct hf_cli *cli, const char *path,
+                                                    const char *job, struct hf_error *err);
 
 /* The JobManager that leads the cluster of this path, as GET /v1/leaders lists it; the caller's.
  * NULL: there is none. */

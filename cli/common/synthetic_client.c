@@ -259,13 +259,10 @@ static void *keeper_run(void *arg)
  * freed. */
 static enum hf_status keeper_start(struct hf_probe *p, struct hf_error *err)
 {
-    curl_easy_setopt(p->stream, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(p->stream, CURLOPT_FORBID_REUSE, 1L); /* a second try has another connection */
-    curl_easy_setopt(p->stream, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(p->stream, CURLOPT_CONNECTTIMEOUT_MS, (long)ATTEMPT_MS);
     curl_easy_setopt(p->stream, CURLOPT_WRITEFUNCTION, on_event);
     curl_easy_setopt(p->stream, CURLOPT_WRITEDATA, p);
-    if (hf_cli_access_set(&p->cli.access, p->stream, err) != HF_OK ||
+    if (hf_cli_curl_prepare(&p->cli, p->stream, err) != HF_OK ||
         stream_open(p, p->cli.answered, err) != HF_OK)
         return err->status;
     if (pthread_create(&p->keeper, NULL, keeper_run, p) != 0)

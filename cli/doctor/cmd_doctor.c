@@ -16,7 +16,6 @@
 #include "cli/common/list.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
-#include "cli/common/verbs.h"
 #include "cli/doctor/doctor.h"
 
 #include <inttypes.h>
@@ -437,6 +436,31 @@ static bool wants_group(const struct hf_doctor *doctor, const char *prefix)
     return false;
 }
 
+/* Warns about options whose checks --only excludes, and about -o name, which is for --list. */
+static enum hf_status options_check(const struct hf_doctor *doctor, struct hf_error *err)
+{
+    const struct hf_cli *cli = doctor->cli;
+    const struct {
+        bool is_unused;
+        const char *text;
+    } cases[] = {
+        {cli->opt.flink_conf != NULL && !wants_group(doctor, "flink."),
+         "--flink-conf without a flink check in --only"},
+        {cli->opt.pid != NULL && !wants_group(doctor, "limits."),
+         "--pid without a limits check in --only"},
+        {cli->opt.no_write && !wants_group(doctor, "store."),
+         "--no-write without a store check in --only"},
+        {cli->output == HF_CLI_NAME, "--quiet or -o name without --list"},
+    };
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < HF_COUNT_OF(cases); i++) {
+        if (cases[i].is_unused)
+            status = hf_cli_unused(cli, err, "%s", cases[i].text);
+    }
+    return status;
+}
+
 /* Runs the groups, prints the report, and returns the exit code. */
 static int groups_run(struct hf_doctor *doctor)
 {
@@ -450,10 +474,11 @@ static int groups_run(struct hf_doctor *doctor)
             groups[i].run(doctor);
         else
             hf_doctor_skip(doctor, groups[i].prefix,
-                           doctor->config_path == NULL ? "no settings to look at: say --config FILE"
-                                                       : "the settings cannot be read");
+                           doctor->config_path == NULL
+                               ? "no configuration to check; use --config FILE"
+                               : "the settings cannot be read");
         /* Checks of the group that have found nothing, good or bad, were not made. */
-        hf_doctor_skip(doctor, groups[i].prefix, "something before it stood in the way");
+        hf_doctor_skip(doctor, groups[i].prefix, "an earlier check failed or was skipped");
     }
     hf_cli_progress_end(&progress);
     if (doctor->cli->output == HF_CLI_JSON) {
@@ -471,7 +496,7 @@ static int groups_run(struct hf_doctor *doctor)
 
 /* Settings that cannot be read do not end it: that is a finding of config.file,
  * and other groups can still look. */
-int hf_cmd_doctor(struct hf_cli *cli)
+static int run_doctor(struct hf_cli *cli)
 {
     struct hf_doctor doctor = {.cli = cli,
                                .only = cli->opt.only,
@@ -481,7 +506,7 @@ int hf_cmd_doctor(struct hf_cli *cli)
 
     if (cli->opt.list)
         return print_list(cli);
-    if (only_check(&doctor, &err) != HF_OK)
+    if (only_check(&doctor, &err) != HF_OK || options_check(&doctor, &err) != HF_OK)
         return hf_cli_fail(&err);
     if (doctor.config_path == NULL && access(DEFAULT_CONFIG, F_OK) == 0)
         doctor.config_path = DEFAULT_CONFIG;
@@ -503,14 +528,29 @@ int hf_cmd_doctor(struct hf_cli *cli)
 
 const struct hf_cli_command hf_command_doctor = {
     .name = "doctor",
-    .args = "",
     .summary =
-        "checks settings, storage, election, certificates, daemons and Flink's settings, and says "
-        "what to change",
-    .run = hf_cmd_doctor,
-    .options = HF_CLI_DAEMON
-    "namespace all-namespaces no-headers yes config flink-conf only list strict no-write pid",
+        "Check the configuration, storage, election, certificates, daemons and Flink's "
+        "configuration",
+    .description =
+        "Each finding shows what was observed, why it matters and what to change. The store "
+        "checks write test objects and delete them again, unless --no-write is given.",
+    .run = run_doctor,
+    .options = HF_CLI_DAEMON "no-headers config flink-conf only list strict no-write pid",
     .outputs = "wide json name",
-    .examples = {{"doctor --config /etc/holdfast/holdfastd.yaml", "checks an installation"},
-                 {"doctor --flink-conf conf/config.yaml", "and Flink's settings"}},
+    .tolerates_failed_requests = true,
+    .rules = {{"config", .excludes = "list",
+               .help = "holdfastd configuration file to check (default: " DEFAULT_CONFIG
+                       ", if it exists)"},
+              {"flink-conf", .excludes = "list"},
+              {"only", .excludes = "list"},
+              {"strict", .excludes = "list"},
+              {"no-write", .excludes = "list"},
+              {"pid", .excludes = "list"},
+              {"no-headers", .needs = "list"}},
+    .examples = {{"doctor --config /etc/holdfast/holdfastd.yaml", "Check an installation"},
+                 {"doctor --flink-conf conf/config.yaml --only flink",
+                  "Check only Flink's configuration"}},
+    .exits = {{0, "no check failed"},
+              {1, "with --strict: no check failed, but there are warnings"},
+              {2, "a check failed, or invalid usage"}},
 };

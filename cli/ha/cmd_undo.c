@@ -21,6 +21,7 @@
 #include "cli/common/table.h"
 #include "cli/common/verbs.h"
 #include "cli/ha/import_notes.h"
+#include "cli/service/trash.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -258,7 +259,7 @@ int hf_cmd_undo(struct hf_cli *cli)
                              id);
     return manifest != NULL      ? undo_archive(cli, archive, manifest, is_ours)
            : hf_gc_is_run_id(id) ? hf_gc_undo(cli, id)
-                                 : command_run(cli, hf_cmd_clusters, id);
+                                 : hf_cli_trash_restore(cli, id);
 }
 
 const struct hf_cli_command hf_command_undo = {

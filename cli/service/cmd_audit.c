@@ -6,7 +6,6 @@
 #include "cli/common/command.h"
 #include "cli/common/list.h"
 #include "cli/common/output.h"
-#include "cli/common/verbs.h"
 
 #include <string.h>
 
@@ -113,7 +112,7 @@ static const char *call_cell(const json_t *entry, char *out)
     return out;
 }
 
-int hf_cmd_audit(struct hf_cli *cli)
+static int run_audit(struct hf_cli *cli)
 {
     static const struct hf_cli_list audit = {
         .name = {.key = "id", .form = HF_CLI_NUMBER},
@@ -132,16 +131,17 @@ int hf_cmd_audit(struct hf_cli *cli)
     if (hf_cli_get_all(cli, "/v1/audit", &answer, &err) != HF_OK)
         return hf_cli_fail(&err);
     return hf_cli_list_print(cli, &audit, answer, "audit",
-                             "no changes by people (%zu entries looked at)",
+                             "no manual changes (%zu entries looked at)",
                              json_array_size(json_object_get(answer, "audit")));
 }
 
 const struct hf_cli_command hf_command_audit = {
     .name = "audit",
-    .args = "",
-    .summary = "changes that people made through Holdfast: what, when and by whom",
-    .run = hf_cmd_audit,
-    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes selector watch",
+    .summary = "List manual changes with their time and author",
+    .description = "The daemon keeps the latest 10,000 entries, for all namespaces together.",
+    .run = run_audit,
+    .options = HF_CLI_DAEMON HF_CLI_LIST,
     .outputs = "wide json name",
-    .examples = {{"audit -o wide", "with dates"}},
+    .examples = {{"audit -o wide", "Show dates instead of ages"},
+                 {"audit -l who=ops", "List the changes of one user"}},
 };

@@ -6,17 +6,22 @@
  *   USED   NAME   ENDPOINT            NAMESPACE
  *   *      prod   https://hf-0:7070   - */
 #include "cli/common/command.h"
+#include "cli/common/confirm.h"
 #include "cli/common/contexts.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/common/table.h"
-#include "cli/common/verbs.h"
 
 #include <string.h>
 
-static int contexts_list(struct hf_cli *cli, json_t *file)
+static int run_list(struct hf_cli *cli)
 {
     static const char *const headers[] = {"USED", "NAME", "ENDPOINT", "NAMESPACE"};
+    json_auto_t *file = NULL;
+    struct hf_error err;
+
+    if (hf_contexts_load(&file, &err) != HF_OK)
+        return hf_cli_fail(&err);
     struct hf_cli_table *table = hf_cli_table_new(headers, HF_COUNT_OF(headers));
     const char *current = hf_cli_text(file, "current", "");
     const char *name;
@@ -31,7 +36,8 @@ static int contexts_list(struct hf_cli *cli, json_t *file)
                                hf_cli_text(context, "namespace", "-")};
         hf_cli_table_row(table, cells);
     }
-    hf_cli_list_empty(table, "no contexts: `holdfast context set NAME --endpoint URL` makes one");
+    hf_cli_list_empty(table,
+                      "no contexts; create one with `holdfast context set NAME --endpoint URL`");
     return hf_cli_list_end(cli, table, json_incref(file));
 }
 
@@ -80,64 +86,129 @@ static enum hf_status context_set(const struct hf_cli *cli, json_t *file, const 
     return HF_OK;
 }
 
-static enum hf_status context_change(const struct hf_cli *cli, json_t *file, struct hf_error *err)
+static enum hf_status context_use(const struct hf_cli *cli, json_t *file, const char *name,
+                                  struct hf_error *err)
 {
-    const char *verb = cli->args[0];
-    const char *name = cli->arg_count > 1 ? cli->args[1] : "";
-    json_t *contexts = json_object_get(file, "contexts");
-
-    if (strcmp(verb, "set") == 0)
-        return context_set(cli, file, name, err);
-    if (strcmp(verb, "use") != 0 && strcmp(verb, "delete") != 0)
-        return hf_error_set(err, HF_INVALID, "context: '%s' is none of list, use, set, delete",
-                            verb);
-    if (json_object_get(contexts, name) == NULL)
-        return hf_error_set(err, HF_NOT_FOUND,
-                            "there is no context '%s': `holdfast context` lists them", name);
-    if (strcmp(verb, "use") == 0) {
-        json_object_set_new(file, "current", json_string(name));
-    } else {
-        if (strcmp(hf_cli_text(file, "current", ""), name) == 0)
-            json_object_del(file, "current");
-        json_object_del(contexts, name);
-    }
+    (void)cli;
+    if (hf_contexts_find(file, name, err) == NULL)
+        return HF_NOT_FOUND;
+    json_object_set_new(file, "current", json_string(name));
     return HF_OK;
 }
 
-/* Runs before the environment and the contexts are taken, so `cli` has what options say, and
- * nothing else. */
-int hf_cmd_context(struct hf_cli *cli)
+static enum hf_status context_delete(const struct hf_cli *cli, json_t *file, const char *name,
+                                     struct hf_error *err)
 {
+    (void)cli;
+    if (hf_contexts_find(file, name, err) == NULL)
+        return HF_NOT_FOUND;
+    if (strcmp(hf_cli_text(file, "current", ""), name) == 0)
+        json_object_del(file, "current");
+    json_object_del(json_object_get(file, "contexts"), name);
+    return HF_OK;
+}
+
+typedef enum hf_status (*edit_fn)(const struct hf_cli *cli, json_t *file, const char *name,
+                                  struct hf_error *err);
+
+/* Loads the file, edits the context in the first argument, and saves the file. */
+static int file_edit(struct hf_cli *cli, edit_fn edit, const char *verb)
+{
+    char path[HF_CONTEXTS_PATH_SIZE];
+    char action[300];
     struct hf_error err;
     json_auto_t *file = NULL;
 
-    enum hf_status status = hf_contexts_load(&file, &err);
-    if (status != HF_OK)
+    if (hf_contexts_load(&file, &err) != HF_OK || edit(cli, file, cli->args[0], &err) != HF_OK ||
+        hf_contexts_path(path, &err) != HF_OK)
         return hf_cli_fail(&err);
-    if (cli->arg_count == 0 || strcmp(cli->args[0], "list") == 0)
-        return contexts_list(cli, file);
-    status = context_change(cli, file, &err);
-    if (status == HF_OK)
-        status = hf_contexts_save(file, &err);
+    snprintf(action, sizeof action, "%s '%.200s'", verb, cli->args[0]);
+    if (cli->opt.dry_run)
+        return hf_cli_dry_run(cli,
+                              &(struct hf_cli_change){
+                                  .action = action, .count = 1, .unit = "context", .scope = path});
+    if (hf_contexts_save(file, &err) != HF_OK)
+        return hf_cli_fail(&err);
     const char *current = hf_cli_text(file, "current", NULL);
-    if (status == HF_OK && !cli->opt.quiet)
+    if (!cli->opt.quiet)
         hf_cli_print(cli->notes,
                      current != NULL ? "context in use: %s\n" : "no context is in use%s\n",
                      current != NULL ? current : "");
-    return status == HF_OK ? 0 : hf_cli_fail(&err);
+    return 0;
 }
 
-const struct hf_cli_command hf_command_context = {
-    .name = "context",
-    .args = "[list|use|set|delete] [NAME]",
-    .summary =
-        "installations by name: `set` keeps the endpoint, namespace and files of the options "
-        "given, `use` makes one the default",
-    .run = hf_cmd_context,
-    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes ",
+static int run_use(struct hf_cli *cli)
+{
+    return file_edit(cli, context_use, "Switch to");
+}
+
+static int run_set(struct hf_cli *cli)
+{
+    return file_edit(cli, context_set, "Save");
+}
+
+static int run_delete(struct hf_cli *cli)
+{
+    return file_edit(cli, context_delete, "Delete");
+}
+
+const struct hf_cli_command hf_command_context_list = {
+    .name = "context list",
+    .summary = "List the saved installations",
+    .description =
+        "A context stores the endpoints, namespace and credential files of an installation under "
+        "a name. Contexts are kept in ~/.config/holdfast/contexts.yaml.",
+    .run = run_list,
+    .options = "no-headers",
     .outputs = "wide json name",
+    .ignored_args = 1,
+    .is_default = true,
     .without_context = true,
+    .examples = {{"context", "List the contexts; * marks the current context"}},
+};
+
+const struct hf_cli_command hf_command_context_use = {
+    .name = "context use",
+    .args = "NAME",
+    .summary = "Make a context the default",
+    .run = run_use,
+    .options = "quiet",
+    .changes = true,
+    .without_context = true,
+    .rules = {{"quiet", .help = "do not print the current context"}},
+    .examples = {{"context use prod", "Send later commands to prod"}},
+    .exits = {{4, "the context does not exist"}},
+};
+
+const struct hf_cli_command hf_command_context_set = {
+    .name = "context set",
+    .args = "NAME",
+    .summary = "Create a context, or change the given settings of a context",
+    .run = run_set,
+    .options = "quiet endpoint namespace ca-file cert-file key-file token-file",
+    .changes = true,
+    .without_context = true,
+    .rules = {{"quiet", .help = "do not print the current context"},
+              {"endpoint",
+               .help = "addresses of holdfastd, separated by commas; required for a new context"},
+              {"namespace", .help = "default namespace"},
+              {"ca-file", .help = "PEM file with the CA of the daemon's certificate"},
+              {"cert-file", .help = "PEM file with the client certificate"},
+              {"key-file", .help = "PEM file with the key of the client certificate"},
+              {"token-file", .help = "file with the bearer token"}},
     .examples = {{"context set prod --endpoint https://hf-0:7070 --token-file ops.token",
-                  "keeps where an installation is"},
-                 {"context use prod", "and makes it the default"}},
+                  "Save an installation as prod"}},
+};
+
+const struct hf_cli_command hf_command_context_delete = {
+    .name = "context delete",
+    .args = "NAME",
+    .summary = "Delete a context",
+    .run = run_delete,
+    .options = "quiet",
+    .changes = true,
+    .without_context = true,
+    .rules = {{"quiet", .help = "do not print the current context"}},
+    .examples = {{"context delete test", "Delete the context test"}},
+    .exits = {{4, "the context does not exist"}},
 };

@@ -16,10 +16,10 @@
  * be. */
 #include "cli/common/client.h"
 #include "cli/common/command.h"
+#include "cli/common/confirm.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 #include "cli/common/synthetic_client.h"
-#include "cli/common/verbs.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -53,7 +53,7 @@ static enum hf_status leading_status(struct hf_cli *cli, json_t **out, struct hf
     enum hf_status status = hf_cli_get(cli, "/v1/clusters?limit=1", &answer, err);
 
     if (status == HF_NOT_LEADER)
-        return hf_error_set(err, HF_UNAVAILABLE, "%s: no replica leads", cli->endpoints[0]);
+        return hf_error_set(err, HF_UNAVAILABLE, "%s: no replica is the leader", cli->endpoints[0]);
     if (status == HF_OK)
         status = hf_cli_get_from(cli, cli->answered, "/v1/status", out, err);
     if (status != HF_OK || strcmp(hf_cli_text(*out, "state", ""), "leading") == 0)
@@ -61,7 +61,7 @@ static enum hf_status leading_status(struct hf_cli *cli, json_t **out, struct hf
     other = *out;
     *out = NULL;
     if (hf_cli_text(other, "leader", "")[0] == '\0')
-        return hf_error_set(err, HF_UNAVAILABLE, "%s: no replica leads", cli->answered);
+        return hf_error_set(err, HF_UNAVAILABLE, "%s: no replica is the leader", cli->answered);
     hf_cli_leader_url(cli->answered, hf_cli_text(other, "leader", ""), leader, sizeof leader);
     return hf_cli_get_from(cli, leader, "/v1/status", out, err);
 }
@@ -251,16 +251,25 @@ static int replicas_run(struct hf_cli *cli, const json_t *before)
         hf_probe_open(&probe, cli, "", "holdfast drill", &err) != HF_OK)
         return hf_cli_fail(&err);
     if (replicas_fail_over(cli, probe, &tally, &err) != HF_OK) {
-        hf_cli_print(stderr, "holdfast: the probe could not go on writing\n");
+        hf_cli_print(stderr, "holdfast: the drill's test client could not continue writing\n");
         code = hf_cli_fail(&err);
     } else {
         code = replicas_judge(cli, before, leaders, &tally);
     }
     if (hf_probe_close(probe, &left) != HF_OK)
-        hf_cli_print(stderr,
-                     "holdfast: the probe's own cluster in " HF_PROBE_NAMESPACE " is left: %s\n",
-                     left.text);
+        hf_cli_print(
+            stderr, "holdfast: cannot delete the temporary cluster in " HF_PROBE_NAMESPACE ": %s\n",
+            left.text);
     return code;
+}
+
+/* The exit code of a drill that was not started. A dry run with -o json prints what it would do. */
+static int not_started(struct hf_cli *cli, int code, const char *kind, const char *leader)
+{
+    if (code != 0 || cli->output != HF_CLI_JSON)
+        return code;
+    return hf_cli_end_json(
+        cli, json_pack("{s:b, s:s, s:s}", "dry_run", true, "drill", kind, "leader", leader));
 }
 
 /* A daemon without an election is refused: it has no standby. */
@@ -268,6 +277,8 @@ static int drill_replicas(struct hf_cli *cli)
 {
     struct hf_error err;
     json_auto_t *before = NULL;
+    char warning[HF_CLI_CELL_SIZE];
+    int code;
 
     if (leading_status(cli, &before, &err) != HF_OK)
         return hf_cli_fail(&err);
@@ -276,15 +287,19 @@ static int drill_replicas(struct hf_cli *cli)
             HF_CONFLICT,
             "this daemon is alone (election: standalone): there is no standby that "
             "could take over");
-    hf_cli_print(
-        stderr,
-        "%s at %s (epoch %" JSON_INTEGER_FORMAT ", %" JSON_INTEGER_FORMAT
-        " sessions) will hand over to a standby. Its clients keep their sessions; if no standby "
-        "takes over, it comes back after 3 s.\n",
-        hf_cli_text(before, "name", "-"), hf_cli_text(before, "leader", "-"),
-        hf_json_int(before, "epoch"), hf_json_int(before, "sessions"));
-    return hf_cli_ask(cli, "Start the drill?") ? replicas_run(cli, before)
-                                               : hf_status_exit(HF_INVALID);
+    const char *name = hf_cli_text(before, "name", "-");
+    snprintf(warning, sizeof warning,
+             "%s (epoch %" JSON_INTEGER_FORMAT ", %" JSON_INTEGER_FORMAT
+             " sessions) hands over to a standby. Clients keep their sessions. If no standby takes "
+             "over, the replica resumes after 3 s",
+             name, hf_json_int(before, "epoch"), hf_json_int(before, "sessions"));
+    const struct hf_cli_change change = {.action = "Fail over",
+                                         .count = 1,
+                                         .unit = "replica",
+                                         .scope = hf_cli_text(before, "leader", "-"),
+                                         .warnings = {warning}};
+    return hf_cli_confirm(cli, &change, &code) ? replicas_run(cli, before)
+                                               : not_started(cli, code, "replicas", name);
 }
 
 /* -------------------------------------------------------------------- JobManagers */
@@ -293,7 +308,7 @@ static int drill_replicas(struct hf_cli *cli)
 struct cluster_drill {
     struct hf_cli *cli;
     char path[HF_CLI_PATH_MAX / 2];
-    char name[512];
+    char name[HF_CLI_CELL_SIZE];
     /* The leadership before, as /v1/leaders showed it. */
     json_t *leader;
     /* The answer about the jobs as they were before. */
@@ -467,21 +482,24 @@ static int cluster_run(struct cluster_drill *drill)
     size_t running = jobs_count(drill->jobs, job_runs);
     size_t checkpointed = jobs_count(drill->jobs, job_checkpoints);
     json_int_t waiting = hf_json_int(drill->leader, "waiting");
+    const char *holder = hf_cli_text(drill->leader, "holder", "-");
+    char warning[HF_CLI_CELL_SIZE];
+    int code;
 
-    hf_cli_print(stderr, "%s leads %s. ", hf_cli_text(drill->leader, "holder", "-"), drill->name);
-    if (waiting == 0)
-        hf_cli_print(stderr,
-                     "There is no standby JobManager: the cluster has no leader until this "
-                     "one registers again. ");
-    else
-        hf_cli_print(stderr, "Standby JobManagers: %" JSON_INTEGER_FORMAT ". ", waiting);
-    hf_cli_print(
-        stderr,
-        "Its session will be ended. Then the cluster's %zu running jobs restart from their "
-        "newest checkpoints (%zu have one).\n",
-        running, checkpointed);
-    if (!hf_cli_ask(drill->cli, "Start the drill?"))
-        return hf_status_exit(HF_INVALID);
+    snprintf(warning, sizeof warning,
+             "the session of %s ends, and %zu running job(s) restart from their latest checkpoints "
+             "(%zu have a checkpoint). Standby JobManagers: %" JSON_INTEGER_FORMAT ".",
+             holder, running, checkpointed, waiting);
+    const struct hf_cli_change change = {
+        .action = "Fail over",
+        .count = 1,
+        .unit = "JobManager",
+        .scope = drill->name,
+        .warnings = {warning, waiting == 0 ? "without a standby, the cluster has no leader until "
+                                             "this JobManager registers again"
+                                           : NULL}};
+    if (!hf_cli_confirm(drill->cli, &change, &code))
+        return not_started(drill->cli, code, "jobmanagers", holder);
     drill->jobs_waited_for = checkpointed > 0;
     if (cluster_fail_over(drill, &err) != HF_OK)
         return hf_cli_fail(&err);
@@ -493,18 +511,19 @@ static int drill_cluster(struct hf_cli *cli, const char *cluster)
 {
     struct cluster_drill drill = {.cli = cli};
     struct hf_error err;
-    bool has_namespace = strchr(cluster, '/') != NULL;
+    json_auto_t *registered = NULL;
     int code;
 
-    snprintf(drill.name, sizeof drill.name, "%s%s%s", has_namespace ? "" : cli->namespace_,
-             has_namespace ? "" : "/", cluster);
+    hf_cli_cluster_name(cli, cluster, drill.name);
     if (!hf_cli_cluster_path(cli, cluster, drill.path, sizeof drill.path))
         return hf_cli_refuse(HF_INVALID, "'%s' is not a valid cluster name", cluster);
-    if (hf_cli_leader_of(cli, drill.path, &drill.leader, &err) != HF_OK)
+    if (hf_cli_namespace_check(cli, cluster, &err) != HF_OK ||
+        hf_cli_get_cluster(cli, cluster, &registered, &err) != HF_OK ||
+        hf_cli_leader_of(cli, drill.path, &drill.leader, &err) != HF_OK)
         return hf_cli_fail(&err);
     if (drill.leader == NULL)
         return hf_cli_refuse(
-            HF_NOT_FOUND, "no JobManager leads %s; `holdfast leaders -A` lists those that are led",
+            HF_NOT_FOUND, "%s has no leading JobManager; `holdfast leaders -A` lists the leaders",
             drill.name);
     if (hf_cli_get_at(cli, &drill.jobs, &err, "%s/jobs", drill.path) == HF_OK)
         code = cluster_run(&drill);
@@ -515,7 +534,7 @@ static int drill_cluster(struct hf_cli *cli, const char *cluster)
     return code;
 }
 
-int hf_cmd_drill(struct hf_cli *cli)
+static int run_drill(struct hf_cli *cli)
 {
     return cli->arg_count == 0 ? drill_replicas(cli) : drill_cluster(cli, cli->args[0]);
 }
@@ -523,11 +542,21 @@ int hf_cmd_drill(struct hf_cli *cli)
 const struct hf_cli_command hf_command_drill = {
     .name = "drill",
     .args = "[CLUSTER]",
-    .summary =
-        "makes the replicas of holdfastd, or a cluster's JobManagers, fail over, and measures how "
-        "long it takes",
-    .run = hf_cmd_drill,
-    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes ",
-    .outputs = "wide json name",
-    .examples = {{"drill orders", "asks, and ends the leadership of its JobManager"}},
+    .summary = "Cause a failover and measure it",
+    .description =
+        "Without CLUSTER, the leading replica of holdfastd hands over to a standby, and jobs are "
+        "not interrupted. With CLUSTER, the session of its leading JobManager is ended, and its "
+        "jobs restart from their latest checkpoints.",
+    .run = run_drill,
+    .options = HF_CLI_DAEMON "namespace quiet",
+    .outputs = "json",
+    .changes = true,
+    .confirms = true,
+    .rules = {{"namespace", .needs = "CLUSTER"},
+              {"quiet", .help = "print only warnings and the report"}},
+    .examples = {{"drill", "Fail over the replicas of holdfastd"},
+                 {"drill orders --dry-run", "Show which jobs a JobManager failover would restart"}},
+    .exits = {{1, "the drill failed; see the report"},
+              {4, "the cluster is not registered, or has no leading JobManager"},
+              {5, "the daemon is standalone and has no standby"}},
 };

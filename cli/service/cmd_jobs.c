@@ -14,7 +14,6 @@
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
-#include "cli/common/verbs.h"
 #include "cli/service/job_names.h"
 
 #include <string.h>
@@ -51,7 +50,9 @@ static enum hf_status get_clusters(struct hf_cli *cli, json_t **out_clusters, st
     json_auto_t *answer = NULL;
 
     if (cli->arg_count > 0) {
-        enum hf_status found = hf_cli_get_cluster(cli, cli->args[0], &answer, err);
+        enum hf_status found = hf_cli_namespace_check(cli, cli->args[0], err);
+        if (found == HF_OK)
+            found = hf_cli_get_cluster(cli, cli->args[0], &answer, err);
         if (found == HF_OK)
             *out_clusters = json_pack("[O]", answer);
         return found;
@@ -96,7 +97,7 @@ static const struct hf_cli_list jobs = {
                 {"NOTE", .cell = note_cell}},
 };
 
-int hf_cmd_jobs(struct hf_cli *cli)
+static int run_jobs(struct hf_cli *cli)
 {
     const char *cluster = cli->arg_count > 0 ? cli->args[0] : NULL;
     json_auto_t *clusters = NULL;
@@ -129,9 +130,16 @@ int hf_cmd_jobs(struct hf_cli *cli)
 const struct hf_cli_command hf_command_jobs = {
     .name = "jobs",
     .args = "[CLUSTER]",
-    .summary = "jobs of a cluster, or of all, with their graphs and checkpoints",
-    .run = hf_cmd_jobs,
-    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes selector watch",
+    .summary = "List jobs with their job graphs and checkpoints",
+    .description =
+        "NEXT is the ID of the next checkpoint. DISCARDS counts subsumed checkpoints whose files "
+        "are not deleted yet. NOTE shows why a job graph is quarantined.",
+    .run = run_jobs,
+    .options = HF_CLI_DAEMON HF_CLI_LIST "namespace all-namespaces",
     .outputs = "wide json name",
-    .examples = {{"jobs orders", "jobs of the cluster `orders`"}},
+    .rules = {{"namespace", .excludes = "all-namespaces"},
+              {"all-namespaces", .excludes = "CLUSTER"}},
+    .examples = {{"jobs orders", "List the jobs of the cluster orders"},
+                 {"jobs -A -l state=running", "List the running jobs of all clusters"}},
+    .exits = {{4, "the cluster is not registered"}},
 };

@@ -2,17 +2,14 @@
  * (docs/observed.md). */
 #include "cli/common/client.h"
 #include "cli/common/command.h"
+#include "cli/common/confirm.h"
 #include "cli/common/list.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
-#include "cli/common/verbs.h"
 
-#include <string.h>
-
-/* Prints that a name is none; returns the exit code. */
 static int bad_cluster(const char *name)
 {
-    return hf_cli_refuse(HF_INVALID, "'%s' is not a cluster or namespace/cluster", name);
+    return hf_cli_refuse(HF_INVALID, "'%s' is not CLUSTER or NAMESPACE/CLUSTER", name);
 }
 
 /* "not looked at" means that no replica asks the cluster; what is shown was recorded before. */
@@ -113,50 +110,76 @@ static int list_checkpoints(struct hf_cli *cli, const char *path)
                              "no checkpoints of job %s of %s", cli->args[1], cli->args[0]);
 }
 
-/* Removes only what the daemon has recorded of the cluster. */
-static int cluster_forget(struct hf_cli *cli)
-{
-    char path[HF_CLI_PATH_MAX];
-    char full[HF_CLI_PATH_MAX + 32];
-    struct hf_cli_request request = {.method = "DELETE", .path = full};
-    struct hf_error err;
-    json_auto_t *answer = NULL;
-
-    if (cli->arg_count != 2 || !hf_cli_observed_path(cli, cli->args[1], path))
-        return bad_cluster(cli->arg_count == 2 ? cli->args[1] : "");
-    snprintf(full, sizeof full, "%s/observed", path);
-    hf_cli_print(stderr, "what was seen of %s and its jobs is forgotten; no file is touched\n",
-                 cli->args[1]);
-    if (!hf_cli_ask(cli, "forget it?"))
-        return hf_status_exit(HF_INVALID);
-    if (hf_cli_send(cli, &request, &answer, &err) != HF_OK)
-        return hf_cli_fail(&err);
-    bool is_removed = json_is_true(json_object_get(answer, "removed")) || cli->was_repeated;
-    hf_cli_print(cli->out, "%s\n", is_removed ? "forgotten" : "nothing was known");
-    return 0;
-}
-
-int hf_cmd_observed(struct hf_cli *cli)
+static int run_observed(struct hf_cli *cli)
 {
     char path[HF_CLI_PATH_MAX];
 
     if (cli->arg_count == 0)
         return list_clusters(cli);
-    if (strcmp(cli->args[0], "forget") == 0)
-        return cluster_forget(cli);
     if (!hf_cli_observed_path(cli, cli->args[0], path))
         return bad_cluster(cli->args[0]);
     return cli->arg_count == 1 ? list_jobs(cli, path) : list_checkpoints(cli, path);
 }
 
+static int run_forget(struct hf_cli *cli)
+{
+    char path[HF_CLI_PATH_MAX];
+    char full[HF_CLI_PATH_MAX + 32];
+    char name[HF_CLI_CELL_SIZE];
+    struct hf_cli_request request = {.method = "DELETE", .path = full};
+    struct hf_error err;
+    json_auto_t *cluster = NULL;
+    json_auto_t *answer = NULL;
+    int code;
+
+    if (!hf_cli_observed_path(cli, cli->args[0], path))
+        return bad_cluster(cli->args[0]);
+    snprintf(full, sizeof full, "%s/observed", path);
+    if (hf_cli_get(cli, full, &cluster, &err) != HF_OK ||
+        hf_cli_namespace_check(cli, hf_cli_cluster_cell(cluster, name), &err) != HF_OK)
+        return hf_cli_fail(&err);
+    const struct hf_cli_change change = {.action = "Delete the recorded history",
+                                         .count = json_array_size(json_object_get(cluster, "jobs")),
+                                         .unit = "job",
+                                         .scope = name};
+    if (!hf_cli_confirm(cli, &change, &code))
+        return code;
+    if (hf_cli_send(cli, &request, &answer, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    bool is_removed = json_is_true(json_object_get(answer, "removed")) || cli->was_repeated;
+    hf_cli_print(cli->out, "%s\n", is_removed ? "forgotten" : "nothing was recorded");
+    return 0;
+}
+
 const struct hf_cli_command hf_command_observed = {
     .name = "observed",
-    .args = "[CLUSTER|forget] [JOB|CLUSTER]",
-    .summary =
-        "clusters without the plugin that Holdfast watches through their REST API, with their jobs "
-        "and checkpoints",
-    .run = hf_cmd_observed,
-    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes selector watch",
+    .args = "[CLUSTER] [JOB]",
+    .summary = "List the clusters that the daemon polls through Flink's REST API",
+    .description =
+        "With CLUSTER, list its jobs. With JOB, list the job's recorded checkpoints and "
+        "savepoints.",
+    .run = run_observed,
+    .options = HF_CLI_DAEMON HF_CLI_LIST "namespace all-namespaces",
     .outputs = "wide json name",
-    .examples = {{"observed orders", "the jobs of a cluster that Holdfast watches"}},
+    .rules = {{"namespace", .excludes = "all-namespaces"},
+              {"all-namespaces", .excludes = "CLUSTER"}},
+    .examples = {{"observed -A", "List all observed clusters"},
+                 {"observed orders", "List the jobs of the cluster orders"}},
+    .exits = {{4, "the cluster or the job is not observed"}},
+};
+
+const struct hf_cli_command hf_command_observed_forget = {
+    .name = "observed forget",
+    .args = "CLUSTER",
+    .summary = "Delete the recorded history of an observed cluster",
+    .description =
+        "No checkpoint file is deleted. If the daemon still polls the cluster, it starts a new "
+        "history.",
+    .run = run_forget,
+    .options = HF_CLI_DAEMON "namespace quiet",
+    .changes = true,
+    .confirms = true,
+    .rules = {{"quiet", .help = "do not print the summary before the deletion"}},
+    .examples = {{"observed forget prod/orders", "Forget a cluster that no longer exists"}},
+    .exits = {{4, "the cluster is not observed"}},
 };

@@ -1,18 +1,9 @@
-/* `holdfast status` and `holdfast version`: the first commands to try when
- * something is wrong. Both are answered by any replica, also without a leader.
- *
- *   $ holdfast status
- *   replica      hf-0
- *   state        leading
- *   leader       hf-0:7070
- *   epoch        3
- *   … */
+/* `holdfast status`. Every replica responds to it, also without a leader. */
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/list.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
-#include "cli/common/verbs.h"
 
 #include <string.h>
 
@@ -86,7 +77,7 @@ static void print_store_age(struct hf_cli *cli, const json_t *status)
     if (made_ms == 0)
         return; /* an older daemon, or a standby without a store yet */
     snprintf(text, sizeof text, "%s%s", hf_cli_age(made_ms, age),
-             is_new ? ": it was new and empty then; clusters from before are in another one" : "");
+             is_new ? ": the store was created empty; older clusters are in another store" : "");
     print_line(cli, "store age", text);
 }
 
@@ -124,7 +115,7 @@ static void print_status(struct hf_cli *cli, const json_t *status)
 
 /* With several endpoints the figures are those of the replica that leads, and
  * each endpoint has a line below. */
-int hf_cmd_status(struct hf_cli *cli)
+static int run_status(struct hf_cli *cli)
 {
     struct hf_error err;
     const json_t *best;
@@ -147,49 +138,23 @@ int hf_cmd_status(struct hf_cli *cli)
     }
     /* A standby knows who leads. */
     if (best != NULL && !replica_leads(best) && hf_cli_text(best, "leader", "")[0] == '\0') {
-        hf_cli_print(stderr, "holdfast: no replica leads\n");
+        hf_cli_print(stderr, "holdfast: no replica is the leader\n");
         code = hf_status_exit(HF_UNAVAILABLE);
     }
     json_decref(replicas);
     return code;
 }
 
-/* A daemon that does not answer is no failure here: the version of this program
- * is known all the same. */
-int hf_cmd_version(struct hf_cli *cli)
-{
-    struct hf_error err;
-    json_auto_t *status = NULL;
-
-    enum hf_status called = hf_cli_get(cli, "/v1/status", &status, &err);
-    if (cli->output == HF_CLI_JSON)
-        return hf_cli_end_json(
-            cli, json_pack("{s:s, s:s?}", "client", HF_VERSION, "daemon",
-                           called == HF_OK ? hf_cli_text(status, "version", NULL) : NULL));
-    hf_cli_print(cli->out, "holdfast  %s\n", HF_VERSION);
-    if (called == HF_OK)
-        hf_cli_print(cli->out, "holdfastd %s\n", hf_cli_text(status, "version", "-"));
-    else
-        hf_cli_print(cli->out, "holdfastd does not answer: %s\n", err.text);
-    return 0;
-}
-
 const struct hf_cli_command hf_command_status = {
     .name = "status",
-    .args = "",
-    .summary = "the state of this installation: who leads, what it stores, what is wrong",
-    .run = hf_cmd_status,
-    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes ",
+    .summary = "Show the leader, the store and the state of each replica",
+    .description =
+        "With several endpoints, the figures are those of the leader, and a table lists all "
+        "replicas.",
+    .run = run_status,
+    .options = HF_CLI_DAEMON "no-headers",
     .outputs = "wide json name",
-    .examples = {{"status", "who leads"}},
-};
-
-const struct hf_cli_command hf_command_version = {
-    .name = "version",
-    .args = "",
-    .summary = "versions of this program and of the daemon",
-    .run = hf_cmd_version,
-    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes ",
-    .outputs = "wide json name",
-    .examples = {{"version", "of both programs"}},
+    .examples = {{"status", "Show the state of the installation"},
+                 {"status --endpoint hf-0:7070,hf-1:7070,hf-2:7070", "Compare three replicas"}},
+    .exits = {{8, "no replica is reachable, or there is no leader"}},
 };

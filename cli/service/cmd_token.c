@@ -1,17 +1,13 @@
-/* `holdfast token`: draws a token and prints the line of the access file that
- * lets it in (docs/security.md). Asks no daemon.
- *
- *   $ holdfast token ops admin '*' --save ops.token >>/etc/holdfast/access
- *
- * The line has the token's digest only. A token that is in the file already is
- * taken, so that the line can be made for one from elsewhere. */
+/* `holdfast token` (docs/security.md). */
 #include "base/hash.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
-#include "cli/common/verbs.h"
+#include "cli/common/confirm.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -29,7 +25,7 @@ static enum hf_status token_save(const char *path, const char *token, struct hf_
     if (fclose(file) == 0)
         return HF_OK;
     unlink(path);
-    return hf_error_set(err, HF_INVALID, "--save %s: it cannot be written", path);
+    return hf_error_set(err, HF_INVALID, "--save %s: cannot write the file", path);
 }
 
 static enum hf_status token_take(const char *path, char *token, size_t size, struct hf_error *err)
@@ -48,7 +44,25 @@ static enum hf_status token_take(const char *path, char *token, size_t size, str
     return path != NULL ? token_save(path, token, err) : HF_OK;
 }
 
-int hf_cmd_token(struct hf_cli *cli)
+/* Prints no access rule: in an access file, it would refer to a token that was never saved. */
+static int dry_run(struct hf_cli *cli, const char *path)
+{
+    char token[HF_CLI_TOKEN_MAX];
+    char directory[PATH_MAX];
+    struct hf_error err;
+    bool exists = access(path, F_OK) == 0;
+    const struct hf_cli_change change = {
+        .action = exists ? "Reuse" : "Generate", .count = 1, .unit = "token", .scope = path};
+
+    snprintf(directory, sizeof directory, "%s", path);
+    if (exists && token_take(path, token, sizeof token, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (!exists && access(dirname(directory), W_OK | X_OK) != 0)
+        return hf_cli_refuse(HF_INVALID, "--save %s: %s", path, strerror(errno));
+    return hf_cli_dry_run(cli, &change);
+}
+
+static int run_token(struct hf_cli *cli)
 {
     static const char *const roles[] = {"jobmanager", "read-only", "admin"};
     const char *path = cli->opt.save;
@@ -61,17 +75,20 @@ int hf_cmd_token(struct hf_cli *cli)
         if (strcasecmp(roles[i], cli->args[1]) == 0)
             role = roles[i];
     if (role == NULL)
-        hf_error_set(&err, HF_INVALID, "'%s' is no role: jobmanager, read-only or admin",
+        hf_error_set(&err, HF_INVALID, "'%s' is not a role; use jobmanager, read-only or admin",
                      cli->args[1]);
     else if (cli->args[0][strcspn(cli->args[0], " \t\r\n#\"'")] != '\0' || cli->args[0][0] == '\0')
-        hf_error_set(&err, HF_INVALID, "'%s' is no name: it has a blank, a quote or a #",
+        hf_error_set(&err, HF_INVALID,
+                     "'%s' is not a valid name: it is empty, or contains a space, a quote or #",
                      cli->args[0]);
     else if (strcmp(cli->args[2], "*") != 0 && strchr(cli->args[2], '/') == NULL)
-        hf_error_set(
-            &err, HF_INVALID,
-            "'%s' are no clusters: say '*', or NAMESPACE/CLUSTER, each of which may end in "
-            "'*'",
-            cli->args[2]);
+        hf_error_set(&err, HF_INVALID,
+                     "'%s' is not a cluster pattern; use '*' or NAMESPACE/CLUSTER, where each part "
+                     "may end in "
+                     "'*'",
+                     cli->args[2]);
+    else if (cli->opt.dry_run && path != NULL)
+        return dry_run(cli, path);
     else
         token_take(path, token, sizeof token, &err);
     if (err.status != HF_OK)
@@ -88,13 +105,18 @@ int hf_cmd_token(struct hf_cli *cli)
 
 const struct hf_cli_command hf_command_token = {
     .name = "token",
-    .args = "WHO jobmanager|read-only|admin CLUSTERS",
-    .summary = "draws a token, and prints the line of the daemon's access file that lets it in",
-    .run = hf_cmd_token,
-    .options = HF_CLI_DAEMON "namespace all-namespaces no-headers yes save",
-    .outputs = "wide json name",
-    .examples = {{"token ops admin '*' --save ops.token >> /etc/holdfast/access",
-                  "lets somebody in who may do everything"},
-                 {"token ops admin '*' --save ops.token >>access",
-                  "for who runs the installation"}},
+    .args = "NAME jobmanager|read-only|admin CLUSTERS",
+    .summary = "Generate a token and print its access rule",
+    .description =
+        "Append the rule to the daemon's access file; it contains only the token's digest. "
+        "CLUSTERS is '*' or NAMESPACE/CLUSTER, where each part may end in '*'. Without --save, "
+        "the token is printed on stderr. The command does not contact the daemon.",
+    .run = run_token,
+    .options = "save",
+    .changes = true,
+    .rules = {{"dry-run", .needs = "save"}},
+    .examples = {{"token ops admin '*' --save ops.token >>/etc/holdfast/access",
+                  "Add an administrator"},
+                 {"token flink jobmanager 'prod/*' --save flink.token >>/etc/holdfast/access",
+                  "Admit the JobManagers of the namespace prod"}},
 };

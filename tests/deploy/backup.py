@@ -43,6 +43,11 @@ def holdfast(*arguments, code=0):
     return done.stderr if code else done.stdout
 
 
+def files_of(directory):
+    """Changes if anything in the directory is created, deleted or written."""
+    return {path: path.stat().st_mtime_ns for path in [directory, *directory.rglob("*")]}
+
+
 def differences(before, after):
     found = [each for path, answer in before.items() for each in lost(answer, after[path], path)]
     return [each for each in found if not any(field in each for field in CHANGED)]
@@ -363,10 +368,40 @@ class Places(Case):
         old = [f"holdfast-2026010{day}T000000Z.backup" for day in range(1, 6)]
         for name in [*others, *old, "holdfast-20260106T000000Z.backup.part"]:
             (folder / name).touch()
+        before = files_of(folder)
+        planned = json.loads(self.backup(self.source, folder, "--keep", "3", "--dry-run", "-o", "json"))
+        self.assertEqual(files_of(folder), before)
+        self.assertEqual({Path(each).name for each in planned["delete"]}, {*old[:3], "holdfast-20260106T000000Z.backup.part"})
+        self.assertEqual(self.source.call("GET", "/v1/audit")[1]["audit"], [])
         made = Path(self.backup(self.source, folder, "--keep", "3", "-o", "name").strip())
         self.assertEqual({each.name for each in folder.iterdir()}, {*others, *old[-2:], made.name})
         self.assertEqual(self.show(made)["jobs"], len(JOBS))
         self.backup(self.source, self.file, "--keep", "3", code=2)
+
+    def test_keep_never_deletes_the_new_backup(self):
+        (self.work / "holdfast-29990101T000000Z.backup").touch()
+        made = Path(self.backup(self.source, self.work, "--keep", "1", "-o", "name").strip())
+        self.assertEqual(list(self.work.glob("*.backup")), [made])
+
+    def test_dry_runs_of_restore_and_copy_check_and_write_nothing(self):
+        self.backup(self.source)
+        used, new = f"file://{self.source.store}", f"file://{self.work}/new"
+        restore, copy = ["restore", self.file, "--dry-run", "--to"], ["store", "copy", "--from", used, "--dry-run", "--to"]
+        self.assertIn("in use by another holdfastd", holdfast(*restore, used, code=5))
+        self.assertIn("in use by another holdfastd", holdfast(*copy, new, code=5))
+        self.source.stop()
+        before = files_of(self.work), files_of(Path(self.source.store))
+        self.assertIn("holds a store already", holdfast(*restore, used, code=5))
+        for command in (restore, copy):
+            holdfast(*command, f"{new}/below", code=8)
+            holdfast(*command, f"file://{self.work}", code=5)
+        self.assertEqual(json.loads(holdfast(*restore, new, "-o", "json"))["jobs"], len(JOBS))
+        planned = json.loads(holdfast(*copy, new, "-o", "json"))
+        self.assertEqual((files_of(self.work), files_of(Path(self.source.store))), before)
+        copied = json.loads(holdfast("store", "copy", "--from", used, "--to", new, "--yes", "-o", "json"))
+        self.assertEqual(planned, {**copied, "dry_run": True})
+        again = json.loads(holdfast(*copy, new, "-o", "json"))
+        self.assertEqual((again["copied"], again["copied_bytes"], again["already_there"]), (0, 0, copied["objects"]))
 
     def test_a_name_that_is_no_text(self):
         odd = os.fsencode(self.work) + b"/caf\xe9"

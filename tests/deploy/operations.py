@@ -282,8 +282,8 @@ class StoreCopy(unittest.TestCase):
         source = f"file://{self.first}"
         self.assertIn("both are", self.copy("--yes", "--from", source, "--to", source, code=2))
         self.assertIn("not a store of Holdfast", self.copy("--yes", "--from", f"file://{self.work / 'empty'}", "--to", f"file://{self.work / 'x'}", code=4))
-        self.assertIn("say --to-config FILE or --to URL", self.copy("--yes", "--from", source, code=2))
-        self.assertIn("say --yes", self.copy("--from", source, "--to", f"file://{self.work / 'y'}", code=2))
+        self.assertIn("specify the store with --to-config FILE or --to URL", self.copy("--yes", "--from", source, code=2))
+        self.assertIn("Use --yes", self.copy("--from", source, "--to", f"file://{self.work / 'y'}", code=2))
         self.assertFalse((self.work / "y").exists())
         other = self.work / "other"
         daemon = self.daemon(other)

@@ -145,11 +145,11 @@ def unpacked(work, packages):
     check(completed(script, holdfast, "gc", "plan", "--min") == {"--min-age"}, "options are not completed")
     check("--min-age" not in completed(script, holdfast, "status", "--"), "another verb's options are completed")
     text = (root / "usr/share/man/man1/holdfast.1").read_text("utf-8")
-    for verb in ("status", "gc", "checkpoints", "drill"):
-        check(f".SS {verb} " in text, f"the manual has no {verb}")
+    for verb in ("status", "gc plan", "backup show", "drill"):
+        check(re.search(rf"^\.SS {verb}\b", text, re.M), f"the manual has no {verb}")
     for part in text.split("\n.S")[1:]:
-        names = re.findall(r"^\.B (\S.*)$", part, re.M)
-        check(len(names) == len({name.split()[0] for name in names}), f"the manual names an option twice: {part[:40]}: {names}")
+        names = re.findall(r"^\\fB(?:\\-\w, )?\\-\\-(\S+?)(?: |\\fR)", part, re.M)
+        check(len(names) == len(set(names)), f"the manual names an option twice: {part[:40]}: {names}")
     settings = (root / "usr/share/man/man5/holdfastd.yaml.5").read_text("utf-8")
     for line in run(root / "usr/bin/holdfastd", "--print-config").splitlines():
         name = line.split(":")[0].replace("-", "\\-")

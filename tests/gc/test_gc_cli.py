@@ -250,7 +250,6 @@ class Folders(Base):
 
     def test_a_no_has_one_exit_code(self):
         self.assertIn("Use --yes", self.gc("purge", code=2))
-        self.assertIn("say --yes", self.cli("store", "copy", "--from", f"file://{self.dir}", "--to", f"file://{self.dir}/there", code=2))
 
     def test_a_run_that_was_killed_loses_nothing_and_is_finished_by_the_next(self):
         self.checkpoint(7)

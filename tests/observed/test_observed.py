@@ -258,6 +258,8 @@ class Observed(unittest.TestCase):
         daemon.settings["observe.clusters"] = ""
         daemon.start()
         self.assertIsNone(self.cluster(daemon)["live"])
+        self.assertIn("1 job in prod/orders", self.cli(daemon, "observed", "forget", "orders", "--yes", "--dry-run").stderr)
+        self.assertEqual(daemon.call("GET", "/v1/clusters/prod/orders/observed")[0], 200)
         said = self.cli(daemon, "observed", "forget", "orders", "--yes")
         self.assertEqual(said.returncode, 0, said.stderr)
         self.assertEqual(daemon.call("GET", "/v1/clusters/prod/orders/observed")[0], 404)

@@ -91,9 +91,20 @@ class Contexts(unittest.TestCase):
         self.assertEqual([path.name for path in self.file.parent.iterdir()], ["contexts.yaml"])
         self.assertEqual(self.cli("context", "-q").split(), ["prod"])
         self.assertIn("127.0.0.1 port 7070", self.cli("clusters", code=8))  # none is in use
-        for words, code, told in ((["use", "nosuch"], 4, "no context 'nosuch'"), (["set", "new"], 2, "needs --endpoint"), (["sue", "prod"], 2, "none of")):
+        for words, code, told in ((["use", "nosuch"], 4, "no context 'nosuch'"), (["set", "new"], 2, "needs --endpoint"), (["sue", "prod"], 2, "unknown subcommand")):
             with self.subTest(words=words):
                 self.assertIn(told, self.cli("context", *words, code=code))
+
+    def test_dry_runs_write_nothing(self):
+        self.assertIn("Save 'prod'", self.cli("context", "set", "prod", "--endpoint", self.urls["prod"], "--dry-run"))
+        self.assertFalse(Path(self.folder, "config").exists())
+        self.make()
+        before = self.file.read_bytes()
+        for verb in ("use", "delete"):
+            self.assertIn(str(self.file), self.cli("context", verb, "test", "--dry-run"))
+            self.cli("context", verb, "nosuch", "--dry-run", code=4)
+            self.assertIn("does not use --namespace", self.cli("context", verb, "test", "-n", "flink", code=2))
+        self.assertEqual(self.file.read_bytes(), before)
 
     def test_files_as_people_write_them(self):
         self.file.parent.mkdir(parents=True)

@@ -223,7 +223,7 @@ class Deployments(Case):
         self.first(job=JOB)
         self.deploy(job=OTHER)
         self.replace()
-        self.assertIn("whoever leads the cluster next", self.cli("clusters", "adopt", self.cluster, "--yes"))
+        self.assertIn("the next leader recovers", self.cli("clusters", "adopt", self.cluster, "--yes"))
         self.assertEqual((self.graphs(), self.checkpoints()), ([JOB], [2]))
 
     def test_bad_declarations_are_refused(self):
@@ -377,9 +377,9 @@ class Owners(Case):
         self.assertEqual(self.cli("clusters", "show", self.cluster, "-q").count(JOB), shown.count(JOB))
         told = json.loads(self.cli("clusters", "show", self.cluster, "-o", "json"))
         self.assertEqual([entry["id"] for entry in told["quarantined"]], [quarantine])
-        self.assertIn("say --yes", self.cli("clusters", "adopt", self.cluster, code=2))
+        self.assertIn("Use --yes", self.cli("clusters", "adopt", self.cluster, code=2))
         self.assertIn("has no quarantine", self.cli("clusters", "adopt", self.cluster, OTHER, "--yes", code=4))
-        self.assertIn("is none of", self.cli("clusters", "give", self.cluster, code=2))
+        self.assertIn("unknown subcommand", self.cli("clusters", "give", self.cluster, code=2))
         self.assertEqual(self.quarantine()["id"], quarantine)
         self.assertIn(f"clusters undo {quarantine}", self.cli("clusters", "discard", self.cluster, "--yes"))
         self.assertIn("has no quarantine", self.cli("clusters", "adopt", self.cluster, "--yes", code=4))
@@ -407,13 +407,47 @@ class Owners(Case):
         self.assertNotRegex(text, "[^\\n -~]")
         leader.stream.close()
 
+    def test_dry_runs_change_nothing(self):
+        self.left()
+        second = self.manager("second")
+        quarantine = self.quarantine()["id"]
+
+        def dry_run(*words, code=0):
+            """The audit trail has every write of the CLI."""
+            before = self.daemon.call("GET", "/v1/audit")[1]["audit"]
+            printed = self.cli(*words, "--dry-run", code=code)
+            self.assertEqual(self.daemon.call("GET", "/v1/audit")[1]["audit"], before)
+            return printed
+
+        for verb in ("adopt", "discard"):
+            self.assertIn(f"1 job in default/{self.cluster}", dry_run("clusters", verb, self.cluster, "--recover-now", "--yes"))
+        self.assertTrue(json.loads(dry_run("clusters", "adopt", self.cluster, "-o", "json").partition("\n}")[0] + "}")["dry_run"])
+        self.assertIn(f"1 JobManager in default/{self.cluster}", dry_run("drill", f"/{self.cluster}", "--yes"))
+        self.run_job(second)
+        self.assertIn("newer data", dry_run("clusters", "adopt", self.cluster, code=5))
+        self.assertIn("jobs of the cluster restart", self.cli("clusters", "discard", self.cluster, "--yes", "--recover-now", "-q"))
+        self.assertIn(f"1 quarantine in default/{self.cluster}", dry_run("clusters", "undo", quarantine))
+        dry_run("clusters", "undo", OTHER, code=4)
+
+    def test_another_namespace_is_not_ignored(self):
+        self.left()
+        second = self.manager("second")
+        quarantine = self.quarantine()["id"]
+        self.assertIn("--namespace other", self.cli("clusters", "discard", f"default/{self.cluster}", "-n", "other", "--yes", code=2))
+        self.cli("clusters", "discard", f"default/{self.cluster}", "-n", "default", "--yes")
+        self.cli("clusters", "undo", quarantine, "-n", "other", code=4)
+        self.assertEqual(self.call("GET", "/quarantines")["quarantines"], [])
+        self.cli("clusters", "undo", quarantine, "-n", "default")
+        self.assertEqual(self.quarantine()["id"], quarantine)
+        second.stream.close()
+
     def test_of_several_quarantines_one_is_named(self):
         self.left()
         second = self.manager("second")
         self.run_job(second, job=OTHER)
         self.leave(second)
         self.manager("third")
-        self.assertIn("say which", self.cli("clusters", "adopt", self.cluster, "--yes", code=2))
+        self.assertIn("specify an ID", self.cli("clusters", "adopt", self.cluster, "--yes", code=2))
         ids = {q["owner"]: q["id"] for q in self.call("GET", "/quarantines")["quarantines"]}
         self.cli("clusters", "adopt", self.cluster, ids["second"], "--yes")
         self.assertEqual(self.graphs(), [OTHER])

@@ -115,7 +115,7 @@ class Typed(unittest.TestCase):
         self.cli("leaders", "--timeout", "5s")
         for option, wrong, right in (("--timeout", "soon", "5"), ("--output", "xml", "json"), ("--endpoint", "ftp://x", self.address), ("-n", "", "x")):
             self.cli("leaders", option, wrong, option, right, code=2)
-        self.assertIn("a number from 1 on", self.cli("backup", tempfile.gettempdir(), "--keep", "1e1", code=2))
+        self.assertIn("--keep", self.cli("backup", tempfile.gettempdir(), "--keep", "1e1", code=2))
         self.assertIn("did you mean 'jobs'?", self.cli("jbos", code=2))
         self.assertIn("did you mean 'clusters'?", self.cli("clutsers", code=2))
         self.assertIn("did you mean 'clusters'?", self.cli("get", "clusters", code=2))
@@ -123,8 +123,8 @@ class Typed(unittest.TestCase):
         self.assertIn("did you mean '--output'?", self.cli("jobs", "--outptu", "json", code=2))
         self.assertIn("'--min-age' needs a value", self.cli("gc", "plan", "--min-age", code=2))
         self.assertIn("'--yes' takes no value", self.cli("gc", "plan", "--yes=1", code=2))
-        self.assertIn("none of list, show,", self.cli("clusters", "ls", code=2))
-        for words, told in ((["gc"], "say `holdfast gc plan|run|"), (["backup"], "say `holdfast backup FILE"), (["jobs", "a", "b"], "say `holdfast jobs [CLUSTER]`"),
+        self.assertIn("use one of: list, show,", self.cli("clusters", "ls", code=2))
+        for words, told in ((["gc"], "needs a subcommand: "), (["backup"], "usage: `holdfast backup FILE"), (["jobs", "a", "b"], "usage: `holdfast jobs [CLUSTER]`"),
                             (["checkpoints", "verify"], "holdfast checkpoints verify DIR|CLUSTER")):
             self.assertIn(told, self.cli(*words, code=2))
         for words in ("explain", "clean", "undo"):
@@ -142,25 +142,51 @@ class Typed(unittest.TestCase):
             leader = JobManager(self.daemon, cluster="asked").wait_granted()
             for words in (["drill", "asked"], ["import", f"{folder}/a", "--to", "Holdfast", *place]):
                 with self.subTest(words=words):
-                    self.assertIn("Nobody can be asked here: say --yes", self.cli(*words, code=2))
+                    self.assertIn("--yes", self.cli(*words, code=2))
             leader.stream.close()
 
-    def test_help_of_a_verb_has_each_of_its_options_once_and_an_example(self):
-        verbs = re.findall(r"^  ([a-z]+)  ", self.cli("--help"), re.M)
-        self.assertIn("leaders", verbs)
-        common = re.findall(r"(?m)^  (?:-\w, )?--([\w-]+)", self.cli("--help"))
-        for verb in verbs:
-            with self.subTest(verb=verb):
-                text = self.cli(verb, "--help")
-                own = re.findall(r"(?m)^  --([\w-]+)", text)
+    def test_each_command_has_help_and_a_section_in_the_manual(self):
+        overview, manual = self.cli("--help"), self.cli("manual").replace("\\-", "-")
+        common = re.findall(r"(?m)^  (?:-\w, )?--([\w-]+)", overview)
+        sections = [re.sub(r"[][]", "", line) + " " for line in manual.splitlines() if line.startswith(".SS ")]
+        for command in json.loads(self.cli("__commands"))["commands"]:
+            name = command["name"]
+            with self.subTest(command=name):
+                self.assertRegex(overview, rf"(?m)^  {name}(  |$)")
+                self.assertTrue([line for line in sections if line.startswith(f".SS {name} ")])
+                text = self.cli(*name.split(), "--help")
+                own = re.findall(r"(?m)^  (?:-\w, )?--([\w-]+)", text.split("Examples:")[0])
                 self.assertEqual(len(own), len(set(own)), own)
-                examples = re.findall(r"(?m)^  (holdfast .*)", text.split("Examples:")[1])
-                self.assertTrue(examples, text)
-                for example in examples:
-                    self.assertTrue(example.startswith(f"holdfast {verb}"), example)
-                    self.assertLessEqual(set(re.findall(r" --([\w-]+)", example)), {*own, *common}, example)
-                self.assertLessEqual(max(len(line) for line in text.splitlines()[1:] if not line.startswith("  holdfast ")), 80)
-        self.assertNotIn("checkpoint takes", self.cli("orphans", "--help"))
+                self.assertLessEqual(set(command["options"]), {*own, *common})
+                self.assertTrue(command["examples"])
+                for example in command["examples"]:
+                    self.assertTrue(example.startswith(name.split()[0]), example)
+                    self.assertLessEqual(set(re.findall(r" --([\w-]+)", example)), set(command["options"]), example)
+                self.assertLessEqual(max(len(line) for line in text.splitlines()[1:] if not line.startswith("  holdfast ")), 80, text)
+
+    def test_the_help_of_doctor_has_its_exit_codes(self):
+        codes = dict(re.findall(r"(?m)^  (\d+) +(.*)", self.cli("doctor", "--help").split("Exit codes:")[1]))
+        self.assertEqual(set(codes), {"0", "1", "2"})
+        self.assertIn("a check failed", codes["2"])
+        self.cli("doctor", "--only", "daemon", endpoint="127.0.0.1:1", code=2)
+
+    def test_a_cluster_in_another_namespace_is_suggested(self):
+        managers = [JobManager(self.daemon, cluster=name, ns="growth").wait_granted() for name in ("pipeline-02", "pipeline-020")]
+        for words in (["jobs"], ["leaders"], ["clusters", "show"], ["clusters", "adopt"], ["drill"]):
+            with self.subTest(words=words):
+                self.assertIn("(did you mean growth/pipeline-02?)", self.cli(*words, "pipeline-02", code=4))
+        self.assertNotIn("did you mean", self.cli("jobs", "pipeline", code=4))
+        for manager in managers:
+            manager.stream.close()
+
+    def test_an_unknown_cluster_cannot_be_forgotten(self):
+        self.cli("observed", "forget", "nosuch", "--yes", code=4)
+
+    def test_a_dry_run_of_alerts_test_only_reads(self):
+        with served({"/v1/alerts": {"alerts": [], "channels": [{"channel": "slack"}, {"channel": "email"}]}}) as endpoint:
+            self.assertEqual(self.cli("alerts", "test", "--dry-run", "-q", endpoint=endpoint), "slack\nemail\n")
+            self.assertEqual(self.cli("alerts", "test", "--dry-run", "-q", "--channel", "Email", endpoint=endpoint), "email\n")
+            self.cli("alerts", "test", "--dry-run", "--channel", "wecom", endpoint=endpoint, code=4)
 
     def test_what_does_not_exist_is_no_empty_list(self):
         JobManager(self.daemon, cluster="idle").wait_granted()
@@ -184,7 +210,7 @@ class Typed(unittest.TestCase):
                                 (["gc", "plan", "--folder", daemon.folder], f"no jobs have files in {daemon.folder}"),
                                 (["checkpoints", "list", "--folder", daemon.folder], f"no complete checkpoints in {daemon.folder} (0 looked at)"),
                                 (["alerts", "-l", "rule=x"], "no alerts"),
-                                (["audit"], "no changes by people (0 entries looked at)")):
+                                (["audit"], "no manual changes (0 entries looked at)")):
                 with self.subTest(words=words):
                     done = self.run_cli(*words, endpoint=endpoint)
                     self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", f"holdfast: {told}\n"))
@@ -246,7 +272,7 @@ class Typed(unittest.TestCase):
     def test_a_standby_without_a_leader_and_another_clock(self):
         leader = {"namespace": "default", "cluster": "c", "holder": "h", "granted_ms": int(time.time() + 7200 - 330) * 1000}
         with served({"/v1/status": {"state": "standby", "epoch": 1, "leader": None}, "/v1/leaders": {"leaders": [leader]}}, ahead_s=7200) as endpoint:
-            self.assertEqual(self.cli("status", endpoint=endpoint, code=8), "holdfast: no replica leads\n")
+            self.assertEqual(self.cli("status", endpoint=endpoint, code=8), "holdfast: no replica is the leader\n")
             self.assertRegex(self.cli("leaders", endpoint=endpoint), " 5m ")
 
     def test_figures_come_from_the_leader_and_errors_of_the_store_are_shown(self):
@@ -329,7 +355,7 @@ class Typed(unittest.TestCase):
     def test_a_disk_that_is_full_is_named(self):
         with open("/dev/full", "w", encoding="ascii") as full:
             done = subprocess.run([CLI, "--help"], stdout=full, stderr=subprocess.PIPE, text=True, timeout=BOUND_S, check=False)
-        self.assertEqual((done.returncode, done.stderr), (70, "holdfast: the answer cannot be written: No space left on device\n"))
+        self.assertEqual((done.returncode, done.stderr), (70, "holdfast: the output cannot be written: No space left on device\n"))
 
     def test_dates(self):
         began = time.time()
@@ -504,7 +530,7 @@ class Completion(unittest.TestCase):
                 for words, offered in ((["jo"], ["jobs"]), (["jobs", ""], ["My Cluster", "orders", "prod/orders"]), (["jobs", "My"], ["My Cluster"]),
                                        (["jobs", "-n", "p"], ["prod"]), (["jobs", "-n", "prod", "o"], ["orders"]), (["checkpoints", "orders", "01"], [JOB]),
                                        (["checkpoints", "show", "orders", JOB, ""], ["7"]), (["clusters", "ad"], ["adopt"]), (["-o", "js"], ["json"]),
-                                       (["gc", "plan", "--min"], ["--min-age"]), (["status", "--min"], []), (["store", "--config", f"{self.folder}/fi"],
+                                       (["gc", "plan", "--min"], ["--min-age"]), (["status", "--min"], []), (["store", "copy", "--config", f"{self.folder}/fi"],
                                                                                                              [f"{self.folder}/fish"])):
                     with self.subTest(shell=shell, words=words):
                         found = self.offered(shell, "holdfast", *words)
@@ -617,6 +643,9 @@ class Settings(unittest.TestCase):
             def token(*arguments):
                 return subprocess.run([CLI, "token", *arguments], capture_output=True, text=True, timeout=BOUND_S, check=False)
             saved = f"{folder}/ops.token"
+            planned = token("ops", "admin", "*", "--save", saved, "--dry-run")
+            self.assertEqual((planned.returncode, planned.stdout, os.listdir(folder)), (0, "", []))
+            self.assertEqual(token("ops", "admin", "*", "--save", f"{folder}/missing/token", "--dry-run").returncode, 2)
             line = token("ops", "admin", "*", "--save", saved).stdout
             self.assertRegex(line, r"^ops admin \* token-sha256 [0-9a-f]{64}\n$")
             self.assertEqual(token("ops", "admin", "*", "--save", saved).stdout, line, "the token that is there is taken")

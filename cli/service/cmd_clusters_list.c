@@ -1,0 +1,88 @@
+/* `holdfast clusters list`. */
+#include "cli/common/command.h"
+#include "cli/common/list.h"
+#include "cli/common/output.h"
+#include "cli/common/table.h"
+
+/* Empty for most clusters, so that those with one stand out. */
+static const char *quarantines_cell(const json_t *cluster, char *out)
+{
+    json_int_t count = hf_json_int(cluster, "quarantines");
+
+    return count > 0 ? hf_cli_number(count, out) : "";
+}
+
+static const struct hf_cli_list registered_list = {
+    .name = {.cell = hf_cli_cluster_cell},
+    .spare = "REGISTERED,CHECKPOINTS,QUARANTINES,NAMESPACE",
+    .columns = {{"NAMESPACE", .key = "namespace"},
+                {"CLUSTER", .key = "cluster"},
+                {"FLINK", .key = "flink_version"},
+                {"LEADER", .key = "holder", .none = "none"},
+                {"JOBS", .key = "jobs", HF_CLI_NUMBER},
+                {"CHECKPOINTS", .key = "checkpoints", HF_CLI_NUMBER},
+                {"REGISTERED", .key = "registered_ms", HF_CLI_WHEN},
+                {"QUARANTINES", .cell = quarantines_cell},
+                {"HA", .key = "ha", .none = "holdfast"}},
+};
+/* Clusters without the plugin, which a daemon lists that Flink takes for its ZooKeeper. They have
+ * no registration, so nobody has told their version. */
+static const struct hf_cli_list unmodified_list = {
+    .name = {.cell = hf_cli_cluster_cell},
+    .columns = {{"NAMESPACE", .key = "namespace"},
+                {"CLUSTER", .key = "cluster"},
+                {"FLINK", .key = "flink_version"},
+                {"LEADER", .key = "rest"},
+                {"JOBS", .key = "jobs", HF_CLI_NUMBER},
+                {"CHECKPOINTS", .key = "checkpoints", HF_CLI_NUMBER},
+                {"REGISTERED", .key = "since_ms", HF_CLI_WHEN},
+                {"QUARANTINES", .cell = quarantines_cell},
+                {"HA", .key = "ha"}},
+};
+
+/* Narrows the list as hf_cli_get_list did that of the registered clusters. These have other members,
+ * so a selector that fits those and not these is no mistake. */
+static enum hf_status select_unmodified(struct hf_cli *cli, json_t *list, bool is_known,
+                                        struct hf_error *err)
+{
+    if (cli->output != HF_CLI_JSON || cli->namespace_is_given)
+        hf_cli_select_namespace(cli, list);
+    enum hf_status status = hf_cli_select(cli, list, err);
+    if (status == HF_OK || !is_known)
+        return status;
+    json_array_clear(list);
+    return HF_OK;
+}
+
+static int clusters_list(struct hf_cli *cli)
+{
+    struct hf_error err;
+    json_auto_t *answer = NULL;
+    size_t looked_at;
+
+    if (hf_cli_get_list(cli, "/v1/clusters", &answer, &looked_at, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    json_t *unmodified = json_object_get(answer, "unmodified");
+    size_t others = json_array_size(unmodified);
+    if (select_unmodified(cli, unmodified, looked_at > 0, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    struct hf_cli_table *table =
+        hf_cli_list_table(cli, &registered_list, json_object_get(answer, "clusters"));
+    hf_cli_list_rows(cli, table, &unmodified_list, unmodified);
+    hf_cli_list_empty_in(cli, table, "clusters", looked_at + others);
+    if (unmodified == NULL) /* all clusters have the plugin */
+        hf_cli_table_hide(table, "HA");
+    return hf_cli_list_end(cli, table, json_incref(answer));
+}
+
+const struct hf_cli_command hf_command_clusters_list = {
+    .name = "clusters list",
+    .summary = "List the registered Flink clusters",
+    .run = clusters_list,
+    .options = HF_CLI_DAEMON HF_CLI_LIST "namespace all-namespaces",
+    .outputs = "wide json name",
+    .is_default = true,
+    .rules = {{"namespace", .excludes = "all-namespaces"}},
+    .examples = {{"clusters -A", "List the clusters of all namespaces"},
+                 {"clusters -l holder=", "List the clusters that have no leader"}},
+};

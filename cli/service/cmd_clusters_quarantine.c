@@ -1,0 +1,277 @@
+/* `holdfast clusters show`, `adopt` and `discard`: the jobs that a previous owner of a cluster-id
+ * left in quarantine (docs/orphans.md). */
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/confirm.h"
+#include "cli/common/list.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
+#include "cli/common/table.h"
+
+#include <string.h>
+
+/* Gets the path and the quarantines of the cluster in the first argument. */
+static enum hf_status get_quarantines(struct hf_cli *cli, char path[HF_CLI_PATH_MAX],
+                                      json_t **out_answer, struct hf_error *err)
+{
+    const char *name = cli->args[0];
+
+    if (!hf_cli_cluster_path(cli, name, path, HF_CLI_PATH_MAX))
+        return hf_error_set(err, HF_INVALID, "'%s' is not CLUSTER or NAMESPACE/CLUSTER", name);
+    enum hf_status status = hf_cli_namespace_check(cli, name, err);
+    return status == HF_OK ? hf_cli_get_at(cli, out_answer, err, "%s/quarantines", path) : status;
+}
+
+/* "name (id)", or the id alone: an owner's id is a uid of Kubernetes, which
+ * tells a person nothing. */
+static const char *owner_of(const json_t *object, const char *id, const char *name, char *out,
+                            size_t size)
+{
+    const char *text = hf_cli_text(object, name, "");
+    const char *uid = hf_cli_text(object, id, "-");
+
+    snprintf(out, size, text[0] != '\0' && uid[0] != '\0' ? "%s (%s)" : "%s%s", text, uid);
+    return out;
+}
+
+/* One quarantine: whose it was, since when, and its jobs. */
+static void show_quarantine(struct hf_cli *cli, const json_t *quarantine)
+{
+    static const struct hf_cli_list jobs = {
+        .columns = {{"JOB", .key = "id"},
+                    {"STATE", .key = "state"},
+                    {"CHECKPOINTS", .key = "checkpoints", HF_CLI_NUMBER},
+                    {"NEWEST", .key = "latest", HF_CLI_NUMBER, "-"}},
+    };
+    char before[1024];
+    char next[1024];
+    char age[32];
+
+    owner_of(quarantine, "owner", "owner_name", before, sizeof before);
+    owner_of(quarantine, "next_owner", "next_owner_name", next, sizeof next);
+    hf_cli_print(cli->out, "quarantine %s, for %s: left by %s when %s came\n",
+                 hf_cli_text(quarantine, "id", "-"),
+                 hf_cli_age(hf_json_int(quarantine, "since_ms"), age), before, next);
+    size_t applications = json_array_size(json_object_get(quarantine, "applications"));
+    if (applications > 0)
+        hf_cli_print(cli->out, "with %zu application(s)\n", applications);
+    struct hf_cli_table *table = hf_cli_list_table(cli, &jobs, json_object_get(quarantine, "jobs"));
+    hf_cli_table_print(table, cli->out);
+    hf_cli_table_free(table);
+}
+
+/* JSON has the quarantines as a member of the cluster. */
+static int clusters_show(struct hf_cli *cli)
+{
+    char path[HF_CLI_PATH_MAX];
+    char owner[1024];
+    struct hf_error err;
+    json_auto_t *answer = NULL;
+    json_auto_t *cluster = NULL;
+    json_t *quarantine;
+    size_t i;
+
+    if (get_quarantines(cli, path, &answer, &err) != HF_OK ||
+        hf_cli_get_cluster(cli, cli->args[0], &cluster, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (cli->output == HF_CLI_JSON) {
+        json_object_set(cluster, "quarantined", json_object_get(answer, "quarantines"));
+        return hf_cli_print_json(cli, cluster);
+    }
+    bool owned = hf_cli_text(cluster, "owner", NULL) != NULL;
+    const char *version = hf_cli_text(cluster, "flink_version", "");
+    hf_cli_print(cli->out, "cluster      %s/%s%s%s\nleader       %s\nowner        %s\n",
+                 hf_cli_text(cluster, "namespace", "-"), hf_cli_text(cluster, "cluster", "-"),
+                 version[0] != '\0' ? ", Flink " : "", version,
+                 hf_cli_text(cluster, "holder", "none"),
+                 owned ? owner_of(cluster, "owner", "owner_name", owner, sizeof owner)
+                       : "none declared: any JobManager recovers the stored jobs");
+    hf_cli_print(cli->out, "jobs         %lld, %lld checkpoint(s)\n",
+                 (long long)hf_json_int(cluster, "jobs"),
+                 (long long)hf_json_int(cluster, "checkpoints"));
+    json_array_foreach(json_object_get(answer, "quarantines"), i, quarantine)
+        show_quarantine(cli, quarantine);
+    return 0;
+}
+
+/* Selects the quarantine with the given ID, or the only quarantine. It never guesses, because
+ * adopting the wrong quarantine would run old jobs. */
+static enum hf_status quarantine_pick(struct hf_cli *cli, const json_t *answer, const json_t **out,
+                                      struct hf_error *err)
+{
+    const json_t *list = json_object_get(answer, "quarantines");
+    const char *name = cli->args[0];
+    const char *id = cli->args[1];
+    size_t count = json_array_size(list);
+    json_auto_t *cluster = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        *out = json_array_get(list, i);
+        if (id != NULL ? strcmp(hf_cli_text(*out, "id", ""), id) == 0 : count == 1)
+            return HF_OK;
+    }
+    if (count == 0 && hf_cli_get_cluster(cli, name, &cluster, err) != HF_OK)
+        return err->status;
+    if (id != NULL || count == 0)
+        return hf_error_set(err, HF_NOT_FOUND, "%s has no quarantine%s%s", name,
+                            id != NULL ? " " : "", id != NULL ? id : "");
+    return hf_error_set(err, HF_INVALID,
+                        "%s has %zu quarantines; specify an ID from `holdfast clusters show %s`",
+                        name, count, name);
+}
+
+/* Ends the session of the JobManager that leads. A JobManager recovers jobs
+ * only when it is granted the leadership, so what was adopted waits for the
+ * next grant. Without a leader there is nothing to end. */
+static enum hf_status recover_now(struct hf_cli *cli, const char *path, struct hf_error *err)
+{
+    char full[HF_CLI_PATH_MAX + 64];
+    json_auto_t *leader = NULL;
+    json_auto_t *ended = NULL;
+
+    enum hf_status status = hf_cli_leader_of(cli, path, &leader, err);
+    if (leader == NULL)
+        return status;
+    snprintf(full, sizeof full, "%s/sessions/%s", path, hf_cli_text(leader, "session", ""));
+    return hf_cli_send(cli, &(struct hf_cli_request){.method = "DELETE", .path = full}, &ended,
+                       err);
+}
+
+static enum hf_status adoption_check(struct hf_cli *cli, const char *path, const json_t *quarantine,
+                                     struct hf_error *err)
+{
+    const json_t *jobs = json_object_get(quarantine, "jobs");
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < json_array_size(jobs); i++)
+        status = hf_cli_job_expect_absent(cli, path, hf_cli_text(json_array_get(jobs, i), "id", ""),
+                                          err);
+    return status;
+}
+
+static void print_adopted(struct hf_cli *cli, const json_t *done)
+{
+    bool now = cli->opt.recover_now;
+
+    if (json_is_true(json_object_get(done, "application")))
+        hf_cli_print(cli->out,
+                     "given back. This is an application cluster: a job resumes from its "
+                     "checkpoints when main() submits its job ID. %s. If the application has "
+                     "another job ID, redeploy it with $internal.pipeline.job-id set to the "
+                     "adopted job's ID. Jobs that are not submitted return to quarantine\n",
+                     now ? "The JobManager runs main() again now" : "Restart the JobManager");
+    else if (now)
+        hf_cli_print(cli->out, "given back; the jobs are being recovered\n");
+    else
+        hf_cli_print(cli->out,
+                     "given back; the next leader recovers the jobs (restart the "
+                     "JobManager, or adopt with --recover-now)\n");
+}
+
+/* If --recover-now fails, the quarantine has still been adopted or discarded. */
+static int quarantine_decide(struct hf_cli *cli, bool adopts)
+{
+    char path[HF_CLI_PATH_MAX];
+    char full[HF_CLI_PATH_MAX + 128];
+    char name[HF_CLI_CELL_SIZE];
+    struct hf_error err;
+    json_auto_t *answer = NULL;
+    json_auto_t *done = NULL;
+    const json_t *quarantine = NULL;
+    bool now = cli->opt.recover_now;
+    bool is_text = cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE;
+    int code;
+
+    if (get_quarantines(cli, path, &answer, &err) != HF_OK ||
+        quarantine_pick(cli, answer, &quarantine, &err) != HF_OK ||
+        (adopts && cli->opt.dry_run && adoption_check(cli, path, quarantine, &err) != HF_OK))
+        return hf_cli_fail(&err);
+    if (is_text)
+        show_quarantine(cli, quarantine);
+    const struct hf_cli_change change = {
+        .action = adopts ? "Adopt from quarantine" : "Move from quarantine to the trash",
+        .count = json_array_size(json_object_get(quarantine, "jobs")),
+        .unit = "job",
+        .scope = hf_cli_cluster_name(cli, cli->args[0], name),
+        .warnings = {now ? "the leading JobManager loses its leadership, and all jobs of the "
+                           "cluster restart from their latest checkpoints"
+                         : NULL}};
+    if (!hf_cli_confirm(cli, &change, &code))
+        return code != 0 || is_text ? code
+                                    : hf_cli_end_json(cli, json_pack("{s:b, s:O}", "dry_run", true,
+                                                                     "quarantine", quarantine));
+    const char *id = hf_cli_text(quarantine, "id", "");
+    snprintf(full, sizeof full, "%s/quarantines/%s/%s", path, id, adopts ? "adopt" : "discard");
+    struct hf_cli_request request = {.method = "POST", .path = full};
+    if (hf_cli_send(cli, &request, &done, &err) != HF_OK ||
+        (now && recover_now(cli, path, &err) != HF_OK))
+        return hf_cli_fail(&err);
+    if (!is_text)
+        return hf_cli_print_json(cli, done);
+    if (adopts)
+        print_adopted(cli, done);
+    else
+        hf_cli_print(cli->out, "moved to the trash; to undo, run `holdfast clusters undo %s`\n",
+                     id);
+    return 0;
+}
+
+static int clusters_adopt(struct hf_cli *cli)
+{
+    return quarantine_decide(cli, true);
+}
+
+static int clusters_discard(struct hf_cli *cli)
+{
+    return quarantine_decide(cli, false);
+}
+
+const struct hf_cli_command hf_command_clusters_show = {
+    .name = "clusters show",
+    .args = "CLUSTER",
+    .summary = "Show a cluster's leader, owner and quarantined jobs",
+    .run = clusters_show,
+    .options = HF_CLI_DAEMON "namespace",
+    .outputs = "json",
+    .ignored_args = 1,
+    .examples = {{"clusters show flink/orders", "Show the cluster orders in the namespace flink"}},
+    .exits = {{4, "the cluster is not registered"}},
+};
+
+const struct hf_cli_command hf_command_clusters_adopt = {
+    .name = "clusters adopt",
+    .args = "CLUSTER [ID]",
+    .summary = "Give a previous owner's quarantined jobs to the cluster",
+    .description =
+        "When a new Deployment reuses a cluster-id, the jobs of the previous owner are "
+        "quarantined. After the adoption, the next leading JobManager recovers them. ID is "
+        "required if the cluster has several quarantines.",
+    .run = clusters_adopt,
+    .options = HF_CLI_DAEMON "namespace quiet recover-now",
+    .outputs = "json",
+    .changes = true,
+    .confirms = true,
+    .rules = {{"quiet", .help = "print only warnings, and the result as JSON"}},
+    .examples = {{"clusters adopt orders --recover-now", "Adopt the jobs and recover them now"}},
+    .exits = {{4, "the cluster or the quarantine does not exist"},
+              {5, "the quarantined jobs conflict with the cluster's current data"}},
+};
+
+const struct hf_cli_command hf_command_clusters_discard = {
+    .name = "clusters discard",
+    .args = "CLUSTER [ID]",
+    .summary = "Move a previous owner's quarantined jobs to the trash",
+    .description =
+        "The daemon keeps the trash for trash.keep. ID is required if the cluster has several "
+        "quarantines.",
+    .run = clusters_discard,
+    .options = HF_CLI_DAEMON "namespace quiet recover-now",
+    .outputs = "json",
+    .changes = true,
+    .confirms = true,
+    .rules = {{"quiet", .help = "print only warnings, and the result as JSON"},
+              {"recover-now",
+               .help = "also force a new election, which restarts the cluster's jobs"}},
+    .examples = {{"clusters discard orders", "Discard the cluster's only quarantine"}},
+    .exits = {{4, "the cluster or the quarantine does not exist"}},
+};

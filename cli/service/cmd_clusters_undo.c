@@ -1,0 +1,97 @@
+/* `holdfast clusters undo`. */
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/confirm.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
+#include "cli/service/trash.h"
+
+#include <string.h>
+
+/* Finds the entry, which must be in the namespace of -n if that option was typed. The caller owns
+ * *out_entry. */
+static enum hf_status entry_find(struct hf_cli *cli, const char *id, json_t **out_entry,
+                                 struct hf_error *err)
+{
+    const char *wanted = cli->opt.namespace_;
+    json_auto_t *answer = NULL;
+    json_t *entry;
+    size_t i;
+
+    if (hf_cli_get_all(cli, "/v1/trash", &answer, err) != HF_OK)
+        return err->status;
+    json_array_foreach(json_object_get(answer, "trash"), i, entry)
+    {
+        if (strcmp(hf_cli_text(entry, "id", ""), id) == 0 &&
+            (wanted == NULL || strcmp(hf_cli_text(entry, "namespace", ""), wanted) == 0)) {
+            *out_entry = json_incref(entry);
+            return HF_OK;
+        }
+    }
+    return hf_error_set(err, HF_NOT_FOUND,
+                        "there is no '%s' in the trash%s%s; `holdfast undo` lists the trash", id,
+                        wanted != NULL ? " of the namespace " : "", wanted != NULL ? wanted : "");
+}
+
+static int dry_run(struct hf_cli *cli, const json_t *entry)
+{
+    const char *job = hf_cli_text(entry, "job", NULL);
+    char cluster[HF_CLI_CELL_SIZE];
+    char path[HF_CLI_PATH_MAX] = "";
+    struct hf_error err;
+    const struct hf_cli_change change = {.action = "Restore from the trash",
+                                         .count = 1,
+                                         .unit = job != NULL ? "job" : "quarantine",
+                                         .scope = hf_cli_cluster_cell(entry, cluster)};
+
+    hf_cli_entry_path(cli, entry, path, sizeof path);
+    if (job != NULL && hf_cli_job_expect_absent(cli, path, job, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    return hf_cli_dry_run(cli, &change);
+}
+
+int hf_cli_trash_restore(struct hf_cli *cli, const char *id)
+{
+    char path[HF_CLI_PATH_MAX];
+    char segment[256];
+    struct hf_error err;
+    json_auto_t *entry = NULL;
+    json_auto_t *done = NULL;
+
+    if (!hf_cli_segment(id, segment, sizeof segment))
+        return hf_cli_refuse(HF_INVALID,
+                             "'%.100s' is not a trash ID; `holdfast undo` lists the trash", id);
+    if ((cli->opt.dry_run || cli->opt.namespace_ != NULL) &&
+        entry_find(cli, id, &entry, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (cli->opt.dry_run)
+        return dry_run(cli, entry);
+    snprintf(path, sizeof path, "/v1/trash/%s/restore", segment);
+    struct hf_cli_request request = {.method = "POST", .path = path};
+    if (hf_cli_send(cli, &request, &done, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    const char *job = hf_cli_text(done, "job", NULL);
+    if (job == NULL)
+        hf_cli_print(cli->out, "quarantined again as %s\n", id);
+    else
+        hf_cli_print(cli->out, "job %s is restored; the next leader recovers it\n", job);
+    return 0;
+}
+
+static int clusters_undo(struct hf_cli *cli)
+{
+    return hf_cli_trash_restore(cli, cli->args[0]);
+}
+
+const struct hf_cli_command hf_command_clusters_undo = {
+    .name = "clusters undo",
+    .args = "ID",
+    .summary = "Restore a quarantine or a job from the daemon's trash",
+    .description = "A discarded quarantine returns to quarantine. `holdfast undo` lists the IDs.",
+    .run = clusters_undo,
+    .options = HF_CLI_DAEMON "namespace",
+    .changes = true,
+    .rules = {{"namespace", .help = "restore the entry only if it belongs to this namespace"}},
+    .examples = {{"clusters undo 5f3a0c1d9e7b4a6f8c2d1e0b3a4f5c6d", "Undo a `clusters discard`"}},
+    .exits = {{4, "the ID is not in the trash"}, {5, "the job has newer data"}},
+};
