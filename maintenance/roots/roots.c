@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -74,10 +75,31 @@ void hf_roots_release(struct hf_roots *roots)
 
 json_t *hf_root_to_json(const struct hf_root *root)
 {
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:I}", "kind", kinds[root->kind], "state",
-                     states[root->state], "uri", root->uri, "source", root->source, "cluster",
-                     root->cluster, "job", root->job, "checkpoint", (json_int_t)root->checkpoint,
-                     "started_ms", (json_int_t)root->started_ms);
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:b}", "kind",
+                     kinds[root->kind], "state", states[root->state], "uri", root->uri, "source",
+                     root->source, "cluster", root->cluster, "job", root->job, "checkpoint",
+                     (json_int_t)root->checkpoint, "started_ms", (json_int_t)root->started_ms,
+                     "run", (json_int_t)root->run, "self_contained", root->self_contained);
+}
+
+const char *hf_root_text(const struct hf_root *root, char *out, size_t size)
+{
+    static const char *const notes[] = {"", ", quarantined", ", in the trash", ", restore path",
+                                        ", pinned"};
+    char what[64] = "";
+
+    if (root->checkpoint != 0)
+        snprintf(what, sizeof what, "checkpoint %" PRIu64 "%s", root->checkpoint,
+                 root->job[0] != '\0' ? " of " : "");
+    bool has_subject = root->checkpoint != 0 || root->job[0] != '\0';
+    if (!has_subject && root->cluster[0] == '\0')
+        snprintf(out, size, "%s (%s%s)", root->uri, root->source, notes[root->state]);
+    else
+        snprintf(out, size, "%s%s%s%s%s%s (%s%s)", what, root->job[0] != '\0' ? "job " : "",
+                 root->job, has_subject && root->cluster[0] != '\0' ? " in " : "",
+                 root->cluster[0] != '\0' ? "cluster " : "", root->cluster, root->source,
+                 notes[root->state]);
+    return out;
 }
 
 /* `count` if the name is not in the list. */
@@ -102,14 +124,17 @@ void hf_roots_add_json(struct hf_roots *roots, const json_t *entry)
                       "holdfast of the daemon's version");
         return;
     }
-    hf_roots_add(roots, &(struct hf_root){
-                            .kind = (enum hf_root_kind)kind,
-                            .state = (enum hf_root_state)state,
-                            .uri = uri,
-                            .source = hf_json_text(entry, "source"),
-                            .cluster = hf_json_text(entry, "cluster"),
-                            .job = hf_json_text(entry, "job"),
-                            .checkpoint = (uint64_t)hf_json_int(entry, "checkpoint"),
-                            .started_ms = (uint64_t)hf_json_int(entry, "started_ms"),
-                        });
+    hf_roots_add(roots,
+                 &(struct hf_root){
+                     .kind = (enum hf_root_kind)kind,
+                     .state = (enum hf_root_state)state,
+                     .uri = uri,
+                     .source = hf_json_text(entry, "source"),
+                     .cluster = hf_json_text(entry, "cluster"),
+                     .job = hf_json_text(entry, "job"),
+                     .checkpoint = (uint64_t)hf_json_int(entry, "checkpoint"),
+                     .started_ms = (uint64_t)hf_json_int(entry, "started_ms"),
+                     .run = (uint64_t)hf_json_int(entry, "run"),
+                     .self_contained = json_is_true(json_object_get(entry, "self_contained")),
+                 });
 }

@@ -52,6 +52,15 @@ struct hf_root {
     uint64_t checkpoint;
     /* When the checkpoint was triggered, by the JobManager's clock. */
     uint64_t started_ms;
+    /* A number that changes whenever the job may have been restored from anything but its latest
+     * checkpoint, such as the fencing token of its JobManager. While it stays the same, a later
+     * checkpoint references no directory of another job that an earlier one did not, so it does not
+     * have to be read. 0: unknown. */
+    uint64_t run;
+    /* The source has evidence that the job uses no file outside its own checkpoint directory: it has
+     * known the job since its submission, and the job neither claimed a restore path nor had a
+     * checkpoint elsewhere. If such a root cannot be read, only its own directory is affected. */
+    bool self_contained;
 };
 
 /* Zeroed: no roots, and no source was read. */
@@ -84,6 +93,10 @@ void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *fo
 /* Appends to not_checked. */
 void hf_roots_not_checked(struct hf_roots *roots, const char *format, ...) HF_PRINTF(2, 3);
 void hf_roots_release(struct hf_roots *roots);
+
+/* Names a root for messages: "checkpoint 4 of job 1f… in cluster default/orders (holdfast)".
+ * Returns `out`. */
+const char *hf_root_text(const struct hf_root *root, char *out, size_t size);
 
 /* One entry of GET /v1/roots. NULL: no memory, or a text is not UTF-8. */
 json_t *hf_root_to_json(const struct hf_root *root);

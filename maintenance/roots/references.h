@@ -1,0 +1,85 @@
+/* maintenance/roots/references.h: answers "which root needs this file?". It resolves handle roots,
+ * streams the _metadata of each checkpoint root, and records the references that lead into the
+ * directories that a deletion is about. See docs/decisions/0026-one-rule-for-deletion.md.
+ *
+ * Two spellings count as one file unless they are known to be different files (locations.h).
+ * A root that cannot be read is not an error: it makes the files that it may reference unknown.
+ * All calls block, and one instance serves one thread at a time. */
+#ifndef HF_MAINTENANCE_ROOTS_REFERENCES_H
+#define HF_MAINTENANCE_ROOTS_REFERENCES_H
+
+#include "maintenance/roots/reference_cache.h"
+#include "maintenance/roots/roots.h"
+#include "maintenance/storage/files_by_uri.h"
+
+struct hf_references;
+
+struct hf_references_options {
+    /* Opens the storages of the roots. It must outlive the references. */
+    struct hf_files_by_uri *storages;
+    /* URIs or absolute paths of the directories that will be asked about, including their
+     * subdirectories. Only references into them use memory. None: every reference is recorded. */
+    const char *const *scope;
+    size_t scope_count;
+    /* The caller reads the completed checkpoints in scope[0] itself, as a sweep does. Their
+     * directories are still reported as needed, but not the files that they reference. */
+    bool skips_first_scope;
+    /* May be NULL. A long-running process keeps one, so that it does not read every job's
+     * _metadata for every deletion. */
+    struct hf_reference_cache *cache;
+    /* Called before each root. False ends the reading with HF_CANCELED. May be NULL. */
+    bool (*go_on)(void *arg);
+    void *arg;
+};
+
+/* Reads the roots, which may be released afterwards. Fails with the status of roots->incomplete if
+ * that is set. Other failures: HF_NO_MEMORY, HF_CANCELED, HF_TOO_LARGE. */
+HF_MUST_USE enum hf_status hf_references_read(const struct hf_roots *roots,
+                                              const struct hf_references_options *options,
+                                              struct hf_references **out, struct hf_error *err);
+/* The same with the loader's current roots. It loads them again if a checkpoint was deleted before
+ * it could be read and its successor was not found. */
+HF_MUST_USE enum hf_status hf_references_load(const struct hf_roots_loader *loader,
+                                              const struct hf_references_options *options,
+                                              struct hf_references **out, struct hf_error *err);
+void hf_references_free(struct hf_references *references); /* accepts NULL */
+
+enum hf_need_kind {
+    HF_NOT_NEEDED, /* the only result that permits a deletion */
+    HF_NEEDED,
+    /* A root that may reference the file could not be read, or the file is outside the scope. */
+    HF_NEED_UNKNOWN,
+};
+
+/* The pointers are valid as long as the references. */
+struct hf_need {
+    enum hf_need_kind kind;
+    /* NULL with HF_NOT_NEEDED, and for a file outside the scope. */
+    const struct hf_root *root;
+    /* With HF_NEED_UNKNOWN, the cause; otherwise "". */
+    const char *cause;
+};
+
+/* `uri` is a file or directory in the scope: a URI, or an absolute path of a mounted file system.
+ * Needed are: a checkpoint root's directory, its _metadata and the files that it references; a
+ * handle file; everything in an HF_ROOT_FILES directory; and everything in a directory of merged
+ * files that a checkpoint of another job directory uses. (Within a job's own directory,
+ * gc/sweep/plan.h decides by age which merged files are in use.)
+ *
+ * It makes no request to a storage, except once for each pair of directories that contain the same
+ * name and may be one directory. */
+struct hf_need hf_references_find(struct hf_references *references, const char *uri);
+/* The same for a path of the storage that `storage_uri` is on, as struct hf_gc_files uses it. */
+struct hf_need hf_references_find_path(struct hf_references *references, const char *storage_uri,
+                                       const char *path);
+
+/* The first root that could not be read and may reference files in the scope. HF_NOT_NEEDED: there
+ * is none. */
+struct hf_need hf_references_unknown(const struct hf_references *references);
+
+/* Writes why a file is kept, with the remedy if the need is unknown: "it is needed by checkpoint 4
+ * of job 1f… in cluster default/orders (holdfast)". The text names another cluster, so the daemon
+ * must not return it to a client that may not see that cluster. Returns `out`. */
+const char *hf_need_text(const struct hf_need *need, char *out, size_t size);
+
+#endif
