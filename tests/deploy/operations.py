@@ -120,8 +120,10 @@ class StoreCopy(unittest.TestCase):
 
     def test_to_s3_and_back(self):
         config, settings = self.bucket("moved")
+        planned = self.copy("--dry-run", "--from", f"file://{self.first}", "--to-config", config)
         done = self.copy("--yes", "--from", f"file://{self.first}", "--to-config", config)
         self.assertEqual((done["copied"], done["already_there"]), (done["objects"], 0))
+        self.assertEqual(planned, {**done, "dry_run": True})
         again = self.copy("--yes", "--from", f"file://{self.first}", "--to-config", config)
         self.assertEqual((again["copied"], again["already_there"]), (0, done["objects"]))
         self.assertTrue((self.first / "tmp" / "ballast").exists(), "what a copy reads from is as it was")
