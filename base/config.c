@@ -24,7 +24,7 @@
 #include <unistd.h>
 #include <yaml.h>
 
-/* As in the table of base/config.h. A SECRET is a STRING that is printed as "***". */
+/* How a value is stored. A SECRET is a STRING that is printed as "***". */
 enum kind { KIND_STRING, KIND_SECRET, KIND_UINT, KIND_BYTES, KIND_MSEC, KIND_BOOL };
 
 /* One setting. `offset` is the place of its field in struct hf_config; `low` and `high` bound a
@@ -38,22 +38,44 @@ struct row {
     uint64_t low;
     uint64_t high;
     const char *text;
+    const char *type; /* for the reference */
+    enum hf_config_form form;
+    enum hf_config_file_kind file;
+    /* For HF_FORM_CHOICE. */
+    const char *values;
+    const char *synonyms;
+    bool is_checked_by_backend;
 };
 
-/* Rows of each kind: texts have their default in fallback_text, numbers in `fallback`. */
-#define ROW_STRING(name, key, value, low, high, text) \
-    {KIND_STRING, offsetof(struct hf_config, name), key, value, 0, low, high, text},
-#define ROW_SECRET(name, key, value, low, high, text) \
-    {KIND_SECRET, offsetof(struct hf_config, name), key, value, 0, low, high, text},
-#define ROW_UINT(name, key, value, low, high, text) \
-    {KIND_UINT, offsetof(struct hf_config, name), key, NULL, value, low, high, text},
-#define ROW_BYTES(name, key, value, low, high, text) \
-    {KIND_BYTES, offsetof(struct hf_config, name), key, NULL, value, low, high, text},
-#define ROW_MSEC(name, key, value, low, high, text) \
-    {KIND_MSEC, offsetof(struct hf_config, name), key, NULL, value, low, high, text},
-#define ROW_BOOL(name, key, value, low, high, text) \
-    {KIND_BOOL, offsetof(struct hf_config, name), key, NULL, value, low, high, text},
-#define ROW(kind, name, key, value, low, high, text) ROW_##kind(name, key, value, low, high, text)
+/* ROW_<kind> expands to the fields of that kind, followed by the macro that takes the default. */
+#define TEXT_DEFAULT(value) .fallback_text = value
+#define NUMBER_DEFAULT(value) .fallback = value
+#define TEXT_ROW(type_, ...) .kind = KIND_STRING, .type = type_, __VA_ARGS__, TEXT_DEFAULT
+#define ROW_UINT .kind = KIND_UINT, .type = "integer", NUMBER_DEFAULT
+#define ROW_BYTES .kind = KIND_BYTES, .type = "size", NUMBER_DEFAULT
+#define ROW_MSEC .kind = KIND_MSEC, .type = "duration", NUMBER_DEFAULT
+#define ROW_BOOL .kind = KIND_BOOL, .type = "boolean", NUMBER_DEFAULT
+#define ROW_SECRET .kind = KIND_SECRET, .type = "secret", TEXT_DEFAULT
+#define ROW_STRING TEXT_ROW("string", .form = HF_FORM_TEXT)
+#define ROW_LIST TEXT_ROW("list", .form = HF_FORM_LIST)
+#define ROW_ADDRESS TEXT_ROW("address", .form = HF_FORM_ADDRESS)
+#define ROW_LISTEN_ADDRESS TEXT_ROW("address", .form = HF_FORM_LISTEN_ADDRESS)
+#define ROW_STORAGE_URI TEXT_ROW("URI", .form = HF_FORM_STORAGE_URI)
+#define ROW_FILE TEXT_ROW("file", .file = HF_CONFIG_PUBLIC_FILE)
+#define ROW_SECRET_FILE TEXT_ROW("secret file", .file = HF_CONFIG_SECRET_FILE)
+#define ROW_CERTIFICATE_FILE TEXT_ROW("file", .file = HF_CONFIG_CERTIFICATE_FILE)
+#define ROW_CA_FILE TEXT_ROW("file", .file = HF_CONFIG_CA_FILE)
+#define ROW_CHOICE(values_, synonyms_) \
+    TEXT_ROW("choice", .form = HF_FORM_CHOICE, .values = values_, .synonyms = synonyms_)
+#define ROW_BACKEND_CHOICE(values, synonyms) \
+    .is_checked_by_backend = true, ROW_CHOICE(values, synonyms)
+#define ROW(kind, name, key_, value, low_, high_, text_) \
+    {.offset = offsetof(struct hf_config, name),         \
+     .key = key_,                                        \
+     .low = low_,                                        \
+     .high = high_,                                      \
+     .text = text_,                                      \
+     ROW_##kind(value)},
 static const struct row rows[] = {HF_CONFIG_TABLE(ROW)};
 
 /* A unit with its factor. Tables are ordered from the largest, so that 60000 is printed as
@@ -244,10 +266,11 @@ static enum hf_status text_set(char *out, const struct row *row, const char *val
         return HF_OK;
     }
     snprintf(tidy, sizeof tidy, "%s", value);
-    hf_config_tidy(row->key, tidy);
-    const char *words = hf_config_missed_words(row->key, tidy);
-    if (words != NULL)
-        return hf_error_set(err, HF_INVALID, "%s: '%.64s' is none of %s", row->key, value, words);
+    hf_config_tidy(row->form, row->synonyms, tidy);
+    if (row->form == HF_FORM_CHOICE && !row->is_checked_by_backend &&
+        !hf_config_is_one_of(row->values, tidy))
+        return hf_error_set(err, HF_INVALID, "%s: '%.64s' is none of %s", row->key, value,
+                            row->values);
     memcpy(out, tidy, sizeof tidy);
     return HF_OK;
 }
@@ -257,6 +280,27 @@ bool hf_config_is_secret(const char *key)
     const struct row *row = row_of(key);
 
     return row != NULL && row->kind == KIND_SECRET;
+}
+
+bool hf_config_has_secret(const struct hf_config *config)
+{
+    for (size_t i = 0; i < HF_COUNT_OF(rows); i++) {
+        if (rows[i].kind == KIND_SECRET && text_at(config, &rows[i])[0] != '\0')
+            return true;
+    }
+    return false;
+}
+
+bool hf_config_next_file(const struct hf_config *config, size_t *cursor, struct hf_config_file *out)
+{
+    while (*cursor < HF_COUNT_OF(rows)) {
+        const struct row *row = &rows[(*cursor)++];
+        if (row->file != HF_CONFIG_NO_FILE && text_at(config, row)[0] != '\0') {
+            *out = (struct hf_config_file){row->key, text_at(config, row), row->file};
+            return true;
+        }
+    }
+    return false;
 }
 
 /* An unknown setting is refused, not ignored: a typing error would leave a default in force
@@ -791,35 +835,63 @@ void hf_config_print(const struct hf_config *config, FILE *out)
     }
 }
 
+/* The default and the allowed values of a row, for the reference. Each may be empty. */
+struct row_reference {
+    char fallback[HF_CONFIG_TEXT_MAX];
+    char allowed[HF_CONFIG_TEXT_MAX];
+};
+
+static struct row_reference row_reference(const struct row *row)
+{
+    const struct row_text text = row_text(row);
+    struct row_reference reference = {0};
+
+    snprintf(reference.fallback, sizeof reference.fallback, "%s",
+             is_text(row) ? row->fallback_text : text.fallback);
+    if (row->form == HF_FORM_CHOICE)
+        snprintf(reference.allowed, sizeof reference.allowed, "%s", row->values);
+    else if (!is_text(row) && row->kind != KIND_BOOL)
+        snprintf(reference.allowed, sizeof reference.allowed, "%s to %s", text.low, text.high);
+    return reference;
+}
+
 /* docs/config.md is this output. */
 void hf_config_markdown(FILE *out)
 {
-    fprintf(
-        out,
-        "# Settings of holdfastd\n\n"
-        "Made by `holdfastd --config-reference`; do not edit. Settings come from "
-        "`--config FILE` (YAML, `key: value`), the\nenvironment (`HOLDFASTD_LOG_LEVEL` for "
-        "`log.level`) and `-D key=value`. The later one wins. Without `--config` and\n`-D`, "
-        "`/etc/holdfast/holdfastd.yaml` is read if it is there.\n\n"
-        "Times: `300ms`, `15s`, `10min`, `1h30m`, `7 days`. Sizes, whose units are powers of 1024 "
-        "as in Flink: `4KiB`, `64MiB`,\n`64mb`, `1Gi`. The case of letters does not matter in "
-        "these, in truth values and in words to choose from. `null`\nmeans not set.\n\n"
-        "| setting | default | from | to | |\n|---|---|---|---|---|\n");
+    fputs(
+        "# Settings reference\n\n"
+        "This page is generated by `holdfastd --config-reference`. Do not edit it.\n\n"
+        "holdfastd reads its settings from these sources. A later source overrides an earlier "
+        "one.\n\n"
+        "1. `--config FILE`, a flat YAML mapping of `key: value`. Without `--config` and `-D`, "
+        "the daemon reads\n   `/etc/holdfast/holdfastd.yaml` if it exists.\n"
+        "2. Environment variables, for example `HOLDFASTD_LOG_LEVEL` for `log.level`.\n"
+        "3. `-D key=value`.\n\n"
+        "## Types\n\n"
+        "| Type | Format |\n|---|---|\n"
+        "| duration | `300ms`, `15s`, `10min`, `1h30m` or `7 days`. A number without a unit is "
+        "in milliseconds. |\n"
+        "| size | `4KiB`, `64MiB`, `64mb` or `1Gi`. Units are powers of 1024, as in Flink. |\n"
+        "| list | Entries separated by commas or semicolons. |\n"
+        "| secret | A string that is never printed. |\n"
+        "| file | The path of a file that other users must not be able to write. |\n"
+        "| secret file | The path of a file that other users must not be able to read. |\n\n"
+        "Durations, sizes, booleans and choices are case-insensitive. `null` leaves a setting "
+        "unchanged. `holdfast doctor`\nchecks the permissions of the files.\n\n"
+        "## Settings\n\n"
+        "| Setting | Type | Default | Values | Description |\n|---|---|---|---|---|\n",
+        out);
     for (size_t i = 0; i < HF_COUNT_OF(rows); i++) {
         const struct row *row = &rows[i];
-        struct row_text text = row_text(row);
-        if (is_text(row)) {
-            const char *tick = row->fallback_text[0] != '\0' ? "`" : "";
-            fprintf(out, "| `%s` | %s%s%s | | | %s |\n", row->key, tick, row->fallback_text, tick,
-                    row->text);
-            continue;
-        }
-        if (row->kind == KIND_BOOL)
-            text.low[0] = text.high[0] = '\0';
-        fprintf(out, "| `%s` | %s | %s | %s | %s |\n", row->key, text.fallback, text.low, text.high,
-                row->text);
+        const struct row_reference reference = row_reference(row);
+        const char *tick = reference.fallback[0] != '\0' ? "`" : "";
+        fprintf(out, "| `%s` | %s | %s%s%s | %s | %s |\n", row->key, row->type, tick,
+                reference.fallback, tick, reference.allowed, row->text);
     }
-    fprintf(out, "\nAccepted under Flink's names as well:\n\n| Flink | here |\n|---|---|\n");
+    fputs(
+        "\n## Flink option names\n\nThese Flink options are accepted as aliases.\n\n"
+        "| Flink option | Setting |\n|---|---|\n",
+        out);
     for (size_t i = 0; i < HF_COUNT_OF(aliases); i++)
         fprintf(out, "| `%s` | `%s` |\n", aliases[i].alias, aliases[i].key);
 }
@@ -832,34 +904,36 @@ void hf_config_manual(FILE *out)
             ".TH HOLDFASTD.YAML 5 \"\" \"holdfast %s\"\n.SH NAME\n"
             "holdfastd.yaml \\- settings of holdfastd\n.SH DESCRIPTION\n"
             "A YAML file of lines\n.IR \"key\" : \" value\" .\n"
-            "What\n.B holdfastd \\-D\n.IR key = value\nsays wins, then the environment "
-            "(HOLDFASTD_LOG_LEVEL for log.level). Times: 300ms, 15s, "
-            "10min, 2h, 7d. Sizes: 4KiB, 64MiB.\n.SH SETTINGS\n",
+            "Environment variables (HOLDFASTD_LOG_LEVEL for log.level) override the file, and\n"
+            ".B holdfastd \\-D\n.IR key = value\noverrides both. "
+            "Durations: 300ms, 15s, 10min, 2h, 7d. Sizes: 4KiB, 64MiB. "
+            "Lists are separated by commas.\n.SH SETTINGS\n",
             HF_VERSION);
     for (size_t i = 0; i < HF_COUNT_OF(rows); i++) {
         const struct row *row = &rows[i];
-        struct row_text text = row_text(row);
+        const struct row_reference reference = row_reference(row);
         fputs(".TP\n.B ", out);
         hf_roff(out, row->key);
         fputs("\n\\&", out);
         hf_roff(out, row->text);
-        if (is_text(row)) {
-            if (row->fallback_text[0] != '\0') {
-                fputs(" (default ", out);
-                hf_roff(out, row->fallback_text);
-                fputc(')', out);
-            }
-        } else {
-            fprintf(out, row->kind == KIND_BOOL ? " (default %s)" : " (default %s; %s to %s)",
-                    text.fallback, text.low, text.high);
+        fprintf(out, "\n.br\nType: %s.", row->type);
+        if (reference.fallback[0] != '\0') {
+            fputs(" Default: ", out);
+            hf_roff(out, reference.fallback);
+            fputc('.', out);
+        }
+        if (reference.allowed[0] != '\0') {
+            fputs(" Values: ", out);
+            hf_roff(out, reference.allowed);
+            fputc('.', out);
         }
         fputc('\n', out);
     }
-    fputs(".SH FLINK'S NAMES\nAccepted as well:\n", out);
+    fputs(".SH FLINK OPTION NAMES\nThese Flink options are accepted as aliases.\n", out);
     for (size_t i = 0; i < HF_COUNT_OF(aliases); i++) {
         fputs(".TP\n.B ", out);
         hf_roff(out, aliases[i].alias);
-        fputs("\nis\n.B ", out);
+        fputs("\nAlias of\n.B ", out);
         hf_roff(out, aliases[i].key);
         fputc('\n', out);
     }

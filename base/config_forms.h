@@ -1,15 +1,24 @@
-/* base/config_forms.h: for base/config.c alone. */
+/* base/config_forms.h: alternative spellings of text settings. Private to base/config.c. */
 #ifndef HF_BASE_CONFIG_FORMS_H
 #define HF_BASE_CONFIG_FORMS_H
 
-/* Brings a text that is right in another form into ours, in place: letter case, other names of the
- * same thing, URLs for addresses. `value` has HF_CONFIG_TEXT_MAX bytes, `key` is the setting's own
- * name. A text that is wrong is left to those who use it. The bytes behind the text become 0, so
- * that equal settings have equal bytes. */
-void hf_config_tidy(const char *key, char *value);
+#include <stdbool.h>
 
-/* For settings with a few words to choose from: all of them, "off, report, clean", when a tidied
- * value is none of them. NULL: it is one, or empty, or the setting takes any text. */
-const char *hf_config_missed_words(const char *key, const char *value);
+enum hf_config_form {
+    HF_FORM_TEXT,
+    HF_FORM_LIST,
+    HF_FORM_ADDRESS,
+    HF_FORM_LISTEN_ADDRESS,
+    HF_FORM_STORAGE_URI,
+    HF_FORM_CHOICE,
+};
+
+/* Converts an alternative spelling to the standard one, in place, and leaves an invalid value for
+ * its user to reject. `value` has HF_CONFIG_TEXT_MAX bytes. The bytes after the text are set to 0,
+ * so that equal settings have equal bytes. `synonyms` is for HF_FORM_CHOICE: "zk=zookeeper, ...". */
+void hf_config_tidy(enum hf_config_form form, const char *synonyms, char *value);
+
+/* Whether `value` is an entry of `values`, a list such as "off, report, clean". */
+bool hf_config_is_one_of(const char *values, const char *value);
 
 #endif

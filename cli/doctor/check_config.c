@@ -190,22 +190,16 @@ void hf_doctor_config(struct hf_doctor *d)
 
 /* ----------------------------------------------------------------- files with secrets */
 
-/* A file that a setting names. */
-struct secret {
-    const char *key;
-    const char *path;
-    /* Others must not read it. False (certificates): they must not write it. */
-    bool is_secret;
-};
-
 /* A file that this user may not read is skipped, not failed: the daemon's user
  * may. The mode is checked in any case: for secrets the group may read, and
  * others nothing. */
-static void check_file(struct hf_doctor *d, const struct secret *file)
+static void check_file(struct hf_doctor *d, const struct hf_config_file *file)
 {
+    bool is_secret = file->kind == HF_CONFIG_SECRET_FILE;
     char change[HF_DOCTOR_TEXT_MAX];
     struct stat st;
 
+    errno = 0;
     if (stat(file->path, &st) != 0 || !S_ISREG(st.st_mode)) {
         hf_doctor_fail(d, "secrets.readable", file->key, "%s: %s: %s", file->key, file->path,
                        errno != 0 ? strerror(errno) : "no file");
@@ -217,64 +211,28 @@ static void check_file(struct hf_doctor *d, const struct secret *file)
         hf_doctor_not_asked(d, "secrets.readable",
                             "%s: %s: not for us to read; run this as the user of holdfastd",
                             file->key, file->path);
-    snprintf(change, sizeof change, "chmod %s %s", file->is_secret ? "o-rwx,g-w" : "go-w",
-             file->path);
-    mode_t wrong = st.st_mode & (file->is_secret ? 027u : 022u);
+    snprintf(change, sizeof change, "chmod %s %s", is_secret ? "o-rwx,g-w" : "go-w", file->path);
+    mode_t wrong = st.st_mode & (is_secret ? 027u : 022u);
     hf_doctor_find(d, "secrets.mode", wrong != 0 ? HF_DOCTOR_FAIL : HF_DOCTOR_OK, change,
                    "%s: %s has mode %03o", file->key, file->path, (unsigned)st.st_mode & 0777u);
 }
 
-/* The settings file itself is a secret only when it holds keys of a bucket. */
+/* The settings file itself is secret only if it contains a secret. */
 void hf_doctor_secrets(struct hf_doctor *d)
 {
-    const struct hf_config *c = d->config;
     const struct hf_cli_access *own = &d->cli->access;
-    bool has_keys = c->s3_secret_key[0] != '\0' || c->oss_secret_key[0] != '\0' ||
-                    c->s3_session_token[0] != '\0' || c->oss_security_token[0] != '\0';
-    const struct secret files[] = {
-        {"--config", has_keys ? d->config_path : "", true},
-        {"listen.tls.key-file", c->tls_key, true},
-        {"listen.tls.certificate-file", c->tls_certificate, false},
-        {"listen.tls.client-ca-file", c->tls_client_ca, false},
-        {"security.access-file", c->access_file, true},
-        {"hdfs.kerberos.keytab", c->hdfs_keytab, true},
-        {"hdfs.delegation-token-file", c->hdfs_token_file, true},
-        {"hdfs.ca-file", c->hdfs_ca_file, false},
-        {"s3.credentials-file", c->s3_credentials_file, true},
-        {"s3.ca-file", c->s3_ca_file, false},
-        {"oss.credentials-file", c->oss_credentials_file, true},
-        {"oss.ca-file", c->oss_ca_file, false},
-        {"election.zookeeper.auth-file", c->zookeeper_auth_file, true},
-        {"election.zookeeper.tls.key-file", c->zookeeper_tls_key, true},
-        {"election.zookeeper.tls.key-password-file", c->zookeeper_tls_key_password, true},
-        {"election.zookeeper.tls.ca-file", c->zookeeper_tls_ca, false},
-        {"door.kerberos.keytab", c->door_keytab, true},
-        {"election.kubernetes.kubeconfig", c->kubernetes_kubeconfig, true},
-        {"orphans.kubernetes.kubeconfig", c->orphans_kubeconfig, true},
-        {"security.kubernetes.kubeconfig", c->token_kubeconfig, true},
-        {"election.zookeeper.tls.certificate-file", c->zookeeper_tls_cert, false},
-        {"observe.ca-file", c->observe_ca_file, false},
-        {"observe.certificate-file", c->observe_cert_file, false},
-        {"observe.key-file", c->observe_key_file, true},
-        {"alerts.ca-file", c->alerts_ca_file, false},
-        {"alerts.webhook.url-file", c->alerts_webhook_url, true},
-        {"alerts.webhook.template-file", c->alerts_webhook_template, false},
-        {"alerts.webhook.token-file", c->alerts_webhook_token, true},
-        {"alerts.dingtalk.url-file", c->alerts_dingtalk_url, true},
-        {"alerts.dingtalk.secret-file", c->alerts_dingtalk_secret, true},
-        {"alerts.wecom.url-file", c->alerts_wecom_url, true},
-        {"alerts.feishu.url-file", c->alerts_feishu_url, true},
-        {"alerts.feishu.secret-file", c->alerts_feishu_secret, true},
-        {"alerts.slack.url-file", c->alerts_slack_url, true},
-        {"alerts.email.password-file", c->alerts_email_password, true},
-        {"--token-file", own->token_file, true},
-        {"--key-file", own->key_file, true},
+    const struct hf_config_file options[] = {
+        {"--config", hf_config_has_secret(d->config) ? d->config_path : "", HF_CONFIG_SECRET_FILE},
+        {"--token-file", own->token_file, HF_CONFIG_SECRET_FILE},
+        {"--key-file", own->key_file, HF_CONFIG_SECRET_FILE},
     };
+    struct hf_config_file file;
 
-    for (size_t i = 0; i < HF_COUNT_OF(files); i++) {
-        errno = 0;
-        if (files[i].path != NULL && files[i].path[0] != '\0')
-            check_file(d, &files[i]);
+    for (size_t cursor = 0; hf_config_next_file(d->config, &cursor, &file);)
+        check_file(d, &file);
+    for (size_t i = 0; i < HF_COUNT_OF(options); i++) {
+        if (options[i].path != NULL && options[i].path[0] != '\0')
+            check_file(d, &options[i]);
     }
     hf_doctor_skip(d, "secrets.", "no file is named by a setting");
 }

@@ -125,29 +125,17 @@ static void check_own(struct hf_doctor *d)
 void hf_doctor_tls(struct hf_doctor *d)
 {
     const struct hf_config *c = d->config;
-    const struct {
-        const char *key;
-        const char *path;
-        bool is_list;
-    } files[] = {
-        {"listen.tls.certificate-file", c->tls_certificate, false},
-        {"listen.tls.client-ca-file", c->tls_client_ca, true},
-        {"s3.ca-file", c->s3_ca_file, true},
-        {"oss.ca-file", c->oss_ca_file, true},
-        {"hdfs.ca-file", c->hdfs_ca_file, true},
-        {"election.zookeeper.tls.ca-file", c->zookeeper_tls_ca, true},
-        {"election.zookeeper.tls.certificate-file", c->zookeeper_tls_cert, false},
-        {"observe.ca-file", c->observe_ca_file, true},
-        {"observe.certificate-file", c->observe_cert_file, false},
-        {"alerts.ca-file", c->alerts_ca_file, true},
-        {"--ca-file", d->cli->access.ca_file, true},
-        {"--cert-file", d->cli->access.cert_file, false},
-    };
+    const struct hf_cli_access *own = &d->cli->access;
+    struct hf_config_file file;
 
-    for (size_t i = 0; i < HF_COUNT_OF(files); i++) {
-        if (files[i].path != NULL && files[i].path[0] != '\0')
-            check_expiry(d, files[i].key, files[i].path, files[i].is_list);
+    for (size_t cursor = 0; hf_config_next_file(c, &cursor, &file);) {
+        if (file.kind == HF_CONFIG_CERTIFICATE_FILE || file.kind == HF_CONFIG_CA_FILE)
+            check_expiry(d, file.key, file.path, file.kind == HF_CONFIG_CA_FILE);
     }
+    if (own->ca_file != NULL && own->ca_file[0] != '\0')
+        check_expiry(d, "--ca-file", own->ca_file, true);
+    if (own->cert_file != NULL && own->cert_file[0] != '\0')
+        check_expiry(d, "--cert-file", own->cert_file, false);
     if (c->tls_certificate[0] == '\0')
         hf_doctor_skip(d, "tls.", "listen.tls.certificate-file is not set");
     else

@@ -1,4 +1,4 @@
-/* A setting of the test's own, because no real one is secret yet. */
+/* An additional row, as a new setting would add it. */
 #define HF_CONFIG_MORE(X) X(SECRET, test_secret, "test.secret", "", 0, 40, "never shown")
 #include "base/config.c"
 
@@ -213,6 +213,79 @@ HF_TEST(config, a_setting_that_has_words_to_choose_from_takes_no_other)
     }
     hf_config_difference(&config, &fresh, other, sizeof other);
     cr_assert_str_eq(other, "");
+}
+
+HF_TEST(config, the_row_of_a_choice_is_consistent)
+{
+    hf_config_init(&config);
+    for (const struct row *row = rows; row < rows + HF_COUNT_OF(rows); row++) {
+        char word[32];
+        char meaning[32];
+        int n;
+        if (row->form != HF_FORM_CHOICE)
+            continue;
+        cr_expect(hf_config_is_one_of(row->values, row->fallback_text), "%s", row->key);
+        for (const char *at = row->values; sscanf(at, "%31[^,]%n", word, &n) == 1;) {
+            ASSERT_SET(row->key, word);
+            cr_expect_str_eq(text_at(&config, row), word);
+            at += n + (int)strspn(at + n, ", ");
+        }
+        for (const char *at = row->synonyms; *at != '\0'; at += n + (int)strspn(at + n, ", ")) {
+            cr_assert_eq(sscanf(at, "%31[^=]=%31[^,]%n", word, meaning, &n), 2, "%s", row->key);
+            ASSERT_SET(row->key, word);
+            cr_expect_str_eq(text_at(&config, row), meaning);
+            cr_expect(hf_config_is_one_of(row->values, meaning), "%s", row->key);
+        }
+    }
+}
+
+HF_TEST(config, a_wrong_choice_of_an_unused_backend_is_accepted)
+{
+    hf_config_init(&config);
+    ASSERT_SET("oss.signature", "v9");
+    ASSERT_SET("election.zookeeper.acl", "other");
+    cr_assert_eq(hf_config_check(&config, &err), HF_OK, "%s", err.text);
+}
+
+static bool ends_with(const char *text, const char *end)
+{
+    return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
+}
+
+/* A file that is declared as a STRING, or a key as a public FILE, would escape the doctor. */
+HF_TEST(config, the_kind_of_a_file_matches_its_name)
+{
+    for (const struct row *row = rows; row < rows + HF_COUNT_OF(rows); row++) {
+        const char *key = row->key;
+        enum hf_config_file_kind expected = HF_CONFIG_NO_FILE;
+        if (ends_with(key, "ca-file"))
+            expected = HF_CONFIG_CA_FILE;
+        else if (ends_with(key, "certificate-file"))
+            expected = HF_CONFIG_CERTIFICATE_FILE;
+        else if (ends_with(key, "template-file"))
+            expected = HF_CONFIG_PUBLIC_FILE;
+        else if ((ends_with(key, "-file") && strcmp(key, "listen.port-file") != 0) ||
+                 ends_with(key, "keytab") || ends_with(key, "kubeconfig"))
+            expected = HF_CONFIG_SECRET_FILE;
+        cr_expect_eq(row->file, expected, "%s", key);
+    }
+}
+
+HF_TEST(config, files_and_secrets_are_found_by_their_rows)
+{
+    struct hf_config_file file;
+    size_t cursor = 0;
+
+    hf_config_init(&config);
+    ASSERT_SET("s3.ca-file", "/ca.pem");
+    ASSERT_SET("listen.port-file", "/port");
+    cr_assert(hf_config_next_file(&config, &cursor, &file));
+    cr_expect_str_eq(file.key, "s3.ca-file");
+    cr_expect_str_eq(file.path, "/ca.pem");
+    cr_expect(!hf_config_next_file(&config, &cursor, &file));
+    cr_expect(!hf_config_has_secret(&config));
+    ASSERT_SET("test.secret", "x");
+    cr_expect(hf_config_has_secret(&config));
 }
 
 HF_TEST(config, bounds_are_included_and_what_is_beyond_is_not)
