@@ -27,7 +27,10 @@
     X(gc_undo) \
     X(gc_purge) \
     \
-    X(orphans) \
+    X(orphans_list) \
+    X(orphans_explain) \
+    X(orphans_clean) \
+    X(orphans_undo) \
     \
     X(alerts_list) \
     X(alerts_test) \
@@ -38,6 +41,7 @@
     \
     X(repair) \
     \
+    X(undo_list) \
     X(undo) \
     \
     X(leaders) \

@@ -237,21 +237,23 @@ static void print_verb(const struct page *page, const struct hf_cli_command *con
                        size_t count)
 {
     char line[256];
-    bool has_default = false;
+    const struct hf_cli_command *shown = NULL;
 
+    /* The verb's own row, or else its default subcommand. */
     for (size_t i = 0; i < count; i++) {
-        if (!rows[i]->is_default && hf_cli_command_word(rows[i]) != NULL)
-            continue;
-        print_command(page, rows[i]);
+        if (hf_cli_command_word(rows[i]) == NULL || (rows[i]->is_default && shown == NULL))
+            shown = rows[i];
+    }
+    if (shown != NULL) {
+        print_command(page, shown);
         fputc('\n', page->out);
-        has_default = true;
     }
     fputs("Subcommands:\n", page->out);
     for (size_t i = 0; i < count; i++)
         entry(page, synopsis(rows[i], line, sizeof line), rows[i]->summary, TEXT_AT);
-    if (!has_default)
+    if (shown == NULL)
         paragraph(page, "Examples:");
-    for (size_t i = 0; !has_default && i < count; i++)
+    for (size_t i = 0; shown == NULL && i < count; i++)
         print_example(page, &rows[i]->examples[0]);
     snprintf(line, sizeof line, "`holdfast %.*s SUBCOMMAND --help` shows a subcommand's options.",
              (int)strcspn(rows[0]->name, " "), rows[0]->name);

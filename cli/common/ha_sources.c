@@ -167,18 +167,6 @@ void hf_ha_files_tell(const struct hf_orphans *orphans)
                      namespace_ != NULL ? namespace_ : "");
 }
 
-enum hf_status hf_ha_files_refuse(const struct hf_cli *cli, const char *command,
-                                  struct hf_error *err)
-{
-    if (cli->opt.file.count == 0)
-        return HF_OK;
-    return hf_error_set(
-        err, HF_INVALID,
-        "%s changes the cluster, which files cannot: run it without -f, with access "
-        "to Kubernetes (--kubeconfig)",
-        command);
-}
-
 bool hf_ha_sources_given(const struct hf_cli *cli)
 {
     return has_kubernetes(cli) || cli->opt.file.count > 0 || cli->opt.zookeeper != NULL;

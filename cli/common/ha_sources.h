@@ -54,9 +54,6 @@ struct hf_ha_sources {
 
 /* What the files did not show, with the command that adds it, for people; nothing if they did. */
 void hf_ha_files_tell(const struct hf_orphans *orphans);
-/* HF_INVALID: -f is given, and the command would change something. */
-HF_MUST_USE enum hf_status hf_ha_files_refuse(const struct hf_cli *cli, const char *command,
-                                              struct hf_error *err);
 
 /* Whether an option names such a source. */
 bool hf_ha_sources_given(const struct hf_cli *cli);

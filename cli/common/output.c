@@ -171,30 +171,3 @@ void hf_cli_progress_end(struct hf_cli_progress *progress)
         fputs("\r\033[K", stderr);
     progress->told_ms = 0;
 }
-
-/* Everything but "y" is a no, the end of the input included. What was printed
- * so far is flushed first, as the question is about it and goes to another
- * stream. */
-bool hf_cli_ask(struct hf_cli *cli, const char *format, ...)
-{
-    char question[HF_ERROR_TEXT_MAX];
-    char answer[16];
-    va_list args;
-
-    if (cli->opt.yes)
-        return true;
-    va_start(args, format);
-    vsnprintf(question, sizeof question, format, args);
-    va_end(args);
-    if (!isatty(STDIN_FILENO)) {
-        hf_cli_print(stderr, "holdfast: %s Nobody can be asked here: say --yes\n", question);
-        return false;
-    }
-    fflush(cli->out);
-    hf_cli_print(stderr, "%s [y/N] ", question);
-    if (fgets(answer, sizeof answer, stdin) == NULL || (answer[0] != 'y' && answer[0] != 'Y')) {
-        hf_cli_print(stderr, "holdfast: nothing was done\n");
-        return false;
-    }
-    return true;
-}

@@ -42,7 +42,4 @@ int hf_cli_end_json(struct hf_cli *cli, json_t *object);
 /* "namespace/cluster" of the entry's members. out holds HF_CLI_CELL_SIZE bytes. */
 const char *hf_cli_cluster_cell(const json_t *entry, char *out);
 
-/* TEMPORARY: use hf_cli_confirm. */
-bool hf_cli_ask(struct hf_cli *cli, const char *format, ...) HF_PRINTF(2, 3);
-
 #endif

@@ -1,15 +1,15 @@
 /* `holdfast export ARCHIVE`: the HA state of a cluster that rests, for
  * `holdfast import` (docs/migration.md). Changes nothing at the source.
  *
- *   $ holdfast export orders.export --from zookeeper --cluster-id orders --zookeeper zk1:2181
+ *   $ holdfast export orders.export --from zookeeper:zk1:2181 --cluster-id orders
  *   1 job(s), 2 checkpoint(s), 0 result(s), 5 file(s)
  *   archive: /var/lib/holdfast/orders.export
  *
  * The manifest is written last. An archive that was cut short has none, and
  * cannot be imported. */
 #include "cli/common/command.h"
+#include "cli/common/confirm.h"
 #include "cli/common/output.h"
-#include "cli/common/verbs.h"
 #include "cli/ha/ha_migration.h"
 #include "cli/ha/migration.h"
 
@@ -55,9 +55,9 @@ static enum hf_status state_take(struct hf_cli *cli, struct hf_ha_place *place, 
 
 /* The note at the end matters: started at both places, the jobs would run
  * twice. */
-static void print_exported(struct hf_cli *cli, const struct hf_export *x, size_t files,
-                           const char *path)
+static void print_exported(struct hf_cli *cli, const struct hf_export *x, const char *path)
 {
+    size_t files = json_object_size(x->known);
     const json_t *job;
     size_t i;
     size_t checkpoints = 0;
@@ -77,64 +77,91 @@ static void print_exported(struct hf_cli *cli, const struct hf_export *x, size_t
     hf_cli_print(cli->out,
                  "%zu job(s), %zu checkpoint(s), %zu result(s), %zu file(s)\narchive: %s\n",
                  json_array_size(x->jobs), checkpoints, json_array_size(x->results), files, path);
-    hf_cli_print(cli->out,
-                 "the cluster is as it was: it must not be started where it was once it is "
-                 "imported elsewhere\n");
+    if (!cli->opt.dry_run)
+        hf_cli_print(cli->out,
+                     "The source is unchanged. After the import, do not start the cluster "
+                     "with its old HA settings.\n");
 }
 
-/* hf_export_release removes an archive that was not completed. */
-enum hf_status hf_export_make(struct hf_cli *cli, const char *path, bool shows,
-                              struct hf_error *err)
+enum hf_status hf_export_make(struct hf_cli *cli, struct hf_ha_place *place, const char *path,
+                              struct hf_export *x, struct hf_error *err)
 {
-    struct hf_ha_place place = {0};
-    struct hf_export x = {0};
-    /* What the user says counts more than what is found. */
+    struct hf_orphans *source = &place->sources->orphans;
+    /* The options override what is found. */
     json_auto_t *told =
-        json_pack("{s:s*, s:s*, s:I}", "flink", cli->opt.flink, "storage", cli->opt.storage_dir,
+        json_pack("{s:s*, s:s*, s:I}", "flink", cli->opt.flink, "storage", source->settings.storage,
                   "exported_ms", (json_int_t)hf_clock_wall_ms());
     json_auto_t *head = NULL;
-    size_t files = 0;
 
-    enum hf_status status = hf_ha_place_open(cli, "from", &place, err);
+    if (cli->opt.flink != NULL && !hf_cli_has_word("1 2", cli->opt.flink))
+        return hf_error_set(err, HF_INVALID, "--flink '%.20s' is not a major version; use 1 or 2",
+                            cli->opt.flink);
+    enum hf_status status = hf_export_begin(x, path, &source->places, cli->opt.dry_run, err);
     if (status == HF_OK)
-        status = hf_export_begin(&x, path, &place.sources->orphans.places, err);
-    if (status == HF_OK)
-        status = state_take(cli, &place, &x, &head, err);
-    if (status == HF_OK && json_array_size(x.jobs) == 0 && json_array_size(x.results) == 0)
-        status = hf_error_set(err, HF_NOT_FOUND, "the cluster '%s' has no jobs", place.cluster);
+        status = state_take(cli, place, x, &head, err);
+    if (status == HF_OK && json_array_size(x->jobs) == 0 && json_array_size(x->results) == 0)
+        status = hf_error_set(err, HF_NOT_FOUND, "the cluster '%s' has no jobs", place->cluster);
     if (status == HF_OK && json_object_update(head, told) != 0)
         status = hf_error_set(err, HF_NO_MEMORY, "no memory for an export");
-    if (status == HF_OK) {
-        status = hf_export_end(&x, json_incref(head), cli->opt.with_files, err);
-        files = json_object_size(x.known);
-    }
-    if (status == HF_OK && shows)
-        print_exported(cli, &x, files, path);
-    hf_export_release(&x);
-    hf_ha_place_close(&place);
-    return status;
+    return status == HF_OK ? hf_export_end(x, json_incref(head), cli->opt.with_files, err) : status;
 }
 
-int hf_cmd_export(struct hf_cli *cli)
+static int describe_dry_run(struct hf_cli *cli, const struct hf_export *x, const char *path)
+{
+    struct hf_cli_change change = {.action = "Export", .unit = "file", .scope = path};
+    const json_t *file;
+    size_t i;
+
+    json_array_foreach(json_object_get(x->archive.manifest, "files"), i, file)
+    {
+        change.count += hf_archive_is_kept(file);
+        change.bytes += (uint64_t)hf_json_int(file, "size");
+    }
+    return hf_cli_dry_run(cli, &change);
+}
+
+static int export_run(struct hf_cli *cli)
 {
     struct hf_error err = {0};
+    struct hf_ha_address address;
+    struct hf_ha_place place = {0};
+    struct hf_export x = {0};
     char path[HF_GC_FILES_PATH_MAX];
 
     enum hf_status status = hf_ha_archive_path(cli->args[0], path, &err);
     if (status == HF_OK)
-        status = hf_export_make(cli, path, true, &err);
-    return hf_cli_end(status, &err);
+        status = hf_ha_address_of_source(cli, &address, &err);
+    if (status == HF_OK)
+        status = hf_ha_place_open(cli, &address, &place, &err);
+    if (status == HF_OK)
+        status = hf_export_make(cli, &place, path, &x, &err);
+    if (status == HF_OK)
+        print_exported(cli, &x, path);
+    int code = status == HF_OK && cli->opt.dry_run ? describe_dry_run(cli, &x, path)
+                                                   : hf_cli_end(status, &err);
+    hf_export_release(&x);
+    hf_ha_place_close(&place);
+    return code;
 }
 
 const struct hf_cli_command hf_command_export = {
     .name = "export",
     .args = "ARCHIVE",
-    .summary = "writes the HA state of a stopped cluster into an archive, for `import`",
-    .run = hf_cmd_export,
-    .options = HF_CLI_DAEMON
-    "namespace all-namespaces no-headers yes from cluster-id kubernetes kubeconfig context "
-    "zookeeper zookeeper-root config state-dir storage-dir flink with-files wait skew",
-    .outputs = "wide json name",
-    .examples = {{"export orders.export --from kubernetes --cluster-id orders",
-                  "from Flink's ConfigMaps"}},
+    .summary = "Write the HA state of a stopped cluster to an archive, for `import`",
+    .description = "Creates the directory ARCHIVE. The HA metadata at the source is not changed.",
+    .run = export_run,
+    .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
+    "holdfast namespace cluster-id config state-dir storage-dir flink with-files wait skew",
+    .outputs = "json",
+    .changes = true,
+    .has_ha_source = true,
+    .rules = {HF_CLI_HA_SOURCE_RULES,
+              {"state-dir",
+               .help = "required only if $HOME is not set; an export writes nothing there"}},
+    .examples = {{"export orders.export --from kubernetes --cluster-id flink/orders",
+                  "Export from Kubernetes HA"},
+                 {"export orders.export --from zookeeper:zk1:2181 --cluster-id orders --dry-run",
+                  "Check that a cluster on ZooKeeper HA can be exported"}},
+    .exits = {{4, "the cluster does not exist or has no jobs"},
+              {5, "the cluster may be running, a referenced file is missing, or ARCHIVE exists"}},
 };

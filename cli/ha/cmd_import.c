@@ -5,7 +5,8 @@
  *   $ holdfast import orders.export --to holdfast --cluster-id orders
  *   from zookeeper orders to cluster-id orders
  *     job 0a1b… orders: its plan, 2 checkpoint(s), the newest 16 at s3://…, next id 17
- *   Write this, for the cluster-id orders? [y/N] y
+ *   Import: 3 objects in cluster default/orders on http://127.0.0.1:7070
+ *   Continue? [y/N] y
  *   imported: 3 object(s) and file(s)
  *
  * Order: look at the target and refuse other state -> ask -> files -> the
@@ -16,12 +17,13 @@
  * The plan is noted below --state-dir before anything is written, for `holdfast
  * undo ID`. So an undo needs neither the archive nor the options. */
 #include "cli/common/command.h"
+#include "cli/common/confirm.h"
 #include "cli/common/output.h"
-#include "cli/common/verbs.h"
 #include "cli/ha/ha_migration.h"
 #include "cli/ha/import_notes.h"
 #include "cli/ha/import_source.h"
 #include "cli/ha/migration.h"
+#include "cli/ha/undo.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -63,18 +65,19 @@ static enum hf_status open_note(struct command *c, struct hf_error *err)
                         c->home.cluster, c->home.store);
 }
 
-/* Connects to the target and makes the plan (maintenance/migrate/import.h); writes nothing.
+/* Connects to the target and prepares the plan (maintenance/migrate/import.h); writes nothing.
  * A person who answers the question has seen where each file goes, and so
  * agrees to places that only the archive names. With --yes nobody is asked, and
  * such files are refused. */
-static enum hf_status command_open(struct command *c, struct hf_error *err)
+static enum hf_status command_open(struct command *c, const struct hf_ha_address *target,
+                                   const char *archive, struct hf_error *err)
 {
     struct hf_cli *cli = c->cli;
     struct hf_import *m = &c->import;
 
-    enum hf_status status = hf_ha_archive_path(cli->args[0], c->archive, err);
+    enum hf_status status = hf_ha_archive_path(archive, c->archive, err);
     if (status == HF_OK)
-        status = hf_ha_place_open(cli, "to", &c->place, err);
+        status = hf_ha_place_open(cli, target, &c->place, err);
     if (status == HF_OK)
         status = take_moves(cli, &m->moves, err);
     if (status != HF_OK)
@@ -84,16 +87,33 @@ static enum hf_status command_open(struct command *c, struct hf_error *err)
     m->target = c->place.kind;
     m->namespace_ = o->settings.namespace_;
     m->cluster_id = c->place.cluster;
-    m->storage = cli->opt.storage_dir;
+    m->storage = target->storage;
     m->agreed = !cli->opt.yes; /* plan_show() lists the files before the question */
     m->root = c->place.sources->settings.zookeeper_root;
     m->kube = c->place.kind == HF_HA_KUBERNETES ? o->kube : NULL;
     m->zookeeper = c->place.kind == HF_HA_ZOOKEEPER ? o->zk : NULL;
     hf_import_home_of(cli, &c->place, m, &c->home);
     m->store = c->home.store;
-    json_auto_t *manifest = hf_archive_manifest(c->archive);
-    bool is_note = hf_json_int(manifest, "version") == HF_ARCHIVE_IMPORT;
-    return is_note && cli->opt.undo ? open_note(c, err) : hf_import_open(m, c->archive, err);
+    return HF_OK;
+}
+
+static void command_close(struct command *c)
+{
+    hf_import_release(&c->import);
+    hf_ha_place_close(&c->place);
+}
+
+/* Confirms the change of the objects and files that were counted. */
+static bool confirm(struct command *c, const char *action, const char *warning, int *out_code)
+{
+    char scope[HF_HA_SCOPE_SIZE];
+    const struct hf_cli_change change = {.action = action,
+                                         .count = c->import.created,
+                                         .unit = "object",
+                                         .scope = hf_ha_place_scope(c->cli, &c->place, scope),
+                                         .warnings = {warning}};
+
+    return hf_cli_confirm(c->cli, &change, out_code);
 }
 
 /* ---------------------------------------------------------------------------- the plan */
@@ -248,17 +268,17 @@ static enum hf_status write_all(struct command *c, struct hf_error *err)
     return status == HF_OK ? hf_import_verify(&c->import, c->seen, true, err) : status;
 }
 
-static int import_run(struct command *c)
+/* warning: about --move, or NULL. */
+static int import_write(struct command *c, const char *warning)
 {
     struct hf_error err = {0};
+    int code;
 
     plan_show(c);
     if (import_check(c, &err) != HF_OK)
         return hf_cli_fail(&err);
-    if (c->cli->opt.dry_run)
-        return print_outcome(c, "planned");
-    if (!hf_cli_ask(c->cli, "Write this, for the cluster-id %.200s?", c->import.cluster_id))
-        return hf_status_exit(HF_INVALID);
+    if (!confirm(c, "Import", warning, &code))
+        return code != 0 ? code : print_outcome(c, "planned");
     if (c->import.created > 0)
         note_plan(c);
     bool is_told = c->import.created > 0 && tell_step(c, HF_IMPORT_BEGUN, &err) == HF_OK;
@@ -338,7 +358,7 @@ static void warn_of_files_left(struct command *c)
 }
 
 /* Removes what this archive's import has made, if it is still as it was made. */
-static int import_undo(struct command *c)
+static int import_remove(struct command *c)
 {
     struct hf_error err = {0};
     bool dry = c->cli->opt.dry_run;
@@ -346,13 +366,9 @@ static int import_undo(struct command *c)
     int code = 0;
 
     hf_import_files_find(&c->place.sources->orphans.store, &c->home, &c->import.files);
-    if (status == HF_OK && dry) {
+    if (status == HF_OK)
         status = hf_import_remove_files(&c->import, true, &err);
-    } else if (status == HF_OK &&
-               !hf_cli_ask(c->cli, "Remove what was imported for the cluster-id %.200s?",
-                           c->import.cluster_id)) {
-        code = hf_status_exit(HF_INVALID);
-    } else if (status == HF_OK) {
+    if (status == HF_OK && confirm(c, "Delete the imported state", NULL, &code)) {
         c->import.created = 0; /* so far, what was found */
         status = undo_all(c, &err);
     }
@@ -361,6 +377,26 @@ static int import_undo(struct command *c)
         code = status != HF_OK ? hf_cli_fail(&err)
                                : print_outcome(c, dry ? "would remove" : "removed");
     hf_import_files_release(&c->import.files);
+    return code;
+}
+
+int hf_cli_import_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *path)
+{
+    struct command c = {.cli = cli};
+    struct hf_error err = {0};
+    json_auto_t *manifest = hf_archive_manifest(path);
+    bool is_note = hf_json_int(manifest, "version") == HF_ARCHIVE_IMPORT;
+    enum hf_status status = HF_OK;
+
+    if (is_note && (cli->opt.storage_dir != NULL || cli->opt.rewrite.count > 0))
+        status = hf_cli_unused(cli, &err, "--%s with the ID of an import, which records all paths",
+                               cli->opt.storage_dir != NULL ? "storage-dir" : "rewrite");
+    if (status == HF_OK)
+        status = command_open(&c, address, path, &err);
+    if (status == HF_OK)
+        status = is_note ? open_note(&c, &err) : hf_import_open(&c.import, c.archive, &err);
+    int code = status == HF_OK ? import_remove(&c) : hf_cli_fail(&err);
+    command_close(&c);
     return code;
 }
 
@@ -381,13 +417,13 @@ static enum hf_status check_source(const struct command *c, struct hf_error *err
         return HF_OK;
     return hf_error_set(
         err, HF_INVALID,
-        "--from and --to are the same place, %.300s: say --from zookeeper:HOSTS --to "
+        "--from and --to are the same place, %.300s; use --from zookeeper:HOSTS --to "
         "zookeeper:HOSTS, or kubernetes:CONTEXT",
         c->home.store);
 }
 
 /* The state is at the target. Without --move it is at the source as well. */
-static int source_leave(struct command *c, const char *archive)
+static int source_leave(struct command *c, const struct hf_ha_address *from, const char *archive)
 {
     char to[sizeof c->home.cluster + sizeof c->home.store + 8];
     char undo[HF_GC_FILES_PATH_MAX];
@@ -402,7 +438,7 @@ static int source_leave(struct command *c, const char *archive)
         return 0;
     }
     snprintf(to, sizeof to, "%s in %s", c->home.cluster, c->home.store);
-    if (hf_import_source_remove(c->cli, archive, c->seen, to, undo, &err) != HF_OK) {
+    if (hf_import_source_remove(c->cli, from, archive, c->seen, to, undo, &err) != HF_OK) {
         hf_error_wrap(
             &err, err.status,
             "the import is complete, but the state at --from was not removed: do not start "
@@ -414,66 +450,133 @@ static int source_leave(struct command *c, const char *archive)
     if (strcmp(undo, archive) == 0)
         hf_cli_print(out,
                      "removed where it was; bring it back there with: holdfast import %s --to "
-                     "holdfast --cluster-id %s\n",
-                     word, c->import.cluster_id);
+                     "holdfast --cluster-id %s/%s\n",
+                     word, from->namespace_, from->cluster);
     else
         hf_cli_print(out, "removed where it was; bring it back there with: holdfast undo %s\n",
                      word);
     return 0;
 }
 
-int hf_cmd_import(struct hf_cli *cli)
+static int import_from(struct hf_cli *cli, const struct hf_ha_address *from,
+                       const struct hf_ha_address *to)
+{
+    struct command c = {.cli = cli};
+    struct hf_import_source source = {0};
+    struct hf_error err = {0};
+    char scope[HF_HA_SCOPE_SIZE];
+    char warning[HF_HA_SCOPE_SIZE + 128] = "";
+    bool dry = cli->opt.dry_run;
+
+    if (hf_import_source_export(cli, from, &source, &err) != HF_OK) {
+        hf_import_source_close(&source);
+        return hf_cli_fail(&err);
+    }
+    snprintf(warning, sizeof warning, "after the import, --move deletes the HA metadata of %s",
+             hf_ha_place_scope(cli, &source.place, scope));
+    enum hf_status status = command_open(&c, to, source.archive, &err);
+    if (status == HF_OK)
+        status = dry ? hf_import_open_dry(&c.import, &source.export.archive, &err)
+                     : hf_import_open(&c.import, c.archive, &err);
+    if (status == HF_OK)
+        status = check_source(&c, &err);
+    int code =
+        status == HF_OK ? import_write(&c, cli->opt.move ? warning : NULL) : hf_cli_fail(&err);
+    if (!dry && code == 0)
+        code = source_leave(&c, from, source.archive);
+    else if (!dry && c.note[0] == '\0')
+        hf_archive_drop(source.archive); /* the target is unchanged */
+    command_close(&c);
+    hf_import_source_close(&source);
+    return code;
+}
+
+static int import_archive(struct hf_cli *cli, const struct hf_ha_address *to, const char *path)
 {
     struct command c = {.cli = cli};
     struct hf_error err = {0};
-    bool has_source = cli->opt.from != NULL;
-    bool undo = cli->opt.undo;
-    char archive[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = command_open(&c, to, path, &err);
 
-    /* Nothing would be removed at the source, where old settings could start the jobs again. */
-    if (cli->opt.move && !has_source)
-        return hf_cli_refuse(
-            HF_INVALID,
-            "--move removes the state at --from: say where that is, in place of an archive");
-    if (has_source == (cli->arg_count > 0) || (undo && has_source))
-        return hf_cli_refuse(
-            HF_INVALID,
-            undo ? "say what is to be undone: import ARCHIVE --undo, or `holdfast undo ID`"
-                 : "say where the state is: import ARCHIVE, or import --from STORE");
-    if (has_source) {
-        if (hf_import_source_export(cli, archive, &err) != HF_OK)
-            return hf_cli_fail(&err);
-        cli->args[0] = archive;
-        cli->arg_count = 1;
-    }
-    const struct hf_cli_options typed = cli->opt;
-    bool is_open =
-        command_open(&c, &err) == HF_OK && (!has_source || check_source(&c, &err) == HF_OK);
-    int code = !is_open ? hf_cli_fail(&err) : undo ? import_undo(&c) : import_run(&c);
-    cli->opt = typed; /* --to has added its own */
-    if (has_source && code == 0 && !cli->opt.dry_run)
-        code = source_leave(&c, archive);
-    else if (has_source && c.note[0] == '\0')
-        hf_archive_drop(archive); /* nothing was written, else it has the state as it was */
-    hf_import_release(&c.import);
-    hf_ha_place_close(&c.place);
+    if (status == HF_OK)
+        status = hf_import_open(&c.import, c.archive, &err);
+    int code = status == HF_OK ? import_write(&c, NULL) : hf_cli_fail(&err);
+    command_close(&c);
     return code;
+}
+
+/* --context, --zookeeper and --zookeeper-root may belong to --to, so the row cannot use
+ * hf_cli_command.has_ha_source. */
+static enum hf_status take_source(const struct hf_cli *cli, struct hf_ha_service *out,
+                                  struct hf_error *err)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+
+    if (opt->from != NULL || opt->in != NULL)
+        return hf_ha_service_parse(opt->from != NULL ? "from" : "in",
+                                   opt->from != NULL ? opt->from : opt->in, out, err);
+    if ((opt->holdfast || opt->kubernetes || opt->zookeeper != NULL) &&
+        hf_ha_service_of_aliases(cli, out))
+        return HF_OK;
+    return hf_error_set(err, HF_INVALID,
+                        "the source is missing; use `import ARCHIVE` or `import --from STORE`");
+}
+
+static int import_run(struct hf_cli *cli)
+{
+    enum { TO, FROM };
+    struct hf_ha_service services[2] = {{.kind = HF_HA_HOLDFAST}, {.kind = HF_HA_HOLDFAST}};
+    struct hf_ha_address addresses[2];
+    struct hf_error err = {0};
+    const char *archive = cli->args[0];
+    enum hf_status status = archive == NULL ? take_source(cli, &services[FROM], &err) : HF_OK;
+
+    if (status == HF_OK && cli->opt.to == NULL)
+        status = hf_error_set(&err, HF_INVALID,
+                              "the target is missing; use --to holdfast, --to kubernetes or --to "
+                              "zookeeper:HOSTS");
+    if (status == HF_OK)
+        status = hf_ha_service_parse("to", cli->opt.to, &services[TO], &err);
+    if (status == HF_OK)
+        status = hf_ha_addresses_make(cli, services, archive == NULL ? 2 : 1, cli->opt.cluster_id,
+                                      addresses, &err);
+    if (status != HF_OK)
+        return hf_cli_fail(&err);
+    if (archive != NULL)
+        return cli->opt.undo ? hf_cli_import_undo(cli, &addresses[TO], archive)
+                             : import_archive(cli, &addresses[TO], archive);
+    addresses[FROM].storage = NULL; /* --storage-dir is the target's */
+    return import_from(cli, &addresses[FROM], &addresses[TO]);
 }
 
 const struct hf_cli_command hf_command_import = {
     .name = "import",
     .args = "[ARCHIVE]",
-    .summary =
-        "brings the HA state of a stopped cluster into Holdfast, Kubernetes HA or ZooKeeper HA, "
-        "from an archive, or with --from straight from where it is",
-    .run = hf_cmd_import,
-    .options = HF_CLI_DAEMON
-    "namespace all-namespaces no-headers yes from move with-files flink to cluster-id kubernetes "
-    "kubeconfig context zookeeper zookeeper-root config state-dir storage-dir rewrite wait skew "
-    "dry-run undo",
-    .outputs = "wide json name",
-    .examples = {{"import orders.export --to holdfast --cluster-id orders --dry-run",
-                  "what an import would write"},
+    .summary = "Copy or move the HA state of a stopped cluster to another HA service",
+    .description =
+        "Reads the HA state from an ARCHIVE of `holdfast export`, or directly from --from, and "
+        "writes "
+        "it to Holdfast, Kubernetes HA or ZooKeeper HA. If an import is interrupted, run it again. "
+        "`holdfast undo ID` undoes an import.",
+    .run = import_run,
+    .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
+    "holdfast namespace move with-files flink to cluster-id config state-dir storage-dir rewrite "
+    "wait skew undo",
+    .outputs = "json",
+    .changes = true,
+    .confirms = true,
+    .rules = {{"from", .excludes = "ARCHIVE"},
+              {"in", .excludes = "ARCHIVE from"},
+              {"move", .excludes = "ARCHIVE"},
+              {"with-files", .excludes = "ARCHIVE"},
+              {"flink", .excludes = "ARCHIVE"},
+              {"undo", .needs = "ARCHIVE"},
+              {"storage-dir",
+               .help = "high-availability.storageDir at the target (default: that of the source)"}},
+    .examples = {{"import orders.export --to holdfast --cluster-id flink/orders --dry-run",
+                  "Show what the import would write"},
                  {"import --from zookeeper:zk1:2181 --to holdfast --cluster-id orders --move",
-                  "straight from ZooKeeper HA"}},
+                  "Move a cluster from ZooKeeper HA to Holdfast"}},
+    .exits = {{4, "the archive or the source cluster does not exist"},
+              {5, "the cluster may be running, or the target has other HA state"},
+              {10, "the archive is corrupt"}},
 };

@@ -13,13 +13,12 @@
  *
  * `clean` archives everything before it removes anything, looks once more in
  * between, and can be undone (maintenance/orphans/orphans.h). */
-#include "cli/checkpoints/gc.h"
 #include "cli/common/command.h"
+#include "cli/common/confirm.h"
 #include "cli/common/ha_sources.h"
+#include "cli/common/list.h"
 #include "cli/common/output.h"
-#include "cli/common/settings.h"
 #include "cli/common/table.h"
-#include "cli/common/verbs.h"
 #include "cli/ha/import_notes.h"
 #include "cli/ha/orphans_output.h"
 #include "maintenance/orphans/orphans.h"
@@ -42,7 +41,7 @@ struct command {
 };
 
 /* Takes all options, then connects. Kubernetes is looked at unless only
- * --zookeeper is given; with --kubeconfig beside it both are, since pods on
+ * --zookeeper is given; with --kubernetes or --kubeconfig beside it both are, since pods on
  * Kubernetes may use ZooKeeper's HA. */
 static enum hf_status command_open(struct command *c, struct hf_error *err)
 {
@@ -56,7 +55,8 @@ static enum hf_status command_open(struct command *c, struct hf_error *err)
     c->orphans = &c->sources->orphans;
     s->min_age_ms = hf_cli_number_or(cli->opt.min_age, s->min_age_ms);
     c->older_than_ms = cli->opt.older_than.value;
-    s->kubernetes = hosts == NULL || s->kubeconfig != NULL;
+    s->kubernetes = hosts == NULL || s->kubeconfig != NULL || cli->opt.kubernetes;
+    s->look_only = cli->opt.dry_run;
     /* --ha-folder is the older name of --storage-dir. */
     s->storage = cli->opt.storage_dir;
     if (s->storage == NULL)
@@ -70,9 +70,25 @@ static enum hf_status command_open(struct command *c, struct hf_error *err)
     if (s->file_count > 0 && (hosts != NULL || cli->opt.wait))
         return hf_error_set(err, HF_INVALID,
                             hosts != NULL
-                                ? "-f has what Kubernetes shows: look at ZooKeeper alone"
-                                : "files do not change while one waits: leave out --wait");
-    return hf_orphans_open(c->orphans, s, err);
+                                ? "-f replaces the Kubernetes API server; scan ZooKeeper separately"
+                                : "the files of -f do not change; omit --wait");
+    const char *unused = cli->opt.namespace_ != NULL ? "namespace"
+                         : cli->opt.all_namespaces   ? "all-namespaces"
+                         : cli->opt.context != NULL  ? "context"
+                                                     : NULL;
+    if (!s->kubernetes && unused != NULL)
+        status = hf_cli_unused(cli, err, "--%s for ZooKeeper without --kubernetes", unused);
+    return status == HF_OK ? hf_orphans_open(c->orphans, s, err) : status;
+}
+
+static int with_sources(struct hf_cli *cli, int (*run)(struct command *c))
+{
+    struct command command = {.cli = cli};
+    struct hf_error err = {0};
+    int code = command_open(&command, &err) == HF_OK ? run(&command) : hf_cli_fail(&err);
+
+    hf_ha_sources_close(command.sources);
+    return code;
 }
 
 /* ------------------------------------------------------------------------------- looking */
@@ -132,7 +148,7 @@ static bool is_old_enough(const struct command *c, const struct hf_evidence *evi
            (changed != 0 && changed + c->older_than_ms <= hf_clock_wall_ms());
 }
 
-/* Clusters that live, start or rest on purpose are left out, unless --all or -o
+/* Clusters that live, start or rest on purpose are left out, unless --all, -l or -o
  * wide asks for them. */
 static bool is_listed(const struct command *c, size_t i)
 {
@@ -140,8 +156,20 @@ static bool is_listed(const struct command *c, size_t i)
     bool fine = kind == HF_VERDICT_LIVE || kind == HF_VERDICT_STARTING ||
                 kind == HF_VERDICT_SUSPENDED || kind == HF_VERDICT_NOTHING;
 
-    return (!fine || c->cli->output == HF_CLI_WIDE || c->cli->opt.all) &&
+    return (!fine || c->cli->output == HF_CLI_WIDE || c->cli->opt.all ||
+            c->cli->opt.selector != NULL) &&
            is_old_enough(c, c->orphans->evidences[i]);
+}
+
+/* Whether -l selects the cluster, with this verdict. A selector that is not valid sets err. */
+static bool is_selected(const struct command *c, size_t i, enum hf_verdict_kind kind,
+                        struct hf_error *err)
+{
+    if (c->cli->opt.selector == NULL)
+        return true;
+    json_auto_t *list = json_pack("[o]", hf_orphans_json(c->orphans, i));
+    json_object_set_new(json_array_get(list, 0), "verdict", json_string(hf_verdict_name(kind)));
+    return hf_cli_select(c->cli, list, err) == HF_OK && json_array_size(list) > 0;
 }
 
 /* The job whose fate matters most, for the column WHY: enum hf_verdict_next is
@@ -196,7 +224,7 @@ static void tell_empty(const struct command *c)
 
     if (count == 0 && in_one)
         more = "; -A looks at all namespaces";
-    else if (count > 0 && !c->cli->opt.all)
+    else if (count > 0 && !c->cli->opt.all && c->cli->opt.selector == NULL)
         more = "; --all lists those that live or rest as well";
     hf_cli_print(stderr, "holdfast: ");
     if (count == 0)
@@ -219,8 +247,10 @@ static int orphans_list(struct command *c)
     static const char *const headers[] = {"NAMESPACE", "CLUSTER", "VERDICT",
                                           "JOBS",      "CHANGED", "WHY"};
     struct hf_error err = {0};
+    struct hf_error selector = {0};
 
-    if (clusters_look(c, &err) != HF_OK)
+    /* Without a list, hf_cli_select checks only the syntax. */
+    if (hf_cli_select(c->cli, NULL, &err) != HF_OK || clusters_look(c, &err) != HF_OK)
         return hf_cli_fail(&err);
     const struct hf_orphans *seen = c->orphans;
     bool in_one = seen->settings.kubernetes && seen->settings.namespace_ != NULL;
@@ -228,11 +258,11 @@ static int orphans_list(struct command *c)
         "{s:[], s:[], s:{s:I, s:I, s:I, s:s?}}", "clusters", "pairs", "scan", "clusters",
         (json_int_t)seen->count, "objects", (json_int_t)seen->found.items, "requests",
         (json_int_t)seen->found.requests, "namespace", in_one ? seen->settings.namespace_ : NULL);
-    size_t listed = seen->pair_count;
+    size_t listed = 0;
     struct hf_cli_table *table = hf_cli_table_new(headers, HF_COUNT_OF(headers));
     hf_cli_table_spare(table, "CHANGED");
     for (size_t i = 0; i < c->orphans->count; i++) {
-        if (!is_listed(c, i))
+        if (!is_selected(c, i, seen->verdicts[i].kind, &selector) || !is_listed(c, i))
             continue;
         listed++;
         if (c->cli->output == HF_CLI_JSON)
@@ -247,8 +277,16 @@ static int orphans_list(struct command *c)
         const char *cells[] = {
             first->namespace_, first->id, hf_verdict_name(HF_VERDICT_ZOMBIE_PAIR), "-", "-",
             pair->text};
+        if (!is_selected(c, pair->first, HF_VERDICT_ZOMBIE_PAIR, &selector))
+            continue;
+        listed++;
         hf_cli_table_row(table, cells);
         json_array_append_new(json_object_get(answer, "pairs"), json_string(pair->text));
+    }
+    if (selector.status != HF_OK) {
+        hf_cli_table_free(table);
+        json_decref(answer);
+        return hf_cli_fail(&selector);
     }
     if (listed == 0 && c->cli->output != HF_CLI_JSON)
         tell_empty(c);
@@ -286,6 +324,12 @@ static enum hf_status cluster_find(struct command *c, const char *name, size_t *
     if (hf_orphans_find(c->orphans, namespace_, id, out_index) ||
         hf_orphans_find(c->orphans, NULL, name, out_index))
         return HF_OK;
+    /* With -A, `explain` finds a cluster-id that only one namespace has. */
+    if (c->cli->opt.all_namespaces && !c->cli->command->changes && c->orphans->count == 1 &&
+        strcmp(c->orphans->evidences[0]->cluster.id, name) == 0) {
+        *out_index = 0;
+        return HF_OK;
+    }
     return hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'%s%s", name,
                         c->orphans->settings.kubernetes ? " in namespace " : "",
                         c->orphans->settings.kubernetes ? namespace_ : "");
@@ -310,15 +354,33 @@ static void look_at_one(struct command *c, const char *name,
     s->namespace_ = namespace_;
 }
 
+/* The CLUSTER argument. Flink's documentation writes high-availability.cluster-id as a path. */
+static enum hf_status name_take(const struct command *c, const char **out_name,
+                                struct hf_error *err)
+{
+    const char *typed = c->cli->opt.namespace_;
+    char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
+
+    *out_name = c->cli->args[0] + strspn(c->cli->args[0], "/");
+    if (name_split(c, *out_name, namespace_) == *out_name || typed == NULL ||
+        c->orphans->settings.zookeeper != NULL || strcmp(namespace_, typed) == 0)
+        return HF_OK;
+    return hf_cli_unused(c->cli, err, "--namespace %.200s for the cluster '%.200s'", typed,
+                         *out_name);
+}
+
 /* The verdict with everything that it rests on; -o json has the evidence too. */
 static int orphans_explain(struct command *c)
 {
     struct hf_error err = {0};
     char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
+    const char *name;
     size_t index;
 
-    look_at_one(c, c->cli->args[1], namespace_);
-    if (clusters_look(c, &err) != HF_OK || cluster_find(c, c->cli->args[1], &index, &err) != HF_OK)
+    if (name_take(c, &name, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    look_at_one(c, name, namespace_);
+    if (clusters_look(c, &err) != HF_OK || cluster_find(c, name, &index, &err) != HF_OK)
         return hf_cli_fail(&err);
     if (c->cli->output == HF_CLI_JSON) {
         json_t *answer = hf_orphans_json(c->orphans, index);
@@ -328,35 +390,6 @@ static int orphans_explain(struct command *c)
     hf_cli_explain(c->cli->out, c->orphans, index);
     hf_ha_files_tell(c->orphans);
     return 0;
-}
-
-/* The outcome of a clean-up or an undo, with the command that takes a clean-up
- * back. */
-static void tell_done(const struct command *c, const struct hf_orphans_done *done, const char *what)
-{
-    FILE *out = c->cli->out;
-    char word[2 * HF_GC_FILES_PATH_MAX];
-
-    if (c->cli->output == HF_CLI_JSON) {
-        hf_cli_end_json(c->cli, json_pack("{s:s, s:I, s:I, s:I, s:s, s:b, s:s}", "result", what,
-                                          "objects", (json_int_t)done->objects, "files",
-                                          (json_int_t)done->files, "files_left",
-                                          (json_int_t)done->left, "files_left_why", done->left_why,
-                                          "completed", done->resumed, "archive", done->archive));
-        return;
-    }
-    hf_cli_print(out, "%s %" PRIu64 " object(s) and %" PRIu64 " file(s)%s\narchive: %s\n", what,
-                 done->objects, done->files,
-                 done->resumed ? ", the rest of a clean-up that was cut short" : "", done->archive);
-    if (done->left > 0)
-        hf_cli_print(out,
-                     "%" PRIu64
-                     " file(s) stay: %s\n"
-                     "with the right to read all HA metadata, remove those that no cluster needs: "
-                     "holdfast gc run --ha-folder DIR --kubernetes -A --ended-cluster ID\n",
-                     done->left, done->left_why);
-    if (strcmp(what, "removed") == 0 && hf_cli_shell_word(done->archive, word, sizeof word))
-        hf_cli_print(out, "bring them back with: holdfast undo %s\n", word);
 }
 
 /* Completes a clean-up that was cut short after its archive was complete: a
@@ -372,6 +405,26 @@ static enum hf_status clean_resume(struct command *c, const char *name,
     return hf_orphans_resume(c->orphans, namespace_, id, done, err);
 }
 
+/* Shows the plan and asks. With --dry-run and -o json, the plan is the result. */
+static bool clean_confirm(struct command *c, const struct hf_evidence *evidence, int *out_code)
+{
+    const struct hf_orphans_done plan = hf_cli_plan_count(evidence);
+    const char *namespace_ = evidence->cluster.namespace_;
+    char scope[HF_HA_SCOPE_SIZE];
+    const struct hf_cli_change change = {
+        .action = "Archive and delete", .count = plan.objects, .unit = "object", .scope = scope};
+
+    snprintf(scope, sizeof scope, "cluster %s%s%s on %s", namespace_,
+             namespace_[0] != '\0' ? "/" : "", evidence->cluster.id, evidence->cluster.store);
+    if (c->cli->output != HF_CLI_JSON)
+        hf_cli_plan(c->cli->out, &plan, c->orphans->settings.keeps_files);
+    if (hf_cli_confirm(c->cli, &change, out_code))
+        return true;
+    if (c->cli->opt.dry_run && c->cli->output == HF_CLI_JSON)
+        *out_code = hf_cli_orphans_done(c->cli, &plan, "planned");
+    return false;
+}
+
 /* Steps: complete an earlier clean-up, if there is one (with --yes at once,
  * else after the question); look; refuse what is too young or not left over;
  * show the plan; ask; archive and remove. Exit codes: 4 when there is no such
@@ -382,131 +435,127 @@ static int orphans_clean(struct command *c)
     struct hf_orphans_done done = {0};
     bool dry = c->cli->opt.dry_run;
     char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
+    const char *name;
     size_t index;
+    int code;
 
-    if (hf_ha_files_refuse(c->cli, "orphans clean", &err) != HF_OK)
+    if (name_take(c, &name, &err) != HF_OK)
         return hf_cli_fail(&err);
-    const char *name = c->cli->args[1];
     if (!dry && c->cli->opt.yes) {
         enum hf_status status = clean_resume(c, name, &done, &err);
-        if (status == HF_OK)
-            tell_done(c, &done, "removed");
         if (status != HF_NOT_FOUND)
-            return status == HF_OK ? 0 : hf_cli_fail(&err);
+            return status == HF_OK ? hf_cli_orphans_done(c->cli, &done, "removed")
+                                   : hf_cli_fail(&err);
     }
     look_at_one(c, name, namespace_);
     if (clusters_look(c, &err) != HF_OK || cluster_find(c, name, &index, &err) != HF_OK)
         return hf_cli_fail(&err);
     if (!is_old_enough(c, c->orphans->evidences[index]))
         return hf_cli_refuse(HF_CONFLICT, "it was changed less than --older-than ago");
-    bool shows = c->cli->output != HF_CLI_JSON;
-    if (shows)
+    if (c->cli->output != HF_CLI_JSON)
         hf_cli_explain(c->cli->out, c->orphans, index);
     if (!c->orphans->verdicts[index].orphan)
         return hf_cli_refuse(HF_CONFLICT, "it is not left over (%s): nothing was touched",
                              hf_verdict_name(c->orphans->verdicts[index].kind));
-    if (shows)
-        hf_cli_plan(c->cli->out, c->orphans->evidences[index], c->orphans->settings.keeps_files);
-    if (dry)
-        return 0;
-    if (!hf_cli_ask(c->cli, "Archive and remove the HA metadata of %.150s?", name))
-        return hf_status_exit(HF_INVALID);
+    if (!clean_confirm(c, c->orphans->evidences[index], &code))
+        return code;
     enum hf_status status = c->cli->opt.yes ? HF_NOT_FOUND : clean_resume(c, name, &done, &err);
     if (status != HF_NOT_FOUND && status != HF_OK)
         return hf_cli_fail(&err);
     if (status == HF_NOT_FOUND && hf_orphans_clean(c->orphans, index, &done, &err) != HF_OK)
         return hf_cli_fail(&err);
-    tell_done(c, &done, "removed");
-    return 0;
+    return hf_cli_orphans_done(c->cli, &done, "removed");
 }
 
-/* Lists the folders that files would be written to, for the question that
- * follows. An archive may come from elsewhere, and its paths with it. False: no
- * memory, so nothing was shown and nothing counts as agreed to. */
-static bool show_places(const json_t *manifest)
+/* ------------------------------------------------------------------------------- the rows */
+
+static int list_run(struct hf_cli *cli)
 {
-    json_auto_t *folders = hf_manifest_folders(manifest);
-    const char *folder;
-    json_t *count;
-
-    json_object_foreach(folders, folder, count)
-    {
-        hf_cli_print(stderr, "%" JSON_INTEGER_FORMAT " file(s) go to %s\n",
-                     json_integer_value(count), folder);
-    }
-    return folders != NULL;
+    return with_sources(cli, orphans_list);
 }
 
-/* Brings back what an archive holds. Refuses when a name is in use again: a new
- * cluster must not be given old jobs. */
-static int orphans_undo(struct command *c)
+static int explain_run(struct hf_cli *cli)
 {
-    struct hf_error err = {0};
-    struct hf_orphans_done done = {0};
-    struct hf_archive archive = {0};
-
-    if (hf_orphans_archive(c->sources->state_dir, c->cli->args[1], &archive, &err) != HF_OK)
-        return hf_cli_fail(&err);
-    bool dry = c->cli->opt.dry_run;
-    bool shown = !c->cli->opt.yes && show_places(archive.manifest);
-    bool agreed = dry || hf_cli_ask(c->cli, "Bring back %zu object(s) of %.150s in %.150s?",
-                                    json_array_size(json_object_get(archive.manifest, "objects")),
-                                    hf_cli_text(archive.manifest, "cluster", "?"),
-                                    hf_cli_text(archive.manifest, "store", "?"));
-    hf_archive_release(&archive);
-    if (!agreed)
-        return hf_status_exit(HF_INVALID);
-    c->orphans->settings.agreed = shown;
-    c->orphans->settings.look_only = dry;
-    if (hf_orphans_undo(c->orphans, c->cli->args[1], &done, &err) != HF_OK)
-        return hf_cli_fail(&err);
-    tell_done(c, &done, dry ? "would restore" : "restored");
-    return 0;
+    return with_sources(cli, orphans_explain);
 }
 
-int hf_cmd_orphans(struct hf_cli *cli)
+static int clean_run(struct hf_cli *cli)
 {
-    static const struct {
-        const char *name;
-        int (*run)(struct command *command);
-        const char *of; /* what has to be named; NULL: nothing */
-    } verbs[] = {{"list", orphans_list, NULL},
-                 {"explain", orphans_explain, "CLUSTER"},
-                 {"clean", orphans_clean, "CLUSTER"},
-                 {"undo", orphans_undo, "ARCHIVE"}};
-    struct hf_error err = {0};
-
-    for (size_t i = 0; i < HF_COUNT_OF(verbs); i++) {
-        if (strcmp(verbs[i].name, cli->args[0]) != 0)
-            continue;
-        if (verbs[i].of != NULL && cli->arg_count < 2)
-            return hf_cli_refuse(HF_INVALID, "orphans %s: say which %s", verbs[i].name,
-                                 verbs[i].of);
-        struct command command = {.cli = cli};
-        /* Flink's documentation writes high-availability.cluster-id as a path. */
-        if (cli->arg_count == 2 && strcmp(cli->args[0], "undo") != 0)
-            cli->args[1] += strspn(cli->args[1], "/");
-        int code =
-            command_open(&command, &err) == HF_OK ? verbs[i].run(&command) : hf_cli_fail(&err);
-        hf_ha_sources_close(command.sources);
-        return code;
-    }
-    return hf_cli_refuse(
-        HF_INVALID, "'orphans %s': there are orphans list, explain, clean and undo", cli->args[0]);
+    return with_sources(cli, orphans_clean);
 }
 
-const struct hf_cli_command hf_command_orphans = {
-    .name = "orphans",
-    .args = "list|explain|clean|undo [CLUSTER|ARCHIVE]",
-    .summary =
-        "finds HA metadata of Flink clusters that are gone, tells which jobs it would start again, "
-        "removes it, and can undo that",
-    .run = hf_cmd_orphans,
-    .options = HF_CLI_DAEMON
-    "namespace all-namespaces no-headers yes file complete kubeconfig context zookeeper "
-    "zookeeper-root standalone config ha-folder state-dir min-age older-than wait all no-rest "
-    "keep-files storage-dir dry-run",
+/* clang-format off */
+#define SCAN_OPTIONS HF_CLI_HA_SOURCE \
+    "holdfast-context namespace all-namespaces standalone config storage-dir ha-folder state-dir " \
+    "min-age wait no-rest "
+#define SCAN_RULES HF_CLI_HA_SOURCE_RULES, \
+    {"from", .help = "where the HA metadata is: kubernetes[:CONTEXT] (default) or zookeeper[:HOSTS[/ROOT]]"}, \
+    {"namespace", .help = "Kubernetes namespace (default: that of the kubeconfig context)"}, \
+    {"standalone", .needs = "zookeeper"}, \
+    {"ha-folder", .excludes = "storage-dir", .help = "alias of --storage-dir"}, \
+    {"min-age", .help = "minimum time between the two scans that prove a cluster orphaned (default: 15m)"}, \
+    {"wait", .help = "wait for --min-age and scan again"}
+#define FILE_RULES \
+    {"complete", .needs = "file"}, \
+    {"kubeconfig", .excludes = "file"}, \
+    {"context", .excludes = "file"}, \
+    {"no-rest", .excludes = "file"}
+/* clang-format on */
+
+const struct hf_cli_command hf_command_orphans_list = {
+    .name = "orphans list",
+    .summary = "List the HA metadata of Flink clusters that no longer exist",
+    .description =
+        "Scans Kubernetes HA or ZooKeeper HA; no daemon is required. A cluster counts as orphaned "
+        "after two scans, --min-age apart, found it unchanged. Each scan is recorded in "
+        "--state-dir.",
+    .run = list_run,
+    .options = SCAN_OPTIONS "file complete older-than all selector no-headers",
     .outputs = "wide json name",
-    .examples = {{"orphans list -A", "leftovers in all namespaces"},
-                 {"orphans clean flink/orders", "asks, archives and removes one"}},
+    .ignored_args = 1,
+    .has_ha_source = true,
+    .rules = {SCAN_RULES,
+              FILE_RULES,
+              {"namespace", .excludes = "all-namespaces"},
+              {"older-than", .help = "list only clusters that have not changed for this long"},
+              {"selector", .help =
+                               "list the clusters that match, such as orphan=true or "
+                               "verdict=suspended; the keys are those of -o json; implies --all"}},
+    .examples = {{"orphans list -A", "Scan all namespaces"},
+                 {"orphans list --from zookeeper:zk1:2181 --standalone -l orphan=true",
+                  "List only the orphaned clusters on ZooKeeper HA"}},
+};
+
+const struct hf_cli_command hf_command_orphans_explain = {
+    .name = "orphans explain",
+    .args = "CLUSTER",
+    .summary = "Show the verdict on a cluster, its reasons, and which jobs would restart",
+    .run = explain_run,
+    .options = SCAN_OPTIONS "file complete",
+    .outputs = "json",
+    .has_ha_source = true,
+    .rules = {SCAN_RULES, FILE_RULES},
+    .examples = {{"orphans explain flink/orders", "Explain a cluster on Kubernetes HA"}},
+    .exits = {{4, "the cluster has no HA metadata"}},
+};
+
+const struct hf_cli_command hf_command_orphans_clean = {
+    .name = "orphans clean",
+    .args = "CLUSTER",
+    .summary = "Archive and delete the HA metadata of an orphaned cluster",
+    .description =
+        "Checkpoints and savepoints are not deleted. `holdfast undo ID` restores the "
+        "HA metadata from the archive. A dry run does not count as the first scan.",
+    .run = clean_run,
+    .options = SCAN_OPTIONS "older-than keep-files",
+    .outputs = "json",
+    .changes = true,
+    .confirms = true,
+    .has_ha_source = true,
+    .rules = {SCAN_RULES,
+              {"all-namespaces", .needs = "zookeeper"},
+              {"older-than", .help = "refuse if the HA metadata has changed within this time"}},
+    .examples = {{"orphans clean flink/orders --wait", "Scan twice, ask, archive and delete"}},
+    .exits = {{4, "the cluster has no HA metadata"},
+              {5, "the cluster is not orphaned, or has changed since the scan"}},
 };

@@ -3,10 +3,11 @@
  * pointer to a file that is gone stops a JobManager at its start, however old
  * that checkpoint is.
  *
- *   $ holdfast repair --in kubernetes --cluster-id orders -n flink
+ *   $ holdfast repair --from kubernetes --cluster-id flink/orders
  *   job 0a1b… goes on from checkpoint 15; without:
  *     checkpoint 16: s3://…/chk-16/_metadata is gone
- *   Change the HA metadata like this? [y/N]
+ *   Archive and delete: 1 broken pointer in cluster flink/orders on https://…
+ *   Continue? [y/N]
  *
  * On Kubernetes and ZooKeeper the broken pointers are archived and removed, and
  * `--undo` brings them back (maintenance/migrate/repair.h). In Holdfast they are
@@ -15,10 +16,11 @@
  * from. */
 #include "cli/common/client.h"
 #include "cli/common/command.h"
+#include "cli/common/confirm.h"
 #include "cli/common/output.h"
 #include "cli/common/synthetic_client.h"
-#include "cli/common/verbs.h"
 #include "cli/ha/ha_migration.h"
+#include "cli/ha/undo.h"
 #include "maintenance/migrate/checkpoint_files.h"
 #include "maintenance/migrate/repair.h"
 
@@ -223,8 +225,25 @@ static enum hf_status repair_carry_out(struct command *c, struct hf_error *err)
     return status == HF_OK ? hf_repair_run(&c->repair, c->evidence, err) : status;
 }
 
+static bool confirm(struct command *c, const char *action, const char *warning, int *out_code)
+{
+    char scope[HF_HA_SCOPE_SIZE];
+    struct hf_cli_change change = {.action = action,
+                                   .unit = "broken pointer",
+                                   .scope = hf_ha_place_scope(c->cli, &c->place, scope),
+                                   .warnings = {warning}};
+    const json_t *repair;
+    size_t i;
+
+    json_array_foreach(c->repair.repairs, i, repair)
+    {
+        change.count += json_array_size(json_object_get(repair, "broken"));
+    }
+    return hf_cli_confirm(c->cli, &change, out_code);
+}
+
 /* With -o json there is one answer: the plan when nothing is changed, else what was done. */
-static int repair_run(struct command *c)
+static int repair_cluster(struct command *c)
 {
     struct hf_cli *cli = c->cli;
     struct hf_error err = {0};
@@ -237,10 +256,12 @@ static int repair_run(struct command *c)
     bool changes = json_array_size(repairs) > 0 && !cli->opt.dry_run;
     if (shows || !changes)
         code = print_repairs(cli, "planned", 0, repairs, "");
-    if (!changes)
+    if (code != 0 || json_array_size(repairs) == 0)
         return code;
-    if (!hf_cli_ask(cli, "Change the HA metadata like this?"))
-        return hf_status_exit(HF_INVALID);
+    if (c->place.kind == HF_HA_HOLDFAST
+            ? !confirm(c, "Quarantine", "the quarantine of a checkpoint cannot be undone", &code)
+            : !confirm(c, "Archive and delete", NULL, &code))
+        return code;
     if (repair_carry_out(c, &err) != HF_OK)
         return hf_cli_fail(&err);
     return print_repairs(cli, "repaired", c->repair.cleanup.objects, shows ? NULL : repairs,
@@ -257,10 +278,19 @@ static int repair_undo(struct command *c, const char *archive)
 
     if (hf_ha_place_look(cli, &c->place, &c->evidence, &err) != HF_OK)
         return hf_cli_fail(&err);
-    if (!dry && !hf_cli_ask(cli, "Bring the pointers back?"))
-        return hf_status_exit(HF_INVALID);
+    json_auto_t *manifest = hf_archive_manifest(archive);
+    char scope[HF_HA_SCOPE_SIZE];
+    const struct hf_cli_change change = {
+        .action = "Undo the repair",
+        .count = json_array_size(json_object_get(manifest, "repairs")),
+        .unit = "job",
+        .scope = hf_ha_place_scope(cli, &c->place, scope)};
+    int code;
+
+    if (!hf_cli_confirm(cli, &change, &code) && !dry)
+        return code;
     c->repair.cleanup.look_only = dry;
-    enum hf_status status = hf_orphans_store_open(&c->place.sources->orphans, &err);
+    enum hf_status status = dry ? HF_OK : hf_orphans_store_open(&c->place.sources->orphans, &err);
     if (status == HF_OK)
         status = hf_repair_undo(&c->repair, archive, &err);
     if (status != HF_OK)
@@ -270,9 +300,10 @@ static int repair_undo(struct command *c, const char *archive)
 }
 
 /* Connects, and lends the repair the connections of the place. */
-static enum hf_status command_open(struct command *c, struct hf_error *err)
+static enum hf_status command_open(struct command *c, const struct hf_ha_address *address,
+                                   struct hf_error *err)
 {
-    enum hf_status status = hf_ha_place_open(c->cli, "in", &c->place, err);
+    enum hf_status status = hf_ha_place_open(c->cli, address, &c->place, err);
 
     if (status != HF_OK)
         return status;
@@ -284,46 +315,77 @@ static enum hf_status command_open(struct command *c, struct hf_error *err)
     return HF_OK;
 }
 
-int hf_cmd_repair(struct hf_cli *cli)
+static void command_close(struct command *c)
+{
+    hf_repair_release(&c->repair);
+    hf_ha_place_close(&c->place);
+}
+
+int hf_cli_repair_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *path)
 {
     struct command c = {.cli = cli};
     struct hf_error err = {0};
     char archive[HF_GC_FILES_PATH_MAX];
-    bool undo = cli->opt.undo;
 
-    enum hf_status status = cli->opt.dry_run && !undo
-                                ? HF_OK
-                                : hf_ha_files_refuse(cli, "repair without --dry-run", &err);
+    if (address->service.kind == HF_HA_HOLDFAST)
+        return hf_cli_refuse(
+            HF_INVALID,
+            "a repair in Holdfast cannot be undone. If the files exist again, start "
+            "the job from the directory that `holdfast checkpoints list` shows");
+    enum hf_status status = hf_ha_archive_path(path, archive, &err);
     if (status == HF_OK)
-        status = command_open(&c, &err);
-    if (status == HF_OK && undo != (cli->arg_count == 1))
-        status = hf_error_set(&err, HF_INVALID, "repair ARCHIVE --undo, or repair");
-    if (status == HF_OK && undo && c.place.kind == HF_HA_HOLDFAST)
-        status = hf_error_set(
-            &err, HF_INVALID,
-            "what Holdfast has put into quarantine is kept there, and not undone: if the "
-            "files are back, start the job from that checkpoint, whose folder `holdfast "
-            "checkpoints` shows");
-    if (status == HF_OK && undo)
-        status = hf_ha_archive_path(cli->args[0], archive, &err);
-    int code = status != HF_OK ? hf_cli_fail(&err)
-               : undo          ? repair_undo(&c, archive)
-                               : repair_run(&c);
-    hf_repair_release(&c.repair);
-    hf_ha_place_close(&c.place);
+        status = command_open(&c, address, &err);
+    int code = status == HF_OK ? repair_undo(&c, archive) : hf_cli_fail(&err);
+    command_close(&c);
+    return code;
+}
+
+static int repair_run(struct hf_cli *cli)
+{
+    struct command c = {.cli = cli};
+    struct hf_error err = {0};
+    struct hf_ha_address address;
+
+    if (hf_ha_address_of_source(cli, &address, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (cli->opt.undo)
+        return hf_cli_repair_undo(cli, &address, cli->args[0]);
+    int code = command_open(&c, &address, &err) == HF_OK ? repair_cluster(&c) : hf_cli_fail(&err);
+    command_close(&c);
     return code;
 }
 
 const struct hf_cli_command hf_command_repair = {
     .name = "repair",
     .args = "[ARCHIVE]",
-    .summary =
-        "takes pointers to checkpoints whose files are gone out of use, so that a stopped cluster "
-        "starts from its newest complete one",
-    .run = hf_cmd_repair,
-    .options = HF_CLI_DAEMON
-    "namespace all-namespaces no-headers yes in cluster-id file complete kubernetes kubeconfig "
-    "context zookeeper zookeeper-root config state-dir storage-dir wait skew dry-run undo",
-    .outputs = "wide json name",
-    .examples = {{"repair --in holdfast --cluster-id orders --dry-run", "what would change"}},
+    .summary = "Remove the broken checkpoint pointers of a stopped cluster",
+    .description =
+        "A pointer to a missing file prevents a JobManager from starting. After the repair, each "
+        "job "
+        "recovers from its newest intact checkpoint. On Kubernetes HA and ZooKeeper HA the "
+        "pointers "
+        "are archived first, and `holdfast undo ID` restores them. In Holdfast they are "
+        "quarantined.",
+    .run = repair_run,
+    .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
+    "holdfast namespace cluster-id file complete config state-dir storage-dir wait skew undo",
+    .outputs = "json",
+    .changes = true,
+    .confirms = true,
+    .has_ha_source = true,
+    .rules = {HF_CLI_HA_SOURCE_RULES,
+              {"ARCHIVE", .needs = "undo"},
+              {"undo", .needs = "ARCHIVE"},
+              {"file", .needs = "dry-run", .excludes = "undo"},
+              {"complete", .needs = "file"},
+              {"kubeconfig", .excludes = "file"},
+              {"context", .excludes = "file"},
+              {"wait", .excludes = "file"},
+              {"storage-dir", .excludes = "holdfast"}},
+    .examples = {{"repair --from holdfast --cluster-id orders --dry-run",
+                  "List the broken pointers"},
+                 {"repair --from kubernetes --cluster-id flink/orders",
+                  "Repair a cluster on Kubernetes HA"}},
+    .exits = {{4, "the cluster does not exist"},
+              {5, "the cluster may be running, or a job has no intact checkpoint"}},
 };

@@ -1,15 +1,10 @@
-/* `holdfast undo ID`: takes back what a command of Holdfast has removed or
- * written, whichever command that was. The id tells:
+/* `holdfast undo ID` undoes an operation of any command. The ID determines the operation:
  *
- *   an archive    of `orphans clean`, `repair` or `import`: its folder, or its
- *                 id below --state-dir
- *   a GC run      `20261223T171500Z-04d2`, as `gc run` prints it. Which folder it
- *                 was in is found out (gc_folders.c)
- *   anything else is a job or a quarantine in the daemon's trash
+ *   an archive    of `orphans clean`, `repair` or `import`: its path, or its ID below --state-dir
+ *   a GC run      such as 20261223T171500Z-04d2
+ *   anything else a job or a quarantine in the daemon's trash
  *
- * Each is undone by the command that made it (`orphans undo`, `gc undo`, …),
- * with its checks and its question. Without an ID, the archives of --state-dir
- * and the daemon's trash are listed. */
+ * The checks and the confirmation are those of the command's own undo. */
 #include "cli/checkpoints/gc_folders.h"
 #include "cli/checkpoints/gc_runs.h"
 #include "cli/common/client.h"
@@ -19,8 +14,8 @@
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/common/table.h"
-#include "cli/common/verbs.h"
 #include "cli/ha/import_notes.h"
+#include "cli/ha/undo.h"
 #include "cli/service/trash.h"
 
 #include <string.h>
@@ -41,19 +36,16 @@ static bool store_of(const struct hf_cli *cli, struct hf_gc_store *out)
 
 /* ------------------------------------------------------------------------------ the list */
 
-/* Jobs and quarantines in the daemon's trash. Without a daemon there are still
- * the archives, so that is said and no failure. */
-static void list_trash(struct hf_cli *cli, json_t *list)
+/* Adds the jobs and quarantines in the daemon's trash. */
+static enum hf_status list_trash(struct hf_cli *cli, json_t *list, struct hf_error *err)
 {
-    struct hf_error err;
     json_auto_t *answer = NULL;
     json_t *entry;
     size_t i;
 
-    if (hf_cli_get_all(cli, "/v1/trash", &answer, &err) != HF_OK) {
-        hf_cli_print(stderr, "holdfast: the daemon's trash is not listed: %s\n", err.text);
-        return;
-    }
+    enum hf_status status = hf_cli_get_all(cli, "/v1/trash", &answer, err);
+    if (status != HF_OK)
+        return hf_error_wrap(err, status, "the daemon's trash is not listed");
     json_array_foreach(json_object_get(answer, "trash"), i, entry)
     {
         char cluster[HF_CLI_CELL_SIZE];
@@ -64,6 +56,7 @@ static void list_trash(struct hf_cli *cli, json_t *list)
                             hf_cli_cluster_cell(entry, cluster), "at_ms",
                             hf_json_int(entry, "deleted_ms")));
     }
+    return HF_OK;
 }
 
 static const char *what_of(const json_t *manifest)
@@ -118,108 +111,84 @@ static int list_all(struct hf_cli *cli)
     };
     json_t *list = json_array();
     struct hf_gc_store store;
+    struct hf_error err = {0};
 
     for (size_t kind = 0; store_of(cli, &store) && kind < HF_COUNT_OF(kinds); kind++)
         list_archives(&store, kinds[kind], list);
     hf_gc_folders_list(cli, list);
-    list_trash(cli, list);
+    enum hf_status status = list_trash(cli, list, &err);
     struct hf_cli_table *table = hf_cli_list_table(cli, &undo_list, list);
     if (cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE)
-        hf_cli_print(stderr,
-                     "%sWhat the daemon has collected by itself is undone by its id as well: "
-                     "`holdfast gc status` lists it.\n",
-                     json_array_size(list) == 0 ? "There is no archive and no trash here. " : "");
-    return hf_cli_list_end(cli, table, json_pack("{s:o}", "undo", list));
+        hf_cli_print(
+            stderr, "%s`holdfast gc status` lists the daemon's GC runs, which can be undone too.\n",
+            json_array_size(list) == 0 ? "No archives or trash entries were found. " : "");
+    int code = hf_cli_list_end(cli, table, json_pack("{s:o}", "undo", list));
+    /* A daemon need not exist at the default endpoint. */
+    if (status == HF_UNAVAILABLE && !cli->endpoints_are_given)
+        hf_cli_warn("%s", err.text);
+    else if (status != HF_OK)
+        code = hf_cli_fail(&err);
+    return code;
 }
 
-/* ------------------------------------------------------------------------------ one of them */
+const struct hf_cli_command hf_command_undo_list = {
+    .name = "undo list",
+    .summary = "List the operations that can be undone",
+    .description =
+        "Lists the archives and GC runs in --state-dir, and the daemon's trash. If a "
+        "configured daemon cannot be reached, the command prints the rest and fails.",
+    .run = list_all,
+    .options = HF_CLI_DAEMON "state-dir no-headers",
+    .outputs = "wide json name",
+    .ignored = "changelog-folder standalone",
+    .is_default = true,
+    .examples = {{"undo", "List the operations and their IDs"}},
+};
 
-/* Adds an option as if it had been typed, unless it was. */
-static void option_give(struct hf_cli *cli, const char *name, const char *value)
+/* --------------------------------------------------------------------------- one operation */
+
+#define CLEANUP_OPTIONS HF_CLI_HA_SOURCE "namespace config state-dir storage-dir "
+#define REPAIR_OPTIONS CLEANUP_OPTIONS "holdfast cluster-id wait skew "
+
+/* Rejects the options that do not apply to this kind of operation. */
+static enum hf_status check_options(const struct hf_cli *cli, const char *operation,
+                                    const char *honoured, struct hf_error *err)
 {
-    const struct hf_cli_option *option = hf_cli_option_named(name);
-
-    if (option != NULL && !hf_cli_option_is_set(&cli->opt, option))
-        (void)!hf_cli_option_set(&cli->opt, option, value, NULL);
-}
-
-/* Runs another command on `id`: "undo ID" of a command with subcommands, or
- * "ID --undo" of one without. */
-static int command_run(struct hf_cli *cli, int (*command)(struct hf_cli *cli), const char *id)
-{
-    cli->args[0] = "undo";
-    cli->args[1] = id;
-    cli->arg_count = 2;
-    return command(cli);
-}
-
-static int run_with_option(struct hf_cli *cli, int (*command)(struct hf_cli *cli),
-                           const char *archive)
-{
-    option_give(cli, "undo", "");
-    cli->args[0] = archive;
-    cli->arg_count = 1;
-    return command(cli);
-}
-
-/* The manifest tells which cluster it is of, so that nobody has to repeat it. option: what the
- * command calls the kind of store. */
-static int undo_in_place(struct hf_cli *cli, int (*command)(struct hf_cli *cli), const char *option,
-                         const char *archive, const json_t *manifest)
-{
-    char space[256];
-    const char *cluster = hf_cli_text(manifest, "cluster", "");
-    const char *backend = hf_cli_text(manifest, "backend", "kubernetes");
-    const char *slash = strcmp(backend, "zookeeper") != 0 ? strchr(cluster, '/') : NULL;
-
-    option_give(cli, option, backend);
-    option_give(cli, "cluster-id", slash != NULL ? slash + 1 : cluster);
-    if (slash != NULL) {
-        snprintf(space, sizeof space, "%.*s", (int)(slash - cluster), cluster);
-        cli->namespace_ = space;
-        cli->namespace_is_given = true;
+    for (const struct hf_cli_option *option = hf_cli_options; option->name != NULL; option++) {
+        if (option->class != HF_OPTION_GLOBAL && hf_cli_option_is_set(&cli->opt, option) &&
+            strcmp(option->name, "dry-run") != 0 && !hf_cli_has_word(honoured, option->name))
+            return hf_cli_unused(cli, err, "--%s for %s", option->name, operation);
     }
-    return run_with_option(cli, command, archive);
+    return HF_OK;
 }
 
-/* An archive tells where its ensemble is, "zookeeper:HOSTS/ROOT", and an import to Holdfast its
- * endpoints. Only one below --state-dir is believed, since nobody else can have written it: the
- * server gets the passwords of --config, or the token. */
-static void reach_store(struct hf_cli *cli, const json_t *manifest, char hosts[512])
-{
-    static const char prefix[] = "zookeeper:";
-    const char *store = hf_cli_text(manifest, "store", "");
-
-    if (strcmp(hf_cli_text(manifest, "backend", ""), "holdfast") == 0 && !cli->endpoints_are_given)
-        (void)!hf_cli_endpoints_take(cli, store);
-    if (strncmp(store, prefix, sizeof prefix - 1) != 0 || cli->opt.zookeeper != NULL)
-        return;
-    snprintf(hosts, 512, "%s", store + sizeof prefix - 1);
-    char *root = strchr(hosts, '/');
-    if (root == NULL)
-        return;
-    option_give(cli, "zookeeper-root", store + sizeof prefix - 1 + (root - hosts));
-    *root = '\0';
-    option_give(cli, "zookeeper", hosts);
-}
-
+/* is_trusted: the archive is below --state-dir, where no other user can have written it. Only then
+ * does the server in its manifest receive the token, or the passwords of --config. */
 static int undo_archive(struct hf_cli *cli, const char *archive, const json_t *manifest,
-                        bool is_ours)
+                        bool is_trusted)
 {
-    char hosts[512];
+    static const struct kind {
+        const char *operation;
+        const char *options;
+        int (*undo)(struct hf_cli *cli, const struct hf_ha_address *address, const char *path);
+    } cleanup = {"a clean-up", CLEANUP_OPTIONS "ha-folder", hf_cli_cleanup_undo},
+      repair = {"a repair", REPAIR_OPTIONS, hf_cli_repair_undo},
+      import = {"an import", REPAIR_OPTIONS "to rewrite", hf_cli_import_undo};
+    json_int_t version = hf_json_int(manifest, "version");
+    bool is_import = version == HF_ARCHIVE_IMPORT || version == HF_ARCHIVE_EXPORT;
+    const struct kind *kind = is_import                      ? &import
+                              : version == HF_ARCHIVE_REPAIR ? &repair
+                                                             : &cleanup;
+    struct hf_ha_address address;
+    struct hf_error err = {0};
 
-    if (is_ours)
-        reach_store(cli, manifest, hosts);
-    switch (hf_json_int(manifest, "version")) {
-    case HF_ARCHIVE_REPAIR:
-        return undo_in_place(cli, hf_cmd_repair, "in", archive, manifest);
-    case HF_ARCHIVE_IMPORT:
-        return undo_in_place(cli, hf_cmd_import, "to", archive, manifest);
-    case HF_ARCHIVE_EXPORT:
-        return run_with_option(cli, hf_cmd_import, archive);
-    default:
-        return command_run(cli, hf_cmd_orphans, archive);
-    }
+    if (check_options(cli, kind->operation, kind->options, &err) != HF_OK ||
+        hf_ha_address_of_archive(cli, manifest, is_trusted, &address, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (is_trusted && !cli->endpoints_are_given &&
+        strcmp(hf_cli_text(manifest, "backend", ""), "holdfast") == 0)
+        (void)!hf_cli_endpoints_take(cli, hf_cli_text(manifest, "store", ""));
+    return kind->undo(cli, &address, archive);
 }
 
 /* Finds the archive that `id` names: by its folder, or below --state-dir. A
@@ -245,35 +214,54 @@ static json_t *find_archive(const struct hf_cli *cli, const char *id,
     return manifest;
 }
 
-int hf_cmd_undo(struct hf_cli *cli)
+static int undo_run(struct hf_cli *cli)
 {
     char archive[HF_GC_FILES_PATH_MAX];
-    const char *id = cli->arg_count > 0 ? cli->args[0] : NULL;
-
-    if (id == NULL)
-        return list_all(cli);
+    const char *id = cli->args[0];
+    struct hf_error err = {0};
     bool is_ours;
     json_auto_t *manifest = find_archive(cli, id, archive, &is_ours);
-    if (manifest == NULL && strchr(id, '/') != NULL)
+
+    if (manifest != NULL)
+        return undo_archive(cli, archive, manifest, is_ours);
+    if (strchr(id, '/') != NULL)
         return hf_cli_refuse(HF_NOT_FOUND, "%.1000s is not an archive: it has no manifest.json",
                              id);
-    return manifest != NULL      ? undo_archive(cli, archive, manifest, is_ours)
-           : hf_gc_is_run_id(id) ? hf_gc_undo(cli, id)
-                                 : hf_cli_trash_restore(cli, id);
+    if (!hf_gc_is_run_id(id))
+        return check_options(cli, "an entry of the daemon's trash", "namespace", &err) == HF_OK
+                   ? hf_cli_trash_restore(cli, id)
+                   : hf_cli_fail(&err);
+    if (check_options(cli, "an ID that is not an archive in --state-dir",
+                      "config state-dir job-folder folder ha-folder", &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (cli->output == HF_CLI_JSON)
+        hf_cli_warn("'undo' does not use -o %s for a GC run", cli->opt.output);
+    return hf_gc_undo(cli, id);
 }
 
 const struct hf_cli_command hf_command_undo = {
     .name = "undo",
-    .args = "[ID|ARCHIVE]",
-    .summary =
-        "takes back what any of these commands has removed or written; without an ID it lists what "
-        "can be undone",
-    .run = hf_cmd_undo,
-    .options = HF_CLI_DAEMON
-    "namespace all-namespaces no-headers yes state-dir config job-folder changelog-folder folder "
-    "ha-folder kubernetes kubeconfig context zookeeper zookeeper-root standalone storage-dir to in "
-    "cluster-id rewrite skew",
-    .outputs = "wide json name",
-    .examples = {{"undo", "lists what can be taken back"},
-                 {"undo 20261223T171500Z-04d2", "takes it back"}},
+    .args = "ID|ARCHIVE",
+    .summary = "Undo a clean-up, repair, import, GC run or discard",
+    .description =
+        "`holdfast undo` lists the IDs. An option that does not apply to the operation is "
+        "rejected. "
+        "The undo of a clean-up, repair or import asks for confirmation.",
+    .run = undo_run,
+    .options = HF_CLI_DAEMON REPAIR_OPTIONS "to rewrite job-folder folder ha-folder",
+    .outputs = "json",
+    .changes = true,
+    .confirms = true,
+    .rules = {{"from", .excludes = "to",
+               .help = "the HA service of the operation (default: as the archive records it)"},
+              {"in", .excludes = "to from"},
+              {"to", .help = "the target of the import, if ARCHIVE is the exported archive"},
+              {"folder", .excludes = "ha-folder"},
+              {"ha-folder", .excludes = "storage-dir",
+               .help = "the high-availability.storageDir directory of `gc run --ha-folder`"}},
+    .examples = {{"undo 20261223T171500Z-04d2 --dry-run", "Show what would be restored"},
+                 {"undo 20261223T171500Z-04d2", "Undo the operation"}},
+    .exits = {{4, "the ID is unknown"},
+              {5, "a name is in use again, or the cluster has run since"},
+              {10, "the archive is corrupt"}},
 };

@@ -1,7 +1,7 @@
 /* Finds the cluster that `export`, `import` and `repair` are about, and makes
  * sure that it rests.
  *
- *   hf_ha_place_open   options -> settings -> clients that are connected
+ *   hf_ha_place_open   address -> settings -> clients that are connected
  *   hf_ha_place_look   observes once; gc/orphans/verdict.h judges; with --wait again,
  *                      until it rests or 10 minutes have passed
  *
@@ -10,7 +10,6 @@
  * no JobManager runs, and that none could run unseen. */
 #include "cli/ha/ha_migration.h"
 
-#include "cli/checkpoints/gc.h"
 #include "cli/common/names.h"
 #include "cli/common/settings.h"
 #include "gc/orphans/verdict.h"
@@ -29,86 +28,50 @@ enum hf_status hf_ha_archive_path(const char *argument, char out[HF_GC_FILES_PAT
     return HF_OK;
 }
 
-/* "HOSTS/ROOT" becomes --zookeeper and --zookeeper-root, and a context --context. */
-static enum hf_status take_where(struct hf_cli *cli, struct hf_ha_place *p, const char *where,
-                                 struct hf_error *err)
-{
-    char *root;
-
-    if (where[0] == '\0' || p->kind == HF_HA_HOLDFAST || strlen(where) + 2 > sizeof p->where)
-        return hf_error_set(err, HF_INVALID,
-                            "'%.200s': there are zookeeper:HOST:PORT,… and kubernetes:CONTEXT; "
-                            "--endpoint says where Holdfast is",
-                            where);
-    snprintf(p->where, sizeof p->where, "%s", where);
-    if (p->kind == HF_HA_KUBERNETES) {
-        cli->opt.context = p->where;
-        return HF_OK;
-    }
-    root = strchr(p->where, '/');
-    if (root != NULL) { /* moved by one, so that the hosts end before it */
-        memmove(root + 1, root, strlen(root) + 1);
-        *root++ = '\0';
-        cli->opt.zookeeper_root = root;
-    }
-    cli->opt.zookeeper = p->where;
-    return HF_OK;
-}
-
-static enum hf_status take_kind(struct hf_cli *cli, const char *option, struct hf_ha_place *p,
-                                struct hf_error *err)
-{
-    const char *name = strcmp(option, "from") == 0 ? cli->opt.from
-                       : strcmp(option, "to") == 0 ? cli->opt.to
-                                                   : cli->opt.in;
-    size_t size = name != NULL ? strcspn(name, ":") : 0;
-
-    for (size_t i = 0; name != NULL && i < HF_HA_KIND_COUNT; i++) {
-        if (strlen(hf_ha_kinds[i]) == size && strncasecmp(name, hf_ha_kinds[i], size) == 0) {
-            p->kind = (enum hf_ha_kind)i;
-            return name[size] == ':' ? take_where(cli, p, name + size + 1, err) : HF_OK;
-        }
-    }
-    return hf_error_set(err, HF_INVALID, "--%s is holdfast, kubernetes or zookeeper%s%s", option,
-                        name != NULL ? ", not " : "", name != NULL ? name : "");
-}
-
 /* ZooKeeper has no list of processes. With --kubeconfig beside it, Kubernetes
  * is asked for the cluster's owner; without, the lack of a session has to be
  * enough (`standalone`). */
-enum hf_status hf_ha_place_open(struct hf_cli *cli, const char *option, struct hf_ha_place *p,
-                                struct hf_error *err)
+enum hf_status hf_ha_place_open(struct hf_cli *cli, const struct hf_ha_address *address,
+                                struct hf_ha_place *p, struct hf_error *err)
 {
-    *p = (struct hf_ha_place){.cluster = cli->opt.cluster_id};
-    enum hf_status status = take_kind(cli, option, p, err);
-    if (status != HF_OK)
-        return status;
-    if (p->cluster == NULL || p->cluster[strspn(p->cluster, "/")] == '\0')
-        return hf_error_set(err, HF_INVALID, "say --cluster-id");
-    /* Flink's default is "/default". The slash is no part of the id in paths of
-     * the daemon and in names of ConfigMaps. */
-    p->cluster += strspn(p->cluster, "/");
-    if (p->kind == HF_HA_ZOOKEEPER && cli->opt.zookeeper == NULL)
-        return hf_error_set(err, HF_INVALID, "say --zookeeper HOSTS");
-    if (p->kind == HF_HA_HOLDFAST &&
-        (strchr(p->cluster, '/') != NULL ||
-         !hf_cli_cluster_path(cli, p->cluster, p->path, sizeof p->path)))
+    char name[sizeof address->namespace_ + sizeof address->cluster];
+
+    *p = (struct hf_ha_place){.kind = address->service.kind, .cluster = address->cluster};
+    snprintf(name, sizeof name, "%s/%s", address->namespace_, address->cluster);
+    if (p->kind == HF_HA_HOLDFAST && !hf_cli_cluster_path(cli, name, p->path, sizeof p->path))
         return hf_error_set(err, HF_INVALID, "'%.200s' is not a cluster-id", p->cluster);
-    status = hf_ha_sources_new(cli, &p->sources, err);
+    enum hf_status status = hf_ha_sources_new(cli, &p->sources, err);
     if (status != HF_OK)
         return status;
     struct hf_orphans_settings *s = &p->sources->settings;
     s->kubernetes =
         p->kind == HF_HA_KUBERNETES || (p->kind == HF_HA_ZOOKEEPER && cli->opt.kubeconfig != NULL);
-    s->namespace_ = cli->namespace_;
-    s->of_context = p->kind == HF_HA_KUBERNETES && !cli->namespace_is_given && s->file_count == 0;
-    if (p->kind != HF_HA_ZOOKEEPER)
-        s->zookeeper = NULL;
+    s->context = address->service.context;
+    s->namespace_ = address->namespace_;
+    s->of_context =
+        p->kind == HF_HA_KUBERNETES && !address->namespace_is_given && s->file_count == 0;
+    p->sources->login.hosts = address->service.hosts;
+    s->zookeeper = p->kind == HF_HA_ZOOKEEPER ? &p->sources->login : NULL;
+    s->zookeeper_root = address->service.root;
     s->standalone = !s->kubernetes;
     s->cluster = p->cluster;
-    s->storage = cli->opt.storage_dir;
+    s->storage = address->storage;
     s->reads_all = true;
     return hf_orphans_open(&p->sources->orphans, s, err);
+}
+
+const char *hf_ha_place_scope(const struct hf_cli *cli, const struct hf_ha_place *p,
+                              char out[HF_HA_SCOPE_SIZE])
+{
+    const struct hf_orphans *o = &p->sources->orphans;
+
+    if (p->kind == HF_HA_ZOOKEEPER)
+        snprintf(out, HF_HA_SCOPE_SIZE, "cluster %s on zookeeper:%s%s", p->cluster,
+                 o->settings.zookeeper->hosts, o->settings.zookeeper_root);
+    else
+        snprintf(out, HF_HA_SCOPE_SIZE, "cluster %s/%s on %s", o->settings.namespace_, p->cluster,
+                 p->kind == HF_HA_KUBERNETES ? hf_kube_client_server(o->kube) : cli->endpoints[0]);
+    return out;
 }
 
 void hf_ha_place_close(struct hf_ha_place *p)

@@ -4,34 +4,31 @@
 #ifndef HF_CLI_HA_HA_MIGRATION_H
 #define HF_CLI_HA_HA_MIGRATION_H
 
-#include "cli/common/ha_sources.h"
+#include "cli/ha/ha_address.h"
 #include "maintenance/migrate/import.h"
 
 /* --wait: the lease or session of a killed JobManager has to run out. It is
  * looked for every 0.5 s, for 10 minutes at most. */
 enum { HF_HA_WAIT_STEP_MS = 500, HF_HA_WAIT_MAX_MS = 10 * 60 * 1000 };
 
-/* One cluster in one store of HA state. */
+enum { HF_HA_SCOPE_SIZE = 2048 };
+
+/* The connections to an address. */
 struct hf_ha_place {
     enum hf_ha_kind kind;
-    /* --cluster-id, without the slashes that Flink's default ("/default")
-     * begins with. */
     const char *cluster;
     /* HF_HA_HOLDFAST: "/v1/clusters/<ns>/<cluster>". */
     char path[HF_CLI_PATH_MAX];
-    /* The part behind the colon in "zookeeper:HOSTS/ROOT" or "kubernetes:CONTEXT". */
-    char where[HF_CONFIG_TEXT_MAX];
-    /* Clients for Kubernetes or ZooKeeper, and places to read files from. For
-     * HF_HA_HOLDFAST only the places are open. */
+    /* Clients for Kubernetes or ZooKeeper, and for storage. HF_HA_HOLDFAST has only the latter. */
     struct hf_ha_sources *sources;
 };
 
-/* Takes the kind of store from `option` ("from", "to" or "in") and the cluster
- * from --cluster-id, and connects. Hosts or a context behind the kind count as
- * further options, which borrow from the place. Close the place in any case.
- * HF_INVALID: an option is missing or wrong. */
-HF_MUST_USE enum hf_status hf_ha_place_open(struct hf_cli *cli, const char *option,
+/* Connects. The place borrows from the address. Close the place after a failure too. */
+HF_MUST_USE enum hf_status hf_ha_place_open(struct hf_cli *cli, const struct hf_ha_address *address,
                                             struct hf_ha_place *place, struct hf_error *err);
+/* "cluster flink/orders on https://...", for a confirmation. Returns `out`. */
+const char *hf_ha_place_scope(const struct hf_cli *cli, const struct hf_ha_place *place,
+                              char out[HF_HA_SCOPE_SIZE]);
 void hf_ha_place_close(struct hf_ha_place *place);
 
 /* Looks at a cluster on Kubernetes or ZooKeeper; with --wait again and again

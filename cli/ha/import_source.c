@@ -1,42 +1,29 @@
 #include "cli/ha/import_source.h"
 
 #include "cli/common/output.h"
-#include "cli/common/settings.h"
 #include "cli/ha/ha_migration.h"
 
 #include <string.h>
 
-/* The command line that the source has for itself. `--from zookeeper:HOSTS` adds options to it
- * (cli/ha/ha_migration.h), and --storage-dir is the target's. */
-static struct hf_cli cli_of_source(const struct hf_cli *cli)
+enum hf_status hf_import_source_export(struct hf_cli *cli, const struct hf_ha_address *address,
+                                       struct hf_import_source *source, struct hf_error *err)
 {
-    struct hf_cli source = *cli;
-
-    source.opt.storage_dir = NULL;
-    return source;
-}
-
-static enum hf_status own_archive(const struct hf_cli *cli, char out[HF_GC_FILES_PATH_MAX],
-                                  struct hf_error *err)
-{
-    char state[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_store store;
     char id[HF_GC_ID_SIZE];
-    enum hf_status status = hf_cli_state_dir(cli, state, err);
+    enum hf_status status = hf_ha_place_open(cli, address, &source->place, err);
 
     hf_gc_store_id(id);
     if (status == HF_OK)
-        status = hf_orphans_place(&store, state, err);
-    return status == HF_OK ? hf_gc_store_path(&store, "exports", id, "", out, err) : status;
+        status = hf_gc_store_path(&source->place.sources->orphans.store, "exports", id, "",
+                                  source->archive, err);
+    return status == HF_OK
+               ? hf_export_make(cli, &source->place, source->archive, &source->export, err)
+               : status;
 }
 
-enum hf_status hf_import_source_export(const struct hf_cli *cli, char archive[HF_GC_FILES_PATH_MAX],
-                                       struct hf_error *err)
+void hf_import_source_close(struct hf_import_source *source)
 {
-    struct hf_cli source = cli_of_source(cli);
-    enum hf_status status = own_archive(cli, archive, err);
-
-    return status == HF_OK ? hf_export_make(&source, archive, false, err) : status;
+    hf_export_release(&source->export);
+    hf_ha_place_close(&source->place);
 }
 
 /* ------------------------------------------------------------------------------ removing */
@@ -113,7 +100,7 @@ static enum hf_status remove_from_daemon(struct hf_cli *cli, struct hf_ha_place 
 {
     struct hf_import m = {.places = &place->sources->orphans.places,
                           .target = HF_HA_HOLDFAST,
-                          .namespace_ = cli->namespace_,
+                          .namespace_ = place->sources->settings.namespace_,
                           .cluster_id = place->cluster};
     enum hf_status status = hf_import_open(&m, archive, err);
 
@@ -124,19 +111,19 @@ static enum hf_status remove_from_daemon(struct hf_cli *cli, struct hf_ha_place 
     return status;
 }
 
-enum hf_status hf_import_source_remove(const struct hf_cli *cli, const char *archive,
-                                       const struct hf_evidence *target, const char *moved_to,
-                                       char out_undo[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+enum hf_status hf_import_source_remove(struct hf_cli *cli, const struct hf_ha_address *address,
+                                       const char *archive, const struct hf_evidence *target,
+                                       const char *moved_to, char out_undo[HF_GC_FILES_PATH_MAX],
+                                       struct hf_error *err)
 {
     struct hf_ha_place place = {0};
-    struct hf_cli source = cli_of_source(cli);
 
     out_undo[0] = '\0';
-    enum hf_status status = hf_ha_place_open(&source, "from", &place, err);
+    enum hf_status status = hf_ha_place_open(cli, address, &place, err);
     if (status == HF_OK)
         status = place.kind == HF_HA_HOLDFAST
-                     ? remove_from_daemon(&source, &place, archive, out_undo, err)
-                     : remove_objects(&source, &place, archive, target, moved_to, out_undo, err);
+                     ? remove_from_daemon(cli, &place, archive, out_undo, err)
+                     : remove_objects(cli, &place, archive, target, moved_to, out_undo, err);
     hf_ha_place_close(&place);
     return status;
 }

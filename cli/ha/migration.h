@@ -5,7 +5,7 @@
 #ifndef HF_CLI_HA_MIGRATION_H
 #define HF_CLI_HA_MIGRATION_H
 
-#include "cli/common/cli.h"
+#include "cli/ha/ha_migration.h"
 #include "maintenance/migrate/export.h"
 #include "maintenance/migrate/import.h"
 
@@ -17,9 +17,10 @@ HF_MUST_USE enum hf_status hf_export_daemon(struct hf_cli *cli, const char *path
                                             struct hf_export *x, json_t **out_head,
                                             struct hf_error *err);
 
-/* `holdfast export` to this path, which is absolute. shows: prints what was
- * exported. */
-HF_MUST_USE enum hf_status hf_export_make(struct hf_cli *cli, const char *path, bool shows,
+/* Exports the cluster to this absolute path; with --dry-run into a dry archive, which borrows from the
+ * place. Release x after a failure too. */
+HF_MUST_USE enum hf_status hf_export_make(struct hf_cli *cli, struct hf_ha_place *place,
+                                          const char *path, struct hf_export *x,
                                           struct hf_error *err);
 
 /* Compares the cluster in the daemon with the plan of the import. HF_OK: it

@@ -115,21 +115,51 @@ void hf_cli_explain(FILE *out, const struct hf_orphans *orphans, size_t index)
 
 /* Counts only files that are there: pointers to missing ones have nothing to
  * archive. */
-void hf_cli_plan(FILE *out, const struct hf_evidence *evidence, bool keeps_files)
+struct hf_orphans_done hf_cli_plan_count(const struct hf_evidence *evidence)
 {
-    uint64_t objects = 0;
-    uint64_t files = 0;
+    struct hf_orphans_done plan = {0};
 
     for (size_t i = 0; i < evidence->count_object; i++)
-        objects += hf_orphans_removes(&evidence->rows_object[i]);
+        plan.objects += hf_orphans_removes(&evidence->rows_object[i]);
     for (size_t i = 0; i < evidence->count_pointer; i++)
-        files += evidence->rows_pointer[i].file == HF_EV_THERE ||
-                 evidence->rows_pointer[i].file == HF_EV_SHORT ||
-                 evidence->rows_pointer[i].file == HF_EV_DAMAGED;
+        plan.files += evidence->rows_pointer[i].file == HF_EV_THERE ||
+                      evidence->rows_pointer[i].file == HF_EV_SHORT ||
+                      evidence->rows_pointer[i].file == HF_EV_DAMAGED;
+    return plan;
+}
+
+void hf_cli_plan(FILE *out, const struct hf_orphans_done *plan, bool keeps_files)
+{
     hf_cli_print(out,
                  "\nplan: %" PRIu64 " object(s) and %" PRIu64
                  " file(s) that they point to go into an archive, and %s then.\n"
                  "Checkpoints and savepoints stay where they are.\n",
-                 objects, files,
+                 plan->objects, plan->files,
                  keeps_files ? "the objects are removed, the files stay as well" : "are removed");
+}
+
+int hf_cli_orphans_done(struct hf_cli *cli, const struct hf_orphans_done *done, const char *what)
+{
+    FILE *out = cli->out;
+    char word[2 * HF_GC_FILES_PATH_MAX];
+
+    if (cli->output == HF_CLI_JSON)
+        return hf_cli_end_json(
+            cli, json_pack("{s:s, s:I, s:I, s:I, s:s, s:b, s:s}", "result", what, "objects",
+                           (json_int_t)done->objects, "files", (json_int_t)done->files,
+                           "files_left", (json_int_t)done->left, "files_left_why", done->left_why,
+                           "completed", done->resumed, "archive", done->archive));
+    hf_cli_print(out, "%s %" PRIu64 " object(s) and %" PRIu64 " file(s)%s\narchive: %s\n", what,
+                 done->objects, done->files,
+                 done->resumed ? ", the rest of a clean-up that was cut short" : "", done->archive);
+    if (done->left > 0)
+        hf_cli_print(out,
+                     "%" PRIu64
+                     " file(s) stay: %s\n"
+                     "with the right to read all HA metadata, remove those that no cluster needs: "
+                     "holdfast gc run --ha-folder DIR --kubernetes -A --ended-cluster ID\n",
+                     done->left, done->left_why);
+    if (strcmp(what, "removed") == 0 && hf_cli_shell_word(done->archive, word, sizeof word))
+        hf_cli_print(out, "bring them back with: holdfast undo %s\n", word);
+    return 0;
 }

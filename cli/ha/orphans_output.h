@@ -15,8 +15,12 @@ json_t *hf_cli_evidence_json(const struct hf_evidence *evidence);
  * JobManager of this cluster-id would do with each job. index: of the cluster
  * in orphans->evidences. */
 void hf_cli_explain(FILE *out, const struct hf_orphans *orphans, size_t index);
-/* What a clean-up would archive and remove. keeps_files: --keep-files, the
- * objects go and the files that they name stay. */
-void hf_cli_plan(FILE *out, const struct hf_evidence *evidence, bool keeps_files);
+/* Counts the objects and files that a clean-up would archive. */
+struct hf_orphans_done hf_cli_plan_count(const struct hf_evidence *evidence);
+/* keeps_files: --keep-files. */
+void hf_cli_plan(FILE *out, const struct hf_orphans_done *plan, bool keeps_files);
+/* Prints the result of a clean-up or its undo, and returns the exit code. what: "removed",
+ * "restored" and so on. */
+int hf_cli_orphans_done(struct hf_cli *cli, const struct hf_orphans_done *done, const char *what);
 
 #endif

@@ -19,7 +19,7 @@
 enum { RESULT_BYTES_MAX = 1024 * 1024 };
 
 enum hf_status hf_export_begin(struct hf_export *x, const char *path,
-                               struct hf_files_by_uri *places, struct hf_error *err)
+                               struct hf_files_by_uri *places, bool dry, struct hf_error *err)
 {
     *x = (struct hf_export){
         .places = places,
@@ -31,7 +31,8 @@ enum hf_status hf_export_begin(struct hf_export *x, const char *path,
                                         "applications", &x->applications, "results", &x->results,
                                         "blobs", &x->blobs, "state", &x->state) != 0)
         return hf_error_set(err, HF_NO_MEMORY, "no memory for an export");
-    return hf_archive_begin_at(&x->archive, path, err);
+    return dry ? hf_archive_begin_dry(&x->archive, path, places, err)
+               : hf_archive_begin_at(&x->archive, path, err);
 }
 
 void hf_export_release(struct hf_export *x)
@@ -395,7 +396,7 @@ enum hf_status hf_export_end(struct hf_export *x, json_t *head, bool with_files,
         return status;
     }
     status = hf_archive_seal(&x->archive, head, err);
-    if (status == HF_OK)
+    if (status == HF_OK && x->archive.source == NULL)
         hf_archive_release(&x->archive);
     return status;
 }

@@ -36,9 +36,11 @@ struct hf_export {
 };
 
 /* Begins an export. path: absolute; what was left there by an export that was cut short
- * is removed. HF_EXISTS: something else is there. */
+ * is removed. HF_EXISTS: something else is there. dry: see hf_archive_begin_dry; the archive then stays open
+ * after hf_export_end. */
 HF_MUST_USE enum hf_status hf_export_begin(struct hf_export *x, const char *path,
-                                           struct hf_files_by_uri *places, struct hf_error *err);
+                                           struct hf_files_by_uri *places, bool dry,
+                                           struct hf_error *err);
 /* Frees everything. An export that was not ended is removed. */
 void hf_export_release(struct hf_export *x);
 

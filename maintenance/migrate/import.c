@@ -433,7 +433,8 @@ static enum hf_status plan_storage(struct hf_import *m, struct hf_error *err)
     return HF_OK;
 }
 
-enum hf_status hf_import_open(struct hf_import *m, const char *archive, struct hf_error *err)
+/* Plans the import of m->archive. */
+static enum hf_status plan_archive(struct hf_import *m, struct hf_error *err)
 {
     m->plan = json_pack("{s:[], s:[], s:[], s:[], s:[]}", "files", "jobs", "applications",
                         "results", "warnings");
@@ -441,10 +442,8 @@ enum hf_status hf_import_open(struct hf_import *m, const char *archive, struct h
         return no_memory(err);
     if (m->cluster_id[0] == '/')
         m->cluster_id++;
-    enum hf_status status = hf_archive_open(&m->archive, archive, HF_ARCHIVE_EXPORT, err);
     m->is_flink_1 = strcmp(hf_json_text(m->archive.manifest, "flink"), "1") == 0;
-    if (status == HF_OK)
-        status = plan_storage(m, err);
+    enum hf_status status = plan_storage(m, err);
     if (status == HF_OK)
         status = plan_ids(m, err);
     if (status == HF_OK)
@@ -454,6 +453,22 @@ enum hf_status hf_import_open(struct hf_import *m, const char *archive, struct h
     if (status == HF_OK)
         status = plan_each(m, "applications", plan_application, err);
     return status == HF_OK ? plan_results(m, err) : status;
+}
+
+enum hf_status hf_import_open(struct hf_import *m, const char *archive, struct hf_error *err)
+{
+    enum hf_status status = hf_archive_open(&m->archive, archive, HF_ARCHIVE_EXPORT, err);
+
+    return status == HF_OK ? plan_archive(m, err) : status;
+}
+
+enum hf_status hf_import_open_dry(struct hf_import *m, struct hf_archive *archive,
+                                  struct hf_error *err)
+{
+    m->archive = *archive;
+    *archive = (struct hf_archive){0};
+    enum hf_status status = hf_manifest_check(m->archive.manifest, HF_ARCHIVE_EXPORT, err);
+    return status == HF_OK ? plan_archive(m, err) : status;
 }
 
 enum hf_status hf_import_note(const struct hf_import *m, const char *path, json_t *head,

@@ -93,6 +93,9 @@ enum hf_import_step {
  * Call hf_import_release in any case. */
 HF_MUST_USE enum hf_status hf_import_open(struct hf_import *m, const char *archive,
                                           struct hf_error *err);
+/* The same for the archive of a dry export, which is taken over. */
+HF_MUST_USE enum hf_status hf_import_open_dry(struct hf_import *m, struct hf_archive *archive,
+                                              struct hf_error *err);
 void hf_import_release(struct hf_import *m);
 
 /* Writes the plan down at `path`, whose last segment is an id, before anything else is written. So

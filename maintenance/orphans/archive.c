@@ -168,17 +168,37 @@ static enum hf_status make_part(struct hf_archive *archive, struct hf_error *err
     return status == HF_OK ? lock_part(archive, err) : status;
 }
 
+static enum hf_status check_free(const char *path, struct hf_error *err)
+{
+    struct stat st;
+
+    return stat(path, &st) != 0
+               ? HF_OK
+               : hf_error_set(err, HF_EXISTS, "%s: something is there already", path);
+}
+
+enum hf_status hf_archive_begin_dry(struct hf_archive *archive, const char *path,
+                                    struct hf_files_by_uri *source, struct hf_error *err)
+{
+    enum hf_status status = begin(archive, err);
+
+    archive->source = source;
+    archive->payloads = json_object();
+    if (status == HF_OK)
+        status = hf_gc_path(archive->path, err, "%s", path);
+    return status == HF_OK ? check_free(path, err) : status;
+}
+
 enum hf_status hf_archive_begin_at(struct hf_archive *archive, const char *path,
                                    struct hf_error *err)
 {
-    struct stat st;
     enum hf_status status = begin(archive, err);
     size_t size = hf_path_size(path, 1);
 
     if (status == HF_OK)
         status = hf_gc_path(archive->path, err, "%.*s%s", (int)size, path, part);
-    if (status == HF_OK && stat(path, &st) == 0)
-        status = hf_error_set(err, HF_EXISTS, "%s: something is there already", path);
+    if (status == HF_OK)
+        status = check_free(path, err);
     if (status == HF_OK)
         status = make_part(archive, err);
     if (status != HF_OK)
@@ -219,16 +239,15 @@ enum hf_status hf_archive_add_object(struct hf_archive *archive, json_t *ref, co
     return status;
 }
 
-enum hf_status hf_archive_add_bytes(struct hf_archive *archive, const char *uri,
-                                    struct hf_bytes bytes, uint64_t modified_ms,
-                                    struct hf_error *err)
+static enum hf_status add_content(struct hf_archive *archive, const char *uri,
+                                  struct hf_bytes bytes, uint64_t modified_ms, struct hf_error *err)
 {
     json_t *files = json_object_get(archive->manifest, "files");
     char name[32];
     char digest[HF_DIGEST_SIZE];
 
     snprintf(name, sizeof name, "files/%04zu", json_array_size(files) + 1);
-    enum hf_status status = write_kept(archive, name, bytes, err);
+    enum hf_status status = archive->source == NULL ? write_kept(archive, name, bytes, err) : HF_OK;
     if (status != HF_OK)
         return status;
     hf_digest_of(bytes, digest);
@@ -238,6 +257,18 @@ enum hf_status hf_archive_add_bytes(struct hf_archive *archive, const char *uri,
     return json_array_append_new(files, ref) == 0
                ? HF_OK
                : hf_error_set(err, HF_NO_MEMORY, "no memory for a file");
+}
+
+enum hf_status hf_archive_add_bytes(struct hf_archive *archive, const char *uri,
+                                    struct hf_bytes bytes, uint64_t modified_ms,
+                                    struct hf_error *err)
+{
+    const char *data = bytes.size > 0 ? (const char *)bytes.data : "";
+
+    if (archive->source != NULL &&
+        json_object_set_new(archive->payloads, uri, json_stringn_nocheck(data, bytes.size)) != 0)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for a file");
+    return add_content(archive, uri, bytes, modified_ms, err);
 }
 
 enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_files_by_uri *places,
@@ -260,7 +291,7 @@ enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_files_b
     if (status == HF_OK && bytes.size != entry.size)
         status = hf_error_set(err, HF_CONFLICT, "%s changed while it was read", uri);
     if (status == HF_OK)
-        status = hf_archive_add_bytes(archive, uri, hf_buf_bytes(&bytes), entry.modified_ms, err);
+        status = add_content(archive, uri, hf_buf_bytes(&bytes), entry.modified_ms, err);
     return status;
 }
 
@@ -277,6 +308,8 @@ enum hf_status hf_archive_seal(struct hf_archive *archive, json_t *head, struct 
         return hf_error_set(err, HF_NO_MEMORY, "no memory for the manifest");
     }
     json_decref(head);
+    if (archive->source != NULL)
+        return HF_OK;
     enum hf_status status = flush_all(archive, "objects", err);
     if (status == HF_OK)
         status = flush_all(archive, "files", err);
@@ -304,6 +337,7 @@ void hf_archive_release(struct hf_archive *archive)
     if (archive->lock != NULL)
         closedir(archive->lock);
     json_decref(archive->manifest);
+    json_decref(archive->payloads);
     *archive = (struct hf_archive){0};
 }
 
@@ -313,7 +347,8 @@ void hf_archive_forget(struct hf_archive *archive)
 {
     size_t size = strlen(archive->path);
 
-    if (size > sizeof part && strcmp(archive->path + size + 1 - sizeof part, part) == 0)
+    if (archive->source == NULL && size > sizeof part &&
+        strcmp(archive->path + size + 1 - sizeof part, part) == 0)
         remove_part(archive->path);
     hf_archive_release(archive);
 }
@@ -339,6 +374,19 @@ static bool is_own_name(const char *name)
            strchr(slash + 1, '/') == NULL && hf_gc_path_is_plain(name);
 }
 
+static enum hf_status read_source(const struct hf_archive *archive, const char *uri,
+                                  struct hf_buf *out, struct hf_error *err)
+{
+    const json_t *payload = json_object_get(archive->payloads, uri);
+
+    if (payload == NULL)
+        return hf_files_by_uri_read(archive->source, uri, out, err);
+    hf_buf_append(out, json_string_value(payload), json_string_length(payload));
+    return out->failed == HF_OK
+               ? HF_OK
+               : hf_error_set(err, out->failed, "%s: %s", uri, hf_status_text(out->failed));
+}
+
 /* Reads the file of an entry and compares its digest. HF_CORRUPT: it differs, or the
  * entry names no file. */
 enum hf_status hf_archive_file(const struct hf_archive *archive, const json_t *ref,
@@ -355,7 +403,8 @@ enum hf_status hf_archive_file(const struct hf_archive *archive, const json_t *r
                             archive->path);
     enum hf_status status = within(archive, name, path, err);
     if (status == HF_OK)
-        status = hf_files_by_uri_read(&places, path, out, err);
+        status = archive->source != NULL ? read_source(archive, hf_json_text(ref, "uri"), out, err)
+                                         : hf_files_by_uri_read(&places, path, out, err);
     if (status != HF_OK)
         return status;
     hf_digest_of(hf_buf_bytes(out), digest);

@@ -32,6 +32,9 @@ struct hf_archive {
     char path[HF_GC_FILES_PATH_MAX]; /* of the folder */
     json_t *manifest;                /* "objects" and "files" are arrays */
     DIR *lock;                       /* of an export under way; NULL: none */
+    /* Of a dry archive: where its files are read, and the bytes that have no file there. */
+    struct hf_files_by_uri *source;
+    json_t *payloads;
 };
 
 /* Begins an archive below <store>/archives. End it with hf_archive_seal or
@@ -43,6 +46,11 @@ HF_MUST_USE enum hf_status hf_archive_begin(struct hf_archive *archive,
  * another export is writing there. */
 HF_MUST_USE enum hf_status hf_archive_begin_at(struct hf_archive *archive, const char *path,
                                                struct hf_error *err);
+/* Like hf_archive_begin_at, for a dry run: nothing is written. The archive takes files and bytes, and
+ * can be sealed and read for as long as `source` is open. */
+HF_MUST_USE enum hf_status hf_archive_begin_dry(struct hf_archive *archive, const char *path,
+                                                struct hf_files_by_uri *source,
+                                                struct hf_error *err);
 /* Adds a ConfigMap or znode. ref: its entry in the manifest, which gets the name of the
  * file and its digest; taken over, also on failure. */
 HF_MUST_USE enum hf_status hf_archive_add_object(struct hf_archive *archive, json_t *ref,

@@ -379,7 +379,7 @@ enum hf_status hf_orphans_scan(struct hf_orphans *o, struct hf_error *err)
         status = observe(o, err);
     if (status == HF_OK)
         status = judge(o, err);
-    if (status != HF_OK || o->files != NULL)
+    if (status != HF_OK || o->files != NULL || o->settings.look_only)
         return status;
     sightings_forget_old(o->sightings, hf_clock_wall_ms());
     return sightings_save(o, err);
@@ -690,7 +690,7 @@ static enum hf_status from_archive(struct hf_orphans *o, const char *cluster, co
 {
     struct hf_archive archive = {0};
     struct hf_cleanup c;
-    enum hf_status status = hf_orphans_store_open(o, err);
+    enum hf_status status = o->settings.look_only ? HF_OK : hf_orphans_store_open(o, err);
 
     *done = (struct hf_orphans_done){.resumed = cluster != NULL};
     if (status == HF_OK)

@@ -65,7 +65,7 @@ struct hf_orphans_settings {
     /* For hf_orphans_undo: a person has seen where the files of an archive from elsewhere
      * go. Otherwise they go only below `storage`. */
     bool agreed;
-    /* For hf_orphans_undo: count what would come back, and change nothing. */
+    /* A dry run: hf_orphans_scan saves no sightings, and hf_orphans_undo only counts. */
     bool look_only;
     /* Read the files of all checkpoints, not only of the newest one, so that `external`
      * says where each checkpoint is. */

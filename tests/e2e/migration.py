@@ -102,7 +102,8 @@ class Journey:
 
     def export(self, station, *more):
         archive = self.archive()
-        holdfast("export", archive, *station.where("from"), "--wait", "--skew", "1s", *more)
+        skew = [] if station.store[0] == "holdfast" else ["--skew", "1s"]
+        holdfast("export", archive, *station.where("from"), "--wait", *skew, *more)
         manifest = json.loads((archive / "manifest.json").read_text("utf-8"))
         jobs = {job["id"]: job for job in manifest["jobs"]}
         require(list(jobs) == [self.job], f"the archive has {list(jobs)}")

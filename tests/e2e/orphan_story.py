@@ -111,7 +111,8 @@ class Story:
 
     def orphans(self, verb, *arguments):
         access = self.server.kubeconfig("person", {"token": self.server.tokens["admin"]})
-        return holdfast("orphans", verb, *arguments, "--kubeconfig", access, "-n", kube.NAMESPACE, "--min-age", MIN_AGE,
+        age = [] if verb == "undo" else ["--min-age", MIN_AGE]
+        return holdfast("orphans", verb, *arguments, "--kubeconfig", access, "-n", kube.NAMESPACE, *age,
                         "--state-dir", self.rig.work / "state")
 
     def verdict(self, *more):

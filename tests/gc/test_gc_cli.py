@@ -200,7 +200,9 @@ class Folders(Base):
         closed = ["--endpoint", f"http://127.0.0.1:{free_port()}"]  # no daemon is needed
 
         def listed():
-            return [(each["id"], each["what"], each["job"], each["folder"]) for each in json.loads(self.cli("undo", "-o", "json", *closed))["undo"]]
+            done = subprocess.run([CLI, "undo", "-o", "json", *closed], capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, 8, "the list lacks the daemon's trash")
+            return [(each["id"], each["what"], each["job"], each["folder"]) for each in json.loads(done.stdout)["undo"]]
         self.assertEqual(listed(), [(plan, "gc run", JOB, str(self.dir))])
         self.cli("undo", plan, *closed)
         self.assertEqual(self.tree(), before)

@@ -28,9 +28,13 @@ class Base(unittest.TestCase):
         """The options that say what to look at."""
         raise NotImplementedError
 
+    def access_for_undo(self):
+        """An undo judges no cluster, and rejects the options for that."""
+        return [option for option in self.access() if option != "--standalone"]
+
     def command(self, verb, *arguments):
-        return [str(CLI), "orphans", verb, *map(str, arguments), *map(str, self.access()), "--state-dir", str(self.state),
-                "--min-age", "1s"]
+        options = self.access_for_undo() if verb == "undo" else [*self.access(), "--min-age", "1s"]
+        return [str(CLI), "orphans", verb, *map(str, arguments), *map(str, options), "--state-dir", str(self.state)]
 
     def done(self, verb, *arguments, code=0):
         done = subprocess.run(self.command(verb, *arguments), capture_output=True, text=True, stdin=subprocess.DEVNULL,
@@ -45,7 +49,7 @@ class Base(unittest.TestCase):
 
     def undo(self, *arguments, access=None):
         """By `holdfast undo`, which finds out by itself what is undone."""
-        access = self.access() if access is None else access
+        access = self.access_for_undo() if access is None else access
         done = subprocess.run([str(CLI), "undo", *map(str, arguments), *map(str, access), "--state-dir", str(self.state), "--yes"],
                               capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=BOUND_S, check=False)
         self.assertEqual(done.returncode, 0, (arguments, done.stdout, done.stderr))
@@ -60,6 +64,10 @@ class Base(unittest.TestCase):
 
     def verdicts(self, *arguments):
         return {each["cluster"]: each["verdict"] for each in self.json("list", "--wait", *arguments)["clusters"]}
+
+    def snapshot(self):
+        """Every path in the scratch directory, with the content of files."""
+        return {path: path.read_bytes() if path.is_file() else None for path in self.scratch.rglob("*")}
 
     def archives(self):
         folder = self.state / "orphans" / "archives"

@@ -37,6 +37,11 @@ COUNTER = 9
 PLACES = ("kubernetes", "zookeeper", "holdfast")
 
 
+def overridden(arguments, option, value):
+    at = arguments.index(option)
+    return [*arguments[:at + 1], value, *arguments[at + 2:]]
+
+
 def setUpModule():
     SERVER["work"] = tempfile.TemporaryDirectory(prefix="holdfast-migration-")
     SERVER["kube"] = kube.Kube(SERVER["work"].name)
@@ -243,7 +248,7 @@ class Migration(World):
             told = self.told(archive)
             return told["job"], told["counter"], [entry["id"] for entry in told["checkpoints"]]
         self.assertIn("planned:", move(ensemble, there, "--dry-run"))
-        self.assertEqual(list((self.state / "orphans" / "exports").iterdir()), [], "a plan leaves no archive")
+        self.assertFalse(self.state.exists(), "a dry run writes nothing")
         first = move(ensemble, there)
         undo = re.findall(r"holdfast undo (\S+)", first)
         self.assertEqual(len(undo), 2, first)
@@ -258,7 +263,7 @@ class Migration(World):
                 self.assertIn("imported:", move(source, target))
                 self.assertEqual(state(target), (self.job, COUNTER, checkpoints))
                 move(source, target, code=4)
-        self.assertIn("say where that is", self.cli("import", self.scratch / "archive-1", "--to", there, "--move", *common, code=INVALID))
+        self.assertIn("--move together with ARCHIVE", self.cli("import", self.scratch / "archive-1", "--to", there, "--move", *common, code=INVALID))
         self.assertIn("are the same place", self.cli("import", "--from", "zookeeper", "--to", "zookeeper", "--zookeeper", ensemble[10:].partition("/")[0],
                                                      "--zookeeper-root", self.root, *common, code=INVALID))
 
@@ -469,7 +474,7 @@ class Migration(World):
                 self.cli(*way)
                 there = self.files_of(*folders)
                 self.assertGreater(len(there), 3)
-                said = self.cli(*way, "--undo", *self.elsewhere(target), code=4)
+                said = self.cli(*overridden(way, *self.elsewhere(target)), "--undo", code=4)
                 self.assertIn("nothing of this import is there", said)
                 self.assertIn("holdfast undo", said)
                 planned = json.loads(self.cli(*way, "--undo", "--dry-run"))
@@ -756,7 +761,8 @@ class Migration(World):
             with self.subTest(lost=lost.name):
                 lost.unlink()
                 done = json.loads(self.repair("zookeeper"))
-                said = self.cli("repair", done["archive"], "--undo", *self.where("in", "zookeeper"), "--zookeeper", f"127.0.0.1:{door.door_port}", "--yes", code=4)
+                said = self.cli("repair", done["archive"], "--undo", *overridden(self.where("in", "zookeeper"), "--zookeeper", f"127.0.0.1:{door.door_port}"),
+                                "--yes", code=4)
                 self.assertIn("is this another place?", said)
                 with Client(door.door_port) as client:
                     self.assertEqual(client.children("/"), ["zookeeper"])
@@ -777,6 +783,91 @@ class Migration(World):
         done = json.loads(self.repair("holdfast"))
         self.assertEqual([(each["keep"], [broken["id"] for broken in each["broken"]]) for each in done["repairs"]], [(7, [8])])
         self.assertEqual(self.newest("holdfast"), [6, 7])
+
+
+class Options(World):
+    def reach(self, place):
+        return self.where("from", place)[4:]
+
+    def test_a_cluster_and_its_source_are_named_alike_in_every_command(self):
+        self.put("kubernetes")
+        self.put("zookeeper")
+        name, state = f"{self.namespace}/{CLUSTER}", ["--state-dir", self.state]
+        config = ["--kubeconfig", SERVER["kube"].kubeconfig("plain", {"token": SERVER["kube"].tokens["admin"]})]
+        hosts = f"127.0.0.1:{SERVER['zookeeper'].port}"
+        for cluster, source in ((name, ["--kubernetes", *config]), (name, ["--from", "kubernetes", *config]), (name, ["--in", "kubernetes", *config]),
+                                (f"/{CLUSTER}", ["--from", f"zookeeper:{hosts}{self.root}"]),
+                                (CLUSTER, ["--zookeeper", hosts, "--zookeeper-root", self.root])):
+            with self.subTest(source=source):
+                self.assertIn(self.job, self.cli("orphans", "explain", cluster, *source, *state, "--no-rest", "-o", "json"))
+                self.assertIn("nothing to repair", self.cli("repair", "--cluster-id", cluster, *source, *state))
+                self.assertIn("3 checkpoint(s)", self.cli("export", self.scratch / "a", "--cluster-id", cluster, *source, "--dry-run"))
+        daemon = self.reach("holdfast")
+        self.cli("import", "--kubernetes", *config, "--to", "holdfast", "--cluster-id", name, *daemon, "--yes")
+        self.assertIn("3 checkpoint(s)", self.cli("export", self.scratch / "a", "--holdfast", "--cluster-id", name, *daemon))
+        self.cli("export", self.scratch / "b", "--holdfast", "--cluster-id", CLUSTER, *daemon, code=4)
+
+    def test_an_option_without_effect_is_rejected(self):
+        self.put("kubernetes")
+        archive = self.export("kubernetes")
+        note = self.load(archive, "holdfast")["undo"]
+        hosts = f"127.0.0.1:{SERVER['zookeeper'].port}"
+        source, before = self.where("from", "kubernetes"), self.snapshot()
+        for line, text in ((["export", self.scratch / "a", *source, "--zookeeper", hosts], "--zookeeper contradicts --from kubernetes"),
+                           (["repair", "--kubernetes", *source[2:], "--zookeeper", hosts, "--yes"], "does not use --zookeeper"),
+                           (["repair", *overridden(source, "--cluster-id", "a/b"), "-n", "c", "--yes"], "does not use --namespace"),
+                           (self.way(archive, "holdfast", "--zookeeper", hosts), "does not use --zookeeper"),
+                           (self.way(archive, "holdfast", "--with-files"), "does not use --with-files"),
+                           (["orphans", "clean", CLUSTER, *self.reach("kubernetes"), "--all", "--yes"], "does not use --all"),
+                           (["undo", note, *self.reach("holdfast"), "--job-folder", self.folder, "--yes"], "does not use --job-folder for an import"),
+                           (["undo", note, *self.reach("holdfast"), "--rewrite", "file:/a=file:/b", "--yes"], "does not use --rewrite"),
+                           (["undo", self.job, *self.reach("holdfast")[2:], "--cluster-id", CLUSTER], "does not use --cluster-id")):
+            with self.subTest(line=line):
+                self.assertIn(text, self.cli(*line, code=INVALID))
+                self.assertEqual(self.snapshot(), before)
+
+    def dry_run(self, *line):
+        before = self.snapshot(), self.maps(), self.client.tree(self.root)
+        planned = json.loads(self.cli(*line, "--dry-run", "-o", "json"))
+        self.assertEqual((self.snapshot(), self.maps(), self.client.tree(self.root)), before, line)
+        return planned
+
+    def test_a_dry_run_of_a_migration_writes_nothing(self):
+        self.put("zookeeper")
+        export = ["export", self.scratch / "a", *self.where("from", "zookeeper"), "--with-files"]
+        self.assertEqual(self.dry_run(*export), json.loads(self.cli(*export, "-o", "json")))
+        self.cli(*export, "--dry-run", code=CONFLICT)
+        ensemble = f"zookeeper:127.0.0.1:{SERVER['zookeeper'].port}{self.root}"
+        for source, target, more in ((ensemble, "holdfast", []), ("holdfast", "kubernetes", self.reach("holdfast")[4:])):
+            line = ["import", "--from", source, *self.where("to", target), *more, "--storage-dir", f"file:{self.scratch}/{target}", "--yes"]
+            planned = self.dry_run(*line)
+            done = json.loads(self.cli(*line, "-o", "json"))
+            self.assertEqual((planned["changed"], planned["plan"]["jobs"]), (done["changed"], done["plan"]["jobs"]))
+            self.assertEqual(self.dry_run("undo", done["undo"], *self.reach(target))["result"], "would remove")
+
+    def test_a_dry_run_of_a_repair_or_a_clean_up_writes_nothing(self):
+        self.put("zookeeper")
+        self.put("kubernetes")
+        self.checkpoints[8].unlink()
+        for place, more in (("zookeeper", ["--standalone", "--keep-files"]), ("kubernetes", [])):
+            clean = ["orphans", "clean", CLUSTER, *self.reach(place), *more, "--no-rest", "--min-age", "1s", "--wait"]
+            for line in (["repair", *self.where("from", place)], clean):
+                with self.subTest(line=line):
+                    self.assertEqual(self.dry_run(*line)["result"], "planned")
+                    server = SERVER["kube"].url if place == "kubernetes" else f"127.0.0.1:{SERVER['zookeeper'].port}"
+                    self.assertIn(server, self.cli(*line, code=INVALID), "the question names the server")
+                    archive = json.loads(self.cli(*line, "--yes", "-o", "json"))["archive"]
+                    (self.state / "orphans" / "lock").unlink()
+                    planned = self.dry_run("undo", archive, *self.reach(place))
+                    self.assertEqual(planned["result"], "would restore")
+                    self.assertGreater(planned["objects"], 0)
+
+    def test_a_selector_filters_the_orphans(self):
+        self.put("kubernetes")
+        line = ["orphans", "list", *self.reach("kubernetes"), "--no-rest", "-o", "name", "-l"]
+        self.assertEqual(self.cli(*line, f"cluster={CLUSTER}"), f"{self.namespace}/{CLUSTER}\n")
+        self.assertEqual(self.cli(*line, "orphan=true"), "")
+        self.assertIn("verdict", self.cli(*line, "verdikt=live", code=INVALID))
 
 
 if __name__ == "__main__":

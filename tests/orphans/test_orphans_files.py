@@ -182,7 +182,7 @@ class Files(Base):
         done = subprocess.run([*command, "--dry-run"], capture_output=True, text=True, timeout=BOUND_S, check=True)
         self.assertIn(f"starts without job {self.left.job}", done.stdout)
         done = subprocess.run([*command, "--yes"], capture_output=True, text=True, timeout=BOUND_S, check=False)
-        self.assertEqual((done.returncode, "without -f" in done.stderr), (INVALID, True))
+        self.assertEqual((done.returncode, "--file without --dry-run" in done.stderr), (INVALID, True))
 
     def test_what_to_restore_a_job_from(self) -> None:
         def advice(*more: str, code: int = 0, of: tuple[str, ...] = ("flink/app",)) -> subprocess.CompletedProcess[str]:
@@ -215,7 +215,7 @@ class Files(Base):
 
     def test_nothing_is_changed(self) -> None:
         self.save(*self.maps())
-        for arguments, words in ((("clean", "flink/app", "--yes", "--complete"), "without -f"), (("list", "--wait"), "leave out --wait"),
+        for arguments, words in ((("clean", "flink/app", "--yes"), "does not use --file"), (("list", "--wait"), "omit --wait"),
                                  (("list", "--zookeeper", "127.0.0.1:1"), "ZooKeeper")):
             self.assertIn(words, self.done(*arguments, code=INVALID).stderr)
         self.run_cli("list", "--complete")

@@ -118,7 +118,7 @@ class Cleaning(OnKubernetes):
                 plan = self.run_cli("clean", cluster, "--wait", "--dry-run")
                 self.assertIn(f"plan: {len(left.names())} object(s) and {len(left.files)} file(s)", plan)
                 self.assertEqual(self.maps(), before)
-                done = self.json("clean", cluster, "--yes")
+                done = self.json("clean", cluster, "--wait", "--yes")
                 self.assertEqual((done["objects"], done["files"]), (len(left.names()), len(left.files)))
                 self.assertEqual(set(before) - set(self.maps()), set(left.names()))
                 self.assertFalse([path for path in left.files if path.exists()])
@@ -136,7 +136,7 @@ class Cleaning(OnKubernetes):
         left = self.leftovers()
         before, contents = self.maps(), {path: path.read_bytes() for path in left.files}
         self.assertIn("the files stay as well", self.run_cli("clean", "my-app", "--wait", "--keep-files", "--dry-run"))
-        done = self.json("clean", "my-app", "--keep-files", "--yes")
+        done = self.json("clean", "my-app", "--keep-files", "--wait", "--yes")
         self.assertEqual((done["objects"], done["files"]), (len(left.names()), 0))
         self.assertEqual(set(before) - set(self.maps()), set(left.names()))
         self.assertEqual({path: path.read_bytes() for path in left.files}, contents)
@@ -189,7 +189,7 @@ class Cleaning(OnKubernetes):
     def test_nothing_without_a_word(self):
         self.leftovers()
         before = self.maps()
-        self.assertIn("say --yes", self.run_cli("clean", "my-app", "--wait", code=INVALID))
+        self.assertIn("Use --yes", self.run_cli("clean", "my-app", "--wait", code=INVALID))
         self.assertEqual((self.maps(), self.archives()), (before, []))
 
     def test_undo_refuses_when_the_name_is_used_again(self):

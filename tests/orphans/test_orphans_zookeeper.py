@@ -7,6 +7,7 @@ import unittest
 from pathlib import Path
 
 from tests.lib.leftovers import Leftovers, connection_info
+from tests.lib.ports import free_port
 from tests.lib.zookeeper import ZooKeeper
 from tests.lib.zookeeper_client import GET_ACL, GET_CHILDREN, MULTI, Client, Proxy, Refused
 from tests.orphans.base import CLI, CONFLICT, CORRUPT, INVALID, NOT_FOUND, UNKNOWN, Base
@@ -125,7 +126,7 @@ class OnZooKeeper(Base):
                 before, contents = self.tree(cluster), {path: path.read_bytes() for path in left.files}
                 self.run_cli("clean", cluster, "--wait", "--dry-run")
                 self.assertEqual(self.tree(cluster), before)
-                done = self.json("clean", cluster, "--yes")
+                done = self.json("clean", cluster, "--wait", "--yes")
                 self.assertEqual((done["objects"], done["files"]), (len(before), len(left.files)))
                 self.assertEqual(self.tree(cluster), {})
                 self.assertFalse([path for path in left.files if path.exists()])
@@ -214,13 +215,19 @@ class OnZooKeeper(Base):
         self.json("clean", "my-app", "--wait", "--yes")
         self.assert_private(self.state)
         archive = self.archives()[0]
-        self.assertRegex(self.undo(), rf"(?m)^{archive.name} +clean-up +my-app ")
-        done = subprocess.run([CLI, "undo", "--state-dir", f"./{self.state.name}"], cwd=self.state.parent, capture_output=True, text=True, check=True)
-        self.assertIn(archive.name, done.stdout)
+
+        def listed():
+            """The daemon that is named does not exist, so the list is incomplete."""
+            done = subprocess.run([CLI, "undo", "--state-dir", f"./{self.state.name}", "--endpoint", f"http://127.0.0.1:{free_port()}"],
+                                  cwd=self.state.parent, capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, 8, done.stderr)
+            self.assertIn("trash is not listed", done.stderr)
+            return done.stdout
+        self.assertRegex(listed(), rf"(?m)^{archive.name} +clean-up +my-app ")
         self.assertIn("would restore", self.run_cli("undo", archive.name, "--dry-run", "--yes"))
-        self.assertIn(archive.name, self.undo())
+        self.assertIn(archive.name, listed())
         self.undo(archive, access=())  # it tells which ensemble it is of
-        self.assertNotIn(archive.name, self.undo())
+        self.assertNotIn(archive.name, listed())
         self.assertEqual({path.stat().st_mode & 0o777 for path in left.files}, {0o666})  # Flink's users read them
 
     def test_an_archive_of_others_makes_no_other_znodes(self):

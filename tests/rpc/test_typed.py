@@ -128,7 +128,7 @@ class Typed(unittest.TestCase):
                             (["checkpoints", "verify"], "holdfast checkpoints verify DIR|CLUSTER")):
             self.assertIn(told, self.cli(*words, code=2))
         for words in ("explain", "clean", "undo"):
-            self.assertIn("say which ", self.cli("orphans", words, code=2))
+            self.assertIn("too few arguments", self.cli("orphans", words, code=2))
         self.assertIn("its endpoint begins with http://", self.cli("status", endpoint=f"https://{self.address}", code=8))
         self.assertIn("is holdfastd running there?", self.cli("status", endpoint="127.0.0.1:1", code=8))
 

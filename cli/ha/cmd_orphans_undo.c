@@ -1,0 +1,114 @@
+/* `holdfast orphans undo`: restores the HA metadata and files in the archive of a clean-up. */
+#include "cli/common/command.h"
+#include "cli/common/confirm.h"
+#include "cli/common/output.h"
+#include "cli/common/settings.h"
+#include "cli/ha/ha_migration.h"
+#include "cli/ha/orphans_output.h"
+#include "cli/ha/undo.h"
+
+/* Lists the folders that files would be written to, for the question that
+ * follows. An archive may come from elsewhere, and its paths with it. False: no
+ * memory, so nothing was shown and nothing counts as agreed to. */
+static bool show_places(const json_t *manifest)
+{
+    json_auto_t *folders = hf_manifest_folders(manifest);
+    const char *folder;
+    json_t *count;
+
+    json_object_foreach(folders, folder, count)
+    {
+        hf_cli_print(stderr, "%" JSON_INTEGER_FORMAT " file(s) go to %s\n",
+                     json_integer_value(count), folder);
+    }
+    return folders != NULL;
+}
+
+static int restore(struct hf_cli *cli, struct hf_ha_place *place, const char *name)
+{
+    struct hf_orphans *orphans = &place->sources->orphans;
+    struct hf_error err = {0};
+    struct hf_orphans_done done = {0};
+    struct hf_archive archive = {0};
+    char scope[HF_HA_SCOPE_SIZE];
+    bool dry = cli->opt.dry_run;
+    int code;
+
+    if (hf_orphans_archive(place->sources->state_dir, name, &archive, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    const struct hf_cli_change change = {
+        .action = "Restore",
+        .count = json_array_size(json_object_get(archive.manifest, "objects")),
+        .unit = "object",
+        .scope = hf_ha_place_scope(cli, place, scope)};
+    orphans->settings.agreed = !cli->opt.yes && show_places(archive.manifest);
+    orphans->settings.look_only = dry;
+    hf_archive_release(&archive);
+    if (!hf_cli_confirm(cli, &change, &code) && !dry)
+        return code;
+    if (hf_orphans_undo(orphans, name, &done, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    return hf_cli_orphans_done(cli, &done, dry ? "would restore" : "restored");
+}
+
+int hf_cli_cleanup_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *name)
+{
+    struct hf_ha_address target = *address;
+    struct hf_ha_place place = {0};
+    struct hf_error err = {0};
+    enum hf_status status = HF_OK;
+
+    if (target.storage == NULL)
+        target.storage = cli->opt.ha_folder;
+    if (target.service.kind == HF_HA_ZOOKEEPER && cli->opt.kubeconfig != NULL)
+        status = hf_cli_unused(cli, &err, "--kubeconfig for a clean-up on ZooKeeper");
+    if (status == HF_OK)
+        status = hf_ha_place_open(cli, &target, &place, &err);
+    int code = status == HF_OK ? restore(cli, &place, name) : hf_cli_fail(&err);
+    hf_ha_place_close(&place);
+    return code;
+}
+
+static int undo_run(struct hf_cli *cli)
+{
+    struct hf_archive archive = {0};
+    struct hf_ha_address address;
+    struct hf_error err = {0};
+    char state[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = hf_cli_state_dir(cli, state, &err);
+
+    if (status == HF_OK)
+        status = hf_orphans_archive(state, cli->args[0], &archive, &err);
+    if (status == HF_OK)
+        status = hf_ha_address_of_archive(cli, archive.manifest, false, &address, &err);
+    int code =
+        status == HF_OK ? hf_cli_cleanup_undo(cli, &address, cli->args[0]) : hf_cli_fail(&err);
+    hf_archive_release(&archive);
+    return code;
+}
+
+const struct hf_cli_command hf_command_orphans_undo = {
+    .name = "orphans undo",
+    .args = "ARCHIVE",
+    .summary = "Restore the HA metadata that `orphans clean` deleted",
+    .description =
+        "ARCHIVE is the path of the archive, or its ID in --state-dir. Nothing is restored "
+        "if a name is in use again, because a new cluster must not receive old jobs.",
+    .run = undo_run,
+    .options = HF_CLI_HA_SOURCE "timeout namespace config storage-dir ha-folder state-dir",
+    .outputs = "json",
+    .changes = true,
+    .confirms = true,
+    .has_ha_source = true,
+    .rules = {HF_CLI_HA_SOURCE_RULES,
+              {"from",
+               .help = "where to restore: kubernetes[:CONTEXT] or zookeeper[:HOSTS[/ROOT]]"},
+              {"namespace", .help = "refuse unless the archive is of this namespace"},
+              {"ha-folder", .excludes = "storage-dir", .help = "alias of --storage-dir"},
+              {"storage-dir", .help = "directory below which an archive from outside --state-dir "
+                                      "may restore files"}},
+    .examples = {{"orphans undo 20261223T171500Z-04d2", "Restore a cluster on Kubernetes HA"}},
+    .exits = {{4, "the archive does not exist"},
+              {5, "the archive is of another server, or a name is in use again"},
+              {10, "the archive is corrupt"}},
+};

@@ -1,0 +1,182 @@
+#include "cli/ha/ha_address.h"
+
+#include "cli/common/command.h"
+#include "cli/common/output.h"
+
+#include <string.h>
+
+bool hf_ha_service_of_aliases(const struct hf_cli *cli, struct hf_ha_service *out)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+
+    *out = (struct hf_ha_service){.kind = HF_HA_KUBERNETES};
+    if (opt->holdfast)
+        out->kind = HF_HA_HOLDFAST;
+    else if (opt->zookeeper != NULL && !opt->kubernetes)
+        out->kind = HF_HA_ZOOKEEPER;
+    return opt->holdfast || hf_ha_sources_given(cli);
+}
+
+static enum hf_status service_complete(const struct hf_cli_options *opt,
+                                       struct hf_ha_service *service, struct hf_error *err)
+{
+    if (service->context == NULL)
+        service->context = opt->context;
+    if (service->root == NULL)
+        service->root = opt->zookeeper_root != NULL ? opt->zookeeper_root : "/flink";
+    if (service->kind != HF_HA_ZOOKEEPER || service->hosts[0] != '\0')
+        return HF_OK;
+    if (opt->zookeeper == NULL || strlen(opt->zookeeper) >= sizeof service->hosts)
+        return hf_error_set(err, HF_INVALID,
+                            "the ZooKeeper hosts are missing or too long; use --zookeeper HOSTS");
+    snprintf(service->hosts, sizeof service->hosts, "%s", opt->zookeeper);
+    return HF_OK;
+}
+
+static bool is_same(const char *a, const char *b)
+{
+    return a != NULL && b != NULL && strcmp(a, b) == 0;
+}
+
+/* Whether the address uses an option that was given. */
+static bool address_uses(const struct hf_cli_options *opt, const struct hf_ha_address *address,
+                         const char *option)
+{
+    const struct hf_ha_service *service = &address->service;
+    bool on_zookeeper = service->kind == HF_HA_ZOOKEEPER;
+    /* With --kubeconfig, Kubernetes is queried for the owner of a cluster on ZooKeeper HA. */
+    bool has_kube = service->kind == HF_HA_KUBERNETES || (on_zookeeper && opt->kubeconfig != NULL);
+
+    if (strcmp(option, "zookeeper") == 0)
+        return on_zookeeper && is_same(service->hosts, opt->zookeeper);
+    if (strcmp(option, "zookeeper-root") == 0)
+        return on_zookeeper && is_same(service->root, opt->zookeeper_root);
+    if (strcmp(option, "kubeconfig") == 0)
+        return has_kube;
+    if (strcmp(option, "context") == 0)
+        return has_kube && is_same(service->context, opt->context);
+    if (strcmp(option, "namespace") == 0)
+        return (has_kube || !on_zookeeper) && is_same(address->namespace_, opt->namespace_);
+    if (strcmp(option, "skew") == 0)
+        return service->kind != HF_HA_HOLDFAST;
+    return service->kind ==
+           (hf_cli_has_word("kubernetes file", option) ? HF_HA_KUBERNETES : HF_HA_HOLDFAST);
+}
+
+static enum hf_status check_options(const struct hf_cli *cli, const struct hf_ha_address *addresses,
+                                    size_t count, const char *cluster, struct hf_error *err)
+{
+    const char *names =
+        "zookeeper zookeeper-root kubeconfig context namespace skew kubernetes file "
+        "holdfast endpoint ca-file cert-file key-file token-file";
+    const char *first = hf_ha_kinds[addresses[0].service.kind];
+    const char *last = hf_ha_kinds[addresses[count - 1].service.kind];
+    char name[32];
+
+    while (hf_cli_next_word(&names, name, sizeof name)) {
+        const struct hf_cli_option *option = hf_cli_option_named(name);
+        /* The parser has reported the options that the command does not take. */
+        bool is_fine =
+            !hf_cli_option_is_set(&cli->opt, option) || !hf_cli_command_takes(cli->command, option);
+        for (size_t i = 0; i < count; i++)
+            is_fine = is_fine || address_uses(&cli->opt, &addresses[i], name);
+        if (is_fine)
+            continue;
+        if (option->class != HF_OPTION_GLOBAL)
+            return hf_cli_unused(cli, err, "--%s for the cluster '%.200s' on %s%s%s", name, cluster,
+                                 first, count > 1 ? " and " : "", count > 1 ? last : "");
+        hf_cli_warn("'%s' does not use --%s for a cluster on %s", cli->command->name, name, first);
+    }
+    return HF_OK;
+}
+
+enum hf_status hf_ha_addresses_make(const struct hf_cli *cli, const struct hf_ha_service *services,
+                                    size_t count, const char *name, struct hf_ha_address *out,
+                                    struct hf_error *err)
+{
+    struct hf_cli_cluster cluster;
+    bool has_namespaces = false;
+
+    if (name == NULL || name[strspn(name, "/")] == '\0')
+        return hf_error_set(err, HF_INVALID, "the cluster is missing; use --cluster-id CLUSTER");
+    for (size_t i = 0; i < count; i++)
+        has_namespaces = has_namespaces || services[i].kind != HF_HA_ZOOKEEPER;
+    if (!hf_cli_cluster_parse(cli, has_namespaces ? name : "/-", &cluster) ||
+        strlen(name) >= sizeof out->cluster || (has_namespaces && strchr(cluster.id, '/') != NULL))
+        return hf_error_set(err, HF_INVALID, "'%.200s' is not a cluster-id or namespace/cluster-id",
+                            name);
+    for (size_t i = 0; i < count; i++) {
+        out[i] = (struct hf_ha_address){.service = services[i],
+                                        .namespace_is_given = cluster.namespace_is_given,
+                                        .storage = cli->opt.storage_dir};
+        snprintf(out[i].namespace_, sizeof out[i].namespace_, "%s", cluster.namespace_);
+        snprintf(out[i].cluster, sizeof out[i].cluster, "%s",
+                 has_namespaces ? cluster.id : name + strspn(name, "/"));
+        enum hf_status status = service_complete(&cli->opt, &out[i].service, err);
+        if (status != HF_OK)
+            return status;
+    }
+    return check_options(cli, out, count, name, err);
+}
+
+enum hf_status hf_ha_address_of_source(const struct hf_cli *cli, struct hf_ha_address *out,
+                                       struct hf_error *err)
+{
+    struct hf_ha_service service;
+
+    if (!hf_ha_service_of_aliases(cli, &service))
+        return hf_error_set(err, HF_INVALID,
+                            "the HA service is missing; use --from holdfast, --from kubernetes or "
+                            "--from zookeeper:HOSTS");
+    return hf_ha_addresses_make(cli, &service, 1, cli->opt.cluster_id, out, err);
+}
+
+/* The archive of an export describes the source, so only the options can name an import's target. */
+static enum hf_status service_of_archive(const struct hf_cli *cli, const json_t *manifest,
+                                         struct hf_ha_service *out, struct hf_error *err)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+
+    if (opt->to != NULL)
+        return hf_ha_service_parse("to", opt->to, out, err);
+    if (opt->from != NULL)
+        return hf_ha_service_parse("from", opt->from, out, err);
+    if (opt->in != NULL)
+        return hf_ha_service_parse("in", opt->in, out, err);
+    if (hf_json_int(manifest, "version") != HF_ARCHIVE_EXPORT)
+        return hf_ha_service_parse("from", hf_cli_text(manifest, "backend", "kubernetes"), out,
+                                   err);
+    return hf_error_set(err, HF_INVALID,
+                        "this archive is an export; use --to and --cluster-id as for its import");
+}
+
+enum hf_status hf_ha_address_of_archive(const struct hf_cli *cli, const json_t *manifest,
+                                        bool is_trusted, struct hf_ha_address *out,
+                                        struct hf_error *err)
+{
+    static const char prefix[] = "zookeeper:";
+    const char *store = hf_cli_text(manifest, "store", "");
+    const char *archived = hf_cli_text(manifest, "cluster", "");
+    const char *name = cli->opt.cluster_id != NULL ? cli->opt.cluster_id : archived;
+    const char *id = name + strspn(name, "/");
+    char qualified[HF_CONFIG_TEXT_MAX + 1];
+    struct hf_ha_service service = {.kind = HF_HA_HOLDFAST};
+    enum hf_status status = service_of_archive(cli, manifest, &service, err);
+
+    if (status == HF_OK && is_trusted && service.kind == HF_HA_ZOOKEEPER &&
+        service.hosts[0] == '\0' && cli->opt.zookeeper == NULL &&
+        strncmp(store, prefix, sizeof prefix - 1) == 0) {
+        status = hf_ha_service_parse("from", store, &service, err);
+        if (cli->opt.zookeeper_root != NULL)
+            service.root = NULL;
+    }
+    if (status != HF_OK)
+        return status;
+    /* A --cluster-id without a namespace is in the archive's namespace. */
+    if (service.kind != HF_HA_ZOOKEEPER && strchr(id, '/') == NULL &&
+        strchr(archived, '/') != NULL) {
+        snprintf(qualified, sizeof qualified, "%.*s/%s", (int)strcspn(archived, "/"), archived, id);
+        name = qualified;
+    }
+    return hf_ha_addresses_make(cli, &service, 1, name, out, err);
+}

@@ -1,0 +1,14 @@
+/* cli/ha/undo.h: the undo of each kind of archive, shared by its own command and `holdfast undo`.
+ * Each function confirms, honours --dry-run, prints the result and returns the exit code. */
+#ifndef HF_CLI_HA_UNDO_H
+#define HF_CLI_HA_UNDO_H
+
+#include "cli/ha/ha_address.h"
+
+/* name: the path of the archive, or its ID below --state-dir. */
+int hf_cli_cleanup_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *name);
+int hf_cli_repair_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *path);
+/* path: the note of an import, or the archive that was imported. */
+int hf_cli_import_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *path);
+
+#endif
