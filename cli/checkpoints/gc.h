@@ -17,7 +17,7 @@ struct hf_gc_target *hf_gc_find(struct hf_cli *cli, const struct hf_gc_scope *sc
 /* The larger of --min-age and --older-than, or `fallback_ms` if neither is given. */
 uint64_t hf_gc_min_age(const struct hf_cli *cli, uint64_t fallback_ms);
 
-/* Adds a folder of the job (a path, or s3://, oss://, hdfs://) to the target.
+/* Adds a folder of the job (a path or a URI) to the target.
  * The first one is the folder of its checkpoints, and decides which storage is
  * opened: --config has the keys of a bucket, --state-dir is where its plans are
  * kept. */

@@ -161,8 +161,16 @@ class GarbageCollection(InBucket):
 
 
 class GarbageCollectionInTheDaemon(test_gc_daemon.Tests, test_gc_daemon.OnS3):
-    """The tests that the daemon's collector passes on S3. JobManagers use the alias."""
+    """Two of the tests that the daemon's collector passes on S3. JobManagers use the alias."""
     scheme, alias = ALIAS, SCHEME
+    SELECTED = ("test_a_discard_that_nobody_finishes_is_finished", "test_a_sweep_is_counted_and_nothing_goes_unless_it_is_told_to")
+
+
+# The other tests do not depend on the backend, and take a minute.
+assert set(GarbageCollectionInTheDaemon.SELECTED) <= set(vars(test_gc_daemon.Tests))
+for name in vars(test_gc_daemon.Tests):
+    if name.startswith("test_") and name not in GarbageCollectionInTheDaemon.SELECTED:
+        setattr(GarbageCollectionInTheDaemon, name, None)
 
 
 if __name__ == "__main__":

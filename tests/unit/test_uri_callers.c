@@ -151,6 +151,23 @@ HF_TEST(uri_callers, directories_in_a_bucket)
     hf_gc_target_free(target);
 }
 
+HF_TEST(uri_callers, the_kind_of_the_backend_decides_whether_there_are_directories)
+{
+    struct hf_gc_target *bucket = target_at("s3://bkt/ck/job");
+    struct hf_gc_files *files;
+
+    cr_expect(bucket->sweep.files->ops->flat);
+    hf_gc_target_free(bucket);
+    cr_assert_eq(hf_config_set(&config, "hdfs.namenodes", "http://127.0.0.1:1", &err), HF_OK);
+    cr_assert_eq(hf_files_object_open(&files, "hdfs://nn:8020/ck/", &config, path, &err), HF_OK,
+                 "%s", err.text);
+    cr_expect(!files->ops->flat);
+    cr_expect_str_eq(path, "/ck");
+    hf_files_object_close(files);
+    cr_expect_eq(hf_files_object_open(&files, "memory://b/ck", &config, path, &err), HF_INVALID);
+    cr_expect_eq(hf_files_object_open(&files, "file://b/ck", &config, path, &err), HF_INVALID);
+}
+
 HF_TEST(uri_callers, the_case_of_a_scheme_does_not_matter)
 {
     struct hf_gc_target *target = target_at("s3://bkt/ck/job");
