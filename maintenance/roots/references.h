@@ -30,6 +30,10 @@ struct hf_references_options {
     /* Called before each root. False ends the reading with HF_CANCELED. May be NULL. */
     bool (*go_on)(void *arg);
     void *arg;
+    /* Receives each root that has a URI. For a handle it receives the checkpoint or restore path in
+     * the handle, if that could be read. May be NULL. */
+    void (*on_root)(void *arg, const struct hf_root *root);
+    void *on_root_arg;
 };
 
 /* Reads the roots, which may be released afterwards. Fails with the status of roots->incomplete if

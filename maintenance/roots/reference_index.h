@@ -1,0 +1,32 @@
+/* maintenance/roots/reference_index.h: the contents of struct hf_references. references.c fills it,
+ * and reference_index.c answers the queries. Private to these two files. */
+#ifndef HF_MAINTENANCE_ROOTS_REFERENCE_INDEX_H
+#define HF_MAINTENANCE_ROOTS_REFERENCE_INDEX_H
+
+#include "maintenance/roots/locations.h"
+#include "maintenance/roots/references.h"
+
+/* An empty index. NULL: no memory, or a directory of the scope is too long. */
+struct hf_references *hf_reference_index_new(const struct hf_references_options *options);
+/* Call after the last addition and before the first query. Returns the first failure of an
+ * addition: HF_NO_MEMORY or HF_TOO_LARGE. */
+HF_MUST_USE enum hf_status hf_reference_index_finish(struct hf_references *index);
+
+const struct hf_location *hf_reference_index_scope(const struct hf_references *index,
+                                                   size_t *out_count);
+/* All URIs below are results of hf_location_spell. */
+bool hf_reference_index_covers(struct hf_references *index, const char *directory);
+/* Also true if the directory may contain a directory of the scope. */
+bool hf_reference_index_overlaps(struct hf_references *index, const char *directory);
+
+/* Additions outside the scope are ignored. The root is copied. */
+void hf_reference_index_add_file(struct hf_references *index, const struct hf_root *root,
+                                 const char *uri);
+/* A file, or a directory with everything in it. */
+void hf_reference_index_add_tree(struct hf_references *index, const struct hf_root *root,
+                                 const char *uri);
+/* A root that could not be read. `within` is the only directory that it can reference, or NULL. */
+void hf_reference_index_add_unknown(struct hf_references *index, const struct hf_root *root,
+                                    const char *within, const char *cause);
+
+#endif
