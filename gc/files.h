@@ -65,6 +65,10 @@ struct hf_gc_files_ops {
     enum hf_status (*stat)(struct hf_gc_files *files, const char *path, struct hf_gc_entry *entry,
                            struct hf_error *err);
 
+    /* Writes the path that a symbolic link to a directory leads to (HF_GC_FILES_PATH_MAX bytes),
+     * for reading only. False: it leads to no directory. NULL: the storage has no links. */
+    bool (*resolve)(struct hf_gc_files *files, const char *path, char *out);
+
     /* Opens a file to be read to its end. HF_NOT_FOUND. Close every stream that was opened. */
     enum hf_status (*open)(struct hf_gc_files *files, const char *path,
                            struct hf_gc_stream **out_stream, struct hf_error *err);

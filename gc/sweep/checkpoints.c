@@ -126,13 +126,13 @@ static enum hf_status on_within(void *arg, const struct hf_gc_entry *entry)
     return strcmp(slash, "/_metadata") == 0 ? hf_gc_checkpoints_add(listing->out, &one) : HF_OK;
 }
 
-/* Collects chk-N folders; everything else in a job's folder is no checkpoint. */
+/* Collects chk-N directories, and symbolic links of that name. */
 static enum hf_status on_chk(void *arg, const struct hf_gc_entry *entry)
 {
     struct listing *listing = arg;
     struct hf_gc_checkpoint one = {0};
 
-    if (entry->kind != HF_GC_DIRECTORY ||
+    if (entry->kind == HF_GC_FILE ||
         !hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &one.id))
         return HF_OK;
     return hf_gc_checkpoints_add(listing->out, &one);

@@ -17,6 +17,7 @@
 #include "gc/sweep/sibling_jobs.h"
 
 #include "base/memory.h"
+#include "base/mutant.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +25,7 @@
 
 struct job {
     char id[HF_GC_JOB_SIZE + 1];
+    bool is_link;
     struct hf_gc_reading reading;
 };
 
@@ -162,7 +164,8 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
 {
     struct pass *pass = arg;
 
-    if (entry->kind != HF_GC_DIRECTORY)
+    if (entry->kind == HF_GC_FILE ||
+        (entry->kind == HF_GC_OTHER && HF_MUTANT(gc_skips_linked_neighbours)))
         return HF_OK;
     if (strcmp(entry->path, ".holdfast") == 0)
         pass->beside->has_store = true;
@@ -177,6 +180,7 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     struct job *job = &pass->jobs[pass->count++];
     memset(job, 0, sizeof *job);
     memcpy(job->id, entry->path, HF_GC_JOB_SIZE);
+    job->is_link = entry->kind == HF_GC_OTHER;
     return HF_OK;
 }
 
@@ -184,7 +188,8 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
 static enum hf_status round_of(struct pass *pass, bool is_last)
 {
     struct hf_gc_files *files = pass->beside->files;
-    char root[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    char resolved[HF_GC_FILES_PATH_MAX];
 
     enum hf_status status = files->ops->list(files, pass->folder, false, on_entry, pass, pass->err);
     for (size_t i = 0; status == HF_OK && i < pass->count; i++) {
@@ -192,7 +197,11 @@ static enum hf_status round_of(struct pass *pass, bool is_last)
         pass->now = job->id;
         status = go_on(pass);
         if (status == HF_OK)
-            status = hf_gc_path(root, pass->err, "%s/%s", pass->folder, job->id);
+            status = hf_gc_path(path, pass->err, "%s/%s", pass->folder, job->id);
+        if (status == HF_OK && job->is_link &&
+            (files->ops->resolve == NULL || !files->ops->resolve(files, path, resolved)))
+            continue;
+        const char *root = job->is_link ? resolved : path;
         if (status == HF_OK)
             status = is_last ? hf_gc_reading_finish(&job->reading, files, root, NULL, read_one,
                                                     pass, pass->err)

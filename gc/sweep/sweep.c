@@ -110,7 +110,8 @@ static enum hf_status read_one(void *arg, const char *folder, const struct hf_gc
     const struct hf_gc_sweep *sweep = m->sweep;
     enum hf_status status = go_on(sweep, m->err);
     bool discarded =
-        !m->is_borrower && hf_gc_ids_have(sweep->discards, sweep->discard_count, one->id);
+        !m->is_borrower && hf_gc_ids_have(sweep->discards, sweep->discard_count, one->id) &&
+        (sweep->review.is_discarded == NULL || sweep->review.is_discarded(sweep->review.arg, one));
 
     return status == HF_OK ? checkpoint_mark(m, folder, discarded, one) : status;
 }
@@ -338,7 +339,10 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
                                     entry->kind == HF_GC_DIRECTORY};
     enum hf_gc_reason reason =
         entry->kind == HF_GC_OTHER ? HF_GC_FOREIGN : hf_gc_plan_judge(listing->plan, &file);
+    const struct hf_gc_review *review = &listing->sweep->review;
 
+    if (review->file != NULL)
+        reason = review->file(review->arg, listing->root, entry, reason);
     enum hf_status status = go_on(listing->sweep, listing->err);
 
     return status == HF_OK ? listing->judged(listing->arg, listing->root, entry, reason) : status;

@@ -17,6 +17,16 @@
 
 enum { HF_GC_ROOTS_MAX = 8 };
 
+/* Lets the caller keep more than the plan does. Each function may be NULL. */
+struct hf_gc_review {
+    /* False: this checkpoint only has the number of a discarded one, and is kept. */
+    bool (*is_discarded)(void *arg, const struct hf_gc_checkpoint *checkpoint);
+    /* Returns the plan's reason for a file, or one that keeps the file. */
+    enum hf_gc_reason (*file)(void *arg, size_t root, const struct hf_gc_entry *entry,
+                              enum hf_gc_reason reason);
+    void *arg;
+};
+
 struct hf_gc_sweep {
     /* The file system or bucket that all folders below are on. Borrowed, like all pointers
      * here. */
@@ -43,6 +53,7 @@ struct hf_gc_sweep {
     /* Ids of the checkpoints whose discard is recorded. */
     const uint64_t *discards;
     size_t discard_count;
+    struct hf_gc_review review;
     /* NULL, or for a sweep that is only about `discards`: gets their files, which
      * hf_gc_sweep_list then goes through instead of the whole folder, where that is enough. */
     struct hf_gc_found *found;

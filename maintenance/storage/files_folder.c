@@ -186,6 +186,15 @@ static enum hf_status folder_stat(struct hf_gc_files *files, const char *path,
     return HF_OK;
 }
 
+static bool folder_resolve(struct hf_gc_files *files, const char *path, char *out)
+{
+    struct stat st;
+
+    _Static_assert(HF_GC_FILES_PATH_MAX >= PATH_MAX, "realpath writes up to PATH_MAX bytes");
+    (void)files;
+    return realpath(path, out) != NULL && stat(out, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
 /* O_NONBLOCK: a named pipe in the place of the file would block the process for ever. */
 static enum hf_status folder_open(struct hf_gc_files *files, const char *path,
                                   struct hf_gc_stream **out_stream, struct hf_error *err)
@@ -419,6 +428,7 @@ static enum hf_status folder_remove_folder(struct hf_gc_files *files, const char
 static const struct hf_gc_files_ops folder_ops = {
     .list = folder_list,
     .stat = folder_stat,
+    .resolve = folder_resolve,
     .open = folder_open,
     .read = folder_read,
     .close = folder_close,

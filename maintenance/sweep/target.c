@@ -7,6 +7,7 @@
 #include "backends/registry.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
+#include "maintenance/sweep/target_roots.h"
 #include "base/memory.h"
 #include "base/text.h"
 #include "base/uri.h"
@@ -22,7 +23,8 @@ struct hf_gc_target *hf_gc_target_new(void)
         return NULL;
     target->store.lock = -1;
     target->sweep.files = hf_files_folder();
-    target->sweep.also = target->also;
+    target->sweep.also = (const char *const *)target->also;
+    target->sweep.review = (struct hf_gc_review){hf_gc_needs_is_discarded, hf_gc_needs_review, target};
     return target;
 }
 
@@ -36,6 +38,9 @@ void hf_gc_target_free(struct hf_gc_target *target)
     for (size_t i = 0; i < target->borrower_count; i++)
         hf_free(target->borrowers[i]);
     hf_free(target->borrowers);
+    for (size_t i = 0; i < target->sweep.also_count; i++)
+        hf_free(target->also[i]);
+    hf_gc_needs_free(target->needs);
     hf_free(target->listed);
     hf_free(target->sweep.listed);
     hf_free(target->discards);
@@ -130,15 +135,18 @@ enum hf_status hf_gc_target_root(struct hf_gc_target *target, const char *uri,
 
 enum hf_status hf_gc_target_also(struct hf_gc_target *target, const char *uri, struct hf_error *err)
 {
+    char path[HF_GC_FILES_PATH_MAX];
     size_t count = target->sweep.also_count;
 
     if (count == HF_GC_ALSO_MAX)
         return hf_error_set(err, HF_INVALID, "more than %d places to be kept", HF_GC_ALSO_MAX);
-    if (hf_gc_target_path(target, uri, target->elsewhere[count]) == NULL)
+    if (hf_gc_target_path(target, uri, path) == NULL)
         return hf_error_set(err, HF_INVALID,
                             "'%s' is kept and cannot be read from here: what it names is not known",
                             uri);
-    target->also[count] = target->elsewhere[count];
+    target->also[count] = hf_strdup(path);
+    if (target->also[count] == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     target->sweep.also_count++;
     return HF_OK;
 }

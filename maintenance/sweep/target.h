@@ -16,7 +16,7 @@
 /* Further checkpoints and savepoints that are kept. */
 enum { HF_GC_ALSO_MAX = 64 };
 
-/* The target is large (some 600 KiB), so it is always allocated. */
+/* The target is large (some 100 KiB), so it is always allocated. */
 struct hf_gc_target {
     struct hf_gc_sweep sweep;
     /* The bucket that the job is in; NULL: a mounted folder. */
@@ -33,12 +33,17 @@ struct hf_gc_target {
     size_t listed_count;
     uint64_t *discards;
     size_t discard_count;
-    const char *also[HF_GC_ALSO_MAX];
+    /* What the roots need here (target_roots.h). Owned; NULL until the target is filled. */
+    struct hf_gc_needs *needs;
+    /* A job other than the target's own that writes to the directory, as hf_root_text names it, and
+     * its cluster if two clusters do. "": there is none. */
+    char writer[HF_ERROR_TEXT_MAX];
+    char shared_with[HF_ERROR_TEXT_MAX];
+    char *also[HF_GC_ALSO_MAX]; /* owned */
     /* The first root, as it was given. */
     char uri[HF_GC_FILES_PATH_MAX];
     char store_place[HF_GC_FILES_PATH_MAX];
     char roots[HF_GC_ROOTS_MAX][HF_GC_FILES_PATH_MAX];
-    char elsewhere[HF_GC_ALSO_MAX][HF_GC_FILES_PATH_MAX];
     /* A daemon was asked which jobs were started from this one. Without that, `borrowers`
      * may lack some. */
     bool knows_borrowers;

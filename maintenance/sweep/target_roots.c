@@ -1,0 +1,386 @@
+#include "maintenance/sweep/target_roots.h"
+
+#include "base/memory.h"
+#include "base/mutant.h"
+#include "base/uri.h"
+#include "maintenance/roots/locations.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+struct limit {
+    uint64_t id;
+    uint64_t written_by_ms;
+};
+
+struct hf_gc_needs {
+    struct hf_references *references;
+    struct hf_files_by_uri *storages;
+    /* The target's first directory, and its spelling in the job's own records. */
+    struct hf_location here;
+    struct hf_location registered;
+    /* One for each accepted discard. */
+    struct limit *limits;
+    size_t limit_count;
+    struct hf_need unknown;
+};
+
+void hf_gc_needs_free(struct hf_gc_needs *needs)
+{
+    if (needs == NULL)
+        return;
+    hf_references_free(needs->references);
+    hf_location_release(&needs->here);
+    hf_location_release(&needs->registered);
+    hf_free(needs->limits);
+    hf_free(needs);
+}
+
+struct hf_need hf_gc_needs_unknown(const struct hf_gc_needs *needs)
+{
+    return needs != NULL ? needs->unknown : (struct hf_need){HF_NOT_NEEDED, NULL, ""};
+}
+
+static enum hf_status no_memory(struct hf_error *err)
+{
+    return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+}
+
+static enum hf_status ids_add(uint64_t **ids, size_t *count, uint64_t id, struct hf_error *err)
+{
+    if (hf_gc_ids_have(*ids, *count, id))
+        return HF_OK;
+    uint64_t *more = hf_grow(*ids, *count, sizeof *more);
+    if (more == NULL)
+        return no_memory(err);
+    *ids = more;
+    more[(*count)++] = id;
+    return HF_OK;
+}
+
+/* Splits "<directory>/chk-N" or "<directory>/chk-N/_metadata". */
+static bool split_checkpoint(const char *uri, char directory[HF_GC_FILES_PATH_MAX],
+                             uint64_t *out_id)
+{
+    if (!hf_location_spell(HF_BYTES_OF_STRING(uri), directory))
+        return false;
+    if (strcmp(hf_location_name(directory), "_metadata") == 0)
+        hf_location_parent(directory, directory);
+    if (!hf_gc_chk_parse(HF_BYTES_OF_STRING(hf_location_name(directory)), out_id))
+        return false;
+    hf_location_parent(directory, directory);
+    return true;
+}
+
+/* Compares a directory with the target's. id: a checkpoint that is expected in both, or 0. */
+static enum hf_status compare(const struct hf_gc_needs *needs, const char *directory, uint64_t id,
+                              enum hf_location_match *out, struct hf_error *err)
+{
+    struct hf_location other;
+    char witness[64];
+
+    *out = HF_LOCATION_DIFFERENT;
+    if (!hf_location_may_be_in(directory, &needs->here))
+        return HF_OK;
+    if (!hf_location_init(&other, directory))
+        return no_memory(err);
+    snprintf(witness, sizeof witness, "chk-%" PRIu64 "/_metadata", id);
+    *out = hf_location_compare(needs->storages, &needs->here, &other, id != 0 ? witness : NULL);
+    if (*out == HF_LOCATION_PERHAPS && needs->registered.spelled != NULL &&
+        strcmp(other.spelled, needs->registered.spelled) == 0)
+        *out = HF_LOCATION_SAME;
+    hf_location_release(&other);
+    return HF_OK;
+}
+
+/* ---------------------------------------------------------------------------- discards */
+
+enum hf_status hf_gc_target_add_discard(struct hf_gc_target *target, struct hf_gc_discard *discard,
+                                        struct hf_error *err)
+{
+    struct hf_gc_needs *needs = target->needs;
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_location_match match = HF_LOCATION_DIFFERENT;
+    uint64_t id = 0;
+    enum hf_status status = HF_OK;
+
+    discard->result = HF_GC_DISCARD_ELSEWHERE;
+    if (!split_checkpoint(discard->uri, path, &id))
+        return HF_OK;
+    status = compare(needs, path, id, &match, err);
+    if (status != HF_OK || (match != HF_LOCATION_SAME && !HF_MUTANT(gc_discard_by_number)))
+        return status;
+    status = hf_gc_path(path, err, "%s/chk-%" PRIu64 "/_metadata", needs->here.spelled, id);
+    if (status != HF_OK)
+        return status;
+    discard->need = hf_references_find(needs->references, path);
+    discard->result = HF_GC_DISCARD_HELD;
+    if (discard->need.kind != HF_NOT_NEEDED && !HF_MUTANT(gc_discards_a_root))
+        return HF_OK;
+    discard->result = HF_GC_DISCARD_ACCEPTED;
+    struct limit *limits = hf_grow(needs->limits, needs->limit_count, sizeof *limits);
+    if (limits == NULL)
+        return no_memory(err);
+    needs->limits = limits;
+    limits[needs->limit_count++] = (struct limit){id, discard->written_by_ms};
+    return ids_add(&target->discards, &target->discard_count, id, err);
+}
+
+/* Whether a file of chk-<id> was written after the checkpoint that is to be discarded. */
+static bool is_later(const struct hf_gc_needs *needs, uint64_t id, uint64_t modified_ms)
+{
+    bool later = false;
+
+    for (size_t i = 0; needs != NULL && i < needs->limit_count; i++) {
+        const struct limit *limit = &needs->limits[i];
+        if (limit->id != id)
+            continue;
+        if (limit->written_by_ms == 0 || modified_ms <= limit->written_by_ms)
+            return false;
+        later = true;
+    }
+    return later && !HF_MUTANT(gc_discard_ignores_time);
+}
+
+bool hf_gc_needs_is_discarded(void *arg, const struct hf_gc_checkpoint *checkpoint)
+{
+    const struct hf_gc_target *target = arg;
+
+    return !is_later(target->needs, checkpoint->id, checkpoint->modified_ms);
+}
+
+enum hf_gc_reason hf_gc_needs_review(void *arg, size_t root, const struct hf_gc_entry *entry,
+                                     enum hf_gc_reason reason)
+{
+    const struct hf_gc_target *target = arg;
+    struct hf_gc_needs *needs = target->needs;
+    const struct hf_bytes top = {(const uint8_t *)entry->path, strcspn(entry->path, "/")};
+    char path[HF_GC_FILES_PATH_MAX];
+    uint64_t id;
+
+    if (needs == NULL || hf_gc_reason_verdict(reason) == HF_GC_UNCERTAIN ||
+        (hf_gc_reason_verdict(reason) == HF_GC_KEEP && reason != HF_GC_RELEASED_YOUNG))
+        return reason;
+    if (reason == HF_GC_DISCARDED && hf_gc_chk_parse(top, &id) &&
+        is_later(needs, id, entry->modified_ms))
+        return HF_GC_PENDING;
+    if (hf_gc_path(path, NULL, "%s/%s", target->roots[root], entry->path) != HF_OK)
+        return HF_GC_FOREIGN;
+    const struct hf_need need = hf_references_find_path(needs->references, target->uri, path);
+    if (need.kind == HF_NOT_NEEDED || HF_MUTANT(gc_ignores_roots))
+        return reason;
+    if (need.kind == HF_NEEDED)
+        return HF_GC_NAMED;
+    if (needs->unknown.kind == HF_NOT_NEEDED)
+        needs->unknown = need;
+    return HF_GC_UNREADABLE;
+}
+
+/* ---------------------------------------------------------------------------- roots */
+
+/* A root of a running job that is, or may be, in the target's directory. */
+struct resident {
+    const struct hf_root *root; /* in filling.copies, at the same index */
+    enum hf_location_match match;
+    uint64_t id;
+    bool is_owners;
+    bool is_present; /* a checkpoint whose _metadata was seen here */
+};
+
+struct filling {
+    struct hf_gc_target *target;
+    const struct hf_gc_target_facts *facts;
+    struct hf_roots copies;
+    struct resident *residents;
+    enum hf_status status;
+    struct hf_error *err;
+};
+
+static bool is_owners(const struct hf_gc_target_facts *facts, const struct hf_root *root)
+{
+    return facts->cluster != NULL && strcmp(root->cluster, facts->cluster) == 0 &&
+           strcmp(root->job, facts->job) == 0 &&
+           (facts->source == NULL || strcmp(root->source, facts->source) == 0);
+}
+
+static void note_newest(struct hf_gc_target *target, const struct hf_root *root)
+{
+    if (root->checkpoint <= target->newest_listed)
+        return;
+    target->newest_listed = root->checkpoint;
+    target->sweep.settings.begun_ms = root->started_ms;
+}
+
+static void on_root(void *arg, const struct hf_root *root)
+{
+    struct filling *f = arg;
+    struct resident resident = {.is_owners = is_owners(f->facts, root)};
+    char directory[HF_GC_FILES_PATH_MAX];
+
+    if (f->status != HF_OK || root->state != HF_ROOT_ACTIVE)
+        return;
+    if (resident.is_owners && root->kind == HF_ROOT_CHECKPOINT)
+        note_newest(f->target, root);
+    if (root->kind == HF_ROOT_WRITER ? !hf_location_spell(HF_BYTES_OF_STRING(root->uri), directory)
+                                     : root->kind != HF_ROOT_CHECKPOINT ||
+                                           !split_checkpoint(root->uri, directory, &resident.id))
+        return;
+    f->status = compare(f->target->needs, directory, resident.id, &resident.match, f->err);
+    if (f->status != HF_OK || resident.match == HF_LOCATION_DIFFERENT)
+        return;
+    struct resident *all = hf_grow(f->residents, f->copies.count, sizeof *all);
+    if (all != NULL) {
+        f->residents = all;
+        all[f->copies.count] = resident;
+        hf_roots_add(&f->copies, root);
+    }
+    if (all == NULL || f->copies.incomplete.status != HF_OK)
+        f->status = no_memory(f->err);
+}
+
+static bool is_same_job(const struct hf_root *a, const struct hf_root *b)
+{
+    return strcmp(a->cluster, b->cluster) == 0 && strcmp(a->job, b->job) == 0;
+}
+
+/* A directory that is only perhaps the target's counts if a checkpoint of its job is present. */
+static bool writes_here(const struct filling *f, const struct resident *writer)
+{
+    if (writer->root->kind != HF_ROOT_WRITER)
+        return false;
+    for (size_t i = 0; writer->match != HF_LOCATION_SAME && i < f->copies.count; i++) {
+        const struct resident *other = &f->residents[i];
+        if (other->is_present && other->match == HF_LOCATION_PERHAPS &&
+            is_same_job(other->root, writer->root))
+            return true;
+    }
+    return writer->match == HF_LOCATION_SAME;
+}
+
+/* A checkpoint that its job still goes on from has to be read, so the sweep fails without it. The
+ * others are read if they are present. */
+static bool is_required(const struct filling *f, const struct resident *checkpoint)
+{
+    if (checkpoint->match != HF_LOCATION_SAME)
+        return false;
+    for (size_t i = 0; !checkpoint->is_owners && i < f->copies.count; i++) {
+        const struct resident *writer = &f->residents[i];
+        if (writer->root->kind == HF_ROOT_WRITER && writer->match == HF_LOCATION_SAME &&
+            is_same_job(writer->root, checkpoint->root))
+            return true;
+    }
+    return checkpoint->is_owners;
+}
+
+static enum hf_status list_checkpoint(struct filling *f, struct resident *checkpoint)
+{
+    struct hf_gc_target *target = f->target;
+    struct hf_gc_files *files = target->sweep.files;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+    enum hf_status status = HF_OK;
+
+    if (!is_required(f, checkpoint)) {
+        status = hf_gc_path(path, f->err, "%s/chk-%" PRIu64 "/_metadata", target->roots[0],
+                            checkpoint->id);
+        if (status == HF_OK)
+            status = files->ops->stat(files, path, &entry, f->err);
+        if (status != HF_OK)
+            return status == HF_NOT_FOUND ? HF_OK : status;
+        checkpoint->is_present = true;
+    }
+    if (f->facts->cluster == NULL)
+        note_newest(target, checkpoint->root);
+    return ids_add(&target->sweep.listed, &target->sweep.listed_count, checkpoint->id, f->err);
+}
+
+/* Ages count from the start of one job's newest checkpoint, which says nothing about what another
+ * job is writing. */
+static enum hf_status take_writers(struct filling *f)
+{
+    struct hf_gc_target *target = f->target;
+    const char *cluster = f->facts->cluster;
+
+    for (size_t i = 0; i < f->copies.count; i++) {
+        const struct resident *writer = &f->residents[i];
+        if (writer->is_owners || !writes_here(f, writer) || HF_MUTANT(gc_ignores_writers))
+            continue;
+        target->sweep.settings.state = HF_GC_RUNNING;
+        hf_root_text(writer->root, target->writer, sizeof target->writer);
+        if (cluster == NULL)
+            cluster = writer->root->cluster;
+        else if (strcmp(cluster, writer->root->cluster) != 0)
+            snprintf(target->shared_with, sizeof target->shared_with, "%s", writer->root->cluster);
+    }
+    if (target->shared_with[0] == '\0' || f->facts->discards_only)
+        return HF_OK;
+    return hf_error_set(
+        f->err, HF_CONFLICT,
+        "a job of another cluster also writes to %.300s; the directory is not swept "
+        "until one of the jobs has ended",
+        target->uri);
+}
+
+static enum hf_status read_references(struct filling *f)
+{
+    struct hf_gc_target *target = f->target;
+    char storage[HF_GC_FILES_PATH_MAX] = "";
+    hf_auto_free char(*uris)[HF_GC_FILES_PATH_MAX] =
+        hf_calloc(target->sweep.root_count, sizeof *uris);
+    const char *scope[HF_GC_ROOTS_MAX];
+    enum hf_status status = uris != NULL ? HF_OK : no_memory(f->err);
+
+    if (!hf_uri_storage(target->uri, storage, sizeof storage))
+        storage[0] = '\0';
+    for (size_t i = 0; status == HF_OK && i < target->sweep.root_count; i++) {
+        status = hf_gc_path(uris[i], f->err, "%s%s", storage, target->roots[i]);
+        scope[i] = uris[i];
+    }
+    if (status != HF_OK)
+        return status;
+    if (!hf_location_init(&target->needs->here, uris[0]) ||
+        (f->facts->registered_uri != NULL &&
+         !hf_location_init(&target->needs->registered, f->facts->registered_uri)))
+        return no_memory(f->err);
+    const struct hf_references_options options = {
+        .storages = f->facts->storages,
+        .scope = scope,
+        .scope_count = target->sweep.root_count,
+        .skips_first_scope = true,
+        .cache = f->facts->cache,
+        .go_on = target->sweep.go_on,
+        .arg = target->sweep.arg,
+        .on_root = on_root,
+        .on_root_arg = f,
+    };
+    status = hf_references_read(f->facts->roots, &options, &target->needs->references, f->err);
+    return status != HF_OK ? status : f->status;
+}
+
+enum hf_status hf_gc_target_fill(struct hf_gc_target *target,
+                                 const struct hf_gc_target_facts *facts, struct hf_error *err)
+{
+    struct filling f = {.target = target, .facts = facts, .err = err};
+
+    hf_assert(target->needs == NULL && target->sweep.root_count > 0);
+    target->needs = hf_calloc(1, sizeof *target->needs);
+    if (target->needs == NULL)
+        return no_memory(err);
+    target->needs->storages = facts->storages;
+    target->needs->unknown.cause = "";
+    enum hf_status status = read_references(&f);
+    for (size_t i = 0; status == HF_OK && i < f.copies.count; i++)
+        f.residents[i].root = &f.copies.at[i];
+    for (size_t i = 0; status == HF_OK && i < f.copies.count; i++) {
+        if (f.residents[i].root->kind == HF_ROOT_CHECKPOINT)
+            status = list_checkpoint(&f, &f.residents[i]);
+    }
+    if (status == HF_OK)
+        status = take_writers(&f);
+    for (size_t i = 0; status == HF_OK && i < facts->discard_count; i++)
+        status = hf_gc_target_add_discard(target, &facts->discards[i], err);
+    hf_roots_release(&f.copies);
+    hf_free(f.residents);
+    return status;
+}
