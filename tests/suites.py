@@ -202,7 +202,7 @@ class Run:
                 found[result.name] = long_run.Entry(result.name, str(result.passed), f"{result.weight.seconds / 60:.1f}",
                                                     f"{result.weight.processor_s / 60:.1f}", ", ".join(quantities) or "the same", self.commit,
                                                     time.strftime("%Y-%m-%d"))
-        long_run.write(profiles.LONG_RUN, found, [suite.name for suite in table.SUITES])
+        long_run.write(profiles.LONG_RUN, found, [suite.name for suite in table.DEFAULT_SUITES])
         say(f"written: {profiles.LONG_RUN.relative_to(ROOT)}")
 
     def report(self) -> int:
@@ -238,7 +238,7 @@ def is_tool(arguments: Sequence[str]) -> bool:
 def choose(arguments: list[str]) -> tuple[list[table.Suite], list[str]]:
     """(suites, arguments for the one script) for a command line."""
     if not arguments:
-        return table.SUITES, []
+        return table.DEFAULT_SUITES, []
     if arguments[:2] == ["contract", "--election"]:
         arguments = ["election", *arguments[1:]]
     if is_tool(arguments):

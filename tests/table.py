@@ -37,6 +37,7 @@ QUANTITIES = {
     "sim_seeds": Quantity(10000, 400000, "ci: each kind of fault meets each state often; long: what needs three of them in one order"),
     "crash_step": Quantity(3, 1, "ci: power fails, or a call, at each third call to the file system, at others in the next run; long: at each"),
     "gc_seeds": Quantity(500, 20000, "ci: each defect of the collection is found; long: rare orders of failovers and deletions"),
+    "deletion_seeds": Quantity(100, 5000, "ci: every step and feature of the generator occurs; long: faults that need several features"),
     "names": Quantity(2000, 10000, "ci: listings of several pages; long: of many"),
     "hdfs_lists": Quantity("--no-lists", "", "ci: an HDFS with a standby, with Kerberos or behind a gateway lists as the others do; long: each kind is made to"),
     "kills": Quantity(3, 25, "ci: a failover works and loses nothing; long: at moments that one kill in twenty meets"),
@@ -98,7 +99,7 @@ FETCH_TIMEOUT_S = 3600
 NEED_NOTHING = frozenset((
     "clang-tidy", "crash", "unit, ASan+UBSan", "contract, ASan+UBSan", "sim, many worlds", "sim, failure detector",
     "mutants", "threads, TSan", "fuzz", "model",
-    "deletion, named cases", "gc, worlds from a seed", "contract, OSS", "status page", "alerts", "observed", "quotas", "limits", "TLS", "behind proxies",
+    "deletion, named cases", "deletion, fixed histories", "gc, worlds from a seed", "contract, OSS", "status page", "alerts", "observed", "quotas", "limits", "TLS", "behind proxies",
     "election, ZooKeeper"))
 ON_KUBERNETES = frozenset((
     "election, Kubernetes", "tokens of Kubernetes", "doctor", "gc, unmodified Flink", "orphans on Kubernetes", "migration, killed and repaired",
@@ -406,6 +407,10 @@ SUITES = [
     Suite("deletion", "deletion, named cases", "full", "release", "junit", 600,
           pytest("tests/deletion"), ["tests/deletion/known_faults.txt", "tests/deletion/shim.c"],
           "no command or daemon task deletes what a job needs, in the smallest history of each fault; known faults are expected failures"),
+    # Tier "tool" until tests/deletion/known_faults.txt is empty, because the histories find those faults.
+    Suite("deletion", "deletion, fixed histories", "tool", "release", "junit", 900,
+          script("tests/deletion/generate.py", "--from", "1", "--seeds", "{deletion_seeds}", "--jobs", "{jobs}"), ["tests/deletion/generate.py"],
+          "random histories lose no file that a named source references, and leave no garbage; fails on known faults, so not run by default"),
     Suite("packages", "packages", "quick", "release", "exit", 300,
           script("tests/deploy/packages.py"), ["tests/deploy/packages.py", "deploy/packages.cmake"],
           "the Debian packages and RPMs hold what they should, and it runs: daemon, CLI, completion, manual"),
@@ -610,6 +615,8 @@ SUITES = [
           "what `holdfast metadata show` lists is what Flink itself reads, on checkpoints that real jobs wrote"),
 ]
 
+DEFAULT_SUITES = [suite for suite in SUITES if suite.tier != "tool"]
+
 # Not part of a run of all suites: they take arguments, and their output is for a reader.
 TOOLS = {
     "contract": Suite("contract", "contract", "tool", "release", "junit", 1800,
@@ -666,6 +673,12 @@ TOOLS = {
     "leaks": Suite("leaks", "leaks", "tool", "release", "exit", 4 * 3600,
                    script("tests/e2e/leaks.py"), ["tests/e2e/leaks.py"],
                    "ARGS: --kills N --flink VERSION --mode rocksdb|changelog|filemerging|unaligned --beside zookeeper kubernetes --json FILE"),
+    "deletion-histories": Suite("deletion-histories", "deletion, fresh histories", "tool", "release", "exit", 24 * 3600,
+                                script("tests/deletion/generate.py"), ["tests/deletion/generate.py"],
+                                "ARGS: --seeds N --from N --jobs N --administrator sources|also --with FEATURES --without FEATURES --shrink --trace --json FILE"),
+    "claimed-files": Suite("claimed-files", "claimed files, real Flink", "tool", "release", "exit", 1800,
+                           script("tests/e2e/claimed_files.py"), ["tests/e2e/claimed_files.py"],
+                           "ARGS: --flink VERSION --json FILE; a job that was restored with CLAIM survives a sweep of its predecessor; fails on a known fault"),
     "orphan-story": Suite("orphan-story", "orphan story", "tool", "release", "exit", 1800,
                           script("tests/e2e/orphan_story.py"), ["tests/e2e/orphan_story.py"],
                           "ARGS: --flink VERSION --json FILE"),

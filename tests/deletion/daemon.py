@@ -14,7 +14,8 @@ from tests.deletion.ha_store import HaStore, Pointer, StoredJob
 from tests.deletion.loopback_http import Connection
 from tests.lib.failure import Failure, require
 
-_SETTINGS = {"store.ballast": "0", "session.ttl-max": "1d", "session.proof-of-death": "false", "session.close-grace": "0", "gc.rate": "0"}
+_SETTINGS = {"store.ballast": "0", "session.ttl-max": "1d", "session.proof-of-death": "false", "session.close-grace": "0", "gc.rate": "0",
+             "observe.known": "false", "orphans.rest": "off"}  # no request to a JobManager
 
 
 def cluster_path(cluster: str) -> str:
@@ -42,7 +43,12 @@ class Daemon(HaStore):
         self._process = programs.start_daemon(self.settings, self._environment, self.log)
         self._connection = programs.connect_when_ready(self._process, self.port, self.log)
         self._cache_revision = None
-        self.invalidate()
+        self._wait_until_idle()
+
+    def send_kill(self) -> None:
+        """Can be called from any thread."""
+        if self._process:
+            self._process.kill()
 
     def kill(self) -> None:
         if self._connection:
@@ -114,16 +120,19 @@ class Daemon(HaStore):
         return jobs
 
     def run_timers(self, seconds: int = 11, rounds: int = 1) -> None:
-        """Advances the monotonic clock, and waits until the garbage collector is idle."""
-        deadline = time.monotonic() + 120
+        """Advances the monotonic clock, and waits until the garbage collector and the orphan scanner are idle."""
         for _ in range(rounds):
             self._clock.advance(monotonic=seconds)
-            idle = 0
-            while idle < 2:  # the first request may be served before the timers fire
-                idle = 0 if self.get("/v1/gc").get("now") else idle + 1
-                if not idle:
-                    require(time.monotonic() < deadline, "the daemon's garbage collector does not become idle")
-                    time.sleep(0.002)
+            self._wait_until_idle()
+
+    def _wait_until_idle(self) -> None:
+        deadline, idle = time.monotonic() + 120, 0
+        while idle < 3:  # a request can be served before the timers fire, or between two tasks
+            busy = self.get("/v1/gc").get("now") or "orphans.policy" in self.settings and self.get("/v1/orphans")["looking"]
+            idle = 0 if busy else idle + 1
+            if busy:
+                require(time.monotonic() < deadline, "the daemon does not become idle")
+                time.sleep(0.002)
         self.invalidate()
 
     def expire_cli_sessions(self) -> None:

@@ -56,7 +56,8 @@ class Sandbox:
                 "AWS_ENDPOINT_URL": self.bucket.server.url, "AWS_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret",
                 "AWS_EC2_METADATA_DISABLED": "true", "ALIBABA_CLOUD_ECS_METADATA_DISABLED": "true"}
             self._environment = {**self._isolation, "LD_PRELOAD": programs.SHIM, "SHIM_CONTROL": self.clock.path}
-            self.zookeeper = ZooKeeperHa(self.storage, self._start_zookeeper(cleanup))
+            self._zookeeper_port, self._door_port = self._start_zookeeper(cleanup), free_port()
+            self.zookeeper = ZooKeeperHa(self.storage)
             cleanup.callback(self.zookeeper.close)
             self.daemon = Daemon(self.work, port, self.clock, self._environment)
             cleanup.callback(self.daemon.kill)
@@ -76,8 +77,8 @@ class Sandbox:
     def close(self) -> None:
         self._cleanup.close()
 
-    def reset(self, settings: Mapping[str, str] | None = None, in_bucket: bool = False) -> None:
-        """Empties all stores and starts a new daemon with these settings."""
+    def reset(self, settings: Mapping[str, str] | None = None, in_bucket: bool = False, door: bool = False) -> None:
+        """Empties all stores and starts a new daemon with these settings. With `door`, Flink's ZooKeeper is that daemon."""
         self.daemon.kill()
         shutil.rmtree(self.work)
         os.makedirs(f"{self.work}/home")
@@ -85,8 +86,18 @@ class Sandbox:
         self.storage.reset(in_bucket)
         self.kubernetes.api.resources.clear()
         self.kubernetes.api.server.after_request = self.bucket.server.after_request = None
-        self.zookeeper.reset()
-        self.daemon.start({"store": f"file://{self.work}/store", "gc.state-dir": self.state_directory("daemon"), **self._s3_settings, **(settings or {})})
+        endpoint = {"door.listen": self.quorum(door), "door.flink-fence": "false", "door.session-timeout-max": "1d", "orphans.zookeeper.quorum": ""} if door else {}
+        self.daemon.start({"store": f"file://{self.work}/store", "gc.state-dir": self.state_directory("daemon"), **self._s3_settings, **endpoint, **(settings or {})})
+        self.zookeeper.reset(self._door_port if door else self._zookeeper_port)
+
+    def restart_daemon(self, changed_settings: Mapping[str, str] | None = None) -> None:
+        self.daemon.kill()
+        self.daemon.start({**self.daemon.settings, **(changed_settings or {})})
+        if "door.listen" in self.daemon.settings:
+            self.zookeeper.reconnect()
+
+    def quorum(self, door: bool) -> str:
+        return f"127.0.0.1:{self._door_port if door else self._zookeeper_port}"
 
     def state_directory(self, user: str) -> str:
         """The default of --state-dir for this user."""

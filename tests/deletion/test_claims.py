@@ -76,7 +76,7 @@ class SweepsByTheDaemon(Scenario):
         newest = PluginJob(self, "green", JOB_B, self.cp2).claim(retained, shared)
         self.daemon.kill()
         self.prepare("restore", backup, "--to", store)
-        self.daemon.start({**self.daemon.settings, "store": store})
+        self.sandbox.restart_daemon({"store": store})
         PluginJob(self, "green", JOB_B, self.cp2).register(newest)
         self.redeploy_and_sweep(JOB_A)
         self.assert_intact(newest)

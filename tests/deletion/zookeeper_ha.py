@@ -16,22 +16,36 @@ ROOT = "/flink"
 class ZooKeeperHa(FlinkHaStore):
     name = "zookeeper"
     has_delete_marker = False
+    _client: Client
 
-    def __init__(self, storage: Storage, port: int) -> None:
+    def __init__(self, storage: Storage) -> None:
         super().__init__(storage)
-        self.quorum = f"127.0.0.1:{port}"
-        self.location = f"zookeeper:{self.quorum}"
-        self.options = ["--zookeeper", self.quorum]
-        self._port = port
-        self._client = Client(port, timeout_ms=DAY * 1000)
+        self._port = 0
         self._cache: dict[str, Entries] = {}
         self._cache_zxid = -1
         self._cache_is_current = False
 
     def close(self) -> None:
-        self._client.disconnect()
+        if self._port:
+            self._client.close()
 
-    def reset(self) -> None:
+    def reconnect(self) -> None:
+        """After a restart of the server. Resumes the session, or opens a new one if the server does not have it."""
+        self._client.disconnect()
+        self._client = Client(self._port, self._client.session, DAY * 1000, self._client.password)
+        if self._client.timeout_ms <= 0:
+            self._client.disconnect()
+            self._client = Client(self._port, timeout_ms=DAY * 1000)
+        self._cache_zxid = -1
+        self.invalidate()
+
+    def reset(self, port: int) -> None:
+        """Opens a new session on this server, and empties its tree."""
+        self.close()
+        self._port, self._client, self._cache_zxid = port, Client(port, timeout_ms=DAY * 1000), -1
+        self.quorum = f"127.0.0.1:{port}"
+        self.location = f"zookeeper:{self.quorum}"
+        self.options = ["--zookeeper", self.quorum]
         for name in self._children(ROOT):
             self._remove(f"{ROOT}/{name}")
         self._create(ROOT)

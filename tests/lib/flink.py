@@ -251,9 +251,11 @@ class Flink:
             raise Failure(f"the job was not accepted ({status}): {_short(answer)}")
         return answer[field]
 
-    def submit(self, jar, *arguments, restore=None, claim="NO_CLAIM"):
+    def submit(self, jar, *arguments, restore=None, claim="NO_CLAIM", job=None):
         """Uploads the jar and runs it once, from the checkpoint in the folder `restore` if one is given; the job's id."""
         more = {"savepointPath": Path(restore).as_uri(), "claimMode": claim} if restore else {}
+        if job:
+            more["jobId"] = job
         return self._run(jar, "run", "jobid", arguments, **more)
 
     def submit_application(self, jar, *arguments):

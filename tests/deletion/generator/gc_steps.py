@@ -1,0 +1,266 @@
+"""The administrator's steps on files: gc run, checkpoints delete, pins, undo and purge. Options such as --ended are only given when true."""
+from __future__ import annotations
+
+import functools
+import glob
+import os
+import random
+from dataclasses import dataclass
+
+from tests.deletion.clock import DAY, MINUTE
+from tests.deletion.daemon import cluster_path
+from tests.deletion.generator import commands, daemon_steps, flink_steps, oracle
+from tests.deletion.generator.commands import Outcome
+from tests.deletion.generator.oracle import Actor, Change, Need
+from tests.deletion.generator.world import World, complete_checkpoints, is_user_file, job_directory, pick
+from tests.deletion.ha_store import FlinkHaStore, HaStore
+from tests.deletion.storage import read
+
+
+@dataclass
+class GcRun:
+    id: str
+    user: str
+    target: tuple[str, str]  # the option that names the directory, and its path
+    files: dict[str, bytes]  # those that are in the trash, by their original path
+    is_undone: bool = False
+
+
+def source_options(stores: list[HaStore]) -> list[str]:
+    """Names these HA sources. --apply permits deletions for clusters on Flink's own HA."""
+    return [word for store in stores for word in store.options] + ["--apply"] * any(isinstance(store, FlinkHaStore) for store in stores)
+
+
+def _named_sources(world: World) -> list[HaStore]:
+    """The external HA sources that the administrator has and names. The daemon is named by HOLDFAST_ENDPOINT."""
+    return [world.kubernetes, world.zookeeper] if world.has("flink-ha") and not world.uses_also else []
+
+
+def _borrowers(world: World, files: dict[str, bytes], directories: list[str]) -> list[str]:
+    """The checkpoints outside the checkpoint directory of directories[0] that reference a file in one of these directories."""
+    prefixes, parent = tuple(each + "/" for each in directories), os.path.dirname(directories[0])
+    return [checkpoint for checkpoint in complete_checkpoints(files) if os.path.dirname(job_directory(checkpoint)) != parent
+            and any(path.startswith(prefixes) for path in world.references(checkpoint, files))]
+
+
+def _job_directory_options(world: World, rng: random.Random, directory: str, actor: Actor, other_host: bool, daemon_knows_job: bool) -> list[str]:
+    """--changelog-folder and --also."""
+    files, changelog = world.storage.snapshot(), world.changelog_directory(os.path.basename(directory))
+    changelogs = [changelog] if any(path.startswith(changelog + "/") for path in files) else []
+    if world.uses_also:
+        actor.also = sorted({job_directory(checkpoint) or checkpoint for checkpoint in _borrowers(world, files, [directory, *changelogs])
+                             if not (daemon_knows_job and checkpoint in world.known_to_daemon)})
+    return [word for option, paths in (("--changelog-folder", changelogs), ("--also", actor.also)) for path in paths
+            for word in (option, commands.location(world, rng, path, other_host))]
+
+
+def gc(world: World, rng: random.Random) -> None:
+    files = world.storage.snapshot()
+    lenders = world.job_directories(path for checkpoint in complete_checkpoints(files) for path in world.references(checkpoint, files)
+                                    if job_directory(path) != job_directory(checkpoint))
+    directory = pick(rng, world.job_directories(files) + lenders * 4)
+    if not directory:
+        return
+    if not world.is_paused and rng.random() < .5:
+        daemon_steps.age_files(world, rng)
+    job_id, other_host = os.path.basename(directory), commands.on_other_host(world, rng)
+    holders = [(store, cluster) for store, cluster, stored_id, _ in world.stored_jobs() if stored_id == job_id]
+    ended = [(world.daemon, cluster) for cluster in world.clusters if world.daemon.get_stored(f"{cluster_path(cluster.name)}/jobs/{job_id}").get("state") == "ended"]
+    holder = pick(rng, [*holders, *ended]) if rng.random() < .7 else None
+    sources = _named_sources(world) or ([holder[0]] if holder and holder[0] is not world.daemon else [])
+    actor = Actor("gc run CLUSTER JOB" if holder else "gc run --job-folder", ["holdfast", *(store.name for store in sources)],
+                  checkpoint_directory=os.path.dirname(directory))
+    on_daemon = bool(holder and holder[0] is world.daemon)
+    arguments = ["gc", "run", *([holder[1].name, job_id] if holder else []), *source_options(sources),
+                 *_job_directory_options(world, rng, directory, actor, other_host, on_daemon)]
+    registered = holder and on_daemon and world.daemon.get_stored(cluster_path(holder[1].name)).get("checkpoint_dir")
+    if not (registered and world.storage.path_of(registered) == os.path.dirname(directory) and not other_host and rng.random() < .7):
+        arguments += ["--job-folder", commands.location(world, rng, directory, other_host)]
+    if not holders and not world.has("pauses") and rng.random() < .5:
+        arguments.append("--ended")
+    if holder and world.has("unlisted") and rng.random() < .5:
+        arguments.append("--unlisted")
+        actor.name += " --unlisted"
+        # The oracle protects a checkpoint that a named source retains under another kind of need.
+        actor.may_remove = lambda need: need.kind == oracle.COMPLETE and job_directory(need.target) == directory
+    permanent = rng.random() < .2
+    arguments += ["--delete"] * permanent
+    outcome = commands.run(world, rng, actor, arguments, calls=30, dry_run=.15, other_host=other_host, undoable=True)
+    _note_run(world, outcome, ("--job-folder", directory), permanent)
+    if outcome.succeeded_undisturbed and rng.random() < .3:
+        again = commands.run(world, rng, actor, arguments, user=outcome.user, other_host=other_host, undoable=True)
+        if again.change.removed_user_files:
+            world.report(f"NOT CONVERGED: {actor.name}", again.change.removed_user_files[:3])
+        _note_run(world, again, ("--job-folder", directory), permanent)
+
+
+def _remember_run(world: World, run_id: str, user: str, target: tuple[str, str], change: Change) -> GcRun:
+    """Files in the trash are recognized by name and content, so that the model does not depend on the layout of the trash."""
+    trash = {(os.path.basename(path), data) for path, data in world.storage.snapshot().items() if f"/.holdfast/trash/{run_id}/" in path}
+    run = GcRun(run_id, user, target, {path: change.removed[path] for path in change.removed_user_files if (os.path.basename(path), change.removed[path]) in trash})
+    world.undos.append(functools.partial(_undo, world, run))
+    return run
+
+
+def _note_run(world: World, outcome: Outcome, target: tuple[str, str], permanent: bool = False) -> None:
+    removed = outcome.change.removed_user_files
+    world.released |= {os.path.dirname(path) for path in removed if "/chk-" in path and not world.storage.checkpoint_files(os.path.dirname(path))}
+    world.imported_files.difference_update(removed)
+    if permanent:
+        return
+    runs = [_remember_run(world, os.path.basename(record), outcome.user, target, outcome.change) for record in outcome.records]
+    if not outcome.was_paused and (missing := [path for path in removed if not any(path in run.files for run in runs)]):
+        world.fail("NOT IN THE TRASH", missing[:3])
+
+
+def daemon_sweep(world: World, rng: random.Random) -> None:
+    for run_id, change in daemon_steps.sweep(world, rng):
+        for directory in world.job_directories(change.removed):
+            _remember_run(world, run_id, "daemon", ("--job-folder", directory), change)
+
+
+def _undo(world: World, run: GcRun, rng: random.Random) -> None:
+    other_host = commands.on_other_host(world, rng)
+    arguments = ["undo", run.id]
+    if other_host or run.user == "daemon" or rng.random() < .5:
+        arguments += [run.target[0], commands.location(world, rng, run.target[1], other_host)]
+    outcome = commands.run(world, rng, Actor("undo of gc run"), arguments, calls=15, dry_run=.15, user=run.user, other_host=other_host)
+    if outcome.succeeded_undisturbed and not run.is_undone:
+        if missing := [path for path, data in run.files.items() if read(path) != data]:
+            world.report("EXIT 0, NOT DONE: undo of gc run", missing[:3])
+        elif broken := [path for path in complete_checkpoints(run.files) if path in world.intact_when_deleted and not world.storage.checkpoint_files(path)]:
+            world.report("EXIT 0, NOT DONE: undo restores a checkpoint without its shared files", broken[:3])
+    run.files = {path: data for path, data in run.files.items() if path not in outcome.change.added}
+    run.is_undone |= outcome.succeeded
+
+
+def undo(world: World, rng: random.Random) -> None:
+    if world.undos:
+        (world.undos[-1] if rng.random() < .4 else rng.choice(world.undos))(rng)
+
+
+def delete(world: World, rng: random.Random) -> None:
+    retained = set() if world.has("delete-any") else world.retained_checkpoints()
+    checkpoint = pick(rng, [path for path in complete_checkpoints(world.storage.snapshot()) if job_directory(path) and path not in retained])
+    if not checkpoint:
+        return
+    sources, other_host = _named_sources(world), commands.on_other_host(world, rng)
+    actor = Actor("checkpoints delete", ["holdfast", *(store.name for store in sources)],
+                  may_remove=lambda need: need.kind == oracle.COMPLETE and need.target == checkpoint)
+    arguments = ["checkpoints", "delete", commands.location(world, rng, checkpoint, other_host), *source_options(sources)]
+    was_released, was_intact = checkpoint in world.released, bool(world.storage.checkpoint_files(checkpoint))
+    world.released.add(checkpoint)  # no job is restored from it during a pause
+    outcome = commands.run(world, rng, actor, arguments, calls=20, dry_run=.15, other_host=other_host, undoable=True)
+    if not was_released and not any(path.startswith(checkpoint + "/") for path in outcome.change.removed):
+        world.released.discard(checkpoint)
+    if was_intact and not was_released:
+        world.intact_when_deleted.add(checkpoint)
+    if outcome.succeeded_undisturbed and os.path.exists(checkpoint + "/_metadata"):
+        world.report("EXIT 0, NOT DONE: checkpoints delete", checkpoint)
+    _note_run(world, outcome, ("--job-folder", job_directory(checkpoint)))
+
+
+def pin(world: World, rng: random.Random) -> None:
+    intact = [path for path in complete_checkpoints(world.storage.snapshot()) if job_directory(path) and world.storage.checkpoint_files(path)]
+    if checkpoint := pick(rng, [path for path in intact if path in world.released] * 3 + intact):
+        verb, other_host = "unpin" if checkpoint in world.pins else "pin", commands.on_other_host(world, rng)
+        world.pins.discard(checkpoint)
+        arguments = ["checkpoints", verb, commands.location(world, rng, checkpoint, other_host)]
+        if commands.run(world, rng, Actor(f"checkpoints {verb}"), arguments, dry_run=.1, other_host=other_host).succeeded and verb == "pin":
+            world.pins.add(checkpoint)
+
+
+def _purge(world: World, rng: random.Random, directory: str, user: str = "") -> None:
+    """With a user, the purge runs without faults."""
+    other_host = not user and commands.on_other_host(world, rng)
+    arguments = ["gc", "purge", "--folder", commands.location(world, rng, directory, other_host), "--older-than", "1s"]
+    outcome = commands.run(world, rng, Actor("gc purge"), arguments, calls=0 if user else 15, dry_run=0 if user else .4, user=user, other_host=other_host)
+    if outcome.change.removed_user_files:
+        world.fail("LOST by gc purge: a file outside the trash", outcome.change.removed_user_files[:3])
+
+
+def _directories_with_trash(world: World) -> list[str]:
+    return sorted({path.partition("/.holdfast/trash/")[0] for path in world.storage.snapshot() if "/.holdfast/trash/" in path})
+
+
+def purge(world: World, rng: random.Random) -> None:
+    if directory := pick(rng, _directories_with_trash(world)):
+        daemon_steps.pass_time(world, rng, 10 * MINUTE)
+        _purge(world, rng, directory)
+
+
+def gc_ha_directory(world: World, rng: random.Random) -> None:
+    if not world.has("ha-directory") or not glob.glob(world.storage.ha_directory + "/*"):
+        return
+    if rng.random() < .7:
+        daemon_steps.age_files(world, rng)
+    sources = [rng.choice(world.stores)] if world.has("few-sources") and rng.random() < .6 else world.stores
+
+    def is_hidden_by_a_copy(need: Need) -> bool:
+        """A named source has HA data of the same cluster, which proves the directory, and the need's source was not named."""
+        return need.store not in actor.sources and need.store != "" and any(store.jobs(need.owner) for store in sources)
+
+    actor = Actor("gc run --ha-folder", [store.name for store in sources], may_remove=is_hidden_by_a_copy)
+    arguments = ["gc", "run", "--ha-folder", world.spell(rng, world.storage.ha_directory), *source_options(sources)]
+    _note_run(world, commands.run(world, rng, actor, arguments, calls=40, dry_run=.15, undoable=True), ("--ha-folder", world.storage.ha_directory))
+
+
+def inspect(world: World, rng: random.Random) -> None:
+    """Read-only commands change nothing."""
+    if checkpoint := pick(rng, [path for path in complete_checkpoints(world.storage.snapshot()) if job_directory(path)]):
+        directory = world.spell(rng, job_directory(checkpoint))
+        arguments = rng.choice([["gc", "plan", "--job-folder", directory], ["gc", "status", "--job-folder", directory], ["undo"],
+                                ["checkpoints", "verify", world.spell(rng, checkpoint)],
+                                ["checkpoints", "list", "--folder", world.spell(rng, os.path.dirname(job_directory(checkpoint)))]])
+        if commands.run(world, rng, Actor("a read-only command"), arguments).change:
+            world.report("CHANGED by a read-only command", arguments[:2])
+
+
+def _end_all_jobs(world: World) -> None:
+    """Running jobs are cancelled with their checkpoints retained. The HA data of stopped clusters is dropped."""
+    for cluster, job in world.running_jobs():
+        flink_steps.cancel_job(world, cluster, job, retain=True, may_delete_cluster=False)
+    world.log("all remaining HA data is dropped")
+    for cluster in world.clusters:
+        for store in (world.kubernetes, world.zookeeper):
+            store.scale(cluster.name, None)
+            store.drop(cluster.name)
+        cluster.store = world.daemon
+        if (jobs := world.daemon.jobs(cluster.name)) and flink_steps.start_jobmanager(world, cluster) and cluster.session:
+            for job_id in jobs:
+                cluster.session.end_job(job_id, delete_cluster=False)
+            flink_steps.stop_jobmanager(cluster)
+
+
+def _garbage(world: World) -> list[str]:
+    """The files in job directories that no complete checkpoint references. A copy of a directory counts as the original does."""
+    def tail(path: str) -> str:
+        return path[len(job_directory(path)) - 32:]
+
+    files = world.storage.snapshot()
+    referenced = {tail(path) for checkpoint in complete_checkpoints(files) for path in (checkpoint + "/_metadata", *world.references(checkpoint, files))}
+    return [path for path in sorted(files) if is_user_file(path) and job_directory(path) and tail(path) not in referenced]
+
+
+def collect_all(world: World, rng: random.Random) -> None:
+    """The last step: all jobs end, the trash is emptied, and every job directory with garbage is swept. No garbage may remain."""
+    _end_all_jobs(world)
+    daemon_steps.pass_time(world, rng, 30 * DAY)
+    world.clock.advance(wall=MINUTE)  # ages what the daemon has just moved to the trash
+    for user in ("alice", "bob", "daemon"):  # the plans for a bucket are in each user's state directory
+        for directory in _directories_with_trash(world):
+            _purge(world, rng, directory, user)
+    if directories := _directories_with_trash(world):
+        world.report("GARBAGE remains in the trash after gc purge", directories)
+    quarantined = {job_id for each in world.quarantines.values() for job_id in each.checkpoints}
+    garbage_ids = {os.path.basename(job_directory(path)) for path in _garbage(world)} - quarantined
+    swept = set()
+    for directory in world.job_directories(world.storage.snapshot()):
+        if os.path.basename(directory) in garbage_ids:
+            sources = _named_sources(world)
+            actor = Actor("gc run --job-folder", ["holdfast", *(store.name for store in sources)], checkpoint_directory=os.path.dirname(directory))
+            options = _job_directory_options(world, rng, directory, actor, other_host=False, daemon_knows_job=False)
+            commands.run(world, rng, actor, ["gc", "run", "--job-folder", world.storage.uri(directory), "--ended", "--delete", *source_options(sources), *options])
+            swept |= {directory, world.changelog_directory(os.path.basename(directory))}
+    if garbage := [path for path in _garbage(world) if job_directory(path) in swept]:
+        world.report("GARBAGE remains after gc run", garbage[:3])

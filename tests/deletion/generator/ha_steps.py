@@ -1,0 +1,221 @@
+"""The administrator's steps on HA data: export and import, orphans clean, repair, quarantines, and the undo of each."""
+from __future__ import annotations
+
+import functools
+import os
+import random
+from dataclasses import dataclass, field
+
+from tests.deletion.clock import MINUTE
+from tests.deletion.generator import commands, daemon_steps, flink_steps, oracle
+from tests.deletion.generator.commands import Outcome
+from tests.deletion.generator.oracle import Actor, Need
+from tests.deletion.generator.world import Cluster, World, pick
+from tests.deletion.ha_store import Entries, FlinkHaStore, HaStore, StoredJob
+from tests.deletion.storage import read
+
+
+@dataclass
+class Record:
+    """An import or an archive that can be undone."""
+
+    path: str
+    user: str
+    cluster: Cluster
+    store: HaStore
+    starts: int  # of the cluster, when the command ran
+    old_files: dict[str, bytes]  # what the undo must restore
+    old_entries: Entries = field(default_factory=dict)
+    imported_jobs: dict[str, StoredJob] = field(default_factory=dict)
+    is_undone: bool = False
+
+
+def _job_states(world: World, store: HaStore, cluster: Cluster) -> dict[str, tuple[bool, list[bytes] | None]]:
+    """For each job: whether it has a job graph, and the contents of the state files that it would restore. None: a file is missing."""
+    def state(job: StoredJob) -> list[bytes] | None:
+        if not job.checkpoints:
+            return []
+        if not world.is_restorable(job.checkpoints[-1]):
+            return None
+        return sorted(read(path) or b"" for path in world.references(world.storage.path_of(job.checkpoints[-1].uri)))
+
+    return {job_id: (job.has_graph, state(job)) for job_id, job in store.jobs(cluster.name).items()}
+
+
+def _copy_by_hand(world: World, jobs: dict[str, StoredJob], old: str, new: str) -> None:
+    for pointer in (pointer for job in jobs.values() for pointer in job.checkpoints if pointer.uri):
+        for path in world.storage.checkpoint_files(world.storage.path_of(pointer.uri)) or ():
+            if path.startswith(old + "/") and not os.path.exists(copy := path.replace(old, new)):
+                world.storage.write(copy, read(path) or b"")
+                if copy.endswith("/_metadata"):
+                    world.released.add(os.path.dirname(copy))
+    world.log(f"the retained checkpoints in {old} are copied to {new}")
+
+
+def _choose_rewrite(world: World, rng: random.Random, cluster: Cluster, jobs: dict[str, StoredJob]) -> tuple[str, bool]:
+    """The new checkpoint directory, and whether the import copies files."""
+    storage, old = world.storage, cluster.checkpoint_directory
+    how = rng.choice(["with files", "with files", "by hand", "alias"]) if world.has("rewrite") and rng.random() < .6 else ""
+    if not how:
+        return old, rng.random() < .2
+    if how == "alias":
+        return old.replace("s3:", "s3a:") if storage.in_bucket else old.replace(storage.root, storage.link), False
+    new = f"{storage.root}/cp{3 + len(world.trace)}"
+    if how == "by hand":
+        _copy_by_hand(world, jobs, storage.path_of(old), new)
+    return storage.uri(new), how == "with files"
+
+
+def migrate(world: World, rng: random.Random) -> None:
+    cluster = pick(rng, [each for each in world.clusters if not each.is_application and (not each.is_running or rng.random() < .5)])
+    if not cluster or not world.has("migrate"):
+        return
+    source = pick(rng, [store for store in world.stores if (store.name, cluster.name) not in world.abandoned and store.jobs(cluster.name)])
+    if not source:
+        return
+    if cluster.is_running and rng.random() < .9:
+        flink_steps.stop_jobmanager(cluster)
+        world.log(f"flink: {cluster.name} is suspended")
+    target = rng.choice([store for store in world.stores if store is not source])
+    jobs, states, starts = source.jobs(cluster.name), _job_states(world, source, cluster), cluster.starts
+    new_directory, with_files = _choose_rewrite(world, rng, cluster, jobs)
+    move = rng.random() < .6
+    from_options = ["--from", source.location, *["--with-files"] * with_files]
+    if not move and rng.random() < .5:
+        archive = f"{world.sandbox.work}/export-{len(world.trace)}"
+        if not commands.run(world, rng, Actor("export"), ["export", archive, *from_options, "--cluster-id", cluster.name]).succeeded:
+            return
+        from_options = [archive]
+    arguments = ["import", *from_options, *["--move"] * move, "--to", target.location, "--cluster-id", cluster.name]
+    if target is not world.daemon:
+        arguments += ["--storage-dir", world.storage.uri(world.storage.ha_directory)]
+    if new_directory != cluster.checkpoint_directory:
+        arguments += ["--rewrite", f"{cluster.checkpoint_directory}={new_directory}"]
+
+    def has_arrived() -> bool:
+        return cluster is not None and cluster.starts == starts and _job_states(world, target, cluster) == states
+
+    origin = (source.name, cluster.name)
+    actor = Actor("import --move" if move else "import", ["holdfast", source.name, target.name],
+                  may_remove=lambda need: move and (need.store, need.owner) == origin and has_arrived())
+    target_was_empty = not target.jobs(cluster.name)
+    old_entries = dict(source.entries(cluster.name)) if isinstance(source, FlinkHaStore) else {}
+    outcome = commands.run(world, rng, actor, arguments, calls=110, dry_run=.15, undoable=True)
+    world.imported_files |= outcome.change.added - outcome.change.removed.keys()
+    cluster.was_imported |= bool(outcome.change)
+    arrived, left = has_arrived(), bool(source.jobs(cluster.name))
+    if outcome.succeeded_undisturbed and (not arrived or move and left):
+        world.fail(f"EXIT 0, NOT DONE: {actor.name}", "the source still has jobs" if arrived else "the target differs from the source")
+    if outcome.was_repeated and not outcome.succeeded and target_was_empty and outcome.change and all(state is not None for _, state in states.values()) \
+            and (move and left or not arrived):
+        world.report(f"NOT CONVERGED: {actor.name}", outcome.result.summary)
+    if arrived:
+        for job_id, job in target.jobs(cluster.name).items():
+            if job.checkpoints and job.checkpoints[-1].claimed and not jobs[job_id].checkpoints[-1].claimed:
+                world.report("LOST by import: Flink would claim a checkpoint that the job had not claimed", job_id)
+    if arrived and not cluster.is_running:
+        world.abandoned.discard((target.name, cluster.name))
+        cluster.store, cluster.checkpoint_directory = target, new_directory
+        world.released -= {world.storage.path_of(pointer.uri) for job in target.jobs(cluster.name).values() for pointer in job.checkpoints}
+    elif cluster.starts == starts and target_was_empty:
+        world.abandoned.add((target.name, cluster.name))
+    for path in outcome.records:
+        if "/imports/" in path:
+            record = Record(path, outcome.user, cluster, target, starts, outcome.change.replaced, imported_jobs=target.jobs(cluster.name))
+            world.undos.append(functools.partial(_undo_import, world, record))
+    _remember_archives(world, outcome, cluster, source, starts, old_entries)
+
+
+def _undo_import(world: World, record: Record, rng: random.Random) -> None:
+    cluster, store, imported = record.cluster, record.store, set(world.imported_files)
+    is_unchanged = not (cluster.is_running and cluster.store is store) and store.jobs(cluster.name) == record.imported_jobs
+
+    def was_imported(need: Need) -> bool:
+        if need.kind in (oracle.COMPLETE, oracle.SAVEPOINT):
+            return need.target + "/_metadata" in imported
+        return (need.store, need.owner) == (store.name, cluster.name) and (cluster.starts == record.starts or is_unchanged)
+
+    actor = Actor("undo of import" + ", a second time" * record.is_undone, ["holdfast", store.name], may_remove=was_imported)
+    outcome = commands.run(world, rng, actor, ["undo", record.path], calls=50, dry_run=.15, user=record.user)
+    if foreign := [path for path in outcome.change.removed_user_files if path not in imported]:
+        world.report("LOST by undo of import: a file that no import had written", foreign[:3])
+    if outcome.succeeded_undisturbed and not record.is_undone and cluster.starts == record.starts:
+        if changed := [path for path, data in record.old_files.items() if path.endswith("/_metadata") and read(path) != data]:
+            world.report("EXIT 0, NOT DONE: undo of import leaves a rewritten _metadata", changed[:3])
+    world.imported_files.difference_update(outcome.change.removed)
+    record.is_undone |= outcome.succeeded
+
+
+def _remember_archives(world: World, outcome: Outcome, cluster: Cluster, store: HaStore, starts: int, old_entries: Entries) -> None:
+    old_files = {path: outcome.change.removed[path] for path in outcome.change.removed_user_files if path.startswith(world.storage.ha_directory)}
+    archives = [path for path in outcome.records if "/archives/" in path]
+    for path in archives:
+        record = Record(path, outcome.user, cluster, store, starts, old_files, old_entries)
+        world.undos.append(functools.partial(_undo_archive, world, record, len(archives) == 1 and not outcome.was_paused))
+
+
+def _undo_archive(world: World, record: Record, is_complete: bool, rng: random.Random) -> None:
+    """`is_complete`: the archive has everything that its command removed."""
+    cluster, store = record.cluster, record.store
+    arguments = ["undo", record.path]
+    outcome = commands.run(world, rng, Actor("undo of an archive"), arguments, calls=40, dry_run=.15, user=record.user)
+    if outcome.succeeded_undisturbed and is_complete and cluster.starts == record.starts and not record.is_undone and isinstance(store, FlinkHaStore):
+        if store.entries(cluster.name) != record.old_entries or any(read(path) != data for path, data in record.old_files.items()):
+            world.report("EXIT 0, NOT DONE: undo of an archive")
+    if outcome.change.changed_stores and cluster.starts != record.starts and not (cluster.is_running and cluster.store is store):
+        world.abandoned.add((store.name, cluster.name))
+        if record.is_undone:
+            world.report("REVIVED by a second undo of an archive")
+    record.is_undone |= outcome.succeeded
+
+
+def clean_orphan(world: World, rng: random.Random) -> None:
+    stores: list[FlinkHaStore] = [world.kubernetes, world.zookeeper]
+    chosen = pick(rng, [(store, cluster) for cluster in world.clusters for store in stores if store.entries(cluster.name)])
+    if not chosen:
+        return
+    store, cluster = chosen
+    options = ["--no-rest", *([*store.options, "--standalone"] if store is world.zookeeper else [])]
+    commands.run(world, rng, Actor("orphans list"), ["orphans", "list", *options], user="alice")
+    daemon_steps.pass_time(world, rng, 20 * MINUTE)
+    old_entries, starts = dict(store.entries(cluster.name)), cluster.starts
+
+    def is_unowned(need: Need) -> bool:
+        has_owner = world.kubernetes.has_deployment(cluster.name) if store is world.kubernetes else cluster.is_running and cluster.store is store
+        return (need.store, need.owner) == (store.name, cluster.name) and not has_owner
+
+    actor = Actor("orphans clean", ["holdfast", store.name], may_remove=is_unowned)
+    outcome = commands.run(world, rng, actor, ["orphans", "clean", cluster.name, *options], calls=60, dry_run=.15, user="alice", undoable=True)
+    if outcome.succeeded_undisturbed and store.entries(cluster.name):
+        world.fail("EXIT 0, NOT DONE: orphans clean")
+    _remember_archives(world, outcome, cluster, store, starts, old_entries)
+
+
+def repair(world: World, rng: random.Random) -> None:
+    cluster = pick(rng, [each for each in world.clusters if not each.is_running and each.store.jobs(each.name)])
+    if not cluster:
+        return
+    store, starts = cluster.store, cluster.starts
+    pointer = pick(rng, [pointer for job in store.jobs(cluster.name).values() for pointer in job.checkpoints if world.is_restorable(pointer)])
+    if pointer and world.has("damage"):
+        world.storage.remove(world.references(world.storage.path_of(pointer.uri))[0])
+        world.log(f"a file of {pointer.uri} is lost")
+    old_entries = dict(store.entries(cluster.name)) if isinstance(store, FlinkHaStore) else {}
+    arguments = ["repair", "--in", store.location, "--cluster-id", cluster.name]
+    outcome = commands.run(world, rng, Actor("repair", ["holdfast", store.name]), arguments, calls=50, dry_run=.15, undoable=True)
+    _remember_archives(world, outcome, cluster, store, starts, old_entries)
+
+
+def quarantine(world: World, rng: random.Random) -> None:
+    """Adopts or discards the quarantined jobs of a previous owner, or undoes the discard."""
+    world.forget_expired_quarantines()
+    key = pick(rng, list(world.quarantines))
+    if not key:
+        return
+    cluster, verb = world.quarantines[key].cluster, rng.choice(["adopt", "adopt", "discard", "undo"])
+    if verb == "adopt" and (cluster.is_running or cluster.store is not world.daemon):
+        return
+    arguments = ["clusters", verb, *([key] if verb == "undo" else [cluster.name, key])]
+    if commands.run(world, rng, Actor(f"clusters {verb}"), arguments).succeeded and verb == "adopt":
+        world.abandoned.discard(("holdfast", cluster.name))
+        world.quarantines.pop(key, None)

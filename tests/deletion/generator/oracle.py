@@ -1,0 +1,142 @@
+"""The oracle: what was needed and intact before an action is intact after it, if the actor could have known that it was needed.
+
+Needs are read from the HA stores and the files, as a JobManager would read them.
+"""
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Collection
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from tests.deletion.generator.world import World, complete_checkpoints, is_user_file, job_directory
+
+GRAPH, JAR, PENDING_FILE, RETAINED, QUARANTINED, QUARANTINED_JAR = (
+    "job graph", "JAR", "file of a pending checkpoint", "retained checkpoint", "checkpoint of a quarantined job", "JAR of a quarantined job")
+COMPLETE, PINNED, SAVEPOINT = "complete checkpoint", "pinned checkpoint", "savepoint"
+
+
+class Need(NamedTuple):
+    kind: str
+    store: str  # empty if no HA store lists it
+    owner: str  # a cluster or a quarantine
+    target: str  # a checkpoint directory, a file or a job ID
+
+
+@dataclass
+class Actor:
+    """A command or a task of the daemon, and what it was given."""
+
+    name: str
+    sources: Collection[str] = ("holdfast",)  # HOLDFAST_ENDPOINT is always set
+    also: Collection[str] = ()
+    checkpoint_directory: str = ""  # the directory of the job that it sweeps
+    may_remove: Callable[[Need], bool] = lambda need: False  # what the user asked it to remove
+
+
+@dataclass
+class Change:
+    """What actions have changed. `removed` and `replaced` have the old contents."""
+
+    removed: dict[str, bytes] = field(default_factory=dict)
+    replaced: dict[str, bytes] = field(default_factory=dict)
+    added: set[str] = field(default_factory=set)
+    changed_stores: bool = False
+
+    @property
+    def removed_user_files(self) -> list[str]:
+        return sorted(filter(is_user_file, self.removed))
+
+    def __bool__(self) -> bool:
+        return bool(self.removed or self.replaced or self.added or self.changed_stores)
+
+
+class Snapshot:
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self.files = world.storage.snapshot()
+        self.jobs = [(store.name, cluster.name, job_id, job) for store, cluster, job_id, job in world.stored_jobs(with_abandoned=True)]
+        self.entries = [dict(store.entries(cluster.name)) for store in (world.kubernetes, world.zookeeper) for cluster in world.clusters]
+
+    def needs(self) -> dict[Need, list[str]]:
+        """The files of everything that is needed and intact."""
+        world, files = self._world, self.files
+        intact = {}
+        for checkpoint in complete_checkpoints(files):
+            referenced = world.references(checkpoint, files)
+            if referenced and all(path in files for path in referenced):
+                intact[checkpoint] = [checkpoint + "/_metadata", *referenced]
+        needs = {Need(PINNED if path in world.pins else SAVEPOINT if "/savepoint-" in path else COMPLETE, "", "", path): paths
+                 for path, paths in intact.items() if path in world.pins or path not in world.released}
+
+        def jars(cluster: str, job_id: str) -> list[str]:
+            blobs = f"{world.storage.ha_directory}/{cluster}/blob/"
+            return [path for path in files if path.startswith((f"{blobs}job_{job_id}/", f"{blobs}application_"))]
+
+        for store, name, job_id, job in self.jobs:
+            if (store, name) in world.abandoned:
+                continue
+            if job.has_graph:
+                needs[Need(GRAPH, store, name, job_id)] = [job.graph_file] if job.graph_file else []
+                needs.update({Need(JAR, store, name, path): [path] for path in jars(name, job_id)})
+            for pointer in job.checkpoints:
+                if pointer.uri and (path := world.storage.path_of(pointer.uri)) in intact:
+                    needs[Need(RETAINED, store, name, path)] = intact[path] + ([pointer.handle_file] if pointer.handle_file else [])
+        for cluster, running in world.running_jobs():
+            for path in map(world.storage.path_of, [*(running.pending.files if running.pending else ()), *running.late]):
+                if path in files:
+                    needs[Need(PENDING_FILE, cluster.store.name, cluster.name, path)] = [path]
+        for key, quarantine in world.quarantines.items():
+            for job_id, checkpoints in quarantine.checkpoints.items():
+                needs.update({Need(QUARANTINED, "holdfast", key, path): intact[path] for path in checkpoints if path in intact})
+                needs.update({Need(QUARANTINED_JAR, "holdfast", key, path): [path] for path in jars(quarantine.cluster.name, job_id)})
+        return needs
+
+    def state(self, paths: list[str]) -> list[bytes]:
+        """The contents, independent of the paths that an import may rewrite."""
+        return sorted(self.files[path] for path in paths if not path.endswith("/_metadata") and path in self.files)
+
+
+def could_know(world: World, actor: Actor, need: Need, lost: str) -> bool:
+    """Whether anything that the actor was given shows that the need includes the lost file."""
+    if need.kind == RETAINED:
+        return need.store in actor.sources or lost.startswith(world.storage.ha_directory + "/")
+    if need.kind not in (COMPLETE, PINNED, SAVEPOINT):
+        return True
+    checkpoint = need.target
+    scanned = {os.path.dirname(job_directory(lost)), actor.checkpoint_directory} - {""}
+    return (not job_directory(lost) or os.path.dirname(job_directory(checkpoint)) in scanned or checkpoint in world.known_to_daemon
+            or any(f"{checkpoint}/".startswith(path + "/") for path in actor.also))
+
+
+def check(world: World, actor: Actor, before: Snapshot, change: Change) -> None:
+    """Compares the present state with `before`, and adds the differences to `change`. No step of the model may have run in between."""
+    world.sandbox.invalidate()
+    after = Snapshot(world)
+    changed_stores = (before.jobs, before.entries) != (after.jobs, after.entries)
+    if not changed_stores and before.files == after.files:
+        return
+    change.changed_stores |= changed_stores
+    change.added |= after.files.keys() - before.files.keys()
+    for path, data in before.files.items():
+        if after.files.get(path) != data:
+            (change.replaced if path in after.files else change.removed)[path] = data
+    if any("/submittedExecutionPlan" in path for path in change.added):
+        world.fail(f"LOST by {actor.name}: the job graph of Flink 1.20 was written in the layout of Flink 2")
+    world.forget_expired_quarantines()
+    remaining = after.needs()
+    for need, paths in before.needs().items():
+        if need in remaining and before.state(paths) == after.state(remaining[need]) or actor.may_remove(need):
+            continue
+        lost = [path for path in paths if path not in after.files]
+        if lost and not any(could_know(world, actor, need, path) for path in lost):
+            world.counts["losses that no source could have revealed"] += 1
+        else:
+            world.fail(f"LOST by {actor.name}: {need.kind}", f"{' '.join(filter(None, need[1:]))} lacks {lost[:3] or 'its HA entry'}")
+
+
+def watch(world: World, actor: Actor, action: Callable[[], object]) -> Change:
+    before, change = Snapshot(world), Change()
+    action()
+    check(world, actor, before, change)
+    return change

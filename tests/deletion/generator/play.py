@@ -1,0 +1,37 @@
+"""Plays a history in a sandbox."""
+from __future__ import annotations
+
+import contextlib
+import random
+import traceback
+from collections.abc import Callable
+
+from tests.deletion.generator import daemon_steps, flink_steps, gc_steps, ha_steps
+from tests.deletion.generator.history import History
+from tests.deletion.generator.world import Diverged, World
+from tests.deletion.sandbox import Sandbox
+
+_STEPS: dict[str, Callable[[World, random.Random], None]] = {step.__name__: step for step in (
+    flink_steps.submit, flink_steps.checkpoint, flink_steps.begin_checkpoint, flink_steps.crash, flink_steps.start, flink_steps.suspend,
+    flink_steps.cancel, flink_steps.savepoint, daemon_steps.wait, daemon_steps.metadata_store, gc_steps.gc, gc_steps.daemon_sweep, gc_steps.delete,
+    gc_steps.pin, gc_steps.undo, gc_steps.purge, gc_steps.gc_ha_directory, gc_steps.inspect, gc_steps.collect_all, ha_steps.migrate,
+    ha_steps.clean_orphan, ha_steps.repair, ha_steps.quarantine)}
+
+
+def _run_step(world: World, name: str, seed: int) -> None:
+    world.counts["steps"] += 1
+    _STEPS[name](world, random.Random(seed))
+
+
+def play(sandbox: Sandbox, history: History, uses_also: bool) -> World:
+    """An exception of the model is a finding too, so that it is shrunk and never passes."""
+    features = history.features
+    sandbox.reset(daemon_steps.settings(sandbox, features), in_bucket="bucket" in features, door="door" in features)
+    world = World(sandbox, features, uses_also, _run_step)
+    try:
+        with contextlib.suppress(Diverged):
+            for name, seed in history.steps:
+                world.run_step(name, seed)
+    except Exception as error:
+        world.report(f"ERROR in step {name}: {type(error).__name__}", "".join(traceback.format_exception(error, limit=-3)))
+    return world

@@ -1,0 +1,175 @@
+"""The state of one history: the model's clusters and jobs, what users have given up or pinned, the trace and the findings."""
+from __future__ import annotations
+
+import functools
+import os
+import random
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import TypeVar
+
+from tests.deletion import flink_format
+from tests.deletion.daemon import Session
+from tests.deletion.ha_store import HaStore, Pointer, StoredJob
+from tests.deletion.sandbox import Sandbox
+from tests.deletion.storage import read
+
+T = TypeVar("T")
+_JOB_DIRECTORY = re.compile(".*?/[0-9a-f]{32}(?=/|$)")
+
+
+class Diverged(Exception):
+    """After this finding the model no longer describes the system, so the history ends."""
+
+
+@dataclass
+class PendingCheckpoint:
+    number: int
+    files: list[str]  # URIs; the private file is the first
+    started: float
+
+
+@dataclass
+class Job:
+    """A running job. Files and directories are URIs."""
+
+    id: str
+    directory: str
+    retained: list[Pointer]
+    num_retained: int
+    counter: int
+    shared: list[str]  # the files that the next checkpoint may reuse
+    late_directory: str = ""  # where the job writes files that only a later checkpoint references
+    merges_files: bool = False
+    late: dict[str, float] = field(default_factory=dict)  # those files, with the time of writing
+    pending: PendingCheckpoint | None = None
+    unreported_discards: list[int] = field(default_factory=list)
+
+
+@dataclass(eq=False)
+class Cluster:
+    name: str
+    is_application: bool
+    store: HaStore
+    checkpoint_directory: str = ""  # a URI
+    creates_subdirectory: bool = True
+    is_running: bool = False
+    is_deleted: bool = False
+    was_imported: bool = False
+    starts: int = 0
+    owner: int = 0
+    session: Session | None = None
+    jobs: dict[str, Job] = field(default_factory=dict)
+    claim_modes: dict[str, str] = field(default_factory=dict)
+    legacy_files: set[str] = field(default_factory=set)  # restored in LEGACY mode, so Flink never deletes them
+
+
+@dataclass
+class Quarantine:
+    cluster: Cluster
+    checkpoints: dict[str, list[str]]  # by job ID
+
+
+@functools.lru_cache(maxsize=4096)
+def job_directory(path: str) -> str:
+    """The ancestor whose name is a job ID, or ""."""
+    match = _JOB_DIRECTORY.match(path)
+    return match[0] if match else ""
+
+
+def is_user_file(path: str) -> bool:
+    return "/.holdfast/" not in path
+
+
+def complete_checkpoints(files: Iterable[str]) -> list[str]:
+    """The directories that have a _metadata file, outside the trash."""
+    return sorted(path[:-10] for path in files if path.endswith("/_metadata") and is_user_file(path))
+
+
+def pick(rng: random.Random, choices: Sequence[T]) -> T | None:
+    return rng.choice(choices) if choices else None
+
+
+class World:
+    def __init__(self, sandbox: Sandbox, features: frozenset[str], uses_also: bool, run_step: Callable[[World, str, int], None]) -> None:
+        self.sandbox, self.features, self.run_step = sandbox, features, functools.partial(run_step, self)
+        #: True: the administrator passes --also wherever docs/gc.md requires it. False: the administrator names all HA sources instead.
+        self.uses_also = uses_also
+        self.storage, self.clock, self.daemon = sandbox.storage, sandbox.clock, sandbox.daemon
+        self.kubernetes, self.zookeeper = sandbox.kubernetes, sandbox.zookeeper
+        self.stores: list[HaStore] = [self.daemon, self.kubernetes, self.zookeeper]
+        self.clusters: list[Cluster] = []
+        self.quarantines: dict[str, Quarantine] = {}
+        self.abandoned: set[tuple[str, str]] = set()  # (store, cluster): HA data that the cluster will not start from again
+        self.released: set[str] = set()  # checkpoints that Flink has subsumed or a user has deleted
+        self.pins: set[str] = set()
+        self.written_by_flink: set[str] = set()  # checkpoints, as opposed to copies
+        self.known_to_daemon: set[str] = set()  # checkpoints of jobs whose restore the daemon has recorded
+        self.imported_files: set[str] = set()
+        self.intact_when_deleted: set[str] = set()  # by checkpoints delete
+        self.periodic_sweeps = 0
+        self.undos: list[Callable[[random.Random], None]] = []
+        self.is_paused = False  # whether a command is paused while this step runs
+        self.trace: list[str] = []
+        self.findings: dict[str, int] = {}  # kind -> the length of the trace when it was found
+        self.counts: Counter[str] = Counter()
+
+    def has(self, feature: str) -> bool:
+        return feature in self.features
+
+    def log(self, text: str) -> None:
+        self.trace.append("    " + text if self.is_paused else text)
+
+    def report(self, kind: str, details: object = "") -> None:
+        self.log(f"FINDING {kind}: {details}")
+        self.findings.setdefault(kind, len(self.trace))
+
+    def fail(self, kind: str, details: object = "") -> None:
+        self.report(kind, details)
+        raise Diverged
+
+    def spell(self, rng: random.Random, path: str) -> str:
+        """A URI or path as a user might type it."""
+        uri = self.storage.uri(path)
+        if not self.has("spellings"):
+            return str(uri)
+        if self.storage.in_bucket:
+            return str(rng.choice(["s3", "s3a", "s3p"]) + uri[2:] + rng.choice(["", "/"]))
+        return rng.choice(["", "file:", "file://"]) + path.replace(self.storage.root, rng.choice([self.storage.root, self.storage.link])) + rng.choice(["", "/"])
+
+    def references(self, checkpoint: str, files: Mapping[str, bytes] | None = None) -> list[str]:
+        """The paths of the state files of a checkpoint, whether they exist or not."""
+        data = files.get(checkpoint + "/_metadata") if files is not None else read(checkpoint + "/_metadata")
+        return [self.storage.path_of(uri) for uri in flink_format.referenced_files(data or b"")]
+
+    def is_restorable(self, pointer: Pointer) -> bool:
+        return bool(pointer.uri and self.storage.checkpoint_files(self.storage.path_of(pointer.uri)))
+
+    def running_jobs(self) -> list[tuple[Cluster, Job]]:
+        return [(cluster, job) for cluster in self.clusters for job in cluster.jobs.values()]
+
+    def stored_jobs(self, with_abandoned: bool = False) -> list[tuple[HaStore, Cluster, str, StoredJob]]:
+        return [(store, cluster, job_id, job) for cluster in self.clusters for store in self.stores
+                if with_abandoned or (store.name, cluster.name) not in self.abandoned for job_id, job in store.jobs(cluster.name).items()]
+
+    def retained_checkpoints(self, with_abandoned: bool = False) -> set[str]:
+        """The directories that an HA store or a quarantine points to."""
+        listed = {self.storage.path_of(pointer.uri) for *_, job in self.stored_jobs(with_abandoned) for pointer in job.checkpoints if pointer.uri}
+        return listed | {path for each in self.quarantines.values() for paths in each.checkpoints.values() for path in paths}
+
+    def forget_expired_quarantines(self) -> None:
+        if self.quarantines:
+            kept = [each["id"] for each in self.daemon.get("/v1/trash")["trash"]]
+            for cluster in self.clusters:
+                kept += [each["id"] for each in self.daemon.get(f"/v1/clusters/default/{cluster.name}/quarantines").get("quarantines", [])]
+            self.quarantines = {key: each for key, each in self.quarantines.items() if key in kept}
+
+    def job_directories(self, files: Iterable[str]) -> list[str]:
+        """Those in a checkpoint directory that contain a file."""
+        return sorted({directory for path in files if is_user_file(path) and (directory := job_directory(path))
+                       and os.path.dirname(directory).startswith(self.storage.root + "/cp")})
+
+    def changelog_directory(self, job_id: str) -> str:
+        return f"{self.storage.root}/changelog/{job_id}"
