@@ -52,6 +52,7 @@ static const struct kind {
     {"Job", "batch", "jobs", false},
     {"FlinkDeployment", "flink.apache.org", "flinkdeployments", false},
     {"FlinkSessionJob", "flink.apache.org", "flinksessionjobs", true},
+    {"FlinkStateSnapshot", "flink.apache.org", "flinkstatesnapshots", true},
     {"DeploymentConfig", "apps.openshift.io", "deploymentconfigs", true},
 };
 

@@ -238,7 +238,8 @@ enum hf_ev_domain { HF_EVIDENCE_DOMAINS(HF_EVIDENCE_WORD) HF_EV_DOMAIN_COUNT };
     X(TEXT, owner_uid, "")                                                                    \
     X(TEXT, kept_for, "a person's word that it stays: annotation holdfast.io/keep")           \
     X(NUMBER, size, "bytes of data")                                                          \
-    X(FLAG, foreign, "holds keys or children that are not known: never deleted")
+    X(FLAG, foreign, "holds keys or children that are not known: never deleted")              \
+    X(FLAG, hides_file, "such a key or znode contains the name of a file in the storageDir")
 
 /* Who leads the cluster, or led it: the annotation
  * control-plane.alpha.kubernetes.io/leader of a ConfigMap, or an ephemeral znode. On

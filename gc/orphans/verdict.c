@@ -553,6 +553,19 @@ bool hf_verdict_is_living(const struct hf_evidence *evidence,
     return (judge.shown & 1u << HF_VERDICT_LIVE) != 0;
 }
 
+bool hf_verdict_may_run(const struct hf_evidence *evidence)
+{
+    const struct hf_verdict_settings defaults = {0};
+
+    if (!hf_evidence_knows(evidence, HF_EV_DOMAIN_LEADERS) || evidence->count_pod > 0)
+        return true;
+    for (size_t i = 0; i < evidence->count_leader; i++) {
+        if (evidence->rows_leader[i].holder[0] != '\0' && evidence->rows_leader[i].renewed_ms == 0)
+            return true;
+    }
+    return hf_verdict_is_living(evidence, &defaults);
+}
+
 /* Steps 2 to 5 of the story above. `out` may be half filled after HF_NO_MEMORY;
  * hf_verdict_of clears it. */
 static enum hf_status judge_all(struct hf_verdict_judge *judge, struct hf_verdict *out)

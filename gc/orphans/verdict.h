@@ -209,6 +209,9 @@ const char *hf_verdict_next_name(enum hf_verdict_next next); /* "revived" */
  * ready workload or an answering JobManager. Much cheaper than a verdict. */
 bool hf_verdict_is_living(const struct hf_evidence *evidence,
                           const struct hf_verdict_settings *settings);
+/* The same, but a sign that is not understood counts too: any pod, a leader that could not be
+ * read, and a lease without a renewal time. */
+bool hf_verdict_may_run(const struct hf_evidence *evidence);
 /* Whether a job in this state of Flink's JobStatus ("RUNNING", "RESTARTING", …) runs,
  * or will run by itself. */
 bool hf_verdict_job_is_active(const char *state);

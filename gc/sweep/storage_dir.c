@@ -240,22 +240,6 @@ enum hf_status hf_storage_dir_prove(struct hf_storage_dir *dir, struct hf_bytes 
     return hf_gc_refs_add(&dir->proven, slashes_trim(cluster));
 }
 
-/* Whether the cluster may run. What shows life is decided in one place, gc/orphans/verdict.h. Here
- * a sign that is not understood counts as well: pods of any kind, leaders that could not be
- * read, and one of which it is not known when it renewed its lease. */
-static bool is_alive(const struct hf_evidence *e)
-{
-    const struct hf_verdict_settings defaults = {0};
-
-    if (!hf_evidence_knows(e, HF_EV_DOMAIN_LEADERS) || e->count_pod > 0)
-        return true;
-    for (size_t i = 0; i < e->count_leader; i++) {
-        if (e->rows_leader[i].holder[0] != '\0' && e->rows_leader[i].renewed_ms == 0)
-            return true;
-    }
-    return hf_verdict_is_living(e, &defaults);
-}
-
 static enum hf_status take_job(struct hf_storage_dir *dir, const char *id)
 {
     return id[0] == '\0' ? HF_OK : hf_storage_dir_job(dir, HF_BYTES_OF_STRING(id));
@@ -265,8 +249,8 @@ enum hf_status hf_storage_dir_take(struct hf_storage_dir *dir, const struct hf_e
 {
     bool unreadable = e->incomplete != HF_OK || !hf_evidence_knows(e, HF_EV_DOMAIN_OBJECTS) ||
                       !hf_evidence_knows(e, HF_EV_DOMAIN_ENTRIES);
-    enum hf_status status =
-        hf_storage_dir_cluster(dir, HF_BYTES_OF_STRING(e->cluster.id), is_alive(e), unreadable);
+    enum hf_status status = hf_storage_dir_cluster(dir, HF_BYTES_OF_STRING(e->cluster.id),
+                                                   hf_verdict_may_run(e), unreadable);
 
     for (size_t i = 0; status == HF_OK && i < e->count_pointer; i++) {
         const char *path = e->rows_pointer[i].path;

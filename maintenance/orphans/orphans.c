@@ -15,12 +15,15 @@
 
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/sources/flink_kubernetes.h"
+#include "maintenance/sources/flink_operator.h"
 #include "maintenance/sources/flink_rest.h"
+#include "maintenance/sources/ha_roots.h"
 #include "maintenance/sources/flink_zookeeper.h"
 #include "backends/common/json_buf.h"
 #include "backends/kubernetes/kubernetes_files.h"
 #include "backends/kubernetes/kubernetes_names.h"
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "maintenance/sources/flink_files.h"
 
 #include <errno.h>
@@ -237,71 +240,143 @@ static void zookeeper_store(const struct hf_orphans_settings *s, char out[KEY_SI
     snprintf(out, KEY_SIZE, "zookeeper:%s%s", s->zookeeper->hosts, zookeeper_root(s));
 }
 
-/* Observes one namespace after the other: a Role gives rights in one namespace only,
- * and listing all at once would need a ClusterRole. Files may be complete for one namespace
- * and not for the next. */
-static enum hf_status observe_kubernetes(struct hf_orphans *o, struct hf_flink_files *files,
+/* What one reading of the sources covers. */
+struct pass {
+    const char *cluster;                /* NULL: all clusters */
+    const struct hf_flink_files *files; /* NULL: no storage is read */
+    /* If set, the operator's resources are added to it, and no owners are searched. */
+    struct hf_roots *roots;
+    struct hf_observation *out;
+};
+
+/* Observes one namespace after the other: a Role grants permissions in one namespace only, and
+ * saved files may be complete for one namespace and not for the next. */
+static enum hf_status observe_kubernetes(const struct hf_orphans *o, const struct pass *pass,
                                          struct hf_error *err)
 {
     const struct hf_orphans_settings *s = &o->settings;
     const char *at = s->namespace_ != NULL ? s->namespace_
                      : o->files != NULL    ? hf_kube_files_namespaces(o->files)
                                            : "";
+    bool is_all_files = o->files != NULL && s->namespace_ == NULL;
     char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
     enum hf_status status = HF_OK;
 
     while (status == HF_OK && hf_kube_next_namespace(&at, namespace_)) {
         const struct hf_flink_kubernetes options = {
             .namespace_ = namespace_[0] != '\0' ? namespace_ : NULL,
-            .cluster = s->cluster,
-            .files = files,
+            .cluster = pass->cluster,
+            .files = pass->files,
             .now_ms = o->files != NULL ? hf_kube_files_saved_ms(o->files) : hf_clock_wall_ms(),
+            .skips_owners = pass->roots != NULL,
         };
         struct hf_observation seen = {0};
         status = hf_flink_kubernetes_observe(o->kube, &options, &seen, err);
-        if (status == HF_OK && hf_observation_take(&o->found, &seen) != HF_OK)
-            status = hf_error_set(err, HF_NO_MEMORY, "no memory for so many clusters");
+        if (status == HF_OK && hf_observation_take(pass->out, &seen) != HF_OK)
+            status = hf_error_set(err, HF_NO_MEMORY,
+                                  "out of memory, or more than %d clusters; select a namespace",
+                                  HF_OBSERVATION_CLUSTERS_MAX);
         hf_observation_release(&seen);
+        if (status == HF_OK && pass->roots != NULL && !is_all_files)
+            hf_flink_operator_add_roots(o->kube, options.namespace_, pass->roots);
     }
     if (status == HF_OK && at != NULL)
         status =
             hf_error_set(err, HF_INVALID,
                          "'%.64s' is not a list of namespaces, or has one that is too long", at);
+    /* The loop has covered only the namespaces that have a ConfigMap in the files. */
+    if (status == HF_OK && pass->roots != NULL && is_all_files)
+        hf_flink_operator_add_roots(o->kube, NULL, pass->roots);
     return status;
+}
+
+/* Owners are searched whenever Kubernetes is named. `standalone` applies only to the clusters that
+ * have no owner there. */
+static enum hf_status observe_zookeeper(const struct hf_orphans *o, const struct pass *pass,
+                                        struct hf_error *err)
+{
+    const struct hf_orphans_settings *s = &o->settings;
+    char store[KEY_SIZE];
+    const struct hf_flink_zookeeper options = {
+        .store = store,
+        .root = zookeeper_root(s),
+        .place = s->standalone     ? HF_EV_STANDALONE
+                 : o->kube != NULL ? HF_EV_ON_KUBERNETES
+                                   : HF_EV_PLACE_UNKNOWN,
+        .cluster = pass->cluster,
+        .files = pass->files,
+        .now_ms = hf_clock_wall_ms(),
+    };
+
+    zookeeper_store(s, store);
+    enum hf_status status = hf_flink_zookeeper_observe(o->zk, &options, pass->out, err);
+    if (status != HF_OK || o->kube == NULL || pass->roots != NULL ||
+        (s->standalone && HF_MUTANT(orphans_standalone_hides_owners)))
+        return status;
+    hf_flink_kubernetes_owners(o->kube, NULL, pass->out);
+    for (size_t i = 0; i < pass->out->count; i++) {
+        struct hf_evidence *e = pass->out->clusters[i];
+        if (e->count_workload + e->count_resource + e->count_pod > 0)
+            e->cluster.place = HF_EV_ON_KUBERNETES;
+    }
+    return HF_OK;
+}
+
+static enum hf_status observe_sources(const struct hf_orphans *o, const struct pass *pass,
+                                      struct hf_error *err)
+{
+    enum hf_status status = o->zk != NULL ? observe_zookeeper(o, pass, err) : HF_OK;
+
+    return status == HF_OK && o->kube != NULL ? observe_kubernetes(o, pass, err) : status;
 }
 
 static enum hf_status observe(struct hf_orphans *o, struct hf_error *err)
 {
     const struct hf_orphans_settings *s = &o->settings;
-    char store[KEY_SIZE];
     struct hf_flink_files_reader files;
-    enum hf_status status = HF_OK;
+    const struct pass pass = {.cluster = s->cluster, .files = &files.files, .out = &o->found};
 
     hf_flink_files_init(&files, &o->places, s->storage);
     files.reads_all = s->reads_all;
-    if (o->zk != NULL) {
-        zookeeper_store(s, store);
-        const struct hf_flink_zookeeper options = {
-            .store = store,
-            .root = zookeeper_root(s),
-            .place = s->standalone     ? HF_EV_STANDALONE
-                     : o->kube != NULL ? HF_EV_ON_KUBERNETES
-                                       : HF_EV_PLACE_UNKNOWN,
-            .cluster = s->cluster,
-            .files = &files.files,
-            .now_ms = hf_clock_wall_ms(),
-        };
-        status = hf_flink_zookeeper_observe(o->zk, &options, &o->found, err);
-        if (status == HF_OK && options.place == HF_EV_ON_KUBERNETES)
-            hf_flink_kubernetes_owners(o->kube, NULL, &o->found);
-    }
-    if (status == HF_OK && o->kube != NULL)
-        status = observe_kubernetes(o, &files.files, err);
+    enum hf_status status = observe_sources(o, &pass, err);
     if (status == HF_OK && !s->skips_rest)
         status = hf_flink_rest_observe(s->keeps_away, &o->found, err);
     hf_flink_files_release(&files);
     hf_observation_sort(&o->found);
     return status;
+}
+
+static void skip_results(void *arg, struct hf_evidence *evidence)
+{
+    (void)arg;
+    (void)evidence;
+}
+
+void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, struct hf_roots *roots,
+                          struct hf_observation *out_seen)
+{
+    struct hf_observation own = {0};
+    struct hf_flink_files_reader files;
+    struct hf_error err = {0};
+    const struct pass pass = {.files = which == HF_ORPHANS_ALL_ROOTS ? &files.files : NULL,
+                              .roots = roots,
+                              .out = out_seen != NULL ? out_seen : &own};
+
+    hf_flink_files_init(&files, &o->places, o->settings.storage);
+    files.files.results = skip_results;
+    enum hf_status status = observe_sources(o, &pass, &err);
+    hf_flink_files_release(&files);
+    if (status != HF_OK)
+        hf_roots_fail(roots, status, "%s", err.text);
+    hf_observation_add_roots(pass.out, roots);
+    hf_observation_release(&own);
+    if (o->kube != NULL && o->settings.namespace_ != NULL)
+        hf_roots_not_checked(roots, "Kubernetes namespaces other than %s", o->settings.namespace_);
+    if (o->files != NULL)
+        hf_roots_not_checked(roots, "changes in Kubernetes since the files were saved");
+    roots->source_count += (size_t)(o->kube != NULL) + (size_t)(o->zk != NULL);
+    if (which == HF_ORPHANS_HA_FILES)
+        hf_roots_reduce_to_ha_files(roots);
 }
 
 /* Of files there is one look. What stands in for the first one are the times in the objects:

@@ -7,6 +7,7 @@
 #ifndef HF_MAINTENANCE_ORPHANS_ORPHANS_H
 #define HF_MAINTENANCE_ORPHANS_ORPHANS_H
 
+#include "maintenance/roots/roots.h"
 #include "maintenance/sources/observation.h"
 #include "maintenance/orphans/cleanup.h"
 #include "gc/orphans/verdict.h"
@@ -107,6 +108,18 @@ HF_MUST_USE enum hf_status hf_orphans_scan(struct hf_orphans *orphans, struct hf
 
 /* Observes everything once, without judging or saving. The result is in `found`. */
 HF_MUST_USE enum hf_status hf_orphans_observe(struct hf_orphans *orphans, struct hf_error *err);
+
+enum hf_orphans_roots {
+    HF_ORPHANS_ALL_ROOTS,
+    /* Only what hf_roots_reduce_to_ha_files keeps. No storage is read. */
+    HF_ORPHANS_HA_FILES,
+};
+/* Reads the sources again and adds the roots of all their clusters, regardless of settings.cluster,
+ * and of the Flink Kubernetes Operator's resources. A source that cannot be read makes the roots
+ * incomplete. The results of the last scan remain valid. `out_seen` is NULL, or a zeroed
+ * observation that receives the evidence, without owners; release it in any case. */
+void hf_orphans_add_roots(struct hf_orphans *orphans, enum hf_orphans_roots which,
+                          struct hf_roots *roots, struct hf_observation *out_seen);
 
 /* The index of a cluster in the last scan; false: it was not seen. namespace_ NULL: a
  * cluster on ZooKeeper. */

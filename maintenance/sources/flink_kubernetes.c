@@ -75,6 +75,19 @@ static enum hf_ev_layout layout_of(const struct map *m)
                : HF_EV_LAYOUT_2_0;
 }
 
+/* Checks the value as it is, and decoded from base64. */
+static bool names_file(const json_t *value)
+{
+    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_KUBE_ANSWER_BYTES_MAX);
+    const char *text = json_string_value(value);
+
+    if (text == NULL)
+        return false;
+    if (hf_base64_decode(&bytes, text) && hf_observation_names_file(hf_buf_bytes(&bytes)))
+        return true;
+    return bytes.failed == HF_NO_MEMORY || hf_observation_names_file(HF_BYTES_OF_STRING(text));
+}
+
 /* Adds the ConfigMap itself. One with a key that is not Flink's is marked as foreign, and is
  * never deleted. */
 static void add_object(struct map *m)
@@ -105,8 +118,13 @@ static void add_object(struct map *m)
         enum hf_flink_map_key kind = hf_flink_map_key(key, &rest);
         row.size += strlen(key) + json_string_length(value);
         row.foreign = row.foreign || kind == HF_FLINK_KEY_FOREIGN;
+        row.hides_file = row.hides_file || (kind == HF_FLINK_KEY_FOREIGN && names_file(value));
         uint64_t id = kind == HF_FLINK_KEY_CHECKPOINT ? strtoull(rest, NULL, 10) : 0;
         m->newest = id > m->newest ? id : m->newest;
+    }
+    json_object_foreach(json_object_get(m->item, "binaryData"), key, value)
+    {
+        row.hides_file = row.hides_file || names_file(value);
     }
     (void)hf_evidence_add_object(m->evidence, &row);
     m->object = m->evidence->count_object - 1;
@@ -335,6 +353,7 @@ enum hf_status hf_flink_kubernetes_observe(struct hf_kube_client *client,
         hf_observation_finish(evidence, options->files);
     }
     out->requests += hf_kube_client_requests(client) - requests;
-    hf_flink_kubernetes_owners(client, options->namespace_, out);
+    if (!options->skips_owners)
+        hf_flink_kubernetes_owners(client, options->namespace_, out);
     return HF_OK;
 }

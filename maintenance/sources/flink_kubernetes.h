@@ -22,6 +22,7 @@ struct hf_flink_kubernetes {
     const char *cluster;                /* cluster-id; NULL: all clusters */
     const struct hf_flink_files *files; /* NULL: files are not looked for */
     uint64_t now_ms;                    /* time of the observation, since 1970 */
+    bool skips_owners; /* read only the ConfigMaps; no cluster can be judged then */
 };
 
 /* Fills an empty observation with the evidence of each cluster that has an HA ConfigMap. The

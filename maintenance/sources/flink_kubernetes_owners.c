@@ -13,6 +13,7 @@
  * unknown, not left over. */
 #include "maintenance/sources/flink_kubernetes.h"
 #include "maintenance/sources/flink_kubernetes_settings.h"
+#include "maintenance/sources/flink_operator.h"
 #include "backends/kubernetes/kubernetes_json.h"
 #include "base/text.h"
 
@@ -542,25 +543,6 @@ static enum hf_status resource_visit(void *arg, json_t *item)
 
 /* --------------------------------------------------------------------------- the rounds */
 
-/* True when a kind is not installed, so that there is nothing to list. Kubernetes answers 403 to
- * a user without rights also for a group that does not exist; which groups exist everybody may
- * ask. */
-static bool is_absent(struct observer *o, const struct kind *kind, enum hf_status status, int code)
-{
-    char path[PATH_SIZE];
-
-    if (!kind->is_extra || status == HF_OK)
-        return false;
-    if (status == HF_NOT_FOUND || code != 403)
-        return status == HF_NOT_FOUND;
-    snprintf(path, sizeof path, "%.*s", (int)(strrchr(kind->group, '/') - kind->group),
-             kind->group);
-    struct hf_kube_call call = {.method = "GET", .path = path};
-    status = hf_kube_call(o->client, &call, NULL);
-    json_decref(call.answer);
-    return status == HF_NOT_FOUND;
-}
-
 /* Lists one kind, and marks it as looked at, or failed, in the evidence of every cluster. A list
  * that starts again may add an owner twice, which does no harm. */
 static void owners_list(struct observer *o, const struct kind *kind)
@@ -573,9 +555,9 @@ static void owners_list(struct observer *o, const struct kind *kind)
     snprintf(path, sizeof path, "%s%s%s/%s", kind->group,
              o->namespace_ != NULL ? "/namespaces/" : "", hf_text_or(o->namespace_, ""),
              kind->resource);
-    enum hf_status status = hf_kube_list(o->client, &list, &err);
-    if (is_absent(o, kind, status, list.code))
-        status = HF_OK;
+    enum hf_status status = kind->is_extra
+                                ? hf_flink_list_optional(o->client, kind->group, &list, &err)
+                                : hf_kube_list(o->client, &list, &err);
     for (size_t i = 0; i < o->out->count; i++) {
         if (status != HF_OK)
             hf_evidence_fail(o->out->clusters[i], kind->domain, kind->resource, "%s", err.text);

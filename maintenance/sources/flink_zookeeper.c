@@ -260,6 +260,8 @@ static uint64_t add_object(struct tree *t)
         .job = t->known.job,
         .size = t->data.size,
         .foreign = t->known.node == NODE_FOREIGN,
+        .hides_file =
+            t->known.node == NODE_FOREIGN && hf_observation_names_file(hf_buf_bytes(&t->data)),
     };
 
     snprintf(uid, sizeof uid, "%" PRId64, t->node.created_zxid);
@@ -488,8 +490,14 @@ static enum hf_status cluster_take(struct observer *o, const char *path, const c
     return HF_OK;
 }
 
-/* Looks for clusters in a folder, FOLDERS_MAX levels deep. The root itself is never a cluster. A
- * folder that may not be read is passed over, except the root. */
+static void skip(const struct observer *o, const char *path, const char *cause)
+{
+    if (o->out->skipped[0] == '\0')
+        snprintf(o->out->skipped, sizeof o->out->skipped, "znodes below %.100s (%s)", path, cause);
+}
+
+/* Searches for clusters, FOLDERS_MAX levels deep. The root itself is never a cluster. Only a root
+ * that cannot be read is a failure. */
 static enum hf_status folder_take(struct observer *o, char path[PATH_SIZE], size_t root_size,
                                   int depth)
 {
@@ -499,17 +507,24 @@ static enum hf_status folder_take(struct observer *o, char path[PATH_SIZE], size
     hf_auto_free char *names = children_of(o, path, &names_size, &status);
     bool is_cluster = false;
 
+    if (status == HF_FOREIGN && depth > 0) {
+        skip(o, path, "no permission to read them");
+        return HF_OK;
+    }
     if (status != HF_OK)
-        return depth > 0 && status == HF_FOREIGN ? HF_OK : status;
+        return status;
     for (size_t at = 0; at < names_size; at += strlen(names + at) + 1)
         is_cluster = is_cluster || is_of_flink(names + at);
     if (is_cluster && depth > 0) {
         status = cluster_take(o, path, path + root_size + 1);
+    } else if (depth == FOLDERS_MAX && names_size > 0) {
+        skip(o, path, "more than 4 levels below the root; use a deeper ZooKeeper root");
     } else {
-        for (size_t at = 0; status == HF_OK && depth < FOLDERS_MAX && at < names_size;
-             at += strlen(names + at) + 1) {
+        for (size_t at = 0; status == HF_OK && at < names_size; at += strlen(names + at) + 1) {
             if (path_push(path, names + at))
                 status = folder_take(o, path, root_size, depth + 1);
+            else
+                skip(o, path, "a path is longer than 2047 bytes");
             path[size] = '\0';
         }
     }

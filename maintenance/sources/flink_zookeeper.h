@@ -29,7 +29,7 @@ struct hf_flink_zookeeper {
  * of the clusters, and is to be released without being judged.
  *
  * A cluster-id may have slashes, so folders are searched four levels deep. A node that may not be
- * read makes its cluster unknown; a folder that may not be read hides the clusters in it. */
+ * read makes its cluster unknown; a path that was not searched is noted in `skipped`. */
 HF_MUST_USE enum hf_status hf_flink_zookeeper_observe(struct hf_zk_client *client,
                                                       const struct hf_flink_zookeeper *options,
                                                       struct hf_observation *observation,

@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "gc/formats/handle.h"
+#include "gc/sweep/storage_dir.h"
 
 #include <search.h>
 #include <stdio.h>
@@ -122,6 +123,16 @@ void hf_observation_sort(struct hf_observation *o)
 bool hf_observation_is_id(const char *text)
 {
     return hf_hex_is(HF_BYTES_OF_STRING(text), 32);
+}
+
+bool hf_observation_names_file(struct hf_bytes data)
+{
+    for (size_t i = 1; i < data.size; i++) {
+        if (data.data[i - 1] == '/' &&
+            hf_storage_dir_state_name((struct hf_bytes){data.data + i, data.size - i}) > 0)
+            return true;
+    }
+    return false;
 }
 
 void hf_observation_add_address(struct hf_evidence *evidence, struct hf_ev_address *row)

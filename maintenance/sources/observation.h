@@ -14,6 +14,8 @@ struct hf_observation {
     void *names;       /* private: to find them */
     uint64_t requests; /* sent to gather it */
     uint64_t items;    /* objects or znodes that were read */
+    /* The first place that may contain clusters and was not searched, with the cause; or "". */
+    char skipped[HF_ERROR_TEXT_MAX / 2];
 };
 
 /* Frees all evidence in it, also what hf_observation_find and hf_observation_get have returned.
@@ -57,6 +59,9 @@ struct hf_flink_files {
 void hf_observation_add_address(struct hf_evidence *evidence, struct hf_ev_address *row);
 /* An id of a job or an application: 32 lower-case hex digits. */
 bool hf_observation_is_id(const char *text);
+/* Whether data in an unknown format contains the name of a handle file. Java serializes a path
+ * unchanged, so this also works for the formats of later Flink versions. */
+bool hf_observation_names_file(struct hf_bytes data);
 /* A pointer in the HA metadata: the bytes of Flink's serialized state handle. The caller sets
  * object, kind, key, job, checkpoint and marked in `row`. */
 struct hf_observation_pointer {

@@ -1,0 +1,61 @@
+#include "cli/common/daemon_roots.h"
+
+#include "backends/common/json_buf.h"
+#include "cli/common/client.h"
+
+/* The daemon drops a list between two pages if the leader changes or many clients read at once. */
+enum { ATTEMPTS_MAX = 4 };
+
+static enum hf_status pages_read(struct hf_cli *cli, struct hf_roots *roots, struct hf_error *err)
+{
+    char after[HF_CLI_PATH_MAX] = "";
+
+    do {
+        json_auto_t *page = NULL;
+        const json_t *entry;
+        size_t i;
+        enum hf_status status = hf_cli_get_at(cli, &page, err, "/v1/roots?limit=5000%s%s",
+                                              after[0] != '\0' ? "&after=" : "", after);
+        if (status != HF_OK)
+            return status;
+        const json_t *entries = json_object_get(page, "roots");
+        const char *next = hf_json_text(page, "next");
+        after[0] = '\0';
+        if (!json_is_array(entries) ||
+            (next[0] != '\0' && !hf_cli_segment(next, after, sizeof after)))
+            return hf_error_set(err, HF_FOREIGN, "the response is not a list of roots");
+        json_array_foreach(entries, i, entry) hf_roots_add_json(roots, entry);
+        if (hf_json_text(page, "incomplete")[0] != '\0')
+            hf_roots_fail(roots, HF_CORRUPT, "%s", hf_json_text(page, "incomplete"));
+        if (hf_json_text(page, "not_checked")[0] != '\0')
+            hf_roots_not_checked(roots, "%s", hf_json_text(page, "not_checked"));
+    } while (after[0] != '\0');
+    return HF_OK;
+}
+
+void hf_cli_daemon_roots(struct hf_cli *cli, struct hf_roots *roots)
+{
+    struct hf_roots listed = {.count = 0};
+    struct hf_error err = {0};
+    enum hf_status status = HF_CONFLICT;
+
+    for (int i = 0; i < ATTEMPTS_MAX && status == HF_CONFLICT; i++) {
+        hf_roots_release(&listed);
+        status = pages_read(cli, &listed, &err);
+    }
+    if (status == HF_NOT_FOUND)
+        hf_roots_fail(roots, HF_UNAVAILABLE,
+                      "the daemon is too old to list the checkpoints that its jobs need "
+                      "(GET /v1/roots); upgrade holdfastd, or use the holdfast of its version");
+    else if (status != HF_OK)
+        hf_roots_fail(roots, status, "cannot list the checkpoints that the daemon's jobs need: %s",
+                      err.text);
+    else if (listed.incomplete.status != HF_OK)
+        hf_roots_fail(roots, listed.incomplete.status, "%s", listed.incomplete.text);
+    for (size_t i = 0; i < listed.count; i++)
+        hf_roots_add(roots, &listed.at[i]);
+    if (listed.not_checked[0] != '\0')
+        hf_roots_not_checked(roots, "%s", listed.not_checked);
+    roots->source_count += status == HF_OK;
+    hf_roots_release(&listed);
+}

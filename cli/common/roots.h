@@ -1,0 +1,18 @@
+/* cli/common/roots.h: loads the roots (maintenance/roots/roots.h) of all sources that a command
+ * line names. Every command that deletes uses this loader. */
+#ifndef HF_CLI_COMMON_ROOTS_H
+#define HF_CLI_COMMON_ROOTS_H
+
+#include "cli/common/cli.h"
+#include "maintenance/roots/roots.h"
+
+/* Whether the daemon is a source: --holdfast, --endpoint, the environment or a context names it, or
+ * the command has already had a response from the default endpoint. */
+bool hf_cli_daemon_is_source(const struct hf_cli *cli);
+
+/* Each load connects again and reads the daemon, Kubernetes (or the files of -f) and ZooKeeper, as
+ * far as they are named. A source that cannot be read makes the roots incomplete. Without a source,
+ * source_count is 0. */
+struct hf_roots_loader hf_cli_roots_loader(struct hf_cli *cli);
+
+#endif

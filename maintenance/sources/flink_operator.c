@@ -1,0 +1,235 @@
+#include "maintenance/sources/flink_operator.h"
+
+#include "backends/kubernetes/kubernetes_json.h"
+#include "base/mutant.h"
+#include "base/text.h"
+#include "maintenance/sources/observation.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+enum { NAME_SIZE = 1024, URI_SIZE = 2 * HF_EVIDENCE_TEXT_MAX };
+
+static const char api[] = "/apis/flink.apache.org/v1beta1";
+
+/* Each dot of the key may stand for a level of nesting. */
+static const json_t *option_in(const json_t *options, const char *key)
+{
+    const json_t *value = json_object_get(options, key);
+
+    for (const char *dot = strchr(key, '.'); value == NULL && options != NULL && dot != NULL;
+         dot = strchr(dot + 1, '.'))
+        value = option_in(json_object_getn(options, key, (size_t)(dot - key)), dot + 1);
+    return value;
+}
+
+const char *hf_flink_operator_option(const json_t *spec, const char *key)
+{
+    const json_t *value = option_in(json_object_get(spec, "flinkConfiguration"), key);
+
+    if (json_is_boolean(value))
+        return json_is_true(value) ? "true" : "false";
+    return hf_text_or(json_string_value(value), "");
+}
+
+static const char *option_or(const json_t *spec, const char *key, const char *deprecated_key)
+{
+    const char *value = hf_flink_operator_option(spec, key);
+
+    return value[0] != '\0' ? value : hf_flink_operator_option(spec, deprecated_key);
+}
+
+/* ------------------------------------------------------------------------------- roots */
+
+struct listing {
+    struct hf_roots *roots;
+    /* The fields that all roots of the current resource share. */
+    struct hf_root root;
+    /* "namespace/name" of each session cluster, with its spec. */
+    json_t *sessions;
+};
+
+/* The operator also writes placeholders, such as KUBERNETES_OPERATOR_LAST_STATE, into these
+ * fields. */
+static void add_restore_path(const struct listing *l, const char *path)
+{
+    struct hf_root root = l->root;
+
+    if (strchr(path, '/') == NULL || HF_MUTANT(sources_forget_declared_paths))
+        return;
+    root.kind = HF_ROOT_CHECKPOINT;
+    root.state = HF_ROOT_DECLARED;
+    root.uri = path;
+    /* A savepoint references no file outside its own directory. */
+    root.self_contained = strstr(path, "/savepoint-") != NULL && strstr(path, "/chk-") == NULL;
+    hf_roots_add(l->roots, &root);
+}
+
+static void add_spec(const struct listing *l, const json_t *spec)
+{
+    add_restore_path(l, hf_json_text(json_object_get(spec, "job"), "initialSavepointPath"));
+    add_restore_path(l, hf_flink_operator_option(spec, "execution.state-recovery.path"));
+    add_restore_path(l, hf_flink_operator_option(spec, "execution.savepoint.path"));
+}
+
+/* The status holds earlier specs as JSON text. The operator rolls back to them. */
+static void add_earlier_spec(const struct listing *l, const json_t *status, const char *key)
+{
+    const char *text = hf_json_text(json_object_get(status, "reconciliationStatus"), key);
+    json_auto_t *earlier = json_loads(text, 0, NULL);
+
+    if (text[0] != '\0' && earlier == NULL)
+        hf_roots_fail(l->roots, HF_FOREIGN,
+                      "status.reconciliationStatus.%s of Flink resource %s is not valid JSON", key,
+                      l->root.cluster);
+    add_spec(l, earlier);
+    add_spec(l, json_object_get(earlier, "spec"));
+}
+
+static void add_status(const struct listing *l, const json_t *status)
+{
+    const json_t *job = json_object_get(status, "jobStatus");
+    const json_t *savepoint;
+    size_t i;
+
+    add_restore_path(l, hf_json_text(job, "upgradeSavepointPath"));
+    add_restore_path(
+        l, hf_json_text(hf_kube_below(job, "savepointInfo", "lastSavepoint"), "location"));
+    add_restore_path(
+        l, hf_json_text(hf_kube_below(job, "checkpointInfo", "lastCheckpoint"), "location"));
+    json_array_foreach(hf_kube_below(job, "savepointInfo", "savepointHistory"), i, savepoint)
+    {
+        add_restore_path(l, hf_json_text(savepoint, "location"));
+    }
+    add_earlier_spec(l, status, "lastReconciledSpec");
+    add_earlier_spec(l, status, "lastStableSpec");
+}
+
+static bool has_ended(const json_t *status)
+{
+    const char *state = hf_json_text(json_object_get(status, "jobStatus"), "state");
+
+    return strcmp(state, "FINISHED") == 0 || strcmp(state, "FAILED") == 0 ||
+           strcmp(state, "CANCELED") == 0;
+}
+
+/* A FlinkSessionJob inherits the options of its session cluster. */
+static void add_job(const struct listing *l, const char *id, const json_t *spec,
+                    const json_t *cluster_spec, bool is_suspended)
+{
+    static const char key[] = "execution.checkpointing.dir";
+    const char *storage = hf_flink_operator_option(cluster_spec, "high-availability.storageDir");
+    const char *directory = option_or(spec, key, "state.checkpoints.dir");
+    const char *subdirectory = option_or(cluster_spec, "execution.checkpointing.create-subdir",
+                                         "state.checkpoints.create-subdir");
+    bool is_flat = strcasecmp(subdirectory, "false") == 0;
+    struct hf_root root = l->root;
+    char uri[URI_SIZE] = "";
+
+    if (directory[0] == '\0')
+        directory = option_or(cluster_spec, key, "state.checkpoints.dir");
+    if (strlen(storage) > HF_EVIDENCE_TEXT_MAX || strlen(directory) > HF_EVIDENCE_TEXT_MAX) {
+        hf_roots_fail(l->roots, HF_TOO_LARGE,
+                      "a directory in the flinkConfiguration of %s is longer than %d bytes",
+                      root.cluster, HF_EVIDENCE_TEXT_MAX);
+        return;
+    }
+    if (storage[0] != '\0')
+        snprintf(uri, sizeof uri, "%s/%s/blob/job_%s", storage, id, root.job);
+    root.kind = HF_ROOT_FILES;
+    root.uri = uri;
+    hf_roots_add(l->roots, &root);
+    if (is_suspended || directory[0] == '\0')
+        return;
+    snprintf(uri, sizeof uri, "%s%s%s", directory, is_flat ? "" : "/", is_flat ? "" : root.job);
+    root.kind = HF_ROOT_WRITER;
+    hf_roots_add(l->roots, &root);
+}
+
+/* A FlinkDeployment or a FlinkSessionJob. */
+static enum hf_status visit_job(void *arg, json_t *item)
+{
+    struct listing *l = arg;
+    const json_t *meta = json_object_get(item, "metadata");
+    json_t *spec = json_object_get(item, "spec");
+    const json_t *status = json_object_get(item, "status");
+    const char *session = hf_json_text(spec, "deploymentName");
+    const char *id = session[0] != '\0' ? session : hf_json_text(meta, "name");
+    const char *job = hf_json_text(json_object_get(status, "jobStatus"), "jobId");
+    char cluster[NAME_SIZE];
+
+    snprintf(cluster, sizeof cluster, "%s/%s", hf_json_text(meta, "namespace"), id);
+    l->root = (struct hf_root){
+        .source = "kubernetes", .cluster = cluster, .job = hf_observation_is_id(job) ? job : ""};
+    add_spec(l, spec);
+    add_status(l, status);
+    if (l->root.job[0] != '\0' && !has_ended(status))
+        add_job(l, id, spec, session[0] != '\0' ? json_object_get(l->sessions, cluster) : spec,
+                strcmp(hf_json_text(status, "lifecycleState"), "SUSPENDED") == 0);
+    l->root = (struct hf_root){0};
+    if (session[0] != '\0' || json_is_object(json_object_get(spec, "job")) || spec == NULL)
+        return HF_OK;
+    return json_object_set(l->sessions, cluster, spec) == 0 ? HF_OK : HF_NO_MEMORY;
+}
+
+static enum hf_status visit_snapshot(void *arg, json_t *item)
+{
+    struct listing *l = arg;
+
+    l->root = (struct hf_root){.source = "kubernetes"};
+    add_restore_path(l, hf_json_text(json_object_get(item, "status"), "path"));
+    /* Otherwise spec.savepoint.path is the directory in which the savepoint is to be created. */
+    const json_t *savepoint = hf_kube_below(item, "spec", "savepoint");
+    if (json_is_true(json_object_get(savepoint, "alreadyExists")))
+        add_restore_path(l, hf_json_text(savepoint, "path"));
+    return HF_OK;
+}
+
+/* Kubernetes returns 403 to a user without permission even if the group does not exist, but every
+ * user may ask whether a group exists. */
+enum hf_status hf_flink_list_optional(struct hf_kube_client *client, const char *group,
+                                      struct hf_kube_list *list, struct hf_error *err)
+{
+    char path[NAME_SIZE];
+    enum hf_status status = hf_kube_list(client, list, err);
+
+    if (status == HF_OK || status == HF_NOT_FOUND)
+        return HF_OK;
+    if (list->code != 403)
+        return status;
+    snprintf(path, sizeof path, "%.*s", (int)(strrchr(group, '/') - group), group);
+    struct hf_kube_call call = {.method = "GET", .path = path};
+    bool is_absent = hf_kube_call(client, &call, NULL) == HF_NOT_FOUND;
+    json_decref(call.answer);
+    return is_absent ? HF_OK : status;
+}
+
+void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *namespace_,
+                                 struct hf_roots *roots)
+{
+    static const struct {
+        const char *resource;
+        enum hf_status (*visit)(void *arg, json_t *item);
+    } kinds[] = {{"flinkdeployments", visit_job},
+                 {"flinksessionjobs", visit_job},
+                 {"flinkstatesnapshots", visit_snapshot}};
+    json_auto_t *sessions = json_object();
+    struct listing l = {.roots = roots, .sessions = sessions};
+
+    for (size_t i = 0; i < HF_COUNT_OF(kinds); i++) {
+        char path[NAME_SIZE];
+        struct hf_kube_list list = {.path = path, .visit = kinds[i].visit, .arg = &l};
+        struct hf_error err = {0};
+        snprintf(path, sizeof path, "%s%s%s/%s", api, namespace_ != NULL ? "/namespaces/" : "",
+                 hf_text_or(namespace_, ""), kinds[i].resource);
+        enum hf_status status = hf_flink_list_optional(client, api, &list, &err);
+        /* Code 0: saved files that do not prove that the list is complete. */
+        if (status == HF_INVALID && (list.code == 403 || list.code == 0))
+            hf_roots_not_checked(
+                roots, "%s (%s)", kinds[i].resource,
+                list.code == 403 ? "no permission to list them" : "not in the files");
+        else if (status != HF_OK)
+            hf_roots_fail(roots, status, "cannot list %s: %s", kinds[i].resource, err.text);
+    }
+}

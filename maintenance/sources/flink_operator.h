@@ -1,0 +1,24 @@
+/* maintenance/sources/flink_operator.h: reads the custom resources of the Flink Kubernetes
+ * Operator. A suspended FlinkDeployment may have no HA metadata at all: its spec or status is then
+ * the only record of the checkpoint that its job resumes from. */
+#ifndef HF_MAINTENANCE_SOURCES_FLINK_OPERATOR_H
+#define HF_MAINTENANCE_SOURCES_FLINK_OPERATOR_H
+
+#include "backends/kubernetes/kubernetes_client.h"
+#include "maintenance/roots/roots.h"
+
+/* Adds the restore paths, checkpoint directories and JAR directories of all FlinkDeployments,
+ * FlinkSessionJobs and FlinkStateSnapshots in a namespace (NULL: in all namespaces). A kind that the
+ * caller has no permission to list is added to not_checked. Any other failure makes the roots
+ * incomplete. */
+void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *namespace_,
+                                 struct hf_roots *roots);
+
+/* A Flink option in the flinkConfiguration of a spec, in flat or nested form. "": it is not set. */
+const char *hf_flink_operator_option(const json_t *spec, const char *key);
+
+/* Lists a custom resource like hf_kube_list. A kind that is not installed has no objects. */
+HF_MUST_USE enum hf_status hf_flink_list_optional(struct hf_kube_client *client, const char *group,
+                                                  struct hf_kube_list *list, struct hf_error *err);
+
+#endif
