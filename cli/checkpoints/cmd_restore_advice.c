@@ -248,7 +248,8 @@ static int run_restore_advice(struct hf_cli *cli)
     if (cluster != NULL && !hf_ha_sources_given(cli) && !hf_cli_observed_path(cli, cluster, path))
         return hf_cli_refuse(HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
     advice.job = cli->args[1];
-    if (advice.job != NULL && hf_cli_job_complete(cli, cluster, &advice.job, job, &err) != HF_OK)
+    if (advice.job != NULL && !hf_ha_sources_given(cli) &&
+        hf_cli_job_complete(cli, cluster, &advice.job, job, &err) != HF_OK)
         return hf_cli_fail(&err);
     advice.jobs = json_array();
     if (hf_ha_sources_given(cli))

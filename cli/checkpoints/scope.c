@@ -77,7 +77,9 @@ enum hf_status hf_gc_scope_take(struct hf_cli *cli, size_t arg_count, struct hf_
         return HF_OK;
     out->job = cli->args[1];
     enum hf_status status =
-        hf_cli_job_complete(cli, out->cluster, &out->job, out->job_storage, err);
+        hf_ha_sources_given(cli)
+            ? HF_OK
+            : hf_cli_job_complete(cli, out->cluster, &out->job, out->job_storage, err);
     if (status == HF_OK && !hf_gc_job_is_valid(HF_BYTES_OF_STRING(out->job)))
         return hf_error_set(err, HF_NOT_FOUND,
                             "%s has no job '%s'; a job ID has 32 hexadecimal digits", out->cluster,

@@ -2,7 +2,6 @@
 
 #include "cli/common/client.h"
 #include "cli/common/command.h"
-#include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
 
 #include <ctype.h>
@@ -199,8 +198,6 @@ enum hf_status hf_cli_job_complete(struct hf_cli *cli, const char *cluster, cons
     json_t *entry;
     size_t i;
 
-    if (hf_ha_sources_given(cli)) /* the daemon does not know these clusters */
-        return HF_OK;
     size_t size = digits_copy(*job, out);
     if (size == ID_SIZE)
         *job = out;

@@ -40,8 +40,8 @@ enum hf_status hf_cli_get_cluster(struct hf_cli *cli, const char *name, json_t *
 enum { HF_CLI_JOB_SIZE = 33 };
 /* Completes the id of a job as typed: capitals become small letters, and the
  * beginning of an id that one job of the cluster alone has becomes the whole.
- * *job then is `out`. What is no id stays as it is, for the caller to refuse; so does every id
- * with --kubernetes or --zookeeper, whose clusters the daemon need not know.
+ * *job then is `out`. What is no id stays as it is, for the caller to refuse. The cluster must be one
+ * that the daemon knows.
  * HF_NOT_FOUND or HF_INVALID: none or several begin like this. */
 HF_MUST_USE enum hf_status hf_cli_job_complete(struct hf_cli *cli, const char *cluster,
                                                const char **job, char out[HF_CLI_JOB_SIZE],

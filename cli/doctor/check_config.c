@@ -89,16 +89,6 @@ static void check_webhook(struct hf_doctor *d)
         hf_doctor_ok(d, "config.webhook", "admission.policy is %s", c->admission_policy);
 }
 
-uint64_t hf_doctor_lease_ms(const struct hf_config *c, const char **out_key)
-{
-    if (strcmp(c->election, "zookeeper") == 0) {
-        *out_key = "election.zookeeper.session-timeout";
-        return c->zookeeper_session_timeout;
-    }
-    *out_key = "election.kubernetes.lease-duration";
-    return strcmp(c->election, "kubernetes") == 0 ? c->kubernetes_lease_duration : 0;
-}
-
 /* When the leading replica falls silent, the next one leads after the
  * election's lease. Sessions of JobManagers must last longer, or all of them
  * end in the meantime and their jobs restart. */

@@ -11,11 +11,8 @@
 
 #include <curl/curl.h>
 #include <inttypes.h>
-#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/time.h>
 #include <unistd.h>
 
 enum {
@@ -29,72 +26,6 @@ enum {
 };
 
 /* ---------------------------------------------------------------------------- ZooKeeper */
-
-/* Connects within the time limit, to the first address of the name that
- * answers. Returns the socket, or -1. */
-static int connect_to(const char *host, const char *port, long timeout_ms)
-{
-    const struct timeval limit = {timeout_ms / 1000, timeout_ms % 1000 * 1000};
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    struct addrinfo *found;
-    int fd = -1;
-
-    if (getaddrinfo(host, port, &hints, &found) != 0)
-        return -1;
-    for (const struct addrinfo *one = found; one != NULL && fd < 0; one = one->ai_next) {
-        fd = socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (fd < 0)
-            continue;
-        setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-        setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
-        if (connect(fd, one->ai_addr, one->ai_addrlen) != 0) {
-            close(fd);
-            fd = -1;
-        }
-    }
-    freeaddrinfo(found);
-    return fd;
-}
-
-void hf_doctor_host(const char *address, char *out, size_t size)
-{
-    const char *scheme = strstr(address, "://");
-    const char *at = scheme != NULL ? scheme + 3 : address;
-    bool bracketed = at[0] == '[';
-    size_t length = strcspn(at, bracketed ? "]" : ":/");
-
-    snprintf(out, size, "%.*s", (int)(length - bracketed), at + bracketed);
-}
-
-bool hf_doctor_ask_server(const char *address, long timeout_ms, char *out, size_t size)
-{
-    const char *colon = strrchr(address, ':');
-    const char *port = colon != NULL && strchr(colon, ']') == NULL ? colon + 1 : "2181";
-    char host[HOST_MAX];
-    size_t used = 0;
-
-    hf_doctor_host(address, host, sizeof host);
-    int fd = connect_to(host, port, timeout_ms);
-    if (fd < 0)
-        return false;
-    if (send(fd, "srvr", 4, MSG_NOSIGNAL) == 4) {
-        ssize_t n;
-        while (used + 1 < size && (n = recv(fd, out + used, size - 1 - used, 0)) > 0)
-            used += (size_t)n;
-    }
-    out[used] = '\0';
-    close(fd);
-    return true;
-}
-
-bool hf_doctor_next_server(const char **list, char *out, size_t size)
-{
-    *list += strspn(*list, ", ");
-    size_t n = strcspn(*list, ", /");
-    snprintf(out, size, "%.*s", (int)n, *list);
-    *list += n;
-    return n > 0;
-}
 
 /* The answer names the server's mode: leader, follower, observer or standalone.
  * A server that has no majority says that it is "not currently serving".

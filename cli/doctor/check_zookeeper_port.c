@@ -28,14 +28,6 @@ struct doors {
     size_t count;
 };
 
-bool hf_doctor_is_door(const struct hf_doctor *d, const char *server)
-{
-    const char *port = d->config_is_good ? strrchr(d->config->door_listen, ':') : NULL;
-    const char *colon = strrchr(server, ':');
-
-    return port != NULL && colon != NULL && strcmp(colon, port) == 0;
-}
-
 /* Whether one of them answers at least. */
 static bool check_doors(const struct doors *doors)
 {

@@ -15,8 +15,6 @@
 enum {
     /* Bytes of each text of a finding. */
     HF_DOCTOR_TEXT_MAX = 768,
-    /* Further findings are dropped. */
-    HF_DOCTOR_FINDINGS_MAX = 1000,
 };
 
 /* WARN: it works, and may cost something later. FAIL: it does not work, or will
@@ -85,7 +83,7 @@ struct hf_doctor {
     const char *only;
     /* The sum over all replicas, set by the group "daemon."; zero when it is not known. */
     struct hf_doctor_probes probes;
-    /* HF_DOCTOR_FINDINGS_MAX of them, in the order in which they are reported. */
+    /* In the order in which they are reported. For hf_free. */
     struct hf_doctor_finding *findings;
     size_t count;
 };
@@ -93,6 +91,10 @@ struct hf_doctor {
 /* Whether --only takes this check. "store", "store." and "store.probe" each
  * take store.probe. */
 bool hf_doctor_wants(const struct hf_doctor *doctor, const char *id);
+
+/* HF_INVALID: a word of --only is neither a check nor a group. */
+HF_MUST_USE enum hf_status hf_doctor_only_check(const struct hf_doctor *doctor,
+                                                struct hf_error *err);
 
 /* Adds a finding to the report; without effect for a check that --only leaves
  * out. id: one of hf_doctor_checks, else the program ends. change: what to do,

@@ -2,6 +2,7 @@
  * that it does not. */
 #include "tests/lib/hf_test.h"
 
+#include "base/memory.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/flink_conf.h"
 #include "cli/doctor/flink_manifest.h"
@@ -260,7 +261,6 @@ HF_TEST(flink_conf, times_are_read_as_flink_reads_them)
 /* ---------------------------------------------------------------------------- rules */
 
 static struct hf_config config;
-static struct hf_doctor_finding findings[HF_DOCTOR_FINDINGS_MAX];
 
 /* A daemon of which all is known that the rules look at. */
 static struct hf_doctor doctor_of(const char *gc_policy)
@@ -273,7 +273,7 @@ static struct hf_doctor doctor_of(const char *gc_policy)
     snprintf(config.election, sizeof config.election, "zookeeper");
     snprintf(config.gc_policy, sizeof config.gc_policy, "%s", gc_policy);
     snprintf(config.door_listen, sizeof config.door_listen, "0.0.0.0:2180");
-    return (struct hf_doctor){.config = &config, .config_is_good = true, .findings = findings};
+    return (struct hf_doctor){.config = &config, .config_is_good = true};
 }
 
 static void judge(struct hf_doctor doctor, const char *text, const char *id,
@@ -285,7 +285,7 @@ static void judge(struct hf_doctor doctor, const char *text, const char *id,
     hf_doctor_flink_rules(&doctor, &conf, 0);
     cr_assert_eq(doctor.count, 19);
     for (size_t i = 0; i < doctor.count; i++) {
-        const struct hf_doctor_finding *found = &findings[i];
+        const struct hf_doctor_finding *found = &doctor.findings[i];
         bool bad = found->state == HF_DOCTOR_WARN || found->state == HF_DOCTOR_FAIL;
         cr_assert(!bad || found->change[0] != '\0', "%s says not what to change", found->check->id);
         cr_assert_gt(strlen(found->seen), 0);
@@ -296,6 +296,19 @@ static void judge(struct hf_doctor doctor, const char *text, const char *id,
                      found->seen);
     }
     cr_assert_eq(count, 1, "%s: %zu findings with %s", id, count, text);
+    hf_free(doctor.findings);
+}
+
+HF_TEST(flink_conf, a_failure_after_many_findings_is_reported)
+{
+    struct hf_doctor doctor = doctor_of("report");
+
+    for (int i = 0; i < 2000; i++)
+        hf_doctor_ok(&doctor, "tls.expiry", "certificate %d", i);
+    hf_doctor_fail(&doctor, "tls.expiry", "renew it", "expired");
+    cr_assert_eq(doctor.count, 2001);
+    cr_assert_eq(doctor.findings[2000].state, HF_DOCTOR_FAIL);
+    hf_free(doctor.findings);
     hf_flink_conf_release(&conf);
 }
 
@@ -494,7 +507,6 @@ static void expect_downtimes(const struct downtime_case *cases, size_t count)
 {
     for (const struct downtime_case *c = cases; c < cases + count; c++) {
         struct hf_doctor doctor = doctor_of("report");
-        const struct hf_doctor_finding *found = &findings[c->loss];
 
         doctor.probes = c->probes;
         doctor.config_is_good = c->daemon != NO_CONFIG;
@@ -509,8 +521,9 @@ static void expect_downtimes(const struct downtime_case *cases, size_t count)
         hf_doctor_flink_downtime(&doctor, &conf, &c->deployment);
         hf_flink_conf_release(&conf);
 
-        const struct hf_doctor_downtime *got = &found->downtime;
         cr_assert_eq(doctor.count, 4);
+        const struct hf_doctor_finding *found = &doctor.findings[c->loss];
+        const struct hf_doctor_downtime *got = &found->downtime;
         cr_expect(found->state == c->state && got->min_ms == c->min_ms && got->max_ms == c->max_ms,
                   "case %td: %s", c - cases, found->seen);
         cr_expect(strstr(found->seen, c->words) != NULL ||
@@ -519,6 +532,7 @@ static void expect_downtimes(const struct downtime_case *cases, size_t count)
         cr_expect_eq(got->excludes != NULL, c->state == HF_DOCTOR_OK, "%s", found->seen);
         cr_expect_eq(got->shorten != NULL, got->price != NULL, "%s", found->seen);
         cr_expect_lt(strlen(found->seen), HF_DOCTOR_TEXT_MAX - 1, "truncated: %s", found->seen);
+        hf_free(doctor.findings);
     }
 }
 
