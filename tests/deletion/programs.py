@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import os
 import re
+import select
 import signal
 import subprocess
 import tempfile
@@ -74,10 +75,15 @@ class Command:
 
     def wait(self) -> Result:
         with self._output:
-            try:
-                code = self._process.wait()
+            exited = os.pidfd_open(self._process.pid) if self._process.returncode is None else None
+            try:  # Popen.wait() with a timeout would poll
+                if exited is not None and not select.select([exited], [], [], _TIMEOUT_S)[0]:
+                    raise Failure(f"holdfast {' '.join(self.arguments)} did not exit within {_TIMEOUT_S} s")
             finally:
+                if exited is not None:
+                    os.close(exited)
                 self._process.kill()
+                code = self._process.wait()
             self._output.seek(0)
             return Result(code, self._output.read().decode(errors="replace"))
 

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import glob
+import os
 import random
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -13,6 +13,7 @@ from tests.deletion.generator import oracle
 from tests.deletion.generator.oracle import Actor, Change, Snapshot
 from tests.deletion.generator.world import World
 from tests.deletion.programs import USAGE_ERROR, Fault, Result
+from tests.deletion.storage import BUCKET
 
 _STEPS_DURING_A_PAUSE = ("checkpoint", "checkpoint", "start", "submit", "crash", "cancel", "pin", "gc", "undo")
 
@@ -36,10 +37,15 @@ class Outcome:
         return self.succeeded and not self.was_paused
 
 
-def _records(world: World) -> set[str]:
-    state = world.sandbox.state_directory("*")
-    patterns = (f"{world.storage.root}/*/.holdfast/plans/*", f"{state}/s3/*/*/.holdfast/plans/*", f"{state}/orphans/archives/*", f"{state}/orphans/imports/*")
-    return {path for pattern in patterns for path in glob.glob(pattern)}
+def _children(directory: str) -> list[str]:
+    return [f"{directory}/{name}" for name in os.listdir(directory)] if os.path.isdir(directory) else []
+
+
+def _records(world: World, user: str) -> set[str]:
+    """The plans of a bucket are in the user's state directory."""
+    state = world.sandbox.state_directory(user)
+    plans = [f"{each}/.holdfast/plans" for each in _children(f"{state}/s3/{BUCKET}" if world.storage.in_bucket else world.storage.root)]
+    return {path for directory in (*plans, f"{state}/orphans/archives", f"{state}/orphans/imports") for path in _children(directory)}
 
 
 def choose_user(world: World, rng: random.Random) -> str:
@@ -69,13 +75,13 @@ def run(world: World, rng: random.Random, actor: Actor, arguments: Sequence[str]
         actor, arguments = Actor(actor.name + " --dry-run"), [*arguments, "--dry-run"]
     elif calls and actions and rng.random() < .55:
         fault = Fault(rng.choice(actions), rng.randint(1, calls))
-    earlier_records = _records(world) if undoable else set()
+    earlier_records = _records(world, outcome.user) if undoable else set()
     _attempt(world, rng, actor, arguments, fault, other_host, outcome, earlier_records)
     if outcome.result.fault_hit and outcome.result.code != 0 and not outcome.was_paused and rng.random() < .6:
         outcome.was_repeated = True
         _attempt(world, rng, dataclasses.replace(actor, name=actor.name + ", repeated"), arguments, None, other_host, outcome, earlier_records)
     if undoable:
-        outcome.records = sorted(_records(world) - earlier_records)
+        outcome.records = sorted(_records(world, outcome.user) - earlier_records)
     if outcome.dry_run and outcome.change:
         change = outcome.change
         world.report(f"CHANGED by {actor.name}", sorted({*change.added, *change.removed, *change.replaced})[:3])
@@ -92,12 +98,12 @@ def _attempt(world: World, rng: random.Random, actor: Actor, arguments: Sequence
         try:
             if fault and fault.action == "stop" and command.wait_until_stopped():
                 oracle.check(world, actor, before, outcome.change)
-                own_records = _records(world)
+                own_records = _records(world, outcome.user)
                 outcome.was_paused = world.is_paused = True
                 for _ in range(rng.randint(1, 4)):
                     world.run_step(rng.choice(_STEPS_DURING_A_PAUSE), rng.getrandbits(32))
                 world.is_paused = False
-                foreign_records |= _records(world) - own_records
+                foreign_records |= _records(world, outcome.user) - own_records
                 actor, before = dataclasses.replace(actor, name=actor.name + ", resumed"), Snapshot(world)
                 command.resume()
         except BaseException:

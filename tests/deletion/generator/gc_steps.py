@@ -47,6 +47,8 @@ def _job_directory_options(world: World, rng: random.Random, directory: str, act
     """--changelog-folder and --also."""
     files, changelog = world.storage.snapshot(), world.changelog_directory(os.path.basename(directory))
     changelogs = [changelog] if any(path.startswith(changelog + "/") for path in files) else []
+    if changelogs:
+        world.swept_with_changelog.add(os.path.dirname(directory))
     if world.uses_also:
         actor.also = sorted({job_directory(checkpoint) or checkpoint for checkpoint in _borrowers(world, files, [directory, *changelogs])
                              if not (daemon_knows_job and checkpoint in world.known_to_daemon)})
@@ -180,7 +182,10 @@ def _purge(world: World, rng: random.Random, directory: str, user: str = "") -> 
 
 
 def _directories_with_trash(world: World) -> list[str]:
-    return sorted({path.partition("/.holdfast/trash/")[0] for path in world.storage.snapshot() if "/.holdfast/trash/" in path})
+    """The trash of a changelog directory is purged through the checkpoint directory, which has the plan."""
+    found = {path.partition("/.holdfast/trash/")[0] for path in world.storage.snapshot() if "/.holdfast/trash/" in path}
+    changelog = world.storage.root + "/changelog"
+    return sorted(found - {changelog} | world.swept_with_changelog if changelog in found else found)
 
 
 def purge(world: World, rng: random.Random) -> None:

@@ -109,6 +109,7 @@ class World:
         self.known_to_daemon: set[str] = set()  # checkpoints of jobs whose restore the daemon has recorded
         self.imported_files: set[str] = set()
         self.intact_when_deleted: set[str] = set()  # by checkpoints delete
+        self.swept_with_changelog: set[str] = set()  # checkpoint directories
         self.periodic_sweeps = 0
         self.undos: list[Callable[[random.Random], None]] = []
         self.is_paused = False  # whether a command is paused while this step runs
