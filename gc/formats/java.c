@@ -1,4 +1,4 @@
-/* Reads Java object streams by recursive descent over bytes in memory.
+/* Reads Java object streams by recursive descent, over bytes in memory or through a window.
  *
  * Every object gets a number ("handle") that later parts of the stream refer to. The
  * numbers have to be given in the order of the specification, or references lead to the
@@ -13,6 +13,7 @@
 #include "base/memory.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Tags, as in java.io.ObjectStreamConstants. */
@@ -43,6 +44,7 @@ enum {
     ARENA_CHUNK = 64 * 1024,
     /* Superclasses above one another. */
     CLASSES_MAX = 64,
+    WINDOW = 128 * 1024, /* holds the longest text with a 16-bit length */
 };
 
 static const uint32_t MAGIC = 0xaced0005;
@@ -57,6 +59,7 @@ struct chunk {
 
 /* A handle names an object or a class. */
 struct handle {
+    size_t number;
     const struct hf_java *object;
     const struct hf_java_class *type;
 };
@@ -72,8 +75,20 @@ struct hf_java_stream {
 struct parse {
     struct hf_java_stream *stream;
     struct hf_reader in;
+    /* Outlines only. `in` then covers `window`, which begins at byte `window_at` of the input. */
+    const struct hf_metadata_source *source;
+    uint8_t *window;
+    uint64_t window_at;
+    /* Sorted by number. Omitted objects have a number, but no entry. */
     struct handle *handles;
     size_t handle_count;
+    size_t numbers;
+    size_t arena_bytes;
+    /* The number of arrays and annotations around the current object. */
+    int collections;
+    /* The current object is omitted. It is parsed into scratch[depth]. */
+    bool omits;
+    struct hf_java *scratch;
     size_t things;
     int depth;
     enum hf_status status;
@@ -81,6 +96,7 @@ struct parse {
 };
 
 static const struct hf_java the_null = {.kind = HF_JAVA_NULL};
+static const struct hf_java the_omitted = {.kind = HF_JAVA_OMITTED};
 
 /* --------------------------------------------------------------------------- memory */
 
@@ -89,8 +105,8 @@ static const struct hf_java the_null = {.kind = HF_JAVA_NULL};
 static void *parse_fail(struct parse *p, enum hf_status status, const char *what)
 {
     if (p->status == HF_OK)
-        p->status = hf_error_set(p->err, status, "byte %zu of the Java object stream: %s",
-                                 p->in.failed ? p->in.failed_at : p->in.at, what);
+        p->status = hf_error_set(p->err, status, "byte %" PRIu64 " of the Java object stream: %s",
+                                 p->window_at + (p->in.failed ? p->in.failed_at : p->in.at), what);
     return NULL;
 }
 
@@ -103,6 +119,9 @@ static void *arena_take(struct parse *p, size_t count, size_t size)
     if (__builtin_mul_overflow(count, size, &bytes) || bytes > SIZE_MAX / 2)
         return parse_fail(p, HF_TOO_LARGE, "too large");
     bytes = (bytes + sizeof(max_align_t) - 1) & ~(sizeof(max_align_t) - 1);
+    p->arena_bytes += bytes;
+    if (p->source != NULL && p->arena_bytes > HF_JAVA_OUTLINE_BYTES_MAX)
+        return parse_fail(p, HF_TOO_LARGE, "too large (limit HF_JAVA_OUTLINE_BYTES_MAX)");
     if (chunk == NULL || chunk->size - chunk->used < bytes) {
         size_t room = bytes > ARENA_CHUNK ? bytes : ARENA_CHUNK;
         chunk = hf_malloc(sizeof *chunk + room);
@@ -132,6 +151,8 @@ static bool list_add(struct parse *p, struct hf_java_list *list, const struct hf
 
 static bool offset_add(struct parse *p, struct hf_java_offsets *offsets, size_t at)
 {
+    if (p->source != NULL)
+        return true;
     size_t *items = hf_grow(offsets->items, offsets->count, sizeof *items);
 
     if (items == NULL)
@@ -145,6 +166,10 @@ static bool offset_add(struct parse *p, struct hf_java_offsets *offsets, size_t 
 static bool handle_add(struct parse *p, const struct hf_java *object,
                        const struct hf_java_class *type)
 {
+    size_t number = p->numbers++;
+
+    if (p->omits && type == NULL)
+        return true;
     struct handle *handles = hf_grow(p->handles, p->handle_count, sizeof *handles);
 
     if (handles == NULL)
@@ -152,7 +177,7 @@ static bool handle_add(struct parse *p, const struct hf_java *object,
     p->handles = handles;
     if (!offset_add(p, &p->stream->places.handles, p->in.at))
         return false;
-    p->handles[p->handle_count++] = (struct handle){object, type};
+    p->handles[p->handle_count++] = (struct handle){number, object, type};
     return true;
 }
 
@@ -161,17 +186,20 @@ static bool handle_add(struct parse *p, const struct hf_java *object,
 static bool things_add(struct parse *p, size_t count)
 {
     if (count > HF_JAVA_THINGS_MAX - p->things)
-        return parse_fail(p, HF_TOO_LARGE, "too many objects, fields and elements");
+        return parse_fail(p, HF_TOO_LARGE,
+                          "too many objects, fields and elements (limit HF_JAVA_THINGS_MAX)");
     p->things += count;
     return true;
 }
 
 static struct hf_java *object_new(struct parse *p, enum hf_java_kind kind)
 {
-    struct hf_java *object = things_add(p, 1) ? arena_take(p, 1, sizeof *object) : NULL;
+    struct hf_java *object = p->omits           ? &p->scratch[p->depth]
+                             : things_add(p, 1) ? arena_take(p, 1, sizeof *object)
+                                                : NULL;
 
     if (object != NULL)
-        object->kind = kind;
+        *object = (struct hf_java){.kind = kind};
     return object;
 }
 
@@ -184,21 +212,99 @@ static bool parse_is_good(struct parse *p)
     return p->status == HF_OK;
 }
 
+/* ---------------------------------------------------------------------------- input */
+
+/* Moves the window until it holds `size` bytes, at most WINDOW. False: fewer are left. */
+static bool input_has(struct parse *p, size_t size)
+{
+    size_t filled = hf_reader_left(&p->in);
+    size_t got = 1;
+
+    if (filled >= size || p->source == NULL || p->in.failed || p->status != HF_OK)
+        return filled >= size;
+    memmove(p->window, p->window + p->in.at, filled);
+    p->window_at += p->in.at;
+    while (filled < size && got > 0 && p->status == HF_OK) {
+        p->status =
+            p->source->read(p->source->arg, p->window + filled, WINDOW - filled, &got, p->err);
+        filled += p->status == HF_OK ? got : 0;
+    }
+    hf_reader_init(&p->in, (struct hf_bytes){p->window, filled});
+    return filled >= size;
+}
+
+static struct hf_reader *input_of(struct parse *p, size_t size)
+{
+    (void)input_has(p, size); /* the reader notes a shortage itself */
+    return &p->in;
+}
+
+static uint8_t read_u8(struct parse *p)
+{
+    return hf_reader_u8(input_of(p, 1));
+}
+
+static uint16_t read_u16(struct parse *p)
+{
+    uint16_t high = read_u8(p);
+
+    return (uint16_t)(high << 8 | read_u8(p));
+}
+
+static uint32_t read_u32(struct parse *p)
+{
+    return hf_reader_u32(input_of(p, 4));
+}
+
+static uint64_t read_u64(struct parse *p)
+{
+    return hf_reader_u64(input_of(p, 8));
+}
+
+/* An outline has its own copy of each text, because the window moves. */
+static struct hf_bytes read_utf(struct parse *p)
+{
+    size_t size = read_u16(p);
+    struct hf_bytes text = hf_reader_take(input_of(p, size), size);
+
+    if (p->source == NULL || text.size == 0)
+        return text;
+    uint8_t *copy = arena_take(p, text.size, 1);
+    if (copy == NULL)
+        return (struct hf_bytes){0};
+    memcpy(copy, text.data, text.size);
+    return (struct hf_bytes){copy, text.size};
+}
+
+/* Bytes of any length. An outline skips them, and the result is empty. */
+static struct hf_bytes read_raw(struct parse *p, size_t size)
+{
+    if (p->source == NULL)
+        return hf_reader_take(&p->in, size);
+    while (size > 0 && !p->in.failed) {
+        size_t left = input_has(p, 1) ? hf_reader_left(&p->in) : 1;
+        size -= hf_reader_take(&p->in, size < left ? size : left).size;
+    }
+    return (struct hf_bytes){0};
+}
+
 /* -------------------------------------------------------------------------- classes */
 
 static const struct hf_java *read_content(struct parse *p, uint8_t tag);
 static const struct hf_java_class *read_class(struct parse *p);
 
-static uint16_t read_u16(struct parse *p)
+static bool may_be_string(const struct hf_java *object)
 {
-    uint16_t high = hf_reader_u8(&p->in);
-
-    return (uint16_t)(high << 8 | hf_reader_u8(&p->in));
+    return object->kind == HF_JAVA_STRING || object->kind == HF_JAVA_OMITTED;
 }
 
-static struct hf_bytes read_utf(struct parse *p)
+/* An element of an array or an annotation. The result reaches it only through a later reference. */
+static bool read_element(struct parse *p, uint8_t tag)
 {
-    return hf_reader_take(&p->in, read_u16(p));
+    p->collections++;
+    bool is_read = read_content(p, tag) != NULL;
+    p->collections--;
+    return is_read;
 }
 
 /* Skips objects and blocks up to TC_ENDBLOCKDATA: what a class wrote in methods of its own
@@ -206,12 +312,12 @@ static struct hf_bytes read_utf(struct parse *p)
 static bool skip_annotation(struct parse *p)
 {
     for (;;) {
-        uint8_t tag = hf_reader_u8(&p->in);
+        uint8_t tag = read_u8(p);
         if (!parse_is_good(p))
             return false;
         if (tag == TC_ENDBLOCKDATA)
             return true;
-        if (read_content(p, tag) == NULL)
+        if (!read_element(p, tag))
             return false;
     }
 }
@@ -230,17 +336,17 @@ static bool read_class_fields(struct parse *p, struct hf_java_class *type)
         return false;
     type->fields = fields;
     for (uint16_t i = 0; i < type->field_count; i++) {
-        fields[i].type = (char)hf_reader_u8(&p->in);
+        fields[i].type = (char)read_u8(p);
         fields[i].name = read_utf(p);
         if (!parse_is_good(p))
             return false;
         if (fields[i].type == '\0' || strchr(types, fields[i].type) == NULL)
             return parse_fail(p, HF_INVALID, "no type of a field");
         if (fields[i].type == 'L' || fields[i].type == '[') {
-            const struct hf_java *signature = read_content(p, hf_reader_u8(&p->in));
+            const struct hf_java *signature = read_content(p, read_u8(p));
             if (signature == NULL)
                 return false;
-            if (signature->kind != HF_JAVA_STRING)
+            if (!may_be_string(signature))
                 return parse_fail(p, HF_INVALID, "the type of a field is not a string");
         }
     }
@@ -257,8 +363,10 @@ static bool read_super(struct parse *p, struct hf_java_class *type)
         return false;
     type->super = read_class(p);
     for (const struct hf_java_class *super = type->super; super != NULL; super = super->super) {
-        if (super == type || ++above > CLASSES_MAX)
-            return parse_fail(p, HF_INVALID, "a class above itself, or too many above one another");
+        if (super == type)
+            return parse_fail(p, HF_INVALID, "a class above itself");
+        if (++above > CLASSES_MAX)
+            return parse_fail(p, HF_TOO_LARGE, "too many superclasses (limit CLASSES_MAX)");
     }
     return p->status == HF_OK;
 }
@@ -270,10 +378,10 @@ static const struct hf_java_class *read_class_new(struct parse *p)
     if (type == NULL)
         return NULL;
     type->name = read_utf(p);
-    hf_reader_u64(&p->in); /* serialVersionUID */
+    read_u64(p); /* serialVersionUID */
     if (!parse_is_good(p) || !handle_add(p, NULL, type))
         return NULL;
-    type->flags = hf_reader_u8(&p->in);
+    type->flags = read_u8(p);
     if (!read_class_fields(p, type) || !read_super(p, type))
         return NULL;
     return type;
@@ -287,7 +395,7 @@ static const struct hf_java_class *read_proxy_new(struct parse *p)
     if (type == NULL || !handle_add(p, NULL, type))
         return NULL;
     type->flags = SC_SERIALIZABLE;
-    uint32_t interfaces = hf_reader_u32(&p->in);
+    uint32_t interfaces = read_u32(p);
     if (!parse_is_good(p) || !things_add(p, interfaces))
         return NULL;
     for (uint32_t i = 0; i < interfaces && parse_is_good(p); i++)
@@ -295,17 +403,32 @@ static const struct hf_java_class *read_proxy_new(struct parse *p)
     return parse_is_good(p) && read_super(p, type) ? type : NULL;
 }
 
+static int handle_compare(const void *key, const void *element)
+{
+    size_t wanted = *(const size_t *)key;
+    size_t number = ((const struct handle *)element)->number;
+
+    return (wanted > number) - (wanted < number);
+}
+
 /* The object or class that a number refers to. NULL: failed. */
 static const struct handle *read_reference(struct parse *p)
 {
+    static const struct handle omitted = {.object = &the_omitted};
     size_t at = p->in.at;
-    uint32_t number = hf_reader_u32(&p->in);
+    uint32_t number = read_u32(p);
 
     if (!parse_is_good(p) || !offset_add(p, &p->stream->places.references, at))
         return NULL;
-    if (number < HANDLE_FIRST || number - HANDLE_FIRST >= p->handle_count)
+    if (number < HANDLE_FIRST || number - HANDLE_FIRST >= p->numbers)
         return parse_fail(p, HF_INVALID, "a reference to what is not there");
-    return &p->handles[number - HANDLE_FIRST];
+    size_t wanted = number - HANDLE_FIRST;
+    if (wanted < p->handle_count && p->handles[wanted].number == wanted)
+        return &p->handles[wanted];
+    const struct handle *found = p->handle_count > 0 ? bsearch(&wanted, p->handles, p->handle_count,
+                                                               sizeof *p->handles, handle_compare)
+                                                     : NULL;
+    return found != NULL ? found : &omitted;
 }
 
 static const struct hf_java_class *read_class_tagged(struct parse *p, uint8_t tag)
@@ -315,7 +438,7 @@ static const struct hf_java_class *read_class_tagged(struct parse *p, uint8_t ta
     if (tag == TC_NULL || !parse_is_good(p))
         return NULL;
     if (++p->depth > HF_JAVA_DEPTH_MAX)
-        return parse_fail(p, HF_TOO_LARGE, "too deep");
+        return parse_fail(p, HF_TOO_LARGE, "too deep (limit HF_JAVA_DEPTH_MAX)");
     if (tag == TC_REFERENCE) {
         const struct handle *handle = read_reference(p);
         type = handle != NULL ? handle->type : NULL;
@@ -336,7 +459,7 @@ static const struct hf_java_class *read_class_tagged(struct parse *p, uint8_t ta
  * HF_OK is Java's null. */
 static const struct hf_java_class *read_class(struct parse *p)
 {
-    return read_class_tagged(p, hf_reader_u8(&p->in));
+    return read_class_tagged(p, read_u8(p));
 }
 
 /* -------------------------------------------------------------------------- objects */
@@ -368,11 +491,11 @@ static bool read_value(struct parse *p, struct hf_java_field *field)
 
     field->at = p->in.at;
     if (size == 0) {
-        field->object = read_content(p, hf_reader_u8(&p->in));
+        field->object = read_content(p, read_u8(p));
         return field->object != NULL;
     }
     for (size_t i = 0; i < size; i++)
-        field->number = field->number << 8 | hf_reader_u8(&p->in);
+        field->number = field->number << 8 | read_u8(p);
     return parse_is_good(p);
 }
 
@@ -392,7 +515,7 @@ static size_t classes_of(const struct hf_java_class *type, const struct hf_java_
     return count;
 }
 
-/* The part of an instance that one of its classes wrote. */
+/* The part of an instance that one of its classes wrote. `fields` is NULL if it is omitted. */
 static bool read_class_data(struct parse *p, const struct hf_java_class *type,
                             struct hf_java_field *fields)
 {
@@ -404,13 +527,14 @@ static bool read_class_data(struct parse *p, const struct hf_java_class *type,
     if ((type->flags & SC_SERIALIZABLE) == 0)
         return type->field_count == 0 ||
                parse_fail(p, HF_INVALID, "fields of a class without data");
-    for (uint16_t i = 0; i < type->field_count; i++) {
+    for (uint16_t i = 0; fields != NULL && i < type->field_count; i++) {
         fields[i].type = type->fields[i].type;
         fields[i].name = type->fields[i].name;
         fields[i].object = &the_null; /* an object in a cycle may be read before it is complete */
     }
     for (uint16_t i = 0; i < type->field_count; i++) {
-        if (!read_value(p, &fields[i]))
+        struct hf_java_field omitted = {.type = type->fields[i].type};
+        if (!read_value(p, fields != NULL ? &fields[i] : &omitted))
             return false;
     }
     return (type->flags & SC_WRITE_METHOD) == 0 || skip_annotation(p);
@@ -425,7 +549,12 @@ static bool read_instance_data(struct parse *p, struct hf_java *object)
     size_t at = 0;
 
     if (count == 0)
-        return parse_fail(p, HF_INVALID, "too many classes above one another");
+        return parse_fail(p, HF_TOO_LARGE, "too many superclasses (limit CLASSES_MAX)");
+    if (p->omits) {
+        while (at < count && read_class_data(p, classes[at], NULL))
+            at++;
+        return at == count;
+    }
     for (size_t i = 0; i < count; i++)
         object->count += classes[i]->field_count;
     if (!things_add(p, object->count))
@@ -474,19 +603,19 @@ static const struct hf_java *read_array(struct parse *p)
     if (object->type->name.size < 2 || object->type->name.data[0] != '[')
         return parse_fail(p, HF_INVALID, "an array of no array class");
     object->element_type = (char)object->type->name.data[1];
-    object->count = hf_reader_u32(&p->in);
+    object->count = read_u32(p);
     size_t size = primitive_size(object->element_type);
     if (size > 0) {
-        object->raw = hf_reader_take(&p->in, object->count * size);
+        object->raw = read_raw(p, object->count * size);
         return parse_is_good(p) ? object : NULL;
     }
     /* Every element takes at least a byte, so a larger count than the bytes left is damage. */
-    if (!parse_is_good(p) || object->count > hf_reader_left(&p->in))
+    if (!parse_is_good(p) || (p->source == NULL && object->count > hf_reader_left(&p->in)))
         return parse_fail(p, HF_INVALID, "an array longer than the stream");
-    if (!things_add(p, object->count))
+    if (p->source == NULL && !things_add(p, object->count))
         return NULL;
     for (size_t i = 0; i < object->count; i++) {
-        if (read_content(p, hf_reader_u8(&p->in)) == NULL)
+        if (!read_element(p, read_u8(p)))
             return NULL;
     }
     return object;
@@ -496,14 +625,16 @@ static const struct hf_java *read_string(struct parse *p, uint8_t tag)
 {
     struct hf_java *object = object_new(p, HF_JAVA_STRING);
 
-    if (object == NULL || !list_add(p, &p->stream->places.strings, object))
+    if (object == NULL || (p->source == NULL && !list_add(p, &p->stream->places.strings, object)))
         return NULL;
     object->at = p->in.at - 1;
     if (tag == TC_STRING) {
-        object->text = read_utf(p);
+        object->text = p->omits ? read_raw(p, read_u16(p)) : read_utf(p);
     } else {
-        uint64_t size = hf_reader_u64(&p->in);
-        object->text = hf_reader_take(&p->in, size < SIZE_MAX / 2 ? (size_t)size : SIZE_MAX / 2);
+        uint64_t size = read_u64(p);
+        object->text = read_raw(p, size < SIZE_MAX / 2 ? (size_t)size : SIZE_MAX / 2);
+        if (p->source != NULL)
+            object->kind = HF_JAVA_OMITTED;
     }
     return parse_is_good(p) && handle_add(p, object, NULL) ? object : NULL;
 }
@@ -512,13 +643,15 @@ static const struct hf_java *read_string(struct parse *p, uint8_t tag)
 static const struct hf_java *read_enum(struct parse *p)
 {
     struct hf_java *object = object_of_class(p, HF_JAVA_ENUM);
-    const struct hf_java *name = object != NULL ? read_content(p, hf_reader_u8(&p->in)) : NULL;
+    const struct hf_java *name = object != NULL ? read_content(p, read_u8(p)) : NULL;
 
     if (name == NULL)
         return NULL;
-    if (name->kind != HF_JAVA_STRING)
+    if (!may_be_string(name))
         return parse_fail(p, HF_INVALID, "the name of an enum's constant is not a string");
     object->text = name->text;
+    if (name->kind == HF_JAVA_OMITTED)
+        object->kind = HF_JAVA_OMITTED;
     return object;
 }
 
@@ -528,8 +661,8 @@ static const struct hf_java *read_block(struct parse *p, uint8_t tag)
 
     if (object == NULL)
         return NULL;
-    size_t size = tag == TC_BLOCKDATA ? hf_reader_u8(&p->in) : hf_reader_u32(&p->in);
-    object->raw = hf_reader_take(&p->in, size);
+    size_t size = tag == TC_BLOCKDATA ? read_u8(p) : read_u32(p);
+    object->raw = read_raw(p, size);
     return parse_is_good(p) ? object : NULL;
 }
 
@@ -596,9 +729,15 @@ static const struct hf_java *read_content(struct parse *p, uint8_t tag)
     if (!parse_is_good(p))
         return NULL;
     if (p->depth >= HF_JAVA_DEPTH_MAX)
-        return parse_fail(p, HF_TOO_LARGE, "too deep");
+        return parse_fail(p, HF_TOO_LARGE, "too deep (limit HF_JAVA_DEPTH_MAX)");
+    bool omitted_before = p->omits;
+    p->omits = omitted_before || (p->source != NULL && p->collections > 0 &&
+                                  p->arena_bytes > HF_JAVA_OUTLINE_ELEMENT_BYTES);
     p->depth++;
     const struct hf_java *object = read_tagged(p, tag);
+    if (p->omits && object != NULL && object != &the_null)
+        object = &the_omitted;
+    p->omits = omitted_before;
     p->depth--;
     return object;
 }
@@ -622,28 +761,47 @@ void hf_java_stream_free(struct hf_java_stream *stream)
     hf_free(stream);
 }
 
+static enum hf_status read_stream(struct parse *p, struct hf_java_stream **out_stream)
+{
+    p->stream = hf_calloc(1, sizeof *p->stream);
+    if (p->stream == NULL)
+        return hf_error_set(p->err, HF_NO_MEMORY, "no memory for a Java object stream");
+    if (read_u32(p) != MAGIC)
+        parse_fail(p, HF_INVALID, "it does not begin with ac ed 00 05");
+    while (p->status == HF_OK && input_has(p, 1)) {
+        const struct hf_java *object = read_content(p, read_u8(p));
+        if (object != NULL && (p->source == NULL || things_add(p, 1)))
+            list_add(p, &p->stream->top, object);
+    }
+    hf_free(p->handles);
+    if (p->status != HF_OK) {
+        hf_java_stream_free(p->stream);
+        return p->status;
+    }
+    *out_stream = p->stream;
+    return HF_OK;
+}
+
 enum hf_status hf_java_read(struct hf_bytes input, struct hf_java_stream **out_stream,
                             struct hf_error *err)
 {
-    struct parse p = {.stream = hf_calloc(1, sizeof *p.stream), .err = err};
+    struct parse p = {.err = err};
 
-    if (p.stream == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a Java object stream");
     hf_reader_init(&p.in, input);
-    if (hf_reader_u32(&p.in) != MAGIC)
-        parse_fail(&p, HF_INVALID, "it does not begin with ac ed 00 05");
-    while (p.status == HF_OK && hf_reader_left(&p.in) > 0) {
-        const struct hf_java *object = read_content(&p, hf_reader_u8(&p.in));
-        if (object != NULL)
-            list_add(&p, &p.stream->top, object);
-    }
-    hf_free(p.handles);
-    if (p.status != HF_OK) {
-        hf_java_stream_free(p.stream);
-        return p.status;
-    }
-    *out_stream = p.stream;
-    return HF_OK;
+    return read_stream(&p, out_stream);
+}
+
+enum hf_status hf_java_read_outline(const struct hf_metadata_source *source,
+                                    struct hf_java_stream **out_stream, struct hf_error *err)
+{
+    hf_auto_free uint8_t *window = hf_malloc(WINDOW);
+    hf_auto_free struct hf_java *scratch = hf_calloc(HF_JAVA_DEPTH_MAX + 1, sizeof *scratch);
+    struct parse p = {.source = source, .window = window, .scratch = scratch, .err = err};
+
+    if (window == NULL || scratch == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for a Java object stream");
+    hf_reader_init(&p.in, (struct hf_bytes){window, 0});
+    return read_stream(&p, out_stream);
 }
 
 const struct hf_java_places *hf_java_places(const struct hf_java_stream *stream)

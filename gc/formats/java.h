@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
+#include "gc/formats/metadata.h"
 
 /* Limits for damaged or malicious input. A JobGraph of Flink's own benchmarks has some
  * 10,000 things. */
@@ -22,6 +23,9 @@ enum {
     HF_JAVA_DEPTH_MAX = 256,
     /* Objects, fields and elements together. */
     HF_JAVA_THINGS_MAX = 4 * 1000 * 1000,
+    /* The memory of an outline. Above the first size, it omits the elements of collections. */
+    HF_JAVA_OUTLINE_ELEMENT_BYTES = 4 * 1024 * 1024,
+    HF_JAVA_OUTLINE_BYTES_MAX = 64 * 1024 * 1024,
 };
 
 /* What an object is. The comments name the members of struct hf_java that are set for
@@ -34,6 +38,7 @@ enum hf_java_kind {
     HF_JAVA_ENUM,     /* of a class; text is the constant's name */
     HF_JAVA_CLASS,    /* a Class object or a class descriptor */
     HF_JAVA_BLOCK,    /* raw: what a class wrote by itself */
+    HF_JAVA_OMITTED,  /* not null, but its value is unknown: see hf_java_read_outline */
 };
 
 struct hf_java;
@@ -96,6 +101,13 @@ struct hf_java_stream;
  * HF_NO_MEMORY. err names the byte. Free *out_stream, which is set on HF_OK only. */
 HF_MUST_USE enum hf_status hf_java_read(struct hf_bytes input, struct hf_java_stream **out_stream,
                                         struct hf_error *err);
+/* As hf_java_read, for input of any size, in bounded memory. The whole input is checked, but the
+ * result is an outline: `raw` is always empty, and there are no offsets. A string longer than
+ * 65,535 bytes is HF_JAVA_OMITTED. So is a field that refers back to an omitted element of a
+ * collection; treat such a field as unknown, not as absent. Also returns the source's failures. */
+HF_MUST_USE enum hf_status hf_java_read_outline(const struct hf_metadata_source *source,
+                                                struct hf_java_stream **out_stream,
+                                                struct hf_error *err);
 void hf_java_stream_free(struct hf_java_stream *stream); /* NULL is fine */
 
 /* Where in the input the numbered things of the stream are, each list in the order of

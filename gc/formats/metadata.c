@@ -524,7 +524,8 @@ static bool read_keyed(struct reader *r, bool in_changelog)
     if (!reader_is_good(r))
         return false;
     if (r->depth >= DEPTH_MAX)
-        return reader_fail(r, HF_INVALID, "keyed state within keyed state, too deep");
+        return reader_fail(r, HF_INVALID,
+                           "keyed state within keyed state, too deep (limit DEPTH_MAX)");
     r->depth++;
     read_keyed_tagged(r, tag, in_changelog ? HF_METADATA_SHARED : HF_METADATA_EXCLUSIVE);
     r->depth--;
@@ -687,7 +688,9 @@ static bool read_properties(struct reader *r, struct hf_metadata_properties *out
 
     while (reader_is_good(r) && !at_end(r)) {
         if (!hf_buf_append(&bytes, r->window + r->next, r->filled - r->next))
-            reader_fail(r, bytes.failed, "the properties at the end are too large");
+            reader_fail(
+                r, bytes.failed,
+                "the properties at the end are too large (limit HF_METADATA_PROPERTIES_MAX)");
         r->at += r->filled - r->next;
         r->next = r->filled;
     }
@@ -806,13 +809,12 @@ struct hf_metadata_source hf_metadata_source_of(struct hf_bytes *left)
     return (struct hf_metadata_source){left, read_bytes};
 }
 
-bool hf_metadata_is_damaged(struct hf_bytes bytes, struct hf_error *err)
+bool hf_metadata_is_damaged(const struct hf_metadata_source *source, struct hf_error *err)
 {
-    const struct hf_metadata_source source = hf_metadata_source_of(&bytes);
     const struct hf_metadata_visitor nobody = {0};
     bool damaged;
 
-    return read_from(&source, &nobody, &damaged, err) != HF_OK && damaged;
+    return read_from(source, &nobody, &damaged, err) != HF_OK && damaged;
 }
 
 const char *hf_metadata_part_name(enum hf_metadata_part part)

@@ -158,6 +158,6 @@ HF_MUST_USE enum hf_status hf_metadata_read(const struct hf_metadata_source *sou
  * it does not begin as one, ends in the middle, or has no Java object at its end. err says
  * where. False also for a form that is not known here, which another Flink may have
  * written. */
-bool hf_metadata_is_damaged(struct hf_bytes bytes, struct hf_error *err);
+bool hf_metadata_is_damaged(const struct hf_metadata_source *source, struct hf_error *err);
 
 #endif

@@ -3,7 +3,7 @@
  * needs that file up to the end of the part. */
 #include "maintenance/migrate/checkpoint_files.h"
 
-#include "gc/formats/metadata.h"
+#include "maintenance/storage/file_source.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -32,26 +32,37 @@ static enum hf_status walk_handle(void *arg, const struct hf_metadata_handle *ha
     if (n < 0 || (size_t)n >= sizeof uri ||
         (handle->kind == HF_METADATA_SEGMENT &&
          __builtin_add_overflow(handle->offset, handle->size, &size)))
-        w->status = hf_error_set(w->err, HF_INVALID, "a file's path or size is too large");
+        w->status = hf_error_set(
+            w->err, HF_INVALID,
+            "not checked: a file's size or path is too large (limit HF_GC_FILES_PATH_MAX)");
     else
         w->status = w->visit(w->arg, uri, size, w->err);
     return w->status;
 }
 
-enum hf_status hf_checkpoint_files(struct hf_bytes metadata, const char *folder,
-                                   hf_checkpoint_file visit, void *arg, struct hf_error *err)
+static enum hf_status walk_files(const struct hf_metadata_source *source, const char *folder,
+                                 hf_checkpoint_file visit, void *arg, struct hf_error *err)
 {
     struct hf_error own;
     struct walk w = {folder, visit, arg, err != NULL ? err : &own, HF_OK};
-    const struct hf_metadata_source source = hf_metadata_source_of(&metadata);
     const struct hf_metadata_visitor visitor = {.arg = &w, .handle = walk_handle};
     struct hf_error why;
 
-    enum hf_status status = hf_metadata_read(&source, &visitor, &why);
+    enum hf_status status = hf_metadata_read(source, &visitor, &why);
     if (w.status != HF_OK)
         return w.status; /* err is the visitor's */
+    if (status == HF_TOO_LARGE)
+        return hf_error_set(err, status, "%.1000s/_metadata was not checked: %s", folder, why.text);
     return status == HF_OK ? HF_OK
                            : hf_error_set(err, status, "%.1000s/_metadata: %s", folder, why.text);
+}
+
+enum hf_status hf_checkpoint_files(struct hf_bytes metadata, const char *folder,
+                                   hf_checkpoint_file visit, void *arg, struct hf_error *err)
+{
+    const struct hf_metadata_source source = hf_metadata_source_of(&metadata);
+
+    return walk_files(&source, folder, visit, arg, err);
 }
 
 /* HF_NOT_FOUND: the file is gone. HF_CORRUPT: it is cut off. */
@@ -74,7 +85,8 @@ enum hf_status hf_checkpoint_is_whole(struct hf_files_by_uri *places, const char
 {
     char uri[HF_GC_FILES_PATH_MAX];
     struct hf_gc_entry entry;
-    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_CHECKPOINT_METADATA_BYTES_MAX);
+    struct hf_file_source file;
+    struct hf_error why = {0};
 
     enum hf_status status = hf_gc_path(uri, err, "%s/_metadata", folder);
     if (status == HF_OK)
@@ -82,17 +94,18 @@ enum hf_status hf_checkpoint_is_whole(struct hf_files_by_uri *places, const char
     if (status == HF_NOT_FOUND)
         return hf_error_set(err, HF_NOT_FOUND, "%.1000s is gone", uri);
     if (status == HF_OK)
-        status = hf_files_by_uri_read(places, uri, &bytes, err);
-    /* A storage that ends an answer too early would look like a file that is cut short. */
-    if (status == HF_OK && bytes.size != entry.size)
-        status = hf_error_set(err, HF_UNAVAILABLE, "%.1000s changed while it was read", uri);
-    if (status == HF_OK) {
-        struct hf_error why = {0};
-        status = hf_checkpoint_files(hf_buf_bytes(&bytes), folder, look_for, places, err);
-        /* HF_INVALID and HF_FOREIGN stay as they are where the file is not certainly damaged:
-         * its storage may not be set up here, or a newer Flink may have written it. */
-        if (status == HF_INVALID && hf_metadata_is_damaged(hf_buf_bytes(&bytes), &why))
+        status = hf_file_source_open(&file, places, uri, entry.size, err);
+    if (status != HF_OK)
+        return status;
+    status = walk_files(&file.source, folder, look_for, places, err);
+    hf_file_source_close(&file);
+    /* HF_INVALID and HF_FOREIGN stay as they are where the file is not certainly damaged:
+     * its storage may not be set up here, or a newer Flink may have written it. */
+    if (status == HF_INVALID &&
+        hf_file_source_open(&file, places, uri, entry.size, &why) == HF_OK) {
+        if (hf_metadata_is_damaged(&file.source, &why))
             status = hf_error_set(err, HF_CORRUPT, "%.1000s is damaged: %s", uri, why.text);
+        hf_file_source_close(&file);
     }
     return status;
 }

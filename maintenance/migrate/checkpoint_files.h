@@ -5,9 +5,6 @@
 
 #include "maintenance/storage/files_by_uri.h"
 
-/* `_metadata` is held in memory here, so its size has a limit. */
-enum { HF_CHECKPOINT_METADATA_BYTES_MAX = 256 * 1024 * 1024 };
-
 /* Called for each file. size: it has at least so many bytes; for a part of a merged
  * file that is the end of the part, and the same file may come again. An answer other
  * than HF_OK ends the walk. */

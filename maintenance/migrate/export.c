@@ -304,7 +304,7 @@ static enum hf_status add_metadata(struct hf_export *x, json_t *checkpoint, bool
 {
     const char *pointer = json_string_value(json_object_get(checkpoint, "pointer"));
     char uri[HF_GC_FILES_PATH_MAX];
-    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_CHECKPOINT_METADATA_BYTES_MAX);
+    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
     json_int_t file;
 
     if (pointer == NULL || strchr(pointer, ':') == NULL)

@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "base/uri.h"
 #include "gc/formats/java.h"
+#include "maintenance/storage/file_source.h"
 #include "gc/sweep/checkpoints.h"
 #include "loop/clock.h"
 #include "maintenance/roots/reference_index.h"
@@ -18,7 +19,6 @@
 #include <string.h>
 
 enum {
-    HANDLE_BYTES_MAX = 64 * 1024 * 1024,
     /* A checkpoint that references more directory names than this is not cached. */
     DIRECTORIES_BYTES_MAX = 64 * 1024,
     /* A younger file could be replaced by one with the same size and time. */
@@ -426,13 +426,11 @@ static enum outcome read_checkpoint(struct reading *r, const struct hf_root *roo
 
 /* Writes the checkpoint pointer or restore path of a serialized object, or "" if it has none. */
 static enum outcome parse_handle(struct reading *r, const struct hf_root *root,
-                                 struct hf_bytes bytes, char out[HF_GC_FILES_PATH_MAX],
-                                 uint64_t *out_started_ms)
+                                 const struct hf_java_stream *stream,
+                                 char out[HF_GC_FILES_PATH_MAX], uint64_t *out_started_ms)
 {
-    struct hf_java_stream *stream = NULL;
-    enum hf_status status = hf_java_read(bytes, &stream, &r->why);
     const struct hf_java *top =
-        status == HF_OK && hf_java_count(stream) == 1 ? hf_java_at(stream, 0) : NULL;
+        stream != NULL && hf_java_count(stream) == 1 ? hf_java_at(stream, 0) : NULL;
     const struct hf_java *text =
         root->checkpoint != 0
             ? hf_java_child(top, "externalPointer")
@@ -444,7 +442,6 @@ static enum outcome parse_handle(struct reading *r, const struct hf_root *root,
     if (text != NULL)
         is_understood =
             text->kind == HF_JAVA_STRING && hf_bytes_text(text->text, out, HF_GC_FILES_PATH_MAX);
-    hf_java_stream_free(stream);
     if (is_understood)
         return READ;
     hf_error_set(&r->why, HF_INVALID, "%.300s is not a serialized %s", root->uri,
@@ -456,7 +453,7 @@ static enum outcome parse_handle(struct reading *r, const struct hf_root *root,
 static enum outcome read_handle(struct reading *r, const struct hf_root *root,
                                 char out[HF_GC_FILES_PATH_MAX], uint64_t *out_started_ms)
 {
-    hf_auto_buf struct hf_buf bytes = HF_BUF(HANDLE_BYTES_MAX);
+    struct hf_file_source file;
     const struct hf_gc_ref key =
         key_of("handle %s %s %" PRIu64, root->uri, root->job, root->checkpoint);
     char uri[HF_GC_FILES_PATH_MAX];
@@ -479,10 +476,16 @@ static enum outcome read_handle(struct reading *r, const struct hf_root *root,
     if (status == HF_OK && !hf_uri_is_remote(uri))
         status = hf_gc_path(uri, &r->why, "%s/%s", path, hf_location_name(root->uri));
     if (status == HF_OK)
-        status = hf_files_by_uri_read(r->options->storages, uri, &bytes, &r->why);
+        status = hf_file_source_open(&file, r->options->storages, uri, 0, &r->why);
     if (status != HF_OK)
         return outcome_of(r, status, home);
-    enum outcome outcome = parse_handle(r, root, hf_buf_bytes(&bytes), out, out_started_ms);
+    struct hf_java_stream *stream = NULL;
+    status = hf_java_read_outline(&file.source, &stream, &r->why);
+    hf_file_source_close(&file);
+    if (file.failed || (status != HF_OK && status != HF_INVALID))
+        return outcome_of(r, hf_error_wrap(&r->why, status, "%.300s was not checked", uri), home);
+    enum outcome outcome = parse_handle(r, root, stream, out, out_started_ms);
+    hf_java_stream_free(stream);
     if (outcome == READ)
         hf_reference_cache_put(r->cache, key, *out_started_ms,
                                (struct hf_bytes){(const uint8_t *)out, strlen(out) + 1});

@@ -7,14 +7,14 @@
 #include "maintenance/sources/flink_files.h"
 
 #include "gc/formats/java.h"
+#include "maintenance/storage/file_source.h"
 
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
-/* Files up to these sizes are read into memory. A larger one counts as there, and is not looked
- * into. */
-enum { WHOLE_BYTES_MAX = 64 * 1024 * 1024, RESULT_BYTES_MAX = 1024 * 1024, URI_SIZE = 4096 };
+/* A larger job result exists, but its content is not checked. */
+enum { RESULT_BYTES_MAX = 1024 * 1024, URI_SIZE = HF_GC_FILES_PATH_MAX };
 
 /* ----------------------------------------------------------------------- what pointers name */
 
@@ -38,51 +38,62 @@ static enum hf_ev_file look_for(struct hf_files_by_uri *places, const char *uri)
 }
 
 /* Times, kind and folder of a CompletedCheckpoint, and whether its _metadata is there. */
-static void take_checkpoint(struct hf_flink_files_reader *reader, const struct hf_java *checkpoint,
-                            struct hf_ev_pointer *row)
+static enum hf_status take_checkpoint(struct hf_flink_files_reader *reader,
+                                      const struct hf_java *checkpoint, struct hf_ev_pointer *row,
+                                      struct hf_error *err)
 {
     const struct hf_java *type =
         hf_java_child(hf_java_child(checkpoint, "props"), "checkpointType");
-    char metadata[URI_SIZE];
+    char metadata[sizeof reader->external + sizeof "/_metadata"];
 
     row->triggered_ms = hf_java_number(checkpoint, "timestamp");
     row->completed_ms = hf_java_number(checkpoint, "completionTimestamp");
     row->savepoint = type != NULL && type->type != NULL &&
                      hf_java_is_a(type, "org.apache.flink.runtime.checkpoint.SavepointType");
+    if (hf_java_child(checkpoint, "externalPointer") == NULL)
+        return HF_OK;
     if (!text_of(checkpoint, "externalPointer", reader->external, sizeof reader->external))
-        return;
+        return hf_error_set(err, HF_TOO_LARGE,
+                            "the checkpoint's path is too long (limit HF_EVIDENCE_TEXT_MAX)");
     row->external = reader->external;
-    if (snprintf(metadata, sizeof metadata, "%s/_metadata", reader->external) <
-        (int)sizeof metadata)
-        row->metadata = look_for(reader->places, metadata);
+    snprintf(metadata, sizeof metadata, "%s/_metadata", reader->external);
+    row->metadata = look_for(reader->places, metadata);
+    return HF_OK;
 }
 
-/* Reads the serialized object. One that is not understood is DAMAGED, which does not
- * count as missing: a newer Flink may understand it. */
+/* Streams the serialized object. A checkpoint that is not understood is DAMAGED, which does not
+ * count as missing: a newer Flink may understand it. A checkpoint that could not be read to its end
+ * is NOT_LOOKED. A job graph only supplies the job's name, so its content is never a failure. */
 static enum hf_status take_whole(struct hf_flink_files_reader *reader, struct hf_ev_pointer *row,
                                  struct hf_error *err)
 {
     struct hf_java_stream *stream = NULL;
+    struct hf_file_source file;
 
-    hf_buf_release(&reader->bytes);
-    hf_buf_init(&reader->bytes, WHOLE_BYTES_MAX);
-    enum hf_status status = hf_files_by_uri_read(reader->places, row->path, &reader->bytes, err);
-    if (status == HF_TOO_LARGE)
-        return HF_OK; /* too large to be looked into, but there */
-    if (status != HF_OK)
-        return status;
-    status = hf_java_read(hf_buf_bytes(&reader->bytes), &stream, err);
-    if (status == HF_OK && hf_java_count(stream) == 1) {
-        const struct hf_java *top = hf_java_at(stream, 0);
-        if (row->kind == HF_EV_CHECKPOINT)
-            take_checkpoint(reader, top, row);
-        else if (text_of(top, "jobName", reader->name, sizeof reader->name))
-            row->name = reader->name;
-    } else if (row->kind == HF_EV_CHECKPOINT && status != HF_NO_MEMORY) {
-        row->file = HF_EV_DAMAGED;
+    enum hf_status status =
+        hf_file_source_open(&file, reader->places, row->path, row->file_size, err);
+    if (status == HF_OK) {
+        status = hf_java_read_outline(&file.source, &stream, err);
+        hf_file_source_close(&file);
+        const struct hf_java *top =
+            status == HF_OK && hf_java_count(stream) == 1 ? hf_java_at(stream, 0) : NULL;
+        bool was_read = !file.failed && status != HF_NO_MEMORY;
+        if (was_read && row->kind != HF_EV_CHECKPOINT) {
+            if (text_of(top, "jobName", reader->name, sizeof reader->name))
+                row->name = reader->name;
+            status = HF_OK;
+        } else if (top != NULL) {
+            status = take_checkpoint(reader, top, row, err);
+        } else if (was_read && status != HF_TOO_LARGE) {
+            row->file = HF_EV_DAMAGED;
+            status = HF_OK;
+        }
+        hf_java_stream_free(stream);
     }
-    hf_java_stream_free(stream);
-    return status == HF_NO_MEMORY ? status : HF_OK;
+    if (status == HF_OK)
+        return HF_OK;
+    row->file = HF_EV_NOT_LOOKED;
+    return hf_error_wrap(err, status, "not checked");
 }
 
 static enum hf_status files_look(void *arg, struct hf_ev_pointer *row, bool whole,
@@ -223,10 +234,9 @@ void hf_flink_files_init(struct hf_flink_files_reader *reader, struct hf_files_b
         .places = places,
         .storage = storage,
     };
-    hf_buf_init(&reader->bytes, WHOLE_BYTES_MAX);
 }
 
 void hf_flink_files_release(struct hf_flink_files_reader *reader)
 {
-    hf_buf_release(&reader->bytes);
+    (void)reader;
 }

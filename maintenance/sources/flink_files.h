@@ -18,9 +18,8 @@ struct hf_flink_files_reader {
     bool reads_all;
     /* Texts of the row that was filled last. The next one overwrites them, so an observer
      * copies the row at once. */
-    struct hf_buf bytes;
     char external[HF_EVIDENCE_TEXT_MAX];
-    char name[256];
+    char name[HF_EVIDENCE_TEXT_MAX];
 };
 
 /* places and storage are borrowed. Files on storage that is not set up here are

@@ -40,23 +40,23 @@ class LargeJob(Scenario):
 
     def test_repair_of_a_large_job(self):
         result, retained = self.repair_without_metadata(70 * MIB)
-        self.check(not retained or result.code != 0 and reports_a_limit(result), "the missing checkpoint was neither repaired nor reported as not checked")
+        self.check(result.code == 0 and not retained, "the pointer to the missing checkpoint was not removed")
 
     def test_repair_with_a_large_metadata_file(self):
         self.storage.write(f"{self.store(1)}/_metadata", *flink_format.inline_metadata(2, 304 * MIB))
         result, retained = self.repair()
         self.check(retained, "the pointer to an intact checkpoint was removed")
-        self.check(result.code == 0 or reports_a_limit(result), "the command failed without naming the limit")
+        self.check(result.code == 0, "the command failed")
 
     def test_restore_advice_for_a_large_job(self):
         newest = self.store(70 * MIB)
         result = self.holdfast("checkpoints", "restore-advice", "orders", *self.zookeeper.options)
-        self.check(newest in result.output and f"{JOB_A}/chk-1" not in result.output or reports_a_limit(result), "an older checkpoint is recommended")
+        self.check(newest in result.output and f"{JOB_A}/chk-1" not in result.output, "an older checkpoint is recommended")
 
     def test_sweep_of_a_large_job(self):
         garbage = self.state_file(f"{self.cp1}/{JOB_A}/shared")
         self.clock.advance(wall=2 * DAY)
         newest = self.store(70 * MIB)
-        result = self.holdfast("gc", "run", "orders", JOB_A, *self.zookeeper.options, "--apply")
+        self.holdfast("gc", "run", "orders", JOB_A, *self.zookeeper.options, "--apply")
         self.assert_intact(newest)
-        self.check(not os.path.exists(garbage) or result.code != 0 and reports_a_limit(result), "the job was neither swept nor reported as not checked")
+        self.check(not os.path.exists(garbage), "the job was not swept")

@@ -220,3 +220,63 @@ HF_TEST(java, depth_is_bounded)
     snprintf(hex + n, sizeof hex - n, "70");
     assert_refused(hex, HF_TOO_LARGE, "too deep");
 }
+
+/* Returns a few bytes at a time, so that values span the refills of the window. */
+static enum hf_status trickle(void *arg, void *out, size_t size, size_t *out_size,
+                              struct hf_error *why)
+{
+    const struct hf_metadata_source source = hf_metadata_source_of(arg);
+
+    return source.read(arg, out, size < 3 ? size : 3, out_size, why);
+}
+
+static enum hf_status read_outline(struct hf_bytes input, bool trickles)
+{
+    struct hf_metadata_source source = hf_metadata_source_of(&input);
+
+    if (trickles)
+        source.read = trickle;
+    done();
+    return hf_java_read_outline(&source, &stream, &err);
+}
+
+HF_TEST(java, an_outline_accepts_and_refuses_the_same_streams)
+{
+    for (size_t i = 0; i < sizeof samples / sizeof samples[0]; i++) {
+        size_t size = load(samples[i]);
+        for (size_t cut = 5; cut <= size; cut++)
+            cr_assert_eq(read_outline((struct hf_bytes){bytes, cut}, true),
+                         cut == size ? HF_OK : HF_INVALID, "sample %zu, %zu bytes", i, cut);
+    }
+    done();
+}
+
+static void append_hex(struct hf_buf *out, const char *hex, size_t times)
+{
+    size_t size = load(hex);
+
+    for (size_t i = 0; i < times; i++)
+        cr_assert(hf_buf_append(out, bytes, size));
+}
+
+HF_TEST(java, an_outline_has_the_fields_behind_any_number_of_elements)
+{
+    hf_auto_buf struct hf_buf input = HF_BUF(16 * 1024 * 1024);
+
+    /* An instance with the fields a, b, c and d. a is an array of 2,100,002 strings. */
+    append_hex(&input,
+               "aced0005737200014100000000000000000200044c0001617400014c4c00016271007e0001"
+               "4c00016371007e00014c00016471007e00017870"
+               "757200025b4c0000000000000000020000787000200b22"
+               "7400056669727374",
+               1);
+    append_hex(&input, "740000", 2100000);
+    /* b refers to the first element, and c to the last one. d is a new string. */
+    append_hex(&input, "7400046c61737471007e000571009e0b26740003656e64", 1);
+    cr_assert_eq(hf_java_read(hf_buf_bytes(&input), &stream, &err), HF_TOO_LARGE);
+    cr_assert_eq(read_outline(hf_buf_bytes(&input), false), HF_OK, "%s", err.text);
+    assert_text(hf_java_child(hf_java_at(stream, 0), "b"), "first");
+    cr_assert_eq(hf_java_child(hf_java_at(stream, 0), "c")->kind, HF_JAVA_OMITTED);
+    assert_text(hf_java_child(hf_java_at(stream, 0), "d"), "end");
+    done();
+}

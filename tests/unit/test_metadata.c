@@ -415,6 +415,13 @@ HF_TEST(metadata, names_beyond_the_basic_plane_become_utf_8)
 
 /* -------------------------------------------------------------------------- broken ones */
 
+static bool is_damaged(struct hf_bytes input, struct hf_error *why)
+{
+    const struct hf_metadata_source source = hf_metadata_source_of(&input);
+
+    return hf_metadata_is_damaged(&source, why);
+}
+
 HF_TEST(metadata, what_is_cut_anywhere_is_refused)
 {
     begin();
@@ -425,7 +432,7 @@ HF_TEST(metadata, what_is_cut_anywhere_is_refused)
         enum hf_status status = read_with(&all);
         cr_assert_eq(status, HF_INVALID, "%zu bytes: %s %s", size, hf_status_name(status),
                      err.text);
-        cr_assert(hf_metadata_is_damaged((struct hf_bytes){bytes, size}, &err), "%zu bytes", size);
+        cr_assert(is_damaged((struct hf_bytes){bytes, size}, &err), "%zu bytes", size);
     }
 }
 
@@ -435,21 +442,21 @@ HF_TEST(metadata, what_is_not_known_is_no_damage)
     begin();
     add(flink_metadata_v6);
     add(flink_properties);
-    cr_expect_not(hf_metadata_is_damaged((struct hf_bytes){bytes, size}, &err));
+    cr_expect_not(is_damaged((struct hf_bytes){bytes, size}, &err));
     begin();
     add("4960672d 00000007 0000000000000001");
-    cr_expect_not(hf_metadata_is_damaged((struct hf_bytes){bytes, size}, &err));
+    cr_expect_not(is_damaged((struct hf_bytes){bytes, size}, &err));
     add_head(3);
     add("00000000 00000000 12");
-    cr_expect_not(hf_metadata_is_damaged((struct hf_bytes){bytes, size}, &err));
+    cr_expect_not(is_damaged((struct hf_bytes){bytes, size}, &err));
     begin();
     add(flink_metadata_v3);
     add("00");
-    cr_expect_not(hf_metadata_is_damaged((struct hf_bytes){bytes, size}, &err));
+    cr_expect_not(is_damaged((struct hf_bytes){bytes, size}, &err));
     begin();
     add(flink_metadata_v6);
     add("aced0005 7400026162");
-    cr_expect_not(hf_metadata_is_damaged((struct hf_bytes){bytes, size}, &err));
+    cr_expect_not(is_damaged((struct hf_bytes){bytes, size}, &err));
 }
 
 HF_TEST(metadata, any_byte_may_be_another_one)
