@@ -41,7 +41,7 @@ static enum hf_status state_take(struct hf_cli *cli, struct hf_ha_place *place, 
     const struct hf_evidence *evidence = NULL;
 
     if (place->kind == HF_HA_HOLDFAST)
-        return hf_export_daemon(cli, place->path, x, out_head, err);
+        return hf_cli_daemon_export(cli, place->path, x, out_head, err);
     enum hf_status status = hf_ha_place_look(cli, place, &evidence, err);
     if (status == HF_OK && evidence == NULL)
         status =

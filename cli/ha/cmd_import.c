@@ -210,7 +210,7 @@ static enum hf_status import_check(struct command *c, struct hf_error *err)
     enum hf_status status;
 
     if (c->place.kind == HF_HA_HOLDFAST) {
-        status = hf_import_daemon_check(c->cli, c->place.path, &c->import, err);
+        status = hf_cli_daemon_import_check(c->cli, c->place.path, &c->import, err);
     } else {
         status = hf_ha_place_look(c->cli, &c->place, &evidence, err);
         if (status == HF_OK)
@@ -261,7 +261,7 @@ static enum hf_status write_all(struct command *c, struct hf_error *err)
     if (status != HF_OK)
         return status;
     if (c->place.kind == HF_HA_HOLDFAST)
-        return hf_import_daemon(c->cli, c->place.path, &c->import, err);
+        return hf_cli_daemon_import(c->cli, c->place.path, &c->import, err);
     status = hf_import_objects(&c->import, true, err);
     if (status == HF_OK)
         status = hf_ha_place_look(c->cli, &c->place, &c->seen, err);
@@ -303,7 +303,7 @@ static enum hf_status undo_check(struct command *c, struct hf_error *err)
     enum hf_status status;
 
     if (c->place.kind == HF_HA_HOLDFAST) {
-        status = hf_import_daemon_look(c->cli, c->place.path, &c->import, err);
+        status = hf_cli_daemon_remove(c->cli, c->place.path, &c->import, true, err);
     } else {
         status = hf_ha_place_look(c->cli, &c->place, &evidence, err);
         if (status == HF_OK)
@@ -336,7 +336,7 @@ static enum hf_status undo_all(struct command *c, struct hf_error *err)
 
     if (status == HF_OK)
         status = c->place.kind == HF_HA_HOLDFAST
-                     ? hf_import_daemon_undo(c->cli, c->place.path, &c->import, err)
+                     ? hf_cli_daemon_remove(c->cli, c->place.path, &c->import, false, err)
                      : hf_import_remove_objects(&c->import, false, err);
     if (status == HF_OK)
         status = hf_import_remove_files(&c->import, false, err);

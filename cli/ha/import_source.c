@@ -105,7 +105,7 @@ static enum hf_status remove_from_daemon(struct hf_cli *cli, struct hf_ha_place 
     enum hf_status status = hf_import_open(&m, archive, err);
 
     if (status == HF_OK)
-        status = hf_import_daemon_undo(cli, place->path, &m, err);
+        status = hf_cli_daemon_remove(cli, place->path, &m, false, err);
     snprintf(out_undo, HF_GC_FILES_PATH_MAX, "%s", archive);
     hf_import_release(&m);
     return status;

@@ -49,6 +49,19 @@ static enum hf_status no_memory(struct hf_error *err)
     return hf_error_set(err, HF_NO_MEMORY, "no memory for an export");
 }
 
+const json_t *hf_json_find_id(const json_t *list, const json_t *entry)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach(list, i, item)
+    {
+        if (json_equal(json_object_get(item, "id"), json_object_get(entry, "id")))
+            return item;
+    }
+    return NULL;
+}
+
 /* The index that the next file of the archive gets. */
 static json_int_t file_count(const struct hf_export *x)
 {

@@ -63,4 +63,7 @@ HF_MUST_USE enum hf_status hf_export_observed(struct hf_export *x,
 HF_MUST_USE enum hf_status hf_export_end(struct hf_export *x, json_t *head, bool with_files,
                                          struct hf_error *err);
 
+/* The item of a list that has the same "id" as `entry`, or NULL. */
+const json_t *hf_json_find_id(const json_t *list, const json_t *entry);
+
 #endif

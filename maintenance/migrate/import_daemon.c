@@ -1,0 +1,309 @@
+/* Compares the plan of an import with a cluster in holdfastd, and writes the plan there.
+ *
+ * The write order makes an interruption harmless: results, counters and checkpoints, applications,
+ * job graphs. A JobManager recovers only jobs that have a job graph, and a result that precedes its
+ * job graph keeps an ended job from running again. */
+#include "maintenance/migrate/daemon_cluster.h"
+
+#include "backends/common/json_buf.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static enum hf_status other_state(const char *what, const char *id, struct hf_error *err)
+{
+    return hf_error_set(err, HF_CONFLICT, "the cluster holds other state: %s of %s", what, id);
+}
+
+/* Compares graphs or applications that are there with those to come, by their
+ * digests. Another one: HF_CONFLICT. *missing becomes true when one is not
+ * there yet. */
+static enum hf_status check_payloads(const struct hf_daemon_cluster *daemon, const char *kind,
+                                     const json_t *wanted, const struct hf_import *m, bool *missing,
+                                     struct hf_error *err)
+{
+    char digest[128];
+    json_auto_t *answer = NULL;
+    const json_t *item;
+    size_t i;
+
+    enum hf_status status = daemon->list(daemon->arg, kind, &answer, err);
+    const json_t *there = json_object_get(answer, kind);
+    json_array_foreach(there, i, item)
+    {
+        const json_t *plan = json_object_get(hf_json_find_id(wanted, item), "plan");
+        const json_t *file =
+            json_array_get(json_object_get(m->plan, "files"), (size_t)json_integer_value(plan));
+        snprintf(digest, sizeof digest, "sha256=%s", hf_json_text(file, "sha256"));
+        if (status == HF_OK &&
+            (!json_is_integer(plan) || strcmp(digest, hf_json_text(item, "digest")) != 0))
+            status = other_state(kind, hf_json_text(item, "id"), err);
+    }
+    json_array_foreach(wanted, i, item)
+    {
+        if (json_is_integer(json_object_get(item, "plan")) && hf_json_find_id(there, item) == NULL)
+            *missing = true;
+    }
+    return status;
+}
+
+/* The part of a checkpoint that is sent in a commit, and compared. The
+ * caller's. */
+static json_t *commit_of(const json_t *checkpoint)
+{
+    static const char *const keys[] = {"id",   "pointer",    "started_ms", "completed_ms",
+                                       "size", "properties", "inline"};
+    json_t *commit = json_object();
+
+    for (size_t i = 0; i < HF_COUNT_OF(keys); i++)
+        json_object_set(commit, keys[i], json_object_get(checkpoint, keys[i]));
+    return commit;
+}
+
+/* A quarantined checkpoint is not the same: it would not be recovered. */
+static bool same_checkpoint(const json_t *wanted, const json_t *there)
+{
+    json_auto_t *a = commit_of(wanted);
+    json_auto_t *b = commit_of(there);
+
+    return json_equal(a, b) && json_is_null(json_object_get(there, "quarantined"));
+}
+
+/* Compares checkpoints and counter of one job. A counter above ours means that
+ * the job has gone on there: its ids are taken. One below means that the import
+ * is not complete. */
+static enum hf_status check_job(const struct hf_daemon_cluster *daemon, const char *id,
+                                const json_t *wanted, bool *missing, struct hf_error *err)
+{
+    const json_t *ours = json_object_get(wanted, "checkpoints");
+    json_auto_t *answer = NULL;
+    const json_t *checkpoint;
+    size_t i;
+
+    enum hf_status status = hf_daemon_checkpoints(daemon, id, &answer, err);
+    const json_t *there = json_object_get(answer, "checkpoints");
+    json_array_foreach(there, i, checkpoint)
+    {
+        const json_t *own = hf_json_find_id(ours, checkpoint);
+        if (status == HF_OK && (own == NULL || !same_checkpoint(own, checkpoint)))
+            status = other_state("checkpoints", id, err);
+    }
+    if (status == HF_OK && hf_json_int(answer, "next_id") > hf_json_int(wanted, "counter"))
+        status = other_state("checkpoint ids", id, err);
+    if (json_array_size(there) != json_array_size(ours) ||
+        hf_json_int(answer, "next_id") != hf_json_int(wanted, "counter"))
+        *missing = true;
+    return status;
+}
+
+/* A job that is not in the archive, neither running nor ended, is other state. */
+static enum hf_status check_jobs(const struct hf_daemon_cluster *daemon, const struct hf_import *m,
+                                 bool *missing, struct hf_error *err)
+{
+    const json_t *wanted = json_object_get(m->plan, "jobs");
+    json_auto_t *answer = NULL;
+    const json_t *job;
+    size_t i;
+    enum hf_status status = daemon->list(daemon->arg, "jobs", &answer, err);
+
+    json_array_foreach(json_object_get(answer, "jobs"), i, job)
+    {
+        if (status == HF_OK && hf_json_find_id(wanted, job) == NULL &&
+            hf_json_find_id(json_object_get(m->plan, "results"), job) == NULL)
+            status = other_state("a job", hf_json_text(job, "id"), err);
+    }
+    json_array_foreach(wanted, i, job)
+    {
+        if (status == HF_OK)
+            status = check_job(daemon, hf_json_text(job, "id"), job, missing, err);
+    }
+    return status;
+}
+
+/* Compares everything but results: writing one again with other content is
+ * refused by the daemon. *out_missing: something is not there yet. */
+static enum hf_status state_compare(const struct hf_daemon_cluster *daemon,
+                                    const struct hf_import *m, bool *out_missing,
+                                    struct hf_error *err)
+{
+    *out_missing = false;
+    enum hf_status status =
+        check_payloads(daemon, "graphs", json_object_get(m->plan, "jobs"), m, out_missing, err);
+    if (status == HF_OK)
+        status = check_payloads(daemon, "applications", json_object_get(m->plan, "applications"), m,
+                                out_missing, err);
+    return status == HF_OK ? check_jobs(daemon, m, out_missing, err) : status;
+}
+
+/* Checkpoints, and plans of jobs and applications. */
+static uint64_t count_objects(const struct hf_import *m)
+{
+    static const char *const lists[] = {"jobs", "applications"};
+    const json_t *item;
+    uint64_t count = 0;
+    size_t i;
+
+    for (size_t list = 0; list < HF_COUNT_OF(lists); list++) {
+        json_array_foreach(json_object_get(m->plan, lists[list]), i, item)
+        {
+            count += json_is_integer(json_object_get(item, "plan")) +
+                     json_array_size(json_object_get(item, "checkpoints"));
+        }
+    }
+    return count;
+}
+
+enum hf_status hf_import_daemon_check(const struct hf_daemon_cluster *daemon, struct hf_import *m,
+                                      struct hf_error *err)
+{
+    bool missing = true;
+    enum hf_status status = daemon != NULL ? state_compare(daemon, m, &missing, err) : HF_OK;
+
+    if (status == HF_OK)
+        *(missing ? &m->created : &m->there) += count_objects(m);
+    return status;
+}
+
+/* Writes a graph or an application; without effect for an item that has none. A
+ * second time the daemon answers the same bytes with success. */
+static enum hf_status put_payload(const struct hf_daemon_cluster *daemon, struct hf_import *m,
+                                  const char *kind, const json_t *item, struct hf_error *err)
+{
+    const json_t *plan = json_object_get(item, "plan");
+    const json_t *file =
+        json_array_get(json_object_get(m->plan, "files"), (size_t)json_integer_value(plan));
+    char path[128];
+    struct hf_buf bytes;
+
+    if (!json_is_integer(plan))
+        return HF_OK;
+    snprintf(path, sizeof path, "/%s/%s", kind, hf_json_text(item, "id"));
+    hf_buf_init(&bytes, HF_ARCHIVE_FILE_BYTES_MAX);
+    enum hf_status status = hf_import_bytes(m, file, &bytes, err);
+    if (status == HF_OK)
+        status = daemon->put(daemon->arg, path, hf_buf_bytes(&bytes), err);
+    hf_buf_release(&bytes);
+    m->created += status == HF_OK;
+    return status;
+}
+
+/* The counter first: no checkpoint may be committed under an id that the job
+ * may still hand out. */
+static enum hf_status put_checkpoints(const struct hf_daemon_cluster *daemon, struct hf_import *m,
+                                      const json_t *job, struct hf_error *err)
+{
+    const char *id = hf_json_text(job, "id");
+    json_int_t counter = hf_json_int(job, "counter");
+    const json_t *checkpoint;
+    char path[128];
+    size_t i;
+    enum hf_status status = HF_OK;
+
+    snprintf(path, sizeof path, "/jobs/%s/counter/raise", id);
+    if (counter > 0)
+        status = daemon->send(daemon->arg, "POST", path, json_pack("{s:I}", "to", counter), err);
+    snprintf(path, sizeof path, "/jobs/%s/checkpoints", id);
+    json_array_foreach(json_object_get(job, "checkpoints"), i, checkpoint)
+    {
+        if (status == HF_OK)
+            status = daemon->send(daemon->arg, "POST", path, commit_of(checkpoint), err);
+        m->created += status == HF_OK;
+    }
+    return status;
+}
+
+/* A result is written as dirty, then marked clean if it was. A dirty one tells
+ * the next JobManager to finish the job's clean-up. */
+static enum hf_status put_result(const struct hf_daemon_cluster *daemon, const json_t *result,
+                                 struct hf_error *err)
+{
+    const char *kind =
+        json_is_true(json_object_get(result, "application")) ? "application-results" : "results";
+    char path[128];
+
+    snprintf(path, sizeof path, "/%s/%s", kind, hf_json_text(result, "id"));
+    enum hf_status status =
+        daemon->send(daemon->arg, "PUT", path,
+                     json_pack("{s:O}", "result", json_object_get(result, "result")), err);
+    if (status != HF_OK || !json_is_true(json_object_get(result, "clean")))
+        return status;
+    snprintf(path, sizeof path, "/%s/%s/clean", kind, hf_json_text(result, "id"));
+    return daemon->send(daemon->arg, "POST", path, json_pack("{s:b}", "keep", 1), err);
+}
+
+/* Graphs last, so that a JobManager that comes after an interruption finds no
+ * job to start. See the top of this file. */
+static enum hf_status put_all(const struct hf_daemon_cluster *daemon, struct hf_import *m,
+                              struct hf_error *err)
+{
+    const json_t *item;
+    size_t i;
+    enum hf_status status = HF_OK;
+
+    json_array_foreach(json_object_get(m->plan, "results"), i, item)
+    {
+        if (status == HF_OK)
+            status = put_result(daemon, item, err);
+    }
+    json_array_foreach(json_object_get(m->plan, "jobs"), i, item)
+    {
+        if (status == HF_OK)
+            status = put_checkpoints(daemon, m, item, err);
+    }
+    json_array_foreach(json_object_get(m->plan, "applications"), i, item)
+    {
+        if (status == HF_OK)
+            status = put_payload(daemon, m, "applications", item, err);
+    }
+    json_array_foreach(json_object_get(m->plan, "jobs"), i, item)
+    {
+        if (status == HF_OK)
+            status = put_payload(daemon, m, "graphs", item, err);
+    }
+    return status;
+}
+
+enum hf_status hf_import_daemon_write(const struct hf_daemon_cluster *daemon, struct hf_import *m,
+                                      struct hf_error *err)
+{
+    bool missing;
+    /* A JobManager may have led the cluster since hf_import_daemon_check. */
+    enum hf_status status = state_compare(daemon, m, &missing, err);
+
+    if (status == HF_OK)
+        status = put_all(daemon, m, err);
+    if (status == HF_OK && !missing) { /* everything was written again, without effect */
+        m->there += count_objects(m);
+        m->created -= count_objects(m);
+    }
+    if (status == HF_OK)
+        status = state_compare(daemon, m, &missing, err);
+    if (status == HF_OK && missing)
+        status = hf_error_set(err, HF_CORRUPT, "the daemon does not return all imported state");
+    return status;
+}
+
+/* Counts the jobs of the cluster, running or ended, and its applications. */
+static enum hf_status count_there(const struct hf_daemon_cluster *daemon, uint64_t *count,
+                                  struct hf_error *err)
+{
+    static const char *const lists[] = {"jobs", "applications"};
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < HF_COUNT_OF(lists); i++) {
+        json_auto_t *answer = NULL;
+        status = daemon->list(daemon->arg, lists[i], &answer, err);
+        *count += json_array_size(json_object_get(answer, lists[i]));
+    }
+    return status;
+}
+
+enum hf_status hf_import_daemon_removable(const struct hf_daemon_cluster *daemon,
+                                          const struct hf_import *m, uint64_t *count,
+                                          struct hf_error *err)
+{
+    bool missing;
+    enum hf_status status = state_compare(daemon, m, &missing, err);
+
+    return status == HF_OK ? count_there(daemon, count, err) : status;
+}
