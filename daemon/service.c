@@ -192,6 +192,11 @@ static enum hf_status service_gc_ask(struct hf_service *service, const char *clu
     return hf_collector_ask(hf_daemon_of(service)->collector, cluster_path, job, run, err);
 }
 
+static void service_roots(struct hf_service *service, struct hf_roots_query *query)
+{
+    hf_collector_roots(hf_daemon_of(service)->collector, query);
+}
+
 const struct hf_service_ops hf_daemon_service_ops = {
     .leads = service_leads,
     .leader = service_leader,
@@ -218,5 +223,6 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .gc_jobs = service_gc_jobs,
     .gc_job = service_gc_job,
     .gc_others = hf_collect_others,
+    .roots = service_roots,
     .gc_ask = service_gc_ask,
 };

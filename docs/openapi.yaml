@@ -2149,6 +2149,54 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
+  /v1/roots:
+    get:
+      summary: Everything that a job could be restored from
+      parameters:
+      - name: limit
+        in: query
+        required: false
+        schema: {type: integer}
+      - name: after
+        in: query
+        required: false
+        schema: {type: string}
+      responses:
+        '200':
+          description: One page. All pages of a list show the same revision.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [incomplete, not_checked, revision, roots]
+                properties:
+                  roots:
+                    type: array
+                    items:
+                      type: object
+                      required: [checkpoint, cluster, job, kind, run, self_contained, source, started_ms, state, uri]
+                      properties:
+                        kind: {type: string, enum: [checkpoint, handle, files, writer]}
+                        state: {type: string, enum: [active, quarantined, trash, declared]}
+                        uri: {type: string}
+                        source: {type: string}
+                        cluster: {type: string}
+                        job: {type: string}
+                        checkpoint: {type: integer}
+                        started_ms: {type: integer}
+                        run: {type: integer}
+                        self_contained: {type: boolean}
+                      additionalProperties: true
+                  revision: {type: integer}
+                  incomplete: {type: string, nullable: true}
+                  not_checked: {type: string, nullable: true}
+                  next: {type: string}
+                additionalProperties: true
+        default:
+          description: An error. CONFLICT means that the list has expired.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Error'}
   /v1/gc/jobs:
     get:
       summary: The jobs whose checkpoints it looks after

@@ -63,6 +63,17 @@ struct hf_alert_test {
     unsigned under_way;
 };
 
+/* A request for one page of GET /v1/roots. In the caller's memory until `done` has been entered,
+ * which may happen within ops->roots. */
+struct hf_roots_query {
+    const char *clusters; /* patterns as in hf_identity */
+    char after[64];       /* "next" of the previous page, or "" */
+    uint64_t limit;
+    /* `page` is a new reference. NULL: `error` says why, or there was no memory. */
+    void (*done)(struct hf_roots_query *query, json_t *page);
+    struct hf_error error;
+};
+
 /* Functions of the daemon. One that may be NULL says so. */
 struct hf_service_ops {
     /* Whether this replica serves as the leader; only then do `pending`, `confirmed` and
@@ -132,6 +143,8 @@ struct hf_service_ops {
      * them are known, and err says why. */
     json_t *(*gc_others)(struct hf_service *service, const char *clusters, const char *cluster_path,
                          const char *job, struct hf_error *err);
+    /* Lists everything that a job could be restored from; `query->done` receives the page. */
+    void (*roots)(struct hf_service *service, struct hf_roots_query *query);
     /* Has the job's folder judged (`run` false) or cleaned (`run` true) soon; returns at once.
      * HF_NOT_FOUND: not looked after. HF_CONFLICT: gc.policy does not allow cleaning. */
     enum hf_status (*gc_ask)(struct hf_service *service, const char *cluster_path, const char *job,

@@ -9,7 +9,8 @@
  * well. */
 #include "store/borrowed_files.h"
 
-#include "store/value.h"
+#include "base/mutant.h"
+#include "store/catalog_parts.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -97,6 +98,62 @@ void hf_borrowed_note(struct hf_keyspace ks, const char *job, struct hf_bytes po
         if (!hf_value_get(ks, key, root_fields, &known) || !hf_bytes_equal(known, root))
             put_root(txn, key, root);
     }
+}
+
+/* Flink does not reuse the files of a snapshot that it restored in NO_CLAIM mode. The properties
+ * are compact JSON. */
+static bool is_unclaimed(const struct hf_checkpoint_info *checkpoint)
+{
+    static const char field[] = "\"unclaimed\":true";
+    struct hf_bytes json = checkpoint->properties;
+
+    return json.size > 0 && memmem(json.data, json.size, field, sizeof field - 1) != NULL;
+}
+
+static struct hf_bytes parent_of(struct hf_bytes pointer)
+{
+    while (pointer.size > 0 && pointer.data[pointer.size - 1] == '/')
+        pointer.size--;
+    while (pointer.size > 0 && pointer.data[pointer.size - 1] != '/')
+        pointer.size--;
+    return pointer;
+}
+
+/* A list that does not begin with checkpoint 1 may begin with a restored or imported one. */
+static bool shows_restore(struct hf_keyspace ks, const char *data,
+                          const struct hf_checkpoint_info *checkpoint)
+{
+    struct hf_checkpoint_info oldest;
+    struct hf_walk walk;
+
+    if (checkpoint->pointer.size == 0 || is_unclaimed(checkpoint))
+        return false;
+    hf_walk_init(&walk, ks, data, "/checkpoints/");
+    if (!hf_walk_step(&walk))
+        return checkpoint->id > 1 || checkpoint->is_savepoint;
+    return !checkpoint->is_savepoint && hf_checkpoint_decode(walk.entry.value, &oldest) &&
+           !oldest.is_savepoint && !is_unclaimed(&oldest) &&
+           !hf_bytes_equal(parent_of(oldest.pointer), parent_of(checkpoint->pointer));
+}
+
+void hf_restored_note(struct hf_keyspace ks, const char *data,
+                      const struct hf_checkpoint_info *checkpoint, struct hf_txn *txn)
+{
+    struct hf_key key = hf_key_of(data, "/restored");
+    struct hf_entry entry;
+
+    if (shows_restore(ks, data, checkpoint) && !hf_key_get(ks, key.text, &entry) &&
+        !HF_MUTANT(restore_not_recorded))
+        hf_txn_put(txn, key.text, HF_BYTES_OF_STRING("1"));
+}
+
+bool hf_job_may_borrow(struct hf_keyspace ks, const char *data, const char *job)
+{
+    char loans[PAIR_SIZE];
+    struct hf_entry entry;
+
+    pair_key(loans, BORROWS, job, "");
+    return hf_key_get(ks, hf_key_of(data, "/restored").text, &entry) || hf_any_below(ks, loans);
 }
 
 void hf_borrowers_walk(struct hf_walk *walk, struct hf_keyspace ks, const char *job)

@@ -17,6 +17,14 @@
 void hf_borrowed_note(struct hf_keyspace ks, const char *job, struct hf_bytes pointer,
                       struct hf_txn *txn);
 
+/* Call before a checkpoint is added to the list below `data`, the prefix of the job's keys. Marks
+ * the job if the checkpoint shows that the job may use files outside its own directory. Unlike a
+ * loan, the mark does not depend on job IDs or directory names. */
+void hf_restored_note(struct hf_keyspace ks, const char *data,
+                      const struct hf_checkpoint_info *checkpoint, struct hf_txn *txn);
+/* Whether the job has that mark, or a loan. */
+bool hf_job_may_borrow(struct hf_keyspace ks, const char *data, const char *job);
+
 /* A job that may use files of another one. */
 struct hf_borrower {
     char job[HF_JOB_ID_SIZE];

@@ -249,6 +249,8 @@ enum hf_status hf_catalog_commit(struct hf_edit e, const char *job, const struct
         if (!is_there) {
             hf_value_put(e.txn, key.text, hf_checkpoint_fields, &commit->checkpoint, hf_nobody);
             hf_borrowed_note(e.ks, job, commit->checkpoint.pointer, e.txn);
+            hf_restored_note(e.ks, hf_key_of(e.ref->path, "/jobs/%s", job).text,
+                             &commit->checkpoint, e.txn);
         }
         status = retention_apply(e, job, commit, is_there, out);
         if (status == HF_OK)

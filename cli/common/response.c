@@ -22,6 +22,7 @@ static const struct {
     {"GET /v1/observed", "observed"},
     {"GET /v1/gc", "policy"},
     {"GET /v1/gc/jobs", "jobs"},
+    {"GET /v1/roots", "roots"},
     {"GET /v1/trash", "trash"},
     {"GET /v1/audit", "audit"},
     {"GET /v1/orphans", "looked_ms"},

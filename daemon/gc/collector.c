@@ -442,6 +442,7 @@ static void tick_cb(uv_timer_t *timer)
     c->looked_at = hf_clock_now_ms();
     hf_collector_look_on(c);
     hf_collector_note_time(c);
+    hf_root_pages_expire(&c->pages, false);
     collector_kick(c);
 }
 
@@ -486,8 +487,12 @@ struct hf_collector *hf_collector_new(uv_loop_t *loop, const struct hf_config *c
     c->round = 1;
     STAILQ_INIT(&c->ready);
     c->recall = hf_gc_recall_new();
-    c->worker = c->recall != NULL ? hf_worker_new(loop, 1) : NULL;
+    c->lister = c->recall != NULL ? hf_root_lister_new(loop, service) : NULL;
+    c->pages = (struct hf_root_pages){.service = service, .lister = c->lister};
+    c->worker = c->lister != NULL ? hf_worker_new(loop, 1) : NULL;
     if (c->worker == NULL) {
+        if (c->lister != NULL)
+            hf_root_lister_close(c->lister);
         hf_gc_recall_free(c->recall);
         hf_free(c);
         return NULL;
@@ -516,6 +521,8 @@ void hf_collector_lost_lead(struct hf_collector *c)
         STAILQ_FOREACH(task, &c->pass->tasks, next)
             atomic_store(&task->stop, true);
     }
+    hf_root_lister_cancel(c->lister);
+    hf_root_pages_expire(&c->pages, true);
     hf_collector_forget_all(c);
 }
 
@@ -537,6 +544,7 @@ static void worker_closed(void *arg)
     if (c->bucket != NULL)
         hf_files_object_close(c->bucket);
     hf_state_dir_close(&c->state_dir);
+    hf_root_lister_close(c->lister);
     uv_close((uv_handle_t *)&c->timer, timer_closed);
 }
 
@@ -553,6 +561,11 @@ void hf_collector_close(struct hf_collector *c, void (*closed)(void *arg), void 
 }
 
 /* ---------------------------------------------------------------------------- asked by a person */
+
+void hf_collector_roots(struct hf_collector *c, struct hf_roots_query *query)
+{
+    hf_root_pages_get(&c->pages, query);
+}
 
 enum hf_status hf_collector_ask(struct hf_collector *c, const char *cluster_path, const char *job,
                                 bool run, struct hf_error *err)

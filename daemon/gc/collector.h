@@ -48,6 +48,8 @@ json_t *hf_collector_jobs(const struct hf_collector *c, const char *clusters, co
 /* False: the job is not in the table (yet). out_job may be NULL. */
 bool hf_collector_job(const struct hf_collector *c, const char *cluster_path, const char *job,
                       json_t **out_job);
+/* Serves one page of GET /v1/roots. */
+void hf_collector_roots(struct hf_collector *c, struct hf_roots_query *query);
 /* Has one job judged (run false) or swept (run true) as soon as the worker is free, whatever
  * is due. HF_CONFLICT: a sweep was asked for and gc.policy is not clean. HF_NOT_FOUND: the
  * job is not in the table yet; try again in a moment. */

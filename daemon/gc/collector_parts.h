@@ -14,6 +14,7 @@
 #include "base/closed.h"
 #include "daemon/gc/collect_pass.h"
 #include "daemon/gc/collector.h"
+#include "daemon/gc/root_pages.h"
 #include "daemon/common/internal_txn.h"
 #include "daemon/common/state_dir.h"
 
@@ -70,6 +71,8 @@ struct hf_collector {
     const struct hf_config *config;
     struct hf_service *service;
     struct hf_worker *worker;
+    struct hf_root_lister *lister;
+    struct hf_root_pages pages;
     uv_timer_t timer;
     uint64_t looked_at; /* the last tick, monotonic */
     bool leads;

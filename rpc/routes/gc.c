@@ -3,6 +3,8 @@
  */
 #include "rpc/routes/handlers.h"
 
+#include "base/memory.h"
+
 #include <stdio.h>
 
 enum { PAGE_DEFAULT = 500, PAGE_MAX = 5000 };
@@ -72,4 +74,38 @@ void hf_handler_gc_run(struct hf_call *call)
 {
     if (is_known(call, NULL))
         hf_call_audit(call, run_asked);
+}
+
+struct roots_call {
+    struct hf_roots_query query;
+    struct hf_call *call;
+};
+
+static void roots_done(struct hf_roots_query *query, json_t *page)
+{
+    struct hf_call *call = HF_CONTAINER_OF(query, struct roots_call, query)->call;
+
+    if (query->error.status != HF_OK)
+        hf_call_refuse(call, query->error.status, "%s", query->error.text);
+    else
+        hf_call_answer(call, page);
+}
+
+/* The daemon submits the barrier itself, and only for the first page. */
+void hf_handler_roots(struct hf_call *call)
+{
+    struct roots_call *roots = hf_calloc(1, sizeof *roots);
+
+    if (roots == NULL) {
+        hf_call_fail(call, HF_NO_MEMORY);
+        return;
+    }
+    call->arg = roots;
+    call->arg_free = hf_free;
+    roots->call = call;
+    roots->query.clusters = call->who.clusters;
+    roots->query.limit = hf_call_query_number(call, "limit", PAGE_DEFAULT, PAGE_MAX);
+    roots->query.done = roots_done;
+    hf_call_query(call, "after", roots->query.after, sizeof roots->query.after);
+    call->service->ops->roots(call->service, &roots->query);
 }

@@ -155,6 +155,12 @@ static json_t *world_gc_others(struct hf_service *service, const char *clusters,
     return json_array();
 }
 
+static void world_roots(struct hf_service *service, struct hf_roots_query *query)
+{
+    (void)service;
+    query->done(query, json_pack("{s:[], s:I}", "roots", "revision", (json_int_t)query->limit));
+}
+
 static enum hf_status world_gc_ask(struct hf_service *service, const char *cluster_path,
                                    const char *job, bool run, struct hf_error *err)
 {
@@ -182,6 +188,7 @@ static const struct hf_service_ops ops = {
     .gc_jobs = world_gc_jobs,
     .gc_job = world_gc_job,
     .gc_others = world_gc_others,
+    .roots = world_roots,
     .gc_ask = world_gc_ask,
 };
 

@@ -131,6 +131,23 @@ class Lists(Teams):
                 after = page["next"]
             self.assertEqual(seen, [(cluster, job) for cluster in ("first", "second") for job in ids])
 
+    def test_roots_of_other_teams_are_not_named(self):
+        reader = self.reader()
+        ours = self.job_manager("ours", "a", checkpoint_dir="file:/ours")
+        theirs = JobManager(self.seen_by("theirs"), "hidden", "b", checkpoint_dir="file:/hidden", storage_dir="file:/hidden").wait_granted()
+        self.assertEqual(self.commit(ours, 7, f"file:/ours/{JOB}/chk-7")[0], 200)
+        for number, directory in ((3, "ours"), (4, "hidden")):
+            self.assertEqual(self.commit(theirs, number, f"file:/{directory}/{JOB}/chk-{number}")[0], 200)
+        for view in (reader, self.seen_by("ours")):
+            page = view.call("GET", "/v1/roots")[1]
+            self.assertNotIn("hidden", str(page))
+            self.assertIn("you may not see", page["not_checked"])
+            self.assertEqual(sorted((root["checkpoint"], root["cluster"]) for root in page["roots"] if root["kind"] == "checkpoint"),
+                             [(3, ""), (7, "a/orders")])
+        complete = self.daemon.call("GET", "/v1/roots?limit=1")[1]
+        self.assertIsNone(complete["not_checked"])
+        self.assertEqual(reader.call("GET", "/v1/roots?after=" + complete["next"])[0], 409)
+
     def test_metrics_have_series_of_what_the_caller_sees(self):
         reader = self.reader()
         managers = [JobManager(self.seen_by(who), cluster, ns).wait_granted() for who, ns, cluster in

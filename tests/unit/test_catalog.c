@@ -513,9 +513,9 @@ HF_TEST(catalog, a_job_without_a_recorded_end_goes_to_the_trash_and_back)
             if (newer) {
                 uint64_t count;
                 apply(hf_catalog_checkpoints_clear(EDIT, JOB, &count));
-                char counter[HF_PATH_MAX + 64];
-                snprintf(counter, sizeof counter, "%s/jobs/%s/counter", ref.path, JOB);
-                hf_txn_delete(&txn, counter);
+                char rest[HF_PATH_MAX + 96];
+                snprintf(rest, sizeof rest, "%s/jobs/%s/", ref.path, JOB);
+                hf_txn_delete_prefix(&txn, rest);
                 apply(HF_OK);
             } else {
                 apply(hf_catalog_payload_delete(EDIT, "graphs", JOB, &removed));
