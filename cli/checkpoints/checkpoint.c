@@ -99,7 +99,8 @@ enum hf_status hf_cli_checkpoint_uri(struct hf_cli *cli, char out[HF_GC_FILES_PA
                                      struct hf_error *err)
 {
     if (cli->arg_count == 1 && is_path(cli->args[0])) {
-        enum hf_status status = hf_gc_without_cluster(cli, err);
+        enum hf_status status =
+            cli->command->has_ha_source ? HF_OK : hf_gc_without_cluster(cli, err);
         return status == HF_OK ? hf_gc_location(cli->args[0], out, err) : status;
     }
     if (cli->command->changes && cli->arg_count < 3)
@@ -194,8 +195,13 @@ static enum hf_status verify_handle(void *arg, const struct hf_metadata_handle *
     }
     if (strcmp(path, v->last) != 0) {
         enum hf_status status = v->files->ops->stat(v->files, path, &entry, &err);
-        if (status == HF_NOT_FOUND && !relative && path_here(v, uri, path))
-            status = v->files->ops->stat(v->files, path, &entry, &err);
+        char here[HF_GC_FILES_PATH_MAX];
+        /* A missing file is reported where _metadata expects it. */
+        if (status == HF_NOT_FOUND && !relative && path_here(v, uri, here)) {
+            status = v->files->ops->stat(v->files, here, &entry, &err);
+            if (status != HF_NOT_FOUND)
+                memcpy(path, here, sizeof path);
+        }
         if (status == HF_NOT_FOUND) {
             verify_wrong(v, path, "is missing");
             return HF_OK;

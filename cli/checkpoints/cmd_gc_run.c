@@ -5,7 +5,7 @@
  *   2. Read every _metadata, and classify every file             maintenance/sweep/planning.h
  *   3. Store the plan durably, and ask for confirmation
  *   4. Move or delete each file, with an audit line              maintenance/sweep/apply.h */
-#include "cli/checkpoints/checkpoint.h"
+#include "cli/checkpoints/delete_target.h"
 #include "cli/checkpoints/gc_folders.h"
 #include "cli/checkpoints/gc_plan.h"
 #include "cli/common/confirm.h"
@@ -33,7 +33,8 @@ static int tell_run(struct hf_gc_cli_plan *p, const char *id, const struct hf_gc
     FILE *out = p->cli->out;
     char folder[2 * HF_GC_FILES_PATH_MAX];
     char bytes[32];
-    const char *unreadable = p->plan.target->sweep.unreadable.text;
+    char obstacle[2 * HF_ERROR_TEXT_MAX];
+    const char *unreadable = hf_gc_plan_obstacle(&p->plan, obstacle, sizeof obstacle);
 
     if (p->cli->output == HF_CLI_JSON) {
         json_t *answer =
@@ -53,13 +54,8 @@ static int tell_run(struct hf_gc_cli_plan *p, const char *id, const struct hf_gc
     hf_cli_print(out, "%" PRIu64 " file(s), %s, %s\n", done->files,
                  hf_cli_bytes((json_int_t)done->bytes, bytes),
                  trash ? "moved to the trash" : "deleted");
-    if (unreadable[0] != '\0' && done->files > 0)
+    if (unreadable[0] != '\0' && done->files > 0 && p->plan.discarded)
         hf_cli_print(out, "the rest is left to `holdfast gc run`: %s\n", unreadable);
-    else if (unreadable[0] != '\0' && !p->show)
-        hf_cli_print(out,
-                     "NOTHING IS DELETED: %s\nif that checkpoint is not needed: holdfast "
-                     "checkpoints delete DIR\n",
-                     unreadable);
     if (done->large > 0)
         hf_cli_print(out, "%" PRIu64 " file(s) are too large to copy to the trash: use --delete\n",
                      done->large);
@@ -164,6 +160,24 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
     return status;
 }
 
+/* A run fails if a checkpoint that could not be read has kept files. `checkpoints delete` succeeds
+ * if it deletes the checkpoint itself. */
+static enum hf_status check_complete(const struct hf_gc_cli_plan *p, struct hf_error *err)
+{
+    char obstacle[2 * HF_ERROR_TEXT_MAX];
+
+    if (hf_gc_plan_obstacle(&p->plan, obstacle, sizeof obstacle)[0] == '\0' ||
+        (p->plan.discarded && hf_gc_planning_sum(p->plan.count, HF_GC_DELETE) > 0))
+        return HF_OK;
+    if (p->plan.marks.unreadable == 0)
+        return hf_error_set(err, HF_UNAVAILABLE, "%s", obstacle);
+    return hf_error_set(
+        err, HF_CORRUPT,
+        "NOTHING IS DELETED: %.400s; if that checkpoint is not needed, use `holdfast "
+        "checkpoints delete DIR`",
+        obstacle);
+}
+
 /* Returns the exit code, and releases the plan. */
 static int run_plan(struct hf_gc_cli_plan *p)
 {
@@ -181,6 +195,8 @@ static int run_plan(struct hf_gc_cli_plan *p)
                               "this storage cannot move files, so it has no trash; use --delete");
     else
         status = opt->dry_run || lacks_apply ? preview(p, &code, &err) : perform(p, &code, &err);
+    if (status == HF_OK && code == 0)
+        status = check_complete(p, &err);
     hf_gc_cli_plan_release(p);
     return status == HF_OK ? code : hf_cli_end(status, &err);
 }
@@ -214,14 +230,15 @@ static int delete_checkpoint(struct hf_cli *cli, struct hf_cli_checkpoint *c)
         return hf_cli_refuse(HF_CONFLICT,
                              "chk-%" PRIu64 " is pinned; use `holdfast checkpoints unpin` first",
                              c->id);
-    c->target->sweep.settings.now_ms = hf_clock_wall_ms();
-    enum hf_status status = hf_gc_target_discard(c->target, c->id, &err);
-    if (status == HF_OK)
-        status = hf_gc_target_ready(c->target, &err);
-    if (status != HF_OK)
-        return hf_cli_end(status, &err);
     hf_gc_cli_plan_init(&p, cli, c->target);
+    enum hf_status status = hf_gc_check_namespace(cli, false, &err);
+    if (status == HF_OK)
+        status = hf_gc_delete_target(cli, c, &p.evidence, &err);
     c->target = NULL;
+    if (status != HF_OK) {
+        hf_gc_cli_plan_release(&p);
+        return hf_cli_end(status, &err);
+    }
     p.plan.discarded = true;
     return run_plan(&p);
 }
@@ -254,7 +271,9 @@ const struct hf_cli_command hf_command_gc_run = {
     .exits = {{4, "the cluster, job or directory does not exist"},
               {5,
                "another run holds the lock, another cluster uses the job's directory, or --ended "
-               "names a running job"}},
+               "names a running job"},
+              {8, "a source or a retained checkpoint cannot be read, so files were kept"},
+              {10, "a _metadata file is corrupt, so nothing was deleted"}},
 };
 
 const struct hf_cli_command hf_command_checkpoints_delete = {
@@ -263,14 +282,25 @@ const struct hf_cli_command hf_command_checkpoints_delete = {
     .summary = "Move a checkpoint and its exclusive files to the trash",
     .description =
         "DIR is the path or URI of the checkpoint. Shared files remain until the next `gc run`. "
-        "CLUSTER JOB ID names a checkpoint that the job retains for recovery, and is refused.",
+        "A checkpoint that a job retains for recovery is refused, and so is CLUSTER JOB ID. The "
+        "newest checkpoint of a job requires --ended, unless the job's HA service is named.",
     .run = run_delete,
-    .options = HF_CLI_CHECKPOINT_OPTIONS "delete rate",
+    .options = HF_CLI_CHECKPOINT_OPTIONS HF_CLI_HA_SOURCE
+    "holdfast all-namespaces ended delete rate apply",
     .outputs = "wide json name",
     .changes = true,
     .confirms = true,
+    .has_ha_source = true,
+    .rules = {HF_CLI_HA_SOURCE_RULES,
+              {"all-namespaces", .needs = "kubernetes kubeconfig context"},
+              {"ended",
+               .help =
+                   "confirm that the job has ended, so that its newest checkpoint can be deleted"}},
     .examples = {{"checkpoints delete /checkpoints/JOB_ID/chk-16",
                   "Show the files, and ask for confirmation"}},
     .exits = {{4, "the cluster, job or checkpoint does not exist"},
-              {5, "the checkpoint is pinned or retained, or another run holds the lock"}},
+              {5,
+               "the checkpoint is pinned, retained or the newest of its job, or another run holds "
+               "the lock"},
+              {8, "a source cannot be read"}},
 };

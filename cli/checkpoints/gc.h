@@ -6,13 +6,37 @@
 #include "cli/checkpoints/scope.h"
 #include "maintenance/sweep/apply.h"
 #include "maintenance/sweep/planning.h"
-#include "maintenance/sweep/target.h"
+#include "maintenance/sweep/target_roots.h"
 #include "gc/sweep/sweep.h"
 
+/* The roots of all sources that a command names, and what is needed to read their checkpoints. Zeroed
+ * at first. It must outlive the targets that are filled from it. */
+struct hf_gc_evidence {
+    struct hf_roots roots;
+    bool is_loaded;
+    struct hf_config *config;
+    struct hf_files_by_uri storages;
+    struct hf_reference_cache *cache;
+};
+
+/* Loads the current roots. Fails if a source cannot be read completely. `directory` is the one that
+ * the command is about: if it is mounted here, no remote storage is contacted without --config. */
+HF_MUST_USE enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,
+                                               struct hf_gc_evidence *evidence,
+                                               struct hf_error *err);
+void hf_gc_evidence_release(struct hf_gc_evidence *evidence);
+
 /* Finds the job that the scope selects by cluster and job, or by job_folder, and prepares it for a
- * sweep. NULL: err has the cause. Free the result with hf_gc_target_free. */
+ * sweep. Loads the evidence unless it is loaded. NULL: err has the cause. Free the result with hf_gc_target_free. */
 struct hf_gc_target *hf_gc_find(struct hf_cli *cli, const struct hf_gc_scope *scope,
-                                struct hf_error *err);
+                                struct hf_gc_evidence *evidence, struct hf_error *err);
+
+/* Applies --ended to a filled target. HF_CONFLICT: a source shows that the job is running. */
+HF_MUST_USE enum hf_status hf_gc_take_ended(const struct hf_cli *cli, struct hf_gc_target *target,
+                                            struct hf_error *err);
+/* Adds the directories of --changelog-folder. */
+HF_MUST_USE enum hf_status hf_gc_add_changelog(struct hf_cli *cli, struct hf_gc_target *target,
+                                               struct hf_error *err);
 
 /* The larger of --min-age and --older-than, or `fallback_ms` if neither is given. */
 uint64_t hf_gc_min_age(const struct hf_cli *cli, uint64_t fallback_ms);

@@ -17,6 +17,8 @@
 
 /* A folder with more is refused. */
 enum { JOBS_MAX = 10 * 1000 };
+/* Attempts to read the listed checkpoints of a job that replaces them meanwhile. */
+enum { TRIES = 3 };
 
 /* One folder that was found. Without a plan, `err` says why. */
 struct job {
@@ -24,6 +26,7 @@ struct job {
     bool is_known; /* by the daemon, as a job of the cluster */
     bool is_found; /* `settings` has its state */
     struct hf_gc_plan *plan;
+    struct hf_gc_needs *needs;
     struct hf_gc_settings settings;
     struct hf_error unreadable;
     struct hf_error err;
@@ -40,6 +43,7 @@ struct jobs {
     size_t count;
     /* A checkpoint is read once, and not for each job beside it. */
     struct hf_gc_recall *recall;
+    struct hf_gc_evidence evidence;
     json_t *list;
 };
 
@@ -115,23 +119,36 @@ static struct hf_gc_target *find_one(struct jobs *jobs, const struct job *job, s
     const struct hf_gc_scope scope = {.cluster = job->is_known ? jobs->cluster : NULL,
                                       .job = job->is_known ? job->id : NULL,
                                       .job_folder = folder};
-    return hf_gc_find(jobs->cli, &scope, err);
+    return hf_gc_find(jobs->cli, &scope, &jobs->evidence, err);
 }
 
-/* Reads the job's own checkpoints. The target goes, as each has a connection of its own. */
-static void mark_job(struct jobs *jobs, struct job *job)
+/* Reads the job's own checkpoints. The target is freed, because each has its own connection.
+ * HF_CONFLICT: the roots list a checkpoint that has been deleted. */
+static enum hf_status mark_once(struct jobs *jobs, struct job *job)
 {
-    job->is_known = is_known(jobs, job->id);
     struct hf_gc_target *target = find_one(jobs, job, &job->err);
+
     if (target == NULL)
-        return;
+        return HF_OK;
     target->sweep.recall = jobs->recall;
     target->sweep.storage = jobs->uri;
-    if (hf_gc_sweep_mark_own(&target->sweep, &job->plan, &job->err) == HF_OK)
+    enum hf_status status = hf_gc_sweep_mark_own(&target->sweep, &job->plan, &job->err);
+    if (status == HF_OK) {
         job->unreadable = target->sweep.unreadable;
+        job->needs = target->needs;
+        target->needs = NULL;
+    }
     job->settings = target->sweep.settings;
     job->is_found = true;
     hf_gc_target_free(target);
+    return status;
+}
+
+static void mark_job(struct jobs *jobs, struct job *job)
+{
+    job->is_known = is_known(jobs, job->id);
+    for (int tries = 1; mark_once(jobs, job) == HF_CONFLICT && tries < TRIES; tries++)
+        jobs->evidence.is_loaded = false;
 }
 
 /* Reads the checkpoints of all jobs once, for the plans of all. */
@@ -170,6 +187,26 @@ static void mark_beside(struct jobs *jobs)
     hf_gc_target_free(target);
 }
 
+/* A target with the job's directories and what mark_job has found. NULL: job->err has the cause. */
+static struct hf_gc_target *open_marked(struct jobs *jobs, struct job *job)
+{
+    struct hf_gc_target *target = hf_gc_target_new();
+    char folder[HF_GC_FILES_PATH_MAX];
+
+    hf_assert(target != NULL);
+    snprintf(folder, sizeof folder, "%s/%s", jobs->uri, job->id);
+    if (hf_gc_add_root(jobs->cli, target, folder, &job->err) != HF_OK ||
+        hf_gc_add_changelog(jobs->cli, target, &job->err) != HF_OK) {
+        hf_gc_target_free(target);
+        return NULL;
+    }
+    target->sweep.settings = job->settings;
+    target->sweep.unreadable = job->unreadable;
+    target->needs = job->needs;
+    job->needs = NULL;
+    return target;
+}
+
 /* Judges the files of one job by its marks. */
 static void judge_job(struct jobs *jobs, struct job *job)
 {
@@ -179,17 +216,12 @@ static void judge_job(struct jobs *jobs, struct job *job)
                         : !job->is_known && jobs->cluster != NULL ? "not listed"
                                                                   : states[job->settings.state];
     const char *note = job->err.text;
+    char text[2 * HF_ERROR_TEXT_MAX];
 
     if (job->plan != NULL)
-        p.target = find_one(jobs, job, &job->err);
-    if (p.target != NULL) {
-        p.target->sweep.settings = job->settings;
-        enum hf_status status = hf_gc_sweep_mark_borrowers(&p.target->sweep, job->plan, &job->err);
-        if (status == HF_OK)
-            status = hf_gc_planning_make(&p, &job->err);
-        if (status == HF_OK) /* "": all was read */
-            note = p.marks.unreadable > 0 ? job->unreadable.text : "";
-    }
+        p.target = open_marked(jobs, job);
+    if (p.target != NULL && hf_gc_planning_make(&p, &job->err) == HF_OK)
+        note = hf_gc_plan_obstacle(&p, text, sizeof text);
     add_job(jobs, job->id, state, &p, note);
     hf_gc_target_free(p.target);
 }
@@ -226,8 +258,12 @@ int hf_gc_plan_jobs(struct hf_cli *cli, const struct hf_gc_scope *scope)
         uri[hf_path_size(uri, 1)] = '\0';
         status = find_jobs(&jobs, &err);
     }
-    if (status != HF_OK)
+    if (status == HF_OK)
+        status = hf_gc_evidence_load(cli, uri, &jobs.evidence, &err);
+    if (status != HF_OK) {
+        hf_gc_evidence_release(&jobs.evidence);
         return hf_cli_end(status, &err);
+    }
     jobs.list = json_array();
     jobs.recall = hf_gc_recall_new(); /* NULL: each is read again */
     for (size_t i = 0; i < jobs.count; i++)
@@ -236,7 +272,9 @@ int hf_gc_plan_jobs(struct hf_cli *cli, const struct hf_gc_scope *scope)
     for (size_t i = 0; i < jobs.count; i++) {
         judge_job(&jobs, &jobs.jobs[i]);
         hf_gc_plan_free(jobs.jobs[i].plan);
+        hf_gc_needs_free(jobs.jobs[i].needs);
     }
+    hf_gc_evidence_release(&jobs.evidence);
     hf_gc_recall_free(jobs.recall);
     return hf_cli_list_print(cli, &list, json_pack("{s:o}", "jobs", jobs.list), "jobs",
                              "no jobs have files in %.300s", uri);

@@ -76,6 +76,18 @@ void hf_gc_add_sums(json_t *object, const struct hf_gc_planning *plan)
                       (json_int_t)hf_gc_planning_sum(plan->bytes, (enum hf_gc_verdict)v)));
 }
 
+const char *hf_gc_plan_obstacle(const struct hf_gc_planning *plan, char *out, size_t size)
+{
+    const struct hf_need unknown = hf_gc_needs_unknown(plan->target->needs);
+    char why[2 * HF_ERROR_TEXT_MAX];
+
+    if (plan->target->sweep.unreadable.text[0] != '\0' || unknown.kind == HF_NOT_NEEDED)
+        snprintf(out, size, "%s", plan->target->sweep.unreadable.text);
+    else
+        snprintf(out, size, "shared state is kept: %s", hf_need_text(&unknown, why, sizeof why));
+    return out;
+}
+
 /* Closes the JSON that on_marked began: it is written piece by piece, as the
  * list of files may not fit into memory. */
 static void show_summary_json(struct hf_gc_cli_plan *p)
@@ -84,6 +96,7 @@ static void show_summary_json(struct hf_gc_cli_plan *p)
     json_t *summary = json_object();
     json_t *reasons = json_object();
     FILE *out = p->cli->out;
+    char obstacle[2 * HF_ERROR_TEXT_MAX];
 
     hf_gc_add_sums(summary, &p->plan);
     for (int r = 0; r < HF_GC_REASON_COUNT; r++) {
@@ -98,27 +111,37 @@ static void show_summary_json(struct hf_gc_cli_plan *p)
             json_pack("{s:I, s:I, s:I, s:I}", "kept", (json_int_t)marks->kept, "discarded",
                       (json_int_t)marks->discarded, "elsewhere", (json_int_t)marks->elsewhere,
                       "unreadable", (json_int_t)marks->unreadable));
-    if (p->plan.target->sweep.unreadable.text[0] != '\0')
-        json_object_set_new(summary, "unreadable",
-                            json_string(p->plan.target->sweep.unreadable.text));
+    if (hf_gc_plan_obstacle(&p->plan, obstacle, sizeof obstacle)[0] != '\0')
+        json_object_set_new(summary, "unreadable", json_string(obstacle));
+    if (hf_gc_cli_plan_warning(p) != NULL)
+        json_object_set_new(summary, "warning", json_string(p->warning));
     fputs("],\n\"summary\": ", out);
     hf_cli_dump_json(out, summary, JSON_INDENT(2));
     fputs("\n}\n", out);
     json_decref(summary);
 }
 
-const char *hf_gc_cli_plan_warning(const struct hf_gc_cli_plan *p)
+const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p)
 {
-#define NOT_SCANNED                                                                            \
-    "other checkpoint directories were not scanned. A job that was restored from this job in " \
-    "CLAIM mode may still use these files"
     const struct hf_gc_planning *plan = &p->plan;
+    const struct hf_roots *roots = &p->evidence.roots;
+    const char *unchecked = roots->not_checked;
 
     if (hf_gc_planning_sum(plan->count, HF_GC_DELETE) == plan->count[HF_GC_EMPTY] ||
-        plan->leftovers != NULL || plan->target->knows_borrowers ||
-        plan->target->sweep.also_count > 0)
+        plan->leftovers != NULL)
         return NULL;
-    return plan->discarded ? NOT_SCANNED : NOT_SCANNED "; specify that job's directory with --also";
+    if (roots->source_count == 0)
+        unchecked = "other checkpoint directories were not scanned, and no HA metadata was read";
+    else if (unchecked[0] == '\0' && !hf_ha_sources_given(p->cli))
+        unchecked = "jobs on Kubernetes HA or ZooKeeper HA";
+    if (unchecked[0] == '\0')
+        return NULL;
+    snprintf(
+        p->warning, sizeof p->warning,
+        "not checked: %s. A job that was restored from this job in CLAIM mode may still use these "
+        "files; name its HA service with --endpoint, --kubernetes or --zookeeper%s",
+        unchecked, plan->discarded ? "" : ", or its directory with --also");
+    return p->warning;
 }
 
 /* Sums for each reason. A bucket moves nothing, so its requests are counted:
@@ -129,6 +152,7 @@ static void show_summary(struct hf_gc_cli_plan *p)
     const struct hf_gc_marks *marks = &p->plan.marks;
     FILE *out = p->cli->out;
     char bytes[32];
+    char obstacle[2 * HF_ERROR_TEXT_MAX];
 
     if (p->cli->output == HF_CLI_NAME)
         return;
@@ -155,8 +179,8 @@ static void show_summary(struct hf_gc_cli_plan *p)
     /* A command that deletes prints the warning with its confirmation. */
     if (!p->cli->command->changes && hf_gc_cli_plan_warning(p) != NULL)
         hf_cli_print(out, "%s\n", hf_gc_cli_plan_warning(p));
-    if (p->plan.target->sweep.unreadable.text[0] != '\0')
-        hf_cli_print(out, "NOTHING IS DELETED: %s\n", p->plan.target->sweep.unreadable.text);
+    if (hf_gc_plan_obstacle(&p->plan, obstacle, sizeof obstacle)[0] != '\0')
+        hf_cli_print(out, "%s%s\n", marks->unreadable > 0 ? "NOTHING IS DELETED: " : "", obstacle);
 }
 
 /* Gives the planning a fresh target, when the daemon's list of checkpoints was
@@ -165,8 +189,9 @@ static void show_summary(struct hf_gc_cli_plan *p)
 static struct hf_gc_target *ask_again(void *arg, struct hf_error *err)
 {
     struct hf_gc_cli_plan *p = arg;
-    struct hf_gc_target *target = hf_gc_find(p->cli, p->scope, err);
 
+    p->evidence.is_loaded = false;
+    struct hf_gc_target *target = hf_gc_find(p->cli, p->scope, &p->evidence, err);
     if (target == NULL)
         return NULL;
     target->store = p->plan.target->store;
@@ -177,8 +202,6 @@ static struct hf_gc_target *ask_again(void *arg, struct hf_error *err)
     return target;
 }
 
-/* Only a target that the daemon or HA metadata describes can be asked for
- * again. */
 void hf_gc_cli_plan_init(struct hf_gc_cli_plan *p, struct hf_cli *cli, struct hf_gc_target *target)
 {
     *p = (struct hf_gc_cli_plan){.cli = cli};
@@ -186,7 +209,6 @@ void hf_gc_cli_plan_init(struct hf_gc_cli_plan *p, struct hf_cli *cli, struct hf
         .target = target,
         .marked = on_marked,
         .judged = on_judged,
-        .again = target->managed ? ask_again : NULL,
         .arg = p,
     };
 }
@@ -202,44 +224,35 @@ void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
 bool hf_gc_cli_plan_find(struct hf_gc_cli_plan *p, struct hf_cli *cli,
                          const struct hf_gc_scope *scope, struct hf_error *err)
 {
-    struct hf_storage_dir *leftovers = NULL;
-    struct hf_gc_target *target = scope->ha_folder != NULL
-                                      ? hf_gc_find_leftovers(cli, &leftovers, err)
-                                      : hf_gc_find(cli, scope, err);
-
-    if (target == NULL)
-        return false;
-    hf_gc_cli_plan_init(p, cli, target);
+    hf_gc_cli_plan_init(p, cli, NULL);
     p->scope = scope;
-    p->plan.leftovers = leftovers;
-    return true;
+    p->plan.target = scope->ha_folder != NULL ? hf_gc_find_leftovers(cli, &p->plan.leftovers, err)
+                                              : hf_gc_find(cli, scope, &p->evidence, err);
+    if (p->plan.target == NULL)
+        hf_gc_evidence_release(&p->evidence);
+    else if (p->evidence.roots.source_count > 0)
+        p->plan.again = ask_again;
+    return p->plan.target != NULL;
 }
 
 void hf_gc_cli_plan_release(struct hf_gc_cli_plan *p)
 {
     hf_storage_dir_free(p->plan.leftovers);
     hf_gc_target_free(p->plan.target);
+    hf_gc_evidence_release(&p->evidence);
 }
 
-/* Reports the options for HA metadata that the scope leaves unused. */
-static enum hf_status check_sources(const struct hf_cli *cli, const struct hf_gc_scope *scope,
-                                    struct hf_error *err)
+enum hf_status hf_gc_check_namespace(const struct hf_cli *cli, bool has_cluster,
+                                     struct hf_error *err)
 {
     const struct hf_cli_options *opt = &cli->opt;
-    bool on_stock_ha = hf_ha_sources_given(cli);
     bool on_kubernetes = opt->kubernetes || opt->kubeconfig != NULL || opt->context != NULL;
 
-    if (scope->cluster == NULL && !hf_gc_scope_has_folder(scope))
-        return HF_OK; /* hf_gc_find says what is missing */
-    if (scope->cluster == NULL && !on_stock_ha && !opt->holdfast)
-        return hf_gc_without_cluster(cli, err);
-    if (scope->cluster == NULL && scope->ha_folder == NULL)
-        return hf_cli_unused(cli, err, "HA metadata without CLUSTER JOB or --ha-folder");
-    if (scope->cluster != NULL && on_stock_ha && opt->holdfast)
-        return hf_cli_unused(cli, err, "--holdfast for a cluster on Kubernetes HA or ZooKeeper HA");
-    if (opt->namespace_ != NULL && !on_kubernetes && (on_stock_ha || scope->cluster == NULL))
+    if (opt->namespace_ == NULL || on_kubernetes || (has_cluster && !hf_ha_sources_given(cli)))
+        return HF_OK;
+    if (hf_ha_sources_given(cli) || opt->holdfast)
         return hf_cli_unused(cli, err, "--namespace with this source of HA metadata");
-    return HF_OK;
+    return hf_cli_unused(cli, err, "--namespace without a cluster");
 }
 
 enum hf_status hf_gc_plan_scope(struct hf_cli *cli, struct hf_gc_scope *out, struct hf_error *err)
@@ -248,5 +261,7 @@ enum hf_status hf_gc_plan_scope(struct hf_cli *cli, struct hf_gc_scope *out, str
 
     if (status == HF_OK && out->job != NULL && out->job_folder == NULL && out->folder != NULL)
         status = hf_gc_scope_job_in(out, out->folder, err);
-    return status == HF_OK ? check_sources(cli, out, err) : status;
+    if (status != HF_OK || (out->cluster == NULL && !hf_gc_scope_has_folder(out)))
+        return status; /* hf_gc_find says what is missing */
+    return hf_gc_check_namespace(cli, out->cluster != NULL, err);
 }

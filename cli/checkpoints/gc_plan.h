@@ -31,18 +31,23 @@ struct hf_gc_cli_plan {
     struct hf_cli *cli;
     const struct hf_gc_scope *scope;
     struct hf_gc_planning plan;
+    struct hf_gc_evidence evidence;
+    char warning[2 * HF_ERROR_TEXT_MAX];
     /* Print each file, and the summary. */
     bool show;
     /* The next file is the first of the JSON list. */
     bool first;
 };
 
+/* Reports --namespace if it selects neither a cluster nor a part of Kubernetes. */
+HF_MUST_USE enum hf_status hf_gc_check_namespace(const struct hf_cli *cli, bool has_cluster,
+                                                 struct hf_error *err);
 /* hf_gc_scope_take for a command with HF_GC_PLAN_OPTIONS. Reports options that the scope leaves
  * unused. */
 HF_MUST_USE enum hf_status hf_gc_plan_scope(struct hf_cli *cli, struct hf_gc_scope *out,
                                             struct hf_error *err);
 
-/* Takes ownership of the target. */
+/* Takes ownership of the target, which may be NULL. */
 void hf_gc_cli_plan_init(struct hf_gc_cli_plan *p, struct hf_cli *cli, struct hf_gc_target *target);
 /* The same with the job or --ha-folder of the scope, which must outlive the plan. False: err has
  * the cause, and there is nothing to release. */
@@ -52,8 +57,10 @@ void hf_gc_cli_plan_release(struct hf_gc_cli_plan *p);
 
 /* Prints what follows the list of files, if p->show is set. */
 void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p);
-/* The warning that jobs in other directories may use the plan's files. NULL: it does not apply. */
-const char *hf_gc_cli_plan_warning(const struct hf_gc_cli_plan *p);
+/* The warning about the jobs that were not checked. NULL: it does not apply. */
+const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p);
+/* Why the plan keeps files that may be garbage: a checkpoint could not be read. "" if all were. */
+const char *hf_gc_plan_obstacle(const struct hf_gc_planning *plan, char *out, size_t size);
 
 /* Adds files and bytes of each verdict: "keep": {"files": 3, "bytes": 4096}, … */
 void hf_gc_add_sums(json_t *object, const struct hf_gc_planning *plan);

@@ -1,15 +1,12 @@
-/* Finds a job for `gc` and `checkpoints`: which folders its files are in, which
- * checkpoints are retained, and how old a file has to be.
+/* Finds a job for `gc` and `checkpoints`: its directories, its state, and how old a file has to be.
  *
- *   CLUSTER JOB                 the daemon knows folder, checkpoints, discards
- *   CLUSTER JOB --zookeeper …   HA metadata of an unmodified Flink does
- *   --job-folder DIR            the folder alone: only its _metadata files count
+ *   CLUSTER JOB                 the daemon knows the directory, the state and the discards
+ *   CLUSTER JOB --zookeeper …   Flink's own HA metadata knows the directory and the state
+ *   --job-folder DIR            only the directory is known
  *
- * The order matters. The list of retained checkpoints is read first and the
- * folders after it: a checkpoint that the list lacks is newer than the list,
- * and the files that it names are young or named by an older one. The other way
- * round, a checkpoint could complete between the two, and its files would look
- * unused. */
+ * In every form, the roots of all named sources decide which files are needed. They are loaded
+ * before the directories are listed: a checkpoint that the roots lack is then newer than the roots,
+ * and its files are young or referenced by an older checkpoint. */
 #include "base/memory.h"
 #include "base/uri.h"
 #include "cli/checkpoints/gc.h"
@@ -17,7 +14,9 @@
 #include "cli/common/ha_sources.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
+#include "cli/common/roots.h"
 #include "cli/common/settings.h"
+#include "maintenance/sources/ha_roots.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -89,105 +88,86 @@ const char *hf_gc_job_in(const char *path)
                : NULL;
 }
 
-/* A retained checkpoint. Quarantined ones are kept too. */
-static enum hf_status take_listed(struct hf_gc_target *target, const json_t *entry,
-                                  struct hf_error *err)
+/* ---------------------------------------------------------------------------- roots */
+
+enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,
+                                   struct hf_gc_evidence *evidence, struct hf_error *err)
 {
-    return hf_gc_target_listed(
-        target, (uint64_t)hf_json_int(entry, "id"), (uint64_t)hf_json_int(entry, "started_ms"),
-        hf_cli_text(entry, "pointer", ""), hf_cli_text(entry, "quarantined", NULL) != NULL, err);
-}
+    const struct hf_roots_loader loader = hf_cli_roots_loader(cli);
 
-/* A checkpoint whose deletion was ordered and not finished: its files go at once. */
-static enum hf_status take_discard(struct hf_gc_target *target, const json_t *entry,
-                                   struct hf_error *err)
-{
-    return hf_gc_target_discard(target, (uint64_t)hf_json_int(entry, "id"), err);
-}
-
-/* A job in another folder that was started from a checkpoint of this one (claim
- * mode CLAIM) and may still use its files. */
-static enum hf_status take_borrower(struct hf_gc_target *target, const json_t *entry,
-                                    struct hf_error *err)
-{
-    bool gone;
-
-    return hf_gc_target_borrower(target, hf_cli_text(entry, "folder", ""), &gone, err);
-}
-
-/* Refuses a folder that a job of another cluster uses too: the job id of an
- * application follows from its cluster-id, so two clusters may have the same
- * one, and nothing in a file tells whose it is. A folder that is only perhaps
- * the same (the storage may be mounted here under a path) counts when the other
- * job retains a checkpoint in it. */
-static enum hf_status take_other(struct hf_gc_target *target, const json_t *other,
-                                 struct hf_error *err)
-{
-    enum hf_gc_same same = hf_gc_target_compare(target, hf_cli_text(other, "folder", ""));
-
-    if (same == HF_GC_ELSEWHERE || (same == HF_GC_PERHAPS && hf_json_int(other, "id") == 0))
-        return HF_OK;
-    return hf_error_set(err, HF_CONFLICT,
-                        "%.300s is the folder of a job of cluster %s/%s as well, and nobody "
-                        "can tell whose a file is: nothing goes as long as both have that job",
-                        target->roots[0], hf_cli_text(other, "namespace", "?"),
-                        hf_cli_text(other, "cluster", "?"));
-}
-
-/* Takes all that the daemon lists of a job's checkpoints, in its order. */
-static enum hf_status take_lists(struct hf_gc_target *target, const json_t *answer,
-                                 struct hf_error *err)
-{
-    static const struct {
-        const char *name;
-        enum hf_status (*take)(struct hf_gc_target *target, const json_t *entry,
-                               struct hf_error *err);
-    } lists[] = {{"others", take_other},
-                 {"of_former_owners", take_listed},
-                 {"checkpoints", take_listed},
-                 {"borrowers", take_borrower},
-                 {"discards", take_discard}};
-    enum hf_status status = HF_OK;
-    const json_t *entry;
-    size_t at;
-
-    for (size_t i = 0; i < HF_COUNT_OF(lists); i++) {
-        json_array_foreach(json_object_get(answer, lists[i].name), at, entry)
-        {
-            if (status == HF_OK)
-                status = lists[i].take(target, entry, err);
-        }
+    hf_roots_release(&evidence->roots);
+    if (evidence->config == NULL && hf_cli_config(cli, &evidence->config, err) != HF_OK)
+        return err->status;
+    if (evidence->config == NULL && hf_uri_is_remote(directory)) {
+        /* As for the directory itself, the defaults take credentials from the environment. */
+        evidence->config = hf_calloc(1, sizeof *evidence->config);
+        if (evidence->config == NULL)
+            return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        hf_config_init(evidence->config);
     }
+    evidence->storages.config = evidence->config;
+    if (evidence->cache == NULL)
+        evidence->cache = hf_reference_cache_new();
+    enum hf_status status = loader.load(loader.arg, &evidence->roots, err);
+    if (status == HF_OK && evidence->roots.incomplete.status != HF_OK) {
+        *err = evidence->roots.incomplete;
+        status = err->status;
+    }
+    evidence->is_loaded = status == HF_OK;
     return status;
 }
 
-/* Asks the daemon for the folder, the time of the last restart, the job's
- * state, and its checkpoints. A job without a graph may run or not: its state
- * is unknown, and --min-age is a day. */
+void hf_gc_evidence_release(struct hf_gc_evidence *evidence)
+{
+    hf_roots_release(&evidence->roots);
+    hf_files_by_uri_release(&evidence->storages);
+    hf_reference_cache_free(evidence->cache);
+    hf_free(evidence->config);
+    *evidence = (struct hf_gc_evidence){.is_loaded = false};
+}
+
+/* What a source says about the job that the command names. */
+struct owner {
+    const char *source; /* NULL: no job is named */
+    char cluster[HF_CLI_PATH_MAX];
+    char registered[HF_GC_FILES_PATH_MAX];
+    json_t *lists; /* the daemon's response that contains the discards */
+    /* The roots of a cluster on Flink's own HA. NAMESPACE/CLUSTER may be outside the namespace that
+     * the options name. */
+    struct hf_roots roots;
+};
+
+/* ---------------------------------------------------------------------------- the daemon */
+
+/* Queries the directory, the time of the last restart, the job's state and its discards. The state
+ * of a job without a graph is unknown. */
 static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target,
-                                 const char *cluster, const char *job, struct hf_error *err)
+                                 const char *cluster, const char *job, struct owner *owner,
+                                 struct hf_error *err)
 {
     char path[HF_CLI_PATH_MAX];
-    char full[HF_CLI_PATH_MAX + 128];
     struct hf_gc_settings *s = &target->sweep.settings;
     json_auto_t *about = NULL;
     json_auto_t *leader = NULL;
     json_auto_t *known = NULL;
-    json_auto_t *lists = NULL;
 
     if (!hf_cli_cluster_path(cli, cluster, path, sizeof path))
         return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
     enum hf_status status = hf_cli_get(cli, path, &about, err);
     if (status != HF_OK)
         return status;
+    const char *folder = hf_cli_text(about, "checkpoint_dir", "");
+    owner->source = "holdfast";
+    snprintf(owner->cluster, sizeof owner->cluster, "%s/%s", hf_cli_text(about, "namespace", ""),
+             hf_cli_text(about, "cluster", ""));
+    if (folder[0] != '\0')
+        snprintf(owner->registered, sizeof owner->registered, "%s/%s", folder, job);
     if (target->sweep.root_count == 0) {
-        const char *folder = hf_cli_text(about, "checkpoint_dir", "");
-        snprintf(full, sizeof full, "%s/%s", folder, job);
         status = folder[0] == '\0'
                      ? hf_error_set(err, HF_NOT_FOUND,
                                     "the cluster has not registered a checkpoint directory; use "
                                     "--job-folder")
-                     : hf_gc_add_root(cli, target, full, err);
+                     : hf_gc_add_root(cli, target, owner->registered, err);
     }
     /* All tasks were restarted after the present JobManager was granted the leadership, so no
      * TaskManager still appends to a file that is older. */
@@ -203,100 +183,93 @@ static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target
     s->state = strcmp(state, "ended") == 0      ? HF_GC_ENDED
                : strcmp(state, "no graph") == 0 ? HF_GC_UNKNOWN
                                                 : HF_GC_RUNNING;
-    status = hf_cli_get_at(cli, &lists, err, "%s/jobs/%s/checkpoints?others=true", path, job);
-    if (status != HF_OK)
-        return status;
-    target->managed = target->knows_borrowers = true;
-    return take_lists(target, lists, err);
+    return hf_cli_get_at(cli, &owner->lists, err, "%s/jobs/%s/checkpoints", path, job);
+}
+
+/* Checkpoints whose deletion Flink has begun and not reported as finished. */
+static enum hf_status take_discards(struct hf_gc_target *target, const json_t *lists,
+                                    struct hf_error *err)
+{
+    enum hf_status status = HF_OK;
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(json_object_get(lists, "discards"), i, entry)
+    {
+        struct hf_gc_discard discard = {
+            .uri = hf_cli_text(entry, "pointer", ""),
+            .written_by_ms = (uint64_t)hf_json_int(entry, "completed_ms")};
+        if (status == HF_OK)
+            status = hf_gc_target_add_discard(target, &discard, err);
+    }
+    return status;
 }
 
 /* ---------------------------------------------------------------------------- unmodified Flink */
 
-/* The job's folder is the one above a checkpoint, "…/<job id>/chk-N", if that
- * is the job's own. A savepoint, or the checkpoint of another job, tells
- * nothing. */
-static enum hf_status root_of(struct hf_cli *cli, struct hf_gc_target *target, const char *job,
-                              const char *external, struct hf_error *err)
+/* The job's directory is the parent of its newest checkpoint "…/<job id>/chk-N". A savepoint or a
+ * checkpoint of another job does not show it. */
+static enum hf_status take_directory(struct hf_cli *cli, struct hf_gc_target *target,
+                                     const struct hf_evidence *e, const char *job,
+                                     struct owner *owner, struct hf_error *err)
 {
-    char folder[HF_GC_FILES_PATH_MAX];
-    const char *own = hf_gc_job_in(external);
+    uint64_t newest = 0;
 
-    if (target->sweep.root_count > 0 || own == NULL || memcmp(own, job, 32) != 0)
-        return HF_OK;
-    snprintf(folder, sizeof folder, "%.*s", (int)(own + 32 - external), external);
-    return hf_gc_add_root(cli, target, folder, err);
-}
-
-/* For qsort: ascending ids, as hf_gc_target_listed wants them. */
-static int by_checkpoint(const void *a, const void *b)
-{
-    const struct hf_ev_pointer *one = *(const struct hf_ev_pointer *const *)a;
-    const struct hf_ev_pointer *other = *(const struct hf_ev_pointer *const *)b;
-
-    return (one->checkpoint > other->checkpoint) - (one->checkpoint < other->checkpoint);
-}
-
-/* What the job retains by HA metadata. Each pointer has to be readable: what an
- * unreadable one names would look unused. The newest one that lies in the job's
- * folder tells where that is. */
-static enum hf_status take_pointers(struct hf_cli *cli, struct hf_gc_target *target,
-                                    const struct hf_ev_pointer **rows, size_t count,
-                                    struct hf_error *err)
-{
-    enum hf_status status = HF_OK;
-
-    qsort(rows, count, sizeof *rows, by_checkpoint);
-    for (size_t i = 0; i < count; i++) {
-        if (rows[i]->external[0] == '\0')
+    for (size_t i = 0; i < e->count_pointer; i++) {
+        const struct hf_ev_pointer *row = &e->rows_pointer[i];
+        if (strcmp(row->job, job) != 0 || row->kind != HF_EV_CHECKPOINT)
+            continue;
+        if (row->external[0] == '\0')
             return hf_error_set(err, HF_UNAVAILABLE,
                                 "checkpoint %" PRIu64
                                 " is retained, and %s could not be read: what "
                                 "it names is not known",
-                                rows[i]->checkpoint, rows[i]->path);
+                                row->checkpoint, row->path);
+        const char *own = hf_gc_job_in(row->external);
+        if (own == NULL || memcmp(own, job, HF_GC_JOB_SIZE) != 0 || row->checkpoint < newest)
+            continue;
+        newest = row->checkpoint;
+        snprintf(owner->registered, sizeof owner->registered, "%.*s",
+                 (int)(own + HF_GC_JOB_SIZE - row->external), row->external);
     }
-    for (size_t i = count; status == HF_OK && i-- > 0;)
-        status = root_of(cli, target, rows[i]->job, rows[i]->external, err);
-    if (status == HF_OK && target->sweep.root_count == 0)
+    if (target->sweep.root_count > 0)
+        return HF_OK;
+    if (owner->registered[0] == '\0')
         return hf_error_set(err, HF_NOT_FOUND,
                             "the job retains no checkpoint in its own directory; use --job-folder");
-    for (size_t i = 0; status == HF_OK && i < count; i++)
-        status = hf_gc_target_listed(target, rows[i]->checkpoint, rows[i]->triggered_ms,
-                                     rows[i]->external, false, err);
-    return status;
+    return hf_gc_add_root(cli, target, owner->registered, err);
 }
 
-/* Takes checkpoints, state and last restart of one job from what was observed
- * of its cluster. */
-static enum hf_status take_evidence(struct hf_cli *cli, struct hf_gc_target *target,
-                                    const struct hf_evidence *e, const char *job,
-                                    struct hf_error *err)
+static void take_owner(struct owner *owner, const struct hf_evidence *e)
 {
-    hf_auto_free const struct hf_ev_pointer **rows =
-        hf_calloc(e->count_pointer + 1, sizeof(void *));
-    struct hf_gc_settings *s = &target->sweep.settings;
-    size_t count = 0;
+    struct hf_evidence *only = (struct hf_evidence *)(uintptr_t)e;
+    const struct hf_observation observation = {.clusters = &only, .count = 1};
+    const char *namespace_ = e->cluster.namespace_;
 
-    if (rows == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+    owner->source = e->cluster.backend == HF_EV_ZOOKEEPER ? "zookeeper" : "kubernetes";
+    snprintf(owner->cluster, sizeof owner->cluster, "%s%s%s", namespace_,
+             namespace_[0] != '\0' ? "/" : "", e->cluster.id);
+    hf_observation_add_roots(&observation, &owner->roots);
+}
+
+static void take_state(struct hf_gc_settings *s, const struct hf_evidence *e, const char *job)
+{
+    /* With a job graph, a JobManager runs the job or the next one will. */
     for (size_t i = 0; i < e->count_pointer; i++) {
-        const struct hf_ev_pointer *row = &e->rows_pointer[i];
-        if (strcmp(row->job, job) == 0 && row->kind == HF_EV_CHECKPOINT)
-            rows[count++] = row;
-        else if (strcmp(row->job, job) == 0)
-            /* A job graph: a JobManager runs the job, or the next one will. */
+        if (strcmp(e->rows_pointer[i].job, job) == 0 && e->rows_pointer[i].kind != HF_EV_CHECKPOINT)
             s->state = HF_GC_RUNNING;
     }
     for (size_t i = 0; i < e->count_leader; i++) {
         if (e->rows_leader[i].acquired_ms > s->restarted_ms)
             s->restarted_ms = e->rows_leader[i].acquired_ms;
     }
-    return take_pointers(cli, target, rows, count, err);
 }
 
-/* The same for an unmodified Flink. Its HA metadata has to be understood
- * completely; an object that was skipped might name a checkpoint. */
+/* The cluster's HA metadata has to be understood completely: an object that was skipped might be
+ * the job's graph. */
 static enum hf_status ask_sources(struct hf_cli *cli, struct hf_gc_target *target,
-                                  const char *cluster, const char *job, struct hf_error *err)
+                                  const char *cluster, const char *job, struct owner *owner,
+                                  struct hf_error *err)
 {
     struct hf_ha_sources *sources = NULL;
     const struct hf_evidence *e = NULL;
@@ -307,27 +280,16 @@ static enum hf_status ask_sources(struct hf_cli *cli, struct hf_gc_target *targe
         status = hf_error_set(
             err, HF_UNAVAILABLE, "the HA metadata of %s was not understood whole%s%s", cluster,
             e->count_failure > 0 ? ": " : "", e->count_failure > 0 ? e->rows_failure[0].why : "");
-    if (status == HF_OK)
-        status = take_evidence(cli, target, e, job, err);
+    if (status == HF_OK) {
+        take_owner(owner, e);
+        take_state(&target->sweep.settings, e, job);
+        status = take_directory(cli, target, e, job, owner, err);
+    }
     hf_ha_sources_close(sources);
-    target->managed = true;
     return status;
 }
 
-/* --job-folder and --also. These come before the daemon is asked: a folder
- * given here is used instead of the one that the cluster has told, which may be
- * mounted elsewhere. */
-static enum hf_status take_options(struct hf_cli *cli, struct hf_gc_target *target,
-                                   const char *job_folder, struct hf_error *err)
-{
-    enum hf_status status = HF_OK;
-
-    if (job_folder != NULL)
-        status = hf_gc_add_root(cli, target, job_folder, err);
-    for (size_t i = 0; status == HF_OK && i < cli->opt.also.count; i++)
-        status = hf_gc_target_also(target, cli->opt.also.at[i], err);
-    return status;
-}
+/* ---------------------------------------------------------------------------- options */
 
 uint64_t hf_gc_min_age(const struct hf_cli *cli, uint64_t fallback_ms)
 {
@@ -338,25 +300,32 @@ uint64_t hf_gc_min_age(const struct hf_cli *cli, uint64_t fallback_ms)
     return opt->min_age.value > opt->older_than.value ? opt->min_age.value : opt->older_than.value;
 }
 
-/* How old a file must be: hf_gc_min_age, else an hour, or a day for a job of which
- * nothing is known. Files of TaskManagers need seven times that, as a
- * checkpoint may name them hours after they were written. */
-static enum hf_status take_times(struct hf_cli *cli, struct hf_gc_target *target,
-                                 struct hf_error *err)
+/* Evidence that a job writes to the directory outranks --ended. */
+enum hf_status hf_gc_take_ended(const struct hf_cli *cli, struct hf_gc_target *target,
+                                struct hf_error *err)
 {
-    struct hf_gc_settings *s = &target->sweep.settings;
-
-    /* The storage's clock decides about ages. It may differ from this one by as
-     * much as min_age allows for. */
-    s->now_ms = hf_clock_wall_ms();
-    if (cli->opt.ended) {
-        if (s->state == HF_GC_RUNNING)
-            return hf_error_set(err, HF_CONFLICT, "--ended: the job is still running");
-        s->state = HF_GC_ENDED;
-    }
-    s->min_age_ms = hf_gc_min_age(cli, s->state == HF_GC_UNKNOWN ? 24 * HOUR : HOUR);
-    s->task_owned_age_ms = 7 * s->min_age_ms;
+    if (!cli->opt.ended)
+        return HF_OK;
+    if (target->writer[0] != '\0')
+        return hf_error_set(err, HF_CONFLICT, "--ended: %.300s is still running in this directory",
+                            target->writer);
+    if (target->sweep.settings.state == HF_GC_RUNNING)
+        return hf_error_set(err, HF_CONFLICT, "--ended: the job is still running");
+    target->sweep.settings.state = HF_GC_ENDED;
     return HF_OK;
+}
+
+/* The minimum age is an hour, or a day if neither the named job's source nor --ended gives the
+ * job's state. TaskManagers' files need seven times that, because a checkpoint may reference them
+ * hours after they were written. */
+static void take_times(const struct hf_cli *cli, struct hf_gc_settings *s)
+{
+    /* The storage's clock decides about ages. It may differ from this one by as much as min_age
+     * allows for. */
+    s->now_ms = hf_clock_wall_ms();
+    s->min_age_ms =
+        hf_gc_min_age(cli, s->state == HF_GC_UNKNOWN && !cli->opt.ended ? 24 * HOUR : HOUR);
+    s->task_owned_age_ms = 7 * s->min_age_ms;
 }
 
 /* For take_unlisted, while it lists the folder. */
@@ -365,8 +334,8 @@ struct unlisted {
     struct hf_error *err;
 };
 
-/* Marks chk-N as discarded when it is complete, older than the newest listed
- * checkpoint, not known to the daemon, and old enough. */
+/* Discards chk-N if it is complete, older than the newest listed checkpoint, old enough, and not
+ * needed by any root. */
 static enum hf_status on_unlisted(void *arg, const struct hf_gc_entry *entry)
 {
     struct unlisted *unlisted = arg;
@@ -377,14 +346,16 @@ static enum hf_status on_unlisted(void *arg, const struct hf_gc_entry *entry)
     uint64_t id;
 
     if (entry->kind != HF_GC_DIRECTORY || !hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &id) ||
-        id >= t->newest_listed || hf_gc_target_lists(t, id) || hf_gc_target_discards(t, id))
+        id >= t->newest_listed)
         return HF_OK;
     snprintf(path, sizeof path, "%s/%s/_metadata", t->roots[0], entry->path);
     enum hf_status status =
         t->sweep.files->ops->stat(t->sweep.files, path, &metadata, unlisted->err);
     if (status != HF_OK || metadata.modified_ms + s->min_age_ms > s->begun_ms)
         return status == HF_NOT_FOUND ? HF_OK : status;
-    return hf_gc_target_discard(t, id, unlisted->err);
+    snprintf(path, sizeof path, "%s/%s", t->uri, entry->path);
+    struct hf_gc_discard discard = {.uri = path, .written_by_ms = s->begun_ms - s->min_age_ms};
+    return hf_gc_target_add_discard(t, &discard, unlisted->err);
 }
 
 /* --unlisted: complete checkpoints that the daemon does not list. Their
@@ -395,39 +366,98 @@ static enum hf_status take_unlisted(struct hf_gc_target *target, struct hf_error
 {
     struct unlisted unlisted = {target, err};
 
-    if (target->sweep.settings.state != HF_GC_RUNNING || target->newest_listed == 0)
+    if (!target->managed || target->sweep.settings.state != HF_GC_RUNNING ||
+        target->newest_listed == 0)
         return hf_error_set(err, HF_INVALID,
                             "--unlisted is for running jobs whose checkpoints the daemon lists");
     return target->sweep.files->ops->list(target->sweep.files, target->roots[0], false, on_unlisted,
                                           &unlisted, err);
 }
 
-/* The steps in the order that maintenance/sweep/target.h asks for. */
-struct hf_gc_target *hf_gc_find(struct hf_cli *cli, const struct hf_gc_scope *scope,
-                                struct hf_error *err)
+enum hf_status hf_gc_add_changelog(struct hf_cli *cli, struct hf_gc_target *target,
+                                   struct hf_error *err)
 {
-    struct hf_gc_target *target = hf_gc_target_new();
-    struct hf_gc_entry entry;
-    enum hf_status status;
+    enum hf_status status = HF_OK;
 
-    if (target == NULL) {
-        hf_error_set(err, HF_NO_MEMORY, "no memory");
-        return NULL;
-    }
-    status = take_options(cli, target, scope->job_folder, err);
+    for (size_t i = 0; status == HF_OK && i < cli->opt.changelog_folder.count; i++)
+        status = hf_gc_add_root(cli, target, cli->opt.changelog_folder.at[i], err);
+    return status;
+}
+
+/* A directory on the command line replaces the one that the cluster has registered, which may be
+ * mounted elsewhere. */
+static enum hf_status find_directories(struct hf_cli *cli, const struct hf_gc_scope *scope,
+                                       struct hf_gc_target *target, struct owner *owner,
+                                       struct hf_error *err)
+{
+    struct hf_gc_entry entry;
+    enum hf_status status = HF_OK;
+
+    if (scope->job_folder != NULL)
+        status = hf_gc_add_root(cli, target, scope->job_folder, err);
     if (status == HF_OK && hf_ha_sources_given(cli) && scope->job != NULL)
-        status = ask_sources(cli, target, scope->cluster, scope->job, err);
+        status = ask_sources(cli, target, scope->cluster, scope->job, owner, err);
     else if (status == HF_OK && scope->job != NULL)
-        status = ask_daemon(cli, target, scope->cluster, scope->job, err);
+        status = ask_daemon(cli, target, scope->cluster, scope->job, owner, err);
     else if (status == HF_OK && (scope->cluster != NULL || target->sweep.root_count == 0))
         status = hf_error_set(err, HF_INVALID,
                               "specify one job: CLUSTER JOB, or the job's checkpoint directory");
     if (status == HF_OK)
         status = target->sweep.files->ops->stat(target->sweep.files, target->roots[0], &entry, err);
-    for (size_t i = 0; status == HF_OK && i < cli->opt.changelog_folder.count; i++)
-        status = hf_gc_add_root(cli, target, cli->opt.changelog_folder.at[i], err);
     if (status == HF_OK)
-        status = take_times(cli, target, err);
+        status = hf_gc_add_changelog(cli, target, err);
+    for (size_t i = 0; status == HF_OK && i < cli->opt.also.count; i++)
+        status = hf_gc_target_also(target, cli->opt.also.at[i], err);
+    return status;
+}
+
+static enum hf_status fill(struct hf_cli *cli, const struct hf_gc_scope *scope,
+                           struct hf_gc_evidence *evidence, struct hf_gc_target *target,
+                           const struct owner *owner, struct hf_error *err)
+{
+    const struct hf_gc_target_facts facts = {
+        .roots = &evidence->roots,
+        .source = owner->source,
+        .cluster = owner->source != NULL ? owner->cluster : NULL,
+        .job = scope->job,
+        .registered_uri = owner->registered[0] != '\0' ? owner->registered : NULL,
+        .storages = &evidence->storages,
+        .cache = evidence->cache,
+    };
+
+    bool has_owner = false;
+    for (size_t i = 0; !has_owner && owner->roots.count > 0 && i < evidence->roots.count; i++)
+        has_owner = strcmp(evidence->roots.at[i].cluster, owner->cluster) == 0 &&
+                    strcmp(evidence->roots.at[i].source, owner->source) == 0;
+    for (size_t i = 0; !has_owner && i < owner->roots.count; i++)
+        hf_roots_add(&evidence->roots, &owner->roots.at[i]);
+    target->managed = owner->source != NULL;
+    take_times(cli, &target->sweep.settings);
+    enum hf_status status = hf_gc_target_fill(target, &facts, err);
+    if (status == HF_CONFLICT && target->shared_with[0] != '\0')
+        return hf_error_wrap(err, status, "cluster %.200s", target->shared_with);
+    return status == HF_OK ? take_discards(target, owner->lists, err) : status;
+}
+
+struct hf_gc_target *hf_gc_find(struct hf_cli *cli, const struct hf_gc_scope *scope,
+                                struct hf_gc_evidence *evidence, struct hf_error *err)
+{
+    struct hf_gc_target *target = hf_gc_target_new();
+    struct owner owner = {.source = NULL};
+
+    if (target == NULL) {
+        hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return NULL;
+    }
+    enum hf_status status = find_directories(cli, scope, target, &owner, err);
+    if (status == HF_OK && !evidence->is_loaded)
+        status = hf_gc_evidence_load(cli, target->uri, evidence, err);
+    if (status == HF_OK)
+        status = fill(cli, scope, evidence, target, &owner, err);
+    json_decref(owner.lists);
+    hf_roots_release(&owner.roots);
+    if (status == HF_OK)
+        status = hf_gc_take_ended(cli, target, err);
     if (status == HF_OK && cli->opt.unlisted)
         status = take_unlisted(target, err);
     if (status == HF_OK)

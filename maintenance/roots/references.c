@@ -648,7 +648,8 @@ static void follow_vanished(struct reading *r, struct job *job, const struct ite
         if (writer->kind == HF_ROOT_WRITER && writer->uri[0] != '\0')
             outcome = read_writer(r, root, writer->uri, root->checkpoint);
     }
-    if (outcome == GONE && is_active && home[0] != '\0')
+    if (outcome == GONE && root->checkpoint != 0 && root->state != HF_ROOT_IN_TRASH &&
+        home[0] != '\0')
         outcome = read_later(r, root, home, root->checkpoint);
     if (outcome == READ) {
         job->latest = root->checkpoint + 1;

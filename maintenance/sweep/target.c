@@ -24,7 +24,8 @@ struct hf_gc_target *hf_gc_target_new(void)
     target->store.lock = -1;
     target->sweep.files = hf_files_folder();
     target->sweep.also = (const char *const *)target->also;
-    target->sweep.review = (struct hf_gc_review){hf_gc_needs_is_discarded, hf_gc_needs_review, target};
+    target->sweep.review =
+        (struct hf_gc_review){hf_gc_needs_is_discarded, hf_gc_needs_review, target};
     return target;
 }
 

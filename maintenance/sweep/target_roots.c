@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "base/uri.h"
 #include "maintenance/roots/locations.h"
 
@@ -311,7 +312,8 @@ static enum hf_status take_writers(struct filling *f)
         if (cluster == NULL)
             cluster = writer->root->cluster;
         else if (strcmp(cluster, writer->root->cluster) != 0)
-            snprintf(target->shared_with, sizeof target->shared_with, "%s", writer->root->cluster);
+            snprintf(target->shared_with, sizeof target->shared_with, "%s",
+                     hf_text_or(writer->root->cluster, "(hidden)"));
     }
     if (target->shared_with[0] == '\0' || f->facts->discards_only)
         return HF_OK;

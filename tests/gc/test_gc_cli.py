@@ -166,11 +166,11 @@ class Folders(Base):
         self.checkpoint(7)
         before = self.tree()
         self.assertIn("no checkpoint names it", self.gc("run", "--dry-run", "--yes"))
-        self.assertIn("_metadata", self.cli("checkpoints", "delete", self.job / "chk-7", "--dry-run"))
+        self.assertIn("_metadata", self.cli("checkpoints", "delete", self.job / "chk-7", "--ended", "--dry-run"))
         self.assertFalse((self.dir / ".holdfast").exists() or Path(os.environ["XDG_STATE_HOME"]).exists())
         self.assertIn(f"Move to the trash: 1 file (10 B) in {self.job}", self.gc("run", code=2))
         self.assertIn("cancelled", self.declined("gc", "run", self.job))
-        self.assertIn("cancelled", self.declined("checkpoints", "delete", self.job / "chk-7"))
+        self.assertIn("cancelled", self.declined("checkpoints", "delete", self.job / "chk-7", "--ended"))
         self.assertEqual(self.tree(), before)
         self.assertEqual(json.loads(self.gc("status", "-o", "json"))["plans"], [])
 
@@ -303,7 +303,9 @@ class Folders(Base):
         reasons, summary = self.plan("--ended")
         self.assertEqual(set(reasons.values()), {"UNREADABLE"})
         self.assertIn(str(damaged), summary["unreadable"])
-        self.assertEqual(self.run_gc("--ended")["files"], 0)
+        before = self.tree()
+        self.assertIn(str(damaged), self.gc("run", "--yes", "--ended", code=10))
+        self.assertEqual(self.tree(), before)
         self.assertIn("NOTHING IS DELETED", self.gc("plan"))
 
     def test_after_a_loss_of_power_empty_ones_can_be_removed_and_the_rest_goes(self):
@@ -314,11 +316,11 @@ class Folders(Base):
             path.write_bytes(b"")
         self.assertIn("this is not a _metadata", self.cli("checkpoints", "verify", empty[0].parent, code=10))
         self.assertIn("every file is there", self.cli("checkpoints", "verify", self.job / "chk-7" / "_metadata"))
-        said = self.gc("run", "--ended", "--yes")
+        said = self.gc("run", "--ended", "--yes", code=10)
         self.assertIn("NOTHING IS DELETED", said)
         self.assertIn("checkpoints delete", said)
         for path in empty:
-            self.cli("checkpoints", "delete", path.parent, "--yes")
+            self.cli("checkpoints", "delete", path.parent, "--ended", "--yes")
             self.assertFalse(path.exists())
         self.assertTrue(garbage.exists())
         self.run_gc("--ended")
@@ -513,7 +515,7 @@ class Scopes(Base):
     def test_unused_options_are_rejected_before_anything_changes(self):
         self.checkpoint(7)
         garbage = self.file("shared")
-        for option in (["--sole"], ["--holdfast"], ["-n", "flink"], ["--folder", self.dir]):
+        for option in (["--sole"], ["-n", "flink"], ["--folder", self.dir]):
             self.assertIn("does not use", self.gc("run", "--yes", *option, code=2))
         self.assertIn("does not use", self.gc("purge", "--yes", "--min-age", "30d", code=2))
         self.assertTrue(garbage.exists())
@@ -606,7 +608,7 @@ class WithDaemon(Base):
         self.assertEqual(self.reasons("--unlisted"), {"chk-4/_metadata": "METADATA", "chk-5/_metadata": "DISCARDED",
                                                       "chk-6/_metadata": "METADATA", "chk-8/_metadata": "METADATA"})
 
-    def test_what_is_retained_elsewhere_is_read_or_nothing_is_done(self):
+    def test_what_is_retained_elsewhere_is_read_or_shared_state_is_kept(self):
         theirs = self.file("shared", age=5 * 3600)
         self.checkpoint(7)
         elsewhere = self.checkpoint(1, job=Path(self.scratch.name) / "savepoints", shared=[theirs])
@@ -614,7 +616,10 @@ class WithDaemon(Base):
         self.commit(7, age=20, num_retained=5)
         self.assertEqual(self.reasons()[self.relative(theirs)], "NAMED")
         self.commit(8, age=10, pointer="s3://bucket/savepoints/x", num_retained=5)
-        self.assertIn("s3://bucket/savepoints/x", self.managed("plan", code=2))
+        garbage = self.file("shared", age=5 * 3600)
+        self.assertEqual(self.reasons()[self.relative(garbage)], "UNREADABLE")
+        self.assertIn("s3://bucket/savepoints/x", self.managed("run", "--yes", code=8))
+        self.assertTrue(garbage.exists())
 
     def test_old_incarnations_of_a_job_are_found_and_judged(self):
         self.checkpoint(7)

@@ -1,0 +1,151 @@
+#include "cli/checkpoints/delete_target.h"
+
+#include "base/memory.h"
+#include "base/mutant.h"
+#include "cli/common/client.h"
+#include "cli/common/ha_sources.h"
+#include "cli/common/output.h"
+#include "cli/common/roots.h"
+#include "maintenance/roots/locations.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* Longer than a JobManager takes from writing _metadata to storing its pointer. */
+enum { COMMIT_MS = 60 * 60 * 1000 };
+
+static bool is_job_directory(struct hf_gc_evidence *evidence, const struct hf_cli_checkpoint *c,
+                             const char *checkpoint_dir)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_location registered = {0};
+    struct hf_location here = {0};
+
+    bool is_same =
+        hf_gc_path(uri, NULL, "%s/%s", checkpoint_dir, c->job) == HF_OK &&
+        hf_location_init(&registered, uri) && hf_location_init(&here, c->target->uri) &&
+        hf_location_compare(&evidence->storages, &here, &registered, NULL) == HF_LOCATION_SAME;
+    hf_location_release(&registered);
+    hf_location_release(&here);
+    return is_same;
+}
+
+/* Whether the daemon has seen the end of the job that wrote to this directory. */
+static bool has_ended_on_daemon(struct hf_cli *cli, struct hf_gc_evidence *evidence,
+                                const struct hf_cli_checkpoint *c)
+{
+    json_auto_t *answer = NULL;
+    struct hf_error ignored;
+    const json_t *cluster;
+    size_t i;
+
+    if (!hf_cli_daemon_is_source(cli) ||
+        hf_cli_get_all(cli, "/v1/clusters", &answer, &ignored) != HF_OK)
+        return false;
+    json_array_foreach(json_object_get(answer, "clusters"), i, cluster)
+    {
+        char name[HF_CLI_PATH_MAX];
+        char path[HF_CLI_PATH_MAX];
+        json_auto_t *job = NULL;
+        snprintf(name, sizeof name, "%s/%s", hf_cli_text(cluster, "namespace", ""),
+                 hf_cli_text(cluster, "cluster", ""));
+        if (is_job_directory(evidence, c, hf_cli_text(cluster, "checkpoint_dir", "")) &&
+            hf_cli_cluster_path(cli, name, path, sizeof path) &&
+            hf_cli_get_at(cli, &job, &ignored, "%s/jobs/%s", path, c->job) == HF_OK &&
+            strcmp(hf_cli_text(job, "state", ""), "ended") == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A job is restored from its newest checkpoint, so the absence of a root is not enough to delete
+ * that: the job may use an HA service that the command does not name, or none. written_ms: 0 if the
+ * checkpoint is not complete. */
+static enum hf_status check_newest(struct hf_cli *cli, struct hf_gc_evidence *evidence,
+                                   const struct hf_cli_checkpoint *c, uint64_t written_ms,
+                                   struct hf_error *err)
+{
+    const struct hf_gc_target *target = c->target;
+
+    if (target->writer[0] != '\0') {
+        if (written_ms != 0 && written_ms + COMMIT_MS < target->sweep.settings.now_ms)
+            return HF_OK;
+        return hf_error_set(err, HF_CONFLICT,
+                            "chk-%" PRIu64
+                            " is the newest checkpoint in the directory, and %.300s may "
+                            "be about to retain it; try again after the job's next checkpoint",
+                            c->id, target->writer);
+    }
+    if (cli->opt.ended || hf_ha_sources_given(cli) || has_ended_on_daemon(cli, evidence, c) ||
+        HF_MUTANT(delete_takes_the_newest))
+        return HF_OK;
+    return hf_error_set(err, HF_CONFLICT,
+                        "chk-%" PRIu64
+                        " is the newest checkpoint in the directory, and its job may "
+                        "still need it; name the job's HA service with --endpoint, --kubernetes or "
+                        "--zookeeper, or use --ended if the job has ended",
+                        c->id);
+}
+
+static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_written_ms,
+                           bool *out_is_newest, struct hf_error *err)
+{
+    struct hf_gc_checkpoints there = {0};
+    struct hf_gc_entry entry;
+
+    enum hf_status status =
+        hf_gc_checkpoints_list(c->files, c->target->roots[0], NULL, &there, err);
+    const struct hf_gc_checkpoint *own = hf_gc_checkpoints_find(&there, c->id);
+    *out_written_ms = own != NULL ? own->modified_ms : 0;
+    *out_is_newest = true;
+    for (size_t i = 0; i < there.count; i++)
+        *out_is_newest = *out_is_newest && there.list[i].id <= c->id;
+    if (status == HF_OK && own == NULL)
+        status = c->files->ops->stat(c->files, c->folder, &entry, err);
+    hf_free(there.list);
+    return status == HF_NOT_FOUND ? hf_error_set(err, status, "%.400s does not exist", c->uri)
+                                  : status;
+}
+
+enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint *c,
+                                   struct hf_gc_evidence *evidence, struct hf_error *err)
+{
+    struct hf_gc_target *target = c->target;
+    char uri[HF_GC_FILES_PATH_MAX];
+    char why[2 * HF_ERROR_TEXT_MAX];
+    struct hf_gc_discard discard = {.uri = uri};
+    const struct hf_gc_target_facts facts = {
+        .roots = &evidence->roots,
+        .discards = &discard,
+        .discard_count = 1,
+        .discards_only = true,
+        .storages = &evidence->storages,
+    };
+    uint64_t written_ms = 0;
+    bool is_newest = true;
+
+    target->sweep.settings.now_ms = hf_clock_wall_ms();
+    enum hf_status status = hf_gc_path(uri, err, "%s/chk-%" PRIu64, target->uri, c->id);
+    if (status == HF_OK)
+        status = look(c, &written_ms, &is_newest, err);
+    if (status == HF_OK)
+        status = hf_gc_evidence_load(cli, target->uri, evidence, err);
+    if (status == HF_OK)
+        status = hf_gc_target_fill(target, &facts, err);
+    if (status != HF_OK)
+        return status;
+    if (discard.result == HF_GC_DISCARD_ELSEWHERE)
+        return hf_error_set(err, HF_INVALID, "'%.400s' is not a plain path of a checkpoint",
+                            c->uri);
+    if (discard.result == HF_GC_DISCARD_HELD)
+        return hf_error_set(err, discard.need.kind == HF_NEEDED ? HF_CONFLICT : HF_UNAVAILABLE,
+                            "cannot delete chk-%" PRIu64 ": %s", c->id,
+                            hf_need_text(&discard.need, why, sizeof why));
+    /* Only the checkpoint's own files are deleted, so the plan does not depend on the job's
+     * retained checkpoints staying in place. */
+    target->sweep.listed_count = 0;
+    status = hf_gc_take_ended(cli, target, err);
+    if (status == HF_OK && is_newest)
+        status = check_newest(cli, evidence, c, written_ms, err);
+    return status == HF_OK ? hf_gc_target_ready(target, err) : status;
+}

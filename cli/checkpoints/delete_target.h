@@ -1,0 +1,15 @@
+/* cli/checkpoints/delete_target.h: decides whether `checkpoints delete` may delete a checkpoint. */
+#ifndef HF_CLI_CHECKPOINTS_DELETE_TARGET_H
+#define HF_CLI_CHECKPOINTS_DELETE_TARGET_H
+
+#include "cli/checkpoints/checkpoint.h"
+
+/* Loads the evidence, and prepares c->target for a plan that discards the checkpoint.
+ * HF_NOT_FOUND: its directory does not exist. HF_CONFLICT: a root needs it, or it is the newest of
+ * its job and nothing shows that the job has ended. HF_UNAVAILABLE: a root that may need it cannot
+ * be read. */
+HF_MUST_USE enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint *c,
+                                               struct hf_gc_evidence *evidence,
+                                               struct hf_error *err);
+
+#endif
