@@ -124,6 +124,10 @@ hf_module(daemon      USES base store election gc alerts znode loop door backend
 hf_module(cli         USES base gc loop backends maintenance
                       PRIVATE PkgConfig::CRYPTO PkgConfig::CURL PkgConfig::YAML)
 
+# Only these files can include maintenance/storage/destructive.h (docs/decisions/0026-one-rule-for-deletion.md).
+file(GLOB may_delete CONFIGURE_DEPENDS maintenance/executor/*.c maintenance/storage/files_folder.c maintenance/storage/files_object.c)
+set_property(SOURCE ${may_delete} APPEND PROPERTY COMPILE_DEFINITIONS HF_MAY_DELETE)
+
 # The status page goes into the program: web/embed.cmake writes its files as C.
 set(web_files index.html app.js style.css icon.svg)
 list(TRANSFORM web_files PREPEND ${CMAKE_SOURCE_DIR}/web/)

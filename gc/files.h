@@ -35,13 +35,8 @@ typedef enum hf_status (*hf_gc_visit)(void *arg, const struct hf_gc_entry *entry
 struct hf_gc_files;
 struct hf_gc_stream;
 
-/* One file to be moved. `size` is what the caller knows of the file's size: a bucket
- * copies, and its requests have a limit. */
-struct hf_gc_move {
-    const char *from;
-    const char *to;
-    uint64_t size;
-};
+/* Defined in maintenance/storage/destructive.h, which only the executor can include. */
+struct hf_destructive_ops;
 
 struct hf_gc_files_ops {
     /* There are no folders, only names with slashes, as in a bucket. */
@@ -83,31 +78,7 @@ struct hf_gc_files_ops {
     enum hf_status (*create)(struct hf_gc_files *files, const char *path, struct hf_bytes body,
                              struct hf_error *err);
 
-    /* Moves a file in one step, so that after a crash it is at one of the two places; makes
-     * the folders of `to`. HF_NOT_FOUND: there is no `from`. HF_EXISTS: something is at
-     * `to`, and nothing was changed. NULL: the storage cannot do that. */
-    enum hf_status (*move)(struct hf_gc_files *files, const char *from, const char *to,
-                           struct hf_error *err);
-    /* Moves many files at a time. out_each has the status of each, and the answer is the
-     * worst of them. NULL: use `move`.
-     *
-     * Where a move is a copy and a removal, a crash may leave a file at both places; moving
-     * it again in either direction repairs that. fresh: nothing else can have made `to`, so
-     * it need not be looked for. HF_TOO_LARGE: the storage cannot move a file of this size,
-     * and it is where it was. */
-    enum hf_status (*move_many)(struct hf_gc_files *files, const struct hf_gc_move *moves,
-                                size_t count, bool fresh, enum hf_status *out_each,
-                                struct hf_error *err);
-    /* Removes many files at a time. out_each has the status of each, and the answer is the
-     * worst of them. NULL: use `remove`. */
-    enum hf_status (*remove_many)(struct hf_gc_files *files, const char *const *paths, size_t count,
-                                  enum hf_status *out_each, struct hf_error *err);
-    /* Removes one file. HF_OK also if there is none. */
-    enum hf_status (*remove)(struct hf_gc_files *files, const char *path, struct hf_error *err);
-    /* Removes an empty folder. HF_OK also if there is none. HF_CONFLICT: something is in
-     * it. */
-    enum hf_status (*remove_folder)(struct hf_gc_files *files, const char *path,
-                                    struct hf_error *err);
+    const struct hf_destructive_ops *destructive;
 };
 
 /* The first member of each implementation's own struct. */

@@ -84,7 +84,7 @@ static bool store_has_versions(const struct hf_blob *blob)
 
 /* Counts as a create for the listener. */
 void hf_object_store_copy(struct hf_blob *blob, struct hf_blob_req *req, const char *from,
-                          const char *to, uint64_t size, hf_blob_cb cb)
+                          const char *to, uint64_t size, bool overwrites, hf_blob_cb cb)
 {
     struct hf_object_store *store = hf_object_store_of(blob);
 
@@ -93,6 +93,7 @@ void hf_object_store_copy(struct hf_blob *blob, struct hf_blob_req *req, const c
     struct hf_object_op *op = hf_object_op_new(store, HF_OBJECT_COPY, req, to);
     if (op == NULL)
         return;
+    op->if_absent = !overwrites;
     op->want = size / 8; /* servers copy quicker than we would */
     hf_buf_append_u8(&op->source, '/');
     hf_s3_encode(&op->source, store->bucket, true);

@@ -191,7 +191,7 @@ HF_MUST_USE enum hf_status hf_object_store_open_url(struct hf_blob **out_blob, u
 /* The `bucket` of the registry row of every dialect, and its calls (backends/common/backend.h). */
 extern const struct hf_bucket_ops hf_object_store_bucket_ops;
 void hf_object_store_copy(struct hf_blob *blob, struct hf_blob_req *req, const char *from,
-                          const char *to, uint64_t size, hf_blob_cb cb);
+                          const char *to, uint64_t size, bool overwrites, hf_blob_cb cb);
 void hf_object_store_list_folder(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
                                  const char *after, hf_blob_cb cb);
 

@@ -55,9 +55,10 @@ struct hf_bucket_ops {
                         const char *after, hf_blob_cb cb);
     /* Copies an object on the server. `size` is its size in bytes, if known, and extends the
      * timeout. HF_NOT_FOUND: `from` does not exist. HF_EXISTS: `to` exists. Not all servers detect
-     * that, so the caller must also check before the copy. */
+     * that, so the caller must also check before the copy. overwrites: an existing `to` is replaced
+     * atomically instead. */
     void (*copy)(struct hf_blob *blob, struct hf_blob_req *req, const char *from, const char *to,
-                 uint64_t size, hf_blob_cb cb);
+                 uint64_t size, bool overwrites, hf_blob_cb cb);
     /* The size of the largest object that `copy` accepts, in bytes. */
     uint64_t (*copy_max)(const struct hf_blob *blob);
     /* Whether a response has shown that the bucket retains deleted objects as versions. */
@@ -90,9 +91,10 @@ struct hf_backend {
     const struct hf_bucket_ops *bucket;
     /* Required for HF_BACKEND_FILE_SYSTEM. Renames a file atomically and creates the directory of
      * `to`. HF_NOT_FOUND: `from` does not exist. HF_EXISTS: `to` exists, and nothing has changed.
-     * HF_UNKNOWN: the response was lost, and the file has one of the two names. */
+     * HF_UNKNOWN: the response was lost, and the file has one of the two names.
+     * overwrites: an existing `to` is replaced atomically instead. */
     void (*rename)(struct hf_blob *blob, struct hf_blob_req *req, const char *from, const char *to,
-                   hf_blob_cb cb);
+                   bool overwrites, hf_blob_cb cb);
 
     /* Required, except for HF_BACKEND_MEMORY. */
     struct hf_backend_permissions permissions;

@@ -34,6 +34,6 @@ HF_MUST_USE enum hf_status hf_blob_hdfs_open(struct hf_blob **out_blob, uv_loop_
 
 /* The `rename` of backends/common/backend.h. Counts as a create in the metrics. */
 void hf_blob_hdfs_move(struct hf_blob *blob, struct hf_blob_req *req, const char *from,
-                       const char *to, hf_blob_cb cb);
+                       const char *to, bool overwrites, hf_blob_cb cb);
 
 #endif

@@ -149,7 +149,8 @@ static void rename_done(struct hf_hdfs_op *op, enum hf_hdfs_answer answer)
 static void rename_begin(struct hf_hdfs_op *op)
 {
     hf_hdfs_url_begin(op, op->temp, "RENAME");
-    hf_hdfs_url_add(op, "&renameoptions=NONE&destination=%s/", op->hdfs->root);
+    hf_hdfs_url_add(op, "&renameoptions=%s&destination=%s/", op->overwrites ? "OVERWRITE" : "NONE",
+                    op->hdfs->root);
     hf_hdfs_url_add_text(op, op->name, "/-_.");
     hf_hdfs_request_prepare(op, "PUT", false, ANSWER_MAX, rename_done);
     op->renaming = true;
@@ -259,7 +260,7 @@ void hf_hdfs_create(struct hf_blob *blob, struct hf_blob_req *req, const char *n
 
 /* The last step of a create, with another file in the place of the temporary one. */
 void hf_blob_hdfs_move(struct hf_blob *blob, struct hf_blob_req *req, const char *from,
-                       const char *to, hf_blob_cb cb)
+                       const char *to, bool overwrites, hf_blob_cb cb)
 {
     hf_assert(hf_blob_takes_name(blob, from) && hf_blob_takes_name(blob, to));
     hf_blob_req_begin(blob, req, HF_BLOB_CREATE, 0, cb);
@@ -267,6 +268,7 @@ void hf_blob_hdfs_move(struct hf_blob *blob, struct hf_blob_req *req, const char
     if (op == NULL)
         return;
     op->moves = true;
+    op->overwrites = overwrites;
     snprintf(op->temp, sizeof op->temp, "%s", from);
     rename_begin(op);
 }

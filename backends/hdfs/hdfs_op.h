@@ -98,6 +98,7 @@ struct hf_hdfs_op {
     char temp[HF_BLOB_PATH_MAX + 64];
     /* hf_blob_hdfs_move: `temp` is a file of its own, which a failure leaves in place. */
     bool moves;
+    bool overwrites;
     struct hf_bytes body;
     /* The folder of the name has been made, so a second "not found" means that the file itself is
      * gone. */

@@ -3,6 +3,7 @@
 #include "cli/common/client.h"
 #include "cli/common/output.h"
 #include "gc/sweep/checkpoints.h"
+#include "maintenance/executor/pins.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -253,26 +254,24 @@ enum hf_status hf_cli_checkpoint_read(struct hf_cli_verify *v, const struct hf_g
 
 /* ------------------------------------------------------------------------------------ pins */
 
-enum hf_status hf_cli_checkpoint_pin_path(const struct hf_cli_checkpoint *c, char *out,
-                                          struct hf_error *err)
+enum hf_status hf_cli_checkpoint_job_folder(const struct hf_cli_checkpoint *c, char *out,
+                                            struct hf_error *err)
 {
-    char folder[HF_GC_FILES_PATH_MAX];
-
     if (c->job[0] == '\0')
         return hf_error_set(
             err, HF_INVALID,
             "'%s' is not a checkpoint in a job's directory; savepoints are never deleted",
             c->folder);
-    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(c->folder, '/') - c->folder), c->folder);
-    return hf_gc_store_pin(folder, c->id, out, err);
+    return hf_gc_path(out, err, "%.*s", (int)(strrchr(c->folder, '/') - c->folder), c->folder);
 }
 
 bool hf_cli_checkpoint_is_pinned(const struct hf_cli_checkpoint *c)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_entry entry;
+    char job_folder[HF_GC_FILES_PATH_MAX];
+    enum hf_pin_state state;
     struct hf_error ignored;
 
-    return hf_cli_checkpoint_pin_path(c, path, &ignored) == HF_OK &&
-           c->files->ops->stat(c->files, path, &entry, &ignored) == HF_OK;
+    return hf_cli_checkpoint_job_folder(c, job_folder, &ignored) == HF_OK &&
+           hf_pin_state(c->files, job_folder, c->id, &state, &ignored) == HF_OK &&
+           state != HF_PIN_NONE;
 }

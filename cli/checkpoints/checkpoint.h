@@ -63,10 +63,10 @@ HF_MUST_USE enum hf_status hf_cli_checkpoint_read(struct hf_cli_verify *v,
                                                   const char *folder, bool look,
                                                   struct hf_error *err);
 
-/* The file that marks the checkpoint as pinned. HF_INVALID: the checkpoint is not in a job's
+/* The path of the checkpoint's job directory. HF_INVALID: the checkpoint is not in a job's
  * directory, so Holdfast never deletes it. */
-HF_MUST_USE enum hf_status hf_cli_checkpoint_pin_path(const struct hf_cli_checkpoint *c, char *out,
-                                                      struct hf_error *err);
+HF_MUST_USE enum hf_status hf_cli_checkpoint_job_folder(const struct hf_cli_checkpoint *c,
+                                                        char *out, struct hf_error *err);
 bool hf_cli_checkpoint_is_pinned(const struct hf_cli_checkpoint *c);
 
 #endif

@@ -2,16 +2,9 @@
 #include "cli/checkpoints/checkpoint.h"
 #include "cli/common/confirm.h"
 #include "cli/common/output.h"
+#include "maintenance/executor/pins.h"
 
 #include <inttypes.h>
-
-/* A pin that is there already is fine. */
-static enum hf_status set_pin(struct hf_gc_files *files, const char *path, struct hf_error *err)
-{
-    enum hf_status status = files->ops->create(files, path, (struct hf_bytes){0}, err);
-
-    return status == HF_EXISTS ? HF_OK : status;
-}
 
 static int change_pin(struct hf_cli *cli, struct hf_cli_checkpoint *c, bool set)
 {
@@ -24,7 +17,7 @@ static int change_pin(struct hf_cli *cli, struct hf_cli_checkpoint *c, bool set)
     struct hf_error err = {0};
     int code;
 
-    enum hf_status status = hf_cli_checkpoint_pin_path(c, path, &err);
+    enum hf_status status = hf_cli_checkpoint_job_folder(c, path, &err);
     snprintf(metadata, sizeof metadata, "%s/_metadata", c->folder);
     if (status == HF_OK && set)
         status = c->files->ops->stat(c->files, metadata, &entry, &err);
@@ -33,11 +26,7 @@ static int change_pin(struct hf_cli *cli, struct hf_cli_checkpoint *c, bool set)
     if (status == HF_OK)
         status = hf_gc_store_open(store, &err);
     if (status == HF_OK)
-        status = set ? set_pin(c->files, path, &err) : c->files->ops->remove(c->files, path, &err);
-    if (status == HF_OK)
-        status = hf_gc_store_audit(
-            store, json_pack("{s:s, s:s}", "action", set ? "pin" : "unpin", "path", c->folder),
-            &err);
+        status = (set ? hf_pin_set : hf_pin_remove)(store, path, c->id, &err);
     if (status != HF_OK)
         return hf_cli_end(status, &err);
     if (cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE)
@@ -79,7 +68,7 @@ const struct hf_cli_command hf_command_checkpoints_pin = {
     .rules = {{"quiet", .help = "print nothing"}},
     .examples = {{"checkpoints pin /checkpoints/JOB_ID/chk-16", "Pin a checkpoint"}},
     .exits = {{4, "the cluster, job or checkpoint does not exist"},
-              {5, "another GC run holds the lock of the checkpoint directory"}},
+              {5, "a GC run is in progress and may be deleting the checkpoint"}},
 };
 
 const struct hf_cli_command hf_command_checkpoints_unpin = {

@@ -4,12 +4,13 @@
  *   1. Find the job's directories and retained checkpoints       gc_target.c
  *   2. Read every _metadata, and classify every file             maintenance/sweep/planning.h
  *   3. Store the plan durably, and ask for confirmation
- *   4. Move or delete each file, with an audit line              maintenance/sweep/apply.h */
+ *   4. Move or delete each file, with an audit line              maintenance/executor/apply.h */
 #include "cli/checkpoints/delete_target.h"
 #include "cli/checkpoints/gc_folders.h"
 #include "cli/checkpoints/gc_plan.h"
 #include "cli/common/confirm.h"
 #include "cli/common/output.h"
+#include "cli/common/roots.h"
 
 #include <inttypes.h>
 
@@ -143,10 +144,12 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
     if (trash)
         hf_gc_folder_note(p->cli, target, p->plan.leftovers != NULL);
     struct going going = {{.what = trash ? "moving" : "deleting"}, planned};
+    const struct hf_roots_loader roots = hf_cli_roots_loader(p->cli);
     const struct hf_gc_apply apply = {
-        .planning = &p->plan,
+        .store = &p->plan.target->store,
         .id = id,
-        .trash = trash,
+        .uri = target->uri,
+        .sources = {&roots, &p->evidence.storages, p->evidence.cache},
         .rate = p->cli->opt.rate.value,
         .go_on = print_progress,
         .arg = &going,
@@ -157,6 +160,11 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
         status = hf_gc_planning_tidy(&p->plan, &done.folders, err);
     if (status == HF_OK)
         *out_code = tell_run(p, id, &done, trash);
+    if (status == HF_OK && done.needed > 0)
+        return hf_error_set(err, HF_CONFLICT,
+                            "%" PRIu64
+                            " file(s) of the plan were kept; for the first of them, %.400s",
+                            done.needed, done.needed_why);
     return status;
 }
 
@@ -190,9 +198,6 @@ static int run_plan(struct hf_gc_cli_plan *p)
 
     if (opt->rate.value > RATE_MAX)
         status = hf_error_set(&err, HF_INVALID, "--rate is at most %d files per second", RATE_MAX);
-    else if (!opt->delete_ && !lacks_apply && p->plan.target->sweep.files->ops->move == NULL)
-        status = hf_error_set(&err, HF_INVALID,
-                              "this storage cannot move files, so it has no trash; use --delete");
     else
         status = opt->dry_run || lacks_apply ? preview(p, &code, &err) : perform(p, &code, &err);
     if (status == HF_OK && code == 0)
@@ -216,11 +221,11 @@ static int run_gc_run(struct hf_cli *cli)
  * regardless of their age. */
 static int delete_checkpoint(struct hf_cli *cli, struct hf_cli_checkpoint *c)
 {
-    char pin[HF_GC_FILES_PATH_MAX];
+    char job_folder[HF_GC_FILES_PATH_MAX];
     struct hf_error err = {0};
     struct hf_gc_cli_plan p;
 
-    if (hf_cli_checkpoint_pin_path(c, pin, &err) != HF_OK)
+    if (hf_cli_checkpoint_job_folder(c, job_folder, &err) != HF_OK)
         return hf_cli_fail(&err);
     if (cli->arg_count > 1) /* the daemon lists it */
         return hf_cli_refuse(

@@ -153,11 +153,10 @@ static enum hf_status on_status(void *arg, const struct hf_gc_history *plan)
         (runs->id != NULL && strcmp(plan->id, runs->id) != 0))
         return HF_OK;
     json_array_append_new(
-        listing->list,
-        json_pack("{s:s, s:s, s:s, s:I, s:I, s:b, s:s}", "id", plan->id, "state", plan->state,
-                  "created", plan->created, "files", (json_int_t)plan->files, "bytes",
-                  (json_int_t)plan->bytes, "trash", plan->trash, "folder",
-                  plan->root_count > 0 ? plan->roots[0] : "-"));
+        listing->list, json_pack("{s:s, s:s, s:s, s:I, s:I, s:b, s:s}", "id", plan->id, "state",
+                                 plan->state, "created", plan->head.created, "files",
+                                 (json_int_t)plan->files, "bytes", (json_int_t)plan->bytes, "trash",
+                                 plan->head.trash, "folder", plan->head.roots[0]));
     return HF_OK;
 }
 

@@ -48,11 +48,10 @@ int hf_gc_undo(struct hf_cli *cli, const char *id)
         return hf_cli_end(status, &err);
     hf_cli_print(cli->out, "%" PRIu64 " file(s) %s back\n", undone.files,
                  cli->opt.dry_run ? "would come" : "are");
-    if (undone.taken == 0)
-        return 0;
-    return hf_cli_refuse(
-        HF_EXISTS, "%" PRIu64 " file(s) stay in the trash because other files have their names",
-        undone.taken);
+    status = hf_gc_undone_check(&undone, &err);
+    if (status == HF_OK && undone.was_undone)
+        hf_cli_warn("run %s was already undone", id);
+    return hf_cli_end(status, &err);
 }
 
 static int run_gc_undo(struct hf_cli *cli)

@@ -4,7 +4,7 @@
 #define HF_CLI_CHECKPOINTS_GC_H
 
 #include "cli/checkpoints/scope.h"
-#include "maintenance/sweep/apply.h"
+#include "maintenance/executor/apply.h"
 #include "maintenance/sweep/planning.h"
 #include "maintenance/sweep/target_roots.h"
 #include "gc/sweep/sweep.h"

@@ -14,7 +14,7 @@
 #include "cli/common/settings.h"
 #include "maintenance/storage/files_by_uri.h"
 #include "maintenance/storage/files_folder.h"
-#include "maintenance/sweep/history.h"
+#include "maintenance/executor/history.h"
 
 #include <dirent.h>
 #include <limits.h>
@@ -140,16 +140,16 @@ struct listing {
 static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
 {
     const struct listing *listing = arg;
-    const char *job = run->root_count > 0 ? strrchr(run->roots[0], '/') : NULL;
+    const char *job = strrchr(run->head.roots[0], '/');
     uint64_t at_ms = 0;
     bool can_be_undone = strcmp(run->state, "done") == 0 || strcmp(run->state, "interrupted") == 0;
 
-    hf_date_parse(run->created, &at_ms);
-    if (run->trash && can_be_undone && strstr(run->id, "-auto") == NULL)
+    hf_date_parse(run->head.created, &at_ms);
+    if (run->head.trash && can_be_undone && strstr(run->id, "-auto") == NULL)
         json_array_append_new(
             listing->list,
             json_pack("{s:s, s:s, s:s?, s:n, s:s, s:I}", "id", run->id, "what", "gc run", "job",
-                      job != NULL && !run->inside ? job + 1 : NULL, "cluster", "folder",
+                      job != NULL && !run->head.inside ? job + 1 : NULL, "cluster", "folder",
                       listing->folder, "at_ms", (json_int_t)at_ms));
     return HF_OK;
 }

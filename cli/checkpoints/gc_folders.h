@@ -1,5 +1,5 @@
 /* cli/checkpoints/gc_folders.h: in which folder a run of the garbage collection was. Its plan and its trash
- * lie beside the folders of the jobs (maintenance/sweep/work_dir.h), and the id of a run does not tell where
+ * lie beside the folders of the jobs (maintenance/executor/work_dir.h), and the id of a run does not tell where
  * that is. */
 #ifndef HF_CLI_CHECKPOINTS_GC_FOLDERS_H
 #define HF_CLI_CHECKPOINTS_GC_FOLDERS_H

@@ -154,7 +154,8 @@ static enum hf_status open_folder(struct finding *f, const char *uri, struct hf_
         return status;
     snprintf(place, sizeof place, "%s/x", target->store_place);
     hf_gc_store_init(&target->store, place);
-    target->store.files = target->sweep.files;
+    snprintf(place, sizeof place, "%s/x", target->roots[0]);
+    hf_gc_store_attach(&target->store, target->sweep.files, place);
     return HF_OK;
 }
 

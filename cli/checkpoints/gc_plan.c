@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "cli/checkpoints/gc_leftovers.h"
 #include "cli/common/output.h"
-#include "maintenance/sweep/batch.h"
+#include "maintenance/executor/work_dir.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -64,7 +64,7 @@ static enum hf_status check_run(const struct hf_gc_runs *runs, struct hf_error *
 
     if (status == HF_OK && !hf_gc_history_is_of(&run, runs->job))
         return hf_error_set(err, HF_NOT_FOUND, "run %s belongs to %.300s, not to %.300s", runs->id,
-                            run.roots[0], runs->folder);
+                            run.head.roots[0], runs->folder);
     return status;
 }
 

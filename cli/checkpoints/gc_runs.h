@@ -1,12 +1,12 @@
 /* cli/checkpoints/gc_runs.h: the past GC runs that `gc status`, `gc undo` and `gc purge` work on.
  *
- * Their records are in `.holdfast` next to the jobs' directories (maintenance/sweep/work_dir.h). For
+ * Their records are in `.holdfast` next to the jobs' directories (maintenance/executor/work_dir.h). For
  * a bucket they are in --state-dir, on the machine that ran the command. */
 #ifndef HF_CLI_CHECKPOINTS_GC_RUNS_H
 #define HF_CLI_CHECKPOINTS_GC_RUNS_H
 
 #include "cli/checkpoints/gc.h"
-#include "maintenance/sweep/history.h"
+#include "maintenance/executor/history.h"
 
 struct hf_gc_runs {
     /* Its store has the records. The store is not locked. */

@@ -14,8 +14,8 @@
 #include "maintenance/storage/files_object.h"
 #include "base/memory.h"
 #include "base/uri.h"
-#include "maintenance/sweep/apply.h"
-#include "maintenance/sweep/history.h"
+#include "maintenance/executor/apply.h"
+#include "maintenance/executor/history.h"
 #include "maintenance/sweep/planning.h"
 #include "loop/clock.h"
 
@@ -439,9 +439,9 @@ static enum hf_status carry_out(struct hf_collect_task *task, const struct hf_gc
 {
     struct hf_gc_done done;
     const struct hf_gc_apply apply = {
-        .planning = planning,
+        .store = &planning->target->store,
         .id = task->result.plan_id,
-        .trash = task->result.trash,
+        .uri = planning->target->uri,
         .rate = task->config->gc_rate,
         .go_on = apply_goes_on,
         .arg = task,
@@ -450,6 +450,10 @@ static enum hf_status carry_out(struct hf_collect_task *task, const struct hf_gc
 
     task->result.files = done.files;
     task->result.bytes = done.bytes;
+    if (status == HF_OK && done.needed > 0)
+        return hf_error_set(&task->err, HF_CONFLICT,
+                            "%" PRIu64 " file(s) were kept because they have become needed",
+                            done.needed);
     return status;
 }
 
@@ -534,11 +538,9 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
                                   target->sweep.unreadable.text);
         return status;
     }
-    /* In a bucket the trash can be undone only with the plan, which is in gc.state-dir. A
-     * temporary folder would lose it, so without that setting files are deleted. */
-    task->result.trash = target->opened == NULL || task->config->gc_state_dir[0] != '\0';
+    task->result.trash = true;
     status = run_stored(task, target, &p);
-    return status == HF_OK && task->result.trash ? empty_trash(task, target) : status;
+    return status == HF_OK ? empty_trash(task, target) : status;
 }
 
 /* After a failure no deletion is struck off, whatever was finished: the next task finds out. */

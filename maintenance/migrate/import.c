@@ -25,6 +25,7 @@
 #include "gc/formats/rewrite.h"
 #include "gc/orphans/verdict.h"
 #include "maintenance/orphans/manifest.h"
+#include "maintenance/executor/file_list.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -593,8 +594,13 @@ static enum hf_status write_file(struct hf_import *m, const json_t *file, struct
     if (status == HF_OK)
         status = hf_import_bytes(m, file, &bytes, err);
     if (status == HF_OK && there == AS_IN_ARCHIVE)
-        status = files->ops->remove(files, path, err);
-    if (status == HF_OK)
+        status = hf_executor_replace(
+            &(struct hf_executor_run){.id = m->archive.id, .sources = {.storages = m->places}},
+            &(struct hf_executor_file){
+                .uri = hf_json_text(file, "uri"),
+                .digest = hf_json_text(archived(m, hf_json_int(file, "file")), "sha256")},
+            hf_buf_bytes(&bytes), err);
+    else if (status == HF_OK)
         status = files->ops->create(files, path, hf_buf_bytes(&bytes), err);
     m->created += status == HF_OK;
     return status;
@@ -664,8 +670,6 @@ static enum hf_status remove_file(struct hf_import *m, const json_t *file, bool 
 {
     const char *uri = hf_json_text(file, "uri");
     const char *who = needed_by(m, uri);
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
     enum there there;
     enum hf_status status = look_at(m, file, &there, err);
 
@@ -676,11 +680,15 @@ static enum hf_status remove_file(struct hf_import *m, const json_t *file, bool 
             snprintf(m->left_to, sizeof m->left_to, "%s", who);
         return HF_OK;
     }
-    if (!look_only)
-        status = hf_files_by_uri_find(m->places, uri, &files, path, err);
-    if (status == HF_OK && !look_only)
-        status = files->ops->remove(files, path, err);
-    m->created += status == HF_OK;
+    const struct hf_executor_run run = {.id = m->archive.id,
+                                        .reason = "import undone",
+                                        .sources = {.storages = m->places},
+                                        .dry_run = look_only,
+                                        .is_archived = true};
+    struct hf_executor_file made = {.uri = uri, .digest = hf_json_text(file, "sha256")};
+    struct hf_executor_result result;
+    status = hf_executor_trash(&run, &made, 1, &result, err);
+    m->created += result.files;
     return status;
 }
 

@@ -15,7 +15,7 @@
 
 #include "maintenance/orphans/manifest.h"
 #include "maintenance/storage/files_by_uri.h"
-#include "maintenance/sweep/work_dir.h"
+#include "maintenance/executor/work_dir.h"
 
 #include <dirent.h>
 

@@ -24,6 +24,7 @@
 #include "gc/formats/handle.h"
 #include "gc/sweep/storage_dir.h"
 #include "maintenance/orphans/manifest.h"
+#include "maintenance/executor/file_list.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -59,29 +60,21 @@ static enum hf_status keep_file_of(struct hf_cleanup *c, struct hf_bytes bytes,
     return hf_archive_add_file(&c->archive, c->places, handle.path, err);
 }
 
-/* Whether a file is still the archived one. Flink never uses a name twice, so a file
- * that differs was not written by this cluster. */
-static bool is_as_kept(const json_t *ref, const struct hf_gc_entry *entry)
-{
-    return entry->size == (uint64_t)hf_json_int(ref, "size") &&
-           entry->modified_ms == (uint64_t)hf_json_int(ref, "modified_ms");
-}
-
 /* Removes one file. HF_OK also if it is gone already, or is another one. */
 static enum hf_status remove_file(struct hf_cleanup *c, const json_t *ref, struct hf_error *err)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
-    struct hf_gc_entry entry;
-    enum hf_status status =
-        hf_files_by_uri_find(c->places, hf_json_text(ref, "uri"), &files, path, err);
+    const struct hf_executor_run run = {.id = c->archive.id,
+                                        .reason = "orphan",
+                                        .sources = {.storages = c->places},
+                                        .is_archived = true};
+    struct hf_executor_file file = {.uri = hf_json_text(ref, "uri"),
+                                    .size = (uint64_t)hf_json_int(ref, "size"),
+                                    .modified_ms = (uint64_t)hf_json_int(ref, "modified_ms")};
+    struct hf_executor_result result;
+    enum hf_status status = hf_executor_trash(&run, &file, 1, &result, err);
 
-    if (status == HF_OK)
-        status = files->ops->stat(files, path, &entry, err);
-    if (status == HF_NOT_FOUND || (status == HF_OK && !is_as_kept(ref, &entry)))
+    if (status == HF_OK && result.files == 0)
         return HF_OK;
-    if (status == HF_OK)
-        status = files->ops->remove(files, path, err);
     if (status == HF_OK)
         status = tell(c, "removed file", hf_json_text(ref, "uri"), err);
     c->files += status == HF_OK;

@@ -218,8 +218,8 @@ static enum hf_status sightings_save(struct hf_orphans *o, struct hf_error *err)
         status = hf_gc_store_path(&o->store, name, "", "", fresh, err);
     if (status == HF_OK && !hf_json_append(&text, o->sightings, JSON_INDENT(1)))
         status = hf_error_set(err, HF_NO_MEMORY, "no memory for the sightings");
-    if (status == HF_OK)
-        status = hf_files_folder()->ops->remove(hf_files_folder(), fresh, err);
+    if (status == HF_OK && unlink(fresh) != 0 && errno != ENOENT)
+        status = hf_error_set(err, HF_UNAVAILABLE, "%s: %s", fresh, strerror(errno));
     if (status == HF_OK)
         status = hf_files_folder_create(fresh, hf_buf_bytes(&text), HF_FILES_PRIVATE, err);
     if (status == HF_OK && rename(fresh, path) != 0)

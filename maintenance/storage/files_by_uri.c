@@ -112,12 +112,18 @@ enum hf_status hf_files_by_uri_read(struct hf_files_by_uri *places, const char *
 {
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_files *files;
+    enum hf_status status = hf_files_by_uri_find(places, uri, &files, path, err);
+
+    return status == HF_OK ? hf_files_read(files, path, out, err) : status;
+}
+
+enum hf_status hf_files_read(struct hf_gc_files *files, const char *path, struct hf_buf *out,
+                             struct hf_error *err)
+{
     struct hf_gc_stream *stream;
     size_t got = 1;
 
-    enum hf_status status = hf_files_by_uri_find(places, uri, &files, path, err);
-    if (status == HF_OK)
-        status = files->ops->open(files, path, &stream, err);
+    enum hf_status status = files->ops->open(files, path, &stream, err);
     if (status != HF_OK)
         return status;
     while (status == HF_OK && got > 0) {
@@ -126,6 +132,33 @@ enum hf_status hf_files_by_uri_read(struct hf_files_by_uri *places, const char *
         if (status == HF_OK && !hf_buf_append(out, piece, got))
             status = hf_error_set(err, out->failed, "%s: %s", path, hf_status_text(out->failed));
     }
+    files->ops->close(stream);
+    return status;
+}
+
+enum hf_status hf_files_digest(struct hf_gc_files *files, const char *path,
+                               char out[HF_DIGEST_SIZE], struct hf_error *err)
+{
+    struct hf_gc_stream *stream;
+    size_t got = 1;
+
+    enum hf_status status = files->ops->open(files, path, &stream, err);
+    if (status != HF_OK)
+        return status;
+    struct hf_hash_state *state = hf_hash_new();
+    if (state == NULL)
+        status = hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
+    while (status == HF_OK && got > 0) {
+        uint8_t piece[PIECE_SIZE];
+        status = files->ops->read(stream, piece, sizeof piece, &got, err);
+        if (status == HF_OK)
+            hf_hash_update(state, (struct hf_bytes){piece, got});
+    }
+    if (status == HF_OK) {
+        struct hf_hash hash = hf_hash_finish(state);
+        hf_hex_encode(hash.bytes, sizeof hash.bytes, out);
+    }
+    hf_hash_free(state);
     files->ops->close(stream);
     return status;
 }

@@ -54,4 +54,10 @@ HF_MUST_USE enum hf_status hf_files_by_uri_digest(struct hf_files_by_uri *places
                                                   size_t most, char out[HF_DIGEST_SIZE],
                                                   struct hf_error *err);
 
+/* Read a file of a storage that is already open. hf_files_digest streams it. */
+HF_MUST_USE enum hf_status hf_files_read(struct hf_gc_files *files, const char *path,
+                                         struct hf_buf *out, struct hf_error *err);
+HF_MUST_USE enum hf_status hf_files_digest(struct hf_gc_files *files, const char *path,
+                                           char out[HF_DIGEST_SIZE], struct hf_error *err);
+
 #endif

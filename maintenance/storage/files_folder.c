@@ -14,6 +14,7 @@
 #include "base/memory.h"
 #include "base/uri.h"
 #include "loop/clock.h"
+#include "maintenance/storage/destructive.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -425,6 +426,30 @@ static enum hf_status folder_remove_folder(struct hf_gc_files *files, const char
     return status == HF_EXISTS ? hf_error_set(err, HF_CONFLICT, "%s is not empty", path) : status;
 }
 
+static enum hf_status folder_overwrite(struct hf_gc_files *files, const struct hf_gc_move *move,
+                                       struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place from = {.folder = -1};
+    hf_auto_fd struct hf_safe_place to = {.folder = -1};
+
+    (void)files;
+    enum hf_status status = hf_safe_place(move->from, &from, err);
+    if (status == HF_OK)
+        status = hf_safe_place(move->to, &to, err);
+    if (status != HF_OK)
+        return status;
+    if (renameat(from.folder, from.name, to.folder, to.name) != 0)
+        return hf_safe_errno(err, move->to);
+    return hf_files_folder_sync(move->to, err);
+}
+
+static const struct hf_destructive_ops folder_destructive_ops = {
+    .move = folder_move,
+    .overwrite = folder_overwrite,
+    .remove = folder_remove,
+    .remove_folder = folder_remove_folder,
+};
+
 static const struct hf_gc_files_ops folder_ops = {
     .list = folder_list,
     .stat = folder_stat,
@@ -433,9 +458,7 @@ static const struct hf_gc_files_ops folder_ops = {
     .read = folder_read,
     .close = folder_close,
     .create = folder_create,
-    .move = folder_move,
-    .remove = folder_remove,
-    .remove_folder = folder_remove_folder,
+    .destructive = &folder_destructive_ops,
 };
 
 struct hf_gc_files *hf_files_folder(void)

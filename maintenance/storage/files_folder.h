@@ -9,7 +9,7 @@
 #include <sys/types.h>
 
 /* The instance for all folders. It has no state, is not to be freed, and serves any number of
- * threads at a time. Of the port's calls that may be NULL it has `move` only. */
+ * threads at a time. */
 struct hf_gc_files *hf_files_folder(void);
 
 /* The path of "/path", "file:/path" or "file:///path", without slashes at its end. NULL for other

@@ -12,6 +12,7 @@
 #include "backends/registry.h"
 #include "base/memory.h"
 #include "base/uri.h"
+#include "maintenance/storage/destructive.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -473,7 +474,7 @@ static void copy_start(struct many *m, size_t i)
     if (status == HF_NOT_FOUND && move->size > m->of->backend->bucket->copy_max(m->of->blob))
         status = hf_error_set(why, HF_TOO_LARGE, "%s: too large to be moved", move->from);
     if (status == HF_NOT_FOUND)
-        m->of->backend->bucket->copy(m->of->blob, &copy->req, from, to, move->size,
+        m->of->backend->bucket->copy(m->of->blob, &copy->req, from, to, move->size, false,
                                      hf_blob_waited_cb);
     else
         call_answer(copy, status);
@@ -508,7 +509,28 @@ static enum hf_status object_move(struct hf_gc_files *files, const char *from, c
     const struct hf_gc_move move = {from, to, 0};
     enum hf_status each;
 
-    return files->ops->move_many(files, &move, 1, false, &each, err);
+    return files->ops->destructive->move_many(files, &move, 1, false, &each, err);
+}
+
+/* In a bucket, a crash can leave `from` behind. */
+static enum hf_status object_overwrite(struct hf_gc_files *files, const struct hf_gc_move *move,
+                                       struct hf_error *err)
+{
+    struct object_files *of = HF_CONTAINER_OF(files, struct object_files, files);
+    char from[HF_BLOB_PATH_MAX + 1];
+    char to[HF_BLOB_PATH_MAX + 1];
+    struct hf_blob_waited call = {0};
+
+    if (!name_of(of, move->from, from) || !name_of(of, move->to, to))
+        return hf_error_set(err, HF_INVALID, "%s: the name is too long or invalid", move->from);
+    if (files->ops->flat)
+        of->backend->bucket->copy(of->blob, &call.req, from, to, move->size, true,
+                                  hf_blob_waited_cb);
+    else
+        of->backend->rename(of->blob, &call.req, from, to, true, hf_blob_waited_cb);
+    enum hf_status status = hf_blob_wait(&of->loop, &call, err);
+    hf_blob_req_release(&call.req);
+    return status == HF_OK && files->ops->flat ? object_remove(files, move->from, err) : status;
 }
 
 /* ---------------------------------------------------------------------------- file systems */
@@ -521,7 +543,7 @@ static void rename_start(struct many *m, size_t i)
     char to[HF_BLOB_PATH_MAX + 1];
 
     if (name_of(m->of, move->from, from) && name_of(m->of, move->to, to))
-        m->of->backend->rename(m->of->blob, &m->calls[i].req, from, to, hf_blob_waited_cb);
+        m->of->backend->rename(m->of->blob, &m->calls[i].req, from, to, false, hf_blob_waited_cb);
     else
         call_answer(&m->calls[i],
                     hf_error_set(&m->calls[i].req.error, HF_INVALID,
@@ -575,6 +597,15 @@ static enum hf_status object_remove_folder(struct hf_gc_files *files, const char
     return HF_OK;
 }
 
+static const struct hf_destructive_ops object_destructive_ops = {
+    .overwrite = object_overwrite,
+    .move = object_move,
+    .move_many = object_move_many,
+    .remove = object_remove,
+    .remove_folder = object_remove_folder,
+    .remove_many = object_remove_many,
+};
+
 static const struct hf_gc_files_ops object_ops = {
     .flat = true,
     .list = object_list,
@@ -584,10 +615,15 @@ static const struct hf_gc_files_ops object_ops = {
     .read = object_read,
     .close = object_close,
     .create = object_create,
+    .destructive = &object_destructive_ops,
+};
+
+static const struct hf_destructive_ops file_system_destructive_ops = {
+    .overwrite = object_overwrite,
     .move = object_move,
-    .move_many = object_move_many,
+    .move_many = file_system_move_many,
     .remove = object_remove,
-    .remove_folder = object_remove_folder,
+    .remove_folder = file_system_remove_folder,
     .remove_many = object_remove_many,
 };
 
@@ -598,11 +634,7 @@ static const struct hf_gc_files_ops file_system_ops = {
     .read = object_read,
     .close = object_close,
     .create = object_create,
-    .move = object_move,
-    .move_many = file_system_move_many,
-    .remove = object_remove,
-    .remove_folder = file_system_remove_folder,
-    .remove_many = object_remove_many,
+    .destructive = &file_system_destructive_ops,
 };
 
 /* ---------------------------------------------------------------------------- open, close */

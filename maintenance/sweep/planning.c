@@ -5,17 +5,17 @@
  * 2. Mark: read the checkpoints. If listed ones are gone before they could be read, get
  *    a fresh list and start again, up to TRIES times.
  * 3. Judge every file. Those that are to be deleted become lines of the plan.
- * 4. Flush the plan to disk. Only after that may maintenance/sweep/apply.h carry it out.
+ * 4. Flush the plan to disk. Only after that may maintenance/executor/apply.h carry it out.
  *
  * For leftovers in high-availability.storageDir, gc/sweep/storage_dir.h judges in place of
  * the checkpoints. It has to see every file once before it can judge any, so the folder
  * is listed twice. */
 #include "maintenance/sweep/planning.h"
 
-#include "maintenance/storage/files_folder.h"
 #include "backends/common/safe_folder.h"
 #include "base/date.h"
-#include "maintenance/sweep/apply.h"
+#include "maintenance/executor/apply.h"
+#include "maintenance/executor/plan_file.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -202,19 +202,7 @@ enum hf_status hf_gc_planning_store(struct hf_gc_planning *p, const char *id, bo
 
 enum hf_status hf_gc_planning_forget(struct hf_gc_planning *p, const char *id, struct hf_error *err)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files = hf_files_folder();
-
-    enum hf_status status = hf_gc_store_path(&p->target->store, "plans", id, "plan", path, err);
-    if (status == HF_OK)
-        status = files->ops->remove(files, path, err);
-    if (status == HF_OK)
-        status = hf_gc_store_path(&p->target->store, "plans", id, "done", path, err);
-    if (status == HF_OK)
-        status = files->ops->remove(files, path, err);
-    if (status == HF_OK)
-        status = hf_gc_store_path(&p->target->store, "plans", id, "", path, err);
-    return status == HF_OK ? files->ops->remove_folder(files, path, err) : status;
+    return hf_gc_plan_forget(&p->target->store, id, err);
 }
 
 struct tidying {
@@ -237,8 +225,7 @@ static enum hf_status on_tidy(void *arg, const struct hf_gc_entry *entry)
     int n = snprintf(path, sizeof path, "%s/%s", target->sweep.roots[0], entry->path);
     if (n < 0 || (size_t)n >= sizeof path)
         return HF_OK;
-    enum hf_status status =
-        target->sweep.files->ops->remove_folder(target->sweep.files, path, t->err);
+    enum hf_status status = hf_gc_remove_empty_directory(target->sweep.files, path, t->err);
     t->gone += status == HF_OK;
     return status == HF_CONFLICT ? HF_OK : status;
 }

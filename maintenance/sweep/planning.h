@@ -1,7 +1,7 @@
 /* maintenance/sweep/planning.h: makes the plan for one job's sweep, or for leftovers in
  * high-availability.storageDir. Marks, judges every file, and writes down those that
  * are to be deleted. The plan is durable before the first file is deleted
- * (maintenance/sweep/apply.h), so that every deletion can be explained and undone. */
+ * (maintenance/executor/apply.h), so that every deletion can be explained and undone. */
 #ifndef HF_MAINTENANCE_SWEEP_PLANNING_H
 #define HF_MAINTENANCE_SWEEP_PLANNING_H
 

@@ -5,6 +5,7 @@
 #include "maintenance/sweep/target.h"
 
 #include "backends/registry.h"
+#include "maintenance/executor/pins.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
 #include "maintenance/sweep/target_roots.h"
@@ -333,50 +334,45 @@ bool hf_gc_target_discards(const struct hf_gc_target *target, uint64_t id)
 }
 
 struct pins {
-    const char *job;
     uint64_t *discards;
     size_t count;
 };
 
-/* "<job>.chk-<id>": takes that checkpoint out of the discards. */
-static enum hf_status on_pin(void *arg, const struct hf_gc_entry *entry)
+/* Takes a pinned checkpoint out of the discards. */
+static void on_pin(void *arg, const char *job_folder, uint64_t id, enum hf_pin_state state)
 {
     struct pins *pins = arg;
-    size_t size = strlen(pins->job);
-    uint64_t id;
 
-    if (strncmp(entry->path, pins->job, size) != 0 || entry->path[size] != '.' ||
-        !hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path + size + 1), &id))
-        return HF_OK;
+    (void)job_folder;
+    (void)state;
     size_t kept = 0;
     for (size_t i = 0; i < pins->count; i++) {
         if (pins->discards[i] != id)
             pins->discards[kept++] = pins->discards[i];
     }
     pins->count = kept;
-    return HF_OK;
 }
 
 enum hf_status hf_gc_target_heed_pins(const struct hf_gc_target *target, uint64_t *discards,
                                       size_t *count, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files = target->sweep.files;
-    struct pins pins = {target->roots[0] + parent_size(target) + 1, discards, *count};
+    struct pins pins = {discards, *count};
     enum hf_status status =
-        hf_gc_path(path, err, "%.*s/.holdfast/pins", (int)parent_size(target), target->roots[0]);
+        hf_gc_path(path, err, "%.*s/.holdfast", (int)parent_size(target), target->roots[0]);
 
     if (status != HF_OK || *count == 0)
         return status;
-    status = files->ops->list(files, path, false, on_pin, &pins, err);
+    status = hf_pins_each(target->sweep.files, path, target->roots[0] + parent_size(target) + 1,
+                          on_pin, &pins, err);
     *count = pins.count;
-    return status == HF_NOT_FOUND ? HF_OK : status;
+    return status;
 }
 
 enum hf_status hf_gc_target_ready(struct hf_gc_target *target, struct hf_error *err)
 {
     hf_gc_store_init(&target->store, target->store_place);
-    target->store.files = target->sweep.files;
+    hf_gc_store_attach(&target->store, target->sweep.files, target->roots[0]);
     enum hf_status status = HF_OK;
     if (!target->pins_later)
         status = hf_gc_target_heed_pins(target, target->discards, &target->discard_count, err);

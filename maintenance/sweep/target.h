@@ -10,7 +10,7 @@
 #define HF_MAINTENANCE_SWEEP_TARGET_H
 
 #include "base/config.h"
-#include "maintenance/sweep/work_dir.h"
+#include "maintenance/executor/work_dir.h"
 #include "gc/sweep/sweep.h"
 
 /* Further checkpoints and savepoints that are kept. */

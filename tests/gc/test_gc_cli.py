@@ -209,7 +209,7 @@ class Folders(Base):
         self.assertEqual(listed(), [])
         gone = self.run_gc("--delete")["plan"]
         self.assertEqual(listed(), [])
-        self.assertIn("nothing can come back", self.cli("undo", gone, *closed, code=5))
+        self.assertIn("only from backups", self.cli("undo", gone, *closed, code=5))
         self.assertIn("--job-folder", self.cli("undo", "20200101T000000Z-0000", *closed, code=4))
 
     def test_undo_writes_over_nothing(self):
@@ -228,7 +228,7 @@ class Folders(Base):
         self.file("shared")
         gone = self.run_gc("--delete")["plan"]
         self.assertFalse((self.dir / ".holdfast" / "trash").exists())
-        self.assertIn("nothing can come back", self.gc("undo", gone, code=5))
+        self.assertIn("only from backups", self.gc("undo", gone, code=5))
         self.assertEqual({each["id"]: each["state"] for each in json.loads(self.gc("status", "-o", "json"))["plans"]}, {gone: "done"})
         self.file("shared")
         plan = self.run_gc()["plan"]

@@ -205,7 +205,7 @@ HF_TEST(hdfs_store, does_not_call_a_file_absent_while_the_folder_for_it_cannot_b
     struct hf_blob_req req = {.arg = &move};
 
     store_open(answers, HF_COUNT_OF(answers), "");
-    hf_blob_hdfs_move(blob, &req, "file", "trash/file", move_cb);
+    hf_blob_hdfs_move(blob, &req, "file", "trash/file", false, move_cb);
     while (!move.is_done) {
         uv_run(&script.loop, UV_RUN_ONCE);
         now_ms += 100; /* the pause before the second try ends */

@@ -1,7 +1,7 @@
 /* The folder with plans and archives, beside the jobs' checkpoints. */
 #include "tests/lib/hf_test.h"
 
-#include "maintenance/sweep/work_dir.h"
+#include "maintenance/executor/work_dir.h"
 
 #include <stdio.h>
 #include <string.h>

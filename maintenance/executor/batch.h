@@ -1,22 +1,19 @@
-/* maintenance/sweep/batch.h: removes or moves files, many in one call where the storage can do
+/* maintenance/executor/batch.h: removes or moves files, many in one call where the storage can do
  * that, else one by one. Callers add files and get a callback for each, whichever way
  * it went. */
-#ifndef HF_MAINTENANCE_SWEEP_BATCH_H
-#define HF_MAINTENANCE_SWEEP_BATCH_H
+#ifndef HF_MAINTENANCE_EXECUTOR_BATCH_H
+#define HF_MAINTENANCE_EXECUTOR_BATCH_H
 
-#include "gc/files.h"
-
-/* Files in one call: S3's DeleteObjects takes 1,000 keys. */
-enum { HF_GC_BATCH_MAX = 1000 };
+#include "maintenance/executor/work_dir.h"
+#include "maintenance/storage/destructive.h"
 
 /* One file and what is to become of it. */
 struct hf_gc_batched {
     char *from;
     /* The new place; NULL: the file is removed. */
     char *to;
-    /* Offset in `from` at which the path below the job's folder begins. Only for the
-     * callback. */
-    size_t below;
+    /* For the callback. */
+    size_t tag;
     uint64_t size;
     char reason[24];
 };
@@ -29,7 +26,7 @@ struct hf_gc_batch;
 typedef enum hf_status (*hf_gc_batch_cb)(void *arg, const struct hf_gc_batched *item,
                                          enum hf_status status, struct hf_error *err);
 
-/* moves: every file has a `to`. fresh: see move_many in gc/files.h. most: files in one call, so
+/* moves: every file has a `to`. fresh: see move_many in maintenance/storage/destructive.h. most: files in one call, so
  * that a rate is kept; 0: as many as it takes. NULL: no memory. */
 struct hf_gc_batch *hf_gc_batch_new(struct hf_gc_files *files, bool moves, bool fresh,
                                     uint64_t most, hf_gc_batch_cb cb, void *arg);
@@ -47,5 +44,10 @@ HF_MUST_USE enum hf_status hf_gc_batch_add(struct hf_gc_batch *batch,
                                            const struct hf_gc_batched *item, struct hf_error *err);
 /* Makes the call for all files that still wait. Call it at the end. */
 HF_MUST_USE enum hf_status hf_gc_batch_flush(struct hf_gc_batch *batch, struct hf_error *err);
+
+/* Writes the audit line for a file that run `id` has deleted or moved to the trash. */
+HF_MUST_USE enum hf_status hf_gc_batched_audit(struct hf_gc_store *store, const char *id,
+                                               const struct hf_gc_batched *item,
+                                               struct hf_error *err);
 
 #endif

@@ -1,16 +1,16 @@
-/* maintenance/sweep/work_dir.h: what garbage collection keeps beside the jobs' folders, in
- * `.holdfast`:
+/* maintenance/executor/work_dir.h: the directory `.holdfast` next to the jobs' directories.
  *
- *   plans/<id>/plan     what is to be deleted, one JSON object a line, the first one about
- *                       the plan itself. Durable before the first file is deleted.
- *   plans/<id>/done     the run came to its end; also `undone`, `purged`
- *   trash/<id>/<job>/…  deleted files, under their path below the job's folder; for a
- *                       bucket, in the bucket
- *   pins/<job>.chk-N    a checkpoint that must not be deleted; for a bucket, in the bucket
- *   audit               one JSON object a line for each file that was deleted or came back
- *   lock                held by the process that changes something */
-#ifndef HF_MAINTENANCE_SWEEP_WORK_DIR_H
-#define HF_MAINTENANCE_SWEEP_WORK_DIR_H
+ *   plans/<id>/         a GC plan and its marks (plan_file.h)
+ *   trash/<id>/<job>/…  deleted files, under their path below the job's directory
+ *   replaced/<id>/…     the old content of files that were rewritten in place (file_list.h)
+ *   pins/, running/     pins, and the runs that a new pin must not race with (pins.h)
+ *   audit               one JSON line for each file that was deleted or restored
+ *   lock                held by the process that changes something
+ *
+ * Remote storage can neither lock nor append, so its `audit` and `lock` are in a local state
+ * directory. */
+#ifndef HF_MAINTENANCE_EXECUTOR_WORK_DIR_H
+#define HF_MAINTENANCE_EXECUTOR_WORK_DIR_H
 
 #include "base/error.h"
 #include "gc/paths.h"
@@ -21,10 +21,11 @@
 #include <stdio.h>
 
 struct hf_gc_store {
-    /* The path of .holdfast. Always on a mounted file system, also for a bucket. */
+    /* The `.holdfast` with the lock and the audit log, on a mounted file system. "": none. */
     char folder[HF_GC_FILES_PATH_MAX];
-    /* The storage that has the trash; borrowed. Mounted folders by default. */
+    /* The storage that has the trash (borrowed), and the path of its `.holdfast`. */
     struct hf_gc_files *files;
+    char home[HF_GC_FILES_PATH_MAX];
     /* For the daemon, which carries out the plans that it finds here: the folder must
      * belong to its user alone, or another user could have anything deleted. A person sees
      * the plan first, so the CLI leaves this off. */
@@ -34,10 +35,17 @@ struct hf_gc_store {
     FILE *audit;
 };
 
+/* Files in one request: S3's DeleteObjects takes 1,000 keys. */
+enum { HF_GC_BATCH_MAX = 1000 };
+
 enum { HF_GC_ID_SIZE = 32, HF_GC_TIME_SIZE = 24 };
 
 /* Sets the place of the store: beside the job's folder. Touches nothing. */
 void hf_gc_store_init(struct hf_gc_store *store, const char *job_folder);
+/* Call after hf_gc_store_init if the job's directory may be on remote storage. */
+void hf_gc_store_attach(struct hf_gc_store *store, struct hf_gc_files *files,
+                        const char *job_folder);
+bool hf_gc_store_is_remote(const struct hf_gc_store *store);
 /* Makes the folders and takes the lock. HF_CONFLICT: another process holds it.
  * HF_FORBIDDEN: a guarded store belongs to another user. Call hf_gc_store_close in any
  * case. */
@@ -65,10 +73,6 @@ HF_MUST_USE enum hf_status hf_gc_store_path(const struct hf_gc_store *store, con
  * within the root, for high-availability.storageDir, whose neighbours belong to others. */
 HF_MUST_USE enum hf_status hf_gc_store_trash(const char *root, bool inside, const char *id,
                                              const char *path, char *out, struct hf_error *err);
-/* The place of a checkpoint's pin. Pins are on the storage of the job's folder, so that
- * every process that collects garbage there sees them. */
-HF_MUST_USE enum hf_status hf_gc_store_pin(const char *job_folder, uint64_t id, char *out,
-                                           struct hf_error *err);
 /* Opens a file by both hf_safe_open and fdopen. */
 HF_MUST_USE enum hf_status hf_gc_store_file(const char *path, int flags, const char *mode,
                                             FILE **out, struct hf_error *err);
@@ -77,10 +81,14 @@ HF_MUST_USE enum hf_status hf_gc_store_touch(const char *path, struct hf_error *
 /* Makes a plan durable: its content, and its name in the folder. */
 HF_MUST_USE enum hf_status hf_gc_store_sync(FILE *file, const char *path, struct hf_error *err);
 
-/* Called for each line of a plan, the first one included. An answer other than HF_OK
- * ends the reading with that status. */
-typedef enum hf_status (*hf_gc_line)(void *arg, const json_t *line);
-HF_MUST_USE enum hf_status hf_gc_store_read(const char *path, hf_gc_line line, void *arg,
-                                            struct hf_error *err);
+/* Calls `line` for each line of a file, without its newline. A status other than HF_OK stops the
+ * reading. A missing file is not a failure. */
+HF_MUST_USE enum hf_status hf_gc_store_lines(struct hf_gc_files *files, const char *path,
+                                             enum hf_status (*line)(void *arg,
+                                                                    struct hf_bytes text),
+                                             void *arg, bool *out_exists, struct hf_error *err);
+/* Reads a small JSON file. *out is NULL if the content is not JSON. HF_NOT_FOUND. */
+HF_MUST_USE enum hf_status hf_gc_store_json(struct hf_gc_files *files, const char *path,
+                                            json_t **out, struct hf_error *err);
 
 #endif

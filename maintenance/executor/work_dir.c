@@ -4,11 +4,12 @@
  * makes sure that no other user can write there: the folder has to belong to the
  * process's own user and to be writable by no one else, and files are opened through
  * backends/common/safe_folder.h, which does not follow other users' links. */
-#include "maintenance/sweep/work_dir.h"
+#include "maintenance/executor/work_dir.h"
 
 #include "maintenance/storage/files_folder.h"
 #include "backends/common/safe_folder.h"
 #include "base/date.h"
+#include "maintenance/storage/files_by_uri.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -35,9 +36,21 @@ void hf_gc_store_init(struct hf_gc_store *store, const char *job_folder)
     store->guarded = false;
     store->lock = -1;
     store->audit = NULL;
-    store->files = hf_files_folder();
-    snprintf(store->folder, sizeof store->folder, "%.*s/.holdfast", (int)parent_size(job_folder),
+    hf_gc_store_attach(store, hf_files_folder(), job_folder);
+    memcpy(store->folder, store->home, sizeof store->folder);
+}
+
+void hf_gc_store_attach(struct hf_gc_store *store, struct hf_gc_files *files,
+                        const char *job_folder)
+{
+    store->files = files;
+    snprintf(store->home, sizeof store->home, "%.*s/.holdfast", (int)parent_size(job_folder),
              job_folder);
+}
+
+bool hf_gc_store_is_remote(const struct hf_gc_store *store)
+{
+    return store->files != hf_files_folder();
 }
 
 /* The number that this file system gives to the process's user, found out by creating a
@@ -152,6 +165,10 @@ enum hf_status hf_gc_store_audit(struct hf_gc_store *store, json_t *fields, stru
     char when[HF_GC_TIME_SIZE];
     const char *user = getenv("USER");
 
+    if (store->audit == NULL && store->folder[0] == '\0') {
+        json_decref(fields);
+        return HF_OK;
+    }
     hf_date_text(hf_clock_wall_ms(), HF_DATE_RFC3339, when, sizeof when);
     json_t *object =
         json_pack("{s:s, s:s?, s:i}", "time", when, "user", user, "uid", (int)getuid());
@@ -199,14 +216,6 @@ enum hf_status hf_gc_store_trash(const char *root, bool inside, const char *id, 
                       path);
 }
 
-enum hf_status hf_gc_store_pin(const char *job_folder, uint64_t id, char *out, struct hf_error *err)
-{
-    size_t size = parent_size(job_folder);
-
-    return hf_gc_path(out, err, "%.*s/.holdfast/pins%s.chk-%" PRIu64, (int)size, job_folder,
-                      job_folder + size, id);
-}
-
 enum hf_status hf_gc_store_touch(const char *path, struct hf_error *err)
 {
     hf_auto_fd int fd = -1;
@@ -224,35 +233,46 @@ enum hf_status hf_gc_store_sync(FILE *file, const char *path, struct hf_error *e
     return hf_files_folder_sync(path, err);
 }
 
-/* Stops at the first damaged line. A plan is durable before it is carried out, so one
- * that a crash has cut off has deleted nothing. */
-static enum hf_status read_lines(FILE *file, const char *path, hf_gc_line line, void *arg,
-                                 struct hf_error *err)
+enum hf_status hf_gc_store_lines(struct hf_gc_files *files, const char *path,
+                                 enum hf_status (*line)(void *arg, struct hf_bytes text), void *arg,
+                                 bool *out_exists, struct hf_error *err)
 {
-    unsigned number = 0;
-    enum hf_status status = HF_OK;
-    char text[LINE_MAX_SIZE];
+    struct hf_gc_stream *stream;
+    uint8_t text[LINE_MAX_SIZE];
+    size_t size = 0;
+    size_t got = 1;
 
-    while (status == HF_OK && fgets(text, sizeof text, file) != NULL) {
-        json_error_t where;
-        number++;
-        json_auto_t *object = json_loads(text, JSON_REJECT_DUPLICATES, &where);
-        if (json_is_object(object))
-            status = line(arg, object);
-        else
-            status = hf_error_set(err, HF_CORRUPT, "%s, line %u: %s", path, number, where.text);
+    enum hf_status status = files->ops->open(files, path, &stream, err);
+    *out_exists = status != HF_NOT_FOUND;
+    if (status != HF_OK)
+        return *out_exists ? status : HF_OK;
+    while (status == HF_OK && got > 0) {
+        status = files->ops->read(stream, text + size, sizeof text - size, &got, err);
+        size += status == HF_OK ? got : 0;
+        size_t at = 0;
+        while (status == HF_OK && at < size) {
+            const uint8_t *end = memchr(text + at, '\n', size - at);
+            if (end == NULL && got > 0 && size - at < sizeof text)
+                break; /* the line continues */
+            size_t length = end != NULL ? (size_t)(end - text) - at : size - at;
+            status = line(arg, (struct hf_bytes){text + at, length});
+            at += length + (end != NULL);
+        }
+        size -= at;
+        memmove(text, text + at, size);
     }
-    return status == HF_OK && ferror(file) ? hf_safe_errno(err, path) : status;
+    files->ops->close(stream);
+    return status;
 }
 
-enum hf_status hf_gc_store_read(const char *path, hf_gc_line line, void *arg, struct hf_error *err)
+enum hf_status hf_gc_store_json(struct hf_gc_files *files, const char *path, json_t **out,
+                                struct hf_error *err)
 {
-    FILE *file;
+    hf_auto_buf struct hf_buf text = HF_BUF(LINE_MAX_SIZE);
+    enum hf_status status = hf_files_read(files, path, &text, err);
 
-    enum hf_status status = hf_gc_store_file(path, O_RDONLY, "r", &file, err);
-    if (status != HF_OK)
-        return status;
-    status = read_lines(file, path, line, arg, err);
-    fclose(file);
-    return status;
+    *out = status == HF_OK && text.size > 0
+               ? json_loadb((const char *)text.data, text.size, 0, NULL)
+               : NULL;
+    return status == HF_TOO_LARGE ? HF_OK : status;
 }

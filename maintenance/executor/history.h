@@ -1,26 +1,17 @@
-/* maintenance/sweep/history.h: the plans of a store after they were made: lists what was run,
- * brings files back, and empties the trash. Files are moved on store->files.
- *
- * A plan is a folder that never changes once it is written; what has become of it is told by
- * empty files beside it (maintenance/sweep/work_dir.h). So a run, an undo or a purge that was
- * killed can be seen, and the same command completes it. */
-#ifndef HF_MAINTENANCE_SWEEP_HISTORY_H
-#define HF_MAINTENANCE_SWEEP_HISTORY_H
+/* maintenance/executor/history.h: lists the runs of a store, restores their files, and purges their
+ * trash. The marks of a plan (plan_file.h) show a run or a purge that was interrupted. */
+#ifndef HF_MAINTENANCE_EXECUTOR_HISTORY_H
+#define HF_MAINTENANCE_EXECUTOR_HISTORY_H
 
-#include "maintenance/sweep/work_dir.h"
-#include "gc/sweep/sweep.h"
+#include "maintenance/executor/plan_file.h"
 
 /* One plan, as its first line and the marks beside it tell. */
 struct hf_gc_history {
     char id[HF_GC_ID_SIZE];
-    char roots[HF_GC_ROOTS_MAX][HF_GC_FILES_PATH_MAX];
-    size_t root_count;
-    char created[32];
-    /* "done", "undone", "purged", or "interrupted" if the run did not reach its end. */
+    struct hf_gc_plan_head head;
+    struct hf_gc_plan_state marks;
+    /* "interrupted", "done", "undone", "purging" or "purged". */
     const char *state;
-    bool trash;
-    /* The trash is within the folder, see hf_gc_store_trash. */
-    bool inside;
     uint64_t files;
     uint64_t bytes;
 };
@@ -60,14 +51,23 @@ struct hf_gc_undone {
     uint64_t bytes;
     /* Files that stay in the trash because another file has their name. */
     uint64_t taken;
+    /* Files that the run moved, and that are neither in the trash nor at their original path. */
+    uint64_t lost;
+    /* An earlier undo had completed, and nothing was left to restore. */
+    bool was_undone;
+    /* Names a file that a restored checkpoint lacks; "" if there is none. */
+    char missing[400];
 };
+/* Fails unless the undo has restored everything. */
+HF_MUST_USE enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone,
+                                              struct hf_error *err);
 
 /* Whether a plan can be undone. HF_NOT_FOUND: there is no such plan. HF_CONFLICT: its
  * trash has been emptied, or it deleted its files without one. */
 HF_MUST_USE enum hf_status hf_gc_history_check(struct hf_gc_store *store, const char *id,
                                                struct hf_error *err);
 /* Moves the files of a plan back from the trash. Also works for an interrupted run, and can be
- * repeated after a failure. */
+ * repeated after a failure. It never overwrites a file. Pass the result to hf_gc_undone_check. */
 HF_MUST_USE enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
                                               enum hf_gc_history_mode mode,
                                               struct hf_gc_undone *out, struct hf_error *err);

@@ -1,7 +1,7 @@
 /* Collects files for one call to the storage. Each file has its own outcome: a call for
  * a thousand objects may fail for three of them. The callback is called for all of
  * them, and the first failure is what the caller gets. */
-#include "maintenance/sweep/batch.h"
+#include "maintenance/executor/batch.h"
 
 #include "base/memory.h"
 
@@ -37,7 +37,8 @@ struct hf_gc_batch *hf_gc_batch_new(struct hf_gc_files *files, bool moves, bool 
     batch->fresh = fresh;
     batch->cb = cb;
     batch->arg = arg;
-    batch->many = moves ? files->ops->move_many != NULL : files->ops->remove_many != NULL;
+    batch->many = moves ? files->ops->destructive->move_many != NULL
+                        : files->ops->destructive->remove_many != NULL;
     batch->most = !batch->many ? 1 : most > 0 && most < HF_GC_BATCH_MAX ? most : HF_GC_BATCH_MAX;
     return batch;
 }
@@ -85,7 +86,7 @@ enum hf_status hf_gc_batch_add(struct hf_gc_batch *batch, const struct hf_gc_bat
  * storage reports it, for a storage that gives up half way. */
 static void call(struct hf_gc_batch *batch, struct hf_error *err)
 {
-    const struct hf_gc_files_ops *ops = batch->files->ops;
+    const struct hf_destructive_ops *ops = batch->files->ops->destructive;
     const struct hf_gc_batched *first = &batch->items[0];
 
     for (size_t i = 0; i < batch->count; i++) {
@@ -127,4 +128,15 @@ enum hf_status hf_gc_batch_flush(struct hf_gc_batch *batch, struct hf_error *err
     if (worst != HF_OK)
         *err = said;
     return worst;
+}
+
+enum hf_status hf_gc_batched_audit(struct hf_gc_store *store, const char *id,
+                                   const struct hf_gc_batched *item, struct hf_error *err)
+{
+    return hf_gc_store_audit(
+        store,
+        json_pack("{s:s, s:s, s:s, s:I, s:s}", "action", item->to != NULL ? "trash" : "delete",
+                  "plan", id, "path", item->from, "size", (json_int_t)item->size, "reason",
+                  item->reason),
+        err);
 }

@@ -1,0 +1,282 @@
+/* Carries out a plan in three passes: files, then `_metadata` files, then empty directories. While
+ * the `_metadata` of a checkpoint exists, the next sweep can still find the checkpoint's files, so a
+ * run can be killed at any point.
+ *
+ * On a mounted file system, each file is compared with the plan before it is deleted. On remote
+ * storage only `_metadata` files are compared: Flink reuses no other name, and a request for each
+ * object would cost more than its deletion. */
+#include "maintenance/executor/apply.h"
+
+#include "base/mutant.h"
+#include "maintenance/executor/batch.h"
+#include "maintenance/executor/plan_file.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+
+enum pass { PASS_FILES, PASS_METADATA, PASS_FOLDERS, PASS_COUNT };
+
+struct applying {
+    const struct hf_gc_apply *apply;
+    struct hf_gc_files *files;
+    struct hf_gc_plan_head head;
+    struct hf_recheck recheck;
+    struct hf_gc_done *done;
+    struct hf_error *err;
+    enum pass pass;
+    struct timespec begin;
+    uint64_t paced;
+    struct hf_gc_batch *batch;
+    /* The directory of the last deleted file, to be removed when the next file is elsewhere.
+     * "": it is kept. */
+    char parent[HF_GC_FILES_PATH_MAX];
+};
+
+static enum pass pass_of(const struct hf_gc_plan_entry *entry)
+{
+    if (!entry->is_file)
+        return PASS_FOLDERS;
+    return hf_gc_is_metadata(entry->path) ? PASS_METADATA : PASS_FILES;
+}
+
+static void pace(struct applying *a)
+{
+    if (a->apply->rate == 0)
+        return;
+    a->paced++;
+    uint64_t due_ns = a->paced * 1000000000ull / a->apply->rate;
+    struct timespec until = a->begin;
+    until.tv_sec += (time_t)(due_ns / 1000000000ull);
+    until.tv_nsec += (long)(due_ns % 1000000000ull);
+    if (until.tv_nsec >= 1000000000L) {
+        until.tv_sec++;
+        until.tv_nsec -= 1000000000L;
+    }
+    clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &until, NULL);
+}
+
+/* Tries to remove the folder; one that is not empty stays, and the failure means
+ * nothing. */
+static void remove_last_parent(struct applying *a)
+{
+    struct hf_error ignored;
+
+    if (a->parent[0] != '\0' &&
+        a->files->ops->destructive->remove_folder(a->files, a->parent, &ignored) == HF_OK)
+        a->done->folders++;
+    a->parent[0] = '\0';
+}
+
+/* Removes the folder of the last deleted file once the next file lies elsewhere: only
+ * checkpoint folders, or any folder of an ended job. In a running job's other folders
+ * TaskManagers may be about to write. */
+static void remove_parent(struct applying *a, const struct hf_gc_batched *item)
+{
+    char folder[HF_GC_FILES_PATH_MAX];
+    const char *path = item->from + item->tag;
+    const char *slash = strrchr(path, '/');
+    uint64_t id;
+
+    if (slash == NULL || a->files->ops->flat)
+        return;
+    struct hf_bytes parent = {(const uint8_t *)path, (size_t)(slash - path)};
+    if (!hf_gc_chk_parse(parent, &id) && !a->head.job_has_ended)
+        return;
+    snprintf(folder, sizeof folder, "%.*s", (int)(slash - item->from), item->from);
+    if (strcmp(folder, a->parent) == 0)
+        return;
+    remove_last_parent(a);
+    memcpy(a->parent, folder, sizeof a->parent);
+}
+
+/* What became of one file, with its line in the audit. A file that was gone already,
+ * for example deleted by Flink, is not counted. */
+static enum hf_status on_gone(void *arg, const struct hf_gc_batched *item, enum hf_status status,
+                              struct hf_error *err)
+{
+    struct applying *a = arg;
+
+    if (status == HF_NOT_FOUND)
+        return HF_OK; /* deleted meanwhile, for example by Flink */
+    if (status == HF_TOO_LARGE) {
+        a->done->large++;
+        return HF_OK;
+    }
+    if (status != HF_OK)
+        return status;
+    a->done->files++;
+    a->done->bytes += item->size;
+    status = hf_gc_batched_audit(a->apply->store, a->apply->id, item, err);
+    remove_parent(a, item);
+    return status;
+}
+
+/* *out_skips: the file no longer exists, or was written again. */
+static enum hf_status compare(struct applying *a, const struct hf_gc_plan_entry *entry,
+                              const char *path, bool *out_skips)
+{
+    bool is_remote = hf_gc_batch_is_many(a->batch);
+    struct hf_gc_entry now;
+
+    *out_skips = false;
+    if (is_remote && (a->pass != PASS_METADATA || entry->modified_ms == 0))
+        return HF_OK;
+    enum hf_status status = a->files->ops->stat(a->files, path, &now, a->err);
+    if (status != HF_OK) {
+        *out_skips = true;
+        return status == HF_NOT_FOUND ? HF_OK : status;
+    }
+    *out_skips = (now.kind != HF_GC_FILE || now.size != entry->size ||
+                  now.modified_ms != entry->modified_ms) &&
+                 !HF_MUTANT(executor_ignores_changes);
+    a->done->changed += *out_skips;
+    return HF_OK;
+}
+
+static enum hf_status delete_file(struct applying *a, const struct hf_gc_plan_entry *entry,
+                                  char *path)
+{
+    char trash[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_batched item = {.from = path,
+                                 .to = a->head.trash ? trash : NULL,
+                                 .tag = strlen(path) - strlen(entry->path),
+                                 .size = entry->size};
+    struct hf_need need;
+    bool skips;
+
+    pace(a);
+    enum hf_status status = hf_recheck_file(&a->recheck, path, &need, a->err);
+    if (status == HF_OK)
+        status = compare(a, entry, path, &skips);
+    if (status != HF_OK || skips)
+        return status;
+    if (need.kind != HF_NOT_NEEDED) {
+        if (a->done->needed++ == 0)
+            hf_need_text(&need, a->done->needed_why, sizeof a->done->needed_why);
+        return HF_OK;
+    }
+    snprintf(item.reason, sizeof item.reason, "%s", entry->reason);
+    if (a->head.trash)
+        status = hf_gc_store_trash(a->head.roots[entry->root], a->head.inside, a->apply->id,
+                                   entry->path, trash, a->err);
+    return status == HF_OK ? hf_gc_batch_add(a->batch, &item, a->err) : status;
+}
+
+static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
+{
+    struct applying *a = arg;
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (pass_of(entry) != a->pass)
+        return HF_OK;
+    if (a->apply->go_on != NULL && !a->apply->go_on(a->apply->arg, a->done))
+        return hf_error_set(a->err, HF_CANCELED, "asked to stop");
+    enum hf_status status = hf_gc_path(path, a->err, "%s%s%s", a->head.roots[entry->root],
+                                       entry->path[0] != '\0' ? "/" : "", entry->path);
+    if (status != HF_OK)
+        return status;
+    if (entry->is_file)
+        return delete_file(a, entry, path);
+    status = a->files->ops->destructive->remove_folder(a->files, path, a->err);
+    a->done->folders += status == HF_OK;
+    return status == HF_CONFLICT ? HF_OK : status;
+}
+
+/* Tries to remove the folders of an ended job. Those with something in them stay, since
+ * only empty ones can be removed. */
+static void remove_job(struct applying *a)
+{
+    static const char *const below[] = {"/shared", "/taskowned", "/dstl", ""};
+    struct hf_error ignored;
+
+    for (size_t i = 0; i < a->head.root_count; i++) {
+        for (size_t k = 0; k < HF_COUNT_OF(below); k++) {
+            char folder[HF_GC_FILES_PATH_MAX + 16];
+            snprintf(folder, sizeof folder, "%s%s", a->head.roots[i], below[k]);
+            if (a->files->ops->destructive->remove_folder(a->files, folder, &ignored) != HF_OK)
+                continue; /* not empty, or not permitted: it stays */
+        }
+    }
+}
+
+/* A plan never has files of a complete checkpoint without that checkpoint's `_metadata`. */
+static enum hf_status find_metadata(void *arg, const struct hf_gc_plan_entry *entry)
+{
+    *(bool *)arg |= pass_of(entry) == PASS_METADATA;
+    return HF_OK;
+}
+
+static enum hf_status run_passes(struct applying *a)
+{
+    const struct hf_gc_apply *apply = a->apply;
+    enum hf_status status = HF_OK;
+
+    /* A request has no more files than the rate allows in one second. */
+    a->batch = hf_gc_batch_new(a->files, a->head.trash, true, apply->rate, on_gone, a);
+    if (a->batch == NULL)
+        return hf_error_set(a->err, HF_NO_MEMORY, "no memory");
+    clock_gettime(CLOCK_MONOTONIC, &a->begin);
+    for (a->pass = PASS_FILES; status == HF_OK && a->pass < PASS_COUNT; a->pass++) {
+        status = hf_gc_plan_read(apply->store, apply->id, &a->head, on_entry, a, a->err);
+        if (status == HF_OK)
+            status = hf_gc_batch_flush(a->batch, a->err);
+        remove_last_parent(a);
+    }
+    hf_gc_batch_free(a->batch);
+    return status;
+}
+
+enum hf_status hf_gc_apply(const struct hf_gc_apply *apply, struct hf_gc_done *done,
+                           struct hf_error *err)
+{
+    struct hf_gc_store *store = apply->store;
+    const char *directories[HF_GC_ROOTS_MAX];
+    struct applying a = {
+        .apply = apply,
+        .files = store->files,
+        .recheck = {.sources = apply->sources,
+                    .store = store,
+                    .id = apply->id,
+                    .uri = apply->uri,
+                    .directories = directories},
+        .done = done,
+        .err = err,
+    };
+    char count[48];
+
+    memset(done, 0, sizeof *done);
+    enum hf_status status =
+        hf_gc_plan_read(store, apply->id, &a.head, find_metadata, &a.recheck.affects_pins, err);
+    if (status == HF_OK && a.head.trash)
+        status = hf_gc_plan_publish(store, apply->id, err);
+    if (status != HF_OK)
+        return status;
+    for (size_t i = 0; i < a.head.root_count; i++)
+        directories[a.recheck.directory_count++] = a.head.roots[i];
+    a.recheck.job = a.head.inside ? NULL : strrchr(a.head.roots[0], '/') + 1;
+    status = run_passes(&a);
+    hf_recheck_release(&a.recheck);
+    if (status != HF_OK)
+        return status;
+    if (a.head.job_has_ended)
+        remove_job(&a);
+    const struct hf_gc_plan_state copies = {
+        .is_local = true, .is_remote = a.head.trash && hf_gc_store_is_remote(store)};
+    snprintf(count, sizeof count, "{\"files\":%" PRIu64 "}\n", done->files);
+    return hf_gc_plan_set_mark(store, apply->id, &copies, "done", count, err);
+}
+
+enum hf_status hf_gc_remove_empty_directory(struct hf_gc_files *files, const char *path,
+                                            struct hf_error *err)
+{
+    struct hf_gc_entry entry;
+    enum hf_status status = files->ops->stat(files, path, &entry, err);
+
+    /* HDFS has one call that removes files and directories. */
+    if (status == HF_OK && entry.kind != HF_GC_DIRECTORY)
+        return hf_error_set(err, HF_CONFLICT, "%s is not a directory", path);
+    return status == HF_OK || status == HF_NOT_FOUND
+               ? files->ops->destructive->remove_folder(files, path, err)
+               : status;
+}

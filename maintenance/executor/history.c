@@ -1,0 +1,440 @@
+/* Undo and purge walk the entries of a plan. Both can be repeated after a crash, because they skip
+ * files that are not in the trash. */
+#include "maintenance/executor/history.h"
+
+#include "backends/common/json_buf.h"
+#include "base/mutant.h"
+#include "maintenance/executor/batch.h"
+#include "maintenance/executor/restored_checkpoint.h"
+#include "maintenance/storage/files_folder.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+static enum hf_status add_to_sums(void *arg, const struct hf_gc_plan_entry *entry)
+{
+    struct hf_gc_history *run = arg;
+
+    run->files += entry->is_file;
+    run->bytes += entry->is_file ? entry->size : 0;
+    return HF_OK;
+}
+
+enum hf_status hf_gc_history_read(struct hf_gc_store *store, const char *id,
+                                  enum hf_gc_history_depth depth, struct hf_gc_history *out,
+                                  struct hf_error *err)
+{
+    const struct hf_gc_plan_state *marks = &out->marks;
+
+    memset(out, 0, sizeof *out);
+    snprintf(out->id, sizeof out->id, "%s", id);
+    if (!hf_gc_store_id_is_valid(id))
+        return hf_error_set(err, HF_NOT_FOUND, "there is no plan %.40s in %s", id, store->home);
+    enum hf_status status = hf_gc_plan_state(store, id, false, &out->marks, err);
+    out->state = marks->purged    ? "purged"
+                 : marks->purging ? "purging"
+                 : marks->undone  ? "undone"
+                 : marks->done    ? "done"
+                                  : "interrupted";
+    return status == HF_OK ? hf_gc_plan_read(store, id, &out->head,
+                                             depth == HF_GC_SUMS ? add_to_sums : NULL, out, err)
+                           : status;
+}
+
+bool hf_gc_history_is_of(const struct hf_gc_history *plan, const char *job)
+{
+    const char *slash = !plan->head.inside ? strrchr(plan->head.roots[0], '/') : NULL;
+
+    return job == NULL || (slash != NULL && strcmp(slash + 1, job) == 0);
+}
+
+/* A plan that is truncated was never carried out, and must not hide the other plans. */
+static bool is_unusable(enum hf_status status)
+{
+    return status == HF_CORRUPT || status == HF_NOT_FOUND;
+}
+
+struct listing {
+    struct hf_gc_store *store;
+    enum hf_gc_history_depth depth;
+    hf_gc_history_visit visit;
+    void *arg;
+    struct hf_error *err;
+};
+
+static enum hf_status list_one(void *arg, const char *id)
+{
+    const struct listing *l = arg;
+    struct hf_gc_history run;
+    enum hf_status status = hf_gc_history_read(l->store, id, l->depth, &run, l->err);
+
+    if (status == HF_OK)
+        return l->visit(l->arg, &run);
+    return is_unusable(status) || !hf_gc_store_is_remote(l->store) ? HF_OK : status;
+}
+
+enum hf_status hf_gc_history_list(struct hf_gc_store *store, enum hf_gc_history_depth depth,
+                                  hf_gc_history_visit visit, void *arg, struct hf_error *err)
+{
+    struct listing listing = {store, depth, visit, arg, err};
+
+    return hf_gc_plan_each(store, UINT64_MAX, list_one, &listing, err);
+}
+
+/* ---------------------------------------------------------------------------- the walk */
+
+struct walk {
+    struct hf_gc_store *store;
+    struct hf_gc_history run;
+    enum hf_gc_history_mode mode;
+    bool is_purge;
+    /* An undo restores `_metadata` files in a second pass, so that no incomplete checkpoint appears. */
+    bool is_second_pass;
+    struct hf_gc_batch *batch;
+    struct hf_gc_undone result;
+    /* Files that are neither in the trash nor at their original path. */
+    uint64_t absent;
+    /* Files in a directory that cannot be located from here. */
+    uint64_t unreachable;
+    struct hf_error *err;
+};
+
+/* A failure other than HF_NOT_FOUND is kept in *status. */
+static bool exists(struct walk *w, const char *path, struct hf_gc_entry *entry,
+                   enum hf_status *status)
+{
+    struct hf_gc_files *files = w->store->files;
+    enum hf_status found =
+        *status == HF_OK ? files->ops->stat(files, path, entry, w->err) : *status;
+
+    *status = found == HF_NOT_FOUND ? HF_OK : found;
+    return found == HF_OK;
+}
+
+/* The file was never moved, has been restored, or is lost. */
+static enum hf_status note_not_in_trash(struct walk *w, const struct hf_gc_batched *item)
+{
+    enum hf_status status = HF_OK;
+    struct hf_gc_entry entry;
+
+    if (item->to != NULL)
+        w->absent += !exists(w, item->to, &entry, &status) || entry.size != item->size;
+    return status;
+}
+
+static enum hf_status on_result(void *arg, const struct hf_gc_batched *item, enum hf_status status,
+                                struct hf_error *err)
+{
+    struct walk *w = arg;
+    struct hf_gc_entry entry;
+
+    if (status == HF_NOT_FOUND || status == HF_EXISTS) {
+        bool is_taken = status == HF_EXISTS;
+        status = HF_OK;
+        /* HDFS reports an existing target before a missing source. */
+        if (is_taken && exists(w, item->from, &entry, &status))
+            w->result.taken++;
+        else if (status == HF_OK)
+            status = note_not_in_trash(w, item);
+        if (status != HF_OK)
+            *err = *w->err;
+        return status;
+    }
+    w->result.files += status == HF_OK;
+    if (status != HF_OK || w->is_purge)
+        return status;
+    return hf_gc_store_audit(
+        w->store,
+        json_pack("{s:s, s:s, s:s}", "action", "undo", "plan", w->run.id, "path", item->to), err);
+}
+
+static enum hf_status count_file(struct walk *w, const struct hf_gc_batched *item)
+{
+    bool checks = w->mode == HF_GC_COUNT || strcmp(w->run.state, "done") != 0;
+    enum hf_status status = HF_OK;
+    struct hf_gc_entry entry;
+
+    if (checks && !exists(w, item->from, &entry, &status))
+        return status == HF_OK ? note_not_in_trash(w, item) : status;
+    if (checks && item->to != NULL && exists(w, item->to, &entry, &status)) {
+        w->result.taken++;
+    } else {
+        w->result.files++;
+        w->result.bytes += item->size;
+    }
+    return status;
+}
+
+static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
+{
+    struct walk *w = arg;
+    const char *root = w->run.head.roots[entry->root];
+    char from[HF_GC_FILES_PATH_MAX];
+    char to[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry found;
+
+    if (!entry->is_file || (!w->is_purge && hf_gc_is_metadata(entry->path) != w->is_second_pass))
+        return HF_OK;
+    /* The daemon acts only on the trash of the directory that contains the plan (decision 18). */
+    if (w->store->guarded && entry->root > 0)
+        return hf_error_set(w->err, HF_CORRUPT,
+                            "the plan names '%s', which is not in the trash of %s", entry->path,
+                            w->store->home);
+    if (entry->root > 0 && root[0] == '\0') {
+        w->unreachable++;
+        return HF_OK;
+    }
+    enum hf_status status =
+        hf_gc_store_trash(root, w->run.head.inside, w->run.id, entry->path, from, w->err);
+    if (status == HF_OK)
+        status = hf_gc_path(to, w->err, "%s/%s", root, entry->path);
+    if (status != HF_OK)
+        return status;
+    const struct hf_gc_batched item = {
+        .from = from, .to = w->is_purge ? NULL : to, .size = entry->size};
+    if (w->mode != HF_GC_PERFORM)
+        return count_file(w, &item);
+    /* Removing a missing file succeeds, so check first where that is cheap. */
+    if (w->is_purge && !hf_gc_batch_is_many(w->batch) && !exists(w, from, &found, &status))
+        return status;
+    return hf_gc_batch_add(w->batch, &item, w->err);
+}
+
+static enum hf_status walk_pass(struct walk *w)
+{
+    if (!w->run.head.trash)
+        return HF_OK;
+    w->batch = hf_gc_batch_new(w->store->files, !w->is_purge, false, 0, on_result, w);
+    if (w->batch == NULL)
+        return hf_error_set(w->err, HF_NO_MEMORY, "no memory");
+    enum hf_status status = hf_gc_plan_read(w->store, w->run.id, &w->run.head, on_entry, w, w->err);
+    if (status == HF_OK)
+        status = hf_gc_batch_flush(w->batch, w->err);
+    hf_gc_batch_free(w->batch);
+    return status;
+}
+
+static enum hf_status set_mark(const struct walk *w, const char *mark)
+{
+    return w->mode == HF_GC_PERFORM
+               ? hf_gc_plan_set_mark(w->store, w->run.id, &w->run.marks, mark, "", w->err)
+               : HF_OK;
+}
+
+/* ---------------------------------------------------------------------------- undo */
+
+static enum hf_status read_for_undo(struct hf_gc_store *store, const char *id,
+                                    struct hf_gc_history *run, struct hf_error *err)
+{
+    enum hf_status status = hf_gc_history_read(store, id, HF_GC_SUMS, run, err);
+
+    if (run->marks.purged || run->marks.purging)
+        return hf_error_set(err, HF_CONFLICT,
+                            "the trash of %s was %semptied, by `gc purge` or after trash.keep: "
+                            "its files can be restored only from backups or object versions of "
+                            "the storage",
+                            id, run->marks.purged ? "" : "partly ");
+    if (status == HF_OK && !run->head.trash && run->files > 0)
+        return hf_error_set(err, HF_CONFLICT,
+                            "%s deleted its files for good, without a trash (--delete): they can "
+                            "be restored only from backups or object versions of the storage",
+                            id);
+    return status;
+}
+
+enum hf_status hf_gc_history_check(struct hf_gc_store *store, const char *id, struct hf_error *err)
+{
+    struct hf_gc_history run;
+
+    return read_for_undo(store, id, &run, err);
+}
+
+struct tally {
+    const char *id;
+    uint64_t moved;
+    uint64_t restored;
+};
+
+static enum hf_status tally_line(void *arg, struct hf_bytes text)
+{
+    struct tally *tally = arg;
+
+    if (memmem(text.data, text.size, tally->id, strlen(tally->id)) == NULL)
+        return HF_OK;
+    json_auto_t *line = json_loadb((const char *)text.data, text.size, 0, NULL);
+    if (strcmp(hf_json_text(line, "plan"), tally->id) == 0) {
+        tally->moved += strcmp(hf_json_text(line, "action"), "trash") == 0;
+        tally->restored += strcmp(hf_json_text(line, "action"), "undo") == 0;
+    }
+    return HF_OK;
+}
+
+/* An absent file is not lost if Flink had deleted it before the run reached it. The mark `done` has
+ * the number of files that were really moved. Otherwise the audit log has it. Without either, every
+ * absent file counts as lost. */
+static enum hf_status count_lost(struct walk *w)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct tally tally = {.id = w->run.id};
+    bool has_audit = false;
+    enum hf_status status = HF_OK;
+
+    w->result.lost = w->absent + w->unreachable;
+    if (w->result.lost == 0)
+        return HF_OK;
+    if (w->store->folder[0] != '\0') {
+        status = hf_gc_store_path(w->store, "audit", "", "", path, w->err);
+        if (status == HF_OK)
+            status =
+                hf_gc_store_lines(hf_files_folder(), path, tally_line, &tally, &has_audit, w->err);
+    }
+    json_auto_t *done = hf_gc_plan_get_mark(w->store, w->run.id, "done");
+    if (json_is_integer(json_object_get(done, "files")))
+        tally.moved = (uint64_t)hf_json_int(done, "files");
+    else if (tally.moved == 0)
+        return status;
+    uint64_t found =
+        tally.restored + w->result.taken + (w->mode != HF_GC_PERFORM ? w->result.files : 0);
+    uint64_t missing = tally.moved > found ? tally.moved - found : 0;
+    if (missing < w->result.lost)
+        w->result.lost = missing;
+    return status;
+}
+
+static enum hf_status verify_entry(void *arg, const struct hf_gc_plan_entry *entry)
+{
+    struct walk *w = arg;
+    char *missing = w->result.missing;
+
+    if (!entry->is_file || entry->root > 0 || !hf_gc_is_metadata(entry->path) || missing[0] != '\0')
+        return HF_OK;
+    return hf_restored_checkpoint_check(w->store, w->run.head.roots[0], entry->path, missing,
+                                        sizeof w->result.missing, w->err);
+}
+
+enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
+                                  enum hf_gc_history_mode mode, struct hf_gc_undone *out,
+                                  struct hf_error *err)
+{
+    struct walk w = {.store = store, .mode = mode, .err = err};
+
+    /* The whole plan is validated before the first file is moved. */
+    enum hf_status status = read_for_undo(store, id, &w.run, err);
+    if (status == HF_OK)
+        status = walk_pass(&w);
+    w.is_second_pass = true;
+    if (status == HF_OK)
+        status = walk_pass(&w);
+    /* Older versions set the mark even if files stayed in the trash, so the trash decides. */
+    w.result.was_undone = w.run.marks.undone && w.result.files + w.result.taken == 0;
+    if (status == HF_OK && w.result.was_undone)
+        w.result.lost = w.absent;
+    else if (status == HF_OK && !HF_MUTANT(undo_ignores_lost_files))
+        status = count_lost(&w);
+    if (status == HF_OK && mode == HF_GC_PERFORM && !HF_MUTANT(undo_ignores_shared_files))
+        status = hf_gc_plan_read(store, id, &w.run.head, verify_entry, &w, err);
+    if (status == HF_OK && w.result.taken + w.result.lost == 0)
+        status = set_mark(&w, "undone");
+    *out = w.result;
+    return status;
+}
+
+enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone, struct hf_error *err)
+{
+    if (undone->taken > 0)
+        return hf_error_set(err, HF_EXISTS,
+                            "%" PRIu64
+                            " file(s) stay in the trash because other files have their names",
+                            undone->taken);
+    if (undone->lost > 0 && undone->was_undone)
+        return hf_error_set(err, HF_CONFLICT,
+                            "the run was already undone, and %" PRIu64
+                            " of its files no longer exist. If a later run moved them to the "
+                            "trash, undo that run",
+                            undone->lost);
+    if (undone->lost > 0)
+        return hf_error_set(err, HF_CONFLICT,
+                            "%" PRIu64
+                            " file(s) cannot be restored because they are missing from "
+                            "the trash. Check that all directories of the job are mounted, or "
+                            "restore the files from a backup",
+                            undone->lost);
+    if (undone->missing[0] != '\0')
+        return hf_error_set(err, HF_CONFLICT,
+                            "%s. If a later run moved that file to the trash, undo that run too; "
+                            "`holdfast gc status DIR` lists the runs",
+                            undone->missing);
+    return HF_OK;
+}
+
+/* ---------------------------------------------------------------------------- purge */
+
+struct purging {
+    struct hf_gc_store *store;
+    struct hf_gc_purge *purge;
+    struct hf_error *err;
+};
+
+/* An interrupted purge is always completed, although its mark has made the plan look new. */
+static bool is_due(const struct hf_gc_purge *purge, const struct hf_gc_plan_state *marks)
+{
+    return !marks->purged &&
+           (marks->purging || (marks->changed_ms <= purge->now_ms &&
+                               purge->now_ms - marks->changed_ms >= purge->older_ms));
+}
+
+static bool has_suffix(const char *text, const char *suffix)
+{
+    size_t size = strlen(text);
+
+    return size >= strlen(suffix) && strcmp(text + size - strlen(suffix), suffix) == 0;
+}
+
+static enum hf_status purge_one(void *arg, const char *id)
+{
+    const struct purging *p = arg;
+    struct hf_gc_purge *purge = p->purge;
+    struct walk w = {.store = p->store, .mode = purge->mode, .is_purge = true, .err = p->err};
+    struct hf_gc_plan_state local;
+
+    if ((purge->id != NULL && strcmp(id, purge->id) != 0) ||
+        (purge->suffix != NULL && !has_suffix(id, purge->suffix)))
+        return HF_OK;
+    enum hf_status status = hf_gc_plan_state(p->store, id, true, &local, p->err);
+    if (status != HF_OK || (local.is_local && !is_due(purge, &local)))
+        return status;
+    status = hf_gc_history_read(p->store, id, HF_GC_SUMS, &w.run, p->err);
+    if (status != HF_OK || !hf_gc_history_is_of(&w.run, purge->job))
+        return is_unusable(status) ? HF_OK : status;
+    bool is_purged = w.run.marks.purged;
+    if (is_due(purge, &w.run.marks)) {
+        status = HF_MUTANT(purge_marks_last) ? HF_OK : set_mark(&w, "purging");
+        if (status == HF_OK)
+            status = walk_pass(&w);
+        is_purged = status == HF_OK;
+        purge->plans += is_purged;
+        purge->files += w.result.files;
+        purge->bytes += w.result.bytes;
+    }
+    if (is_purged)
+        status = set_mark(&w, "purged");
+    /* Every sweep of the daemon lists the remote plans, so its own plans must not accumulate. */
+    if (status == HF_OK && is_purged && purge->suffix != NULL && purge->mode == HF_GC_PERFORM)
+        status = hf_gc_plan_unpublish(p->store, id, p->err);
+    return status;
+}
+
+enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge *purge,
+                                   struct hf_error *err)
+{
+    struct purging purging = {store, purge, err};
+    uint64_t until_ms = purge->now_ms > purge->older_ms ? purge->now_ms - purge->older_ms : 0;
+
+    enum hf_status status = hf_gc_plan_each(store, until_ms, purge_one, &purging, err);
+    if (status != HF_OK || purge->plans == 0 || purge->mode != HF_GC_PERFORM)
+        return status;
+    return hf_gc_store_audit(store,
+                             json_pack("{s:s, s:I, s:I}", "action", "purge", "plans",
+                                       (json_int_t)purge->plans, "files", (json_int_t)purge->files),
+                             err);
+}

@@ -1,0 +1,290 @@
+#include "maintenance/executor/pins.h"
+
+#include "backends/common/json_buf.h"
+#include "base/memory.h"
+#include "base/mutant.h"
+#include "maintenance/storage/destructive.h"
+#include "maintenance/storage/files_by_uri.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define ANY_JOB "all"
+
+struct pin {
+    char path[HF_GC_FILES_PATH_MAX];
+    char checkpoint[HF_GC_FILES_PATH_MAX];
+    char metadata[HF_GC_FILES_PATH_MAX];
+};
+
+static enum hf_status pin_locate(const char *job_folder, uint64_t id, struct pin *out,
+                                 struct hf_error *err)
+{
+    const char *name = strrchr(job_folder, '/');
+    enum hf_status status = hf_gc_path(out->path, err, "%.*s/.holdfast/pins%s.chk-%" PRIu64,
+                                       (int)(name - job_folder), job_folder, name, id);
+
+    if (status == HF_OK)
+        status = hf_gc_path(out->checkpoint, err, "%s/chk-%" PRIu64, job_folder, id);
+    return status == HF_OK ? hf_gc_path(out->metadata, err, "%s/_metadata", out->checkpoint)
+                           : status;
+}
+
+/* Size and time only avoid reading the file: a copy of the storage has other times. A pin that is
+ * not understood holds. */
+static enum hf_status pin_check(struct hf_gc_files *files, const struct pin *pin,
+                                enum hf_pin_state *out, struct hf_error *err)
+{
+    char digest[HF_DIGEST_SIZE];
+    struct hf_gc_entry metadata;
+    json_auto_t *content = NULL;
+
+    *out = HF_PIN_NONE;
+    enum hf_status status = hf_gc_store_json(files, pin->path, &content, err);
+    if (status != HF_OK)
+        return status == HF_NOT_FOUND ? HF_OK : status;
+    const char *pinned = hf_json_text(content, "sha256");
+    *out = HF_PIN_HOLDS;
+    status = files->ops->stat(files, pin->metadata, &metadata, err);
+    if (status == HF_OK && pinned[0] != '\0' && !HF_MUTANT(pin_by_name) &&
+        (metadata.size != (uint64_t)hf_json_int(content, "size") ||
+         metadata.modified_ms != (uint64_t)hf_json_int(content, "modified_ms"))) {
+        status = hf_files_digest(files, pin->metadata, digest, err);
+        if (status == HF_OK && strcmp(digest, pinned) != 0)
+            *out = HF_PIN_NONE;
+    }
+    if (status == HF_NOT_FOUND)
+        *out = HF_PIN_DANGLING;
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+enum hf_status hf_pin_state(struct hf_gc_files *files, const char *job_folder, uint64_t id,
+                            enum hf_pin_state *out, struct hf_error *err)
+{
+    struct pin pin;
+    enum hf_status status = pin_locate(job_folder, id, &pin, err);
+
+    return status == HF_OK ? pin_check(files, &pin, out, err) : status;
+}
+
+struct listing {
+    struct hf_gc_files *files;
+    const char *home;
+    const char *job;
+    hf_pin_visit visit;
+    void *arg;
+    struct hf_error *err;
+};
+
+static bool is_named(const char *text, size_t size, const char *name)
+{
+    return strlen(name) == size && strncmp(text, name, size) == 0;
+}
+
+static enum hf_status on_pin(void *arg, const struct hf_gc_entry *entry)
+{
+    const struct listing *l = arg;
+    const char *dot = strrchr(entry->path, '.');
+    char job_folder[HF_GC_FILES_PATH_MAX];
+    enum hf_pin_state state;
+    uint64_t id;
+
+    if (dot == NULL || !hf_gc_chk_parse(HF_BYTES_OF_STRING(dot + 1), &id) ||
+        (l->job != NULL && !is_named(entry->path, (size_t)(dot - entry->path), l->job)))
+        return HF_OK;
+    enum hf_status status =
+        hf_gc_path(job_folder, l->err, "%.*s/%.*s", (int)(strrchr(l->home, '/') - l->home), l->home,
+                   (int)(dot - entry->path), entry->path);
+    if (status == HF_OK)
+        status = hf_pin_state(l->files, job_folder, id, &state, l->err);
+    if (status == HF_OK && state != HF_PIN_NONE)
+        l->visit(l->arg, job_folder, id, state);
+    return status;
+}
+
+enum hf_status hf_pins_each(struct hf_gc_files *files, const char *home, const char *job,
+                            hf_pin_visit visit, void *arg, struct hf_error *err)
+{
+    struct listing listing = {files, home, job, visit, arg, err};
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = hf_gc_path(path, err, "%s/pins", home);
+
+    if (status == HF_OK)
+        status = files->ops->list(files, path, false, on_pin, &listing, err);
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+enum hf_status hf_pin_survive_rewrite(struct hf_gc_files *files, const char *path,
+                                      struct hf_error *err)
+{
+    char folder[HF_GC_FILES_PATH_MAX];
+    char empty[HF_GC_FILES_PATH_MAX + 8];
+    enum hf_pin_state state;
+    struct pin pin;
+    uint64_t id;
+
+    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
+    char *name = strrchr(folder, '/');
+    if (name == NULL || name == folder || !hf_gc_chk_parse(HF_BYTES_OF_STRING(name + 1), &id))
+        return HF_OK;
+    *name = '\0';
+    enum hf_status status = pin_locate(folder, id, &pin, err);
+    if (status != HF_OK || strcmp(pin.metadata, path) != 0)
+        return status;
+    status = pin_check(files, &pin, &state, err);
+    if (status != HF_OK || state != HF_PIN_HOLDS)
+        return status;
+    snprintf(empty, sizeof empty, "%s.new", pin.path);
+    status = files->ops->create(files, empty, (struct hf_bytes){0}, err);
+    if (status != HF_OK && status != HF_EXISTS)
+        return status;
+    return files->ops->destructive->overwrite(files, &(struct hf_gc_move){empty, pin.path, 0}, err);
+}
+
+/* ---------------------------------------------------------------------------- announcements */
+
+enum hf_status hf_pins_announce(const struct hf_gc_store *store, const char *job, const char *id,
+                                char path[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+{
+    char next[HF_GC_FILES_PATH_MAX];
+    char unique[9];
+
+    hf_random_hex(unique, 4);
+    enum hf_status status = hf_gc_path(next, err, "%s/running/%s.%s.%s", store->home,
+                                       job != NULL ? job : ANY_JOB, id, unique);
+    if (status == HF_OK)
+        status = store->files->ops->create(store->files, next, (struct hf_bytes){0}, err);
+    if (status != HF_OK)
+        return status;
+    hf_pins_withdraw(store, path);
+    memcpy(path, next, sizeof next);
+    return HF_OK;
+}
+
+/* An announcement that cannot be removed expires. */
+void hf_pins_withdraw(const struct hf_gc_store *store, char path[HF_GC_FILES_PATH_MAX])
+{
+    struct hf_error ignored;
+
+    if (path[0] != '\0')
+        store->files->ops->destructive->remove(store->files, path, &ignored);
+    path[0] = '\0';
+}
+
+struct search {
+    const struct hf_gc_store *store;
+    const char *job;
+    /* By the storage's clock, like the times of the announcements. */
+    uint64_t now_ms;
+    struct hf_error *err;
+};
+
+static enum hf_status on_announcement(void *arg, const struct hf_gc_entry *entry)
+{
+    const struct search *s = arg;
+    char path[HF_GC_FILES_PATH_MAX];
+    size_t size = strcspn(entry->path, ".");
+
+    if (entry->modified_ms != 0 && entry->modified_ms + HF_ANNOUNCEMENT_MS < s->now_ms) {
+        if (hf_gc_path(path, NULL, "%s/running/%s", s->store->home, entry->path) == HF_OK)
+            hf_pins_withdraw(s->store, path);
+        return HF_OK;
+    }
+    if (entry->path[size] == '\0' ||
+        (!is_named(entry->path, size, s->job) && !is_named(entry->path, size, ANY_JOB)))
+        return HF_OK;
+    const char *id = entry->path + size + 1;
+    return hf_error_set(s->err, HF_CONFLICT,
+                        "run %.*s may be deleting this checkpoint. Retry when the run has "
+                        "finished, or after %d minutes if it was killed",
+                        (int)strcspn(id, "."), id, HF_ANNOUNCEMENT_MS / 60000);
+}
+
+/* ---------------------------------------------------------------------------- pin and unpin */
+
+static enum hf_status pin_create(struct hf_gc_files *files, const struct pin *pin,
+                                 struct hf_error *err)
+{
+    char digest[HF_DIGEST_SIZE];
+    char content[HF_DIGEST_SIZE + 96];
+    struct hf_gc_entry metadata;
+
+    enum hf_status status = files->ops->stat(files, pin->metadata, &metadata, err);
+    if (status == HF_OK)
+        status = hf_files_digest(files, pin->metadata, digest, err);
+    if (status != HF_OK)
+        return status;
+    snprintf(content, sizeof content,
+             "{\"sha256\":\"%s\",\"size\":%" PRIu64 ",\"modified_ms\":%" PRIu64 "}\n", digest,
+             metadata.size, metadata.modified_ms);
+    status = files->ops->create(files, pin->path, HF_BYTES_OF_STRING(content), err);
+    if (status != HF_EXISTS)
+        return status;
+    enum hf_pin_state state;
+    status = pin_check(files, pin, &state, err);
+    if (status != HF_OK || state == HF_PIN_HOLDS) /* pinned concurrently */
+        return status;
+    status = files->ops->destructive->remove(files, pin->path, err);
+    return status == HF_OK ? files->ops->create(files, pin->path, HF_BYTES_OF_STRING(content), err)
+                           : status;
+}
+
+/* Checks that no run had read the pins before this pin existed, and can still delete. */
+static enum hf_status pin_confirm(const struct hf_gc_store *store, const char *job_folder,
+                                  const struct pin *pin, struct hf_error *err)
+{
+    struct hf_gc_files *files = store->files;
+    char running[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+
+    enum hf_status status = files->ops->stat(files, pin->path, &entry, err);
+    if (status == HF_OK)
+        status = hf_gc_path(running, err, "%s/running", store->home);
+    if (status != HF_OK)
+        return status;
+    struct search search = {store, strrchr(job_folder, '/') + 1, entry.modified_ms, err};
+    if (!HF_MUTANT(pin_ignores_runs))
+        status = files->ops->list(files, running, false, on_announcement, &search, err);
+    if (status != HF_OK && status != HF_NOT_FOUND)
+        return status;
+    return files->ops->stat(files, pin->metadata, &entry, err); /* a run may just have finished */
+}
+
+static enum hf_status pin_audit(struct hf_gc_store *store, const char *action,
+                                const struct pin *pin, struct hf_error *err)
+{
+    return hf_gc_store_audit(
+        store, json_pack("{s:s, s:s}", "action", action, "path", pin->checkpoint), err);
+}
+
+enum hf_status hf_pin_set(struct hf_gc_store *store, const char *job_folder, uint64_t id,
+                          struct hf_error *err)
+{
+    struct hf_gc_files *files = store->files;
+    enum hf_pin_state before = HF_PIN_NONE;
+    struct hf_error ignored;
+    struct pin pin;
+
+    enum hf_status status = pin_locate(job_folder, id, &pin, err);
+    if (status == HF_OK)
+        status = pin_check(files, &pin, &before, err);
+    if (status == HF_OK && before != HF_PIN_HOLDS)
+        status = pin_create(files, &pin, err);
+    if (status != HF_OK)
+        return status;
+    status = pin_confirm(store, job_folder, &pin, err);
+    if (status != HF_OK && before != HF_PIN_HOLDS)
+        files->ops->destructive->remove(files, pin.path, &ignored);
+    return status == HF_OK ? pin_audit(store, "pin", &pin, err) : status;
+}
+
+enum hf_status hf_pin_remove(struct hf_gc_store *store, const char *job_folder, uint64_t id,
+                             struct hf_error *err)
+{
+    struct pin pin;
+    enum hf_status status = pin_locate(job_folder, id, &pin, err);
+
+    if (status == HF_OK)
+        status = store->files->ops->destructive->remove(store->files, pin.path, err);
+    return status == HF_OK ? pin_audit(store, "unpin", &pin, err) : status;
+}

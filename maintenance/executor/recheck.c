@@ -1,0 +1,112 @@
+#include "maintenance/executor/recheck.h"
+
+#include "base/memory.h"
+#include "base/mutant.h"
+#include "base/uri.h"
+#include "gc/sweep/sweep.h"
+#include "maintenance/executor/pins.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+enum { URI_SIZE = HF_GC_FILES_PATH_MAX + 400 };
+
+static void uri_of(const struct hf_recheck *r, const char *path, char out[URI_SIZE])
+{
+    char storage[320];
+
+    if (hf_gc_store_is_remote(r->store) && hf_uri_storage(r->uri, storage, sizeof storage))
+        snprintf(out, URI_SIZE, "%s%s", storage, path + (path[0] == '/'));
+    else
+        snprintf(out, URI_SIZE, "%s", path[0] != '\0' ? path : "/");
+}
+
+struct pinned {
+    const struct hf_recheck *recheck;
+    struct hf_roots *roots;
+};
+
+static void add_pin(void *arg, const char *job_folder, uint64_t id, enum hf_pin_state state)
+{
+    const struct pinned *pinned = arg;
+    char path[HF_GC_FILES_PATH_MAX + 32];
+    char uri[URI_SIZE];
+
+    snprintf(path, sizeof path, "%s/chk-%" PRIu64, job_folder, id);
+    uri_of(pinned->recheck, path, uri);
+    if (state == HF_PIN_HOLDS)
+        hf_roots_add(pinned->roots, &(struct hf_root){.kind = HF_ROOT_CHECKPOINT,
+                                                      .state = HF_ROOT_PINNED,
+                                                      .uri = uri,
+                                                      .job = strrchr(job_folder, '/') + 1,
+                                                      .checkpoint = id});
+}
+
+static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_error *err)
+{
+    const struct hf_recheck *r = arg;
+    const struct hf_roots_loader *loader = r->sources.roots;
+    struct pinned pinned = {r, out};
+    enum hf_status status = HF_OK;
+
+    if (loader != NULL && !HF_MUTANT(executor_ignores_roots))
+        status = loader->load(loader->arg, out, err);
+    if (status != HF_OK || !r->affects_pins || HF_MUTANT(executor_ignores_pins))
+        return status;
+    return hf_pins_each(r->store->files, r->store->home, r->job, add_pin, &pinned, err);
+}
+
+static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
+{
+    const struct hf_roots_loader loader = {load_roots, r};
+    char uris[HF_GC_ROOTS_MAX][URI_SIZE];
+    const char *scope[HF_GC_ROOTS_MAX];
+    bool is_remote = hf_gc_store_is_remote(r->store);
+    bool announces = is_remote && r->affects_pins && !r->dry_run;
+    uint64_t begin = hf_clock_now_ms();
+
+    hf_assert(r->directory_count <= HF_GC_ROOTS_MAX);
+    for (size_t i = 0; i < r->directory_count; i++) {
+        uri_of(r, r->directories[i], uris[i]);
+        scope[i] = uris[i];
+    }
+    /* It has no configuration, so it opens nothing that would have to be released. */
+    r->own_storages = (struct hf_files_by_uri){.open = {r->store->files}, .count = is_remote};
+    const struct hf_references_options options = {
+        .storages = r->sources.storages != NULL ? r->sources.storages : &r->own_storages,
+        .scope = scope,
+        .scope_count = r->directory_count,
+        .cache = r->sources.cache,
+    };
+    hf_references_free(r->references);
+    r->references = NULL;
+    enum hf_status status =
+        announces ? hf_pins_announce(r->store, r->job, r->id, r->announcement, err) : HF_OK;
+    if (status == HF_OK)
+        status = hf_references_load(&loader, &options, &r->references, err);
+    r->loaded_at = hf_clock_now_ms();
+    if (status == HF_OK && announces && r->loaded_at - begin > HF_ANNOUNCEMENT_MS / 2)
+        return hf_error_set(err, HF_UNAVAILABLE,
+                            "reading the retained checkpoints took so long that a new pin could "
+                            "have been missed. Run the command again");
+    return status;
+}
+
+enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf_need *out,
+                               struct hf_error *err)
+{
+    bool is_stale =
+        hf_clock_now_ms() - r->loaded_at > HF_RECHECK_MS && !HF_MUTANT(executor_checks_once);
+    enum hf_status status = r->references == NULL || is_stale ? reload(r, err) : HF_OK;
+
+    if (status == HF_OK)
+        *out = hf_references_find_path(r->references, r->uri, path);
+    return status;
+}
+
+void hf_recheck_release(struct hf_recheck *r)
+{
+    hf_pins_withdraw(r->store, r->announcement);
+    hf_references_free(r->references);
+    r->references = NULL;
+}

@@ -1,0 +1,53 @@
+/* maintenance/executor/recheck.h: the last check before a file is deleted. It loads the roots and
+ * the pins when the first file is due, and again at bounded intervals during a long run. */
+#ifndef HF_MAINTENANCE_EXECUTOR_RECHECK_H
+#define HF_MAINTENANCE_EXECUTOR_RECHECK_H
+
+#include "maintenance/executor/work_dir.h"
+#include "maintenance/roots/references.h"
+
+/* How old the roots and pins may be when a file is checked against them. */
+enum { HF_RECHECK_MS = 30 * 1000 };
+
+/* Where the executor gets its evidence. */
+struct hf_executor_sources {
+    /* NULL: no source was named, so only pins count. */
+    const struct hf_roots_loader *roots;
+    /* Opens the storages of the roots. NULL: only mounted file systems and the storage of the run
+     * can be read. */
+    struct hf_files_by_uri *storages;
+    /* May be NULL. */
+    struct hf_reference_cache *cache;
+};
+
+struct hf_recheck {
+    struct hf_executor_sources sources;
+    const struct hf_gc_store *store;
+    const char *id;
+    /* Any URI on store->files. */
+    const char *uri;
+    /* The paths of the directories that the run deletes in. */
+    const char *const *directories;
+    size_t directory_count;
+    /* The name of the job directory whose pins count; NULL: all pins of the store. */
+    const char *job;
+    /* The run deletes files that a new pin could protect (pins.h). */
+    bool affects_pins;
+    /* Write nothing to the storage. */
+    bool dry_run;
+
+    /* Private; initially zero. */
+    struct hf_references *references;
+    struct hf_files_by_uri own_storages;
+    uint64_t loaded_at;
+    char announcement[HF_GC_FILES_PATH_MAX];
+};
+
+/* Whether the file at `path` is needed now. *out is valid until the next call. After a failure,
+ * nothing more may be deleted. */
+HF_MUST_USE enum hf_status hf_recheck_file(struct hf_recheck *recheck, const char *path,
+                                           struct hf_need *out, struct hf_error *err);
+/* Call after the last deletion. */
+void hf_recheck_release(struct hf_recheck *recheck);
+
+#endif

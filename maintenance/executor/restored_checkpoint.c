@@ -1,0 +1,94 @@
+#include "maintenance/executor/restored_checkpoint.h"
+
+#include "gc/formats/metadata.h"
+#include "gc/sweep/checkpoints.h"
+#include "maintenance/storage/files_folder.h"
+#include "maintenance/storage/files_object.h"
+
+#include <string.h>
+
+struct check {
+    const struct hf_gc_store *store;
+    const char *metadata;
+    char *out;
+    size_t size;
+    /* Adjacent segments of a merged file repeat its URI. */
+    char previous[HF_GC_FILES_PATH_MAX];
+    /* A failure of the storage, as opposed to a corrupt `_metadata`. */
+    enum hf_status failure;
+    struct hf_error *err;
+};
+
+static bool is_missing(struct check *c, const char *path)
+{
+    struct hf_gc_entry entry;
+    enum hf_status status = c->store->files->ops->stat(c->store->files, path, &entry, c->err);
+
+    if (status != HF_OK && status != HF_NOT_FOUND)
+        c->failure = status;
+    return status == HF_NOT_FOUND;
+}
+
+/* The storage may be mounted at another path than Flink's, so the file is also looked for in the job
+ * directory of that name next to `.holdfast`. */
+static bool is_lost(struct check *c, const char *uri)
+{
+    const struct hf_gc_store *store = c->store;
+    int base = (int)(strrchr(store->home, '/') - store->home);
+    char path[HF_GC_FILES_PATH_MAX];
+    size_t job = strlen(uri);
+    bool is_checked = false;
+
+    if (hf_gc_path_job(HF_BYTES_OF_STRING(uri), &job) &&
+        hf_gc_path(path, NULL, "%.*s/%s", base, store->home, uri + job) == HF_OK) {
+        if (!is_missing(c, path))
+            return false;
+        is_checked = strncmp(path, c->metadata, (size_t)base + 1 + HF_GC_JOB_SIZE) == 0;
+    }
+    bool is_here = hf_gc_store_is_remote(store) ? hf_files_object_path(store->files, uri, path)
+                                                : hf_files_folder_path(uri, path) != NULL;
+    return is_here ? is_missing(c, path) : is_checked;
+}
+
+static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
+{
+    struct check *c = arg;
+    char *uri = c->previous;
+
+    if (handle->kind == HF_METADATA_INLINE || handle->kind == HF_METADATA_RELATIVE ||
+        hf_bytes_equal(handle->path, HF_BYTES_OF_STRING(uri)))
+        return HF_OK;
+    snprintf(uri, sizeof c->previous, "%.*s", (int)handle->path.size, handle->path.data);
+    if (!is_lost(c, uri))
+        return c->failure;
+    if (handle->role == HF_METADATA_EXCLUSIVE && handle->kind == HF_METADATA_FILE)
+        return HF_CANCELED;
+    if (c->out[0] == '\0')
+        snprintf(c->out, c->size, "%.150s was restored, but it references the missing file %.170s",
+                 c->metadata, uri);
+    return c->failure;
+}
+
+enum hf_status hf_restored_checkpoint_check(const struct hf_gc_store *store, const char *root,
+                                            const char *metadata, char *out, size_t size,
+                                            struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct check c = {.store = store, .metadata = path, .out = out, .size = size, .err = err};
+    const struct hf_metadata_visitor visitor = {.arg = &c, .handle = on_handle};
+    struct hf_gc_source file;
+
+    out[0] = '\0';
+    enum hf_status status = hf_gc_path(path, err, "%s/%s", root, metadata);
+    if (status == HF_OK)
+        status = hf_gc_source_open(&file, store->files, path, err);
+    if (status != HF_OK)
+        return status == HF_NOT_FOUND ? HF_OK : status;
+    status = hf_metadata_read(&file.source, &visitor, err);
+    hf_gc_source_close(&file);
+    if (c.failure != HF_OK ||
+        (status != HF_INVALID && status != HF_FOREIGN && status != HF_CANCELED))
+        return status;
+    out[0] = '\0';
+    return HF_OK;
+}
