@@ -2176,7 +2176,7 @@ paths:
                       type: object
                       required: [checkpoint, cluster, job, kind, run, self_contained, source, started_ms, state, uri]
                       properties:
-                        kind: {type: string, enum: [checkpoint, handle, files, writer]}
+                        kind: {type: string, enum: [checkpoint, handle, files, writer, borrower]}
                         state: {type: string, enum: [active, quarantined, trash, declared]}
                         uri: {type: string}
                         source: {type: string}

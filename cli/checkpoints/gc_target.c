@@ -132,8 +132,8 @@ struct owner {
     char cluster[HF_CLI_PATH_MAX];
     char registered[HF_GC_FILES_PATH_MAX];
     json_t *lists; /* the daemon's response that contains the discards */
-    /* The roots of a cluster on Flink's own HA. NAMESPACE/CLUSTER may be outside the namespace that
-     * the options name. */
+    /* Roots that the loader may not show: the job's borrowers, for a client that may not see all
+     * clusters; or those of a NAMESPACE/CLUSTER outside the namespace that the options name. */
     struct hf_roots roots;
 };
 
@@ -150,6 +150,8 @@ static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target
     json_auto_t *about = NULL;
     json_auto_t *leader = NULL;
     json_auto_t *known = NULL;
+    const json_t *entry;
+    size_t i;
 
     if (!hf_cli_cluster_path(cli, cluster, path, sizeof path))
         return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
@@ -183,7 +185,15 @@ static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target
     s->state = strcmp(state, "ended") == 0      ? HF_GC_ENDED
                : strcmp(state, "no graph") == 0 ? HF_GC_UNKNOWN
                                                 : HF_GC_RUNNING;
-    return hf_cli_get_at(cli, &owner->lists, err, "%s/jobs/%s/checkpoints", path, job);
+    status = hf_cli_get_at(cli, &owner->lists, err, "%s/jobs/%s/checkpoints", path, job);
+    json_array_foreach(json_object_get(owner->lists, "borrowers"), i, entry)
+    {
+        const char *uri = hf_cli_text(entry, "folder", "");
+        hf_roots_add(&owner->roots,
+                     &(struct hf_root){
+                         .kind = HF_ROOT_BORROWER, .uri = uri, .source = "holdfast", .job = job});
+    }
+    return status;
 }
 
 /* Checkpoints whose deletion Flink has begun and not reported as finished. */
@@ -411,6 +421,31 @@ static enum hf_status find_directories(struct hf_cli *cli, const struct hf_gc_sc
     return status;
 }
 
+static bool has_root(const struct hf_roots *roots, const struct hf_root *root)
+{
+    for (size_t i = 0; i < roots->count; i++) {
+        const struct hf_root *other = &roots->at[i];
+        if (other->kind == root->kind && strcmp(other->cluster, root->cluster) == 0 &&
+            strcmp(other->job, root->job) == 0 &&
+            (root->kind != HF_ROOT_BORROWER || strcmp(other->uri, root->uri) == 0))
+            return true;
+    }
+    return false;
+}
+
+/* The loaded roots are the more recent ones, so a job that they contain is left as it is. */
+static void add_missing(struct hf_roots *roots, const struct hf_roots *more)
+{
+    const size_t loaded = roots->count;
+
+    for (size_t i = 0; i < more->count; i++) {
+        if (!has_root(&(struct hf_roots){.at = roots->at, .count = loaded}, &more->at[i]))
+            hf_roots_add(roots, &more->at[i]);
+    }
+    if (more->incomplete.status != HF_OK)
+        hf_roots_fail(roots, more->incomplete.status, "%s", more->incomplete.text);
+}
+
 static enum hf_status fill(struct hf_cli *cli, const struct hf_gc_scope *scope,
                            struct hf_gc_evidence *evidence, struct hf_gc_target *target,
                            const struct owner *owner, struct hf_error *err)
@@ -425,12 +460,7 @@ static enum hf_status fill(struct hf_cli *cli, const struct hf_gc_scope *scope,
         .cache = evidence->cache,
     };
 
-    bool has_owner = false;
-    for (size_t i = 0; !has_owner && owner->roots.count > 0 && i < evidence->roots.count; i++)
-        has_owner = strcmp(evidence->roots.at[i].cluster, owner->cluster) == 0 &&
-                    strcmp(evidence->roots.at[i].source, owner->source) == 0;
-    for (size_t i = 0; !has_owner && i < owner->roots.count; i++)
-        hf_roots_add(&evidence->roots, &owner->roots.at[i]);
+    add_missing(&evidence->roots, &owner->roots);
     target->managed = owner->source != NULL;
     take_times(cli, &target->sweep.settings);
     enum hf_status status = hf_gc_target_fill(target, &facts, err);

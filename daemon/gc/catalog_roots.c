@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/uri.h"
+#include "daemon/gc/borrower_roots.h"
 #include "daemon/gc/zookeeper_roots.h"
 #include "rpc/patterns.h"
 #include "store/borrowed_files.h"
@@ -389,6 +390,7 @@ void hf_catalog_roots(struct hf_keyspace ks, const char *zookeeper_root, struct 
     clusters_add(&l);
     trash_add(&l);
     observed_add(&l);
+    hf_borrower_roots(ks, roots);
     hf_zookeeper_tree_roots(ks, zookeeper_root, roots);
     roots->source_count++;
 }

@@ -225,7 +225,8 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
     }
     if (!hf_location_spell(path, uri))
         return HF_INVALID;
-    hf_reference_index_add_file(s->reading->index, s->root, uri);
+    if (s->root->kind != HF_ROOT_BORROWER || !hf_path_is_below(uri, s->home))
+        hf_reference_index_add_file(s->reading->index, s->root, uri);
     hf_location_parent(uri, uri);
     note_directory(s, uri);
     return HF_OK;
@@ -275,7 +276,8 @@ static enum outcome stream_metadata(struct reading *r, const struct hf_root *roo
         status = hf_gc_source_open(&file, files, metadata, &r->why);
     if (status != HF_OK)
         return outcome_of(r, status, s.home);
-    add_checkpoint(r, root, directory);
+    if (root->kind != HF_ROOT_BORROWER)
+        add_checkpoint(r, root, directory);
     hf_gc_refs_init(&s.listed, DIRECTORIES_BYTES_MAX);
     status = hf_metadata_read(&file.source, &visitor, &why);
     hf_gc_refs_release(&s.listed);
@@ -555,9 +557,11 @@ static enum outcome read_later(struct reading *r, const struct hf_root *of, cons
                 continue;
             empty = 0;
             status = hf_gc_path(directory, &r->why, "%s/chk-%" PRIu64, home, there.list[i].id);
-            later.kind = HF_ROOT_CHECKPOINT;
-            later.uri = directory;
-            later.checkpoint = there.list[i].id;
+            if (of->kind != HF_ROOT_BORROWER) {
+                later.kind = HF_ROOT_CHECKPOINT;
+                later.uri = directory;
+                later.checkpoint = there.list[i].id;
+            }
             enum outcome one =
                 status == HF_OK ? stream_metadata(r, &later, directory, &foreign) : GONE;
             if (one != GONE)
@@ -711,6 +715,35 @@ static void read_writers(struct reading *r, const struct job *job)
     }
 }
 
+/* A sweep reads the job directories beside its own by itself. */
+static bool is_beside_first_scope(const struct reading *r, const char *uri)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+    char own[HF_GC_FILES_PATH_MAX];
+
+    if (!r->options->skips_first_scope || !hf_location_spell(HF_BYTES_OF_STRING(uri), parent) ||
+        !hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(parent))))
+        return false;
+    hf_location_parent(parent, parent);
+    hf_location_parent(r->scope[0].spelled, own);
+    return strcmp(parent, own) == 0;
+}
+
+static void read_borrower(struct reading *r, const struct hf_root *root)
+{
+    bool concerns_scope = r->scope_count == 0;
+
+    for (size_t i = 0; !concerns_scope && i < r->scope_count; i++)
+        concerns_scope = strstr(r->scope[i].spelled, root->job) != NULL ||
+                         strstr(r->scope[i].resolved, root->job) != NULL;
+    if (!concerns_scope || is_beside_first_scope(r, root->uri))
+        return;
+    if (root->uri[0] == '\0')
+        add_unknown(r, root, "its entry in the metadata store is corrupt");
+    else if (read_writer(r, root, root->uri, 0) > GONE)
+        add_unknown(r, root, r->why.text);
+}
+
 static enum hf_status read_job(struct reading *r, struct job *job)
 {
     const struct hf_references_options *options = r->options;
@@ -722,6 +755,8 @@ static enum hf_status read_job(struct reading *r, struct job *job)
         enum hf_status status = read_item(r, item);
         if (status != HF_OK)
             return status;
+        if (item->root.kind == HF_ROOT_BORROWER)
+            read_borrower(r, &item->root);
         if (continues_job(item) && item->root.checkpoint > job->latest)
             job->latest = item->root.checkpoint;
         job->has_writer = job->has_writer || item->root.kind == HF_ROOT_WRITER;
@@ -737,9 +772,10 @@ static enum hf_status read_job(struct reading *r, struct job *job)
 
 /* ---------------------------------------------------------------------------- all roots */
 
+/* Roots without a cluster come last, because a message names the first root that needs a file. */
 static int by_job(const struct hf_root *a, const struct hf_root *b)
 {
-    int order = strcmp(a->cluster, b->cluster);
+    int order = strcmp(b->cluster, a->cluster);
 
     if (order == 0)
         order = strcmp(a->job, b->job);

@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* In the order of their enums. These names are part of the HTTP API. */
-static const char *const kinds[] = {"checkpoint", "handle", "files", "writer"};
+static const char *const kinds[] = {"checkpoint", "handle", "files", "writer", "borrower"};
 static const char *const states[] = {"active", "quarantined", "trash", "declared", "pinned"};
 
 /* All texts of a root share one allocation, which begins at `uri`. */
@@ -92,7 +92,10 @@ const char *hf_root_text(const struct hf_root *root, char *out, size_t size)
         snprintf(what, sizeof what, "checkpoint %" PRIu64 "%s", root->checkpoint,
                  root->job[0] != '\0' ? " of " : "");
     bool has_subject = root->checkpoint != 0 || root->job[0] != '\0';
-    if (!has_subject && root->cluster[0] == '\0')
+    if (root->kind == HF_ROOT_BORROWER)
+        snprintf(out, size, "the job in %s, which was restored from job %s",
+                 root->uri[0] != '\0' ? root->uri : "an unknown directory", root->job);
+    else if (!has_subject && root->cluster[0] == '\0')
         snprintf(out, size, "%s (%s%s)", root->uri, root->source, notes[root->state]);
     else
         snprintf(out, size, "%s%s%s%s%s%s (%s%s)", what, root->job[0] != '\0' ? "job " : "",

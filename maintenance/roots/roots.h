@@ -25,6 +25,10 @@ enum hf_root_kind {
      * itself, but the directory does not belong to an ended job, and its completed checkpoints may
      * be newer than the other roots. */
     HF_ROOT_WRITER,
+    /* The directory of a job that was restored from the job `job`, and that may have ended since.
+     * What its completed checkpoints reference in other directories is needed. The checkpoints
+     * themselves are not. "": the directory is unknown. */
+    HF_ROOT_BORROWER,
 };
 
 /* What holds the root. Every state protects files equally; messages differ. */

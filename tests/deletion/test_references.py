@@ -80,6 +80,15 @@ class Spellings(Claimed):
         shutil.rmtree(self.retained)
         self.assert_only_garbage_is_swept()
 
+    def test_a_claimer_that_was_cancelled(self):
+        """Its retained checkpoint keeps the file, until that checkpoint is deleted."""
+        green, retained = self.green_references(self.shared)
+        green.cancel()
+        self.assert_only_garbage_is_swept()
+        self.prepare("checkpoints", "delete", retained, "--delete")
+        self.sweep()
+        self.assert_deleted(self.shared)
+
     def test_all_jobs_of_a_directory(self):
         self.green_references(self.shared)
         self.wait(2 * DAY)
