@@ -43,7 +43,7 @@ struct hf_cli_verify {
 
 /* For the row of a command that calls hf_cli_checkpoint_run. */
 #define HF_CLI_CHECKPOINT_ARGS "DIR|CLUSTER [JOB] [ID]"
-#define HF_CLI_CHECKPOINT_OPTIONS HF_CLI_DAEMON "namespace config state-dir "
+#define HF_CLI_CHECKPOINT_OPTIONS HF_CLI_DAEMON "namespace config "
 
 /* The path or URI of the checkpoint that the arguments name. A read-only command may omit ID for
  * the latest checkpoint, and JOB if the cluster has only one job. */

@@ -278,7 +278,7 @@ const struct hf_cli_command hf_command_checkpoints_list = {
         "lists the checkpoints that the daemon retains for the job's recovery.",
     .run = run_list,
     .options = HF_CLI_DAEMON HF_CLI_LIST HF_CLI_HA_SOURCE
-    "holdfast file namespace all-namespaces config state-dir job-folder folder",
+    "holdfast file namespace all-namespaces config job-folder folder",
     .outputs = "wide json name",
     .ignored_args = 1,
     .is_default = true,

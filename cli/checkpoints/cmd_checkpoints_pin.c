@@ -63,7 +63,7 @@ const struct hf_cli_command hf_command_checkpoints_pin = {
         "Specify the checkpoint's directory, or CLUSTER JOB ID. Flink ignores pins: a running job "
         "still deletes its own subsumed checkpoints.",
     .run = run_pin,
-    .options = HF_CLI_CHECKPOINT_OPTIONS "quiet",
+    .options = HF_CLI_CHECKPOINT_OPTIONS "state-dir",
     .changes = true,
     .rules = {{"quiet", .help = "print nothing"}},
     .examples = {{"checkpoints pin /checkpoints/JOB_ID/chk-16", "Pin a checkpoint"}},
@@ -77,7 +77,7 @@ const struct hf_cli_command hf_command_checkpoints_unpin = {
     .summary = "Remove the pin of a checkpoint",
     .description = "Specify the checkpoint's directory, or CLUSTER JOB ID.",
     .run = run_unpin,
-    .options = HF_CLI_CHECKPOINT_OPTIONS "quiet",
+    .options = HF_CLI_CHECKPOINT_OPTIONS "state-dir",
     .changes = true,
     .rules = {{"quiet", .help = "print nothing"}},
     .examples = {{"checkpoints unpin /checkpoints/JOB_ID/chk-16",

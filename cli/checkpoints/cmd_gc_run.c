@@ -262,7 +262,7 @@ const struct hf_cli_command hf_command_gc_run = {
         "for `holdfast undo`. DIR is the path or URI of the job's checkpoint directory, and needs "
         "no daemon. The job can keep running.",
     .run = run_gc_run,
-    .options = HF_GC_PLAN_OPTIONS "delete rate apply",
+    .options = HF_GC_PLAN_OPTIONS "state-dir delete rate apply",
     .outputs = "wide json name",
     .changes = true,
     .confirms = true,
@@ -291,8 +291,8 @@ const struct hf_cli_command hf_command_checkpoints_delete = {
         "newest checkpoint of a job requires --ended, unless the job's HA service is named.",
     .run = run_delete,
     .options = HF_CLI_CHECKPOINT_OPTIONS HF_CLI_HA_SOURCE
-    "holdfast all-namespaces ended delete rate apply",
-    .outputs = "wide json name",
+    "state-dir holdfast all-namespaces ended delete rate apply",
+    .outputs = "json name",
     .changes = true,
     .confirms = true,
     .has_ha_source = true,

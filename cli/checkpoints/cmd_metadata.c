@@ -489,9 +489,8 @@ const struct hf_cli_command hf_command_metadata_show = {
         "FILE is the path or URI of a _metadata file, or of the checkpoint or savepoint directory "
         "that contains it. No daemon is needed.",
     .run = run_metadata_show,
-    .options = "no-headers config summary",
-    .outputs = "wide json name tree",
-    .rules = {{"no-headers", .excludes = "summary"}},
+    .options = "config summary",
+    .outputs = "json name tree",
     .examples = {{"metadata show /checkpoints/chk-7/_metadata --summary",
                   "Show the totals of a checkpoint"}},
     .exits = {{4, "the file does not exist"},
@@ -506,9 +505,8 @@ const struct hf_cli_command hf_command_checkpoints_show = {
         "DIR is the path or URI of a checkpoint or savepoint. Without ID, the job's latest "
         "checkpoint is shown; JOB is optional if the cluster has one job.",
     .run = run_checkpoints_show,
-    .options = HF_CLI_CHECKPOINT_OPTIONS "no-headers summary",
-    .outputs = "wide json name tree",
-    .rules = {{"no-headers", .excludes = "summary"}},
+    .options = HF_CLI_CHECKPOINT_OPTIONS "summary",
+    .outputs = "json name tree",
     .examples = {{"checkpoints show flink/orders 2d387a 16 --summary",
                   "Show the totals of checkpoint 16"}},
     .exits = {{4, "the cluster, job or checkpoint does not exist"},

@@ -285,8 +285,7 @@ const struct hf_cli_command hf_command_checkpoints_restore_advice = {
         "machine, and the `flink run` command. Without CLUSTER, covers all clusters of the "
         "namespace.",
     .run = run_restore_advice,
-    .options =
-        HF_CLI_DAEMON HF_CLI_HA_SOURCE "holdfast file namespace all-namespaces config state-dir",
+    .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE "holdfast file namespace all-namespaces config",
     .outputs = "json name",
     .ignored_args = 1,
     .has_ha_source = true,

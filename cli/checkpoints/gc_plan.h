@@ -8,9 +8,9 @@
 #include "cli/common/ha_sources.h"
 
 /* The options that select a plan's files, and their rules. */
-#define HF_GC_PLAN_OPTIONS                                                                       \
-    HF_CLI_DAEMON HF_CLI_HA_SOURCE                                                               \
-        "holdfast namespace all-namespaces config state-dir job-folder folder changelog-folder " \
+#define HF_GC_PLAN_OPTIONS                                                             \
+    HF_CLI_DAEMON HF_CLI_HA_SOURCE                                                     \
+        "holdfast namespace all-namespaces config job-folder folder changelog-folder " \
         "also min-age older-than ended unlisted ha-folder sole ended-cluster "
 /* clang-format off */
 #define HF_GC_PLAN_RULES \

@@ -93,7 +93,7 @@ bool hf_cli_command_takes(const struct hf_cli_command *command, const struct hf_
     const char *name = option->name;
 
     return hf_cli_has_word(command->options, name) || hf_cli_has_word("help version", name) ||
-           (command->changes && strcmp(name, "dry-run") == 0) ||
+           (command->changes && hf_cli_has_word("dry-run quiet", name)) ||
            (command->confirms && strcmp(name, "yes") == 0) ||
            (command->outputs != NULL && strcmp(name, "output") == 0) ||
            (hf_cli_has_word(command->outputs, "name") && strcmp(name, "quiet") == 0);
@@ -104,6 +104,8 @@ struct hf_cli_option hf_cli_command_option(const struct hf_cli_command *command,
 {
     struct hf_cli_option own = *option;
 
+    if (option->letter == 'q' && !hf_cli_has_word(command->outputs, "name"))
+        own.help = "omit notes; warnings are still printed";
     for (const struct hf_cli_rule *rule = command->rules; rule->name != NULL; rule++) {
         if (strcmp(rule->name, option->name) != 0)
             continue;

@@ -60,7 +60,8 @@ struct hf_cli_command {
     const char *ignored;
     /* Of a read-only command: how many surplus arguments earlier releases accepted without effect. */
     size_t ignored_args;
-    /* The command changes something. It takes --dry-run, with which it must write nothing. */
+    /* The command changes something. It takes --dry-run, with which it must write nothing, and
+     * --quiet, with which hf_cli_confirm omits the description of the change. */
     bool changes;
     /* The command calls hf_cli_confirm. It takes --yes. */
     bool confirms;

@@ -1,5 +1,6 @@
 #include "cli/common/settings.h"
 
+#include "cli/common/command.h"
 #include "backends/tools/doctor_checks.h"
 #include "base/memory.h"
 #include "gc/files.h"
@@ -36,8 +37,10 @@ enum hf_status hf_cli_state_dir(const struct hf_cli *cli, char *out, struct hf_e
         snprintf(out, HF_GC_FILES_PATH_MAX, "%s/holdfast", base);
     else if (getenv("HOME") != NULL)
         snprintf(out, HF_GC_FILES_PATH_MAX, "%s/.local/state/holdfast", getenv("HOME"));
+    else if (!hf_cli_has_word(cli->command->options, "state-dir"))
+        snprintf(out, HF_GC_FILES_PATH_MAX, "/nonexistent"); /* the command keeps no state */
     else
-        return hf_error_set(err, HF_INVALID, "$HOME is not set: say --state-dir DIR");
+        return hf_error_set(err, HF_INVALID, "$HOME is not set; use --state-dir DIR");
     return HF_OK;
 }
 

@@ -11,7 +11,7 @@ bool hf_cli_absolute(const char *path, char *out, size_t size);
 /* The folder for plans of buckets, sightings and archives: --state-dir, else
  * $XDG_STATE_HOME/holdfast (XDG Base Directory Specification), else
  * ~/.local/state/holdfast. Not made here. out holds HF_GC_FILES_PATH_MAX bytes.
- * HF_INVALID: $HOME is not set. */
+ * HF_INVALID: $HOME is not set, and the command takes --state-dir. */
 HF_MUST_USE enum hf_status hf_cli_state_dir(const struct hf_cli *cli, char *out,
                                             struct hf_error *err);
 

@@ -96,7 +96,7 @@ const struct hf_cli_command hf_command_alerts_test = {
         "--timeout is raised to at least 150 seconds.",
     .run = channels_test,
     .options = HF_CLI_DAEMON "no-headers channel",
-    .outputs = "wide json name",
+    .outputs = "json name",
     .changes = true,
     .examples = {{"alerts test --channel slack", "Test one channel"},
                  {"alerts test --dry-run", "List the configured channels"}},

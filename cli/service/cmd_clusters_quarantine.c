@@ -247,8 +247,8 @@ const struct hf_cli_command hf_command_clusters_adopt = {
         "quarantined. After the adoption, the next leading JobManager recovers them. ID is "
         "required if the cluster has several quarantines.",
     .run = clusters_adopt,
-    .options = HF_CLI_DAEMON "namespace quiet recover-now",
-    .outputs = "json",
+    .options = HF_CLI_DAEMON "namespace recover-now",
+    .outputs = "json name",
     .changes = true,
     .confirms = true,
     .rules = {{"quiet", .help = "print only warnings, and the result as JSON"}},
@@ -265,8 +265,8 @@ const struct hf_cli_command hf_command_clusters_discard = {
         "The daemon keeps the trash for trash.keep. ID is required if the cluster has several "
         "quarantines.",
     .run = clusters_discard,
-    .options = HF_CLI_DAEMON "namespace quiet recover-now",
-    .outputs = "json",
+    .options = HF_CLI_DAEMON "namespace recover-now",
+    .outputs = "json name",
     .changes = true,
     .confirms = true,
     .rules = {{"quiet", .help = "print only warnings, and the result as JSON"},

@@ -160,7 +160,7 @@ const struct hf_cli_command hf_command_context_list = {
         "a name. Contexts are kept in ~/.config/holdfast/contexts.yaml.",
     .run = run_list,
     .options = "no-headers",
-    .outputs = "wide json name",
+    .outputs = "json name",
     .ignored_args = 1,
     .is_default = true,
     .without_context = true,

@@ -152,7 +152,7 @@ const struct hf_cli_command hf_command_status = {
         "With several endpoints, the figures are those of the leader, and a table lists all "
         "replicas.",
     .run = run_status,
-    .options = HF_CLI_DAEMON "no-headers",
+    .options = HF_CLI_DAEMON,
     .outputs = "wide json name",
     .examples = {{"status", "Show the state of the installation"},
                  {"status --endpoint hf-0:7070,hf-1:7070,hf-2:7070", "Compare three replicas"}},
