@@ -110,7 +110,9 @@ static bool line_has(const struct hf_cli_line *line, const char *name)
     return false;
 }
 
-static int run_line(struct hf_cli *cli, int argc, char **argv)
+/* check_only: stop before the command runs. `holdfast __check LINE…` does so, to test the examples
+ * of --help without the servers and files that they name. */
+static int run_line(struct hf_cli *cli, int argc, char **argv, bool check_only)
 {
     struct hf_cli_line line;
     struct hf_error err;
@@ -129,6 +131,10 @@ static int run_line(struct hf_cli *cli, int argc, char **argv)
         status = hf_cli_global_options_take(cli, &line, &err);
     if (status == HF_OK)
         status = hf_cli_command_take(cli, &line, &err);
+    if (status == HF_OK && check_only) {
+        hf_cli_print(cli->out, "%s\n", cli->command->name);
+        return 0;
+    }
     if (status == HF_OK && !cli->command->without_context)
         status = hf_cli_installation_take(cli, &err);
     if (status != HF_OK)
@@ -185,8 +191,12 @@ int hf_cli_main(int argc, char **argv)
         code = complete_line(&cli, argc - 2, argv + 2);
     else if (argc == 2 && strcmp(argv[1], "__commands") == 0)
         code = hf_cli_print_table(&cli);
+    else if (argc == 2 && strcmp(argv[1], "__reference") == 0)
+        code = hf_cli_print_reference(&cli);
+    else if (argc > 2 && strcmp(argv[1], "__check") == 0)
+        code = run_line(&cli, argc - 1, argv + 1, true);
     else
-        code = run_line(&cli, argc, argv);
+        code = run_line(&cli, argc, argv, false);
     hf_free(cli.endpoint_storage);
     json_decref(cli.contexts);
     if (fflush(stdout) != 0 || ferror(stdout)) {

@@ -21,11 +21,25 @@ static const char introduction[] =
     "A command that changes anything takes --dry-run, and rejects options that it would not use. "
     "Name a cluster as CLUSTER or NAMESPACE/CLUSTER.";
 
-/* Where help is written: plain text for a terminal, or roff for the manual page. */
+/* Plain text for a terminal, roff for the manual page, and Markdown for docs/reference/cli.md. */
+enum form { TEXT, ROFF, MARKDOWN };
+
 struct page {
     FILE *out;
-    bool is_roff;
+    enum form form;
 };
+
+/* Writes text and ends the line. Outside `code`, characters that Markdown interprets are escaped. */
+static void print_markdown(FILE *out, const char *text)
+{
+    for (bool is_code = false; *text != '\0'; text++) {
+        is_code = is_code != (*text == '`');
+        if (!is_code && strchr("*<$~\\", *text) != NULL)
+            fputc('\\', out);
+        hf_cli_print(out, "%c", *text);
+    }
+    fputc('\n', out);
+}
 
 /* Writes text from column `at` on, in lines that begin at `column`. */
 static void print_wrapped(FILE *out, const char *text, int at, int column)
@@ -52,25 +66,39 @@ static void print_wrapped(FILE *out, const char *text, int at, int column)
 
 static void paragraph(const struct page *page, const char *text)
 {
-    if (page->is_roff) {
+    if (page->form == ROFF) {
         fputs(".PP\n", page->out);
         hf_roff(page->out, text);
         fputc('\n', page->out);
+    } else if (page->form == MARKDOWN) {
+        fputc('\n', page->out);
+        print_markdown(page->out, text);
     } else {
         fputc('\n', page->out);
         print_wrapped(page->out, text, 0, 0);
     }
 }
 
+/* Introduces a list of entries or examples. */
+static void list_title(const struct page *page, const char *text)
+{
+    paragraph(page, text);
+    if (page->form == MARKDOWN)
+        fputc('\n', page->out);
+}
+
 /* A term with its description, which plain text begins at `column`. */
 static void entry(const struct page *page, const char *term, const char *text, int column)
 {
-    if (page->is_roff) {
+    if (page->form == ROFF) {
         fputs(".TP\n\\fB", page->out);
         hf_roff(page->out, term);
         fputs("\\fR\n", page->out);
         hf_roff(page->out, text);
         fputc('\n', page->out);
+    } else if (page->form == MARKDOWN) {
+        hf_cli_print(page->out, "* `%s`: ", term);
+        print_markdown(page->out, text);
     } else {
         hf_cli_print(page->out, "  %s", term);
         print_wrapped(page->out, text, 2 + (int)strlen(term), column);
@@ -132,7 +160,7 @@ static void print_options(const struct page *page, const struct hf_cli_command *
             !hf_cli_command_takes(command, option))
             continue;
         if (first)
-            paragraph(page, "Options:");
+            list_title(page, "Options:");
         first = false;
         option_entry(page, command, option);
     }
@@ -151,8 +179,10 @@ static void print_example(const struct page *page, const struct hf_cli_example *
     char line[512];
 
     snprintf(line, sizeof line, "holdfast %s", example->line);
-    if (page->is_roff)
+    if (page->form == ROFF)
         entry(page, line, example->text, 0);
+    else if (page->form == MARKDOWN)
+        hf_cli_print(page->out, "# %s\n%s\n", example->text, line);
     else
         hf_cli_print(page->out, "  # %s\n  %s\n", example->text, line);
 }
@@ -172,7 +202,7 @@ static void print_exits(const struct page *page, const struct hf_cli_command *co
     }
     for (const struct hf_cli_exit *own = command->exits; own->text != NULL; own++)
         texts[own->code] = own->text;
-    paragraph(page, "Exit codes:");
+    list_title(page, "Exit codes:");
     for (int i = 0; i < EXIT_CODES; i++) {
         snprintf(code, sizeof code, "%d", i);
         if (texts[i] != NULL)
@@ -199,10 +229,12 @@ static void print_command(const struct page *page, const struct hf_cli_command *
     char line[256];
 
     synopsis(command, line, sizeof line);
-    if (page->is_roff) {
+    if (page->form == ROFF) {
         fputs(".SS ", page->out);
         hf_roff(page->out, line);
         fputc('\n', page->out);
+    } else if (page->form == MARKDOWN) {
+        hf_cli_print(page->out, "\n## holdfast %s\n\nUsage: `holdfast %s`\n", command->name, line);
     } else {
         hf_cli_print(page->out, "Usage: holdfast %s\n", line);
     }
@@ -211,9 +243,13 @@ static void print_command(const struct page *page, const struct hf_cli_command *
     if (command->description != NULL)
         paragraph(page, command->description);
     print_options(page, command);
-    paragraph(page, "Examples:");
+    list_title(page, "Examples:");
+    if (page->form == MARKDOWN)
+        fputs("```sh\n", page->out);
     for (const struct hf_cli_example *example = command->examples; example->line != NULL; example++)
         print_example(page, example);
+    if (page->form == MARKDOWN)
+        fputs("```\n", page->out);
     print_exits(page, command);
 }
 
@@ -225,7 +261,7 @@ static void print_overview(const struct page *page, const struct hf_cli_command 
         page->out);
     for (; *commands != NULL; commands++)
         entry(page, (*commands)->name, (*commands)->summary, TEXT_AT);
-    paragraph(page, "Global options:");
+    list_title(page, "Global options:");
     print_global_options(page);
     paragraph(page, introduction);
     paragraph(page, "`holdfast COMMAND --help` shows a command's options and examples.");
@@ -262,7 +298,7 @@ static void print_verb(const struct page *page, const struct hf_cli_command *con
 
 void hf_cli_help(const struct hf_cli *cli, const char *const *words, size_t count)
 {
-    const struct page page = {cli->out, false};
+    const struct page page = {cli->out, TEXT};
     const struct hf_cli_command *const *rows = cli->commands;
     size_t siblings = 0;
     size_t used;
@@ -287,9 +323,9 @@ void hf_cli_help(const struct hf_cli *cli, const char *const *words, size_t coun
 /* A terminal gets plain text instead of roff. */
 static int run_manual(struct hf_cli *cli)
 {
-    const struct page page = {cli->out, !isatty(fileno(cli->out))};
+    const struct page page = {cli->out, isatty(fileno(cli->out)) ? TEXT : ROFF};
 
-    if (page.is_roff) {
+    if (page.form == ROFF) {
         hf_cli_print(page.out,
                      ".TH HOLDFAST 1 \"\" \"holdfast %s\"\n.SH NAME\n"
                      "holdfast \\- inspect and operate a Holdfast installation\n"
@@ -304,11 +340,11 @@ static int run_manual(struct hf_cli *cli)
         print_overview(&page, cli->commands);
     }
     for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++) {
-        if (!page.is_roff)
+        if (page.form == TEXT)
             fputc('\n', page.out);
         print_command(&page, *row);
     }
-    if (!page.is_roff)
+    if (page.form == TEXT)
         return 0;
     fputs(".SH OPTIONS\n", page.out);
     print_global_options(&page);
@@ -324,6 +360,39 @@ const struct hf_cli_command hf_command_manual = {
     .run = run_manual,
     .examples = {{"manual | man -l -", "Read the manual page without installing it"}},
 };
+
+/* ------------------------------------------------------------------------ the reference page */
+
+static void print_index_row(FILE *out, const struct hf_cli_command *command)
+{
+    hf_cli_print(out, "| [`%s`](#holdfast-", command->name);
+    for (const char *c = command->name; *c != '\0'; c++)
+        hf_cli_print(out, "%c", *c == ' ' ? '-' : *c);
+    hf_cli_print(out, ") | %s | ", command->changes ? "no" : "yes");
+    print_markdown(out, command->summary);
+}
+
+int hf_cli_print_reference(const struct hf_cli *cli)
+{
+    const struct page page = {cli->out, MARKDOWN};
+
+    fputs(
+        "<!-- Generated from the command table: holdfast __reference >docs/reference/cli.md -->\n"
+        "# Command reference\n",
+        page.out);
+    paragraph(&page, introduction);
+    paragraph(&page,
+              "[The command line](../cli.md) describes contexts, lists and shell completion.");
+    paragraph(&page, exit_codes);
+    fputs("\n| Command | Read-only | Summary\n|---|---|---\n", page.out);
+    for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++)
+        print_index_row(page.out, *row);
+    fputs("\n## Global options\n\n", page.out);
+    print_global_options(&page);
+    for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++)
+        print_command(&page, *row);
+    return 0;
+}
 
 /* ------------------------------------------------------------------------- the table as JSON */
 
