@@ -1,5 +1,5 @@
-/* maintenance/roots/reference_index.h: the contents of struct hf_references. references.c fills it,
- * and reference_index.c answers the queries. Private to these two files. */
+/* maintenance/roots/reference_index.h: the contents of struct hf_references. It is filled while the
+ * roots are read, and reference_index.c answers the queries. Private to this directory. */
 #ifndef HF_MAINTENANCE_ROOTS_REFERENCE_INDEX_H
 #define HF_MAINTENANCE_ROOTS_REFERENCE_INDEX_H
 

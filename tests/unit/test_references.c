@@ -175,6 +175,24 @@ HF_TEST(references, an_unreachable_root_keeps_shared_state_only)
     end();
 }
 
+HF_TEST(references, a_mount_stands_in_for_a_root_but_a_namesake_does_not)
+{
+    begin();
+    only((struct hf_root){.uri = at("/mnt" A "/chk-2"), .checkpoint = 2});
+    checkpoint(A "/chk-3", USED);
+    cr_assert_eq(need(UNUSED), HF_NEED_UNKNOWN, "a later checkpoint of a namesake");
+    checkpoint(A "/chk-3", "/mnt" USED);
+    cr_assert_eq(need(UNUSED), HF_NOT_NEEDED);
+    cr_assert_eq(need(USED), HF_NEEDED);
+    checkpoint(A "/chk-3", USED);
+    checkpoint(A "/chk-2", USED);
+    cr_assert_eq(need(UNUSED), HF_NEED_UNKNOWN, "a namesake's checkpoint of the same number");
+    checkpoint(A "/chk-2", "/mnt" USED);
+    cr_assert_eq(need(UNUSED), HF_NOT_NEEDED);
+    cr_assert_eq(need(USED), HF_NEEDED);
+    end();
+}
+
 HF_TEST(references, only_an_active_root_is_missed)
 {
     static const enum hf_root_state states[] = {HF_ROOT_QUARANTINED, HF_ROOT_IN_TRASH,

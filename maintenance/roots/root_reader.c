@@ -1,0 +1,600 @@
+#include "maintenance/roots/root_reader.h"
+
+#include "base/memory.h"
+#include "base/mutant.h"
+#include "base/uri.h"
+#include "gc/formats/java.h"
+#include "maintenance/storage/file_source.h"
+#include "gc/sweep/checkpoints.h"
+#include "loop/clock.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    /* A checkpoint that references more directory names than this is not cached. */
+    DIRECTORIES_BYTES_MAX = 64 * 1024,
+    /* A younger file could be replaced by one with the same size and time. */
+    SETTLED_MS = 60 * 1000,
+    /* How long a failure of a storage, or the absence of a file, is remembered. */
+    RETRY_MS = 30 * 1000,
+};
+
+static struct hf_gc_ref key_of(const char *format, ...) HF_PRINTF(1, 2);
+static struct hf_gc_ref key_of(const char *format, ...)
+{
+    char text[2 * HF_GC_FILES_PATH_MAX];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    return hf_gc_ref_of(HF_BYTES_OF_STRING(text));
+}
+
+bool hf_root_is_checkpoint_name(const char *name)
+{
+    uint64_t id;
+
+    return hf_gc_chk_parse(HF_BYTES_OF_STRING(name), &id);
+}
+
+bool hf_root_directory(const struct hf_root *root, char out[HF_GC_FILES_PATH_MAX])
+{
+    if (!hf_location_spell(HF_BYTES_OF_STRING(root->uri), out))
+        return false;
+    if (strcmp(hf_location_name(out), "_metadata") == 0)
+        hf_location_parent(out, out);
+    return true;
+}
+
+void hf_root_home(const char *directory, char out[HF_GC_FILES_PATH_MAX])
+{
+    snprintf(out, HF_GC_FILES_PATH_MAX, "%s", directory);
+    if (hf_root_is_checkpoint_name(hf_location_name(out)))
+        hf_location_parent(out, out);
+}
+
+/* ---------------------------------------------------------------------------- storages */
+
+/* The remote storage of a URI, unless a directory of the scope is on it. */
+static bool other_storage(const struct hf_root_reader *r, const char *uri,
+                          char out[HF_GC_FILES_PATH_MAX])
+{
+    if (!hf_uri_storage(uri, out, HF_GC_FILES_PATH_MAX))
+        return false;
+    for (size_t i = 0; i < r->scope_count; i++) {
+        if (strncmp(r->scope[i].spelled, out, strlen(out)) == 0)
+            return false;
+    }
+    return r->scope_count > 0;
+}
+
+/* Finds the storage and the path. Symbolic links are resolved here, because the storage of mounted
+ * directories refuses the links of other users; what is read through one can only keep files. */
+static enum hf_status locate(struct hf_root_reader *r, const char *directory,
+                             struct hf_gc_files **out_files, char out_path[HF_GC_FILES_PATH_MAX])
+{
+    char storage[HF_GC_FILES_PATH_MAX];
+    struct hf_location location;
+    struct hf_bytes cause;
+    uint64_t failed_ms;
+
+    if (other_storage(r, directory, storage) &&
+        hf_reference_cache_get(r->cache, key_of("down %s", storage), &failed_ms, &cause) &&
+        hf_clock_now_ms() - failed_ms < RETRY_MS)
+        return hf_error_set(&r->why, HF_UNAVAILABLE, "%s", (const char *)cause.data);
+    if (!hf_location_init(&location, directory))
+        return hf_error_set(&r->why, HF_NO_MEMORY, "out of memory");
+    enum hf_status status =
+        hf_files_by_uri_find(r->options->storages, location.resolved, out_files, out_path, &r->why);
+    hf_location_release(&location);
+    return status;
+}
+
+static enum hf_status on_any_entry(void *arg, const struct hf_gc_entry *entry)
+{
+    (void)arg;
+    (void)entry;
+    return HF_EXISTS;
+}
+
+/* A missing mount looks like deleted files. `home` is the directory that a missing file belongs to.
+ * The storage is there if that directory exists, or if its parent is not empty. */
+static bool is_mounted(struct hf_root_reader *r, const char *home)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error ignored;
+
+    if (hf_uri_is_remote(home))
+        return true;
+    if (locate(r, home, &files, path) != HF_OK)
+        return false;
+    enum hf_status status = files->ops->list(files, path, false, on_any_entry, NULL, &ignored);
+    if (status == HF_OK || status == HF_EXISTS)
+        return true;
+    hf_location_parent(home, parent);
+    return strcmp(parent, "/") != 0 && locate(r, parent, &files, path) == HF_OK &&
+           files->ops->list(files, path, false, on_any_entry, NULL, &ignored) == HF_EXISTS;
+}
+
+/* Classifies the failure to open or list something in `home`. */
+static enum hf_root_outcome outcome_of(struct hf_root_reader *r, enum hf_status status,
+                                       const char *home)
+{
+    char storage[HF_GC_FILES_PATH_MAX];
+    const struct hf_error why = r->why;
+    struct hf_bytes cause;
+    uint64_t failed_ms;
+
+    if (status == HF_NOT_FOUND) {
+        if (is_mounted(r, home) || HF_MUTANT(references_unmounted_is_gone)) {
+            r->why = why;
+            return HF_ROOT_GONE;
+        }
+        hf_error_set(&r->why, HF_UNAVAILABLE, "%.300s is not mounted here", home);
+    } else if ((status == HF_UNAVAILABLE || status == HF_TIMEOUT) &&
+               other_storage(r, home, storage)) {
+        const struct hf_gc_ref key = key_of("down %s", storage);
+        if (!hf_reference_cache_get(r->cache, key, &failed_ms, &cause) ||
+            hf_clock_now_ms() - failed_ms >= RETRY_MS)
+            hf_reference_cache_put(
+                r->cache, key, hf_clock_now_ms(),
+                (struct hf_bytes){(const uint8_t *)why.text, strlen(why.text) + 1});
+    }
+    return HF_ROOT_UNREACHABLE;
+}
+
+/* ---------------------------------------------------------------------------- _metadata */
+
+struct streaming {
+    struct hf_root_reader *reading;
+    const struct hf_root *root;
+    const char *directory;
+    char home[HF_GC_FILES_PATH_MAX];
+    /* The referenced directories outside `home`, each with a NUL. */
+    struct hf_buf *foreign;
+    struct hf_gc_refs listed;
+};
+
+static void note_directory(struct streaming *s, const char *directory)
+{
+    struct hf_bytes text = {(const uint8_t *)directory, strlen(directory) + 1};
+
+    if (s->foreign->failed != HF_OK || hf_path_is_below(directory, s->home) ||
+        hf_gc_refs_has(&s->listed, text))
+        return;
+    if (hf_gc_refs_add(&s->listed, text) != HF_OK)
+        s->foreign->failed = HF_NO_MEMORY;
+    else
+        hf_buf_append(s->foreign, text.data, text.size);
+}
+
+static void note_origin(struct hf_root_reader *r, const char *uri)
+{
+    if (r->original == NULL)
+        return;
+    if (hf_path_is_below(uri, r->original))
+        r->names_original = true;
+    else if (strstr(uri, hf_location_name(r->original)) != NULL)
+        r->names_namesake = true;
+}
+
+static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
+{
+    struct streaming *s = arg;
+    char joined[HF_GC_FILES_PATH_MAX];
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_bytes path = handle->path;
+
+    if (handle->kind == HF_METADATA_INLINE)
+        return HF_OK;
+    if (handle->kind == HF_METADATA_RELATIVE) {
+        if (hf_gc_path(joined, NULL, "%s/%.*s", s->directory, (int)path.size,
+                       (const char *)path.data) != HF_OK)
+            return HF_INVALID;
+        path = HF_BYTES_OF_STRING(joined);
+    }
+    if (!hf_location_spell(path, uri))
+        return HF_INVALID;
+    if (handle->kind != HF_METADATA_RELATIVE)
+        note_origin(s->reading, uri);
+    if (s->root->kind != HF_ROOT_BORROWER || !hf_path_is_below(uri, s->home))
+        hf_reference_index_add_file(s->reading->index, s->root, uri);
+    hf_location_parent(uri, uri);
+    note_directory(s, uri);
+    return HF_OK;
+}
+
+static enum hf_status on_merged_directory(void *arg, struct hf_bytes path, bool shared)
+{
+    struct streaming *s = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    (void)shared;
+    if (!hf_location_spell(path, uri))
+        return HF_INVALID;
+    if (!hf_path_is_below(uri, s->home))
+        hf_reference_index_add_tree(s->reading->index, s->root, uri);
+    note_directory(s, uri);
+    return HF_OK;
+}
+
+/* Records the checkpoint's directory and its _metadata. */
+static void add_checkpoint(struct hf_root_reader *r, const struct hf_root *root,
+                           const char *directory)
+{
+    char metadata[HF_GC_FILES_PATH_MAX];
+
+    hf_reference_index_add_file(r->index, root, directory);
+    if (hf_gc_path(metadata, NULL, "%s/_metadata", directory) == HF_OK)
+        hf_reference_index_add_file(r->index, root, metadata);
+}
+
+static enum hf_root_outcome stream_metadata(struct hf_root_reader *r, const struct hf_root *root,
+                                            const char *directory, struct hf_buf *foreign)
+{
+    struct streaming s = {.reading = r, .root = root, .directory = directory, .foreign = foreign};
+    const struct hf_metadata_visitor visitor = {
+        .arg = &s, .handle = on_handle, .folder = on_merged_directory};
+    char path[HF_GC_FILES_PATH_MAX];
+    char metadata[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_gc_source file;
+    struct hf_error why = {0};
+
+    hf_root_home(directory, s.home);
+    enum hf_status status = locate(r, directory, &files, path);
+    if (status == HF_OK)
+        status = hf_gc_path(metadata, &r->why, "%s/_metadata", path);
+    if (status == HF_OK)
+        status = hf_gc_source_open(&file, files, metadata, &r->why);
+    if (status != HF_OK)
+        return outcome_of(r, status, s.home);
+    if (root->kind != HF_ROOT_BORROWER)
+        add_checkpoint(r, root, directory);
+    hf_gc_refs_init(&s.listed, DIRECTORIES_BYTES_MAX);
+    status = hf_metadata_read(&file.source, &visitor, &why);
+    hf_gc_refs_release(&s.listed);
+    hf_gc_source_close(&file);
+    if (status == HF_OK)
+        return HF_ROOT_READ;
+    hf_error_set(&r->why, status, "%.200s/_metadata: %.200s", directory,
+                 why.text[0] != '\0' ? why.text : "a path in it is too long");
+    return status == HF_NOT_FOUND ? HF_ROOT_GONE : HF_ROOT_UNREADABLE;
+}
+
+/* The path that a job's directory would have if its storage were mounted where the scope is. */
+static bool stand_in(const struct hf_location *scope, const char *home, int variant,
+                     char out[HF_GC_FILES_PATH_MAX])
+{
+    const char *name = hf_location_name(home);
+    char parent[HF_GC_FILES_PATH_MAX];
+
+    if (variant == 0 && strcmp(name, hf_location_name(scope->spelled)) == 0)
+        return hf_gc_path(out, NULL, "%s", scope->spelled) == HF_OK;
+    if (!hf_gc_job_is_valid(HF_BYTES_OF_STRING(name)))
+        return false;
+    hf_location_parent(scope->spelled, parent);
+    return hf_gc_path(out, NULL, "%s/%s", variant == 0 ? parent : scope->spelled, name) == HF_OK;
+}
+
+static void stand_in_begin(struct hf_root_reader *r, const char *home)
+{
+    r->original = home;
+    r->names_original = r->names_namesake = false;
+}
+
+/* Jobs with a fixed ID have directories of the same name. The absolute paths in a _metadata show
+ * where it was written. `is_plausible` decides if it has none that do. */
+static bool stand_in_end(struct hf_root_reader *r, enum hf_root_outcome outcome, bool is_plausible)
+{
+    r->original = NULL;
+    return outcome == HF_ROOT_READ && (r->names_original || (is_plausible && !r->names_namesake) ||
+                                       HF_MUTANT(references_trust_namesake));
+}
+
+static enum hf_root_outcome read_stand_in(struct hf_root_reader *r, const struct hf_root *root,
+                                          const char *directory)
+{
+    hf_auto_buf struct hf_buf foreign = HF_BUF(DIRECTORIES_BYTES_MAX);
+    const struct hf_error why = r->why;
+    char home[HF_GC_FILES_PATH_MAX];
+    char here[HF_GC_FILES_PATH_MAX];
+    char checkpoint[HF_GC_FILES_PATH_MAX];
+
+    hf_root_home(directory, home);
+    for (size_t i = 0; i < 2 * r->scope_count; i++) {
+        if (!stand_in(&r->scope[i / 2], home, (int)(i % 2), here) ||
+            hf_gc_path(checkpoint, NULL, "%s%s", here, directory + strlen(home)) != HF_OK)
+            continue;
+        stand_in_begin(r, home);
+        if (stand_in_end(r, stream_metadata(r, root, checkpoint, &foreign), true))
+            return HF_ROOT_READ;
+    }
+    r->why = why;
+    return HF_ROOT_UNREACHABLE;
+}
+
+/* ---------------------------------------------------------------------------- the cache */
+
+/* Identifies one _metadata. A checkpoint that a source describes needs no request for that. */
+static bool identity_of(struct hf_root_reader *r, const struct hf_root *root, const char *directory,
+                        struct hf_gc_ref *out)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    char metadata[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_gc_entry entry = {0};
+
+    if (root->started_ms == 0 && root->run == 0 &&
+        (r->options->cache == NULL || locate(r, directory, &files, path) != HF_OK ||
+         hf_gc_path(metadata, NULL, "%s/_metadata", path) != HF_OK ||
+         files->ops->stat(files, metadata, &entry, &r->why) != HF_OK || entry.modified_ms == 0 ||
+         entry.modified_ms + SETTLED_MS > hf_clock_wall_ms()))
+        return false;
+    *out = key_of("file %s %s %s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64, directory,
+                  root->cluster, root->job, root->started_ms, root->run, entry.size,
+                  entry.modified_ms);
+    return true;
+}
+
+/* Identifies the checkpoints that one run of a job writes to one directory. */
+static bool lineage_of(const struct hf_root *root, const char *directory, const char *home,
+                       struct hf_gc_ref *out)
+{
+    if (root->run == 0 || root->state != HF_ROOT_ACTIVE || root->checkpoint == 0 ||
+        !hf_root_is_checkpoint_name(hf_location_name(directory)))
+        return false;
+    *out = key_of("run %s %s %s %s %" PRIu64, home, root->source, root->cluster, root->job,
+                  HF_MUTANT(references_cache_outlives_restore) ? 0 : root->run);
+    return true;
+}
+
+static struct hf_gc_ref gone_key(struct hf_gc_ref identity)
+{
+    return (struct hf_gc_ref){~identity.high, identity.low};
+}
+
+/* An undo can bring a deleted checkpoint back, so its absence is remembered only briefly. */
+static bool was_gone(struct hf_root_reader *r, struct hf_gc_ref identity)
+{
+    struct hf_bytes none;
+    uint64_t seen_ms;
+
+    return hf_reference_cache_get(r->cache, gone_key(identity), &seen_ms, &none) &&
+           hf_clock_now_ms() - seen_ms < RETRY_MS;
+}
+
+/* Whether the cache shows that the checkpoint references nothing in the scope. */
+static bool is_cached_outside(struct hf_root_reader *r, struct hf_gc_ref key, uint64_t checkpoint)
+{
+    struct hf_bytes texts;
+    uint64_t cached;
+
+    if (!hf_reference_cache_get(r->cache, key, &cached, &texts) || cached > checkpoint)
+        return false;
+    for (size_t at = 0; at < texts.size; at += strlen((const char *)texts.data + at) + 1) {
+        if (hf_reference_index_covers(r->index, (const char *)texts.data + at))
+            return false;
+    }
+    return true;
+}
+
+/* ---------------------------------------------------------------------------- one root */
+
+bool hf_root_is_read_by_caller(const struct hf_root_reader *r, const char *home)
+{
+    struct hf_location location;
+
+    if (!r->options->skips_first_scope || !hf_location_init(&location, home))
+        return false;
+    bool is_same = strcmp(location.resolved, r->scope[0].resolved) == 0;
+    hf_location_release(&location);
+    return is_same;
+}
+
+enum hf_root_outcome hf_root_read_checkpoint(struct hf_root_reader *r, const struct hf_root *root)
+{
+    hf_auto_buf struct hf_buf foreign = HF_BUF(DIRECTORIES_BYTES_MAX);
+    char directory[HF_GC_FILES_PATH_MAX];
+    char home[HF_GC_FILES_PATH_MAX];
+    char storage[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_ref lineage;
+    struct hf_gc_ref identity;
+
+    if (!hf_root_directory(root, directory)) {
+        hf_error_set(&r->why, HF_INVALID, "its path is too long");
+        return HF_ROOT_UNREADABLE;
+    }
+    hf_root_home(directory, home);
+    bool is_near = hf_reference_index_overlaps(r->index, home);
+    if (is_near && root->state == HF_ROOT_ACTIVE && strcmp(home, directory) != 0 &&
+        hf_root_is_read_by_caller(r, home)) {
+        add_checkpoint(r, root, directory);
+        return HF_ROOT_READ;
+    }
+    /* No other server is contacted for a job that is known to use only its own directory. */
+    if (!is_near && root->self_contained && other_storage(r, directory, storage))
+        return HF_ROOT_READ;
+    bool has_lineage = lineage_of(root, directory, home, &lineage);
+    if (!is_near && has_lineage && is_cached_outside(r, lineage, root->checkpoint))
+        return HF_ROOT_READ;
+    bool has_identity = !is_near && identity_of(r, root, directory, &identity);
+    if (has_identity && is_cached_outside(r, identity, root->checkpoint))
+        return HF_ROOT_READ;
+    if (has_identity && root->state != HF_ROOT_ACTIVE && was_gone(r, identity))
+        return HF_ROOT_GONE;
+    enum hf_root_outcome outcome = stream_metadata(r, root, directory, &foreign);
+    if (!is_near && root->self_contained)
+        outcome = HF_ROOT_READ;
+    if (has_identity && outcome == HF_ROOT_GONE)
+        hf_reference_cache_put(r->cache, gone_key(identity), hf_clock_now_ms(),
+                               (struct hf_bytes){0});
+    if (outcome == HF_ROOT_READ && foreign.failed == HF_OK) {
+        if (has_lineage)
+            hf_reference_cache_put(r->cache, lineage, root->checkpoint, hf_buf_bytes(&foreign));
+        if (has_identity)
+            hf_reference_cache_put(r->cache, identity, 0, hf_buf_bytes(&foreign));
+    }
+    return outcome == HF_ROOT_UNREACHABLE ? read_stand_in(r, root, directory) : outcome;
+}
+
+/* Writes the checkpoint pointer or restore path of a serialized object, or "" if it has none. */
+static enum hf_root_outcome parse_handle(struct hf_root_reader *r, const struct hf_root *root,
+                                         const struct hf_java_stream *stream,
+                                         char out[HF_GC_FILES_PATH_MAX], uint64_t *out_started_ms)
+{
+    const struct hf_java *top =
+        stream != NULL && hf_java_count(stream) == 1 ? hf_java_at(stream, 0) : NULL;
+    const struct hf_java *text =
+        root->checkpoint != 0
+            ? hf_java_child(top, "externalPointer")
+            : hf_java_child(hf_java_child(top, "savepointRestoreSettings"), "restorePath");
+    bool is_understood = top != NULL && root->checkpoint == 0;
+
+    out[0] = '\0';
+    *out_started_ms = root->checkpoint != 0 ? hf_java_number(top, "timestamp") : 0;
+    if (text != NULL)
+        is_understood =
+            text->kind == HF_JAVA_STRING && hf_bytes_text(text->text, out, HF_GC_FILES_PATH_MAX);
+    if (is_understood)
+        return HF_ROOT_READ;
+    hf_error_set(&r->why, HF_INVALID, "%.300s is not a serialized %s", root->uri,
+                 root->checkpoint != 0 ? "checkpoint" : "job graph");
+    return HF_ROOT_UNREADABLE;
+}
+
+/* Flink gives each handle file a random name and never changes it, so the name is its identity. */
+enum hf_root_outcome hf_root_read_handle(struct hf_root_reader *r, const struct hf_root *root,
+                                         char out[HF_GC_FILES_PATH_MAX], uint64_t *out_started_ms)
+{
+    struct hf_file_source file;
+    const struct hf_gc_ref key =
+        key_of("handle %s %s %" PRIu64, root->uri, root->job, root->checkpoint);
+    char uri[HF_GC_FILES_PATH_MAX];
+    char home[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_bytes cached;
+
+    if (!hf_location_spell(HF_BYTES_OF_STRING(root->uri), uri)) {
+        hf_error_set(&r->why, HF_INVALID, "its path is too long");
+        return HF_ROOT_UNREADABLE;
+    }
+    hf_reference_index_add_file(r->index, root, uri);
+    if (hf_reference_cache_get(r->cache, key, out_started_ms, &cached)) {
+        memcpy(out, cached.data, cached.size);
+        return HF_ROOT_READ;
+    }
+    hf_location_parent(uri, home);
+    enum hf_status status = locate(r, home, &files, path);
+    if (status == HF_OK && !hf_uri_is_remote(uri))
+        status = hf_gc_path(uri, &r->why, "%s/%s", path, hf_location_name(root->uri));
+    if (status == HF_OK)
+        status = hf_file_source_open(&file, r->options->storages, uri, 0, &r->why);
+    if (status != HF_OK)
+        return outcome_of(r, status, home);
+    struct hf_java_stream *stream = NULL;
+    status = hf_java_read_outline(&file.source, &stream, &r->why);
+    hf_file_source_close(&file);
+    if (file.failed || (status != HF_OK && status != HF_INVALID))
+        return outcome_of(r, hf_error_wrap(&r->why, status, "%.300s was not checked", uri), home);
+    enum hf_root_outcome outcome = parse_handle(r, root, stream, out, out_started_ms);
+    hf_java_stream_free(stream);
+    if (outcome == HF_ROOT_READ)
+        hf_reference_cache_put(r->cache, key, *out_started_ms,
+                               (struct hf_bytes){(const uint8_t *)out, strlen(out) + 1});
+    return outcome;
+}
+
+/* ---------------------------------------------------------------------------- successors */
+
+enum hf_root_outcome hf_root_read_later(struct hf_root_reader *r, const struct hf_root *of,
+                                        const char *home, uint64_t after)
+{
+    hf_auto_buf struct hf_buf foreign = HF_BUF(DIRECTORIES_BYTES_MAX);
+    struct hf_gc_checkpoints there = {0};
+    char path[HF_GC_FILES_PATH_MAX];
+    char directory[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files = NULL;
+    enum hf_root_outcome outcome = HF_ROOT_GONE;
+    int empty = 0;
+
+    enum hf_status status = locate(r, home, &files, path);
+    for (int round = 0; status == HF_OK && outcome == HF_ROOT_GONE && empty < 2; round++) {
+        status =
+            round < HF_GC_ROUNDS_MAX
+                ? hf_gc_checkpoints_list(files, path, NULL, &there, &r->why)
+                : hf_error_set(
+                      &r->why, HF_CONFLICT,
+                      "the checkpoints in %.300s are replaced faster than they can be read", home);
+        empty++;
+        for (size_t i = 0; status == HF_OK && outcome <= HF_ROOT_GONE && i < there.count; i++) {
+            struct hf_root later = *of;
+            if (there.list[i].id <= after)
+                continue;
+            empty = 0;
+            status = hf_gc_path(directory, &r->why, "%s/chk-%" PRIu64, home, there.list[i].id);
+            if (of->kind != HF_ROOT_BORROWER) {
+                later.kind = HF_ROOT_CHECKPOINT;
+                later.uri = directory;
+                later.checkpoint = there.list[i].id;
+            }
+            enum hf_root_outcome one =
+                status == HF_OK ? stream_metadata(r, &later, directory, &foreign) : HF_ROOT_GONE;
+            if (one != HF_ROOT_GONE)
+                outcome = one;
+        }
+    }
+    hf_free(there.list);
+    if (status == HF_OK && outcome == HF_ROOT_GONE)
+        status = HF_NOT_FOUND; /* a directory that is not mounted is listed as empty */
+    return status == HF_OK ? outcome : outcome_of(r, status, home);
+}
+
+bool hf_root_read_later_in_stand_in(struct hf_root_reader *r, const struct hf_root *of,
+                                    const char *home, uint64_t after)
+{
+    char here[HF_GC_FILES_PATH_MAX];
+    const struct hf_error why = r->why;
+    bool is_read = false;
+
+    for (size_t i = 0; !is_read && i < 2 * r->scope_count; i++) {
+        const struct hf_location *scope = &r->scope[i / 2];
+        if (!stand_in(scope, home, (int)(i % 2), here))
+            continue;
+        stand_in_begin(r, home);
+        is_read = stand_in_end(r, hf_root_read_later(r, of, here, after),
+                               strcmp(here, scope->spelled) != 0);
+    }
+    r->why = why;
+    return is_read;
+}
+
+enum hf_root_outcome hf_root_read_writer(struct hf_root_reader *r, const struct hf_root *of,
+                                         const char *uri, uint64_t after)
+{
+    char home[HF_GC_FILES_PATH_MAX];
+
+    if (!hf_location_spell(HF_BYTES_OF_STRING(uri), home))
+        return HF_ROOT_GONE;
+    enum hf_root_outcome outcome = hf_root_read_later(r, of, home, after);
+    return outcome == HF_ROOT_UNREACHABLE && hf_root_read_later_in_stand_in(r, of, home, after)
+               ? HF_ROOT_READ
+               : outcome;
+}
+
+bool hf_root_home_is_gone(struct hf_root_reader *r, const char *home)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_gc_entry entry;
+
+    return locate(r, home, &files, path) == HF_OK &&
+           files->ops->stat(files, path, &entry, &r->why) == HF_NOT_FOUND;
+}
