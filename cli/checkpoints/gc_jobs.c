@@ -274,6 +274,8 @@ int hf_gc_plan_jobs(struct hf_cli *cli, const struct hf_gc_scope *scope)
         hf_gc_plan_free(jobs.jobs[i].plan);
         hf_gc_needs_free(jobs.jobs[i].needs);
     }
+    if (jobs.evidence.roots.not_checked[0] != '\0')
+        hf_cli_warn("not checked: %s", jobs.evidence.roots.not_checked);
     hf_gc_evidence_release(&jobs.evidence);
     hf_gc_recall_free(jobs.recall);
     return hf_cli_list_print(cli, &list, json_pack("{s:o}", "jobs", jobs.list), "jobs",

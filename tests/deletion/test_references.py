@@ -89,6 +89,22 @@ class Spellings(Claimed):
         self.sweep()
         self.assert_deleted(self.shared)
 
+    def test_a_cancelled_claimer_without_a_job_directory(self):
+        green, _ = self.green_references(self.shared, subdirectory=False)
+        green.cancel()
+        self.assert_only_garbage_is_swept()
+
+    def test_a_cancelled_claimer_with_the_same_id(self):
+        green = PluginJob(self, "green", JOB_A, self.cp2)
+        green.claim(self.retained, self.shared)
+        green.cancel()
+        self.assert_only_garbage_is_swept()
+
+    def test_verify_names_a_missing_claimed_file_where_it_is_expected(self):
+        newest = PluginJob(self, "green", JOB_A, self.cp2).claim(self.retained, self.shared)
+        os.remove(self.shared)
+        self.check(self.shared in self.attempt("checkpoints", "verify", newest).output, "the file is named in another directory")
+
     def test_all_jobs_of_a_directory(self):
         self.green_references(self.shared)
         self.wait(2 * DAY)
