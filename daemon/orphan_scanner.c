@@ -188,6 +188,8 @@ static void scan_run(struct hf_job *job)
     if (scan->status == HF_OK)
         scan->status = hf_orphans_scan(orphans, &scan->err);
     if (scan->status == HF_OK) {
+        if (orphans->found.skipped[0] != '\0')
+            hf_log_warn("orphans.not_checked", "what=%s", orphans->found.skipped);
         scan->clusters = json_array();
         scan->pairs = json_array();
         for (size_t i = 0; i < orphans->count; i++)

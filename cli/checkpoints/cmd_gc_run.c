@@ -144,7 +144,8 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
     if (trash)
         hf_gc_folder_note(p->cli, target, p->plan.leftovers != NULL);
     struct going going = {{.what = trash ? "moving" : "deleting"}, planned};
-    const struct hf_roots_loader roots = hf_cli_roots_loader(p->cli);
+    const struct hf_roots_loader roots =
+        p->plan.leftovers != NULL ? hf_cli_ha_files_loader(p->cli) : hf_cli_roots_loader(p->cli);
     const struct hf_gc_apply apply = {
         .store = &p->plan.target->store,
         .id = id,

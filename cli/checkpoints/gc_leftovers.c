@@ -1,138 +1,236 @@
-/* `gc plan|run --ha-folder DIR`: what clusters left in
- * high-availability.storageDir (docs/gc.md, "Leftovers").
- *
- *   1. open the folder
- *   2. tell gc/sweep/storage_dir.h what HA metadata names:  --holdfast     ask_daemon
- *                                                     --kubernetes,
- *                                                     --zookeeper    ask_sources
- *   3. the caller shows it every file, and it judges  maintenance/sweep/planning.h
- *
- * The time is taken before the metadata is read. A file that is written after
- * that is younger than this moment, and stays. */
+/* The roots say which files in high-availability.storageDir are needed. This file adds what they do
+ * not show: whether the sources are authoritative for a cluster's directory, and whether evidence
+ * contradicts --ended-cluster or --sole. gc/sweep/storage_dir.h then judges each file. */
 #include "cli/checkpoints/gc_leftovers.h"
 
+#include "base/mutant.h"
+#include "base/text.h"
 #include "cli/checkpoints/gc.h"
 #include "cli/common/client.h"
+#include "cli/common/command.h"
 #include "cli/common/ha_sources.h"
-#include "cli/common/names.h"
 #include "cli/common/output.h"
-#include "cli/common/settings.h"
+#include "cli/common/roots.h"
 
 #include <string.h>
 
 enum { HOUR = 60 * 60 * 1000 };
 
-/* One search for leftovers: `dir` gathers the clusters and jobs that own files, as the daemon and
- * the sources of `target` name them. */
 struct finding {
     struct hf_cli *cli;
     struct hf_gc_target *target;
     struct hf_storage_dir *dir;
+    /* The last segments of the IDs of the clusters that have a root or a leader in a source. */
+    struct hf_gc_refs known;
 };
 
-/* ---------------------------------------------------------------------------- Holdfast */
-
-/* Jobs whose files are needed: all that have not ended. */
-static enum hf_status take_jobs(struct finding *f, const char *cluster_path, struct hf_error *err)
+static struct hf_bytes last_segment(const char *path)
 {
-    json_auto_t *answer = NULL;
-    const json_t *job;
-    size_t i;
+    const char *slash = strrchr(path, '/');
 
-    enum hf_status status = hf_cli_get_at(f->cli, &answer, err, "%s/jobs", cluster_path);
-    if (status != HF_OK)
-        return status;
-    json_array_foreach(json_object_get(answer, "jobs"), i, job)
-    {
-        if (status == HF_OK && strcmp(hf_cli_text(job, "state", ""), "ended") != 0)
-            status = hf_storage_dir_job(f->dir, HF_BYTES_OF_STRING(hf_cli_text(job, "id", "")));
+    return HF_BYTES_OF_STRING(slash != NULL ? slash + 1 : path);
+}
+
+static enum hf_status take_leader(struct finding *f, const char *cluster)
+{
+    enum hf_status status =
+        hf_storage_dir_cluster(f->dir, HF_BYTES_OF_STRING(cluster), true, false);
+
+    return status == HF_OK ? hf_gc_refs_add(&f->known, last_segment(cluster)) : status;
+}
+
+/* HA metadata that was not understood may reference any file. A plan can still show that. */
+static enum hf_status take_roots(struct finding *f, const struct hf_roots *roots,
+                                 struct hf_error *err)
+{
+    enum hf_status status = roots->incomplete.status;
+
+    if (status != HF_OK && (status != HF_FOREIGN || f->cli->command->changes))
+        return hf_error_set(err, status, "%s", roots->incomplete.text);
+    if (status != HF_OK) {
+        hf_cli_warn("no file can be deleted: %s", roots->incomplete.text);
+        status = hf_storage_dir_cluster(f->dir, HF_BYTES_OF_STRING(""), false, true);
+    }
+    if (roots->not_checked[0] != '\0')
+        hf_cli_warn("not checked: %s", roots->not_checked);
+    for (size_t i = 0; status == HF_OK && i < roots->count; i++) {
+        const struct hf_root *root = &roots->at[i];
+        status = hf_gc_refs_add(&f->known, last_segment(root->cluster));
+        if (status == HF_OK && root->uri[0] != '\0')
+            status = hf_storage_dir_name(f->dir, HF_BYTES_OF_STRING(root->uri));
+        if (status == HF_OK && root->job[0] != '\0')
+            status = hf_storage_dir_job(f->dir, HF_BYTES_OF_STRING(root->job));
     }
     return status;
 }
 
-/* Quarantined jobs and applications can be resumed, which requires their JARs. */
-static enum hf_status take_quarantines(struct finding *f, const char *cluster_path,
-                                       struct hf_error *err)
-{
-    static const char *const lists[] = {"graphs", "applications"};
-    json_auto_t *answer = NULL;
-    const json_t *quarantine;
-    const json_t *id;
-    size_t i;
-    size_t j;
+/* ---------------------------------------------------------------------------- the daemon */
 
-    enum hf_status status = hf_cli_get_at(f->cli, &answer, err, "%s/quarantines", cluster_path);
-    if (status == HF_NOT_FOUND)
-        return HF_OK; /* a daemon without quarantines */
-    json_array_foreach(json_object_get(answer, "quarantines"), i, quarantine)
-    {
-        for (size_t list = 0; list < HF_COUNT_OF(lists); list++) {
-            json_array_foreach(json_object_get(quarantine, lists[list]), j, id)
-            {
-                if (status == HF_OK && json_is_string(id))
-                    status = hf_storage_dir_job(f->dir, HF_BYTES_OF_STRING(json_string_value(id)));
-            }
-        }
-    }
-    return status;
+static enum hf_status on_newer_handle(void *arg, const struct hf_gc_entry *entry)
+{
+    const uint64_t *since_ms = arg;
+
+    return hf_storage_dir_state_name(HF_BYTES_OF_STRING(entry->path)) > 0 &&
+                   entry->modified_ms > *since_ms
+               ? HF_EXISTS
+               : HF_OK;
 }
 
-/* Takes one registered cluster. When it has registered this very folder as its
- * storageDir, the metadata is proven to be about this folder; else a file that
- * it names has to be found there. */
-static enum hf_status take_cluster(struct finding *f, const json_t *cluster, struct hf_error *err)
+/* The plugin writes no handle files. One that is newer than the registration shows that the cluster
+ * has moved to another HA service. */
+static bool may_have_moved(const struct finding *f, const char *id, uint64_t registered_ms)
+{
+    struct hf_gc_files *files = f->target->sweep.files;
+    char directory[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
+
+    return !HF_MUTANT(leftovers_trust_old_registration) &&
+           (hf_gc_path(directory, &ignored, "%s/%s", f->target->roots[0], id) != HF_OK ||
+            files->ops->list(files, directory, false, on_newer_handle, &registered_ms, &ignored) !=
+                HF_OK);
+}
+
+/* With --holdfast, a cluster's registration proves that the daemon is authoritative for the cluster's
+ * directory in the registered storageDir. */
+static enum hf_status take_registration(struct finding *f, const json_t *cluster)
 {
     const char *id = hf_cli_text(cluster, "cluster", "");
     const char *storage = hf_cli_text(cluster, "storage_dir", "");
-    char path[HF_CLI_PATH_MAX];
+    bool has_leader = hf_cli_text(cluster, "holder", NULL) != NULL;
     char place[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = has_leader ? take_leader(f, id) : HF_OK;
 
-    enum hf_status status = hf_storage_dir_cluster(
-        f->dir, HF_BYTES_OF_STRING(id), hf_cli_text(cluster, "holder", NULL) != NULL, false);
-    /* The cluster has registered its storageDir: compared as a path, since one
-     * folder has several URIs. */
-    if (status == HF_OK && storage[0] != '\0' &&
+    if (status == HF_OK && f->cli->opt.holdfast && storage[0] != '\0' &&
         hf_gc_target_path(f->target, storage, place) != NULL &&
-        strcmp(place, f->target->roots[0]) == 0)
+        strcmp(place, f->target->roots[0]) == 0 &&
+        (has_leader || !may_have_moved(f, id, (uint64_t)hf_json_int(cluster, "registered_ms"))))
         status = hf_storage_dir_prove(f->dir, HF_BYTES_OF_STRING(id));
-    if (status == HF_OK && !hf_cli_entry_path(f->cli, cluster, path, sizeof path))
-        status = hf_error_set(err, HF_INVALID, "'%s' is too long", id);
-    if (status == HF_OK)
-        status = take_jobs(f, path, err);
-    /* After the jobs: one that is quarantined meanwhile is in one of the two lists. */
-    return status == HF_OK ? take_quarantines(f, path, err) : status;
+    return status;
 }
 
-/* All clusters of all namespaces that the caller may see. */
-static enum hf_status ask_daemon(struct finding *f, struct hf_error *err)
+static enum hf_status take_registrations(struct finding *f, struct hf_error *err)
 {
     json_auto_t *answer = NULL;
     const json_t *cluster;
     size_t i;
 
     enum hf_status status = hf_cli_get_all(f->cli, "/v1/clusters", &answer, err);
-    if (status != HF_OK)
-        return status;
     json_array_foreach(json_object_get(answer, "clusters"), i, cluster)
     {
         if (status == HF_OK)
-            status = take_cluster(f, cluster, err);
+            status = take_registration(f, cluster);
     }
     return status;
 }
 
-/* ---------------------------------------------------------------------------- unmodified Flink */
+/* ------------------------------------------------------------- evidence against the options */
 
-/* ConfigMaps and znodes. All clusters are read: any of them may name a file
- * here. */
-static enum hf_status ask_sources(struct finding *f, struct hf_error *err)
+static enum hf_status candidate_add(struct hf_observation *candidates, const char *id)
+{
+    const struct hf_ev_cluster cluster = {
+        .namespace_ = "", .id = id, .backend = HF_EV_FILES, .observed_ms = hf_clock_wall_ms()};
+
+    return hf_observation_get(candidates, &cluster) != NULL ? HF_OK : HF_NO_MEMORY;
+}
+
+static enum hf_status on_cluster_directory(void *arg, const struct hf_gc_entry *entry)
+{
+    return entry->kind == HF_GC_DIRECTORY ? candidate_add(arg, entry->path) : HF_OK;
+}
+
+/* Describes something that runs the cluster or would start it again. False: there is none. */
+static bool owner_of(const struct hf_evidence *e, char *out, size_t size)
+{
+    if (e->count_resource > 0) {
+        snprintf(out, size, "Flink resource %s/%s", e->rows_resource[0].namespace_,
+                 e->rows_resource[0].name);
+        return true;
+    }
+    for (size_t i = 0; i < e->count_workload; i++) {
+        const struct hf_ev_workload *workload = &e->rows_workload[i];
+        if (!workload->ended && workload->unread[0] == '\0') {
+            snprintf(out, size, "workload %s/%s", workload->namespace_, workload->name);
+            return true;
+        }
+    }
+    for (size_t i = 0; i < e->count_pod; i++) {
+        const struct hf_ev_pod *pod = &e->rows_pod[i];
+        if (strcmp(pod->phase, "Succeeded") != 0 && strcmp(pod->phase, "Failed") != 0) {
+            snprintf(out, size, "pod %s/%s", pod->namespace_, pod->name);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A cluster that uses another HA service has no HA ConfigMaps, so owners are searched by the names
+ * of the directories. */
+static enum hf_status take_owners(struct finding *f, const struct hf_orphans *orphans,
+                                  struct hf_error *err)
+{
+    const char *ended = hf_text_or(f->cli->opt.ended_cluster, "");
+    struct hf_gc_files *files = f->target->sweep.files;
+    struct hf_observation candidates = {0};
+    char owner[HF_ERROR_TEXT_MAX];
+
+    ended += strspn(ended, "/");
+    enum hf_status status = ended[0] != '\0' ? candidate_add(&candidates, ended) : HF_OK;
+    if (status == HF_OK && f->cli->opt.sole)
+        status = files->ops->list(files, f->target->roots[0], false, on_cluster_directory,
+                                  &candidates, err);
+    if (status == HF_OK)
+        hf_orphans_find_owners(orphans, &candidates);
+    if (candidates.count > 0 && candidates.clusters[0]->count_failure > 0)
+        hf_cli_warn("not checked: %s that may own a cluster: %s",
+                    candidates.clusters[0]->rows_failure[0].what,
+                    candidates.clusters[0]->rows_failure[0].why);
+    for (size_t i = 0; status == HF_OK && i < candidates.count; i++) {
+        const char *id = candidates.clusters[i]->cluster.id;
+        if (!owner_of(candidates.clusters[i], owner, sizeof owner))
+            continue;
+        if (strcmp(id, ended) == 0)
+            status = hf_error_set(err, HF_CONFLICT,
+                                  "cluster '%.100s' has not ended: %.200s owns it. Delete the "
+                                  "owner first, or omit --ended-cluster",
+                                  id, owner);
+        else if (!hf_gc_refs_has(&f->known, last_segment(id)))
+            status = hf_storage_dir_cluster(f->dir, HF_BYTES_OF_STRING(id), false, true);
+    }
+    hf_observation_release(&candidates);
+    return status;
+}
+
+static enum hf_status check_options(struct finding *f, struct hf_error *err)
 {
     struct hf_ha_sources *sources = NULL;
-
     enum hf_status status = hf_ha_sources_observe(f->cli, NULL, &sources, NULL, err);
-    for (size_t i = 0; status == HF_OK && i < sources->orphans.found.count; i++)
-        status = hf_storage_dir_take(f->dir, sources->orphans.found.clusters[i]);
+
+    for (size_t i = 0; status == HF_OK && i < sources->orphans.found.count; i++) {
+        const struct hf_evidence *evidence = sources->orphans.found.clusters[i];
+        if (hf_verdict_may_run(evidence))
+            status = take_leader(f, evidence->cluster.id);
+    }
+    if (status == HF_OK && sources->settings.kubernetes && !HF_MUTANT(leftovers_ignore_owners))
+        status = take_owners(f, &sources->orphans, err);
     hf_ha_sources_close(sources);
+    return status;
+}
+
+/* Creates f->dir, and reports to it what the sources show. */
+static enum hf_status read_sources(struct finding *f, struct hf_storage_dir_settings *settings,
+                                   struct hf_error *err)
+{
+    struct hf_roots roots = {0};
+
+    settings->partial = settings->looked && hf_cli_ha_files_load(f->cli, &roots);
+    f->dir = hf_storage_dir_new(settings);
+    enum hf_status status = f->dir != NULL ? take_roots(f, &roots, err) : HF_NO_MEMORY;
+    hf_roots_release(&roots);
+    if (status == HF_OK && settings->looked && hf_cli_daemon_is_source(f->cli))
+        status = take_registrations(f, err);
+    if (status == HF_OK && hf_ha_sources_given(f->cli) &&
+        (settings->sole || settings->ended != NULL))
+        status = check_options(f, err);
     return status;
 }
 
@@ -168,7 +266,6 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
         .now_ms = hf_clock_wall_ms(), /* before HA metadata is read */
         .min_age_ms = hf_gc_min_age(cli, 24ull * HOUR),
         .looked = cli->opt.holdfast || hf_ha_sources_given(cli),
-        .partial = hf_ha_sources_partial(cli),
         .sole = cli->opt.sole,
         .ended = cli->opt.ended_cluster,
     };
@@ -187,22 +284,22 @@ struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_
     struct finding f = {.cli = cli, .target = hf_gc_target_new()};
     enum hf_status status = take_settings(cli, &settings, err);
 
-    if (status == HF_OK)
-        f.dir = hf_storage_dir_new(&settings);
-    if (status == HF_OK && (f.dir == NULL || f.target == NULL))
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory");
+    hf_gc_refs_init(&f.known, HF_STORAGE_DIR_CLUSTERS_MAX);
+    if (status == HF_OK && f.target == NULL)
+        status = HF_NO_MEMORY;
     if (status == HF_OK)
         status = open_folder(&f, cli->opt.ha_folder, err);
-    if (status == HF_OK && cli->opt.holdfast)
-        status = ask_daemon(&f, err);
-    if (status == HF_OK && hf_ha_sources_given(cli))
-        status = ask_sources(&f, err);
+    if (status == HF_OK)
+        status = read_sources(&f, &settings, err);
+    hf_gc_refs_release(&f.known);
     if (status == HF_OK) {
         *out_dir = f.dir;
         return f.target;
     }
-    if (status == HF_TOO_LARGE || status == HF_NO_MEMORY)
-        hf_error_set(err, status, "HA metadata names too many files or clusters");
+    if ((status == HF_TOO_LARGE || status == HF_NO_MEMORY) && err->status != status)
+        hf_error_set(err, status,
+                     "out of memory, or the HA metadata has more than %d files or %d clusters",
+                     HF_STORAGE_DIR_NAMES_MAX, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_storage_dir_free(f.dir);
     hf_gc_target_free(f.target);
     err->status = status;

@@ -172,11 +172,6 @@ bool hf_ha_sources_given(const struct hf_cli *cli)
     return has_kubernetes(cli) || cli->opt.file.count > 0 || cli->opt.zookeeper != NULL;
 }
 
-bool hf_ha_sources_partial(const struct hf_cli *cli)
-{
-    return has_kubernetes(cli) && !cli->opt.all_namespaces;
-}
-
 /* The object is on the heap, as its settings point into it. */
 enum hf_status hf_ha_sources_new(struct hf_cli *cli, struct hf_ha_sources **out_sources,
                                  struct hf_error *err)

@@ -57,9 +57,6 @@ void hf_ha_files_tell(const struct hf_orphans *orphans);
 
 /* Whether an option names such a source. */
 bool hf_ha_sources_given(const struct hf_cli *cli);
-/* Whether Kubernetes is looked at without -A. Another namespace may then have a
- * cluster of the same id, whose files must not be taken for left over. */
-bool hf_ha_sources_partial(const struct hf_cli *cli);
 
 /* Makes the settings of the options; connects to nothing yet. On HF_OK the
  * caller closes the object; after a failure there is none. */

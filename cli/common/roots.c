@@ -3,13 +3,14 @@
 #include "base/mutant.h"
 #include "cli/common/daemon_roots.h"
 #include "cli/common/ha_sources.h"
+#include "maintenance/sources/ha_roots.h"
 
 bool hf_cli_daemon_is_source(const struct hf_cli *cli)
 {
     return cli->opt.holdfast || cli->endpoints_are_given || cli->answered[0] != '\0';
 }
 
-static void add_stock_ha(struct hf_cli *cli, struct hf_roots *roots)
+static void add_stock_ha(struct hf_cli *cli, enum hf_orphans_roots which, struct hf_roots *roots)
 {
     struct hf_ha_sources *sources = NULL;
     struct hf_error err = {0};
@@ -18,7 +19,7 @@ static void add_stock_ha(struct hf_cli *cli, struct hf_roots *roots)
     if (status == HF_OK)
         status = hf_orphans_open(&sources->orphans, &sources->settings, &err);
     if (status == HF_OK)
-        hf_orphans_add_roots(&sources->orphans, HF_ORPHANS_ALL_ROOTS, roots, NULL);
+        hf_orphans_add_roots(&sources->orphans, which, roots);
     else
         hf_roots_fail(roots, status, "%s", err.text);
     hf_ha_sources_close(sources);
@@ -30,7 +31,7 @@ static enum hf_status load(void *arg, struct hf_roots *out, struct hf_error *err
 
     (void)err;
     if (hf_ha_sources_given(cli))
-        add_stock_ha(cli, out);
+        add_stock_ha(cli, HF_ORPHANS_ALL_ROOTS, out);
     if (hf_cli_daemon_is_source(cli) &&
         !(hf_ha_sources_given(cli) && HF_MUTANT(sources_replace_daemon)))
         hf_cli_daemon_roots(cli, out);
@@ -40,4 +41,39 @@ static enum hf_status load(void *arg, struct hf_roots *out, struct hf_error *err
 struct hf_roots_loader hf_cli_roots_loader(struct hf_cli *cli)
 {
     return (struct hf_roots_loader){load, cli};
+}
+
+bool hf_cli_ha_files_load(struct hf_cli *cli, struct hf_roots *out)
+{
+    if (hf_ha_sources_given(cli))
+        add_stock_ha(cli, HF_ORPHANS_HA_FILES, out);
+    bool is_partial = out->not_checked[0] != '\0';
+    if (hf_cli_daemon_is_source(cli))
+        hf_cli_daemon_roots(cli, out);
+    hf_roots_reduce_to_ha_files(out);
+    return is_partial;
+}
+
+static enum hf_status load_ha_files(void *arg, struct hf_roots *out, struct hf_error *err)
+{
+    (void)err;
+    hf_cli_ha_files_load(arg, out);
+    return HF_OK;
+}
+
+struct hf_roots_loader hf_cli_ha_files_loader(struct hf_cli *cli)
+{
+    return (struct hf_roots_loader){load_ha_files, cli};
+}
+
+static enum hf_status load_daemon(void *arg, struct hf_roots *out, struct hf_error *err)
+{
+    (void)err;
+    hf_cli_daemon_roots(arg, out);
+    return HF_OK;
+}
+
+struct hf_roots_loader hf_cli_daemon_loader(struct hf_cli *cli)
+{
+    return (struct hf_roots_loader){hf_cli_daemon_is_source(cli) ? load_daemon : NULL, cli};
 }

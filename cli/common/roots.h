@@ -14,5 +14,13 @@ bool hf_cli_daemon_is_source(const struct hf_cli *cli);
  * far as they are named. A source that cannot be read makes the roots incomplete. Without a source,
  * source_count is 0. */
 struct hf_roots_loader hf_cli_roots_loader(struct hf_cli *cli);
+/* The same, reduced to what a deletion in high-availability.storageDir needs
+ * (hf_roots_reduce_to_ha_files). */
+struct hf_roots_loader hf_cli_ha_files_loader(struct hf_cli *cli);
+/* One load of that loader. Returns whether Kubernetes or ZooKeeper was read only in part. */
+bool hf_cli_ha_files_load(struct hf_cli *cli, struct hf_roots *out);
+/* The daemon alone, for a command that reads Kubernetes and ZooKeeper itself. `load` is NULL if the
+ * daemon is no source. */
+struct hf_roots_loader hf_cli_daemon_loader(struct hf_cli *cli);
 
 #endif

@@ -18,6 +18,7 @@
 #include "cli/common/ha_sources.h"
 #include "cli/common/list.h"
 #include "cli/common/output.h"
+#include "cli/common/roots.h"
 #include "cli/common/table.h"
 #include "cli/ha/import_notes.h"
 #include "cli/ha/orphans_output.h"
@@ -64,6 +65,7 @@ static enum hf_status command_open(struct command *c, struct hf_error *err)
     s->standalone = cli->opt.standalone;
     s->keeps_files = cli->opt.keep_files;
     s->needed = hf_import_files_needed;
+    s->more_roots = hf_cli_daemon_loader(cli);
     s->skips_rest = s->file_count > 0 || cli->opt.no_rest;
     s->call_ms = 0; /* the default: a scan of all clusters has long answers */
     c->sources->login.timeout_ms = SESSION_MS;
@@ -291,6 +293,13 @@ static int orphans_list(struct command *c)
     if (listed == 0 && c->cli->output != HF_CLI_JSON)
         tell_empty(c);
     hf_ha_files_tell(c->orphans);
+    if (seen->found.skipped[0] != '\0') {
+        hf_cli_warn("not checked: %s", seen->found.skipped);
+        json_object_set_new(json_object_get(answer, "scan"), "not_checked",
+                            json_string(seen->found.skipped));
+    }
+    if (seen->has_more_pairs)
+        hf_cli_warn("only the first %d zombie pairs are listed", HF_VERDICT_PAIRS_MAX);
     return hf_cli_list_end(c->cli, table, answer);
 }
 
@@ -330,9 +339,11 @@ static enum hf_status cluster_find(struct command *c, const char *name, size_t *
         *out_index = 0;
         return HF_OK;
     }
-    return hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'%s%s", name,
+    const char *skipped = c->orphans->found.skipped;
+    return hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'%s%s%s%s", name,
                         c->orphans->settings.kubernetes ? " in namespace " : "",
-                        c->orphans->settings.kubernetes ? namespace_ : "");
+                        c->orphans->settings.kubernetes ? namespace_ : "",
+                        skipped[0] != '\0' ? "; not checked: " : "", skipped);
 }
 
 /* Narrows the next look to one cluster: a namespace may have thousands. With

@@ -93,7 +93,8 @@ const struct hf_cli_command hf_command_orphans_undo = {
     .summary = "Restore the HA metadata that `orphans clean` deleted",
     .description =
         "ARCHIVE is the path of the archive, or its ID in --state-dir. Nothing is restored "
-        "if a name is in use again, because a new cluster must not receive old jobs.",
+        "if a name is in use again, because a new cluster must not receive old jobs. An archive "
+        "can be undone once.",
     .run = undo_run,
     .options = HF_CLI_HA_SOURCE "timeout namespace config storage-dir ha-folder state-dir",
     .outputs = "json",
@@ -109,6 +110,7 @@ const struct hf_cli_command hf_command_orphans_undo = {
                                       "may restore files"}},
     .examples = {{"orphans undo 20261223T171500Z-04d2", "Restore a cluster on Kubernetes HA"}},
     .exits = {{4, "the archive does not exist"},
-              {5, "the archive is of another server, or a name is in use again"},
-              {10, "the archive is corrupt"}},
+              {5,
+               "the archive is of another server or was already undone, or a name is in use again"},
+              {10, "the archive is corrupt, or a restored job's checkpoint is missing"}},
 };

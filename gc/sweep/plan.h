@@ -93,8 +93,8 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
     X(HA_RESULT, KEEP, "tells that a job has ended: without it the job would run again")         \
     X(HA_YOUNG, KEEP, "HA metadata may be about to name it: too young")                          \
     X(HA_NOT_READ, UNCERTAIN, "what HA metadata names was not read")                             \
-    X(HA_UNREADABLE, UNCERTAIN, "HA metadata of its cluster was not understood whole")           \
-    X(HA_PARTIAL, UNCERTAIN, "another namespace may have a cluster of this id")                  \
+    X(HA_UNREADABLE, UNCERTAIN, "HA metadata of its cluster was not read or not understood")     \
+    X(HA_PARTIAL, UNCERTAIN, "a namespace or znode that was not read may have this cluster")     \
     X(HA_UNPROVEN, UNCERTAIN, "nothing in its folder is named by the HA metadata that was read") \
     X(HA_NO_JOB, UNCERTAIN, "of no job, and its cluster may run")                                \
     X(HA_LEFT, DELETE, "no HA metadata names it")                                                \

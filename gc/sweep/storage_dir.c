@@ -9,8 +9,8 @@
 #include "gc/sweep/storage_dir.h"
 
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "gc/sweep/refs.h"
-#include "gc/orphans/verdict.h"
 
 #include <string.h>
 
@@ -216,8 +216,12 @@ enum hf_status hf_storage_dir_cluster(struct hf_storage_dir *dir, struct hf_byte
 
     cluster = slashes_trim(cluster);
     dir->all_unreadable = dir->all_unreadable || (unreadable && cluster.size == 0);
-    if (alive)
-        status = hf_gc_refs_add(&dir->alive, cluster);
+    /* Leading segments of an ID in ZooKeeper may belong to the root, and not to the directory. */
+    for (size_t i = 0; alive && status == HF_OK && i < cluster.size; i++) {
+        if (i == 0 || (cluster.data[i - 1] == '/' && !HF_MUTANT(leftovers_compare_whole_ids)))
+            status =
+                hf_gc_refs_add(&dir->alive, (struct hf_bytes){cluster.data + i, cluster.size - i});
+    }
     if (status == HF_OK && unreadable)
         status = hf_gc_refs_add(&dir->unreadable, cluster);
     return status;
@@ -238,41 +242,6 @@ enum hf_status hf_storage_dir_job(struct hf_storage_dir *dir, struct hf_bytes id
 enum hf_status hf_storage_dir_prove(struct hf_storage_dir *dir, struct hf_bytes cluster)
 {
     return hf_gc_refs_add(&dir->proven, slashes_trim(cluster));
-}
-
-static enum hf_status take_job(struct hf_storage_dir *dir, const char *id)
-{
-    return id[0] == '\0' ? HF_OK : hf_storage_dir_job(dir, HF_BYTES_OF_STRING(id));
-}
-
-enum hf_status hf_storage_dir_take(struct hf_storage_dir *dir, const struct hf_evidence *e)
-{
-    bool unreadable = e->incomplete != HF_OK || !hf_evidence_knows(e, HF_EV_DOMAIN_OBJECTS) ||
-                      !hf_evidence_knows(e, HF_EV_DOMAIN_ENTRIES);
-    enum hf_status status = hf_storage_dir_cluster(dir, HF_BYTES_OF_STRING(e->cluster.id),
-                                                   hf_verdict_may_run(e), unreadable);
-
-    for (size_t i = 0; status == HF_OK && i < e->count_pointer; i++) {
-        const char *path = e->rows_pointer[i].path;
-        if (path[0] != '\0')
-            status = hf_storage_dir_name(dir, HF_BYTES_OF_STRING(path));
-        if (status == HF_OK)
-            status = take_job(dir, e->rows_pointer[i].job);
-    }
-    for (size_t i = 0; status == HF_OK && i < e->count_object; i++) {
-        /* These rows are files of this very folder. That a job has files here does not show
-         * that metadata needs them. */
-        if (e->rows_object[i].role != HF_EV_ROLE_RESULT &&
-            e->rows_object[i].role != HF_EV_ROLE_FILE)
-            status = take_job(dir, e->rows_object[i].job);
-    }
-    for (size_t i = 0; status == HF_OK && i < e->count_address; i++)
-        status = take_job(dir, e->rows_address[i].job);
-    for (size_t i = 0; status == HF_OK && i < e->count_counter; i++)
-        status = take_job(dir, e->rows_counter[i].job);
-    for (size_t i = 0; status == HF_OK && i < e->count_rest_job; i++)
-        status = take_job(dir, e->rows_rest_job[i].job);
-    return status;
 }
 
 enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_gc_file *file)

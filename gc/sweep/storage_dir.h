@@ -24,7 +24,6 @@
 #define HF_GC_SWEEP_STORAGE_DIR_H
 
 #include "base/error.h"
-#include "gc/orphans/evidence.h"
 #include "gc/sweep/plan.h"
 
 /* Limits of the sets below. A call that goes past one answers HF_TOO_LARGE. */
@@ -65,7 +64,7 @@ struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *
 void hf_storage_dir_free(struct hf_storage_dir *dir); /* NULL is fine */
 
 /* Reports a cluster that HA metadata knows. alive: a JobManager leads it, or may do so. unreadable:
- * part of its metadata was not understood, so it may name any file; with an empty id
+ * its metadata was not read or not understood, so it may name any file; with an empty id
  * that holds for all clusters. Ids may begin with '/'. May be called again for a
  * cluster: what was true once stays true. */
 HF_MUST_USE enum hf_status hf_storage_dir_cluster(struct hf_storage_dir *dir,
@@ -78,10 +77,6 @@ HF_MUST_USE enum hf_status hf_storage_dir_name(struct hf_storage_dir *dir, struc
  * checkpoint, the counter or a leader. 32 hex digits. */
 HF_MUST_USE enum hf_status hf_storage_dir_job(struct hf_storage_dir *dir, struct hf_bytes id);
 
-/* Reports everything that was observed of one cluster, in place of the three calls
- * above. */
-HF_MUST_USE enum hf_status hf_storage_dir_take(struct hf_storage_dir *dir,
-                                               const struct hf_evidence *evidence);
 /* Reports that the cluster itself has named this folder as its own, which proves that
  * its metadata belongs here. */
 HF_MUST_USE enum hf_status hf_storage_dir_prove(struct hf_storage_dir *dir,

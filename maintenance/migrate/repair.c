@@ -435,6 +435,17 @@ static enum hf_status nodes_unchanged(struct hf_repair *r, const json_t *repair,
                               hf_json_text(repair, "job"));
 }
 
+static enum hf_status maps_undo_once(struct hf_repair *r, struct hf_error *err)
+{
+    const struct hf_archive *archive = &r->cleanup.archive;
+    struct hf_change_set set = {.look_only = true};
+    enum hf_status status =
+        hf_change_maps(&set, r->cleanup.kube, json_object_get(archive->manifest, "objects"), false,
+                       next_broken, r, err);
+
+    return status == HF_OK ? hf_cleanup_undo_once(archive, set.changed, err) : status;
+}
+
 enum hf_status hf_repair_undo(struct hf_repair *r, const char *archive, struct hf_error *err)
 {
     const json_t *item;
@@ -454,6 +465,8 @@ enum hf_status hf_repair_undo(struct hf_repair *r, const char *archive, struct h
         if (status == HF_OK && r->cleanup.zookeeper != NULL)
             status = nodes_unchanged(r, item, err);
     }
+    if (status == HF_OK && r->cleanup.zookeeper == NULL)
+        status = maps_undo_once(r, err);
     if (status == HF_OK)
         status = r->cleanup.zookeeper != NULL ? hf_cleanup_undo(&r->cleanup, err)
                                               : maps_change(r, true, err);

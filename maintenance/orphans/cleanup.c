@@ -8,8 +8,8 @@
  * 2. Delete the objects, each with its uid and version as precondition. All znodes go
  *    in one request, so either none or all are gone. ConfigMaps go one by one; when one
  *    has changed after all, those before it are created again.
- * 3. Read which files the remaining HA metadata names, in all clusters, and delete the
- *    archived files that it does not name and that lie in this cluster's folder.
+ * 3. Load the roots of all sources, and delete the archived files in this cluster's directory
+ *    that no root needs.
  * 4. Mark the archive as cleaned.
  *
  * An undo goes the other way: files first, then objects, those with plans last, so that
@@ -20,9 +20,9 @@
 #include "backends/common/json_buf.h"
 #include "maintenance/sources/observation.h"
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "maintenance/orphans/change_set.h"
 #include "gc/formats/handle.h"
-#include "gc/sweep/storage_dir.h"
 #include "maintenance/orphans/manifest.h"
 #include "maintenance/executor/file_list.h"
 
@@ -60,31 +60,9 @@ static enum hf_status keep_file_of(struct hf_cleanup *c, struct hf_bytes bytes,
     return hf_archive_add_file(&c->archive, c->places, handle.path, err);
 }
 
-/* Removes one file. HF_OK also if it is gone already, or is another one. */
-static enum hf_status remove_file(struct hf_cleanup *c, const json_t *ref, struct hf_error *err)
-{
-    const struct hf_executor_run run = {.id = c->archive.id,
-                                        .reason = "orphan",
-                                        .sources = {.storages = c->places},
-                                        .is_archived = true};
-    struct hf_executor_file file = {.uri = hf_json_text(ref, "uri"),
-                                    .size = (uint64_t)hf_json_int(ref, "size"),
-                                    .modified_ms = (uint64_t)hf_json_int(ref, "modified_ms")};
-    struct hf_executor_result result;
-    enum hf_status status = hf_executor_trash(&run, &file, 1, &result, err);
-
-    if (status == HF_OK && result.files == 0)
-        return HF_OK;
-    if (status == HF_OK)
-        status = tell(c, "removed file", hf_json_text(ref, "uri"), err);
-    c->files += status == HF_OK;
-    return status;
-}
-
-/* The reason to leave a file; NULL: it may be removed. named: the files that HA
- * metadata still names; NULL: not all of that could be read. */
+/* Why a file is kept regardless of the roots, or NULL. imported: the result of c->needed. */
 static const char *why_it_stays(const struct hf_cleanup *c, const json_t *ref,
-                                const struct hf_gc_refs *named)
+                                const json_t *imported, char *text, size_t size)
 {
     const char *uri = hf_json_text(ref, "uri");
     char storage[HF_GC_FILES_PATH_MAX];
@@ -92,74 +70,100 @@ static const char *why_it_stays(const struct hf_cleanup *c, const json_t *ref,
     if (!hf_observation_storage_of(uri, hf_manifest_cluster_id(c->archive.manifest), storage,
                                    sizeof storage))
         return "they are not in the folder of this cluster below high-availability.storageDir";
-    if (named == NULL)
-        return "another cluster may need them";
-    const char *name = strrchr(uri, '/') + 1; /* hf_manifest_is_ha_file has seen to the slash */
-    if (hf_gc_refs_has(named, HF_BYTES_OF_STRING(name)))
-        return "HA metadata of another cluster names them";
-    return c->needed == NULL && hf_manifest_is_imported_file(ref)
-               ? "an import has made them, and one to another server may need them"
-               : NULL;
+    if (c->needed == NULL && hf_manifest_is_imported_file(ref))
+        return "an import has made them, and one to another server may need them";
+    if (hf_json_text(imported, uri)[0] == '\0')
+        return NULL;
+    snprintf(text, size, "an import needs them: %s", hf_json_text(imported, uri));
+    return text;
 }
 
 /* Counts a file that stays, and keeps the first reason for the user. */
-static enum hf_status leave_file(struct hf_cleanup *c, const json_t *ref, const char *why,
+static enum hf_status leave_file(struct hf_cleanup *c, const char *uri, const char *why,
                                  struct hf_error *err)
 {
     c->left++;
     if (c->left_why[0] == '\0')
         snprintf(c->left_why, sizeof c->left_why, "%s", why);
-    return tell(c, "left file", hf_json_text(ref, "uri"), err);
+    return tell(c, "left file", uri, err);
 }
 
-/* Whether the archive holds any file. If not, the expensive search in all HA metadata
- * is not needed. */
-static bool has_files(const struct hf_cleanup *c)
+struct removal {
+    struct hf_cleanup *cleanup;
+    /* Set if the roots are incomplete and a retry would not complete them, for example without the
+     * permission to list all ConfigMaps. */
+    char unknown_why[HF_ERROR_TEXT_MAX];
+};
+
+static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_error *err)
 {
-    const json_t *ref;
-    size_t i;
+    struct removal *r = arg;
+    enum hf_status status = r->cleanup->roots.load(r->cleanup->roots.arg, out, err);
+    enum hf_status cause = out->incomplete.status;
 
-    json_array_foreach(json_object_get(c->archive.manifest, "files"), i, ref)
-    {
-        if (hf_archive_is_kept(ref))
-            return true;
-    }
-    return false;
+    if (cause == HF_FORBIDDEN || cause == HF_FOREIGN || cause == HF_INVALID ||
+        cause == HF_TOO_LARGE)
+        snprintf(r->unknown_why, sizeof r->unknown_why, "another cluster may need them: %.300s",
+                 out->incomplete.text);
+    return status;
 }
 
-/* Call when the cluster's own objects are gone. A file that HA metadata names even then
- * is needed by another cluster, such as a copy in another namespace. Without the right
- * to read all metadata, every file stays. */
+static enum hf_status delete_unneeded(struct hf_cleanup *c, struct hf_executor_file *files,
+                                      size_t count, struct hf_error *err)
+{
+    struct removal removal = {.cleanup = c};
+    const struct hf_roots_loader loader = {load_roots, &removal};
+    const struct hf_executor_run run = {
+        .id = c->archive.id,
+        .reason = "orphan",
+        .sources = {.roots = HF_MUTANT(cleanup_ignores_roots) ? NULL : &loader,
+                    .storages = c->places},
+        .is_archived = true};
+    struct hf_executor_result result;
+    enum hf_status deleted = hf_executor_trash(&run, files, count, &result, err);
+    bool is_unknown = removal.unknown_why[0] != '\0';
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < count; i++) {
+        c->files += files[i].outcome == HF_EXECUTOR_DONE;
+        if (files[i].outcome == HF_EXECUTOR_DONE)
+            status = tell(c, "removed file", files[i].uri, err);
+        else if (files[i].outcome == HF_EXECUTOR_NEEDED)
+            status = leave_file(c, files[i].uri, "HA metadata of another cluster names them", err);
+        else if (files[i].outcome == HF_EXECUTOR_PENDING && is_unknown)
+            status = leave_file(c, files[i].uri, removal.unknown_why, err);
+    }
+    return status != HF_OK || is_unknown ? status : deleted;
+}
+
+/* Call after the cluster's own objects were deleted. A file that a root still needs belongs to
+ * another cluster, such as a copy in another namespace. */
 static enum hf_status remove_files(struct hf_cleanup *c, struct hf_error *err)
 {
-    struct hf_gc_refs named;
-    const json_t *ref;
+    const json_t *refs = json_object_get(c->archive.manifest, "files");
+    hf_auto_free struct hf_executor_file *files =
+        hf_calloc(json_array_size(refs) + 1, sizeof *files);
+    json_auto_t *imported = c->needed != NULL ? c->needed(c->store, c->archive.manifest) : NULL;
+    enum hf_status status = HF_OK;
     char text[sizeof c->left_why];
-    size_t i;
-    json_auto_t *needed = c->needed != NULL ? c->needed(c->store, c->archive.manifest) : NULL;
+    size_t count = 0;
 
-    hf_gc_refs_init(&named, HF_STORAGE_DIR_NAMES_MAX);
-    enum hf_status status = has_files(c) ? hf_referenced_files(&c->everywhere, &named, err) : HF_OK;
-    bool blind = status == HF_FORBIDDEN;
-    if (blind) {
-        snprintf(c->left_why, sizeof c->left_why, "another cluster may need them: %.300s",
-                 err->text);
-        status = HF_OK;
-    }
-    json_array_foreach(json_object_get(c->archive.manifest, "files"), i, ref)
-    {
-        if (status != HF_OK || !hf_archive_is_kept(ref))
+    if (files == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    for (size_t i = 0; status == HF_OK && i < json_array_size(refs); i++) {
+        const json_t *ref = json_array_get(refs, i);
+        if (!hf_archive_is_kept(ref))
             continue;
-        const char *why = why_it_stays(c, ref, blind ? NULL : &named);
-        const char *who = hf_json_text(needed, hf_json_text(ref, "uri"));
-        if (why == NULL && who[0] != '\0') {
-            snprintf(text, sizeof text, "an import needs them: %s", who);
-            why = text;
-        }
-        status = why != NULL ? leave_file(c, ref, why, err) : remove_file(c, ref, err);
+        const char *why = why_it_stays(c, ref, imported, text, sizeof text);
+        if (why != NULL)
+            status = leave_file(c, hf_json_text(ref, "uri"), why, err);
+        else
+            files[count++] =
+                (struct hf_executor_file){.uri = hf_json_text(ref, "uri"),
+                                          .size = (uint64_t)hf_json_int(ref, "size"),
+                                          .modified_ms = (uint64_t)hf_json_int(ref, "modified_ms")};
     }
-    hf_gc_refs_release(&named);
-    return status;
+    return status == HF_OK && count > 0 ? delete_unneeded(c, files, count, err) : status;
 }
 
 static enum hf_status create_file(struct hf_cleanup *c, const json_t *ref, struct hf_error *err)
@@ -188,7 +192,7 @@ static enum hf_status restore_file(struct hf_cleanup *c, const json_t *ref, bool
         hf_files_by_uri_digest(c->places, uri, HF_ARCHIVE_FILE_BYTES_MAX, digest, err);
 
     if (status == HF_NOT_FOUND && look_only) {
-        c->files += c->look_only;
+        c->files++;
         return HF_OK;
     }
     if (status == HF_NOT_FOUND)
@@ -455,7 +459,7 @@ static enum hf_status objects_change(struct hf_cleanup *c, struct hf_change_set 
                                 ? znodes_change(c, set, restores, err)
                                 : hf_change_maps(set, c->kube, objects, restores,
                                                  restores ? next_restored : next_gone, c, err);
-    c->objects += set->look_only && !c->look_only ? 0 : set->changed;
+    c->objects += set->changed;
     return status;
 }
 
@@ -471,9 +475,13 @@ enum hf_status hf_cleanup_remove(struct hf_cleanup *c, bool resumed, struct hf_e
     return objects_change(c, &set, false, err);
 }
 
+/* In the archive once an undo is about to restore the last ConfigMap. */
+static const char undo_last_mark[] = "undoing-last";
+
 static enum hf_status objects_restore(struct hf_cleanup *c, bool look_only, struct hf_error *err)
 {
-    struct hf_change_set set = {.look_only = look_only};
+    struct hf_change_set set = {.look_only = look_only,
+                                .last_mark = c->kube != NULL && !look_only ? undo_last_mark : NULL};
 
     return objects_change(c, &set, true, err);
 }
@@ -564,6 +572,21 @@ static enum hf_status check_places(struct hf_cleanup *c, struct hf_error *err)
     return status;
 }
 
+enum hf_status hf_cleanup_undo_once(const struct hf_archive *archive, uint64_t missing,
+                                    struct hf_error *err)
+{
+    /* An undo that was killed at its last write has left at most that one object. */
+    bool is_done = hf_archive_has(archive, "undone") ||
+                   (missing > 1 && hf_archive_has(archive, undo_last_mark));
+
+    if (!is_done || missing == 0 || HF_MUTANT(cleanup_undo_repeats))
+        return HF_OK;
+    return hf_error_set(err, HF_CONFLICT,
+                        "nothing was restored: %s was already undone, and the cluster has changed "
+                        "since. A second undo could revive a job that has ended",
+                        archive->id);
+}
+
 /* Everything is looked at before the mark "undoing", and written after it. A killed
  * undo is therefore recognised, and a second one finishes it. */
 enum hf_status hf_cleanup_undo(struct hf_cleanup *c, struct hf_error *err)
@@ -574,10 +597,12 @@ enum hf_status hf_cleanup_undo(struct hf_cleanup *c, struct hf_error *err)
         status = restore_files(c, true, err);
     if (status == HF_OK)
         status = objects_restore(c, true, err);
-    if (status == HF_OK && c->look_only)
-        return HF_OK;
     if (status == HF_OK)
-        status = hf_archive_mark(&c->archive, "undoing", err);
+        status = hf_cleanup_undo_once(&c->archive, c->objects + c->files, err);
+    if (status != HF_OK || c->look_only)
+        return status;
+    c->objects = c->files = 0;
+    status = hf_archive_mark(&c->archive, "undoing", err);
     if (status == HF_OK)
         status = restore_files(c, false, err);
     if (status == HF_OK)

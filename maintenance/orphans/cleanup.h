@@ -13,7 +13,7 @@
 #include "backends/kubernetes/kubernetes_client.h"
 #include "backends/zookeeper/zookeeper_client.h"
 #include "maintenance/orphans/archive.h"
-#include "maintenance/orphans/referenced_files.h"
+#include "maintenance/roots/roots.h"
 #include "gc/orphans/evidence.h"
 
 /* Files that are needed where nobody looks: URIs, each with a text that says by whom. manifest: of
@@ -29,8 +29,8 @@ struct hf_cleanup {
     /* One of the two is set: where the cluster's metadata is. */
     struct hf_kube_client *kube;
     struct hf_zk_client *zookeeper;
-    /* For hf_cleanup_run: all places with HA metadata that may name the same files. */
-    struct hf_ha_stores everywhere;
+    /* For hf_cleanup_run: the roots of all sources, reduced by hf_roots_reduce_to_ha_files. */
+    struct hf_roots_loader roots;
     hf_cleanup_needed needed; /* NULL: unknown, and files that an import has made stay */
     /* For hf_cleanup_undo with an archive that this store did not write. Its manifest says
      * where files go, and it may have been written by anybody, so files come back only
@@ -76,9 +76,15 @@ HF_MUST_USE enum hf_status hf_cleanup_run(struct hf_cleanup *cleanup, bool resum
 
 /* Brings back what a complete archive has: files first, then objects in the opposite
  * order, so that no JobManager finds a pointer without its file. What is there already
- * stays, so a second call finishes a first one. HF_CONFLICT: one of the names is in use
- * by something else, and nothing was changed. */
+ * is kept, so a second call finishes an interrupted one. HF_CONFLICT: one of the names is in use
+ * again, or see hf_cleanup_undo_once; nothing was changed. */
 HF_MUST_USE enum hf_status hf_cleanup_undo(struct hf_cleanup *cleanup, struct hf_error *err);
+
+/* An undo runs once: what is missing after it has finished was deleted by Flink or by the user, and
+ * must not be restored. `missing` is the number of objects and files that an undo would write.
+ * HF_CONFLICT: the archive is marked as undone, and that number is not 0. */
+HF_MUST_USE enum hf_status hf_cleanup_undo_once(const struct hf_archive *archive, uint64_t missing,
+                                                struct hf_error *err);
 
 /* After a removal or a repair that has failed with this status, and was not resumed: if that
  * means that nothing was touched, marks the archive as undone, so that nobody has to finish

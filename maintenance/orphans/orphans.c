@@ -37,7 +37,7 @@
 enum {
     SIGHTINGS_BYTES_MAX = 256 * 1024 * 1024,
     SIGHTING_DAYS_MAX = 30,
-    KEY_SIZE = 2048,
+    KEY_SIZE = 3 * HF_EVIDENCE_TEXT_MAX + 3, /* a store, a namespace and an ID */
 };
 
 /* ------------------------------------------------------------------------ open, close */
@@ -244,8 +244,8 @@ static void zookeeper_store(const struct hf_orphans_settings *s, char out[KEY_SI
 struct pass {
     const char *cluster;                /* NULL: all clusters */
     const struct hf_flink_files *files; /* NULL: no storage is read */
-    /* If set, the operator's resources are added to it, and no owners are searched. */
-    struct hf_roots *roots;
+    bool skips_owners;
+    struct hf_roots *roots; /* if set, receives the roots of the operator's resources */
     struct hf_observation *out;
 };
 
@@ -268,7 +268,7 @@ static enum hf_status observe_kubernetes(const struct hf_orphans *o, const struc
             .cluster = pass->cluster,
             .files = pass->files,
             .now_ms = o->files != NULL ? hf_kube_files_saved_ms(o->files) : hf_clock_wall_ms(),
-            .skips_owners = pass->roots != NULL,
+            .skips_owners = pass->skips_owners,
         };
         struct hf_observation seen = {0};
         status = hf_flink_kubernetes_observe(o->kube, &options, &seen, err);
@@ -310,7 +310,7 @@ static enum hf_status observe_zookeeper(const struct hf_orphans *o, const struct
 
     zookeeper_store(s, store);
     enum hf_status status = hf_flink_zookeeper_observe(o->zk, &options, pass->out, err);
-    if (status != HF_OK || o->kube == NULL || pass->roots != NULL ||
+    if (status != HF_OK || o->kube == NULL || pass->skips_owners ||
         (s->standalone && HF_MUTANT(orphans_standalone_hides_owners)))
         return status;
     hf_flink_kubernetes_owners(o->kube, NULL, pass->out);
@@ -352,15 +352,16 @@ static void skip_results(void *arg, struct hf_evidence *evidence)
     (void)evidence;
 }
 
-void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, struct hf_roots *roots,
-                          struct hf_observation *out_seen)
+void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, struct hf_roots *roots)
 {
-    struct hf_observation own = {0};
+    struct hf_observation seen = {0};
     struct hf_flink_files_reader files;
     struct hf_error err = {0};
-    const struct pass pass = {.files = which == HF_ORPHANS_ALL_ROOTS ? &files.files : NULL,
-                              .roots = roots,
-                              .out = out_seen != NULL ? out_seen : &own};
+    bool is_all = which == HF_ORPHANS_ALL_ROOTS;
+    const struct pass pass = {.files = is_all ? &files.files : NULL,
+                              .skips_owners = true,
+                              .roots = is_all ? roots : NULL,
+                              .out = &seen};
 
     hf_flink_files_init(&files, &o->places, o->settings.storage);
     files.files.results = skip_results;
@@ -368,15 +369,20 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
     hf_flink_files_release(&files);
     if (status != HF_OK)
         hf_roots_fail(roots, status, "%s", err.text);
-    hf_observation_add_roots(pass.out, roots);
-    hf_observation_release(&own);
+    hf_observation_add_roots(&seen, roots);
+    hf_observation_release(&seen);
     if (o->kube != NULL && o->settings.namespace_ != NULL)
         hf_roots_not_checked(roots, "Kubernetes namespaces other than %s", o->settings.namespace_);
-    if (o->files != NULL)
+    if (o->files != NULL && is_all)
         hf_roots_not_checked(roots, "changes in Kubernetes since the files were saved");
     roots->source_count += (size_t)(o->kube != NULL) + (size_t)(o->zk != NULL);
-    if (which == HF_ORPHANS_HA_FILES)
+    if (!is_all)
         hf_roots_reduce_to_ha_files(roots);
+}
+
+void hf_orphans_find_owners(const struct hf_orphans *o, struct hf_observation *observation)
+{
+    hf_flink_kubernetes_owners(o->kube, o->settings.namespace_, observation);
 }
 
 /* Of files there is one look. What stands in for the first one are the times in the objects:
@@ -433,6 +439,7 @@ static enum hf_status judge(struct hf_orphans *o, struct hf_error *err)
         status = judge_one(o, o->found.clusters[i], err);
     if (status == HF_OK)
         status = hf_verdict_pairs(o->evidences, o->count, &settings, &o->pairs, &o->pair_count);
+    o->has_more_pairs = status == HF_TOO_LARGE;
     return status == HF_TOO_LARGE ? HF_OK : status;
 }
 
@@ -547,13 +554,49 @@ static json_t *manifest_head(const struct hf_evidence *evidence, const char *ver
                      "keeps_files", keeps_files, "reasons", reasons);
 }
 
+/* A cluster in any namespace may reference a handle file, so what was not checked makes these roots
+ * incomplete. */
+static enum hf_status load_ha_files(void *arg, struct hf_roots *out, struct hf_error *err)
+{
+    const struct hf_orphans *o = arg;
+    const struct hf_roots_loader *more = &o->settings.more_roots;
+    struct hf_orphans all = {.settings = o->settings, .kube = o->kube, .zk = o->zk};
+
+    all.settings.namespace_ = NULL;
+    hf_orphans_add_roots(&all, HF_ORPHANS_HA_FILES, out);
+    if (o->kube != NULL && out->incomplete.status == HF_INVALID)
+        hf_error_wrap(&out->incomplete, HF_FORBIDDEN,
+                      "cannot list the ConfigMaps of all namespaces");
+    if (out->not_checked[0] != '\0')
+        hf_roots_fail(out, HF_FORBIDDEN, "not checked: %s", out->not_checked);
+    enum hf_status status = more->load != NULL ? more->load(more->arg, out, err) : HF_OK;
+    hf_roots_reduce_to_ha_files(out);
+    return status;
+}
+
+/* The further sources are first needed after the objects are deleted, which is too late to refuse. */
+static enum hf_status check_more_roots(const struct hf_orphans_settings *s, struct hf_error *err)
+{
+    struct hf_roots roots = {0};
+
+    if (s->more_roots.load == NULL || s->keeps_files)
+        return HF_OK;
+    enum hf_status status = s->more_roots.load(s->more_roots.arg, &roots, err);
+    if (status == HF_OK && roots.incomplete.status != HF_OK)
+        status = hf_error_set(err, roots.incomplete.status,
+                              "nothing was deleted: %s. Retry, or use --keep-files",
+                              roots.incomplete.text);
+    hf_roots_release(&roots);
+    return status;
+}
+
 static void cleanup_init(struct hf_orphans *o, struct hf_cleanup *c, bool on_zookeeper)
 {
     *c = (struct hf_cleanup){.store = &o->store,
                              .places = &o->places,
                              .kube = on_zookeeper ? NULL : o->kube,
                              .zookeeper = on_zookeeper ? o->zk : NULL,
-                             .everywhere = {o->kube, o->zk, zookeeper_root(&o->settings)},
+                             .roots = {load_ha_files, o},
                              .needed = o->settings.needed,
                              .storage = o->settings.storage,
                              .agreed = o->settings.agreed};
@@ -676,6 +719,8 @@ enum hf_status hf_orphans_clean(struct hf_orphans *o, size_t index, struct hf_or
     if (!verdict->orphan)
         return hf_error_set(err, HF_CONFLICT, "%s is not left over: %s", evidence->cluster.id,
                             hf_verdict_sentence(verdict->kind));
+    if (check_more_roots(&o->settings, err) != HF_OK)
+        return err->status;
     return clean(o, evidence, &index,
                  manifest_head(evidence, hf_verdict_name(verdict->kind), o->settings.keeps_files,
                                reasons_of(verdict)),
@@ -758,6 +803,106 @@ enum hf_status hf_orphans_archive(const char *state_dir, const char *name,
     return status == HF_OK ? archive_open(&store, name, out_archive, err) : status;
 }
 
+/* Reads the archive's cluster into `seen`. *out_evidence is NULL if it has no HA metadata. */
+static enum hf_status observe_archived(struct hf_orphans *o, const struct hf_cleanup *c,
+                                       struct hf_observation *seen,
+                                       const struct hf_evidence **out_evidence,
+                                       struct hf_error *err)
+{
+    const char *name = hf_json_text(c->archive.manifest, "cluster");
+    struct hf_orphans one = {.settings = o->settings, .kube = c->kube, .zk = c->zookeeper};
+    struct hf_flink_files_reader files;
+    char namespace_[HF_KUBE_NAMESPACE_MAX + 1] = "";
+    const struct pass pass = {.cluster = hf_manifest_cluster_id(c->archive.manifest),
+                              .files = &files.files,
+                              .skips_owners = true,
+                              .out = seen};
+
+    if (c->kube != NULL)
+        snprintf(namespace_, sizeof namespace_, "%.*s", (int)strcspn(name, "/"), name);
+    one.settings.namespace_ = namespace_;
+    hf_flink_files_init(&files, &o->places, NULL);
+    files.files.results = skip_results;
+    enum hf_status status = observe_sources(&one, &pass, err);
+    hf_flink_files_release(&files);
+    *out_evidence = hf_observation_find(seen, namespace_, pass.cluster);
+    return status;
+}
+
+/* The first object of the cluster that the archive does not contain, or NULL. */
+static const char *newer_object(const struct hf_evidence *evidence, const json_t *manifest)
+{
+    json_auto_t *archived = json_object();
+    const json_t *ref;
+    size_t i;
+
+    json_array_foreach(json_object_get(manifest, "objects"), i, ref)
+    {
+        const char *path = hf_json_text(ref, "path");
+        json_object_set_new(archived, path[0] != '\0' ? path : hf_json_text(ref, "name"),
+                            json_true());
+    }
+    for (i = 0; evidence != NULL && i < evidence->count_object; i++) {
+        if (json_object_get(archived, evidence->rows_object[i].name) == NULL)
+            return evidence->rows_object[i].name;
+    }
+    return NULL;
+}
+
+/* A new cluster of the same ID must not receive old jobs, even if no object's name conflicts. */
+static enum hf_status check_unused(struct hf_orphans *o, const struct hf_cleanup *c,
+                                   struct hf_error *err)
+{
+    struct hf_observation seen = {0};
+    const struct hf_evidence *evidence;
+    enum hf_status status = observe_archived(o, c, &seen, &evidence, err);
+    const char *newer = status == HF_OK ? newer_object(evidence, c->archive.manifest) : NULL;
+
+    if (newer != NULL && !HF_MUTANT(cleanup_undo_joins_new_cluster))
+        status = hf_error_set(err, HF_CONFLICT,
+                              "nothing was restored: the cluster-id is in use again, and %.200s is "
+                              "not in the archive. Delete the new cluster first",
+                              newer);
+    hf_observation_release(&seen);
+    return status;
+}
+
+/* The archive contains no checkpoint, so one may have been deleted since the clean-up. Only these
+ * verdicts prove that no file was missing before. */
+static enum hf_status check_restored(struct hf_orphans *o, const struct hf_cleanup *c,
+                                     struct hf_error *err)
+{
+    struct hf_observation seen = {0};
+    const struct hf_evidence *evidence = NULL;
+    enum hf_status status = HF_OK;
+
+    if (strncmp(hf_json_text(c->archive.manifest, "verdict"), "leftover-would-", 15) != 0 ||
+        observe_archived(o, c, &seen, &evidence, NULL) != HF_OK)
+        evidence = NULL;
+    for (size_t i = 0; status == HF_OK && evidence != NULL && i < evidence->count_pointer; i++) {
+        const struct hf_ev_pointer *pointer = &evidence->rows_pointer[i];
+        if (hf_ev_pointer_is_broken(pointer))
+            status = hf_error_set(
+                err, HF_CORRUPT,
+                "the HA metadata was restored, but job %s cannot be recovered: "
+                "%.200s is missing or incomplete. Undo its deletion too, or run "
+                "'holdfast repair'",
+                pointer->job,
+                pointer->metadata == HF_EV_MISSING ? pointer->external : pointer->path);
+    }
+    hf_observation_release(&seen);
+    return status;
+}
+
+static enum hf_status undo(struct hf_orphans *o, struct hf_cleanup *c, struct hf_error *err)
+{
+    enum hf_status status = hf_archive_has(&c->archive, "undone") ? HF_OK : check_unused(o, c, err);
+
+    if (status == HF_OK)
+        status = hf_cleanup_undo(c, err);
+    return status == HF_OK && !c->look_only ? check_restored(o, c, err) : status;
+}
+
 /* Finishes the clean-up of a cluster that was cut short; with cluster NULL, brings back what the
  * archive `name` has. */
 static enum hf_status from_archive(struct hf_orphans *o, const char *cluster, const char *name,
@@ -779,7 +924,7 @@ static enum hf_status from_archive(struct hf_orphans *o, const char *cluster, co
         if (status == HF_OK)
             status = check_root(o, &c, err);
         if (status == HF_OK)
-            status = cluster != NULL ? hf_cleanup_run(&c, true, err) : hf_cleanup_undo(&c, err);
+            status = cluster != NULL ? hf_cleanup_run(&c, true, err) : undo(o, &c, err);
         tell(done, &c);
         hf_archive_release(&c.archive);
     }

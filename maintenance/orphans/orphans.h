@@ -34,9 +34,8 @@ struct hf_orphans_settings {
     const struct hf_zk_login *zookeeper;
     /* high-availability.zookeeper.path.root; NULL: "/flink". */
     const char *zookeeper_root;
-    /* For ZooKeeper: the JobManagers run where nothing lists them, so a cluster without a
-     * session counts as stopped. False: their owners are looked for on Kubernetes, and
-     * without access to that every cluster at rest is UNKNOWN. */
+    /* For ZooKeeper: a cluster that has neither a session nor an owner on Kubernetes counts as
+     * stopped. Without this and without Kubernetes, every such cluster is UNKNOWN. */
     bool standalone;
     /* Only this cluster-id; NULL: all of them. */
     const char *cluster;
@@ -63,6 +62,8 @@ struct hf_orphans_settings {
     void *go_on_arg;
     /* For hf_orphans_clean: see struct hf_cleanup. NULL: nobody is asked. */
     hf_cleanup_needed needed;
+    /* For hf_orphans_clean: further sources whose roots keep files. `load` may be NULL. */
+    struct hf_roots_loader more_roots;
     /* For hf_orphans_undo: a person has seen where the files of an archive from elsewhere
      * go. Otherwise they go only below `storage`. */
     bool agreed;
@@ -85,6 +86,7 @@ struct hf_orphans {
     struct hf_verdict *verdicts;
     struct hf_verdict_pair *pairs;
     size_t pair_count;
+    bool has_more_pairs;         /* than HF_VERDICT_PAIRS_MAX */
     struct hf_kube_files *files; /* NULL: none */
     /* private */
     struct hf_kube_client *kube;
@@ -116,10 +118,13 @@ enum hf_orphans_roots {
 };
 /* Reads the sources again and adds the roots of all their clusters, regardless of settings.cluster,
  * and of the Flink Kubernetes Operator's resources. A source that cannot be read makes the roots
- * incomplete. The results of the last scan remain valid. `out_seen` is NULL, or a zeroed
- * observation that receives the evidence, without owners; release it in any case. */
+ * incomplete. The results of the last scan remain valid. */
 void hf_orphans_add_roots(struct hf_orphans *orphans, enum hf_orphans_roots which,
-                          struct hf_roots *roots, struct hf_observation *out_seen);
+                          struct hf_roots *roots);
+
+/* Adds to the clusters of `observation` their workloads, pods and operator resources in the
+ * namespaces of the settings. The settings must name Kubernetes, and at most one namespace. */
+void hf_orphans_find_owners(const struct hf_orphans *orphans, struct hf_observation *observation);
 
 /* The index of a cluster in the last scan; false: it was not seen. namespace_ NULL: a
  * cluster on ZooKeeper. */
@@ -165,7 +170,8 @@ HF_MUST_USE enum hf_status hf_orphans_resume(struct hf_orphans *orphans, const c
                                              struct hf_error *err);
 
 /* Brings back what an archive has. name: its folder, or its id below the state folder.
- * HF_CONFLICT: the archive is of another server, or a name is in use again. */
+ * HF_CONFLICT: the archive is of another server, a name is in use again, or the archive
+ * was already undone. HF_CORRUPT also if a restored job needs a file that no longer exists. */
 HF_MUST_USE enum hf_status hf_orphans_undo(struct hf_orphans *orphans, const char *name,
                                            struct hf_orphans_done *done, struct hf_error *err);
 /* The place of archives and sightings, <state_dir>/orphans, without opening it. */

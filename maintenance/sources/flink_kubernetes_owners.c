@@ -15,7 +15,9 @@
 #include "maintenance/sources/flink_kubernetes_settings.h"
 #include "maintenance/sources/flink_operator.h"
 #include "backends/kubernetes/kubernetes_json.h"
+#include "base/mutant.h"
 #include "base/text.h"
+#include "gc/paths.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -23,7 +25,6 @@
 
 enum {
     PATH_SIZE = 1024,
-    DEPTH_MAX = 8,  /* of a template's containers, when a word is looked for in it */
     DOUBTS_MAX = 3, /* per namespace and per cluster: a few are enough to keep a cluster */
 };
 
@@ -48,6 +49,8 @@ struct observer {
     /* In place of a cluster each namespace, with the workloads at rest that may own any cluster
      * there, as their settings were not read. */
     struct hf_observation doubts;
+    /* "namespace/name" of each FlinkDeployment that sets a ZooKeeper root, with that root. */
+    json_t *zookeeper_roots;
 };
 
 /* ------------------------------------------------------------------------------- words */
@@ -68,24 +71,22 @@ static bool has_word(const char *text, const char *word)
 }
 
 /* Looks for a word in every text of a pod's specification; the word is in lower case. */
-static bool spec_has(const json_t *value, const char *word, int depth)
+static bool spec_has(const json_t *value, const char *word)
 {
     json_t *member;
     const char *key;
     size_t i;
 
-    if (depth > DEPTH_MAX)
-        return false;
     if (json_is_string(value))
         return has_word(json_string_value(value), word);
     json_array_foreach((json_t *)(uintptr_t)value, i, member)
     {
-        if (spec_has(member, word, depth + 1))
+        if (spec_has(member, word))
             return true;
     }
     json_object_foreach((json_t *)(uintptr_t)value, key, member)
     {
-        if (spec_has(member, word, depth + 1))
+        if (spec_has(member, word))
             return true;
     }
     return false;
@@ -94,7 +95,7 @@ static bool spec_has(const json_t *value, const char *word, int depth)
 /* "jobmanager" and "standalone-job" are the arguments that start a JobManager in Flink's image. */
 static bool is_manager(const json_t *containers)
 {
-    return spec_has(containers, "jobmanager", 0) || spec_has(containers, "standalone-job", 0);
+    return spec_has(containers, "jobmanager") || spec_has(containers, "standalone-job");
 }
 
 /* JobManager or TaskManager, by the label `component`, else by the arguments. Both words or
@@ -108,7 +109,7 @@ static enum hf_ev_component component_of(const json_t *labels, const json_t *con
     if (strcmp(label, "taskmanager") == 0)
         return HF_EV_TASK_MANAGER;
     bool manager = is_manager(containers);
-    bool task = spec_has(containers, "taskmanager", 0);
+    bool task = spec_has(containers, "taskmanager");
     return manager == task ? HF_EV_COMPONENT_UNKNOWN
            : manager       ? HF_EV_JOB_MANAGER
                            : HF_EV_TASK_MANAGER;
@@ -145,6 +146,46 @@ static void owners_take(struct owners *owners, struct hf_evidence *evidence)
         owners->found[owners->count++] = evidence;
 }
 
+/* Whether the znode of a cluster whose ID has a slash is a child of this root. The root may be
+ * relative to a chroot, so only the end of the path is compared. */
+static bool is_in_root(const struct hf_ev_cluster *cluster, const char *root)
+{
+    char parent[2 * HF_EVIDENCE_TEXT_MAX + 2];
+    size_t size = (size_t)snprintf(parent, sizeof parent, "%.*s/%.*s",
+                                   (int)hf_path_size(cluster->store, 0), cluster->store,
+                                   (int)(strrchr(cluster->id, '/') - cluster->id), cluster->id);
+
+    root += strspn(root, "/");
+    size_t root_size = hf_path_size(root, 0);
+    return root_size > 0 && root_size < size && parent[size - root_size - 1] == '/' &&
+           memcmp(parent + size - root_size, root, root_size) == 0;
+}
+
+static bool is_root_used(const struct observer *o, const struct hf_ev_cluster *cluster)
+{
+    const char *name;
+    const json_t *root;
+
+    json_object_foreach(o->zookeeper_roots, name, root)
+    {
+        if (is_in_root(cluster, json_string_value(root)))
+            return true;
+    }
+    return false;
+}
+
+/* Whether the FlinkDeployment of this name uses a root that no FlinkDeployment shares with the
+ * cluster. tell_other_roots then keeps the cluster. */
+static bool has_other_root(const struct observer *o, const char *namespace_, const char *name,
+                           const struct hf_ev_cluster *cluster)
+{
+    char key[PATH_SIZE];
+
+    snprintf(key, sizeof key, "%s/%s", namespace_, name);
+    return cluster->place == HF_EV_ON_KUBERNETES &&
+           json_object_get(o->zookeeper_roots, key) != NULL && !is_root_used(o, cluster);
+}
+
 /* Adds the cluster of that id in that namespace. In ZooKeeper "team/orders" is taken for "orders"
  * as well: the folder may come from high-availability.zookeeper.path.root, which Flink's operator
  * can have among its own defaults, where nobody else sees it. */
@@ -156,7 +197,8 @@ static void owners_take_id(const struct observer *o, struct owners *owners, cons
     owners_take(owners, hf_observation_find(o->out, o->any_namespace ? "" : namespace_, id));
     for (size_t i = 0; o->has_folders && i < o->out->count; i++) {
         const char *name = strrchr(o->out->clusters[i]->cluster.id, '/');
-        if (name != NULL && strcmp(name + 1, id) == 0)
+        if (name != NULL && strcmp(name + 1, id) == 0 &&
+            !has_other_root(o, namespace_, id, &o->out->clusters[i]->cluster))
             owners_take(owners, o->out->clusters[i]);
     }
 }
@@ -229,8 +271,8 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
         return;
     /* A custom image may start a JobManager without any argument that says so. */
     if (c->rests && component != HF_EV_TASK_MANAGER)
-        manages = manages || spec_has(containers, "flink", 0);
-    if (!manages && !spec_has(containers, "cluster-id", 0))
+        manages = manages || spec_has(containers, "flink");
+    if (!manages && !spec_has(containers, "cluster-id"))
         return;
     if (!hf_flink_settings_read(&o->settings, &c->pod, &ids)) {
         owners->status = HF_NO_MEMORY;
@@ -263,6 +305,22 @@ static void tell_doubts(struct observer *o)
                     (void)hf_evidence_add_workload(evidence, &there->rows_workload[row]);
             }
         }
+    }
+}
+
+/* Several Kubernetes clusters can share one ZooKeeper, each with its own root. If FlinkDeployments
+ * here state their roots, a cluster below any other root may have its owner elsewhere. */
+static void tell_other_roots(const struct observer *o)
+{
+    for (size_t i = 0; json_object_size(o->zookeeper_roots) > 0 && i < o->out->count; i++) {
+        struct hf_evidence *e = o->out->clusters[i];
+        if (e->cluster.place == HF_EV_ON_KUBERNETES && strchr(e->cluster.id, '/') != NULL &&
+            e->count_workload + e->count_resource == 0 && !is_root_used(o, &e->cluster) &&
+            !HF_MUTANT(orphans_ignore_zookeeper_roots))
+            hf_evidence_fail(
+                e, HF_EV_DOMAIN_RESOURCES, "its ZooKeeper root",
+                "no FlinkDeployment here uses it, so the owner may be in another "
+                "Kubernetes cluster; if it is not, pass that root with --zookeeper-root");
     }
 }
 
@@ -302,10 +360,10 @@ static void workload_add(struct hf_evidence *evidence, const struct hf_ev_worklo
                          const json_t *containers)
 {
     if (evidence->cluster.mode == HF_EV_MODE_UNKNOWN) {
-        if (spec_has(containers, "kubernetes-session", 0))
+        if (spec_has(containers, "kubernetes-session"))
             evidence->cluster.mode = HF_EV_SESSION;
-        else if (spec_has(containers, "kubernetes-application", 0) ||
-                 spec_has(containers, "standalone-job", 0))
+        else if (spec_has(containers, "kubernetes-application") ||
+                 spec_has(containers, "standalone-job"))
             evidence->cluster.mode = HF_EV_APPLICATION;
     }
     (void)hf_evidence_add_workload(evidence, row);
@@ -531,10 +589,14 @@ static enum hf_status resource_visit(void *arg, json_t *item)
     if (o->kind->is == HF_EV_FLINK_SESSION_JOB) {
         owners_take_id(o, &owners, namespace_, hf_json_text(spec, "deploymentName"));
     } else {
+        const char *root = hf_flink_operator_option(spec, "high-availability.zookeeper.path.root");
+        char key[PATH_SIZE];
+        snprintf(key, sizeof key, "%s/%s", namespace_, hf_json_text(meta, "name"));
+        if (root[0] != '\0' && json_object_set_new(o->zookeeper_roots, key, json_string(root)) != 0)
+            return HF_NO_MEMORY;
         owners_take_id(o, &owners, namespace_, hf_json_text(meta, "name"));
-        owners_take_id(
-            o, &owners, namespace_,
-            hf_json_text(json_object_get(spec, "flinkConfiguration"), "kubernetes.cluster-id"));
+        owners_take_id(o, &owners, namespace_,
+                       hf_flink_operator_option(spec, "kubernetes.cluster-id"));
     }
     for (size_t i = 0; i < owners.count; i++)
         resource_add(owners.found[i], item, (enum hf_ev_resource_kind)o->kind->is);
@@ -588,8 +650,12 @@ void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *names
                                 struct hf_observation *out)
 {
     uint64_t requests = hf_kube_client_requests(client);
-    struct observer o = {
-        .client = client, .namespace_ = namespace_, .out = out, .settings = {.client = client}};
+    json_auto_t *zookeeper_roots = json_object();
+    struct observer o = {.client = client,
+                         .zookeeper_roots = zookeeper_roots,
+                         .namespace_ = namespace_,
+                         .out = out,
+                         .settings = {.client = client}};
 
     for (size_t i = 0; i < out->count; i++) {
         const struct hf_ev_cluster *cluster = &out->clusters[i]->cluster;
@@ -598,6 +664,7 @@ void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *names
     }
     for (size_t i = 0; out->count > 0 && i < HF_COUNT_OF(kinds); i++)
         owners_list(&o, &kinds[i]);
+    tell_other_roots(&o);
     tell_doubts(&o);
     hf_flink_settings_release(&o.settings);
     hf_observation_release(&o.doubts);

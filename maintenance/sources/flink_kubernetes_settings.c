@@ -21,7 +21,6 @@
 enum {
     /* ConfigMaps in the cache; when it is full, all are dropped */
     MAPS_MAX = 64,
-    DEPTH_MAX = 8, /* of a specification */
     /* replacements for one id: variables can refer to each other in a circle */
     EXPANSIONS_MAX = 16,
     NAME_MAX_SIZE = 256,
@@ -229,7 +228,7 @@ static void take_pair(struct reading *r, const char *name, const char *value, bo
 }
 
 /* Goes through all texts of a container: command, arguments, and the rest. */
-static void take_spec(struct reading *r, const json_t *value, int depth)
+static void take_spec(struct reading *r, const json_t *value)
 {
     json_t *member;
     const char *key;
@@ -237,15 +236,13 @@ static void take_spec(struct reading *r, const json_t *value, int depth)
 
     if (json_is_string(value))
         take_text(r, json_string_value(value), false);
-    if (depth > DEPTH_MAX)
-        return;
     json_array_foreach((json_t *)(uintptr_t)value, i, member)
     {
-        take_spec(r, member, depth + 1);
+        take_spec(r, member);
     }
     json_object_foreach((json_t *)(uintptr_t)value, key, member)
     {
-        take_spec(r, member, depth + 1);
+        take_spec(r, member);
     }
 }
 
@@ -350,7 +347,7 @@ static void take_containers(struct reading *r)
                 if (round == 0)
                     take_environment(r, container);
                 else
-                    take_spec(r, container, 0);
+                    take_spec(r, container);
             }
         }
     }

@@ -80,6 +80,9 @@ static void call_cb(struct hf_http_request *http, enum hf_status status)
         if (http->cause == HF_HTTP_CAUSE_CONNECT && strstr(http->error.text, "refused") != NULL)
             row.outcome = HF_EV_REST_REFUSED;
     }
+    if (status == HF_TOO_LARGE)
+        hf_evidence_fail(call->evidence, HF_EV_DOMAIN_REST, call->url,
+                         "not checked: the response is larger than 4 MiB");
     (void)hf_evidence_add_rest(call->evidence, &row);
     if (row.outcome == HF_EV_REST_ANSWERED)
         add_jobs(call, jobs);

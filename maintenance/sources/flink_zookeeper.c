@@ -436,7 +436,9 @@ static enum hf_status tree_walk(struct tree *t, uint64_t parent, bool newest, in
     size_t names_size;
 
     if (++t->nodes > HF_FLINK_ZNODES_MAX || depth > DEPTH_MAX) {
-        hf_evidence_fail(t->evidence, HF_EV_DOMAIN_OBJECTS, t->path, "more znodes than are read");
+        hf_evidence_fail(t->evidence, HF_EV_DOMAIN_OBJECTS, t->path,
+                         "not checked: the cluster has more than %d znodes or %d levels",
+                         HF_FLINK_ZNODES_MAX, DEPTH_MAX);
         return HF_OK;
     }
     if (!node_take(t, parent, newest, &object, &status))
@@ -474,7 +476,9 @@ static enum hf_status cluster_take(struct observer *o, const char *path, const c
         return HF_OK;
     t.evidence = hf_observation_get(o->out, &cluster);
     if (t.evidence == NULL)
-        return hf_error_set(o->err, HF_NO_MEMORY, "no memory for a cluster");
+        return hf_error_set(o->err, HF_NO_MEMORY,
+                            "out of memory, or more than %d clusters; use a deeper ZooKeeper root",
+                            HF_OBSERVATION_CLUSTERS_MAX);
     snprintf(t.path, sizeof t.path, "%s", path);
     hf_buf_init(&t.data, HF_ZK_NAMES_MAX * 4);
     enum hf_status status = tree_walk(&t, 0, false, 0);

@@ -1,4 +1,7 @@
 """HA data and the files in high-availability.storageDir are kept while they have an owner. Evidence of an owner outranks any option."""
+import base64
+import shutil
+
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib.failure import require
@@ -44,6 +47,58 @@ class StorageDirectory(Scenario):
         self.sweep("--holdfast")
         self.assert_exist(*files)
 
+    def test_files_of_a_cluster_that_has_moved_to_zookeeper_without_an_import(self):
+        PluginJob(self, "orders", JOB_A, self.cp1).suspend()
+        self.clock.advance(wall=HOUR)
+        self.store_job(self.zookeeper, "orders", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+        self.jar("orders", f"job_{JOB_B}")
+        files = self.storage.snapshot(self.storage.ha_directory)
+        self.sweep("--holdfast")
+        self.assert_exist(*files)
+
+    def test_control_jar_of_a_stopped_cluster_that_has_not_moved(self):
+        PluginJob(self, "orders", JOB_A, self.cp1).suspend()
+        needed, garbage = self.jar("orders", f"job_{JOB_A}"), self.jar("orders", f"job_{JOB_B}")
+        self.sweep("--holdfast")
+        self.assert_exist(needed)
+        self.assert_deleted(garbage)
+
+    def test_sole_with_a_daemon_in_the_environment(self):
+        """HOLDFAST_ENDPOINT names the daemon, although the command has no --holdfast."""
+        PluginJob(self, "orders", JOB_A, self.cp1)
+        needed, garbage = self.jar("orders", f"job_{JOB_A}"), self.jar("gone", f"job_{JOB_B}")
+        self.sweep("--kubernetes", "-A", "--sole", "--apply")
+        self.assert_exist(needed)
+        self.assert_deleted(garbage)
+
+    def test_sole_with_an_owner_whose_ha_service_is_not_named(self):
+        self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        self.kubernetes.add_flink_deployment("orders", suspended=True)
+        files = self.storage.snapshot(self.storage.ha_directory)
+        garbage = self.jar("gone", f"job_{JOB_B}")
+        self.sweep("--kubernetes", "-A", "--sole", "--apply")
+        self.assert_exist(*files)
+        self.assert_deleted(garbage)
+
+    def test_ended_cluster_with_a_deployment_that_is_scaled_to_zero(self):
+        self.kubernetes.scale("orders", 0)
+        jar = self.jar("orders", f"job_{JOB_A}")
+        result = self.sweep("--kubernetes", "-A", "--ended-cluster", "orders", "--apply")
+        self.assert_exist(jar)
+        self.check(result.code == 5 and "default/orders" in result.output, "--ended-cluster was not refused")
+        self.kubernetes.scale("orders", None)
+        self.sweep("--kubernetes", "-A", "--ended-cluster", "orders", "--apply")
+        self.assert_deleted(jar)
+
+    def test_handle_in_a_key_of_a_later_flink_version(self):
+        handle = f"{self.storage.ha_directory}/orders/completedCheckpoint0a1b2c3d4e5f"
+        self.storage.write(handle, b"a checkpoint")
+        self.kubernetes.api.store("configmaps", {"metadata": {"name": "orders-cluster-config-map", "labels": {"type": "flink-native-kubernetes"}},
+                                                 "data": {"snapshot-1": base64.b64encode(handle.encode()).decode()}})
+        result = self.sweep("--kubernetes", "-A", "--sole", "--apply")
+        self.assert_exist(handle)
+        self.check(result.code != 0, "the command did not report the metadata that it does not understand")
+
     def test_ended_cluster_with_a_running_flink_deployment(self):
         """The cluster has no HA ConfigMaps, because it uses another HA service."""
         self.kubernetes.add_flink_deployment("orders", suspended=False)
@@ -88,3 +143,59 @@ class Orphans(Scenario):
             "high-availability.zookeeper.path.root": "/flink/staging/default"})
         self.store_job(self.zookeeper, "staging/default/indexer", JOB_B, self.checkpoint(f"{self.cp2}/{JOB_B}", 1))
         self.check(self.clean("prod/default/backfill"), "HA data below a root that no workload of this Kubernetes uses was deleted")
+
+    def deploy_with_root(self, name, root):
+        self.kubernetes.add_flink_deployment(name, suspended=True, configuration={"high-availability": {"zookeeper.path": {"root": root}}})
+
+    def test_control_zookeeper_root_of_this_kubernetes(self):
+        self.deploy_with_root("indexer", "/flink/staging/default/")
+        self.check(not self.clean("staging/default/backfill"), "the orphaned cluster was not cleaned")
+
+    def test_namesake_below_the_root_of_another_kubernetes(self):
+        self.deploy_with_root("indexer", "/flink/staging/default")
+        self.check(self.clean("prod/default/indexer"), "the HA data of another Kubernetes cluster was deleted")
+        self.check("(unknown)" in self.transcript[-1], "the cluster was attributed to a FlinkDeployment with another root")
+
+    def test_standalone_with_a_deployment_that_is_scaled_to_zero(self):
+        self.kubernetes.scale("orders", 0)
+        self.check(self.clean("orders", "--standalone"), "the HA data of a suspended job was deleted")
+
+    def test_znodes_below_the_depth_limit_are_reported(self):
+        self.store_job(self.zookeeper, "a/b/c/d/orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        self.check("not checked: znodes below /flink/a/b/c/d" in self.prepare("orphans", "list", *self.zookeeper.options).output,
+                   "the scan does not report what it skipped")
+
+
+class UndoOfACleanup(Scenario):
+    def cleaned(self, store, *options):
+        """Returns the command that undoes the clean-up of a cluster with one job."""
+        self.retained = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.store_job(store, "orders", JOB_A, self.retained)
+        self.prepare("orphans", "list", "--no-rest", *options)
+        self.clock.advance(wall=HOUR)
+        return "undo", self.undo_id(self.prepare("orphans", "clean", "orders", "--no-rest", *options))
+
+    def test_second_undo_on_zookeeper(self):
+        undo = self.cleaned(self.zookeeper, *self.zookeeper.options, "--standalone")
+        self.prepare(*undo)
+        self.prepare(*undo)  # nothing has changed, so there is nothing to do
+        self.zookeeper.drop("orders")
+        self.check(self.holdfast(*undo).code == 5 and not self.zookeeper.jobs("orders"), "a cancelled job was revived")
+
+    def test_second_undo_after_a_kill_at_the_last_write(self):
+        undo = self.cleaned(self.kubernetes)
+        require(self.kill_after_request(self.kubernetes.api.server, lambda request: request.method == "POST", 2, *undo), "the undo was not killed")
+        require(self.kubernetes.jobs("orders")[JOB_A].has_graph, "the job was not restored")
+        self.kubernetes.drop("orders")
+        self.check(self.holdfast(*undo).code == 5 and not self.kubernetes.jobs("orders"), "a cancelled job was revived")
+
+    def test_undo_into_a_new_cluster_on_zookeeper(self):
+        undo = self.cleaned(self.zookeeper, *self.zookeeper.options, "--standalone")
+        self.store_job(self.zookeeper, "orders", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+        self.check(self.holdfast(*undo).code == 5 and JOB_A not in self.zookeeper.jobs("orders"), "a new cluster received an old job")
+
+    def test_undo_after_the_checkpoint_was_deleted(self):
+        undo = self.cleaned(self.kubernetes)
+        shutil.rmtree(self.retained)
+        result = self.holdfast(*undo)
+        self.check(result.code != 0 and "chk-1" in result.output, "the undo does not report that the job cannot be recovered")

@@ -1,6 +1,7 @@
 /* What is left over in high-availability.storageDir: each rule, with the case beside it in which the file stays. */
 #include "tests/lib/hf_test.h"
 
+#include "gc/orphans/verdict.h"
 #include "gc/sweep/storage_dir.h"
 
 #include <string.h>
@@ -235,23 +236,18 @@ HF_TEST(storage_dir, empty_folders_go_only_where_nobody_counts_on_them)
 
 static struct hf_evidence evidence;
 
-/* A cluster with one plan and one checkpoint, whose leader went an hour ago. */
+/* A cluster whose lease was last renewed an hour ago. */
 static void see(bool leads)
 {
     const struct hf_ev_cluster who = {.id = "/c1", .observed_ms = NOW + 3600 * 1000};
     const struct hf_ev_object object = {
         .role = HF_EV_ROLE_JOB, .name = "c1-config-map", .job = JOB};
     const struct hf_ev_leader leader = {.holder = "8e2a", .renewed_ms = NOW, .ephemeral = leads};
-    const struct hf_ev_pointer pointer = {.kind = HF_EV_CHECKPOINT,
-                                          .job = JOB,
-                                          .key = "checkpointID-0000000000000000007",
-                                          .path = "s3://bkt/ha/" STATE};
 
     hf_evidence_init(&evidence);
     cr_assert_eq(hf_evidence_set_cluster(&evidence, &who), HF_OK);
     cr_assert_eq(hf_evidence_add_object(&evidence, &object), HF_OK);
     cr_assert_eq(hf_evidence_add_leader(&evidence, &leader), HF_OK);
-    cr_assert_eq(hf_evidence_add_pointer(&evidence, &pointer), HF_OK);
     hf_evidence_looked(&evidence, HF_EV_DOMAIN_OBJECTS);
     hf_evidence_looked(&evidence, HF_EV_DOMAIN_LEADERS);
     hf_evidence_looked(&evidence, HF_EV_DOMAIN_ENTRIES);
@@ -261,22 +257,21 @@ static void see(bool leads)
 static void take(void)
 {
     start((struct hf_storage_dir_settings){.looked = true, .ended = "c1"});
-    cr_assert_eq(hf_storage_dir_take(dir, &evidence), HF_OK);
+    cluster(evidence.cluster.id, hf_verdict_may_run(&evidence), false);
     hf_evidence_free(&evidence);
 }
 
-HF_TEST(storage_dir, evidence_tells_files_and_jobs)
+HF_TEST(storage_dir, a_leader_below_a_nested_root_has_not_ended)
 {
+    static const char *const ids[] = {"a/b/c1", "b/c1", "c1", "1", "b"};
     struct hf_error err;
 
-    see(false);
-    take();
-    cr_expect_eq(hf_storage_dir_check(dir, &err), HF_OK);
-    judge(STATE, HF_GC_HA_NAMED);
-    judge(LEFT, HF_GC_HA_ENDED);
-    judge("c1/blob/job_" JOB "/blob_p-1", HF_GC_HA_JOB);
-    judge("c1/blob/job_" OTHER "/blob_p-1", HF_GC_HA_ENDED);
-    end();
+    for (size_t i = 0; i < HF_COUNT_OF(ids); i++) {
+        start((struct hf_storage_dir_settings){.looked = true, .ended = ids[i]});
+        cluster("/a/b/c1", true, false);
+        cr_expect_eq(hf_storage_dir_check(dir, &err), i < 3 ? HF_CONFLICT : HF_OK, "%s", ids[i]);
+        end();
+    }
 }
 
 HF_TEST(storage_dir, whoever_leads_or_was_not_looked_for_has_not_ended)
@@ -320,33 +315,6 @@ HF_TEST(storage_dir, a_lease_that_is_not_understood_may_be_a_valid_one)
     refuse(now_ms - 74 * 1000, 15000, HF_CONFLICT);
     refuse(now_ms - 76 * 1000, 15000, HF_OK);
     refuse(1, UINT64_MAX, HF_CONFLICT);
-}
-
-HF_TEST(storage_dir, evidence_that_is_not_whole_keeps_its_cluster)
-{
-    see(false);
-    hf_evidence_fail(&evidence, HF_EV_DOMAIN_ENTRIES, "checkpointID-8", "no handle");
-    take();
-    judge(STATE, HF_GC_HA_NAMED);
-    judge(LEFT, HF_GC_HA_UNREADABLE);
-    end();
-    see(false);
-    evidence.looked = 0;
-    take();
-    judge(LEFT, HF_GC_HA_UNREADABLE);
-    end();
-}
-
-HF_TEST(storage_dir, results_in_the_folder_itself_are_no_metadata)
-{
-    const struct hf_ev_object result = {
-        .role = HF_EV_ROLE_RESULT, .name = OTHER ".json", .job = OTHER};
-
-    see(false);
-    cr_assert_eq(hf_evidence_add_object(&evidence, &result), HF_OK);
-    take();
-    judge("job-result-store/c1/" OTHER ".json", HF_GC_HA_ENDED);
-    end();
 }
 
 HF_TEST(storage_dir, a_failed_allocation_is_told)
