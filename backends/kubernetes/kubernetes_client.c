@@ -415,6 +415,8 @@ static enum hf_status pages_get(struct hf_kube_client *client, struct hf_kube_li
             page->token[0] = '\0';
             if (list->restart != NULL)
                 list->restart(list->arg);
+        } else if (status == HF_TOO_LARGE) {
+            return hf_error_wrap(err, status, "not checked (limit HF_KUBE_ANSWER_BYTES_MAX)");
         } else if (status != HF_OK) {
             return status;
         } else {

@@ -198,9 +198,13 @@ static enum hf_status take_folder(struct hf_kube_files *f, const char *path, uns
     for (int i = 0; i < count; i++) {
         const char *name = entries[i]->d_name;
         struct stat at;
-        if (status == HF_OK && name[0] != '.' &&
-            snprintf(below, sizeof below, "%s/%s", path, name) < (int)sizeof below &&
-            stat(below, &at) == 0 && (S_ISDIR(at.st_mode) || is_manifest(name)))
+        if (status == HF_OK &&
+            snprintf(below, sizeof below, "%s/%s", path, name) >= (int)sizeof below)
+            status = hf_error_set(
+                f->err, HF_TOO_LARGE,
+                "%.600s was not checked: a path in it is too long (limit HF_KUBE_PATH_MAX)", path);
+        if (status == HF_OK && name[0] != '.' && stat(below, &at) == 0 &&
+            (S_ISDIR(at.st_mode) || is_manifest(name)))
             status = take_path(f, below, depth + 1);
         hf_free(entries[i]);
     }
@@ -218,7 +222,12 @@ static enum hf_status take_path(struct hf_kube_files *f, const char *path, unsig
         return hf_error_set(f->err, HF_INVALID, "%s: %s", path, strerror(errno));
     if (!S_ISDIR(at.st_mode))
         return take_file(f, path, &at);
-    return depth < DEPTH_MAX ? take_folder(f, path, depth) : HF_OK;
+    if (depth >= DEPTH_MAX)
+        return hf_error_set(f->err, HF_TOO_LARGE,
+                            "%.600s was not checked: more than %d nested directories (limit "
+                            "DEPTH_MAX). Pass the directories that contain the files with -f",
+                            path, DEPTH_MAX);
+    return take_folder(f, path, depth);
 }
 
 static enum hf_status name_namespaces(struct hf_kube_files *f)

@@ -242,7 +242,11 @@ static enum hf_status status_of_failure(int rc, const char *path, struct hf_erro
     else if (rc == ZSYSTEMERROR)
         status = HF_NO_MEMORY;
     else if (rc == ZMARSHALLINGERROR)
-        status = HF_TOO_LARGE;
+        return hf_error_set(
+            err, HF_TOO_LARGE,
+            "ZooKeeper %s was not checked: the response is malformed, or lists more "
+            "than %d bytes of names (limit HF_ZK_NAMES_MAX)",
+            path, HF_ZK_NAMES_MAX);
     return hf_error_set(err, status, "ZooKeeper %s: %s", path, zerror(rc));
 }
 

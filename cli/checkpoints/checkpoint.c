@@ -147,6 +147,13 @@ static void verify_wrong(struct hf_cli_verify *v, const char *path, const char *
     json_array_append_new(v->wrong, json_pack("{s:s, s:s}", "path", path, "problem", what));
 }
 
+static void verify_unchecked(struct hf_cli_verify *v, const char *path, const char *why)
+{
+    json_array_append_new(v->wrong, json_pack("{s:s, s:o}", "path", path, "problem",
+                                              json_sprintf("was not checked: %s", why)));
+    v->unchecked++;
+}
+
 /* Where a file is when the job's folder is mounted here, or was copied: behind the
  * job's id the path is the same. */
 static bool path_here(const struct hf_cli_verify *v, const char *uri,
@@ -191,7 +198,9 @@ static enum hf_status verify_handle(void *arg, const struct hf_metadata_handle *
         memcpy(path, uri, (size_t)n + 1);
     else if (!fits ||
              (hf_gc_target_path(v->target, uri, path) == NULL && !path_here(v, uri, path))) {
-        verify_wrong(v, uri, "is not mounted here, or in another bucket");
+        verify_unchecked(v, uri,
+                         fits ? "it is not mounted here, or in another bucket"
+                              : "its path is too long (limit HF_GC_FILES_PATH_MAX)");
         return HF_OK;
     }
     if (strcmp(path, v->last) != 0) {
@@ -207,8 +216,12 @@ static enum hf_status verify_handle(void *arg, const struct hf_metadata_handle *
             verify_wrong(v, path, "is missing");
             return HF_OK;
         }
-        if (status != HF_OK || entry.kind != HF_GC_FILE) {
-            verify_wrong(v, path, status != HF_OK ? err.text : "is not a file");
+        if (status != HF_OK) {
+            verify_unchecked(v, path, err.text);
+            return HF_OK;
+        }
+        if (entry.kind != HF_GC_FILE) {
+            verify_wrong(v, path, "is not a file");
             return HF_OK;
         }
         snprintf(v->last, sizeof v->last, "%s", path);
@@ -249,6 +262,8 @@ enum hf_status hf_cli_checkpoint_read(struct hf_cli_verify *v, const struct hf_g
     hf_gc_source_close(&file);
     if (status == HF_INVALID) /* the reader's word for damage: nobody has typed this */
         status = HF_CORRUPT;
+    if (status == HF_TOO_LARGE)
+        return hf_error_wrap(err, status, "%s was not checked", path);
     return status == HF_OK ? HF_OK : hf_error_wrap(err, status, "%s", path);
 }
 

@@ -30,6 +30,8 @@ struct hf_cli_verify {
     bool look;
     /* [{path, problem}] */
     json_t *wrong;
+    /* How many entries of `wrong` are files that could not be checked. They may be intact. */
+    size_t unchecked;
     uint64_t references;
     uint64_t bytes;
     uint64_t inline_bytes;

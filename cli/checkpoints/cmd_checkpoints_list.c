@@ -19,6 +19,7 @@ struct catalogue {
     const char *folder;
     json_t *list;
     bool look;
+    size_t unchecked;
     struct hf_error *err;
 };
 
@@ -52,19 +53,28 @@ static enum hf_status on_found(void *arg, const struct hf_gc_entry *entry)
     struct hf_error why = {0};
     uint64_t id;
 
-    int n = snprintf(c.folder, sizeof c.folder, "%s/%s", cat->folder, entry->path);
+    if (entry->kind != HF_GC_DIRECTORY ||
+        !(hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &id) || is_savepoint(entry->path)))
+        return HF_OK;
+    if (hf_gc_path(c.folder, cat->err, "%s/%s", cat->folder, entry->path) != HF_OK)
+        return cat->err->status;
     snprintf(metadata, sizeof metadata, "%s/_metadata", c.folder);
-    if (entry->kind == HF_GC_DIRECTORY && n > 0 && (size_t)n < sizeof c.folder &&
-        (hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &id) || is_savepoint(entry->path)) &&
-        cat->files->ops->stat(cat->files, metadata, &at, &why) == HF_OK) {
+    enum hf_status status = cat->files->ops->stat(cat->files, metadata, &at, &why);
+    if (status != HF_OK && status != HF_NOT_FOUND) {
+        hf_cli_warn("%s was not checked: %s", c.folder, why.text);
+        cat->unchecked++;
+    } else if (status == HF_OK) {
         hf_cli_checkpoint_identify(&c);
-        enum hf_status status = hf_cli_checkpoint_read(&v, cat->target, c.folder, cat->look, &why);
-        size_t problems = json_array_size(v.wrong);
+        status = hf_cli_checkpoint_read(&v, cat->target, c.folder, cat->look, &why);
+        size_t problems = json_array_size(v.wrong) - v.unchecked;
         uri_of(cat, c.folder, c.uri);
-        const char *state = status != HF_OK ? why.text
-                            : !cat->look    ? "not verified"
-                            : problems > 0  ? "files missing or of another size"
-                                            : "whole";
+        const char *state = status != HF_OK   ? why.text
+                            : !cat->look      ? "not verified"
+                            : problems > 0    ? "files missing or of another size"
+                            : v.unchecked > 0 ? "files not checked"
+                                              : "whole";
+        cat->unchecked +=
+            status == HF_OK ? v.unchecked > 0 : status != HF_CORRUPT && status != HF_NOT_FOUND;
         json_array_append_new(
             cat->list, json_pack("{s:s, s:I, s:s, s:I, s:I, s:I, s:s, s:b, s:s}", "job", c.job,
                                  "id", (json_int_t)(c.job[0] != '\0' ? c.id : v.checkpoint_id),
@@ -89,9 +99,8 @@ static enum hf_status on_job(void *arg, const struct hf_gc_entry *entry)
         return on_found(cat, entry);
     if (entry->kind != HF_GC_DIRECTORY || !hf_gc_job_is_valid(HF_BYTES_OF_STRING(entry->path)))
         return HF_OK;
-    int n = snprintf(folder, sizeof folder, "%s/%s", parent, entry->path);
-    if (n < 0 || (size_t)n >= sizeof folder)
-        return HF_OK;
+    if (hf_gc_path(folder, cat->err, "%s/%s", parent, entry->path) != HF_OK)
+        return cat->err->status;
     cat->folder = folder;
     enum hf_status status =
         cat->files->ops->list(cat->files, folder, false, on_found, cat, cat->err);
@@ -167,6 +176,11 @@ static int list_folder(struct hf_cli *cli, const char *uri, bool one_job)
         status = cat.files->ops->list(cat.files, cat.folder, false, one_job ? on_found : on_job,
                                       &cat, &err);
     int code = status == HF_OK ? tell_list(cli, uri, cat.list) : hf_cli_end(status, &err);
+    if (code == 0 && cat.unchecked > 0)
+        code = hf_cli_refuse(
+            HF_UNAVAILABLE,
+            "%zu checkpoint(s) were not checked; `holdfast checkpoints verify DIR` shows the cause",
+            cat.unchecked);
     json_decref(cat.list);
     hf_gc_target_free(cat.target);
     return code;
@@ -294,5 +308,6 @@ const struct hf_cli_command hf_command_checkpoints_list = {
                   "List the retained checkpoints of the job whose ID begins with 2d387a"},
                  {"checkpoints list s3://bucket/checkpoints -o wide",
                   "List and verify checkpoints without a daemon"}},
-    .exits = {{4, "the cluster, job or directory does not exist"}},
+    .exits = {{4, "the cluster, job or directory does not exist"},
+              {8, "a checkpoint could not be checked"}},
 };

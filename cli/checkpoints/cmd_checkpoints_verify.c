@@ -25,12 +25,14 @@ static int checkpoint_verify(struct hf_cli *cli, struct hf_cli_checkpoint *c)
             cli->out, "%s %s\n", hf_cli_text(one, "path", "-"), hf_cli_text(one, "problem", "-"));
         hf_cli_print(cli->out, "%s %" PRIu64 ": %" PRIu64 " reference(s), %s: %s\n", v.type,
                      v.checkpoint_id, v.references, hf_cli_bytes((json_int_t)v.bytes, bytes),
-                     count == 0 ? "every file is there with the right size" : "NOT WHOLE");
+                     count == 0            ? "every file is there with the right size"
+                     : count > v.unchecked ? "NOT WHOLE"
+                                           : "NOT CHECKED");
     }
     json_decref(v.wrong);
     if (status != HF_OK)
         return hf_cli_end(status, &err);
-    return count > 0 ? hf_status_exit(HF_CORRUPT) : code;
+    return count > 0 ? hf_status_exit(count > v.unchecked ? HF_CORRUPT : HF_UNAVAILABLE) : code;
 }
 
 static int run_verify(struct hf_cli *cli)
@@ -54,5 +56,6 @@ const struct hf_cli_command hf_command_checkpoints_verify = {
                  {"checkpoints verify flink/orders",
                   "Verify the latest checkpoint of the cluster's job"}},
     .exits = {{4, "the cluster, job or checkpoint does not exist"},
+              {8, "a file could not be checked"},
               {10, "a file is missing or has the wrong size, or _metadata is corrupt"}},
 };

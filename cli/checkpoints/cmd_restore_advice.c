@@ -154,6 +154,7 @@ struct advice {
     const char *job; /* the only one that is asked for, or NULL */
     json_t *jobs;
     bool is_all_there;
+    bool has_unchecked;
 };
 
 /* Takes the jobs of an answer, and tells them at once: with many clusters the first ones are of use
@@ -169,7 +170,14 @@ static void advise(struct advice *a, const json_t *answer)
         if (a->job != NULL && strcmp(hf_cli_text(job, "id", ""), a->job) != 0)
             continue;
         a->is_all_there = complete_job(a->cli, answer, job) && a->is_all_there;
-        const json_t *from = json_object_get(json_object_get(job, "restore"), "from");
+        const json_t *restore = json_object_get(job, "restore");
+        const json_t *from = json_object_get(restore, "from");
+        if (json_is_true(json_object_get(restore, "not_checked"))) {
+            a->has_unchecked = true;
+            if (output == HF_CLI_NAME)
+                hf_cli_warn("job %s: %s", hf_cli_text(job, "id", "-"),
+                            hf_cli_text(restore, "why", "-"));
+        }
         if (output == HF_CLI_TABLE || output == HF_CLI_WIDE) {
             hf_cli_print(a->cli->out, json_array_size(a->jobs) > 0 ? "\n" : "");
             tell_job(a->cli, job);
@@ -273,6 +281,8 @@ static int run_restore_advice(struct hf_cli *cli)
                                     is_everywhere ? "" : cli->namespace_);
     if (status != HF_OK)
         return hf_cli_fail(&err);
+    if (advice.has_unchecked)
+        return hf_status_exit(HF_UNAVAILABLE);
     return advice.is_all_there ? 0 : hf_status_exit(HF_NOT_FOUND);
 }
 
@@ -295,5 +305,6 @@ const struct hf_cli_command hf_command_checkpoints_restore_advice = {
                  {"checkpoints restore-advice orders 2d387a -q",
                   "Print only the path for one job"}},
     .exits = {{4,
-               "the cluster or job does not exist, or a job has no checkpoint whose files exist"}},
+               "the cluster or job does not exist, or a job has no checkpoint whose files exist"},
+              {8, "a checkpoint that may be the right one could not be checked"}},
 };

@@ -4,6 +4,7 @@
 #include "cli/common/ha_sources.h"
 #include "cli/checkpoints/restore.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 /* Whether Flink could be given this checkpoint: it has a folder, and nothing that was looked for in
@@ -61,10 +62,77 @@ static bool is_led(const struct hf_evidence *e)
     return false;
 }
 
-static json_t *job_advice(const struct hf_evidence *e, const struct hf_ev_pointer *of, bool led)
+/* The first failure in this domain, optionally of one object or file. NULL: none. */
+static const struct hf_ev_failure *failure_of(const struct hf_evidence *e, enum hf_ev_domain domain,
+                                              const char *what)
+{
+    for (size_t i = 0; i < e->count_failure; i++) {
+        const struct hf_ev_failure *failure = &e->rows_failure[i];
+        if (failure->domain == domain && (what == NULL || strcmp(failure->what, what) == 0))
+            return failure;
+    }
+    return NULL;
+}
+
+/* Why a checkpoint newer than `found` may be restorable although it was not chosen. NULL: none is.
+ * With `is_one_of_many`, only the file of the job's newest checkpoint was read. */
+static json_t *unchecked_newer(const struct hf_evidence *e, const char *job,
+                               const struct hf_ev_pointer *found, bool is_one_of_many)
+{
+    uint64_t last = 0;
+    uint64_t unread = UINT64_MAX;
+
+    for (size_t i = 0; i < e->count_pointer; i++) {
+        const struct hf_ev_pointer *p = &e->rows_pointer[i];
+        if (p->kind != HF_EV_CHECKPOINT || p->marked || strcmp(p->job, job) != 0 ||
+            (found != NULL && p->checkpoint <= found->checkpoint))
+            continue;
+        const struct hf_ev_failure *failure = failure_of(e, HF_EV_DOMAIN_FILES, p->path);
+        if (p->file == HF_EV_NOT_LOOKED && (failure != NULL || found != NULL))
+            return json_sprintf(
+                "checkpoint %" PRIu64 " was not checked: %s: %s", p->checkpoint, p->path,
+                failure != NULL ? failure->why : "its storage cannot be read here; use --config");
+        last = p->checkpoint > last ? p->checkpoint : last;
+        if (p->file == HF_EV_THERE && p->external[0] == '\0' && p->checkpoint < unread)
+            unread = p->checkpoint;
+    }
+    return is_one_of_many && unread < last
+               ? json_string(
+                     "the newest checkpoint cannot be restored, and older checkpoints were "
+                     "not checked; specify the cluster to check them")
+               : NULL;
+}
+
+/* Why the evidence may lack pointers. NULL: it has all of them. */
+static json_t *unchecked_entries(const struct hf_evidence *e)
+{
+    const struct hf_ev_failure *failure = failure_of(e, HF_EV_DOMAIN_OBJECTS, NULL);
+
+    if (e->incomplete != HF_OK)
+        return json_string(
+            "a newer checkpoint may exist, because part of the HA metadata was not checked (limits "
+            "HF_EVIDENCE_ROWS_MAX and HF_EVIDENCE_BYTES_MAX)");
+    if (failure == NULL)
+        failure = failure_of(e, HF_EV_DOMAIN_ENTRIES, NULL);
+    return failure != NULL
+               ? json_sprintf("a newer checkpoint may exist, because %s was not checked: %s",
+                              failure->what, failure->why)
+               : NULL;
+}
+
+static json_t *job_advice(const struct hf_evidence *e, const struct hf_ev_pointer *of, bool led,
+                          bool is_one_of_many)
 {
     const char *why;
     const struct hf_ev_pointer *p = newest_usable(e, of->job, &why);
+    json_auto_t *unchecked = unchecked_newer(e, of->job, p, is_one_of_many);
+
+    if (unchecked != NULL)
+        p = NULL;
+    else
+        unchecked = unchecked_entries(e);
+    if (unchecked != NULL)
+        why = json_string_value(unchecked);
     json_t *from = p == NULL ? json_null()
                              : json_pack("{s:s, s:I, s:I, s:b}", "path", p->external, "id",
                                          (json_int_t)p->checkpoint, "completed_ms",
@@ -73,6 +141,8 @@ static json_t *job_advice(const struct hf_evidence *e, const struct hf_ev_pointe
         json_pack("{s:s, s:s, s:{s:o, s:b, s:s}}", "id", of->job, "state",
                   led ? "running" : "no leader", "restore", "from", from, "runs", led, "why", why);
 
+    if (unchecked != NULL)
+        json_object_set_new(json_object_get(advice, "restore"), "not_checked", json_true());
     if (of->name[0] != '\0')
         json_object_set_new(advice, "name", json_string(of->name));
     return advice;
@@ -106,7 +176,7 @@ static void add_jobs(const struct hf_evidence *e, bool is_one_of_many, json_t *j
     for (size_t i = 0; i < e->count_pointer; i++) {
         if (!is_first(e, i))
             continue;
-        json_t *advice = job_advice(e, &e->rows_pointer[i], led);
+        json_t *advice = job_advice(e, &e->rows_pointer[i], led, is_one_of_many);
         if (is_one_of_many)
             json_object_set_new(
                 advice, "cluster",

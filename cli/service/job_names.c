@@ -4,6 +4,7 @@
  * A graph is read once, also with --watch. What cannot be read, or only by others, has no name. */
 #include "cli/service/job_names.h"
 
+#include "base/memory.h"
 #include "base/text.h"
 #include "cli/common/client.h"
 #include "cli/common/output.h"
@@ -11,44 +12,58 @@
 
 #include <string.h>
 
-/* GRAPHS_MAX: read by one command. Larger graphs than BYTES_MAX are passed over. */
-enum { GRAPHS_MAX = 200, BYTES_MAX = 4 * 1024 * 1024, NAME_SIZE = 256 };
+/* One command reads at most GRAPHS_MAX graphs of at most BYTES_MAX each, unless it selects by name. */
+enum { GRAPHS_MAX = 200, BYTES_MAX = 4 * 1024 * 1024 };
 
-/* False: there is no name in it. */
-static bool name_in(struct hf_bytes graph, char out[NAME_SIZE])
+/* A text, or null if the graph has no name. */
+static json_t *name_in(struct hf_bytes graph)
 {
+    const struct hf_metadata_source source = hf_metadata_source_of(&graph);
     struct hf_java_stream *stream = NULL;
     struct hf_error ignored;
     const struct hf_java *name = NULL;
+    hf_auto_free char *text = NULL;
 
-    if (hf_java_read(graph, &stream, &ignored) == HF_OK && hf_java_count(stream) > 0)
+    if (hf_java_read_outline(&source, &stream, &ignored) == HF_OK && hf_java_count(stream) > 0)
         name = hf_java_child(hf_java_at(stream, 0), "jobName");
-    bool found = name != NULL && name->kind == HF_JAVA_STRING && name->text.size > 0;
-    if (found) {
-        snprintf(out, NAME_SIZE, "%.*s", (int)name->text.size, (const char *)name->text.data);
-        hf_text_mend(out);
+    if (name != NULL && name->kind == HF_JAVA_STRING && name->text.size > 0)
+        text = hf_calloc(name->text.size + 1, 1);
+    if (text != NULL) {
+        memcpy(text, name->text.data, name->text.size);
+        hf_text_mend(text);
     }
     hf_java_stream_free(stream);
-    return found;
+    return text != NULL ? json_string(text) : json_null();
 }
 
-/* A text, or null when it has no name. NULL: the daemon does not give the graph. */
+/* As name_in. NULL: the daemon does not return the graph. */
 static json_t *name_of(struct hf_cli *cli, const char *cluster, const json_t *graph)
 {
     char path[HF_CLI_PATH_MAX + 64];
-    char name[NAME_SIZE];
-    struct hf_buf bytes;
+    hf_auto_buf struct hf_buf bytes = HF_BUF((size_t)hf_json_int(graph, "size") + BYTES_MAX);
     struct hf_error ignored;
 
-    if (hf_json_int(graph, "size") > BYTES_MAX)
-        return json_null();
     snprintf(path, sizeof path, "%s/graphs/%.32s", cluster, hf_cli_text(graph, "id", ""));
-    hf_buf_init(&bytes, BYTES_MAX);
     enum hf_status status =
         hf_cli_get_bytes(cli, path, hf_cli_text(graph, "digest", ""), &bytes, &ignored);
-    bool found = status == HF_OK && name_in(hf_buf_bytes(&bytes), name);
-    hf_buf_release(&bytes);
-    return found ? json_string(name) : status == HF_OK ? json_null() : NULL;
+    return status == HF_OK ? name_in(hf_buf_bytes(&bytes)) : NULL;
+}
+
+/* Warns at the first graph that exceeds a limit. */
+static bool exceeds_limits(const struct hf_cli *cli, const json_t *graph, size_t graphs_read)
+{
+    static bool has_warned;
+
+    if ((cli->opt.selector != NULL && strcasestr(cli->opt.selector, "name") != NULL) ||
+        (graphs_read < GRAPHS_MAX && hf_json_int(graph, "size") <= BYTES_MAX))
+        return false;
+    if (!has_warned)
+        hf_cli_warn(
+            "some job names are not shown: at most %d job graphs of up to %d MiB are read "
+            "(limits GRAPHS_MAX and BYTES_MAX). A selector on `name` reads all job graphs",
+            GRAPHS_MAX, BYTES_MAX / (1024 * 1024));
+    has_warned = true;
+    return true;
 }
 
 void hf_cli_job_names(struct hf_cli *cli, const char *cluster, json_t *jobs)
@@ -71,8 +86,9 @@ void hf_cli_job_names(struct hf_cli *cli, const char *cluster, json_t *jobs)
             const char *id = hf_cli_text(entry, "id", "");
             if (json_object_get(names, id) != NULL)
                 continue;
-            json_t *name =
-                json_object_size(names) < GRAPHS_MAX ? name_of(cli, cluster, entry) : NULL;
+            json_t *name = exceeds_limits(cli, entry, json_object_size(names))
+                               ? json_null()
+                               : name_of(cli, cluster, entry);
             if (name == NULL)
                 break;
             json_object_set_new(names, id, name);

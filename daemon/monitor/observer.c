@@ -718,8 +718,10 @@ static void cluster_discovered(void *arg, const char *ns, const char *name, cons
     if (c != NULL && c->is_wanted)
         return;
     if (c == NULL) {
-        if (o->count == HF_OBSERVED_CLUSTERS_MAX)
+        if (o->count == HF_OBSERVED_CLUSTERS_MAX) {
+            o->left_out++;
             return;
+        }
         struct hf_observer_cluster **clusters =
             hf_realloc(o->clusters, (o->count + 1) * sizeof *clusters);
         if (clusters == NULL)
@@ -754,7 +756,9 @@ static void cluster_discovered(void *arg, const char *ns, const char *name, cons
 static void clusters_discover(struct hf_observer *o)
 {
     struct hf_error err;
+    size_t left_out_before = o->left_out;
 
+    o->left_out = 0;
     for (size_t i = 0; i < o->count; i++)
         o->clusters[i]->is_wanted = false;
     (void)!hf_observer_configured(o->config->observe_clusters, cluster_discovered, o, &err);
@@ -763,6 +767,11 @@ static void clusters_discover(struct hf_observer *o)
         hf_observer_registered(ks, cluster_discovered, o);
         hf_observer_unmodified(o->service, cluster_discovered, o);
     }
+    if (o->left_out > 0 && o->left_out != left_out_before)
+        hf_log_warn("observe.clusters_left_out",
+                    "clusters=%zu limit=%d effect=\"their checkpoints are not recorded and raise "
+                    "no alerts\"",
+                    o->left_out, HF_OBSERVED_CLUSTERS_MAX);
     clusters_drop(o);
 }
 

@@ -128,6 +128,7 @@ struct hf_observer {
     bool is_closing; /* waits for the requests under way, then frees all */
     struct hf_observer_cluster **clusters;
     size_t count;
+    size_t left_out;      /* clusters beyond HF_OBSERVED_CLUSTERS_MAX in the last discovery */
     size_t turn;          /* the cluster that is looked at first, so that none starves */
     unsigned busy;        /* clusters with a chain of requests under way */
     unsigned submitting;  /* transactions that wait for the store */

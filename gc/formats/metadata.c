@@ -524,7 +524,7 @@ static bool read_keyed(struct reader *r, bool in_changelog)
     if (!reader_is_good(r))
         return false;
     if (r->depth >= DEPTH_MAX)
-        return reader_fail(r, HF_INVALID,
+        return reader_fail(r, HF_TOO_LARGE,
                            "keyed state within keyed state, too deep (limit DEPTH_MAX)");
     r->depth++;
     read_keyed_tagged(r, tag, in_changelog ? HF_METADATA_SHARED : HF_METADATA_EXCLUSIVE);

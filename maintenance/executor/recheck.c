@@ -70,8 +70,9 @@ static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
         uri_of(r, r->directories[i], uris[i]);
         scope[i] = uris[i];
     }
+    r->own_files = r->store->files;
     /* It has no configuration, so it opens nothing that would have to be released. */
-    r->own_storages = (struct hf_files_by_uri){.open = {r->store->files}, .count = is_remote};
+    r->own_storages = (struct hf_files_by_uri){.open = &r->own_files, .count = is_remote};
     const struct hf_references_options options = {
         .storages = r->sources.storages != NULL ? r->sources.storages : &r->own_storages,
         .scope = scope,

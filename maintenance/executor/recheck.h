@@ -39,6 +39,7 @@ struct hf_recheck {
     /* Private; initially zero. */
     struct hf_references *references;
     struct hf_files_by_uri own_storages;
+    struct hf_gc_files *own_files;
     uint64_t loaded_at;
     char announcement[HF_GC_FILES_PATH_MAX];
 };

@@ -50,7 +50,7 @@ static enum hf_status look_at(struct hf_repair *r, const struct hf_ev_pointer *r
     if (row->file == HF_EV_DAMAGED)
         return hf_error_set(err, HF_CORRUPT, "%.1000s is damaged", row->path);
     if (row->file == HF_EV_NOT_LOOKED)
-        return hf_error_set(err, HF_INVALID, "%.1000s was not looked at", row->path);
+        return hf_error_set(err, HF_INVALID, "%.1000s was not checked", row->path);
     if (row->external == NULL || strchr(row->external, ':') == NULL)
         return HF_OK; /* all state is in the file itself */
     return hf_checkpoint_is_whole(r->cleanup.places, row->external, err);
@@ -123,15 +123,22 @@ static enum hf_status plan_without_plan(struct hf_repair *r, const struct hf_evi
 {
     const struct hf_ev_pointer *plan = &evidence->rows_pointer[index];
     const struct hf_ev_pointer *newest = NULL;
+    uint64_t unchecked = 0;
     struct hf_error why = {0};
 
     for (size_t i = 0; i < evidence->count_pointer; i++) {
         const struct hf_ev_pointer *row = &evidence->rows_pointer[i];
-        if (is_checkpoint_of(row, plan->job) &&
-            (newest == NULL || row->checkpoint > newest->checkpoint) &&
-            look_at(r, row, &why) == HF_OK)
+        if (!is_checkpoint_of(row, plan->job) ||
+            (newest != NULL && row->checkpoint <= newest->checkpoint))
+            continue;
+        enum hf_status status = look_at(r, row, &why);
+        if (status == HF_OK)
             newest = row;
+        else if (status != HF_NOT_FOUND && status != HF_CORRUPT && row->checkpoint > unchecked)
+            unchecked = row->checkpoint;
     }
+    if (newest != NULL && newest->checkpoint < unchecked)
+        newest = NULL; /* a newer checkpoint may be intact */
     (void)look_at(r, plan, &why);
     json_t *repair = json_pack(
         "{s:s, s:I, s:[], s:[{s:s, s:i, s:s, s:I}], s:b, s:s}", "job", plan->job, "keep",

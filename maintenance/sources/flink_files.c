@@ -160,9 +160,12 @@ static enum hf_status result_visit(void *arg, const struct hf_gc_entry *entry)
     struct hf_ev_result row = {.application = r->application, .job = job};
 
     if (entry->kind != HF_GC_FILE ||
-        !result_name(slash != NULL ? slash + 1 : entry->path, job, &row.dirty) ||
-        snprintf(uri, sizeof uri, "%s/%s", r->uri, entry->path) >= (int)sizeof uri)
+        !result_name(slash != NULL ? slash + 1 : entry->path, job, &row.dirty))
         return HF_OK;
+    if (hf_gc_path(uri, &err, "%s/%s", r->uri, entry->path) != HF_OK) {
+        hf_evidence_fail(r->evidence, HF_EV_DOMAIN_RESULTS, r->uri, "%s", err.text);
+        return HF_OK;
+    }
     snprintf(folder, sizeof folder, "%.*s", slash != NULL ? (int)(slash - entry->path) : 0,
              entry->path);
     enum hf_status status = hf_files_by_uri_read(r->reader->places, uri, &bytes, &err);

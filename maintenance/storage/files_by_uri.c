@@ -4,6 +4,7 @@
 
 #include "maintenance/storage/files_object.h"
 #include "maintenance/storage/files_folder.h"
+#include "base/memory.h"
 #include "gc/paths.h"
 
 #include <stdio.h>
@@ -15,6 +16,8 @@ void hf_files_by_uri_release(struct hf_files_by_uri *places)
 {
     while (places->count > 0)
         hf_files_object_close(places->open[--places->count]);
+    hf_free((void *)places->open);
+    places->open = NULL;
 }
 
 enum hf_status hf_files_by_uri_find(struct hf_files_by_uri *places, const char *uri,
@@ -31,13 +34,19 @@ enum hf_status hf_files_by_uri_find(struct hf_files_by_uri *places, const char *
             return HF_OK;
         }
     }
-    if (places->config == NULL || places->count == HF_FILES_BY_URI_MAX)
+    if (places->config == NULL)
         return hf_error_set(err, HF_INVALID,
                             "%.300s: its storage is not set up here: give --config", uri);
     struct hf_gc_files *files;
     enum hf_status status = hf_files_object_open(&files, uri, places->config, out_path, err);
     if (status != HF_OK)
         return status;
+    struct hf_gc_files **open = hf_grow((void *)places->open, places->count, sizeof *open);
+    if (open == NULL) {
+        hf_files_object_close(files);
+        return hf_error_set(err, HF_NO_MEMORY, "no memory to open %.300s", uri);
+    }
+    places->open = open;
     places->open[places->count++] = files;
     *out_files = files;
     return HF_OK;

@@ -11,13 +11,10 @@
 #include "base/hash.h"
 #include "gc/paths.h"
 
-/* Buckets that one struct hf_files_by_uri can hold open. */
-enum { HF_FILES_BY_URI_MAX = 16 };
-
 struct hf_files_by_uri {
     /* Servers and credentials of buckets; NULL: only mounted folders are read. */
     const struct hf_config *config;
-    struct hf_gc_files *open[HF_FILES_BY_URI_MAX];
+    struct hf_gc_files **open;
     size_t count;
 };
 

@@ -103,8 +103,10 @@ static enum hf_status walk_folder(struct walk *walk, int folder, int depth)
 
     if (list == NULL) {
         status = depth > DEPTH_MAX
-                     ? hf_error_set(walk->err, HF_TOO_LARGE, "%s: folders in folders, %d deep",
-                                    walk->path, DEPTH_MAX)
+                     ? hf_error_set(
+                           walk->err, HF_TOO_LARGE,
+                           "%s was not checked: more than %d nested directories (limit DEPTH_MAX)",
+                           walk->path, DEPTH_MAX)
                      : hf_safe_errno(walk->err, walk->path);
         close(folder);
         return status;
@@ -122,7 +124,9 @@ static enum hf_status walk_folder(struct walk *walk, int folder, int depth)
         empty = false;
         int n = snprintf(walk->path + size, sizeof walk->path - size, "/%s", next->d_name);
         if (n < 0 || (size_t)n >= sizeof walk->path - size)
-            status = hf_error_set(walk->err, HF_TOO_LARGE, "a path below it is too long");
+            status = hf_error_set(walk->err, HF_TOO_LARGE,
+                                  "a directory was not checked: a path in it is too long (limit "
+                                  "HF_GC_FILES_PATH_MAX)");
         else
             status = walk_entry(walk, folder, next->d_name, depth);
         walk->path[size] = '\0';

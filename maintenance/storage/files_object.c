@@ -55,6 +55,19 @@ static bool name_of(const struct object_files *of, const char *path, char out[HF
     return n > 0 && n <= HF_BLOB_PATH_MAX && hf_blob_takes_name(of->blob, out);
 }
 
+/* A file whose name the drivers do not accept may exist, so it is never reported as missing. */
+static enum hf_status name_refuse(const char *path, struct hf_error *err)
+{
+    size_t size = strlen(path);
+
+    if (size == 0 || path[size - 1] == '/')
+        return hf_error_set(err, HF_NOT_FOUND, "'%.300s' is not the name of a file", path);
+    return hf_error_set(err, HF_INVALID,
+                        "%.300s was not checked: the name is not normalized UTF-8, or is longer "
+                        "than %d bytes (limit HF_BLOB_PATH_MAX)",
+                        path, HF_BLOB_PATH_MAX);
+}
+
 /* ---------------------------------------------------------------------------- lists */
 
 struct listing {
@@ -232,7 +245,7 @@ static enum hf_status object_stat(struct hf_gc_files *files, const char *path,
     struct hf_blob_waited call = {0};
 
     if (!name_of(of, path, name))
-        return hf_error_set(err, HF_NOT_FOUND, "%s: a key that is never looked at", path);
+        return name_refuse(path, err);
     hf_blob_list(of->blob, &call.req, name, "", hf_blob_waited_cb);
     enum hf_status status = hf_blob_wait(&of->loop, &call, err);
     if (status == HF_OK && call.req.entry_count > 0 &&
@@ -281,9 +294,7 @@ static enum hf_status object_open(struct hf_gc_files *files, const char *path,
         return hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
     stream->of = HF_CONTAINER_OF(files, struct object_files, files);
     enum hf_status status =
-        name_of(stream->of, path, stream->name)
-            ? piece_read(stream, err)
-            : hf_error_set(err, HF_NOT_FOUND, "%s: a key that is never looked at", path);
+        name_of(stream->of, path, stream->name) ? piece_read(stream, err) : name_refuse(path, err);
     if (status != HF_OK) {
         object_close(stream);
         return status;

@@ -25,12 +25,12 @@ class Bucket:
         self.server = Server(self._handle)
 
     def _file(self, path: str) -> str:
-        """The file of /BUCKET/KEY."""
+        """The file of /BUCKET/KEY. Any other bucket is the subdirectory with its name."""
         return self._storage.root + os.path.normpath("/" + path.lstrip("/").removeprefix(BUCKET).lstrip("/"))
 
     def _handle(self, request: Request) -> Response:
         if "list-type" in request.query:
-            return self._list(request.query)
+            return self._list(self._file(request.path).rstrip("/") + "/", request.query)
         if request.method == "POST":
             keys = re.findall("<Key>(.*?)</Key>", request.body.decode())
             for key in keys:
@@ -62,8 +62,8 @@ class Bucket:
         self._storage.write(path, data)
         return Response(200, f"<CopyObjectResult><ETag>{_etag(data)}</ETag></CopyObjectResult>".encode() if source else b"", {"ETag": _etag(data)})
 
-    def _list(self, query: dict[str, str]) -> Response:
-        root, prefix = self._storage.root + "/", query.get("prefix", "")
+    def _list(self, root: str, query: dict[str, str]) -> Response:
+        prefix = query.get("prefix", "")
         objects, prefixes = [], set()
         for directory, _, names in os.walk(root + os.path.dirname(prefix)):
             for name in names:

@@ -75,17 +75,34 @@ def completed_checkpoint(number: int, pointer: str, started_ms: int, claimed: bo
         b"\x75" + _class("[B") + _ints(inline_size) if inline_size else b""))
 
 
+def nested_arrays(depth: int) -> bytes:
+    """A valid object stream of arrays that contain one array each."""
+    return _STREAM + b"\x75" + _class("[L") + _ints(1) + (b"\x75\x71" + _ints(0x7e0000, 1)) * depth + b"\x70"
+
+
+def with_many_objects(completed: bytes, count: int) -> bytes:
+    """Replaces the one byte of inlined state at the end of a completedCheckpoint file with `count` strings."""
+    return completed.removesuffix(_class("[B") + _ints(1)) + _class("[L") + _ints(count) + _string("") * count
+
+
+def leader(address: str) -> bytes:
+    """The connection_info znode of a leader."""
+    return _STREAM + bytes([0x77, len(address) + 2]) + _utf(address) + b"\x70"
+
+
 def is_claimed(completed: bytes) -> bool:
     """Whether Flink deletes the checkpoint of this completedCheckpoint file when it is subsumed."""
     return _checkpoint_properties(True) in completed
 
 
-def job_graph(name: str) -> bytes:
-    """A job graph of Flink 1.20 without a restore path."""
+def job_graph(name: str, payload_size: int = 0) -> bytes:
+    """A job graph of Flink 1.20 without a restore path. The caller appends `payload_size` bytes."""
     return b"".join((
-        _STREAM, _object(_RUNTIME + "jobgraph.JobGraph", ("jobName", _STRING), ("savepointRestoreSettings", "LSettings;")), _string(name),
+        _STREAM, _object(_RUNTIME + "jobgraph.JobGraph", ("jobName", _STRING), ("savepointRestoreSettings", "LSettings;"),
+                         *([("payload", "[B")] if payload_size else [])), _string(name),
         _object(_RUNTIME + "jobgraph.SavepointRestoreSettings", ("allowNonRestoredState", "Z"), ("recoveryClaimMode", "LMode;"), ("restorePath", _STRING)),
-        b"\0", _enum("org.apache.flink.core.execution.RecoveryClaimMode", "NO_CLAIM"), b"\x70"))
+        b"\0", _enum("org.apache.flink.core.execution.RecoveryClaimMode", "NO_CLAIM"), b"\x70",
+        b"\x75" + _class("[B") + _ints(payload_size) if payload_size else b""))
 
 
 def claims_restore_path(graph: bytes) -> bool:

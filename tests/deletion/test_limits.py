@@ -1,16 +1,15 @@
 """Input beyond an internal limit is streamed, or reported as not checked. It never produces a wrong result."""
+import json
 import os
-import re
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY
-from tests.deletion.scenario import JOB_A, Scenario
+from tests.deletion.ha_store import GRAPH
+from tests.deletion.scenario import JOB_A, PluginJob, Scenario
+from tests.deletion.storage import read
 
 MIB = 1 << 20
-
-
-def reports_a_limit(result):
-    return re.search(r"not checked|\blimit", result.output, re.I)
+NOT_CHECKED = 8  # exit code
 
 
 class LargeJob(Scenario):
@@ -60,3 +59,100 @@ class LargeJob(Scenario):
         self.holdfast("gc", "run", "orders", JOB_A, *self.zookeeper.options, "--apply")
         self.assert_intact(newest)
         self.check(not os.path.exists(garbage), "the job was not swept")
+
+    def replace_newest(self, completed):
+        self.zookeeper.add("orders", JOB_A, 2, completed, "000000000002")
+
+    def advice(self, *cluster):
+        result = self.holdfast("checkpoints", "restore-advice", *cluster, *self.zookeeper.options, "-o", "json")
+        return result.code, json.JSONDecoder().raw_decode(result.output[result.output.index("{"):])[0]["jobs"][0]
+
+    def test_repair_retains_a_checkpoint_with_millions_of_objects(self):
+        newest = self.store(1)
+        self.replace_newest(flink_format.with_many_objects(flink_format.completed_checkpoint(2, self.uri(newest), self.clock.now_ms(), True, 1), 2_100_000))
+        result, retained = self.repair()
+        self.check(result.code == 0 and retained, "the pointer to an intact checkpoint was removed")
+
+    def test_checkpoints_beyond_a_limit_get_no_verdict(self):
+        long_path = flink_format.completed_checkpoint(2, self.uri(self.cp1) + "/x" * 2100, self.clock.now_ms(), True)
+        for limit, completed in (("HF_JAVA_DEPTH_MAX", flink_format.nested_arrays(300)), ("HF_EVIDENCE_TEXT_MAX", long_path)):
+            self.reset()
+            self.store(1)
+            self.replace_newest(completed)
+            result, retained = self.repair()
+            self.check(retained and result.code != 0 and limit in result.output, "repair did not report the limit")
+            code, job = self.advice("orders")
+            self.check(code == NOT_CHECKED and job["restore"]["from"] is None and limit in job["restore"]["why"], "restore-advice did not report the limit")
+
+    def test_name_of_a_large_job_graph(self):
+        self.store(1)
+        graph = flink_format.job_graph("n" * 300, 70 * MIB)
+        self.zookeeper.add("orders", JOB_A, GRAPH, graph, "000000000001", len(graph) + 70 * MIB)
+        self.check(self.advice("orders")[1].get("name") == "n" * 300, "the job has no name")
+
+    def test_advice_for_all_clusters_does_not_judge_unread_checkpoints(self):
+        os.unlink(f"{self.store(1)}/_metadata")
+        code, job = self.advice()
+        self.check(code == NOT_CHECKED and job["restore"].get("not_checked"), "an intact checkpoint was reported as missing")
+        code, job = self.advice("orders")
+        self.check(code == 0 and job["restore"]["from"]["id"] == 1, "the intact checkpoint is not recommended")
+
+    def test_advice_reports_an_unreadable_entry(self):
+        self.store(1)
+        self.zookeeper.put("orders", JOB_A, 2, flink_format.state_handle("file:" + "/x" * 2100, 1, False))
+        code, job = self.advice("orders")
+        self.check(code == NOT_CHECKED and "not checked" in job["restore"]["why"], "an older checkpoint is presented as the newest")
+
+
+class OtherLimits(Scenario):
+    def checkpoint_with(self, *uris):
+        directory = f"{self.cp1}/{JOB_A}/chk-1"
+        self.storage.write(f"{directory}/_metadata", flink_format.metadata(1, self.uri(self.state_file(directory)), uris))
+        return directory
+
+    def test_files_in_many_buckets(self):
+        self.reset(in_bucket=True)
+        uris = []
+        for number in range(20):
+            path = self.state_file(f"{self.storage.root}/other{number}")  # the server maps s3://otherN to this directory
+            uris.append(path.replace(self.storage.root + "/", "s3://"))
+        self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint_with(*uris))
+        result = self.holdfast("repair", "--in", self.zookeeper.location, "--cluster-id", "orders")
+        self.check(result.code == 0, "the files in some buckets were not checked")
+
+    def test_a_name_that_the_driver_rejects_is_not_missing(self):
+        self.reset(in_bucket=True)
+        self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint_with(self.uri(self.cp1) + "/x" * 600))
+        result = self.attempt("repair", "--in", self.zookeeper.location, "--cluster-id", "orders")
+        self.check(result.code != 0 and "HF_BLOB_PATH_MAX" in result.output, "the limit was not reported")
+
+    def test_a_file_that_was_not_checked_is_not_corrupt(self):
+        for uri in ("file:" + "/x" * 4200, "s3://other/file"):
+            directory = self.checkpoint_with(uri)
+            for arguments in (("verify", directory), ("list", self.cp1, "-o", "wide")):
+                result = self.holdfast("checkpoints", *arguments)
+                self.check(result.code == NOT_CHECKED and "not checked" in result.output, "the checkpoint got a verdict")
+
+    def test_deeply_nested_manifests_are_not_skipped(self):
+        empty = b'{"apiVersion": "v1", "kind": "List", "items": []}'
+        self.storage.write(f"{self.cp1}/top.json", empty)
+        self.storage.write(self.cp1 + "/d" * 8 + "/deep.json", empty)
+        result = self.attempt("orphans", "list", "-f", self.cp1)
+        self.check(result.code != 0 and "not checked" in result.output, "a directory was skipped silently")
+
+    def test_job_names_beyond_the_limits(self):
+        session = PluginJob(self, "blue", JOB_A, self.cp1, submit=False).session
+        session.call("PUT", f"/graphs/{JOB_A}", flink_format.job_graph("large", 5 * MIB) + bytes(5 * MIB))
+        for number in range(1, 203):
+            session.call("PUT", f"/graphs/{number:032}", flink_format.job_graph(f"job{number}"))
+        self.check("some job names are not shown" in self.prepare("jobs", "blue").output, "names were omitted silently")
+        for name, job in (("large", JOB_A), ("job202", f"{202:032}")):
+            self.check(job in self.prepare("jobs", "blue", "-l", f"name={name}", "-o", "name").output, "the selector missed a job")
+
+    def test_clusters_beyond_the_limit_of_the_observer_are_logged(self):
+        self.sandbox.reset({"observe.known": "true"}, door=True)
+        for number in range(1002):
+            self.zookeeper.scale(f"c{number}", 1)
+            self.zookeeper.publish_rest_address(f"c{number}", f"http://127.0.0.1:{self.daemon.port}")
+        self.daemon.run_timers(rounds=2)
+        self.check(b"observe.clusters_left_out clusters=2 limit=1000" in read(self.daemon.log), "the limit was not logged")

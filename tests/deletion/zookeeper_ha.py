@@ -5,6 +5,7 @@ import contextlib
 import os
 import struct
 
+from tests.deletion import flink_format
 from tests.deletion.clock import DAY
 from tests.deletion.ha_store import COUNTER, GRAPH, Entries, FlinkHaStore
 from tests.deletion.storage import Storage
@@ -118,6 +119,9 @@ class ZooKeeperHa(FlinkHaStore):
 
     def drop(self, cluster: str, job: str = "") -> None:
         self._remove(f"{ROOT}/{cluster}" + (f"/jobs/{job}" if job else ""))
+
+    def publish_rest_address(self, cluster: str, url: str) -> None:
+        self._create(f"{ROOT}/{cluster}/leader/rest_server/connection_info", flink_format.leader(url), ephemeral=True)
 
     def scale(self, cluster: str, replicas: int | None) -> None:
         latch = f"{ROOT}/{cluster}/leader/latch/_c_1-latch-0000000000"

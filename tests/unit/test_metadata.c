@@ -518,7 +518,7 @@ HF_TEST(metadata, refusals_say_what_and_where)
             add("00000000 00000000");
         add("0e 00000000 00000000 0000000000000000 00000001");
     }
-    assert_refused(HF_INVALID, "too deep");
+    assert_refused(HF_TOO_LARGE, "too deep");
     begin();
     add(flink_metadata_v3);
     add("00");
