@@ -25,7 +25,8 @@
 
 enum {
     PATH_SIZE = 1024,
-    DOUBTS_MAX = 3, /* per namespace and per cluster: a few are enough to keep a cluster */
+    MATCHES_MAX = 256, /* clusters that match one workload */
+    DOUBTS_MAX = 3,    /* per namespace and per cluster: a few are enough to keep a cluster */
 };
 
 /* A kind of objects, which is listed and shown to `visit`, whose arg is the observer. */
@@ -126,7 +127,7 @@ static bool is_within(const struct observer *o, const struct hf_evidence *eviden
 /* The clusters that one object belongs to: usually none or one. In ZooKeeper each folder can have
  * one of the same name. */
 struct owners {
-    struct hf_evidence *found[256];
+    struct hf_evidence *found[MATCHES_MAX];
     size_t count;
     enum hf_status status; /* HF_LIMIT: more than fit, which ends the list as a failure */
 };
