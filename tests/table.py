@@ -102,7 +102,7 @@ NEED_NOTHING = frozenset((
     "deletion, named cases", "deletion, fixed histories", "gc, worlds from a seed", "contract, OSS", "status page", "alerts", "observed", "quotas", "limits", "TLS", "behind proxies",
     "election, ZooKeeper"))
 ON_KUBERNETES = frozenset((
-    "election, Kubernetes", "tokens of Kubernetes", "doctor", "gc, unmodified Flink", "orphans on Kubernetes", "migration, killed and repaired",
+    "election, Kubernetes", "tokens of Kubernetes", "doctor", "gc, unmodified Flink", "orphans on Kubernetes", "commands and options", "migration, killed and repaired",
     "kill -9 in a clean-up", "plugin, its owner", "owners, Flink 2.3", "orphan story", "replicas, Kubernetes", "migration of a job, Flink 1.20",
     "Flink's Kubernetes operator", "fault matrix"))
 
@@ -371,6 +371,9 @@ SUITES = [
     Suite("gc", "gc, unmodified Flink", "full", "release", "junit", 300,
           pytest("tests/gc/test_gc_unmanaged.py"), ["tests/gc/test_gc_unmanaged.py", "cli/common/ha_sources.c"],
           "what jobs retain and what HA metadata names is read from a real ZooKeeper and a real API server; a dry run first"),
+    Suite("cli", "commands and options", "full", "release", "junit", 1500,
+          pytest("tests/cli"), ["tests/cli/lines.py", "tests/cli/released.json", "docs/reference/cli.md"],
+          "every option of every command has an effect, is rejected or draws a warning; --dry-run writes nothing; no released option is lost"),
     Suite("orphans-kubernetes", "orphans on Kubernetes", "full", "release", "junit", 600,
           pytest("tests/orphans/test_orphans_kubernetes.py"),
           ["tests/orphans/test_orphans_kubernetes.py", "tests/lib/leftovers.py", "cli/ha/cmd_orphans.c"],

@@ -181,7 +181,9 @@ class ZooKeeper:
     granted = r"Start \w+DispatcherLeaderProcess"
     lost = r"DefaultDispatcherRunner was revoked the leadership"
 
-    def __init__(self, work, session_ms=4000, host="127.0.0.1"):
+    def __init__(self, work, session_ms=4000, host="127.0.0.1", java_flags=(), settings=""):
+        """settings: more lines of zoo.cfg."""
+        self.java_flags, self.settings = java_flags, settings
         self.work = Path(work) / "zookeeper"
         self.host = host
         self.session_ms = session_ms
@@ -193,8 +195,8 @@ class ZooKeeper:
         self.work.mkdir(parents=True, exist_ok=True)
         conf.write_text(f"tickTime=2000\ndataDir={self.work / 'data'}\nclientPort={self.port}\n"
                         f"clientPortAddress={self.host}\nadmin.enableServer=false\nmaxClientCnxns=0\n"
-                        "4lw.commands.whitelist=*\n", "utf-8")
-        self.process = Process("zookeeper", _java_command(self.work, conf), self.work / "zookeeper.log").start()
+                        f"4lw.commands.whitelist=*\n{self.settings}", "utf-8")
+        self.process = Process("zookeeper", _java_command(self.work, conf, *self.java_flags), self.work / "zookeeper.log").start()
         self.wait_ready()
         return self
 

@@ -66,11 +66,11 @@ def metadata(number, state):
     return struct.pack(">IIqii", 0x4960672d, 3, number, 0, 1) + operator + managed + struct.pack(">i", 0) + b"\x00\x00" + struct.pack(">ii", 0, 0)
 
 
-def completed_checkpoint(number, external):
+def completed_checkpoint(number, external, since_ms=0):
     fields = [("J", "checkpointID"), ("J", "completionTimestamp"), ("J", "timestamp"), ("L", "externalPointer", TEXT),
               ("L", "props", "Lorg/apache/flink/runtime/checkpoint/CheckpointProperties;")]
     return STREAM + _class("org.apache.flink.runtime.checkpoint.CompletedCheckpoint", fields, 0x8bfa6e933be66402) \
-        + struct.pack(">qqq", number, 2000 + number, 1000 + number) + string(external) + _sample("flink_properties")[4:]
+        + struct.pack(">qqq", number, since_ms + 2000 + number, since_ms + 1000 + number) + string(external) + _sample("flink_properties")[4:]
 
 
 def plan(name):

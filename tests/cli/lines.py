@@ -1,0 +1,223 @@
+"""The command lines from which the tests generate their runs. To add a command or an option, extend these tables.
+
+{NAME} is a value from world.py or scene.py.
+"""
+import contextlib
+import threading
+from typing import NamedTuple
+
+from tests.lib.failure import wait_until
+from tests.rpc.harness import JobManager
+
+
+class Baseline(NamedTuple):
+    """A command line that works in the scene. With exit code 0, a baseline of a changing command changes something."""
+
+    line: str
+    code: int = 0
+    during: object = None  # a context manager function of the world
+    #: The line exists for the effect of these options, and other tests do not use it.
+    only: str = ""
+    #: False: the command asks for confirmation, but not on this line.
+    asks: bool = True
+
+
+@contextlib.contextmanager
+def standby(world):
+    """A JobManager takes over the cluster `idle` when its leader's session ends."""
+    done = threading.Event()
+
+    def take_over():
+        while not done.wait(0.05):
+            if world.daemon.call("GET", "/v1/clusters/default/idle/leader")[1]["leader_session"] is None:
+                new = JobManager(world.daemon, "idle", holder="standby").wait_granted()
+                new.call("PUT", "/leader/dispatcher", {"leader_session": new.leader_session, "address": "dispatcher"})
+                done.wait()
+    thread = threading.Thread(target=take_over)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+@contextlib.contextmanager
+def firing(world):
+    """A restarted daemon needs a moment to evaluate its alert rules."""
+    wait_until(lambda: world.daemon.call("GET", "/v1/alerts")[1]["alerts"], 60, "an alert")
+    yield
+
+
+def only(options, line, code=0):
+    return Baseline(line, code, only=options)
+
+
+CONNECTION = "endpoint holdfast-context timeout ca-file cert-file key-file token-file"
+JOB = "--job-folder {dir}/checkpoints/{job}"
+BUCKET = "--job-folder {s3}/checkpoints/{job}"
+HA = "--ha-folder {dir}/ha"
+ZOOKEEPER = "--zookeeper {zookeeper}"
+PROVEN = "--min-age 100ms --wait"
+IMPORTED = "--cluster-id imported --storage-dir file:{dir}/ha-import"
+STORAGE = "storage-dir ha-folder"
+TARGET = "--cluster-id target --storage-dir file:{dir}/target"
+
+
+def gc_lines(observed):
+    return ["orders {job}", JOB, f"{HA} --holdfast", BUCKET, f"reachable {{reachable_job}} --kubernetes {observed}",
+            f"zoo {{zoo_job}} {ZOOKEEPER} {observed}", f"{HA} --kubernetes -A {observed}", f"{HA} --from holdfast"]
+
+
+def checkpoint_lines(number):
+    return [f"{{dir}}/checkpoints/{{job}}/chk-{number}", f"{{s3}}/checkpoints/{{job}}/chk-{number}"]
+
+
+# A command's arguments and options, without --yes, which the tests add. Put the cheapest and most general line first.
+BASELINES = {
+    "status": ["", only("output", "--endpoint {daemon},{notifier}")],
+    "version": [""],
+    "manual": [""],
+    "completion": ["bash"],
+    "audit": [""],
+    "jobs": ["", "orders"],
+    "leaders": ["", "orders"],
+    "clusters list": [""],
+    "clusters show": ["redeployed"],
+    "clusters adopt": ["redeployed"],
+    "clusters discard": ["redeployed"],
+    "clusters undo": ["{trash}", only("quiet", "{trash} --dry-run")],
+    "observed": ["", "watched", "watched {watched_job}"],
+    "observed forget": ["watched"],
+    "alerts list": [Baseline("", during=firing)],
+    "alerts test": ["--holdfast-context notifier"],
+    "drill": [Baseline("idle", during=standby)],
+    "token": ["ops admin '*' --save new.token", only("quiet", "ops admin '*' --save new.token --dry-run")],
+    "context list": [""],
+    "context use": ["down"],
+    "context set": ["prod -n team", "new --endpoint {daemon}"],
+    "context delete": ["down"],
+    "backup": ["backups", "old.backup --overwrite"],
+    "backup show": ["old.backup"],
+    "backup verify": ["old.backup"],
+    "restore": ["old.backup --to file://{dir}/new-store", "old.backup --to-config {etc}/new-store.yaml",
+                only("quiet", "old.backup --to file://{dir}/new-store --dry-run")],
+    "store copy": ["--from file://{dir}/old-store --to file://{dir}/new-store", "--config {etc}/old-store.yaml --to-config {etc}/new-store.yaml"],
+    "doctor": ["--config {etc}/old-store.yaml --only daemon", "--config {etc}/old-store.yaml --only store", "--list",
+               only("flink-conf", "--only flink"), only("pid", "--config {etc}/old-store.yaml --only limits")],
+    "metadata show": checkpoint_lines(7),
+    "checkpoints list": ["orders {job}", "orders", JOB, "--folder {dir}/checkpoints", BUCKET, "legacy --kubernetes", f"zoo {ZOOKEEPER}",
+                         only("all-namespaces", "batch --kubernetes -A")],
+    "checkpoints show": ["orders {job} 7", *checkpoint_lines(7)],
+    "checkpoints verify": ["orders {job} 7", *checkpoint_lines(7)],
+    "checkpoints pin": ["orders {job} 7", *checkpoint_lines(7)],
+    "checkpoints unpin": ["stopped {stopped_job} 7", *checkpoint_lines(3)],
+    "checkpoints delete": [*checkpoint_lines(5), Baseline("orders {job} 7", code=5),
+                           only("kubernetes kubeconfig context from in", "{dir}/checkpoints/{reachable_job}/chk-7"),
+                           only("zookeeper zookeeper-root", f"{{dir}}/checkpoints/{{zoo_job}}/chk-7 {ZOOKEEPER} --apply", code=5),
+                           only("all-namespaces apply", "{dir}/checkpoints/{batch_job}/chk-7 --kubernetes --apply"),
+                           only("ended", "{dir}/checkpoints/{forgotten_job}/chk-7 --ended")],
+    "checkpoints restore-advice": ["orders {job}", "legacy --kubernetes", f"zoo {ZOOKEEPER}", only("all-namespaces", "", code=4)],
+    "gc plan": [*gc_lines(""), "orders"],
+    "gc run": [*gc_lines("--apply"), only("output", f"{JOB} --dry-run")],
+    "gc status": ["", "orders {job}", JOB, BUCKET, HA, "--folder {dir}/checkpoints", only("state-dir", "{bucket_run}")],
+    "gc undo": [f"{{run}} {JOB}", f"{{bucket_run}} {BUCKET}", f"{{ha_run}} {HA}", "{run} --folder {dir}/checkpoints",
+                only(CONNECTION, "{run} --state-dir {dir}/other-state")],
+    "gc purge": [f"{where} --older-than 1ms" for where in ("orders {job}", JOB, BUCKET, HA, "--folder {dir}/checkpoints")],
+    "orphans list": ["", ZOOKEEPER, "-f {etc}/default.json", only("wait", f"{ZOOKEEPER} --standalone {PROVEN}"),
+                     only(STORAGE, "-f {etc}/default.json --complete -o json")],
+    "orphans explain": ["legacy", f"zoo {ZOOKEEPER}", "legacy -f {etc}/default.json", only("no-rest", "reachable"), only(STORAGE, "moved"),
+                        only("all-namespaces", "batch", code=4),
+                        only("wait min-age", f"zoo {ZOOKEEPER} --standalone {PROVEN}")],
+    "orphans clean": [f"zoo {ZOOKEEPER} --standalone {PROVEN}", f"legacy {PROVEN}", only("no-rest", "reachable", code=5), only(STORAGE, f"moved {PROVEN}"),
+                      only("all-namespaces", f"team/batch {ZOOKEEPER} --kubernetes -A {PROVEN}")],
+    "orphans undo": ["{clean_up_id}", f"{{zoo_clean_up_id}} {ZOOKEEPER}", only(STORAGE, "{dir}/copied-clean_up", code=2)],
+    "export": ["new.export --kubernetes --cluster-id legacy", "new.export --holdfast --cluster-id stopped", f"new.export {ZOOKEEPER} --cluster-id zoo",
+               only("from in", "new.export --cluster-id legacy", code=2), only("quiet", "new.export --kubernetes --cluster-id legacy --dry-run"),
+               only("wait", "new.export --kubernetes --cluster-id running", code=5)],
+    "import": [f"legacy.export --to kubernetes {TARGET}", f"legacy.export --to holdfast {TARGET}", f"legacy.export --to zookeeper {ZOOKEEPER} {TARGET}",
+               "--from kubernetes --to zookeeper:{zookeeper} --cluster-id legacy",
+               f"legacy.export --undo --to kubernetes {IMPORTED}",
+               only("in", "--in kubernetes --to holdfast --cluster-id legacy"), only("kubernetes", "--kubernetes --to holdfast --cluster-id legacy"),
+               only("holdfast", "--holdfast --to kubernetes --cluster-id stopped"),
+               only("wait", "--from kubernetes --to holdfast --cluster-id running", code=5)],
+    "repair": ["--kubernetes --cluster-id broken", f"{ZOOKEEPER} --cluster-id zoo_broken", "{repair} --undo --kubernetes --cluster-id repaired",
+               only(f"holdfast {CONNECTION}", "--holdfast --cluster-id stopped"), only("from in", "--cluster-id broken", code=2),
+               only("file complete", "-f {etc}/default.json --complete --cluster-id broken --dry-run"),
+               only("undo", "--kubernetes --cluster-id repaired"),
+               only("wait", "--kubernetes --cluster-id running", code=5)],
+    "undo list": [""],
+    "undo": ["{clean_up_id}", "{zoo_clean_up_id}", "{repair_id}", "{import}", *(Baseline(each, asks=False) for each in ("{run}", "{bucket_run}", "{trash}")),
+             f"legacy.export --to kubernetes {IMPORTED}", only(f"{CONNECTION} namespace", "{trash}"), only("job-folder folder ha-folder", "{run}"),
+             only("wait", "legacy.export --to kubernetes --cluster-id running", code=5)],
+}
+
+# Names in baselines that the test of unknown clusters replaces.
+CLUSTERS = {"orders", "stopped", "idle", "redeployed", "watched", "legacy", "broken", "reachable", "zoo", "zoo_broken", "imported"}
+
+# Valid values that differ from the defaults and from the values in baselines. The first value with an effect counts.
+VALUES = {
+    "endpoint": ["https://{refusing}"],
+    "holdfast-context": ["down"],
+    "namespace": ["team"],
+    "output": ["json"],
+    "timeout": ["200ms"],
+    "ca-file": ["{etc}/other-ca.crt"],
+    "cert-file": ["{etc}/other.crt"],
+    "key-file": ["{etc}/other.key"],
+    "token-file": ["{etc}/other.token"],
+    "selector": ["cluster=none", "id=none", "who=none", "rule=none"],
+    "job-folder": ["{dir}/checkpoints/{stopped_job}"],
+    "ha-folder": ["{dir}/other-ha"],
+    "ended-cluster": ["legacy", "stopped"],
+    "changelog-folder": ["{dir}/changelog/{job}"],
+    "folder": ["{dir}/changelog"],
+    "also": ["{dir}/savepoint-012345-0123456789ab"],
+    "config": ["{etc}/wrong-credentials.yaml", "{etc}/no-credentials.yaml"],
+    "state-dir": ["{dir}/other-state"],
+    "min-age": ["10d", "60d"],
+    "file": ["{etc}/team.json"],
+    "older-than": ["10d", "60d"],
+    "kubeconfig": ["{etc}/team.kubeconfig", "{etc}/down.kubeconfig"],
+    "context": ["team", "down"],
+    "zookeeper": ["{zookeeper}/other"],
+    "zookeeper-root": ["/other"],
+    "rate": ["1"],
+    "channel": ["slack"],
+    "flink-conf": ["{etc}/flink.yaml"],
+    "from": ["kubernetes:team", "kubernetes:down", "file://{dir}/other-store"],
+    "to-config": ["{etc}/other-store.yaml"],
+    "to": ["kubernetes:team", "file://{dir}/other-store"],
+    "keep": ["1"],
+    "only": ["config"],
+    "save": ["other.token"],
+    "pid": ["{pid}"],
+    "in": ["kubernetes:team", "kubernetes:down"],
+    "cluster-id": ["repaired"],
+    "storage-dir": ["file:{dir}/other-ha"],
+    "rewrite": ["file:{dir}/checkpoints=file:{dir}/moved"],
+    "skew": ["2h"],
+    "flink": ["1"],
+}
+
+# The words after an option for one command, in place of the values above.
+OWN_VALUES = {
+    ("orphans undo", "storage-dir"): ["file:{dir}/ha"],
+    ("orphans undo", "ha-folder"): ["{dir}/ha"],
+    ("repair", "undo"): ["{repair}"],
+}
+
+# Pairs whose effect cannot be shown here, with the reason. They are reported as skipped.
+CONFIRMS_ARCHIVE = "the option only confirms what the archive records; the command rejects any other value"
+UNPROVEN = {
+    ("checkpoints delete", "holdfast"): "the daemon of the current context is consulted without the option too",
+    ("repair", "storage-dir"): "it only locates job results, which do not alter a repair; release 0.1.0 accepts the option",
+    ("orphans undo", "namespace"): CONFIRMS_ARCHIVE,
+    ("orphans undo", "kubernetes"): CONFIRMS_ARCHIVE,
+    ("undo", "kubernetes"): CONFIRMS_ARCHIVE,
+    ("undo", "holdfast"): CONFIRMS_ARCHIVE,
+    ("export", "state-dir"): "an export keeps no state; the option is accepted because release 0.1.0 requires it if $HOME is not set",
+    ("alerts test", "timeout"): "the command waits at least 150 s, so only a longer --timeout has an effect",
+    ("checkpoints list", "holdfast"): "--holdfast names the default source",
+    ("checkpoints restore-advice", "holdfast"): "--holdfast names the default source",
+}
