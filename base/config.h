@@ -446,8 +446,8 @@ enum {
     X(UINT, gc_rate, "gc.rate", 500, 0, 1000000,                                                   \
       "Maximum number of files deleted per second. 0 means no limit.")                             \
     X(STRING, gc_state_dir, "gc.state-dir", "", 0, 1023,                                           \
-      "Absolute path of the directory for the plans of sweeps on remote storage. If empty, "       \
-      "these sweeps use no trash, and their deletions are permanent.")                             \
+      "Absolute path of the directory for the audit log of garbage collection on remote storage. " \
+      "If empty, a temporary directory is used, and the log is lost when the daemon stops.")       \
     X(BOOL, alerts_enabled, "alerts.enabled", true, 0, 1,                                          \
       "Send alerts to the configured channels (docs/alerts.md). If false, alerts are available "   \
       "only from GET /v1/alerts.")                                                                 \

@@ -128,6 +128,11 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
     enum hf_status status = hf_gc_store_open(&p->plan.target->store, err);
     if (status != HF_OK)
         return status;
+    /* The executor's last check uses the evidence's storages. */
+    if (!p->evidence.is_loaded)
+        status = hf_gc_evidence_load(p->cli, p->plan.target->uri, &p->evidence, err);
+    if (status != HF_OK)
+        return status;
     hf_gc_store_id(id);
     p->show = !p->cli->opt.yes;
     status = hf_gc_planning_store(&p->plan, id, trash, err);
@@ -166,6 +171,12 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
                             "%" PRIu64
                             " file(s) of the plan were kept; for the first of them, %.400s",
                             done.needed, done.needed_why);
+    if (status == HF_OK && (done.large > 0 || (done.changed > 0 && p->plan.discarded)))
+        return hf_error_set(err, HF_CONFLICT,
+                            "%" PRIu64 " file(s) of the plan were kept because %s",
+                            done.large > 0 ? done.large : done.changed,
+                            done.large > 0 ? "they are too large for the trash; use --delete"
+                                           : "they have changed; run the command again");
     return status;
 }
 
@@ -274,12 +285,13 @@ const struct hf_cli_command hf_command_gc_run = {
                   "Move unreferenced files older than 30 days, without a daemon"},
                  {"gc run orders JOB_ID --kubernetes --apply",
                   "Clean up a job that uses Kubernetes HA"}},
-    .exits = {{4, "the cluster, job or directory does not exist"},
-              {5,
-               "another run holds the lock, another cluster uses the job's directory, or --ended "
-               "names a running job"},
-              {8, "a source or a retained checkpoint cannot be read, so files were kept"},
-              {10, "a _metadata file is corrupt, so nothing was deleted"}},
+    .exits =
+        {{4, "the cluster, job or directory does not exist"},
+         {5,
+          "planned files were kept, another run holds the lock, another cluster uses the job's "
+          "directory, or --ended names a running job"},
+         {8, "a source or a retained checkpoint cannot be read, so files were kept"},
+         {10, "a _metadata file is corrupt, so nothing was deleted"}},
 };
 
 const struct hf_cli_command hf_command_checkpoints_delete = {

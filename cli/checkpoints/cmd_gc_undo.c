@@ -78,6 +78,7 @@ const struct hf_cli_command hf_command_gc_undo = {
     .examples = {{"gc undo 20261223T171500Z-04d2", "Restore the files of a run"}},
     .exits = {{4, "the run does not exist, or belongs to another job than --job-folder"},
               {5,
-               "the files were deleted or purged, other files have their names, or another run "
+               "not all files could be restored, a restored checkpoint lacks a shared file, or "
+               "another run "
                "holds the lock"}},
 };

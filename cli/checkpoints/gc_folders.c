@@ -9,6 +9,8 @@
 
 #include "base/date.h"
 #include "base/memory.h"
+#include "base/uri.h"
+#include "cli/checkpoints/gc.h"
 #include "cli/common/client.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
@@ -87,6 +89,25 @@ static bool has_run(const struct hf_cli *cli, const char *folder, const char *id
            access(path, F_OK) == 0;
 }
 
+/* The daemon's runs on remote storage have no plan in this user's state directory. */
+static bool has_remote_run(struct hf_cli *cli, const char *folder, const char *id)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_plan_state state;
+    struct hf_error ignored;
+
+    if (!hf_uri_is_remote(folder) || strstr(id, "-auto") == NULL || !hf_gc_store_id_is_valid(id))
+        return false;
+    struct hf_gc_target *target = hf_gc_target_new();
+    bool is_found = target != NULL && hf_gc_path(uri, &ignored, "%s/x", folder) == HF_OK &&
+                    hf_gc_add_root(cli, target, uri, &ignored) == HF_OK &&
+                    hf_gc_target_ready(target, &ignored) == HF_OK &&
+                    hf_gc_plan_state(&target->store, id, false, &state, &ignored) == HF_OK &&
+                    state.is_remote;
+    hf_gc_target_free(target);
+    return is_found;
+}
+
 /* All notes, as an array. The caller's. */
 static json_t *notes_read(const struct hf_cli *cli)
 {
@@ -109,6 +130,7 @@ json_t *hf_gc_folder_of(struct hf_cli *cli, const char *id)
 {
     json_auto_t *notes = notes_read(cli);
     json_auto_t *answer = NULL;
+    json_auto_t *searched = json_object();
     json_t *found = NULL;
     json_t *entry;
     struct hf_error ignored;
@@ -123,7 +145,10 @@ json_t *hf_gc_folder_of(struct hf_cli *cli, const char *id)
         json_array_foreach(json_object_get(answer, "clusters"), i, entry)
         {
             const char *folder = hf_cli_text(entry, "checkpoint_dir", "");
-            if (found == NULL && has_run(cli, folder, id))
+            if (found != NULL || json_object_get(searched, folder) != NULL)
+                continue;
+            json_object_set_new(searched, folder, json_true());
+            if (has_run(cli, folder, id) || has_remote_run(cli, folder, id))
                 found = json_pack("{s:s}", "folder", folder);
         }
     return found;

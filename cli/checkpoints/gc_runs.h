@@ -1,7 +1,7 @@
 /* cli/checkpoints/gc_runs.h: the past GC runs that `gc status`, `gc undo` and `gc purge` work on.
  *
- * Their records are in `.holdfast` next to the jobs' directories (maintenance/executor/work_dir.h). For
- * a bucket they are in --state-dir, on the machine that ran the command. */
+ * Their records are in `.holdfast` next to the jobs' directories (maintenance/executor/work_dir.h). Older
+ * versions kept the records for a bucket only in --state-dir. */
 #ifndef HF_CLI_CHECKPOINTS_GC_RUNS_H
 #define HF_CLI_CHECKPOINTS_GC_RUNS_H
 

@@ -155,7 +155,8 @@ enum hf_status hf_pins_announce(const struct hf_gc_store *store, const char *job
     if (status == HF_OK)
         status = store->files->ops->create(store->files, next, (struct hf_bytes){0}, err);
     if (status != HF_OK)
-        return status;
+        return hf_error_wrap(err, status, "deleting a checkpoint requires write access to %.200s",
+                             store->home);
     hf_pins_withdraw(store, path);
     memcpy(path, next, sizeof next);
     return HF_OK;

@@ -45,7 +45,8 @@ class Sandbox:
             self.kubeconfig = f"{self._top}/kubeconfig"
             with open(self.kubeconfig, "w", encoding="utf-8") as file:
                 file.write(self.kubernetes.api.kubeconfig())
-            self._s3_settings = {"s3.endpoint": self.bucket.server.url, "s3.credentials": "static", "s3.access-key": "key", "s3.secret-key": "secret"}
+            self._s3_settings = {"s3.endpoint": self.bucket.server.url, "s3.path.style.access": "true",
+                                 "s3.credentials": "static", "s3.access-key": "key", "s3.secret-key": "secret"}
             self._s3_config = f"{self._top}/s3.yaml"
             with open(os.open(self._s3_config, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
                 file.writelines(f"{key}: {value}\n" for key, value in self._s3_settings.items())

@@ -141,6 +141,16 @@ def memory_comes_from_base(root, paths):
 
 
 @check
+def only_the_executor_deletes_user_files(root, paths):
+    """The compiler guards the storage operations. This check covers direct calls, and the macro that unlocks those operations."""
+    sources = [path for path in filter(is_product_c, paths) if path != "maintenance/storage/destructive.h"]
+    return ([f"{path}:{number}: {name}: use maintenance/executor/file_list.h, or add a file that manages Holdfast's own state to MAY_DELETE"
+             for path in sources if path.split("/")[0] in rules.DELETING_MODULES and path not in rules.MAY_DELETE
+             for number, name in calls(root, path, rules.DELETING_CALLS)]
+            + [f"{path}: only CMakeLists.txt may define HF_MAY_DELETE" for path in sources if "HF_MAY_DELETE" in without_comments(read(root, path))])
+
+
+@check
 def log_values_are_quoted_by_the_log(root, paths):
     """Quotes in the format let a value end them, and add fields of its own."""
     return [f'{path}:{text.count(chr(10), 0, found.start()) + 1}: a value in quotes of the format: %s alone, which hf_log quotes where it has to'
@@ -351,6 +361,8 @@ PLANTED = {
         ("rpc/a.c", "    strcpy(a, b);\n"), ("rpc/a.c", '    gmtime_r(a, b); x->rand(); say("system(1)");\n')),
     "memory_comes_from_base": (
         ("cli/a.c", "    p = malloc(4);\n"), ("base/memory.c", "    p = malloc(4);\n")),
+    "only_the_executor_deletes_user_files": (
+        ("cli/a.c", "    unlink(path);\n"), ("cli/common/contexts.c", "    unlink(path);\n")),
     "log_values_are_quoted_by_the_log": (
         ("rpc/a.c", 'hf_log_info("a", "who=\\"%s\\"", who);\n'), ("rpc/a.c", 'hf_log_info("a", "who=%s then=\\"x\\"", hf_log_quote(who).text);\n')),
     "foreign_text_reaches_the_terminal_escaped": (
@@ -410,8 +422,9 @@ def main():
     verdicts = [(f.__name__, f(ROOT, paths)) for f in CHECKS if f.__name__ not in rules.PENDING]
     if options.self_test:
         verdicts.insert(0, ("planted_violations_are_found", self_test()))
-        from tests.lint import wrong_include  # a compiler run, so only with the self-test
+        from tests.lint import wrong_deletion, wrong_include  # compiler runs, so only with the self-test
         verdicts.append(("a_wrong_include_does_not_compile", wrong_include.findings(ROOT)))
+        verdicts.append(("a_deletion_outside_the_executor_does_not_compile", wrong_deletion.findings(ROOT)))
     for name, findings in verdicts:
         print(f"{'FAIL' if findings else 'ok  '} {name}")
         for finding in findings:

@@ -26,6 +26,23 @@ BANNED = {
 ALLOCATORS = ("malloc", "calloc", "realloc", "free", "strdup", "strndup", "asprintf", "vasprintf")
 ALLOCATOR_HOME = "base/memory.c"
 
+# Calls that remove or rename a file. In these modules they are allowed only in the files below. All other code deletes through
+# maintenance/executor/ (docs/decisions/0026-one-rule-for-deletion.md).
+DELETING_CALLS = ("unlink", "unlinkat", "remove", "rmdir", "rename", "renameat", "renameat2", "uv_fs_unlink", "uv_fs_rmdir", "uv_fs_rename", "hf_blob_remove")
+DELETING_MODULES = ("cli", "daemon", "maintenance")
+MAY_DELETE = {
+    "cli/common/contexts.c": "the contexts file",
+    "cli/service/cmd_token.c": "a token file that it failed to write",
+    "daemon/common/state_dir.c": "the temporary state directory",
+    "daemon/purger.c": "payloads in the metadata store",
+    "daemon/replica.c": "objects in the metadata store",
+    "maintenance/executor/work_dir.c": "a probe file in .holdfast",
+    "maintenance/orphans/archive.c": "archives in the state directory",
+    "maintenance/orphans/orphans.c": "the sightings in the state directory",
+    "maintenance/storage/files_folder.c": "the implementation of maintenance/storage/destructive.h",
+    "maintenance/storage/files_object.c": "the implementation of maintenance/storage/destructive.h",
+}
+
 TERMINAL_HOME = "cli/common/print.c"
 
 PYTHON_LINE_MAX = 200
