@@ -244,9 +244,9 @@ static enum hf_status status_of_failure(int rc, const char *path, struct hf_erro
     else if (rc == ZMARSHALLINGERROR)
         return hf_error_set(
             err, HF_TOO_LARGE,
-            "ZooKeeper %s was not checked: the response is malformed, or lists more "
+            "ZooKeeper %s was not checked: %s: the response is malformed, or lists more "
             "than %d bytes of names (limit HF_ZK_NAMES_MAX)",
-            path, HF_ZK_NAMES_MAX);
+            path, zerror(rc), HF_ZK_NAMES_MAX);
     return hf_error_set(err, status, "ZooKeeper %s: %s", path, zerror(rc));
 }
 
