@@ -462,6 +462,9 @@ static enum hf_root_outcome parse_handle(struct hf_root_reader *r, const struct 
     if (text != NULL)
         is_understood =
             text->kind == HF_JAVA_STRING && hf_bytes_text(text->text, out, HF_GC_FILES_PATH_MAX);
+    /* JobManagerCheckpointStorage keeps all state in the handle file. */
+    if (is_understood && strcmp(out, "<checkpoint-not-externally-addressable>") == 0)
+        out[0] = '\0';
     if (is_understood)
         return HF_ROOT_READ;
     hf_error_set(&r->why, HF_INVALID, "%.300s is not a serialized %s", root->uri,
