@@ -77,6 +77,23 @@ class Recheck(TrashScenario):
         self.check(pins[0].code == 0 and result.code == 5, "the pin was refused, or the deletion reported success")
         self.assert_intact(older)
 
+    def test_the_daemon_honors_a_pin_that_is_set_while_it_plans_a_discard(self):
+        self.reset(in_bucket=True)
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        subsumed = job.complete(1)
+        job.complete(2)
+        server, pins = self.sandbox.bucket.server, []
+
+        def pin(request):
+            if request.path.endswith("chk-1/_metadata") and not pins:
+                server.after_request = None
+                pins.append(self.sandbox.start(("checkpoints", "pin", self.uri(subsumed)), user="bob").wait())
+
+        server.after_request = pin
+        self.wait(2 * HOUR)
+        require(pins and pins[0].code == 0, "the checkpoint was not pinned")
+        self.assert_intact(subsumed)
+
     def test_a_pin_after_the_last_check_is_refused(self):
         older = self.two_checkpoints_in_a_bucket()
         pins = []
