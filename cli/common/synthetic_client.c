@@ -294,19 +294,20 @@ static void probe_free(struct hf_probe *p)
 /* Draws the session's id, registers (which makes the cluster when it is new)
  * and waits for the leadership. HF_UNAVAILABLE: another JobManager leads the
  * cluster and keeps it, for grant_ms. */
-static enum hf_status probe_lead(struct hf_probe *p, const char *holder, uint64_t grant_ms,
-                                 struct hf_error *err)
+static enum hf_status probe_lead(struct hf_probe *p, const struct hf_probe_identity *identity,
+                                 uint64_t grant_ms, struct hf_error *err)
 {
-    char body[256];
-    const struct hf_cli_request request = {.method = "POST", .path = "/sessions", .body = body};
-
     hf_random_hex(p->sid, 16);
     if (p->path[0] == '\0')
         snprintf(p->path, sizeof p->path, "/v1/clusters/" HF_PROBE_NAMESPACE "/probe-%.12s",
                  p->sid);
-    snprintf(body, sizeof body, "{\"session\":\"%s\",\"holder\":\"%s\",\"ttl_ms\":%d}", p->sid,
-             holder, TTL_MS);
-    enum hf_status status = call_do(p, request, GRANT_MS, err);
+    json_auto_t *session = json_pack("{s:s, s:s, s:i, s:s*, s:s*}", "session", p->sid, "holder",
+                                     identity->holder, "ttl_ms", TTL_MS, "flink_version",
+                                     identity->flink_version, "storage_dir", identity->storage_dir);
+    hf_auto_free char *body = json_dumps(session, JSON_COMPACT);
+    const struct hf_cli_request request = {.method = "POST", .path = "/sessions", .body = body};
+    enum hf_status status = body != NULL ? call_do(p, request, GRANT_MS, err)
+                                         : hf_error_set(err, HF_NO_MEMORY, "no memory for a call");
     if (status == HF_OK)
         status = keeper_start(p, err);
     uint64_t end = hf_clock_now_ms() + grant_ms;
@@ -321,7 +322,7 @@ static enum hf_status probe_lead(struct hf_probe *p, const char *holder, uint64_
 }
 
 enum hf_status hf_probe_open(struct hf_probe **out, struct hf_cli *cli, const char *path,
-                             const char *holder, struct hf_error *err)
+                             const struct hf_probe_identity *identity, struct hf_error *err)
 {
     struct hf_probe *p = hf_calloc(1, sizeof *p);
 
@@ -339,7 +340,7 @@ enum hf_status hf_probe_open(struct hf_probe **out, struct hf_cli *cli, const ch
     enum hf_status status =
         p->cli.connection == NULL || p->stream == NULL || p->multi == NULL
             ? hf_error_set(err, HF_NO_MEMORY, "no memory for a connection")
-            : probe_lead(p, holder, path[0] != '\0' ? GRANT_LATE_MS : GRANT_MS, err);
+            : probe_lead(p, identity, path[0] != '\0' ? GRANT_LATE_MS : GRANT_MS, err);
     if (status == HF_OK)
         *out = p;
     else

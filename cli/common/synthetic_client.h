@@ -22,6 +22,13 @@
 
 struct hf_probe;
 
+struct hf_probe_identity {
+    const char *holder; /* the leader's name in `holdfast leaders` */
+    /* Registered for the cluster. NULL or "": the registered value is kept. */
+    const char *flink_version;
+    const char *storage_dir;
+};
+
 /* Makes one durable write; tried again until it is acknowledged or limit_ms
  * have passed. HF_FENCED, HF_GONE: the leadership or the session was lost. */
 HF_MUST_USE enum hf_status hf_probe_write(struct hf_probe *probe, uint64_t limit_ms,
@@ -34,11 +41,10 @@ const char *hf_probe_endpoint(const struct hf_probe *probe);
 /* Leads the cluster of that path ("/v1/clusters/<ns>/<cluster>") until the probe
  * ends: a thread of its own renews the session. path "": a new cluster under a
  * random name in HF_PROBE_NAMESPACE. A leader that is there keeps the cluster:
- * after 60 s of waiting, 15 s for a new one, HF_UNAVAILABLE. holder: what
- * `holdfast leaders` shows as its leader; borrowed for the call. On HF_OK, end
+ * after 60 s of waiting, 15 s for a new one, HF_UNAVAILABLE. On HF_OK, end
  * it with hf_probe_leave, or with hf_probe_close to remove the cluster. */
 HF_MUST_USE enum hf_status hf_probe_open(struct hf_probe **out, struct hf_cli *cli,
-                                         const char *path, const char *holder,
+                                         const char *path, const struct hf_probe_identity *identity,
                                          struct hf_error *err);
 
 /* Sends JSON under the fence, again for up to 60 s while it may be repeated, and releases it. path:

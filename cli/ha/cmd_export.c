@@ -15,24 +15,6 @@
 
 #include <string.h>
 
-/* The part of the manifest that says where the state comes from. Job graphs are
- * written by Flink 1.x, execution plans by 2.x: that tells the version. A
- * cluster without any needs --flink when it is of 1.x. */
-static json_t *head_of(const struct hf_evidence *evidence)
-{
-    const char *flink = "2";
-
-    for (size_t i = 0; i < evidence->count_pointer; i++) {
-        if (evidence->rows_pointer[i].kind == HF_EV_JOB_GRAPH)
-            flink = "1";
-    }
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "backend",
-                     evidence->cluster.backend == HF_EV_ZOOKEEPER ? "zookeeper" : "kubernetes",
-                     "store", evidence->cluster.store, "namespace", evidence->cluster.namespace_,
-                     "cluster_id", evidence->cluster.id, "flink", flink, "storage",
-                     evidence->cluster.storage);
-}
-
 /* Reads the state into x, after making sure that the cluster rests: state that
  * changes meanwhile would be half old, half new. */
 static enum hf_status state_take(struct hf_cli *cli, struct hf_ha_place *place, struct hf_export *x,
@@ -46,11 +28,7 @@ static enum hf_status state_take(struct hf_cli *cli, struct hf_ha_place *place, 
     if (status == HF_OK && evidence == NULL)
         status =
             hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'", place->cluster);
-    if (status == HF_OK)
-        status = hf_export_observed(x, evidence, err);
-    if (status == HF_OK)
-        *out_head = head_of(evidence);
-    return status;
+    return status == HF_OK ? hf_export_observed(x, evidence, out_head, err) : status;
 }
 
 /* The note at the end matters: started at both places, the jobs would run
@@ -59,12 +37,17 @@ static void print_exported(struct hf_cli *cli, const struct hf_export *x, const 
 {
     size_t files = json_object_size(x->known);
     const json_t *job;
+    const json_t *text;
     size_t i;
     size_t checkpoints = 0;
 
     json_array_foreach(x->jobs, i, job)
     {
         checkpoints += json_array_size(json_object_get(job, "checkpoints"));
+    }
+    json_array_foreach(x->not_checked, i, text)
+    {
+        hf_cli_warn("%s", json_string_value(text));
     }
     if (cli->output == HF_CLI_JSON) {
         hf_cli_end_json(
@@ -93,10 +76,9 @@ enum hf_status hf_export_make(struct hf_cli *cli, struct hf_ha_place *place, con
                   "exported_ms", (json_int_t)hf_clock_wall_ms());
     json_auto_t *head = NULL;
 
-    if (cli->opt.flink != NULL && !hf_cli_has_word("1 2", cli->opt.flink))
-        return hf_error_set(err, HF_INVALID, "--flink '%.20s' is not a major version; use 1 or 2",
-                            cli->opt.flink);
-    enum hf_status status = hf_export_begin(x, path, &source->places, cli->opt.dry_run, err);
+    enum hf_status status = hf_ha_check_flink(cli, err);
+    if (status == HF_OK)
+        status = hf_export_begin(x, path, &source->places, cli->opt.dry_run, err);
     if (status == HF_OK)
         status = state_take(cli, place, x, &head, err);
     if (status == HF_OK && json_array_size(x->jobs) == 0 && json_array_size(x->results) == 0)

@@ -183,7 +183,8 @@ static enum hf_status run_daemon(struct hf_cli *cli, struct hf_ha_place *place,
     const json_t *broken;
     size_t i;
     size_t j;
-    enum hf_status status = hf_probe_open(&probe, cli, place->path, "holdfast repair", err);
+    enum hf_status status = hf_probe_open(
+        &probe, cli, place->path, &(struct hf_probe_identity){.holder = "holdfast repair"}, err);
 
     if (status != HF_OK)
         return status;

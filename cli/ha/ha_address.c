@@ -150,6 +150,27 @@ static enum hf_status service_of_archive(const struct hf_cli *cli, const json_t 
                         "this archive is an export; use --to and --cluster-id as for its import");
 }
 
+static enum hf_status service_of_import_source(const struct hf_cli *cli, const json_t *source,
+                                               struct hf_ha_service *out, struct hf_error *err)
+{
+    const char *backend = hf_cli_text(source, "backend", "");
+    bool on_zookeeper = strcmp(backend, hf_ha_kinds[HF_HA_ZOOKEEPER]) == 0;
+    enum hf_status status = hf_ha_service_parse(
+        "from", on_zookeeper ? hf_cli_text(source, "store", "") : backend, out, err);
+
+    out->context = hf_cli_text(source, "context", NULL);
+    return status == HF_OK ? service_complete(&cli->opt, out, err) : status;
+}
+
+enum hf_status hf_ha_address_of_import_source(const struct hf_cli *cli, const json_t *source,
+                                              struct hf_ha_address *out, struct hf_error *err)
+{
+    *out = (struct hf_ha_address){.namespace_is_given = true};
+    snprintf(out->namespace_, sizeof out->namespace_, "%s", hf_cli_text(source, "namespace", ""));
+    snprintf(out->cluster, sizeof out->cluster, "%s", hf_cli_text(source, "cluster_id", ""));
+    return service_of_import_source(cli, source, &out->service, err);
+}
+
 enum hf_status hf_ha_address_of_archive(const struct hf_cli *cli, const json_t *manifest,
                                         bool is_trusted, struct hf_ha_address *out,
                                         struct hf_error *err)
@@ -170,6 +191,14 @@ enum hf_status hf_ha_address_of_archive(const struct hf_cli *cli, const json_t *
         if (cli->opt.zookeeper_root != NULL)
             service.root = NULL;
     }
+    if (is_trusted && service.context == NULL && cli->opt.context == NULL)
+        service.context = hf_cli_text(manifest, "context", NULL);
+    /* The undo of a move also uses the options that give access to the source. */
+    const json_t *source = json_object_get(manifest, "source");
+    struct hf_ha_service services[2] = {service};
+    struct hf_ha_address addresses[2];
+    if (status == HF_OK && source != NULL)
+        status = service_of_import_source(cli, source, &services[1], err);
     if (status != HF_OK)
         return status;
     /* A --cluster-id without a namespace is in the archive's namespace. */
@@ -178,5 +207,8 @@ enum hf_status hf_ha_address_of_archive(const struct hf_cli *cli, const json_t *
         snprintf(qualified, sizeof qualified, "%.*s/%s", (int)strcspn(archived, "/"), archived, id);
         name = qualified;
     }
-    return hf_ha_addresses_make(cli, &service, 1, name, out, err);
+    status = hf_ha_addresses_make(cli, services, source != NULL ? 2 : 1, name, addresses, err);
+    if (status == HF_OK)
+        *out = addresses[0];
+    return status;
 }

@@ -36,5 +36,10 @@ HF_MUST_USE enum hf_status hf_ha_address_of_archive(const struct hf_cli *cli,
                                                     const json_t *manifest, bool is_trusted,
                                                     struct hf_ha_address *out,
                                                     struct hf_error *err);
+/* The address of the "source" in the note of an import with --from. The note must be trusted. */
+HF_MUST_USE enum hf_status hf_ha_address_of_import_source(const struct hf_cli *cli,
+                                                          const json_t *source,
+                                                          struct hf_ha_address *out,
+                                                          struct hf_error *err);
 
 #endif

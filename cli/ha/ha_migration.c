@@ -10,12 +10,21 @@
  * no JobManager runs, and that none could run unseen. */
 #include "cli/ha/ha_migration.h"
 
+#include "cli/common/command.h"
 #include "cli/common/names.h"
 #include "cli/common/settings.h"
 #include "gc/orphans/verdict.h"
 
 #include <string.h>
 #include <time.h>
+
+enum hf_status hf_ha_check_flink(const struct hf_cli *cli, struct hf_error *err)
+{
+    if (cli->opt.flink == NULL || hf_cli_has_word("1 2", cli->opt.flink))
+        return HF_OK;
+    return hf_error_set(err, HF_INVALID, "--flink '%.20s' is not a major version; use 1 or 2",
+                        cli->opt.flink);
+}
 
 /* Half of HF_GC_FILES_PATH_MAX is the limit, so that names of files in the
  * archive fit behind it. */

@@ -46,6 +46,9 @@ HF_MUST_USE enum hf_status hf_ha_place_look(struct hf_cli *cli, struct hf_ha_pla
 HF_MUST_USE enum hf_status hf_ha_daemon_rests(struct hf_cli *cli, const char *path,
                                               json_t **out_cluster, struct hf_error *err);
 
+/* HF_INVALID: --flink is neither 1 nor 2. */
+HF_MUST_USE enum hf_status hf_ha_check_flink(const struct hf_cli *cli, struct hf_error *err);
+
 /* The name of an archive, as typed, as an absolute path. HF_INVALID: it is too
  * long, or the working folder has no path. */
 HF_MUST_USE enum hf_status hf_ha_archive_path(const char *argument, char out[HF_GC_FILES_PATH_MAX],

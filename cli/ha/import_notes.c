@@ -4,13 +4,14 @@
 #include "cli/ha/import_notes.h"
 
 #include "cli/common/output.h"
+#include "maintenance/migrate/import_record.h"
 
 #include <dirent.h>
 #include <string.h>
 #include <sys/stat.h>
 
 void hf_import_home_of(const struct hf_cli *cli, const struct hf_ha_place *place,
-                       const struct hf_import *m, struct hf_import_home *out)
+                       struct hf_import_home *out)
 {
     const struct hf_orphans *o = &place->sources->orphans;
     bool has_space = place->kind != HF_HA_ZOOKEEPER;
@@ -20,13 +21,13 @@ void hf_import_home_of(const struct hf_cli *cli, const struct hf_ha_place *place
         snprintf(out->store, sizeof out->store, "%s", hf_kube_client_server(o->kube));
     else if (place->kind == HF_HA_ZOOKEEPER)
         snprintf(out->store, sizeof out->store, "zookeeper:%s%s", o->settings.zookeeper->hosts,
-                 m->root);
+                 place->sources->settings.zookeeper_root);
     for (size_t i = 0, used = 0;
          place->kind == HF_HA_HOLDFAST && i < cli->endpoint_count && used < sizeof out->store; i++)
         used += (size_t)snprintf(out->store + used, sizeof out->store - used, "%s%s",
                                  i > 0 ? "," : "", cli->endpoints[i]);
-    snprintf(out->cluster, sizeof out->cluster, "%s%s%s", has_space ? m->namespace_ : "",
-             has_space ? "/" : "", m->cluster_id);
+    snprintf(out->cluster, sizeof out->cluster, "%s%s%s", has_space ? o->settings.namespace_ : "",
+             has_space ? "/" : "", place->cluster + (place->cluster[0] == '/'));
 }
 
 /* Whether two lists with commas have a part in common. */
@@ -54,6 +55,23 @@ bool hf_import_note_is_of(const json_t *note, const struct hf_import_home *home)
            (strcmp(home->backend, hf_ha_kinds[HF_HA_HOLDFAST]) == 0
                 ? have_common_part(store, home->store)
                 : strcmp(store, home->store) == 0);
+}
+
+bool hf_import_note_has(const char *note, const char *mark)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct stat seen;
+
+    return hf_gc_path(path, NULL, "%s/%s", note, mark) == HF_OK && stat(path, &seen) == 0;
+}
+
+enum hf_status hf_import_note_mark(const char *note, const char *mark, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = hf_gc_path(path, err, "%s/%s", note, mark);
+
+    return status == HF_OK && !hf_import_note_has(note, mark) ? hf_gc_store_touch(path, err)
+                                                              : status;
 }
 
 /* ------------------------------------------------------------------------------ the walk */
@@ -85,28 +103,47 @@ DIR *hf_archives_open(const struct hf_gc_store *store, const char *kind)
     return hf_gc_store_path(store, kind, "", "", folder, NULL) == HF_OK ? opendir(folder) : NULL;
 }
 
-/* Checkpoints share files with others of their job, which are below the folder that the
- * checkpoint's own is in. */
-static void need_checkpoints(const json_t *note, json_t *who, json_t *needed_below)
+json_t *hf_import_note_find(const struct hf_gc_store *store, const struct hf_import_home *home,
+                            hf_import_note_matches matches, const void *arg,
+                            char out[HF_GC_FILES_PATH_MAX])
 {
-    const json_t *job;
-    const json_t *checkpoint;
-    size_t i;
-    size_t j;
+    DIR *dir = hf_archives_open(store, "imports");
+    enum hf_import_step step;
+    json_t *note = NULL;
+    bool undone;
 
-    json_array_foreach(json_object_get(json_object_get(note, "plan"), "jobs"), i, job)
-    {
-        json_array_foreach(json_object_get(job, "checkpoints"), j, checkpoint)
-        {
-            const char *pointer = hf_cli_text(checkpoint, "pointer", "");
-            const char *slash = strrchr(pointer, '/');
-            char folder[HF_GC_FILES_PATH_MAX];
-            if (slash != NULL && (size_t)(slash - pointer) < sizeof folder) {
-                snprintf(folder, sizeof folder, "%.*s", (int)(slash - pointer), pointer);
-                json_object_set(needed_below, folder, who);
-            }
-        }
+    while (dir != NULL && (note = hf_archives_next(store, "imports", dir, out, &undone)) != NULL) {
+        if (!undone && hf_json_int(note, "format") == HF_IMPORT_NOTE_FORMAT &&
+            hf_import_note_is_of(note, home) && !hf_import_note_has(out, "moved") &&
+            hf_import_note_last_step(out, &step, NULL) == HF_OK && step < HF_IMPORT_UNDOING &&
+            matches(out, note, arg))
+            break;
+        json_decref(note);
     }
+    if (dir != NULL)
+        closedir(dir);
+    if (note == NULL)
+        out[0] = '\0';
+    return note;
+}
+
+struct need {
+    json_t *who;
+    json_t *directories;
+};
+
+/* A checkpoint shares files with the other checkpoints in its parent directory. */
+static enum hf_status need_checkpoint(void *arg, const json_t *job, const char *directory,
+                                      struct hf_error *err)
+{
+    const struct need *need = arg;
+    const char *slash = strrchr(directory, '/');
+
+    (void)job;
+    (void)err;
+    if (slash != NULL)
+        json_object_setn(need->directories, directory, (size_t)(slash - directory), need->who);
+    return HF_OK;
 }
 
 void hf_import_files_find(const struct hf_gc_store *store, const struct hf_import_home *home,
@@ -119,8 +156,9 @@ void hf_import_files_find(const struct hf_gc_store *store, const struct hf_impor
 
     *out = (struct hf_import_files){json_object(), json_object(), json_object()};
     while (dir != NULL && (note = hf_archives_next(store, "imports", dir, path, &undone)) != NULL) {
-        const json_t *file;
+        json_t *file;
         size_t i;
+        bool has_left = undone && !hf_import_note_has(path, "reverted");
         json_t *who =
             json_sprintf("%s, to %s in %s", strrchr(path, '/') + 1,
                          hf_cli_text(note, "cluster", "?"), hf_cli_text(note, "store", "?"));
@@ -130,11 +168,12 @@ void hf_import_files_find(const struct hf_gc_store *store, const struct hf_impor
             const char *uri = hf_cli_text(file, "uri", "");
             if (needs && uri[0] != '\0')
                 json_object_set(out->needed, uri, who);
-            if (undone && json_is_true(json_object_get(file, "made")))
-                json_object_set(out->inherited, uri, who);
+            if (has_left && hf_import_record_get(file) != HF_IMPORT_FOUND)
+                json_object_set(out->inherited, uri, file);
         }
         if (needs)
-            need_checkpoints(note, who, out->needed_below);
+            (void)!hf_import_each_checkpoint(json_object_get(note, "plan"), need_checkpoint,
+                                             &(struct need){who, out->needed_below}, NULL);
         json_decref(who);
         json_decref(note);
     }
@@ -164,7 +203,7 @@ json_t *hf_import_files_needed(const struct hf_gc_store *store, const json_t *ma
 
 enum hf_status hf_import_notes_undone(const struct hf_gc_store *store,
                                       const struct hf_import_home *home, const char *archive,
-                                      struct hf_error *err)
+                                      bool is_reverted, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
     DIR *dir = hf_archives_open(store, "imports");
@@ -174,14 +213,16 @@ enum hf_status hf_import_notes_undone(const struct hf_gc_store *store,
 
     while (dir != NULL && status == HF_OK &&
            (note = hf_archives_next(store, "imports", dir, path, &undone)) != NULL) {
-        bool is_of = !undone && hf_import_note_is_of(note, home);
+        bool is_of = !undone && hf_import_note_is_of(note, home) &&
+                     strcmp(hf_cli_text(note, "archive", ""), archive) == 0;
+        bool has_source =
+            hf_import_note_has(path, "moving") && !hf_import_note_has(path, "returned");
         if (is_of)
             status = hf_import_note_step(path, HF_IMPORT_UNDOING, err);
-        if (is_of && status == HF_OK && strcmp(hf_cli_text(note, "archive", ""), archive) == 0) {
-            size_t size = strlen(path);
-            snprintf(path + size, sizeof path - size, "/undone");
-            status = hf_gc_store_touch(path, err);
-        }
+        if (status == HF_OK && is_of && !has_source && is_reverted)
+            status = hf_import_note_mark(path, "reverted", err);
+        if (status == HF_OK && is_of && !has_source)
+            status = hf_import_note_mark(path, "undone", err);
         json_decref(note);
     }
     if (dir != NULL)

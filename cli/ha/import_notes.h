@@ -12,7 +12,7 @@ DIR *hf_archives_open(const struct hf_gc_store *store, const char *kind);
 json_t *hf_archives_next(const struct hf_gc_store *store, const char *kind, DIR *dir,
                          char path[HF_GC_FILES_PATH_MAX], bool *out_undone);
 
-/* Where an import writes to, as its note has it. */
+/* The target or the source of an import, as its note records it. */
 struct hf_import_home {
     const char *backend; /* of hf_ha_kinds */
     /* The API server, "zookeeper:HOSTS/ROOT", or the endpoints of holdfastd with commas. */
@@ -21,9 +21,27 @@ struct hf_import_home {
     char cluster[1024];
 };
 void hf_import_home_of(const struct hf_cli *cli, const struct hf_ha_place *place,
-                       const struct hf_import *m, struct hf_import_home *out);
+                       struct hf_import_home *out);
 /* Whether a note is of an import to this cluster. One endpoint of holdfastd in common is enough. */
 bool hf_import_note_is_of(const json_t *note, const struct hf_import_home *home);
+
+/* Marks are empty files in a note:
+ *
+ *   moving     --move has begun to delete the source
+ *   moved      it has finished
+ *   returned   an undo has restored the source
+ *   undone     the undo has finished
+ *   reverted   and it has left no file for another import */
+bool hf_import_note_has(const char *note, const char *mark);
+HF_MUST_USE enum hf_status hf_import_note_mark(const char *note, const char *mark,
+                                               struct hf_error *err);
+
+/* Finds a note that a repeated command can continue: an import to `home` whose undo has not begun,
+ * whose move has not finished, and that `matches` accepts. Returns its manifest, or NULL. */
+typedef bool (*hf_import_note_matches)(const char *path, const json_t *note, const void *arg);
+json_t *hf_import_note_find(const struct hf_gc_store *store, const struct hf_import_home *home,
+                            hf_import_note_matches matches, const void *arg,
+                            char out[HF_GC_FILES_PATH_MAX]);
 
 /* Reads the files that matter to an undo from all notes. An import to another cluster needs the
  * files that it has written or found there, and the folders of the jobs whose checkpoints it names.
@@ -33,10 +51,11 @@ void hf_import_files_find(const struct hf_gc_store *store, const struct hf_impor
 void hf_import_files_release(struct hf_import_files *files);
 /* `needed` alone, for a clean-up of the cluster that this manifest is of (maintenance/orphans/cleanup.h). */
 json_t *hf_import_files_needed(const struct hf_gc_store *store, const json_t *manifest);
-/* After an undo: tells the notes of this cluster that its objects are gone, so that each can
- * still remove files of its own. Those of imports from `archive` are undone with it. */
+/* After an undo: marks the other notes of imports from `archive` to `home` as undone too, except
+ * those that still have a source to restore. */
 HF_MUST_USE enum hf_status hf_import_notes_undone(const struct hf_gc_store *store,
                                                   const struct hf_import_home *home,
-                                                  const char *archive, struct hf_error *err);
+                                                  const char *archive, bool is_reverted,
+                                                  struct hf_error *err);
 
 #endif

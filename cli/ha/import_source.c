@@ -1,29 +1,70 @@
 #include "cli/ha/import_source.h"
 
+#include "cli/common/client.h"
 #include "cli/common/output.h"
-#include "cli/ha/ha_migration.h"
+#include "maintenance/migrate/checkpoint_files.h"
+#include "maintenance/migrate/job_start.h"
 
 #include <string.h>
 
-enum hf_status hf_import_source_export(struct hf_cli *cli, const struct hf_ha_address *address,
-                                       struct hf_import_source *source, struct hf_error *err)
+enum hf_status hf_import_source_open(struct hf_cli *cli, const struct hf_ha_address *address,
+                                     struct hf_import_source *source, struct hf_error *err)
 {
-    char id[HF_GC_ID_SIZE];
-    enum hf_status status = hf_ha_place_open(cli, address, &source->place, err);
-
-    hf_gc_store_id(id);
+    source->cli = cli;
+    source->address = *address;
+    enum hf_status status = hf_ha_place_open(cli, &source->address, &source->place, err);
     if (status == HF_OK)
-        status = hf_gc_store_path(&source->place.sources->orphans.store, "exports", id, "",
-                                  source->archive, err);
-    return status == HF_OK
-               ? hf_export_make(cli, &source->place, source->archive, &source->export, err)
-               : status;
+        hf_import_home_of(cli, &source->place, &source->home);
+    return status;
 }
 
 void hf_import_source_close(struct hf_import_source *source)
 {
     hf_export_release(&source->export);
     hf_ha_place_close(&source->place);
+}
+
+enum hf_status hf_import_source_export(struct hf_import_source *source, struct hf_error *err)
+{
+    char id[HF_GC_ID_SIZE];
+
+    hf_gc_store_id(id);
+    enum hf_status status = hf_gc_store_path(&source->place.sources->orphans.store, "exports", id,
+                                             "", source->archive, err);
+    return status == HF_OK
+               ? hf_export_make(source->cli, &source->place, source->archive, &source->export, err)
+               : status;
+}
+
+enum hf_status hf_import_source_describe(const struct hf_import_source *source,
+                                         const struct hf_import *m, json_t **out,
+                                         struct hf_error *err)
+{
+    json_auto_t *checkpoints = json_array();
+    char moved[HF_GC_FILES_PATH_MAX];
+    struct hf_job_start start;
+    const json_t *job;
+    size_t i;
+
+    json_array_foreach(json_object_get(m->archive.manifest, "jobs"), i, job)
+    {
+        enum hf_status status = hf_job_start_read(&m->archive, job, &start, err);
+        if (status != HF_OK)
+            return status;
+        bool is_moved =
+            !hf_import_moved(m, start.directory, moved) || strcmp(moved, start.directory) != 0;
+        bool was_read = json_array_size(json_object_get(job, "checkpoints")) > 0 ||
+                        json_object_get(job, "restore_metadata") != NULL;
+        if (strchr(start.directory, '/') != NULL && (was_read || is_moved))
+            json_array_append_new(checkpoints, json_pack("{s:s, s:b}", "directory", start.directory,
+                                                         "moved", is_moved));
+    }
+    *out = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*, s:O}", "backend", source->home.backend,
+                     "store", source->home.store, "cluster", source->home.cluster, "namespace",
+                     source->place.sources->orphans.settings.namespace_, "cluster_id",
+                     source->place.cluster, "context", source->address.service.context,
+                     "checkpoints", checkpoints);
+    return *out != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "no memory for an import");
 }
 
 /* ------------------------------------------------------------------------------ removing */
@@ -45,7 +86,8 @@ static enum hf_status check_exported(const struct hf_evidence *evidence, const c
     }
     for (i = 0; status == HF_OK && i < evidence->count_pointer; i++) {
         if (json_object_get(known, evidence->rows_pointer[i].path) == NULL)
-            status = hf_error_set(err, HF_CONFLICT, "the cluster has gone on there: %s is new",
+            status = hf_error_set(err, HF_CONFLICT,
+                                  "the cluster has run there since the export: %s is new",
                                   evidence->rows_pointer[i].key);
     }
     return status;
@@ -68,62 +110,209 @@ static enum hf_status check_other(const struct hf_evidence *source,
     return HF_OK;
 }
 
-static enum hf_status remove_objects(struct hf_cli *cli, struct hf_ha_place *place,
+/* The reason in the archive of the deleted HA metadata names the import's note. */
+static enum hf_status remove_objects(struct hf_import_source *source, const char *note,
                                      const char *archive, const struct hf_evidence *target,
-                                     const char *moved_to, char out_undo[HF_GC_FILES_PATH_MAX],
-                                     struct hf_error *err)
+                                     const char *moved_to, struct hf_error *err)
 {
     const struct hf_evidence *evidence = NULL;
     struct hf_orphans_done done;
     char reason[1024];
-    enum hf_status status = hf_ha_place_look(cli, place, &evidence, err);
+    enum hf_status status = hf_ha_place_look(source->cli, &source->place, &evidence, err);
 
-    if (status == HF_OK && evidence == NULL)
-        status = hf_error_set(err, HF_NOT_FOUND, "it is not there any more");
     if (status != HF_OK)
         return status;
+    if (evidence == NULL)
+        return hf_error_set(err, HF_NOT_FOUND, "it no longer exists");
     status = check_exported(evidence, archive, err);
     if (status == HF_OK)
         status = check_other(evidence, target, err);
+    if (status == HF_OK)
+        status = hf_import_note_mark(note, "moving", err);
     if (status != HF_OK)
         return status;
-    snprintf(reason, sizeof reason, "its state was moved to %.900s", moved_to);
-    status = hf_orphans_remove_moved(&place->sources->orphans, evidence, reason, &done, err);
-    snprintf(out_undo, HF_GC_FILES_PATH_MAX, "%s", done.archive);
-    return status;
+    snprintf(reason, sizeof reason, "its state was moved to %.900s by import %.32s", moved_to,
+             strrchr(note, '/') + 1);
+    return hf_orphans_remove_moved(&source->place.sources->orphans, evidence, reason, &done, err);
 }
 
-/* Compared with the archive as an import to Holdfast would be, and removed as by its undo. */
-static enum hf_status remove_from_daemon(struct hf_cli *cli, struct hf_ha_place *place,
-                                         const char *archive, char out_undo[HF_GC_FILES_PATH_MAX],
-                                         struct hf_error *err)
+/* Finds the archive that remove_objects has made for this note, unless it was undone. */
+static bool find_removal(const struct hf_import_source *source, const char *note,
+                         char out[HF_GC_FILES_PATH_MAX])
 {
-    struct hf_import m = {.places = &place->sources->orphans.places,
-                          .target = HF_HA_HOLDFAST,
-                          .namespace_ = place->sources->settings.namespace_,
-                          .cluster_id = place->cluster};
-    enum hf_status status = hf_import_open(&m, archive, err);
+    const struct hf_gc_store *store = &source->place.sources->orphans.store;
+    DIR *dir = source->place.kind != HF_HA_HOLDFAST ? hf_archives_open(store, "archives") : NULL;
+    json_t *manifest;
+    bool is_found = false;
+    bool undone;
+
+    while (dir != NULL && !is_found &&
+           (manifest = hf_archives_next(store, "archives", dir, out, &undone)) != NULL) {
+        const char *reason =
+            json_string_value(json_array_get(json_object_get(manifest, "reasons"), 0));
+        const char *id = reason != NULL ? strrchr(reason, ' ') : NULL;
+        is_found = !undone && id != NULL && strcmp(id + 1, strrchr(note, '/') + 1) == 0;
+        json_decref(manifest);
+    }
+    if (dir != NULL)
+        closedir(dir);
+    return is_found;
+}
+
+/* Plans the import of the export into the daemon that it came from. Release m in any case. */
+static enum hf_status plan_return(struct hf_import_source *source, const char *archive,
+                                  struct hf_import *m, struct hf_error *err)
+{
+    *m = (struct hf_import){.places = &source->place.sources->orphans.places,
+                            .target = HF_HA_HOLDFAST,
+                            .namespace_ = source->place.sources->settings.namespace_,
+                            .cluster_id = source->place.cluster};
+    return hf_import_open(m, archive, err);
+}
+
+static enum hf_status remove_from_daemon(struct hf_import_source *source, const char *note,
+                                         const char *archive, struct hf_error *err)
+{
+    struct hf_import m;
+    enum hf_status status = plan_return(source, archive, &m, err);
 
     if (status == HF_OK)
-        status = hf_cli_daemon_remove(cli, place->path, &m, false, err);
-    snprintf(out_undo, HF_GC_FILES_PATH_MAX, "%s", archive);
+        status = hf_import_note_mark(note, "moving", err);
+    if (status == HF_OK)
+        status =
+            hf_cli_daemon_remove(source->cli, source->place.path, &m, HF_REMOVE_SOURCE, false, err);
     hf_import_release(&m);
     return status;
 }
 
-enum hf_status hf_import_source_remove(struct hf_cli *cli, const struct hf_ha_address *address,
+enum hf_status hf_import_source_remove(struct hf_import_source *source, const char *note,
                                        const char *archive, const struct hf_evidence *target,
-                                       const char *moved_to, char out_undo[HF_GC_FILES_PATH_MAX],
+                                       const char *moved_to, struct hf_error *err)
+{
+    enum hf_status status = source->place.kind == HF_HA_HOLDFAST
+                                ? remove_from_daemon(source, note, archive, err)
+                                : remove_objects(source, note, archive, target, moved_to, err);
+
+    return status == HF_OK ? hf_import_note_mark(note, "moved", err) : status;
+}
+
+bool hf_import_source_is_partial(const struct hf_import_source *source, const char *note)
+{
+    char removal[HF_GC_FILES_PATH_MAX];
+
+    return find_removal(source, note, removal) && !hf_import_note_has(removal, "cleaned") &&
+           !hf_import_note_has(removal, "undoing");
+}
+
+enum hf_status hf_import_source_finish(struct hf_import_source *source, const char *note,
                                        struct hf_error *err)
 {
-    struct hf_ha_place place = {0};
+    struct hf_orphans *orphans = &source->place.sources->orphans;
+    const char *namespace_ =
+        source->place.kind == HF_HA_KUBERNETES ? orphans->settings.namespace_ : NULL;
+    const struct hf_evidence *evidence;
+    struct hf_orphans_done done;
+    enum hf_status status = HF_OK;
 
-    out_undo[0] = '\0';
-    enum hf_status status = hf_ha_place_open(cli, address, &place, err);
-    if (status == HF_OK)
-        status = place.kind == HF_HA_HOLDFAST
-                     ? remove_from_daemon(cli, &place, archive, out_undo, err)
-                     : remove_objects(cli, &place, archive, target, moved_to, out_undo, err);
-    hf_ha_place_close(&place);
+    if (hf_import_source_is_partial(source, note)) {
+        status = hf_ha_place_look(source->cli, &source->place, &evidence, err);
+        if (status == HF_OK)
+            status = hf_orphans_resume(orphans, namespace_, source->place.cluster, &done, err);
+    }
+    return status == HF_OK ? hf_import_note_mark(note, "moved", err) : status;
+}
+
+/* ----------------------------------------------------------------------------- restoring */
+
+/* The undo moves the copies of moved checkpoints to the trash, so their originals must be known to
+ * be intact. */
+static enum hf_status check_checkpoints(struct hf_import_source *source, const json_t *described,
+                                        struct hf_error *err)
+{
+    const json_t *checkpoint;
+    size_t i;
+
+    json_array_foreach(json_object_get(described, "checkpoints"), i, checkpoint)
+    {
+        const char *directory = hf_cli_text(checkpoint, "directory", "");
+        enum hf_status status =
+            hf_checkpoint_is_whole(&source->place.sources->orphans.places, directory, err);
+        if (status == HF_NOT_FOUND || status == HF_CORRUPT ||
+            (status != HF_OK && json_is_true(json_object_get(checkpoint, "moved"))))
+            return hf_error_wrap(err, HF_CONFLICT, "checkpoint %.300s is not known to be intact",
+                                 directory);
+    }
+    return HF_OK;
+}
+
+static enum hf_status restore_objects(struct hf_import_source *source, const char *note,
+                                      bool look_only, struct hf_error *err)
+{
+    struct hf_orphans *orphans = &source->place.sources->orphans;
+    char removal[HF_GC_FILES_PATH_MAX];
+    struct hf_orphans_done done;
+
+    if (find_removal(source, note, removal)) {
+        orphans->settings.look_only = look_only;
+        return hf_orphans_undo(orphans, strrchr(removal, '/') + 1, &done, err);
+    }
+    /* Nothing was deleted, or the archive was undone by its own ID. */
+    enum hf_status status = hf_orphans_observe(orphans, err);
+    const char *namespace_ =
+        source->place.kind == HF_HA_KUBERNETES ? orphans->settings.namespace_ : "";
+    if (status == HF_OK &&
+        hf_observation_find(&orphans->found, namespace_, source->place.cluster) == NULL)
+        return hf_error_set(err, HF_CONFLICT,
+                            "its HA metadata is neither there nor in an archive in --state-dir");
     return status;
+}
+
+/* An unfinished move may not have deleted the cluster, and its jobs may have run there since. The
+ * mark "moved" is set before a restore, so that a partial restore is not mistaken for that. */
+static enum hf_status restore_to_daemon(struct hf_import_source *source,
+                                        const struct hf_archive *note, bool look_only,
+                                        struct hf_error *err)
+{
+    json_auto_t *cluster = NULL;
+    struct hf_import m;
+
+    if (!hf_import_note_has(note->path, "moved")) {
+        enum hf_status status = hf_cli_get(source->cli, source->place.path, &cluster, err);
+        if (status != HF_NOT_FOUND && (status != HF_OK || hf_json_int(cluster, "graphs") > 0))
+            return status;
+    }
+    enum hf_status status =
+        plan_return(source, hf_cli_text(note->manifest, "archive", ""), &m, err);
+    if (status == HF_OK)
+        status = hf_cli_daemon_import_check(source->cli, source->place.path, &m, err);
+    if (status == HF_OK && !look_only)
+        status = hf_import_note_mark(note->path, "moved", err);
+    if (status == HF_OK && !look_only)
+        status = hf_cli_daemon_import(source->cli, source->place.path, &m, err);
+    hf_import_release(&m);
+    return status;
+}
+
+enum hf_status hf_import_source_restore(struct hf_import_source *source,
+                                        const struct hf_archive *note, bool look_only,
+                                        struct hf_error *err)
+{
+    const json_t *described = json_object_get(note->manifest, "source");
+    enum hf_status status = HF_OK;
+
+    if (!hf_import_note_is_of(described, &source->home))
+        status = hf_error_set(err, HF_CONFLICT, "the options lead to %.300s instead",
+                              source->home.store);
+    if (status == HF_OK && look_only)
+        status = check_checkpoints(source, described, err);
+    if (status == HF_OK)
+        status = source->place.kind == HF_HA_HOLDFAST
+                     ? restore_to_daemon(source, note, look_only, err)
+                     : restore_objects(source, note->path, look_only, err);
+    if (status != HF_OK)
+        return hf_error_wrap(
+            err, status,
+            "the import was not undone, because its source, %.200s in %.200s, cannot be restored",
+            hf_cli_text(described, "cluster", "?"), hf_cli_text(described, "store", "?"));
+    return look_only ? HF_OK : hf_import_note_mark(note->path, "returned", err);
 }

@@ -132,7 +132,8 @@ enum hf_status hf_cli_daemon_import(struct hf_cli *cli, const char *path, struct
     struct connection c;
 
     connection_init(&c, cli, path);
-    enum hf_status status = hf_probe_open(&c.probe, cli, path, holder, err);
+    const struct hf_probe_identity identity = {holder, m->flink_version, m->storage};
+    enum hf_status status = hf_probe_open(&c.probe, cli, path, &identity, err);
     if (status != HF_OK)
         return status;
     return hf_probe_leave(c.probe, hf_import_daemon_write(&c.daemon, m, err), err);
@@ -141,7 +142,8 @@ enum hf_status hf_cli_daemon_import(struct hf_cli *cli, const char *path, struct
 /* A JobManager that waits for the leadership was started for the state that would be deleted, so
  * the removal fails at once, even with --wait. */
 enum hf_status hf_cli_daemon_remove(struct hf_cli *cli, const char *path, struct hf_import *m,
-                                    bool look_only, struct hf_error *err)
+                                    enum hf_daemon_removal removal, bool look_only,
+                                    struct hf_error *err)
 {
     struct connection c;
     uint64_t count = 0;
@@ -151,14 +153,15 @@ enum hf_status hf_cli_daemon_remove(struct hf_cli *cli, const char *path, struct
     if (status == HF_NOT_FOUND)
         return HF_OK;
     if (status == HF_OK && look_only)
-        return hf_import_daemon_removable(&c.daemon, m, &m->created, err);
+        return hf_import_daemon_removable(&c.daemon, m, removal, &m->created, err);
     if (status == HF_OK)
-        status = hf_probe_open(&c.probe, cli, path, holder, err);
+        status =
+            hf_probe_open(&c.probe, cli, path, &(struct hf_probe_identity){.holder = holder}, err);
     if (status != HF_OK)
         return status;
     status = rests_now(cli, path, NULL, err);
     if (status == HF_OK)
-        status = hf_import_daemon_removable(&c.daemon, m, &count, err);
+        status = hf_import_daemon_removable(&c.daemon, m, removal, &count, err);
     if (status != HF_OK)
         return hf_probe_leave(c.probe, status, err);
     m->created++;

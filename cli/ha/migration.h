@@ -24,7 +24,7 @@ HF_MUST_USE enum hf_status hf_cli_daemon_import(struct hf_cli *cli, const char *
 /* Deletes the cluster if it holds only the state of the plan. HF_OK also if it does not exist.
  * look_only: adds the number of its jobs and applications to m->created instead. */
 HF_MUST_USE enum hf_status hf_cli_daemon_remove(struct hf_cli *cli, const char *path,
-                                                struct hf_import *m, bool look_only,
-                                                struct hf_error *err);
+                                                struct hf_import *m, enum hf_daemon_removal removal,
+                                                bool look_only, struct hf_error *err);
 
 #endif

@@ -248,7 +248,8 @@ static int replicas_run(struct hf_cli *cli, const json_t *before)
     int code;
 
     if (hf_cli_get_all(cli, "/v1/leaders", &leaders, &err) != HF_OK ||
-        hf_probe_open(&probe, cli, "", "holdfast drill", &err) != HF_OK)
+        hf_probe_open(&probe, cli, "", &(struct hf_probe_identity){.holder = "holdfast drill"},
+                      &err) != HF_OK)
         return hf_cli_fail(&err);
     if (replicas_fail_over(cli, probe, &tally, &err) != HF_OK) {
         hf_cli_print(stderr, "holdfast: the drill's test client could not continue writing\n");

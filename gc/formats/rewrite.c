@@ -197,14 +197,15 @@ enum hf_status hf_rewrite_java(struct hf_bytes input, const struct hf_moves *mov
 /* ---------------------------------------------------------------- where a job begins from */
 
 /* The change that makes a job begin from a checkpoint: its savepointRestoreSettings get
- * another restorePath and the claim mode CLAIM. */
+ * another restorePath and claim mode. */
 struct restore {
     struct hf_bytes input;
     struct edits edits;
     /* Offset of the value of restorePath: a string, a reference to one, or null. */
     size_t path_at;
     const struct hf_java *path;
-    /* The claim mode's name; NULL: the mode is CLAIM already. */
+    bool claims;
+    /* The claim mode's name; NULL: the mode does not change. */
     const struct hf_java *mode;
     /* References to objects from this one on are raised by `added`, which is 1 if
      * restorePath becomes a new string. */
@@ -243,10 +244,11 @@ static enum hf_status reference_move(struct restore *r, size_t at)
 static enum hf_status restore_edits(struct restore *r, const struct hf_java_offsets *references,
                                     struct hf_bytes pointer)
 {
+    const char *name = r->claims ? "CLAIM" : "NO_CLAIM";
     enum hf_status status = restore_path(r, pointer);
 
     if (status == HF_OK && r->mode != NULL)
-        status = string_replace(&r->edits, r->input, r->mode, HF_BYTES_OF_STRING("CLAIM"));
+        status = string_replace(&r->edits, r->input, r->mode, HF_BYTES_OF_STRING(name));
     for (size_t i = 0; status == HF_OK && r->added > 0 && i < references->count; i++) {
         /* The path may have been a reference itself, and is replaced. */
         if (references->items[i] != r->path_at + 1)
@@ -282,7 +284,7 @@ static enum hf_status restore_find(struct restore *r, const struct hf_java_strea
         return hf_error_set(err, HF_INVALID, "a restore path of a form that is not known");
     while (r->first < places->handles.count && places->handles.items[r->first] <= path->at)
         r->first++;
-    if (hf_bytes_equal(mode->object->text, HF_BYTES_OF_STRING("CLAIM")))
+    if (hf_bytes_equal(mode->object->text, HF_BYTES_OF_STRING("CLAIM")) == r->claims)
         return HF_OK;
     /* A string that stands before the field may be used elsewhere as well. */
     for (size_t i = 0; i < places->strings.count; i++) {
@@ -295,10 +297,10 @@ static enum hf_status restore_find(struct restore *r, const struct hf_java_strea
                : hf_error_set(err, HF_INVALID, "a claim mode of a form that is not known");
 }
 
-enum hf_status hf_rewrite_restore(struct hf_bytes graph, const char *pointer, struct hf_buf *out,
-                                  struct hf_error *err)
+enum hf_status hf_rewrite_restore(struct hf_bytes graph, const char *pointer, bool claims,
+                                  struct hf_buf *out, struct hf_error *err)
 {
-    struct restore r = {.input = graph};
+    struct restore r = {.input = graph, .claims = claims};
     struct hf_java_stream *stream = NULL;
     struct hf_bytes text = HF_BYTES_OF_STRING(pointer);
     enum hf_status status = hf_java_read(graph, &stream, err);

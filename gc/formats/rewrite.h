@@ -27,11 +27,11 @@ HF_MUST_USE enum hf_status hf_rewrite_java(struct hf_bytes input, const struct h
 HF_MUST_USE enum hf_status hf_rewrite_metadata(struct hf_bytes input, const struct hf_moves *moves,
                                                struct hf_buf *out, struct hf_error *err);
 
-/* Changes a job graph or execution plan so that the job begins from the checkpoint in
- * the folder `pointer` and owns it (claim mode CLAIM). For checkpoints without Flink's
- * own serialized copy, which its HA stores would need. Flink looks at this setting only
- * if the HA store has no checkpoint of the job. */
+/* Sets the restore path of a job graph or execution plan. Flink uses that path only if the HA store
+ * has no checkpoint of the job. With `claims` the claim mode becomes CLAIM. Without it, CLAIM
+ * becomes NO_CLAIM, and the other modes are kept. */
 HF_MUST_USE enum hf_status hf_rewrite_restore(struct hf_bytes graph, const char *pointer,
-                                              struct hf_buf *out, struct hf_error *err);
+                                              bool claims, struct hf_buf *out,
+                                              struct hf_error *err);
 
 #endif

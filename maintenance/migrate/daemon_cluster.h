@@ -37,13 +37,19 @@ HF_MUST_USE enum hf_status hf_export_daemon(const struct hf_daemon_cluster *daem
  * cluster holds anything but a part of the plan. */
 HF_MUST_USE enum hf_status hf_import_daemon_check(const struct hf_daemon_cluster *daemon,
                                                   struct hf_import *m, struct hf_error *err);
-/* Writes the plan. The caller leads the cluster. It may be repeated after any failure. */
+/* Writes the plan and reads it back. The caller leads the cluster. It may be repeated after any failure. */
 HF_MUST_USE enum hf_status hf_import_daemon_write(const struct hf_daemon_cluster *daemon,
                                                   struct hf_import *m, struct hf_error *err);
+enum hf_daemon_removal {
+    HF_REMOVE_PARTIAL_IMPORT,
+    HF_REMOVE_COMPLETE_IMPORT, /* missing state shows that a job has ended since */
+    HF_REMOVE_SOURCE, /* the same, and jobs that had ended before the export do not count */
+};
 /* Checks that deleting the cluster would lose nothing but the plan's state, and adds the number of
  * its jobs and applications to *count. HF_CONFLICT: the cluster has changed. */
 HF_MUST_USE enum hf_status hf_import_daemon_removable(const struct hf_daemon_cluster *daemon,
-                                                      const struct hf_import *m, uint64_t *count,
-                                                      struct hf_error *err);
+                                                      const struct hf_import *m,
+                                                      enum hf_daemon_removal removal,
+                                                      uint64_t *count, struct hf_error *err);
 
 #endif

@@ -11,6 +11,8 @@
 
 #include "backends/common/json_buf.h"
 #include "maintenance/migrate/checkpoint_files.h"
+#include "maintenance/migrate/flink_version.h"
+#include "maintenance/migrate/job_start.h"
 #include "gc/formats/java.h"
 
 #include <stdio.h>
@@ -23,13 +25,14 @@ enum hf_status hf_export_begin(struct hf_export *x, const char *path,
 {
     *x = (struct hf_export){
         .places = places,
-        .lists = json_pack("{s:[], s:[], s:[], s:[], s:[]}", "jobs", "applications", "results",
-                           "blobs", "state"),
+        .lists = json_pack("{s:[], s:[], s:[], s:[], s:[], s:[]}", "jobs", "applications",
+                           "results", "blobs", "state", "not_checked"),
         .known = json_object(),
     };
-    if (x->known == NULL || json_unpack(x->lists, "{s:o, s:o, s:o, s:o, s:o}", "jobs", &x->jobs,
-                                        "applications", &x->applications, "results", &x->results,
-                                        "blobs", &x->blobs, "state", &x->state) != 0)
+    if (x->known == NULL ||
+        json_unpack(x->lists, "{s:o, s:o, s:o, s:o, s:o, s:o}", "jobs", &x->jobs, "applications",
+                    &x->applications, "results", &x->results, "blobs", &x->blobs, "state",
+                    &x->state, "not_checked", &x->not_checked) != 0)
         return hf_error_set(err, HF_NO_MEMORY, "no memory for an export");
     return dry ? hf_archive_begin_dry(&x->archive, path, places, err)
                : hf_archive_begin_at(&x->archive, path, err);
@@ -250,6 +253,9 @@ static enum hf_status add_result(struct hf_export *x, const struct hf_evidence *
     if (row->folder[0] != '\0')
         return HF_OK;
     enum hf_status status = hf_files_by_uri_read(x->places, uri, &bytes, err);
+    if (status == HF_TOO_LARGE)
+        return hf_error_set(err, status, "%.1000s is larger than 1 MiB, the limit for a job result",
+                            uri);
     hf_json_replace_nul(bytes.data, bytes.size);
     if (status == HF_OK)
         text = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
@@ -266,12 +272,15 @@ static enum hf_status add_result(struct hf_export *x, const struct hf_evidence *
 }
 
 enum hf_status hf_export_observed(struct hf_export *x, const struct hf_evidence *evidence,
-                                  struct hf_error *err)
+                                  json_t **out_head, struct hf_error *err)
 {
+    const struct hf_ev_cluster *cluster = &evidence->cluster;
+    const char *version = hf_flink_version_of(evidence);
     enum hf_status status = HF_OK;
 
     if (evidence->incomplete != HF_OK)
-        return hf_error_set(err, HF_CONFLICT, "there is more of it than is read at once");
+        return hf_error_set(err, HF_CONFLICT,
+                            "the cluster has more HA metadata than the limit of one observation");
     for (size_t i = 0; i < evidence->count_failure; i++) {
         const struct hf_ev_failure *f = &evidence->rows_failure[i];
         if (f->domain == HF_EV_DOMAIN_ENTRIES || f->domain == HF_EV_DOMAIN_OBJECTS ||
@@ -280,6 +289,10 @@ enum hf_status hf_export_observed(struct hf_export *x, const struct hf_evidence 
     }
     for (size_t i = 0; status == HF_OK && i < evidence->count_pointer; i++)
         status = add_pointer(x, &evidence->rows_pointer[i], err);
+    if (status != HF_OK && hf_flink_version_is_legacy(version))
+        return hf_error_wrap(err, status,
+                             "HA metadata of Flink 1.12 to 1.14 cannot be migrated; start the job "
+                             "from its newest checkpoint instead");
     for (size_t i = 0; status == HF_OK && i < evidence->count_counter; i++) {
         const struct hf_ev_counter *row = &evidence->rows_counter[i];
         json_t *job = job_of(x, row->job);
@@ -289,7 +302,14 @@ enum hf_status hf_export_observed(struct hf_export *x, const struct hf_evidence 
     }
     for (size_t i = 0; status == HF_OK && i < evidence->count_result; i++)
         status = add_result(x, evidence, &evidence->rows_result[i], err);
-    return status;
+    if (status != HF_OK)
+        return status;
+    *out_head = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "backend",
+                          cluster->backend == HF_EV_ZOOKEEPER ? "zookeeper" : "kubernetes", "store",
+                          cluster->store, "namespace", cluster->namespace_, "cluster_id",
+                          cluster->id, "flink", hf_flink_version_major(version), "flink_version",
+                          version, "storage", cluster->storage);
+    return *out_head != NULL ? HF_OK : no_memory(err);
 }
 
 /* ------------------------------------------------------------------------------ the end */
@@ -310,32 +330,75 @@ static enum hf_status add_state(void *arg, const char *uri, uint64_t size, struc
     return status;
 }
 
-/* Adds the _metadata of a checkpoint, and with_files what it names. Storage that is not
- * set up here is a failure only if its files are wanted. */
-static enum hf_status add_metadata(struct hf_export *x, json_t *checkpoint, bool with_files,
-                                   struct hf_error *err)
+static enum hf_status not_checked(struct hf_export *x, const char *what, const char *name,
+                                  const char *why, struct hf_error *err)
 {
-    const char *pointer = json_string_value(json_object_get(checkpoint, "pointer"));
+    json_t *text = json_sprintf("not checked: %s %s: %s", what, name, why);
+
+    return json_array_append_new(x->not_checked, text) == 0 ? HF_OK : no_memory(err);
+}
+
+/* Adds the _metadata in `directory` as the member `key` of `owner`, and with_files the files that
+ * it references. A _metadata that is out of reach is a failure only if the files are wanted. */
+static enum hf_status add_metadata(struct hf_export *x, const char *directory, json_t *owner,
+                                   const char *key, bool with_files, struct hf_error *err)
+{
     char uri[HF_GC_FILES_PATH_MAX];
     hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
     json_int_t file;
 
-    if (pointer == NULL || strchr(pointer, ':') == NULL)
-        return HF_OK; /* <checkpoint-not-externally-addressable> */
-    enum hf_status status = hf_gc_path(uri, err, "%s/_metadata", pointer);
+    enum hf_status status = hf_gc_path(uri, err, "%s/_metadata", directory);
     if (status != HF_OK)
         return status;
     status = add_file(x, uri, &file, err);
-    if (status == HF_INVALID && !with_files)
-        return HF_OK;
-    if (status == HF_OK && json_object_set_new(checkpoint, "metadata", json_integer(file)) != 0)
+    if ((status == HF_INVALID || status == HF_TOO_LARGE) && !with_files)
+        return not_checked(x, "checkpoint", directory, err->text, err);
+    if (status == HF_OK && json_object_set_new(owner, key, json_integer(file)) != 0)
         status = no_memory(err);
     if (status != HF_OK || !with_files)
         return status;
     const json_t *ref = json_array_get(json_object_get(x->archive.manifest, "files"), (size_t)file);
     status = hf_archive_file(&x->archive, ref, &bytes, err);
     if (status == HF_OK)
-        status = hf_checkpoint_files(hf_buf_bytes(&bytes), pointer, add_state, x, err);
+        status = hf_checkpoint_files(hf_buf_bytes(&bytes), directory, add_state, x, err);
+    return status;
+}
+
+/* A job without checkpoints starts from the restore path in its job graph. A missing restore path
+ * does not prevent the other jobs of a session from being moved, unless its files are wanted. */
+static enum hf_status add_restore_path(struct hf_export *x, json_t *job, bool with_files,
+                                       struct hf_error *err)
+{
+    const char *id = hf_json_text(job, "id");
+    struct hf_job_start start;
+    enum hf_status status = hf_job_start_read(&x->archive, job, &start, err);
+
+    if (status == HF_OK && start.not_checked.status != HF_OK)
+        return not_checked(x, "the restore path of job", id, start.not_checked.text, err);
+    if (status != HF_OK || start.directory[0] == '\0')
+        return status;
+    status = add_metadata(x, start.directory, job, "restore_metadata", with_files, err);
+    if (status == HF_CONFLICT && !with_files)
+        return not_checked(x, "the restore path of job", id, err->text, err);
+    return status == HF_OK ? HF_OK : hf_error_wrap(err, status, "the restore path of job %s", id);
+}
+
+static enum hf_status add_job_state(struct hf_export *x, json_t *job, bool with_files,
+                                    struct hf_error *err)
+{
+    const json_t *checkpoints = json_object_get(job, "checkpoints");
+    json_t *checkpoint;
+    size_t i;
+    enum hf_status status =
+        json_array_size(checkpoints) == 0 ? add_restore_path(x, job, with_files, err) : HF_OK;
+
+    json_array_foreach(checkpoints, i, checkpoint)
+    {
+        const char *pointer = hf_json_text(checkpoint, "pointer");
+        /* No scheme: <checkpoint-not-externally-addressable>. */
+        if (status == HF_OK && strchr(pointer, ':') != NULL)
+            status = add_metadata(x, pointer, checkpoint, "metadata", with_files, err);
+    }
     return status;
 }
 
@@ -385,21 +448,21 @@ enum hf_status hf_export_end(struct hf_export *x, json_t *head, bool with_files,
 {
     const char *storage = json_string_value(json_object_get(head, "storage"));
     json_t *job;
-    json_t *checkpoint;
+    const char *cluster = hf_json_text(head, "cluster_id");
     size_t i;
-    size_t j;
     enum hf_status status = HF_OK;
 
     json_array_foreach(x->jobs, i, job)
     {
-        json_array_foreach(json_object_get(job, "checkpoints"), j, checkpoint)
-        {
-            if (status == HF_OK)
-                status = add_metadata(x, checkpoint, with_files, err);
-        }
+        if (status == HF_OK)
+            status = add_job_state(x, job, with_files, err);
     }
     if (status == HF_OK && storage != NULL && storage[0] != '\0')
-        status = add_blobs(x, storage, json_string_value(json_object_get(head, "cluster_id")), err);
+        status = add_blobs(x, storage, cluster, err);
+    else if (status == HF_OK)
+        status = not_checked(
+            x, "the user jars of cluster", cluster,
+            "its high-availability.storageDir is unknown; use `export --storage-dir`", err);
     if (status == HF_OK &&
         (json_object_set_new(head, "version", json_integer(HF_ARCHIVE_EXPORT)) != 0 ||
          json_object_update(head, x->lists) != 0))
@@ -412,4 +475,51 @@ enum hf_status hf_export_end(struct hf_export *x, json_t *head, bool with_files,
     if (status == HF_OK && x->archive.source == NULL)
         hf_archive_release(&x->archive);
     return status;
+}
+
+/* -------------------------------------------------------------------------- comparing */
+
+/* A copy of the items in which the index of a file is replaced by its digest, and without the
+ * members that lead to a _metadata. */
+static json_t *by_content(const json_t *manifest, const json_t *items)
+{
+    static const char *const payloads[] = {"plan", "copy", "file"};
+    json_t *copy = json_deep_copy(items);
+    json_t *item;
+    size_t i;
+
+    json_array_foreach(copy, i, item)
+    {
+        for (size_t k = 0; k < HF_COUNT_OF(payloads); k++) {
+            if (!json_is_integer(json_object_get(item, payloads[k])))
+                continue;
+            const json_t *ref = json_array_get(json_object_get(manifest, "files"),
+                                               (size_t)hf_json_int(item, payloads[k]));
+            json_object_set(item, payloads[k], json_object_get(ref, "sha256"));
+        }
+        json_object_del(item, "metadata");
+        json_object_del(item, "restore_metadata");
+        if (json_object_get(item, "checkpoints") != NULL)
+            json_object_set_new(item, "checkpoints",
+                                by_content(manifest, json_object_get(item, "checkpoints")));
+    }
+    return copy;
+}
+
+bool hf_export_is_same(const json_t *a, const json_t *b)
+{
+    static const char *const texts[] = {"backend",    "store", "namespace",
+                                        "cluster_id", "flink", "storage"};
+    static const char *const lists[] = {"jobs", "applications", "results", "blobs", "not_checked"};
+    bool is_same = (json_array_size(json_object_get(a, "state")) > 0) ==
+                   (json_array_size(json_object_get(b, "state")) > 0);
+
+    for (size_t i = 0; is_same && i < HF_COUNT_OF(texts); i++)
+        is_same = strcmp(hf_json_text(a, texts[i]), hf_json_text(b, texts[i])) == 0;
+    for (size_t i = 0; is_same && i < HF_COUNT_OF(lists); i++) {
+        json_auto_t *of_a = by_content(a, json_object_get(a, lists[i]));
+        json_auto_t *of_b = by_content(b, json_object_get(b, lists[i]));
+        is_same = json_equal(of_a, of_b);
+    }
+    return is_same;
 }

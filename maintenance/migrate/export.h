@@ -3,16 +3,19 @@
  * maintenance/migrate/import.h can bring it to any other. The manifest has everything but the
  * payloads. These are files of the archive, and the manifest names them by their index:
  *
- *   version 2, cluster_id, namespace, backend, store, flink ("1" or "2"),
- *   storage (high-availability.storageDir)
+ *   version 2, cluster_id, namespace, backend, store, flink ("1", "2", or "" if unknown),
+ *   flink_version (flink_version.h), storage (high-availability.storageDir; "" if unknown)
  *   jobs          [{id, name, plan: file or null, counter, checkpoints: [{id, pointer,
  *                 started_ms, completed_ms, size, properties, inline,
  *                 copy: file or null (Flink's serialized CompletedCheckpoint),
- *                 metadata: file or null}]}]
+ *                 metadata: file or null}],
+ *                 restore_metadata: the _metadata of the restore path in the job graph, if the
+ *                 job has no checkpoint}]
  *   applications  [{id, plan}]
  *   results       [{id, application, clean, result}]
  *   blobs         [{name (below <storage>/<cluster-id>/blob), file}]
- *   state         [file], with --with-files: what the checkpoints' _metadata name */
+ *   state         [file], with --with-files: what the checkpoints' _metadata name
+ *   not_checked   [text]: what the export could not read */
 #ifndef HF_MAINTENANCE_MIGRATE_EXPORT_H
 #define HF_MAINTENANCE_MIGRATE_EXPORT_H
 
@@ -30,6 +33,7 @@ struct hf_export {
     json_t *results;
     json_t *blobs;
     json_t *state;
+    json_t *not_checked;
     /* {uri: index of the file}, so that a file that several checkpoints name is archived
      * once. */
     json_t *known;
@@ -37,7 +41,7 @@ struct hf_export {
 
 /* Begins an export. path: absolute; what was left there by an export that was cut short
  * is removed. HF_EXISTS: something else is there. dry: see hf_archive_begin_dry; the archive then stays open
- * after hf_export_end. */
+ * after hf_export_end, and `path` may be NULL. */
 HF_MUST_USE enum hf_status hf_export_begin(struct hf_export *x, const char *path,
                                            struct hf_files_by_uri *places, bool dry,
                                            struct hf_error *err);
@@ -52,9 +56,9 @@ HF_MUST_USE enum hf_status hf_export_bytes(struct hf_export *x, const char *uri,
 
 /* Adds everything that the HA objects of a cluster on Kubernetes or ZooKeeper say.
  * HF_CONFLICT: a pointer's file is gone, or something was not understood. An incomplete
- * export would lose state without a word, so there is none. */
+ * export would lose state silently, so there is none. *out_head is for hf_export_end. */
 HF_MUST_USE enum hf_status hf_export_observed(struct hf_export *x,
-                                              const struct hf_evidence *evidence,
+                                              const struct hf_evidence *evidence, json_t **out_head,
                                               struct hf_error *err);
 
 /* Adds the _metadata of each checkpoint, with_files also the files that these name, and
@@ -62,6 +66,10 @@ HF_MUST_USE enum hf_status hf_export_observed(struct hf_export *x,
  * the manifest; taken over. */
 HF_MUST_USE enum hf_status hf_export_end(struct hf_export *x, json_t *head, bool with_files,
                                          struct hf_error *err);
+
+/* Whether two manifests describe the same HA state of the same cluster. The content of checkpoints
+ * is not compared, because an import may have rewritten it. */
+bool hf_export_is_same(const json_t *a, const json_t *b);
 
 /* The item of a list that has the same "id" as `entry`, or NULL. */
 const json_t *hf_json_find_id(const json_t *list, const json_t *entry);

@@ -3,6 +3,7 @@
 #include "maintenance/migrate/daemon_cluster.h"
 
 #include "backends/common/json_buf.h"
+#include "maintenance/migrate/flink_version.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -168,10 +169,10 @@ enum hf_status hf_export_daemon(const struct hf_daemon_cluster *daemon, struct h
         export_results(daemon, "application-results", x, err) != HF_OK)
         return err->status;
     const char *version = hf_json_text(cluster, "flink_version");
-    *out_head = json_pack("{s:s, s:s, s:O, s:O, s:s, s:s}", "backend", "holdfast", "store",
+    *out_head = json_pack("{s:s, s:s, s:O, s:O, s:s, s:s, s:s}", "backend", "holdfast", "store",
                           daemon->endpoint, "namespace", json_object_get(cluster, "namespace"),
                           "cluster_id", json_object_get(cluster, "cluster"), "flink",
-                          strncmp(version, "1.", 2) == 0 ? "1" : "2", "storage",
+                          hf_flink_version_major(version), "flink_version", version, "storage",
                           hf_json_text(cluster, "storage_dir"));
     return *out_head != NULL ? HF_OK : no_memory(err);
 }

@@ -1,32 +1,27 @@
-/* Plans the files of an import, and writes them.
+/* Makes the plan of an import from the archive and the options alone. Each payload becomes an entry
+ * of `files`, with its URI, size and digest at the target. New HA files are named after their
+ * digests, where Flink uses random digits, so that a repeated import finds the files of the first.
  *
- * hf_import_open makes the plan from the archive alone. Each payload becomes an entry
- * in `files` with its place, size and digest at the target, computed by doing the
- * rewriting once. The names of new HA files come from their digests, where Flink would
- * use random digits, so that a second import finds the files of the first.
- *
- * Checkpoints travel in one of three ways:
+ * Checkpoints are imported in one of three ways:
  *
  * - To Holdfast: by their external pointers.
- * - To Flink's own HA, if the archive has Flink's serialized copies: all checkpoints,
- *   each copy with its paths rewritten.
- * - To Flink's own HA without copies (from Holdfast): the job's plan is changed so that
- *   it begins from the newest checkpoint and owns it.
- *
- * Before a file is written, its URI is recorded in the archive's folder imported/, so
- * that an undo removes only what an import has made. */
+ * - To Flink's own HA, if the archive has Flink's serialized copies: each copy, with its paths
+ *   rewritten.
+ * - To Flink's own HA without copies (from Holdfast): the newest checkpoint becomes the restore path
+ *   of the job graph. */
 #include "maintenance/migrate/import.h"
 
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
-#include "maintenance/migrate/checkpoint_files.h"
+#include "base/mutant.h"
+#include "maintenance/migrate/flink_version.h"
 #include "maintenance/migrate/import_record.h"
-#include "gc/sweep/plan.h"
+#include "maintenance/migrate/job_start.h"
 #include "gc/formats/rewrite.h"
 #include "gc/orphans/verdict.h"
 #include "maintenance/orphans/manifest.h"
-#include "maintenance/executor/file_list.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -35,23 +30,25 @@ static enum hf_status no_memory(struct hf_error *err)
     return hf_error_set(err, HF_NO_MEMORY, "no memory for an import");
 }
 
-/* A file's entry in the archive, by its index. */
-static const json_t *archived(const struct hf_import *m, json_int_t file)
+const json_t *hf_import_archived(const struct hf_import *m, json_int_t file)
 {
     return json_array_get(json_object_get(m->archive.manifest, "files"), (size_t)file);
 }
 
-/* Adds a warning to the plan, for the user to read before agreeing. */
-static void warn(struct hf_import *m, const char *text)
+void hf_import_warn(struct hf_import *m, const char *format, ...)
 {
-    json_array_append_new(json_object_get(m->plan, "warnings"), json_string(text));
+    va_list arguments;
+
+    va_start(arguments, format);
+    json_array_append_new(json_object_get(m->plan, "warnings"), json_vsprintf(format, arguments));
+    va_end(arguments);
 }
 
 /* ------------------------------------------------------------------------------- bytes */
 
 /* Replaces the paths in `out`, which has the input and then the output. restore: instead makes
- * the job graph or execution plan in it begin from this checkpoint. */
-static enum hf_status rewrite(const struct hf_import *m, const char *how, const char *restore,
+ * the job graph or execution plan in it start from the "restore" of this file of the plan. */
+static enum hf_status rewrite(const struct hf_import *m, const char *how, const json_t *restore,
                               struct hf_buf *out, struct hf_error *err)
 {
     struct hf_buf next;
@@ -59,7 +56,8 @@ static enum hf_status rewrite(const struct hf_import *m, const char *how, const 
 
     hf_buf_init(&next, out->limit);
     if (restore != NULL)
-        status = hf_rewrite_restore(hf_buf_bytes(out), restore, &next, err);
+        status = hf_rewrite_restore(hf_buf_bytes(out), hf_json_text(restore, "restore"),
+                                    json_is_true(json_object_get(restore, "claims")), &next, err);
     else if (strcmp(how, "metadata") == 0)
         status = hf_rewrite_metadata(hf_buf_bytes(out), &m->moves, &next, err);
     else
@@ -73,7 +71,7 @@ static enum hf_status rewrite(const struct hf_import *m, const char *how, const 
 enum hf_status hf_import_bytes(const struct hf_import *m, const json_t *file, struct hf_buf *out,
                                struct hf_error *err)
 {
-    const json_t *ref = archived(m, hf_json_int(file, "file"));
+    const json_t *ref = hf_import_archived(m, hf_json_int(file, "file"));
     const char *how = hf_json_text(file, "how");
     const char *pointer = json_string_value(json_object_get(file, "restore"));
     enum hf_status status = hf_archive_file(&m->archive, ref, out, err);
@@ -81,7 +79,7 @@ enum hf_status hf_import_bytes(const struct hf_import *m, const json_t *file, st
     if (status == HF_OK && m->moves.count > 0 && strcmp(how, "copy") != 0)
         status = rewrite(m, how, NULL, out, err);
     if (status == HF_OK && pointer != NULL)
-        status = rewrite(m, how, pointer, out, err);
+        status = rewrite(m, how, file, out, err);
     if (status != HF_OK)
         return hf_error_wrap(err, status, "%.1000s", hf_json_text(ref, "uri"));
     return HF_OK;
@@ -89,8 +87,7 @@ enum hf_status hf_import_bytes(const struct hf_import *m, const json_t *file, st
 
 /* -------------------------------------------------------------------------------- plan */
 
-/* The place of a URI at the target, by the rules of --rewrite. False: it is too long. */
-static bool moved(const struct hf_import *m, const char *uri, char out[HF_GC_FILES_PATH_MAX])
+bool hf_import_moved(const struct hf_import *m, const char *uri, char out[HF_GC_FILES_PATH_MAX])
 {
     hf_auto_buf struct hf_buf to = HF_BUF(HF_GC_FILES_PATH_MAX - 1);
     bool fits = true;
@@ -103,67 +100,19 @@ static bool moved(const struct hf_import *m, const char *uri, char out[HF_GC_FIL
     return fits;
 }
 
-/* Whether a folder of the path is one that Flink makes: "<job id>", or "savepoint-<6
- * digits of the job id>-<random>". */
-static bool is_in_flinks_folder(const char *uri)
-{
-    static const char savepoint[] = "savepoint-";
-
-    for (const char *at = strchr(uri, '/'); at != NULL; at = strchr(at + 1, '/')) {
-        size_t size = strcspn(at + 1, "/");
-        if (at[1 + size] == '/' &&
-            (hf_gc_job_is_valid((struct hf_bytes){(const uint8_t *)at + 1, size}) ||
-             strncmp(at + 1, savepoint, sizeof savepoint - 1) == 0))
-            return true;
-    }
-    return false;
-}
-
-/* Whether a file goes below the target's storage folder. If the user has named that
- * folder, all of it counts; if it comes from the archive, only the folder for user jars
- * does. */
-static bool is_in_storage(const struct hf_import *m, const char *uri)
-{
-    char folder[HF_GC_FILES_PATH_MAX];
-    bool was_named = json_object_get(m->plan, "storage") == NULL;
-
-    if (m->storage == NULL ||
-        snprintf(folder, sizeof folder, "%s%s%s%s", m->storage, was_named ? "" : "/",
-                 was_named ? "" : m->cluster_id, was_named ? "" : "/blob") >= (int)sizeof folder)
-        return false;
-    return hf_files_by_uri_is_below(m->places, folder, uri);
-}
-
-/* The archive says where its state files go, and it may have been written by anybody.
- * Unless the user has seen the places, only folders that Flink makes for jobs and
- * savepoints, or that the user has named, are written to. */
-static enum hf_status check_place(const struct hf_import *m, const json_t *file,
-                                  struct hf_error *err)
-{
-    const char *uri = hf_json_text(file, "uri");
-    const json_t *ref = archived(m, hf_json_int(file, "file"));
-
-    if (m->agreed || strcmp(hf_json_text(file, "how"), "copy") != 0 ||
-        strcmp(uri, hf_json_text(ref, "uri")) != 0 || is_in_flinks_folder(uri) ||
-        is_in_storage(m, uri))
-        return HF_OK;
-    return hf_error_set(
-        err, HF_INVALID,
-        "the archive has a file for %.300s, which is not a folder of a job: name the "
-        "folder with --rewrite OLD=NEW, or leave out --yes to be asked",
-        uri);
-}
-
 /* Adds a file to the plan. how: "copy", "metadata" or "java", the way in which its
  * paths are rewritten. uri NULL: the file goes below the target's storage, named by
  * `prefix` and HF_IMPORTED_NAME_DIGITS of its digest. restore: the checkpoint that a job's plan is
  * to begin from, or NULL. */
 static enum hf_status plan_file(struct hf_import *m, json_int_t from, const char *how,
-                                const char *uri, const char *prefix, const char *restore,
-                                json_int_t *out_index, struct hf_error *err)
+                                const char *uri, const char *prefix,
+                                const struct hf_job_start *restore, json_int_t *out_index,
+                                struct hf_error *err)
 {
     json_t *files = json_object_get(m->plan, "files");
-    json_t *file = json_pack("{s:I, s:s, s:s?}", "file", from, "how", how, "restore", restore);
+    json_t *file = json_pack("{s:I, s:s, s:s?, s:o*}", "file", from, "how", how, "restore",
+                             restore != NULL ? restore->directory : NULL, "claims",
+                             restore != NULL ? json_boolean(restore->is_claimed) : NULL);
     char digest[HF_DIGEST_SIZE];
     char made[HF_GC_FILES_PATH_MAX] = "";
     hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
@@ -197,7 +146,8 @@ static bool is_ours(const struct hf_import *m)
 /* Plans the payload of a job or an application. For Holdfast it is no file, and its URI
  * is "". */
 static enum hf_status plan_payload(struct hf_import *m, const json_t *from, const char *prefix,
-                                   const char *restore, json_t *out, struct hf_error *err)
+                                   const struct hf_job_start *restore, json_t *out,
+                                   struct hf_error *err)
 {
     json_int_t index;
 
@@ -210,8 +160,26 @@ static enum hf_status plan_payload(struct hf_import *m, const json_t *from, cons
     return status;
 }
 
-/* Plans one checkpoint: its pointer, its _metadata if paths change or state files move
- * along, and its serialized copy if the target needs one. */
+/* Plans the _metadata of the checkpoint in `directory`, if its paths change or the archive has its
+ * files. `out` receives the directory at the target. */
+static enum hf_status plan_metadata(struct hf_import *m, const char *directory,
+                                    const json_t *metadata, char out[HF_GC_FILES_PATH_MAX],
+                                    struct hf_error *err)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    json_int_t index;
+
+    if (!hf_import_moved(m, directory, out) || hf_gc_path(uri, err, "%s/_metadata", out) != HF_OK)
+        return hf_error_set(err, HF_TOO_LARGE, "%.300s…: the path is too long", directory);
+    if (!json_is_integer(metadata) ||
+        (strcmp(directory, out) == 0 &&
+         json_array_size(json_object_get(m->archive.manifest, "state")) == 0))
+        return HF_OK;
+    return plan_file(m, json_integer_value(metadata), "metadata", uri, NULL, NULL, &index, err);
+}
+
+/* Plans one checkpoint: its pointer, its _metadata, and its serialized copy if the target needs
+ * one. */
 static enum hf_status plan_checkpoint(struct hf_import *m, const json_t *from, bool with_copy,
                                       json_t *list, struct hf_error *err)
 {
@@ -220,27 +188,19 @@ static enum hf_status plan_checkpoint(struct hf_import *m, const json_t *from, b
     const json_t *metadata = json_object_get(from, "metadata");
     char uri[HF_GC_FILES_PATH_MAX];
     json_int_t index;
-    enum hf_status status = HF_OK;
 
     if (checkpoint == NULL || json_array_append_new(list, checkpoint) != 0)
         return no_memory(err);
     json_object_set_new(checkpoint, "entry", json_null());
-    if (pointer != NULL && !moved(m, pointer, uri))
-        return hf_error_set(err, HF_TOO_LARGE, "%.300s…: the path is too long", pointer);
-    if (pointer != NULL)
+    enum hf_status status = pointer != NULL ? plan_metadata(m, pointer, metadata, uri, err) : HF_OK;
+    if (status == HF_OK && pointer != NULL) {
+        if (strcmp(pointer, uri) != 0 && !json_is_integer(metadata))
+            return hf_error_set(
+                err, HF_CONFLICT,
+                "%.1000s: its _metadata is not in the archive, so its paths cannot be "
+                "rewritten: export where its storage can be read",
+                pointer);
         json_object_set_new(checkpoint, "pointer", json_string(uri));
-    bool moves = pointer != NULL && strcmp(pointer, uri) != 0;
-    bool has_state = json_array_size(json_object_get(m->archive.manifest, "state")) > 0;
-    if (m->moves.count > 0 && pointer != NULL && moves && !json_is_integer(metadata))
-        return hf_error_set(err, HF_CONFLICT,
-                            "%.1000s: its _metadata is not in the archive, so its paths cannot be "
-                            "rewritten: export where its storage can be read",
-                            pointer);
-    if (json_is_integer(metadata) && (moves || has_state)) {
-        size_t size = strlen(uri);
-        snprintf(uri + size, sizeof uri - size, "/_metadata");
-        status =
-            plan_file(m, json_integer_value(metadata), "metadata", uri, NULL, NULL, &index, err);
     }
     if (status == HF_OK && with_copy) {
         status = plan_file(m, hf_json_int(from, "copy"), "java", NULL, "completedCheckpoint", NULL,
@@ -251,29 +211,53 @@ static enum hf_status plan_checkpoint(struct hf_import *m, const json_t *from, b
     return status;
 }
 
-/* Finds the checkpoint that a job will begin from, where there are no copies that
- * Flink's own HA could read. HF_CONFLICT: that cannot be expressed; the message says
- * what to do instead. */
-static enum hf_status plan_restore(struct hf_import *m, const json_t *job, const json_t *newest,
-                                   char out[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+/* Makes the newest checkpoint the restore path, for a target that would need serialized copies.
+ * start->directory becomes the directory at the target. */
+static enum hf_status plan_restore(struct hf_import *m, const json_t *from, json_t *job,
+                                   struct hf_job_start *start, struct hf_error *err)
 {
-    const char *pointer = json_string_value(json_object_get(newest, "pointer"));
+    char uri[HF_GC_FILES_PATH_MAX];
 
-    if (pointer == NULL)
+    if (start->directory[0] == '\0')
         return hf_error_set(err, HF_CONFLICT,
-                            "job %s: its newest checkpoint is in no folder, so only Holdfast can "
-                            "hold it",
-                            hf_json_text(job, "id"));
-    if (!json_is_integer(json_object_get(job, "plan")))
+                            "job %s: its newest checkpoint has no directory, so only Holdfast can "
+                            "store it",
+                            hf_json_text(from, "id"));
+    if (!json_is_integer(json_object_get(from, "plan")))
         return hf_error_set(
             err, HF_CONFLICT,
-            "job %s has checkpoints and no plan, which Flink's own HA would need to "
-            "begin from them: start it there with execution.savepoint.path, Flink 2: "
-            "execution.state-recovery.path: %.1000s",
-            hf_json_text(job, "id"), pointer);
-    if (!moved(m, pointer, out))
-        return hf_error_set(err, HF_TOO_LARGE, "%.300s…: the path is too long", pointer);
+            "job %s has checkpoints but no job graph, which Flink's own HA needs to restore "
+            "them; start the job there with execution.savepoint.path (Flink 2: "
+            "execution.state-recovery.path) set to %.1000s",
+            hf_json_text(from, "id"), start->directory);
+    if (!hf_import_moved(m, start->directory, uri))
+        return hf_error_set(err, HF_TOO_LARGE, "%.300s…: the path is too long", start->directory);
+    memcpy(start->directory, uri, sizeof uri);
+    json_object_set_new(job, "restore", json_string(uri));
+    json_object_set_new(job, "claims", json_boolean(start->is_claimed));
     return HF_OK;
+}
+
+/* The restore path of a job without checkpoints is moved like a checkpoint. A path that the export
+ * could not read, and that does not move, is left as it is. */
+static enum hf_status plan_restore_path(struct hf_import *m, const json_t *from, json_t *job,
+                                        const char *directory, struct hf_error *err)
+{
+    const json_t *metadata = json_object_get(from, "restore_metadata");
+    char uri[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = plan_metadata(m, directory, metadata, uri, err);
+
+    if (status == HF_OK && (json_is_integer(metadata) || strcmp(uri, directory) != 0) &&
+        json_object_set_new(job, "restore_path", json_string(uri)) != 0)
+        status = no_memory(err);
+    return status;
+}
+
+static enum hf_status refuse_legacy(struct hf_error *err)
+{
+    return hf_error_set(err, HF_CONFLICT,
+                        "this is HA metadata of Flink 1.12 to 1.14, whose layout an import cannot "
+                        "write; start each job at the target from its newest checkpoint instead");
 }
 
 /* Plans a job. Copies are used only if every checkpoint has one: a job with some of its
@@ -281,15 +265,13 @@ static enum hf_status plan_restore(struct hf_import *m, const json_t *job, const
 static enum hf_status plan_job(struct hf_import *m, const json_t *from, struct hf_error *err)
 {
     const json_t *checkpoints = json_object_get(from, "checkpoints");
-    const json_t *newest = json_array_get(checkpoints, json_array_size(checkpoints) - 1);
     json_t *job = json_pack("{s:O, s:O, s:O, s:n, s:n, s:[]}", "id", json_object_get(from, "id"),
                             "name", json_object_get(from, "name"), "counter",
                             json_object_get(from, "counter"), "plan", "restore", "checkpoints");
     const json_t *checkpoint;
-    char restore[HF_GC_FILES_PATH_MAX] = "";
+    struct hf_job_start start;
     bool copies = !is_ours(m);
     size_t i;
-    enum hf_status status = HF_OK;
 
     if (job == NULL || json_array_append_new(json_object_get(m->plan, "jobs"), job) != 0)
         return no_memory(err);
@@ -297,11 +279,15 @@ static enum hf_status plan_job(struct hf_import *m, const json_t *from, struct h
     {
         copies = copies && json_is_integer(json_object_get(checkpoint, "copy"));
     }
-    if (newest != NULL && !copies && !is_ours(m)) {
-        status = plan_restore(m, from, newest, restore, err);
-        if (status == HF_OK)
-            json_object_set_new(job, "restore", json_string(restore));
-    }
+    bool sets_restore_path = !copies && !is_ours(m);
+    enum hf_status status = hf_job_start_read(&m->archive, from, &start, err);
+    /* The manifests of earlier versions do not record the legacy layout. */
+    if (status == HF_OK && start.predates_claim_mode)
+        status = refuse_legacy(err);
+    if (status == HF_OK && sets_restore_path)
+        status = plan_restore(m, from, job, &start, err);
+    else if (status == HF_OK && json_array_size(checkpoints) == 0 && start.directory[0] != '\0')
+        status = plan_restore_path(m, from, job, start.directory, err);
     json_array_foreach(checkpoints, i, checkpoint)
     {
         if (status == HF_OK)
@@ -311,7 +297,7 @@ static enum hf_status plan_job(struct hf_import *m, const json_t *from, struct h
     if (status == HF_OK)
         status = plan_payload(m, json_object_get(from, "plan"),
                               m->is_flink_1 ? "submittedJobGraph" : "submittedExecutionPlan",
-                              restore[0] != '\0' ? restore : NULL, job, err);
+                              sets_restore_path ? &start : NULL, job, err);
     return status;
 }
 
@@ -351,7 +337,8 @@ static enum hf_status plan_state(struct hf_import *m, struct hf_error *err)
     json_array_foreach(json_object_get(m->archive.manifest, "state"), i, item)
     {
         json_int_t file = json_integer_value(item);
-        if (status == HF_OK && !moved(m, hf_json_text(archived(m, file), "uri"), uri))
+        if (status == HF_OK &&
+            !hf_import_moved(m, hf_json_text(hf_import_archived(m, file), "uri"), uri))
             status = hf_error_set(err, HF_TOO_LARGE, "a path is too long");
         if (status == HF_OK)
             status = plan_file(m, file, "copy", uri, NULL, NULL, &index, err);
@@ -361,9 +348,10 @@ static enum hf_status plan_state(struct hf_import *m, struct hf_error *err)
         if (status != HF_OK)
             break;
         if (m->storage == NULL) {
-            warn(m,
-                 "user jars are in the archive, and it is not known where to put them: say "
-                 "--storage-dir");
+            hf_import_warn(
+                m,
+                "user jars are in the archive, and it is not known where to put them: say "
+                "--storage-dir");
             break;
         }
         if (snprintf(uri, sizeof uri, "%s/%s/blob/%s", m->storage, m->cluster_id,
@@ -393,9 +381,10 @@ static enum hf_status plan_results(struct hf_import *m, struct hf_error *err)
     json_t *results = json_object_get(m->archive.manifest, "results");
 
     if (json_array_size(results) > 0 && !is_ours(m))
-        warn(m,
-             "results of jobs that have ended are not written to Flink's result store: such a "
-             "job has no plan, and is not started again");
+        hf_import_warn(
+            m,
+            "results of jobs that have ended are not written to Flink's result store: such a "
+            "job has no plan, and is not started again");
     return json_object_set(m->plan, "results", results) == 0 ? HF_OK : no_memory(err);
 }
 
@@ -423,7 +412,7 @@ static enum hf_status plan_storage(struct hf_import *m, struct hf_error *err)
     char uri[HF_GC_FILES_PATH_MAX];
 
     if (m->storage == NULL && source[0] != '\0') {
-        if (!moved(m, source, uri) ||
+        if (!hf_import_moved(m, source, uri) ||
             json_object_set_new(m->plan, "storage", json_string(uri)) != 0)
             return no_memory(err);
         m->storage = hf_json_text(m->plan, "storage");
@@ -431,6 +420,36 @@ static enum hf_status plan_storage(struct hf_import *m, struct hf_error *err)
     if (m->storage == NULL && !is_ours(m))
         return hf_error_set(err, HF_INVALID,
                             "say --storage-dir: high-availability.storageDir of the target");
+    return HF_OK;
+}
+
+/* Holdfast stores the job graphs of all versions alike, so only Flink's own HA needs the version. */
+static enum hf_status plan_version(struct hf_import *m, struct hf_error *err)
+{
+    const json_t *from = m->archive.manifest;
+    const char *version = hf_json_text(from, "flink_version");
+    const char *major = m->flink != NULL ? m->flink : hf_json_text(from, "flink");
+
+    if (hf_flink_version_is_legacy(version) && !HF_MUTANT(migrate_writes_legacy))
+        return refuse_legacy(err);
+    m->is_flink_1 = strcmp(major, "1") == 0;
+    if (!m->is_flink_1 && strcmp(major, "2") != 0) {
+        m->flink_version = "";
+        return is_ours(m)
+                   ? HF_OK
+                   : hf_error_set(err, HF_INVALID,
+                                  "the cluster's Flink version is unknown, and Flink 1 and 2 "
+                                  "use different keys; use --flink 1 or --flink 2");
+    }
+    if (m->flink == NULL && !m->is_flink_1 && json_object_get(from, "flink_version") == NULL &&
+        strcmp(hf_json_text(from, "backend"), "holdfast") == 0)
+        hf_import_warn(
+            m,
+            "not checked: the Flink version. The Holdfast version that wrote this archive "
+            "recorded an unknown version as 2; for Flink 1.x, undo the import and use --flink 1");
+    m->flink_version = strcmp(hf_flink_version_major(version), major) == 0 ? version
+                       : m->is_flink_1                                     ? "1.x"
+                                                                           : "2.x";
     return HF_OK;
 }
 
@@ -443,8 +462,11 @@ static enum hf_status plan_archive(struct hf_import *m, struct hf_error *err)
         return no_memory(err);
     if (m->cluster_id[0] == '/')
         m->cluster_id++;
-    m->is_flink_1 = strcmp(hf_json_text(m->archive.manifest, "flink"), "1") == 0;
-    enum hf_status status = plan_storage(m, err);
+    json_array_extend(json_object_get(m->plan, "warnings"),
+                      json_object_get(m->archive.manifest, "not_checked"));
+    enum hf_status status = plan_version(m, err);
+    if (status == HF_OK)
+        status = plan_storage(m, err);
     if (status == HF_OK)
         status = plan_ids(m, err);
     if (status == HF_OK)
@@ -475,11 +497,14 @@ enum hf_status hf_import_open_dry(struct hf_import *m, struct hf_archive *archiv
 enum hf_status hf_import_note(const struct hf_import *m, const char *path, json_t *head,
                               struct hf_error *err)
 {
-    const json_t *from = m->archive.manifest;
     struct hf_archive note;
-    json_t *more =
-        json_pack("{s:i, s:s, s:s, s:O}", "version", HF_ARCHIVE_IMPORT, "flink",
-                  hf_json_text(from, "flink"), "archive", m->archive.path, "plan", m->plan);
+    char record[HF_GC_FILES_PATH_MAX];
+
+    if (hf_import_record_path(m, record, err) != HF_OK)
+        record[0] = '\0';
+    json_t *more = json_pack("{s:i, s:i, s:s, s:s, s:s, s:O}", "version", HF_ARCHIVE_IMPORT,
+                             "format", HF_IMPORT_NOTE_FORMAT, "flink", m->is_flink_1 ? "1" : "2",
+                             "archive", m->archive.path, "record", record, "plan", m->plan);
     enum hf_status status = hf_archive_begin_at(&note, path, err);
 
     snprintf(note.id, sizeof note.id, "%s", strrchr(path, '/') + 1);
@@ -512,198 +537,26 @@ void hf_import_release(struct hf_import *m)
     m->plan = NULL;
 }
 
-/* ------------------------------------------------------------------------------- files */
-
-/* The target's place for a file may hold one already. AS_IN_ARCHIVE: the file before its paths were
- * rewritten, as it is after its folder was copied by hand. */
-enum there { ABSENT, SAME, AS_IN_ARCHIVE, OTHER };
-
-static enum hf_status look_at(struct hf_import *m, const json_t *file, enum there *out,
-                              struct hf_error *err)
-{
-    const json_t *ref = archived(m, hf_json_int(file, "file"));
-    char digest[HF_DIGEST_SIZE];
-    enum hf_status status = hf_files_by_uri_digest(m->places, hf_json_text(file, "uri"),
-                                                   HF_ARCHIVE_FILE_BYTES_MAX, digest, err);
-
-    *out = status == HF_NOT_FOUND                              ? ABSENT
-           : strcmp(digest, hf_json_text(file, "sha256")) == 0 ? SAME
-           : strcmp(digest, hf_json_text(ref, "sha256")) == 0  ? AS_IN_ARCHIVE
-                                                               : OTHER;
-    return status == HF_NOT_FOUND ? HF_OK : status;
-}
-
-/* HF_CONFLICT: another file is there. A _metadata that was copied with its folder may
- * be replaced by the one with rewritten paths; any other file that is there stays. */
-static enum hf_status check_file(struct hf_import *m, const json_t *file, enum there *out,
-                                 struct hf_error *err)
-{
-    enum hf_status status = look_at(m, file, out, err);
-
-    if (status == HF_OK && (*out == OTHER || (*out == AS_IN_ARCHIVE &&
-                                              strcmp(hf_json_text(file, "how"), "metadata") != 0)))
-        return hf_error_set(err, HF_CONFLICT, "%.1000s: another file is there",
-                            hf_json_text(file, "uri"));
-    return status;
-}
-
-/* Payloads for Holdfast have no place of their own. */
-static bool is_file(const json_t *file)
-{
-    return hf_json_text(file, "uri")[0] != '\0';
-}
-
-enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err)
-{
-    json_t *file;
-    enum there there = ABSENT;
-    size_t i;
-    enum hf_status status = hf_import_record_mark(m, err);
-
-    json_array_foreach(json_object_get(m->plan, "files"), i, file)
-    {
-        if (status != HF_OK || !is_file(file))
-            continue;
-        status = check_place(m, file, err);
-        if (status == HF_OK)
-            status = check_file(m, file, &there, err);
-        if (status == HF_OK)
-            *(there == SAME ? &m->there : &m->created) += 1;
-        if (status == HF_OK && there == ABSENT)
-            json_object_set_new(file, "made", json_true());
-    }
-    return status;
-}
-
-/* Writes one file, unless it is there already. */
-static enum hf_status write_file(struct hf_import *m, const json_t *file, struct hf_error *err)
-{
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
-    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
-    enum there there;
-    enum hf_status status = check_file(m, file, &there, err);
-
-    if (status != HF_OK || there == SAME) {
-        m->there += status == HF_OK;
-        return status;
-    }
-    status = hf_files_by_uri_find(m->places, hf_json_text(file, "uri"), &files, path, err);
-    if (status == HF_OK && there == ABSENT)
-        status = hf_import_record_file(m, hf_json_text(file, "uri"), err);
-    if (status == HF_OK)
-        status = hf_import_bytes(m, file, &bytes, err);
-    if (status == HF_OK && there == AS_IN_ARCHIVE)
-        status = hf_executor_replace(
-            &(struct hf_executor_run){.id = m->archive.id, .sources = {.storages = m->places}},
-            &(struct hf_executor_file){
-                .uri = hf_json_text(file, "uri"),
-                .digest = hf_json_text(archived(m, hf_json_int(file, "file")), "sha256")},
-            hf_buf_bytes(&bytes), err);
-    else if (status == HF_OK)
-        status = files->ops->create(files, path, hf_buf_bytes(&bytes), err);
-    m->created += status == HF_OK;
-    return status;
-}
-
-/* Whether each checkpoint is where its pointer says, with every file. Looked at before
- * any pointer is written, since a JobManager would fail on a broken one. */
-static enum hf_status look_for_state(struct hf_import *m, struct hf_error *err)
+enum hf_status hf_import_each_checkpoint(const json_t *plan, hf_import_visit visit, void *arg,
+                                         struct hf_error *err)
 {
     const json_t *job;
     const json_t *checkpoint;
-    char text[512];
     size_t i;
     size_t j;
-
-    json_array_foreach(json_object_get(m->plan, "jobs"), i, job)
-    {
-        json_array_foreach(json_object_get(job, "checkpoints"), j, checkpoint)
-        {
-            const char *pointer = hf_json_text(checkpoint, "pointer");
-            if (strchr(pointer, ':') == NULL)
-                continue;
-            enum hf_status status = hf_checkpoint_is_whole(m->places, pointer, err);
-            if (status == HF_NOT_FOUND || status == HF_CORRUPT)
-                return hf_error_wrap(err, HF_CONFLICT, "checkpoint %.200s is not whole", pointer);
-            if (status != HF_OK) {
-                snprintf(text, sizeof text, "%.200s was not looked at: %.250s", pointer, err->text);
-                warn(m, text);
-            }
-        }
-    }
-    return HF_OK;
-}
-
-enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err)
-{
-    const json_t *file;
-    size_t i;
     enum hf_status status = HF_OK;
 
-    json_array_foreach(json_object_get(m->plan, "files"), i, file)
+    json_array_foreach(json_object_get(plan, "jobs"), i, job)
     {
-        if (status == HF_OK && is_file(file))
-            status = write_file(m, file, err);
-    }
-    return status == HF_OK ? look_for_state(m, err) : status;
-}
-
-/* The other import that needs a file; NULL: none is known. */
-static const char *needed_by(const struct hf_import *m, const char *uri)
-{
-    const char *who = json_string_value(json_object_get(m->files.needed, uri));
-    const char *folder;
-    json_t *value;
-
-    json_object_foreach(m->files.needed_below, folder, value)
-    {
-        if (who == NULL && hf_files_by_uri_is_below(m->places, folder, uri))
-            who = json_string_value(value);
-    }
-    return who;
-}
-
-/* Removes a file if it is still as the import made it, and no other one needs it. */
-static enum hf_status remove_file(struct hf_import *m, const json_t *file, bool look_only,
-                                  struct hf_error *err)
-{
-    const char *uri = hf_json_text(file, "uri");
-    const char *who = needed_by(m, uri);
-    enum there there;
-    enum hf_status status = look_at(m, file, &there, err);
-
-    if (status != HF_OK || there != SAME)
-        return status;
-    if (who != NULL) {
-        if (m->left++ == 0)
-            snprintf(m->left_to, sizeof m->left_to, "%s", who);
-        return HF_OK;
-    }
-    const struct hf_executor_run run = {.id = m->archive.id,
-                                        .reason = "import undone",
-                                        .sources = {.storages = m->places},
-                                        .dry_run = look_only,
-                                        .is_archived = true};
-    struct hf_executor_file made = {.uri = uri, .digest = hf_json_text(file, "sha256")};
-    struct hf_executor_result result;
-    status = hf_executor_trash(&run, &made, 1, &result, err);
-    m->created += result.files;
-    return status;
-}
-
-enum hf_status hf_import_remove_files(struct hf_import *m, bool look_only, struct hf_error *err)
-{
-    json_t *files = json_object_get(m->plan, "files");
-    enum hf_status status = hf_import_record_mark(m, err);
-
-    m->left = 0;
-    for (size_t i = json_array_size(files); status == HF_OK && i-- > 0;) {
-        const json_t *file = json_array_get(files, i);
-        if (is_file(file) &&
-            (json_is_true(json_object_get(file, "made")) ||
-             json_object_get(m->files.inherited, hf_json_text(file, "uri")) != NULL))
-            status = remove_file(m, file, look_only, err);
+        const char *directory = hf_json_text(job, "restore_path");
+        if (status == HF_OK && directory[0] != '\0')
+            status = visit(arg, job, directory, err);
+        json_array_foreach(json_object_get(job, "checkpoints"), j, checkpoint)
+        {
+            directory = hf_json_text(checkpoint, "pointer");
+            if (status == HF_OK && strchr(directory, ':') != NULL)
+                status = visit(arg, job, directory, err);
+        }
     }
     return status;
 }

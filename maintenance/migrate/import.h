@@ -9,25 +9,26 @@
  *
  * Order of calls: hf_import_open; then the checks, which write nothing:
  * hf_import_verify, hf_import_objects without `write`, hf_import_check_files; then
- * hf_import_write_files, hf_import_objects with `write`, and hf_import_verify with
- * `whole`. */
+ * hf_import_write_files, hf_import_objects with `write`, hf_import_verify with `whole`, and
+ * hf_import_read_back. */
 #ifndef HF_MAINTENANCE_MIGRATE_IMPORT_H
 #define HF_MAINTENANCE_MIGRATE_IMPORT_H
 
 #include "backends/kubernetes/kubernetes_client.h"
 #include "backends/zookeeper/zookeeper_client.h"
-#include "maintenance/orphans/archive.h"
+#include "maintenance/executor/file_list.h"
+#include "maintenance/migrate/export.h"
 #include "gc/orphans/evidence.h"
 #include "gc/formats/uri_rewrite.h"
 
 /* The stores of HA metadata, in the order of --to, --from and --in. */
 enum hf_ha_kind { HF_HA_HOLDFAST, HF_HA_KUBERNETES, HF_HA_ZOOKEEPER, HF_HA_KIND_COUNT };
 
-/* Files and folders, each with a text that names an import. */
+/* What the notes of other imports mean for an undo. The keys are URIs. */
 struct hf_import_files {
-    json_t *needed;       /* files that other imports need */
+    json_t *needed;       /* files that other imports need, each with the name of one */
     json_t *needed_below; /* folders with such files */
-    json_t *inherited;    /* files of imports that were undone while this one needed them */
+    json_t *inherited;    /* plan entries that undone imports left for other imports */
 };
 
 /* Set the members from `places` to `zookeeper` before hf_import_open. All texts and
@@ -49,6 +50,8 @@ struct hf_import {
      * (storage, moves), or into one that Flink makes for a job or a savepoint. */
     bool agreed;
     struct hf_moves moves;
+    /* "1" or "2", to override the archive's major Flink version; or NULL. */
+    const char *flink;
     /* One of the two is set, except for Holdfast. */
     struct hf_kube_client *kube;
     struct hf_zk_client *zookeeper;
@@ -59,16 +62,19 @@ struct hf_import {
 
     /* Flink 1 and 2 have other names for the same things, and do not read each other's. */
     bool is_flink_1;
+    /* What the import registers in Holdfast (flink_version.h). */
+    const char *flink_version;
     /* The plan says what the import writes. hf_import_open makes it:
      *
-     *   files         [{file, how, uri, size, sha256, made}]
-     *   jobs          [{id, name, plan, counter, restore, checkpoints: as in the archive,
-     *                 with entry}]
+     *   files         [{file, how, uri, size, sha256, made, replaced, shared}]
+     *   jobs          [{id, name, plan, counter, restore, claims, restore_path,
+     *                 checkpoints: as in the archive, with entry}]
      *   applications  [{id, plan}]
      *   results, warnings [text]
      *
-     * `plan` and `entry` are an index of `files`, or null. `made`: an import from this archive
-     * has written the file, or this one will. hf_import_check_files finds that out. */
+     * `plan` and `entry` are an index of `files`, or null. `restore` and `claims`: the restore path
+     * and claim mode that the import sets. `restore_path`: the one that the job graph already has.
+     * hf_import_check_files sets `made`, `replaced` and `shared` (enum hf_import_change). */
     json_t *plan;
     /* Files and objects that this import has made, and those that were there already. What only
      * compares counts those that it would make. */
@@ -77,7 +83,12 @@ struct hf_import {
     /* Files that an undo has left, and the first import that needs one. */
     uint64_t left;
     char left_to[512];
+    /* Files that an undo has kept because their content has changed. */
+    uint64_t changed;
 };
+
+/* The "format" of a note. Notes without one record neither replaced files nor the source. */
+enum { HF_IMPORT_NOTE_FORMAT = 2 };
 
 /* How far the last import or undo has come at one server. An undo that finds no object there has to
  * know why: one of the two was cut short, or it asks another server than the import wrote to. */
@@ -86,6 +97,7 @@ enum hf_import_step {
     HF_IMPORT_BEGUN,
     HF_IMPORT_WHOLE,
     HF_IMPORT_UNDOING,
+    HF_IMPORT_UNDONE,
 };
 
 /* Opens the archive and makes the plan. Does not look at the target. HF_CONFLICT: the
@@ -112,6 +124,19 @@ HF_MUST_USE enum hf_status hf_import_open_note(struct hf_import *m, const char *
 HF_MUST_USE enum hf_status hf_import_bytes(const struct hf_import *m, const json_t *file,
                                            struct hf_buf *out, struct hf_error *err);
 
+/* The entry of a file in the archive's manifest. */
+const json_t *hf_import_archived(const struct hf_import *m, json_int_t file);
+/* Applies --rewrite to a URI. False: the result is too long. */
+bool hf_import_moved(const struct hf_import *m, const char *uri, char out[HF_GC_FILES_PATH_MAX]);
+/* False for a payload that Holdfast stores itself. */
+bool hf_import_is_file(const json_t *file);
+void hf_import_warn(struct hf_import *m, const char *format, ...) HF_PRINTF(2, 3);
+/* Visits the directory of each checkpoint and restore path of a plan. */
+typedef enum hf_status (*hf_import_visit)(void *arg, const json_t *job, const char *directory,
+                                          struct hf_error *err);
+HF_MUST_USE enum hf_status hf_import_each_checkpoint(const json_t *plan, hf_import_visit visit,
+                                                     void *arg, struct hf_error *err);
+
 /* Whether all files can be written. Changes nothing. HF_CONFLICT: another file is at
  * one of the places. HF_INVALID: only the archive says where a file goes, see `agreed`. */
 HF_MUST_USE enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err);
@@ -119,10 +144,16 @@ HF_MUST_USE enum hf_status hf_import_check_files(struct hf_import *m, struct hf_
  * its new place. HF_CONFLICT: one is not. Storage that cannot be reached from here
  * gives a warning in the plan. */
 HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
-/* For an undo: removes the files that imports from this archive into this cluster have made, if
- * their content is still the same and no other import needs them. look_only: counts them. */
-HF_MUST_USE enum hf_status hf_import_remove_files(struct hf_import *m, bool look_only,
-                                                  struct hf_error *err);
+/* The run that replaces a file. Its ID follows from the new content, so the note and the archive
+ * both lead to the saved old content. */
+struct hf_executor_run hf_import_replace_run(const struct hf_import *m, const json_t *file,
+                                             char id[HF_GC_ID_SIZE]);
+/* Reverts the files that imports from this archive into this cluster have written, except those
+ * that another import needs. sources NULL: only checks and counts, against pins and newer
+ * checkpoints. HF_CONFLICT: a file is needed, or its previous content cannot be restored. */
+HF_MUST_USE enum hf_status hf_import_undo_files(struct hf_import *m,
+                                                const struct hf_roots_loader *sources,
+                                                struct hf_error *err);
 
 /* Writes a step down, durably: in the archive, or in the note that is being undone. */
 HF_MUST_USE enum hf_status hf_import_step_add(const struct hf_import *m, enum hf_import_step step,
@@ -132,6 +163,9 @@ HF_MUST_USE enum hf_status hf_import_step_last(const struct hf_import *m,
 /* The same in a note, by its folder. */
 HF_MUST_USE enum hf_status hf_import_note_step(const char *note, enum hf_import_step step,
                                                struct hf_error *err);
+
+HF_MUST_USE enum hf_status hf_import_note_last_step(const char *note, enum hf_import_step *out_step,
+                                                    struct hf_error *err);
 
 /* Compares the ConfigMaps or znodes with the plan, and writes them if `write` is set.
  * HF_CONFLICT: the target holds other state of this cluster, and nothing was written. */
@@ -148,4 +182,11 @@ HF_MUST_USE enum hf_status hf_import_remove_objects(struct hf_import *m, bool lo
 HF_MUST_USE enum hf_status hf_import_verify(const struct hf_import *m,
                                             const struct hf_evidence *evidence, bool whole,
                                             struct hf_error *err);
+/* Whether an observation of the target lacks a pointer of the plan. */
+bool hf_import_lacks_pointer(const struct hf_import *m, const struct hf_evidence *evidence);
+/* Compares the source with x and its head, an export of the target that was not ended. HF_CORRUPT:
+ * Flink would not recover the same jobs from the same state. */
+HF_MUST_USE enum hf_status hf_import_read_back(const struct hf_import *m, const struct hf_export *x,
+                                               const json_t *head, struct hf_error *err);
+
 #endif

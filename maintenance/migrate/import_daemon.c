@@ -6,6 +6,7 @@
 #include "maintenance/migrate/daemon_cluster.h"
 
 #include "backends/common/json_buf.h"
+#include "base/mutant.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -96,9 +97,10 @@ static enum hf_status check_job(const struct hf_daemon_cluster *daemon, const ch
     return status;
 }
 
-/* A job that is not in the archive, neither running nor ended, is other state. */
+/* A job that is not in the archive, neither running nor ended, is other state. An export omits the
+ * jobs that have nothing to recover, so these do not count at the source. */
 static enum hf_status check_jobs(const struct hf_daemon_cluster *daemon, const struct hf_import *m,
-                                 bool *missing, struct hf_error *err)
+                                 bool is_source, bool *missing, struct hf_error *err)
 {
     const json_t *wanted = json_object_get(m->plan, "jobs");
     json_auto_t *answer = NULL;
@@ -108,6 +110,9 @@ static enum hf_status check_jobs(const struct hf_daemon_cluster *daemon, const s
 
     json_array_foreach(json_object_get(answer, "jobs"), i, job)
     {
+        if (is_source && json_is_null(json_object_get(job, "graph")) &&
+            hf_json_int(job, "checkpoints") == 0)
+            continue;
         if (status == HF_OK && hf_json_find_id(wanted, job) == NULL &&
             hf_json_find_id(json_object_get(m->plan, "results"), job) == NULL)
             status = other_state("a job", hf_json_text(job, "id"), err);
@@ -123,7 +128,7 @@ static enum hf_status check_jobs(const struct hf_daemon_cluster *daemon, const s
 /* Compares everything but results: writing one again with other content is
  * refused by the daemon. *out_missing: something is not there yet. */
 static enum hf_status state_compare(const struct hf_daemon_cluster *daemon,
-                                    const struct hf_import *m, bool *out_missing,
+                                    const struct hf_import *m, bool is_source, bool *out_missing,
                                     struct hf_error *err)
 {
     *out_missing = false;
@@ -132,7 +137,7 @@ static enum hf_status state_compare(const struct hf_daemon_cluster *daemon,
     if (status == HF_OK)
         status = check_payloads(daemon, "applications", json_object_get(m->plan, "applications"), m,
                                 out_missing, err);
-    return status == HF_OK ? check_jobs(daemon, m, out_missing, err) : status;
+    return status == HF_OK ? check_jobs(daemon, m, is_source, out_missing, err) : status;
 }
 
 /* Checkpoints, and plans of jobs and applications. */
@@ -157,7 +162,7 @@ enum hf_status hf_import_daemon_check(const struct hf_daemon_cluster *daemon, st
                                       struct hf_error *err)
 {
     bool missing = true;
-    enum hf_status status = daemon != NULL ? state_compare(daemon, m, &missing, err) : HF_OK;
+    enum hf_status status = daemon != NULL ? state_compare(daemon, m, false, &missing, err) : HF_OK;
 
     if (status == HF_OK)
         *(missing ? &m->created : &m->there) += count_objects(m);
@@ -263,12 +268,27 @@ static enum hf_status put_all(const struct hf_daemon_cluster *daemon, struct hf_
     return status;
 }
 
+static enum hf_status read_back(const struct hf_daemon_cluster *daemon, const struct hf_import *m,
+                                struct hf_error *err)
+{
+    struct hf_export x;
+    json_auto_t *head = NULL;
+    enum hf_status status = hf_export_begin(&x, NULL, m->places, true, err);
+
+    if (status == HF_OK)
+        status = hf_export_daemon(daemon, &x, &head, err);
+    if (status == HF_OK)
+        status = hf_import_read_back(m, &x, head, err);
+    hf_export_release(&x);
+    return status;
+}
+
 enum hf_status hf_import_daemon_write(const struct hf_daemon_cluster *daemon, struct hf_import *m,
                                       struct hf_error *err)
 {
     bool missing;
     /* A JobManager may have led the cluster since hf_import_daemon_check. */
-    enum hf_status status = state_compare(daemon, m, &missing, err);
+    enum hf_status status = state_compare(daemon, m, false, &missing, err);
 
     if (status == HF_OK)
         status = put_all(daemon, m, err);
@@ -277,10 +297,10 @@ enum hf_status hf_import_daemon_write(const struct hf_daemon_cluster *daemon, st
         m->created -= count_objects(m);
     }
     if (status == HF_OK)
-        status = state_compare(daemon, m, &missing, err);
+        status = state_compare(daemon, m, false, &missing, err);
     if (status == HF_OK && missing)
         status = hf_error_set(err, HF_CORRUPT, "the daemon does not return all imported state");
-    return status;
+    return status == HF_OK ? read_back(daemon, m, err) : status;
 }
 
 /* Counts the jobs of the cluster, running or ended, and its applications. */
@@ -298,12 +318,40 @@ static enum hf_status count_there(const struct hf_daemon_cluster *daemon, uint64
     return status;
 }
 
-enum hf_status hf_import_daemon_removable(const struct hf_daemon_cluster *daemon,
-                                          const struct hf_import *m, uint64_t *count,
-                                          struct hf_error *err)
+/* A result that the plan does not have belongs to a job that has ended since. */
+static enum hf_status check_results(const struct hf_daemon_cluster *daemon, const char *kind,
+                                    const struct hf_import *m, struct hf_error *err)
 {
-    bool missing;
-    enum hf_status status = state_compare(daemon, m, &missing, err);
+    json_auto_t *answer = NULL;
+    const json_t *result;
+    size_t i;
+    enum hf_status status = daemon->list(daemon->arg, kind, &answer, err);
 
-    return status == HF_OK ? count_there(daemon, count, err) : status;
+    json_array_foreach(json_object_get(answer, kind), i, result)
+    {
+        if (status == HF_OK && hf_json_find_id(json_object_get(m->plan, "results"), result) == NULL)
+            status = other_state("the result", hf_json_text(result, "id"), err);
+    }
+    return status;
+}
+
+enum hf_status hf_import_daemon_removable(const struct hf_daemon_cluster *daemon,
+                                          const struct hf_import *m, enum hf_daemon_removal removal,
+                                          uint64_t *count, struct hf_error *err)
+{
+    uint64_t there = 0;
+    bool missing;
+    enum hf_status status = state_compare(daemon, m, removal == HF_REMOVE_SOURCE, &missing, err);
+
+    if (status == HF_OK)
+        status = check_results(daemon, "results", m, err);
+    if (status == HF_OK)
+        status = check_results(daemon, "application-results", m, err);
+    if (status == HF_OK)
+        status = count_there(daemon, &there, err);
+    if (status == HF_OK && missing && there > 0 && removal != HF_REMOVE_PARTIAL_IMPORT &&
+        !HF_MUTANT(migrate_undo_after_run))
+        status = hf_error_set(err, HF_CONFLICT, "the cluster has run since, and a job has ended");
+    *count += there;
+    return status;
 }

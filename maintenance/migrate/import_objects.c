@@ -536,3 +536,14 @@ enum hf_status hf_import_verify(const struct hf_import *m, const struct hf_evide
                             count);
     return HF_OK;
 }
+
+bool hf_import_lacks_pointer(const struct hf_import *m, const struct hf_evidence *evidence)
+{
+    size_t seen = 0;
+
+    for (size_t i = 0; evidence != NULL && i < evidence->count_pointer; i++) {
+        const struct hf_ev_pointer *row = &evidence->rows_pointer[i];
+        seen += !row->marked && wanted_find(m, row).file != NULL;
+    }
+    return seen < wanted_find(m, NULL).count;
+}

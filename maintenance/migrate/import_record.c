@@ -14,7 +14,15 @@ static const char *const step_words[] = {
     [HF_IMPORT_BEGUN] = "begun",
     [HF_IMPORT_WHOLE] = "whole",
     [HF_IMPORT_UNDOING] = "undoing",
+    [HF_IMPORT_UNDONE] = "undone",
 };
+/* A line of the record of files is a URI after one of these prefixes, or reset_line. */
+static const char *const change_prefixes[] = {
+    [HF_IMPORT_MADE] = "",
+    [HF_IMPORT_REPLACED] = "replaced ",
+    [HF_IMPORT_REPLACED_SHARED] = "shared ",
+};
+static const char reset_line[] = "undone";
 
 static bool is_of_note(const struct hf_import *m)
 {
@@ -69,49 +77,105 @@ static enum hf_status lines_read(const char *path, struct hf_buf *out, struct hf
 
 /* ------------------------------------------------------------------------------- files */
 
-enum hf_status hf_import_record_file(const struct hf_import *m, const char *uri,
-                                     struct hf_error *err)
+enum hf_import_change hf_import_record_get(const json_t *file)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-    enum hf_status status = path_in_archive(m, "", "", path, err);
-
-    return status == HF_OK ? line_add(path, uri, err) : status;
+    if (json_is_true(json_object_get(file, "made")))
+        return HF_IMPORT_MADE;
+    if (json_is_true(json_object_get(file, "shared")))
+        return HF_IMPORT_REPLACED_SHARED;
+    return json_is_true(json_object_get(file, "replaced")) ? HF_IMPORT_REPLACED : HF_IMPORT_FOUND;
 }
 
-static bool has_line(const struct hf_buf *lines, const char *uri)
+void hf_import_record_set(json_t *file, enum hf_import_change change)
 {
-    size_t size = strlen(uri);
+    json_object_set_new(file, "made", json_boolean(change == HF_IMPORT_MADE));
+    json_object_del(file, "replaced");
+    json_object_del(file, "shared");
+    if (change >= HF_IMPORT_REPLACED)
+        json_object_set_new(file, "replaced", json_true());
+    if (change == HF_IMPORT_REPLACED_SHARED)
+        json_object_set_new(file, "shared", json_true());
+}
 
-    for (const char *at = (const char *)lines->data; at[0] != '\0';) {
-        const char *end = strchr(at, '\n');
-        if (end == NULL)
-            return false; /* cut short: that file was not begun */
-        if ((size_t)(end - at) == size && memcmp(at, uri, size) == 0)
-            return true;
-        at = end + 1;
+enum hf_status hf_import_record_path(const struct hf_import *m, char out[HF_GC_FILES_PATH_MAX],
+                                     struct hf_error *err)
+{
+    return is_of_note(m) ? hf_gc_path(out, err, "%s", hf_json_text(m->archive.manifest, "record"))
+                         : path_in_archive(m, "", "", out, err);
+}
+
+enum hf_status hf_import_record_file(const struct hf_import *m, const json_t *file,
+                                     struct hf_error *err)
+{
+    enum hf_import_change change = hf_import_record_get(file);
+    char path[HF_GC_FILES_PATH_MAX];
+    char line[HF_GC_FILES_PATH_MAX + 16];
+
+    if (change == HF_IMPORT_FOUND)
+        return hf_error_set(err, HF_CONFLICT,
+                            "%.1000s changed during the import; run the import again",
+                            hf_json_text(file, "uri"));
+    snprintf(line, sizeof line, "%s%s", change_prefixes[change], hf_json_text(file, "uri"));
+    enum hf_status status = hf_import_record_path(m, path, err);
+    return status == HF_OK ? line_add(path, line, err) : status;
+}
+
+/* Fills {uri: change}. */
+static enum hf_status changes_read(char *lines, json_t *changes, struct hf_error *err)
+{
+    for (char *at = lines, *end; (end = strchr(at, '\n')) != NULL; at = end + 1) {
+        size_t change = HF_IMPORT_REPLACED_SHARED;
+        *end = '\0';
+        while (strncmp(at, change_prefixes[change], strlen(change_prefixes[change])) != 0)
+            change--;
+        if (strcmp(at, reset_line) == 0)
+            json_object_clear(changes);
+        else if (json_object_set_new_nocheck(changes, at + strlen(change_prefixes[change]),
+                                             json_integer((json_int_t)change)) != 0)
+            return hf_error_set(err, HF_NO_MEMORY, "no memory for an import");
     }
-    return false;
+    return HF_OK;
 }
 
 enum hf_status hf_import_record_mark(struct hf_import *m, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
     hf_auto_buf struct hf_buf lines = HF_BUF(HF_ARCHIVE_MANIFEST_BYTES_MAX);
+    json_auto_t *changes = json_object();
     json_t *file;
     size_t i;
 
     if (is_of_note(m))
         return HF_OK;
-    enum hf_status status = path_in_archive(m, "", "", path, err);
+    enum hf_status status = hf_import_record_path(m, path, err);
     if (status == HF_OK)
         status = lines_read(path, &lines, err);
+    if (status == HF_OK)
+        status = changes_read((char *)lines.data, changes, err);
     json_array_foreach(json_object_get(m->plan, "files"), i, file)
     {
         if (status == HF_OK)
-            json_object_set_new(file, "made",
-                                json_boolean(has_line(&lines, hf_json_text(file, "uri"))));
+            hf_import_record_set(
+                file, (enum hf_import_change)hf_json_int(changes, hf_json_text(file, "uri")));
     }
     return status;
+}
+
+/* The archive of a note may be gone or read-only. A note may come from elsewhere, so its path is
+ * used only if it has the form that path_in_archive makes. */
+void hf_import_record_reset(const struct hf_import *m)
+{
+    static const char folder[] = "/imported/";
+    char path[HF_GC_FILES_PATH_MAX];
+    struct stat seen;
+
+    if (hf_import_record_path(m, path, NULL) != HF_OK)
+        return;
+    size_t size = strlen(path);
+    if (size > sizeof folder + 16 &&
+        strncmp(path + size - 16 - (sizeof folder - 1), folder, sizeof folder - 1) == 0 &&
+        strspn(path + size - 16, "0123456789abcdef") == 16 && stat(path, &seen) == 0)
+        (void)line_add(path, reset_line, NULL);
 }
 
 /* ------------------------------------------------------------------------------- steps */
@@ -141,16 +205,13 @@ enum hf_status hf_import_step_add(const struct hf_import *m, enum hf_import_step
     return status == HF_OK ? line_add(path, step_words[step], err) : status;
 }
 
-enum hf_status hf_import_step_last(const struct hf_import *m, enum hf_import_step *out_step,
-                                   struct hf_error *err)
+static enum hf_status last_step(const char *path, enum hf_import_step *out_step,
+                                struct hf_error *err)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-    hf_auto_buf struct hf_buf lines = HF_BUF(64 * 1024);
-    enum hf_status status = steps_path(m, path, err);
+    hf_auto_buf struct hf_buf lines = HF_BUF(HF_ARCHIVE_MANIFEST_BYTES_MAX);
+    enum hf_status status = lines_read(path, &lines, err);
 
     *out_step = HF_IMPORT_UNKNOWN;
-    if (status == HF_OK)
-        status = lines_read(path, &lines, err);
     for (const char *at = status == HF_OK ? (const char *)lines.data : ""; at[0] != '\0';) {
         size_t size = strcspn(at, "\n");
         for (size_t i = HF_IMPORT_BEGUN; at[size] == '\n' && i < HF_COUNT_OF(step_words); i++) {
@@ -160,4 +221,22 @@ enum hf_status hf_import_step_last(const struct hf_import *m, enum hf_import_ste
         at += size + (at[size] == '\n');
     }
     return status;
+}
+
+enum hf_status hf_import_step_last(const struct hf_import *m, enum hf_import_step *out_step,
+                                   struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = steps_path(m, path, err);
+
+    return status == HF_OK ? last_step(path, out_step, err) : status;
+}
+
+enum hf_status hf_import_note_last_step(const char *note, enum hf_import_step *out_step,
+                                        struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = hf_gc_path(path, err, "%s/steps", note);
+
+    return status == HF_OK ? last_step(path, out_step, err) : status;
 }

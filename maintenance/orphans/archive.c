@@ -184,6 +184,8 @@ enum hf_status hf_archive_begin_dry(struct hf_archive *archive, const char *path
 
     archive->source = source;
     archive->payloads = json_object();
+    if (path == NULL)
+        return status;
     if (status == HF_OK)
         status = hf_gc_path(archive->path, err, "%s", path);
     return status == HF_OK ? check_free(path, err) : status;
@@ -286,6 +288,10 @@ enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_files_b
                    ? HF_OK
                    : hf_error_set(err, HF_NO_MEMORY, "no memory for a file");
     }
+    if (status == HF_OK && entry.size > HF_ARCHIVE_FILE_BYTES_MAX)
+        return hf_error_set(err, HF_TOO_LARGE,
+                            "%.1000s is larger than 1 GiB, the limit for a file in an archive",
+                            uri);
     if (status == HF_OK)
         status = hf_files_by_uri_read(places, uri, &bytes, err);
     if (status == HF_OK && bytes.size != entry.size)

@@ -47,7 +47,7 @@ HF_MUST_USE enum hf_status hf_archive_begin(struct hf_archive *archive,
 HF_MUST_USE enum hf_status hf_archive_begin_at(struct hf_archive *archive, const char *path,
                                                struct hf_error *err);
 /* Like hf_archive_begin_at, for a dry run: nothing is written. The archive takes files and bytes, and
- * can be sealed and read for as long as `source` is open. */
+ * can be sealed and read for as long as `source` is open. `path` may be NULL. */
 HF_MUST_USE enum hf_status hf_archive_begin_dry(struct hf_archive *archive, const char *path,
                                                 struct hf_files_by_uri *source,
                                                 struct hf_error *err);

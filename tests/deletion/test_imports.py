@@ -1,11 +1,20 @@
 """An import loses nothing, resumes after a kill, and never damages its source. Its undo runs once and keeps newer work."""
 import glob
 import itertools
+import json
 import os
+import shutil
 
+from tests.deletion import flink_format
 from tests.deletion.clock import HOUR
+from tests.deletion.ha_store import GRAPH
+from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.deletion.storage import read
 from tests.lib.failure import require
+
+#: Set HOLDFAST_KILL_STRIDE=1 to kill at every call.
+KILL_STRIDE = int(os.environ.get("HOLDFAST_KILL_STRIDE", "11"))
 
 
 def is_write(request):
@@ -41,6 +50,30 @@ class ImportScenario(Scenario):
 
     def assert_recoverable(self, store):
         self.check(self.is_recoverable(store), f"Flink 1.20 cannot recover the job from {store.name}")
+
+    def suspended_on(self, store):
+        if store is self.daemon:
+            self.suspended_on_holdfast()
+        else:
+            self.store_job(store, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1, [self.state_file(f"{self.cp1}/{JOB_A}/shared")]))
+
+    def succeed(self, *arguments):
+        result = self.attempt(*arguments)
+        self.check(result.code == 0, "the command failed")
+        return result
+
+    def refuse(self, text, *arguments):
+        result = self.attempt(*arguments)
+        self.check(result.code > 0 and text in result.output, f"the command was not refused with {text!r}")
+
+    def copies(self):
+        """The files in cp2, without its trash."""
+        return [path for path in glob.glob(f"{self.cp2}/**", recursive=True) if os.path.isfile(path)]
+
+    def export(self, store, *options):
+        archive = f"{self.sandbox.work}/export"
+        self.prepare("export", archive, "--from", store.location, "--cluster-id", "orders", *options)
+        return archive
 
     def move_or_refuse(self, source, target, *options):
         """Whether the job was moved. After a refusal it must still be in the source."""
@@ -84,6 +117,80 @@ class RoundTrips(ImportScenario):
         self.check(self.move_or_refuse(self.daemon, self.kubernetes), "the move failed")
         self.check(not self.daemon.jobs("orders"), "the job is still in the source")
 
+    def test_every_pair_of_stores_in_one_tour(self):
+        """Each move copies the files, and the old directories are then deleted."""
+        self.suspended_on_kubernetes_ha()
+        self.jar("orders", f"job_{JOB_A}")
+        tour = [self.kubernetes, self.daemon, self.zookeeper, self.kubernetes, self.zookeeper, self.daemon, self.kubernetes]
+        checkpoints, ha = self.cp1, self.storage.ha_directory
+        for number, (source, target) in enumerate(itertools.pairwise(tour)):
+            old, checkpoints, ha = (checkpoints, ha), f"{self.storage.root}/cp-{number}", f"{self.storage.root}/ha-{number}"
+            self.succeed(*self.import_(source, target, "--move", "--with-files", "--rewrite", f"{self.uri(old[0])}={self.uri(checkpoints)}",
+                                       "--storage-dir", self.uri(ha)))
+            for directory in old:
+                shutil.rmtree(directory)
+            self.assert_recoverable(target)
+            job = target.jobs("orders")[JOB_A]
+            self.check((job.counter, job.checkpoints[-1].claimed) == (2, True), "the counter or the claim mode has changed")
+            self.check(glob.glob(f"{ha}/orders/blob/job_{JOB_A}/*"), "the jar was left behind")
+            self.check(not source.jobs("orders"), "the job is still in the source")
+
+    def test_no_claim_survives_further_moves(self):
+        savepoint = self.checkpoint(f"{self.cp1}/savepoints", 7, name="savepoint-aaaaaa-000000000007")
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        job.register(savepoint, claimed=False)
+        job.suspend()
+        for source, target, options in ((self.daemon, self.zookeeper, ()), (self.zookeeper, self.daemon, self.copy_to_cp2()), (self.daemon, self.kubernetes, ())):
+            self.succeed(*self.import_(source, target, "--move", *options))
+            self.check(not target.jobs("orders")[JOB_A].checkpoints[-1].claimed, "Flink would claim the savepoint")
+        shutil.rmtree(self.cp1)
+        self.assert_recoverable(self.kubernetes)
+
+    def test_restore_path_that_is_rewritten_without_its_files(self):
+        self.suspended_on_holdfast()
+        self.prepare(*self.import_(self.daemon, self.kubernetes, "--move"))
+        self.refuse("is not whole", *self.import_(self.kubernetes, self.zookeeper, "--move", *self.copy_to_cp2()[1:]))
+        self.assert_recoverable(self.kubernetes)
+
+    def test_unknown_version_is_asked_for(self):
+        """Earlier versions of the import registered neither the version nor the storage directory."""
+        self.suspended_on_kubernetes_ha()
+        archive = self.export(self.kubernetes)
+        manifest = json.loads(read(f"{archive}/manifest.json"))
+        with open(f"{archive}/manifest.json", "w", encoding="utf-8") as file:
+            json.dump({**manifest, "flink": "", "flink_version": "", "storage": ""}, file)
+        self.prepare("import", archive, "--to", "holdfast", "--cluster-id", "orders")
+        command = self.import_(self.daemon, self.zookeeper, "--move", "--storage-dir", self.uri(self.storage.ha_directory))
+        self.refuse("--flink 1", *command)
+        self.check("not checked: the user jars" in self.succeed(*command, "--flink", "1").output, "the unknown storage directory was not reported")
+        self.assert_recoverable(self.zookeeper)
+
+    def test_layout_of_flink_1_14_is_refused(self):
+        self.suspended_on_kubernetes_ha()
+        resources = self.kubernetes.api.resources
+        for old, new in (("cluster-config-map", "dispatcher-leader"), (f"{JOB_A}-config-map", f"{JOB_A}-jobmanager-leader")):
+            config_map = resources.pop(("configmaps", f"orders-{old}"))
+            self.kubernetes.api.store("configmaps", {**config_map, "metadata": {**config_map["metadata"], "name": f"orders-{new}"}})
+        for target in (self.zookeeper, self.daemon):
+            self.refuse("Flink 1.12 to 1.14", *self.import_(self.kubernetes, target, "--move"))
+            self.check(not target.jobs("orders") and len(self.kubernetes.config_maps("orders")) == 2, "something was changed")
+
+    def test_job_graph_without_a_claim_mode_is_refused(self):
+        """The manifests of earlier versions do not record the layout, so only the job graph shows Flink 1.14."""
+        self.kubernetes.add("orders", JOB_A, GRAPH, flink_format.job_graph("orders").replace(b"recoveryClaimMode", b"somethingElseHere"), "0" * 12)
+        self.refuse("Flink 1.12 to 1.14", *self.import_(self.kubernetes, self.zookeeper))
+
+    def test_unreadable_job_graph_is_reported(self):
+        self.kubernetes.add("orders", JOB_A, GRAPH, flink_format.job_graph("orders")[:-1], "0" * 12)
+        result = self.succeed(*self.import_(self.kubernetes, self.daemon, "--with-files"))
+        self.check("not checked: the restore path" in result.output, "the restore path was skipped silently")
+
+    def test_file_above_the_limit_of_an_archive(self):
+        _, shared = self.suspended_on_kubernetes_ha()
+        os.truncate(shared, (1 << 30) + 1)
+        self.refuse("larger than 1 GiB", *self.import_(self.kubernetes, self.daemon, "--move", *self.copy_to_cp2()))
+        self.assert_recoverable(self.kubernetes)
+
 
 class Kills(ImportScenario):
     """The import is killed after each of its writes in turn."""
@@ -115,6 +222,56 @@ class Kills(ImportScenario):
             if not killed:
                 break
         require(number > 1, "the move was never killed")
+
+    def kill_at(self, number, *command):
+        """Kills the command at a call of the C library that changes a file or sends a request. False if it exited before."""
+        killed = self.attempt(*command, fault=Fault("kill", number)).fault_hit
+        self.daemon.expire_cli_sessions()
+        return killed
+
+    def check_killed_moves(self, source, target, how, stride):
+        """The same command finishes the move, and one undo reverts all of it."""
+        for number in itertools.count(1, stride):
+            self.reset()
+            self.suspended_on(source)
+            metadata = f"{self.cp1}/{JOB_A}/chk-1/_metadata"
+            original = read(metadata)
+            options = self.copy_to_cp2() if how == "copy" else ("--rewrite", f"{self.uri(self.cp1)}={self.uri(self.cp1.replace(self.storage.root, self.storage.link))}")
+            command = self.import_(source, target, "--move", *options)
+            killed = self.kill_at(number, *command)
+            self.check(self.is_recoverable(source) or self.is_recoverable(target), "the job is in neither HA store")
+            if killed:
+                self.check(self.holdfast(*command).code in (0, 4), "the same command does not finish the move")  # 4: it had finished
+            self.assert_recoverable(target)
+            self.check(not source.jobs("orders"), "the source was not deleted")
+            notes = [path for path in glob.glob(f"{self.sandbox.state_directory('alice')}/orphans/imports/*") if not path.endswith(".part")]
+            self.check(len(notes) == 1, f"the move has {len(notes)} notes")
+            undo_was_killed = self.kill_at(number, "undo", notes[0])
+            self.check(self.is_recoverable(source) or self.is_recoverable(target), "the job is in neither HA store")
+            self.succeed("undo", notes[0])
+            self.assert_recoverable(source)
+            self.check(not target.jobs("orders") and not self.copies() and read(metadata) == original, "the undo is incomplete")
+            if not killed and not undo_was_killed:
+                break
+        require(number > 1, "the move was never killed")
+
+    def test_killed_move_with_files_from_kubernetes_ha(self):
+        self.check_killed_moves(self.kubernetes, self.daemon, "copy", KILL_STRIDE)
+
+    def test_killed_move_from_holdfast_to_another_name_of_the_directory(self):
+        self.check_killed_moves(self.daemon, self.zookeeper, "alias", KILL_STRIDE)
+
+    def test_killed_move_from_zookeeper_ha(self):
+        self.check_killed_moves(self.zookeeper, self.kubernetes, "alias", KILL_STRIDE)
+
+    def test_source_that_ran_after_a_killed_move_is_not_deleted(self):
+        self.suspended_on_kubernetes_ha()
+        command = self.import_(self.kubernetes, self.daemon, "--move")
+        require(self.kill_after_request(self.kubernetes.api.server, is_write, 1, *command), "the move was not killed")
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
+        for _ in range(2):
+            self.check(self.holdfast(*command).code != 0, "the move succeeded")
+            self.assert_recoverable(self.kubernetes)
 
 
 class Undo(ImportScenario):
@@ -161,7 +318,97 @@ class Undo(ImportScenario):
         """Only the first undo command that the move suggests is run."""
         self.suspended_on_kubernetes_ha()
         self.holdfast("undo", self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, "--move"))))
-        self.check(self.is_recoverable(self.kubernetes) or self.is_recoverable(self.daemon), "the job is in neither HA store")
+        self.assert_recoverable(self.kubernetes)
+        self.check(not self.daemon.jobs("orders"), "the job is in both HA stores")
+
+    def test_undo_of_a_move_whose_old_files_are_gone(self):
+        self.suspended_on_kubernetes_ha()
+        moved = self.prepare(*self.import_(self.kubernetes, self.daemon, "--move", *self.copy_to_cp2()))
+        shutil.rmtree(self.cp1)
+        self.refuse("cannot be restored", "undo", self.undo_id(moved))
+        self.assert_recoverable(self.daemon)
+
+    def test_undo_of_a_move_whose_source_is_in_use_again(self):
+        self.suspended_on_holdfast()
+        moved = self.prepare(*self.import_(self.daemon, self.kubernetes, "--move"))
+        PluginJob(self, "orders", JOB_B, self.cp2).suspend()
+        self.refuse("cannot be restored", "undo", self.undo_id(moved))
+        self.assert_recoverable(self.kubernetes)
+
+    def test_second_undo_of_a_move_revives_nothing(self):
+        self.suspended_on_kubernetes_ha()
+        note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, "--move")))
+        self.prepare("undo", note)
+        self.kubernetes.drop("orders")  # the job has run, and was cancelled
+        self.check("already been undone" in self.holdfast("undo", note).output and not self.kubernetes.jobs("orders"), "the undo ran again")
+
+    def test_undo_of_a_move_after_one_of_two_jobs_was_cancelled(self):
+        self.suspended_on_kubernetes_ha()
+        self.store_job(self.kubernetes, "orders", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+        moved = self.prepare(*self.import_(self.kubernetes, self.zookeeper, "--move"))
+        self.zookeeper.drop("orders", JOB_B)
+        self.zookeeper.put("orders", JOB_B, GRAPH, None)
+        self.refuse("has run since", "undo", self.undo_id(moved))
+        self.check(not self.kubernetes.jobs("orders"), "the cancelled job would be recovered")
+
+    def test_undo_of_a_killed_import_after_the_job_has_run(self):
+        """No HA store references the retained checkpoint, and the note does not show that the import was complete."""
+        _, shared = self.suspended_on_kubernetes_ha()
+        note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.zookeeper, *self.copy_to_cp2())))
+        with open(f"{note}/steps", "w", encoding="utf-8") as steps:
+            steps.write("begun\n")
+        newest = self.checkpoint(f"{self.cp2}/{JOB_A}", 2, [self.in_cp2(shared)])
+        self.zookeeper.drop("orders")
+        self.refuse("checkpoint 2", "undo", note)
+        self.assert_intact(newest)
+
+    def test_undo_keeps_files_that_another_cluster_has_claimed(self):
+        _, shared = self.suspended_on_kubernetes_ha()
+        note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.zookeeper, *self.copy_to_cp2())))
+        other = self.checkpoint(f"{self.storage.root}/cp3/{JOB_B}", 2, [self.in_cp2(shared)])
+        self.store_job(self.zookeeper, "other", JOB_B, other)
+        self.refuse("incomplete", "undo", note)
+        self.assert_intact(other)
+        self.zookeeper.drop("other")
+        self.succeed("undo", note)
+        self.check(not self.copies(), "the repeated undo did not finish")
+
+    def test_undo_moves_files_to_the_trash(self):
+        _, shared = self.suspended_on_kubernetes_ha()
+        self.succeed("undo", self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, *self.copy_to_cp2()))))
+        self.check(not self.copies() and glob.glob(f"{self.cp2}/.holdfast/trash/**/{os.path.basename(shared)}", recursive=True), "the copy is not in the trash")
+
+    def import_of_a_moved_directory(self):
+        checkpoint, _ = self.suspended_on_kubernetes_ha()
+        command = "import", self.export(self.kubernetes), "--to", "holdfast", "--cluster-id", "orders", *self.copy_to_cp2()[1:]
+        os.rename(self.cp1, self.cp2)
+        return checkpoint, command, self.undo_id(self.prepare(*command))
+
+    def test_undo_with_the_archive_restores_the_metadata(self):
+        checkpoint, command, _ = self.import_of_a_moved_directory()
+        self.succeed(*command, "--undo")
+        os.rename(self.cp2, self.cp1)
+        self.assert_intact(checkpoint)
+
+    def test_undo_fails_without_the_previous_metadata(self):
+        _, _, note = self.import_of_a_moved_directory()
+        shutil.rmtree(f"{self.cp2}/.holdfast/replaced")
+        self.refuse("cannot be restored", "undo", note)
+        self.assert_recoverable(self.daemon)
+
+    def test_undo_keeps_the_rewritten_metadata_of_a_pinned_checkpoint(self):
+        checkpoint, _, note = self.import_of_a_moved_directory()
+        self.prepare("checkpoints", "pin", self.in_cp2(checkpoint))
+        self.refuse("cannot be reverted", "undo", note)
+        self.assert_intact(self.in_cp2(checkpoint))
+
+    def test_undo_keeps_files_that_were_copied_after_an_earlier_undo(self):
+        checkpoint, shared = self.suspended_on_kubernetes_ha()
+        command = "import", self.export(self.kubernetes, "--with-files"), "--to", "holdfast", "--cluster-id", "orders", *self.copy_to_cp2()[1:]
+        self.prepare("undo", self.undo_id(self.prepare(*command)))
+        shutil.copytree(self.cp1, self.cp2, dirs_exist_ok=True)
+        self.succeed("undo", self.undo_id(self.prepare(*command)))
+        self.assert_exist(self.in_cp2(shared), f"{self.in_cp2(checkpoint)}/_metadata")
 
     def test_second_undo_revives_a_cancelled_job(self):
         self.suspended_on_kubernetes_ha()

@@ -7,6 +7,7 @@ import json
 import os
 import random
 import re
+import shlex
 import shutil
 import struct
 import subprocess
@@ -250,11 +251,9 @@ class Migration(World):
         self.assertIn("planned:", move(ensemble, there, "--dry-run"))
         self.assertFalse(self.state.exists(), "a dry run writes nothing")
         first = move(ensemble, there)
-        undo = re.findall(r"holdfast undo (\S+)", first)
-        self.assertEqual(len(undo), 2, first)
+        undo, = re.findall(r"holdfast (undo .*)", first)
         self.assertEqual(state(there), (self.job, COUNTER, [6, 7, 8]))
-        for each in undo:
-            self.cli("undo", each, "--state-dir", self.state, "--yes")
+        self.cli(*shlex.split(undo), "--yes")
         self.cli("export", self.scratch / "none", "--from", there, *common[:-1], code=4)
         self.assertEqual(state(ensemble), (self.job, COUNTER, [6, 7, 8]))
         # From Holdfast there is no serialized copy: the job's plan begins from the newest checkpoint.
@@ -281,7 +280,7 @@ class Migration(World):
         self.assertIn("was not removed", said)
         self.assertIn(f"{9:019}", self.client.children(newer.rpartition("/")[0]))
 
-    def test_layouts_of_old_flinks_are_read_whole(self):
+    def test_layouts_of_old_flinks_are_exported_but_not_imported(self):
         self.client.create(self.root)
         for layout in ("1.12", "1.14"):
             cluster = f"old-{layout[2:]}"
@@ -292,7 +291,9 @@ class Migration(World):
             for path, data in left.znodes(self.root):
                 self.client.create(path, data)
             with self.subTest(layout):
-                told = self.told(self.export("zookeeper", cluster=cluster))
+                archive = self.export("zookeeper", cluster=cluster)
+                self.assertIn("Flink 1.12 to 1.14", self.cli(*self.way(archive, "kubernetes", cluster=cluster), code=CONFLICT))
+                told = self.told(archive)
                 self.assertEqual((told["job"], told["plan"], [entry["id"] for entry in told["checkpoints"]]), (left.job, plan("old"), [811, 812]))
 
     def test_the_operator_s_znodes_are_at_rest_with_it(self):
@@ -403,9 +404,7 @@ class Migration(World):
             more = ["--storage-dir", f"file:{self.scratch}/other-{target}", "--rewrite", f"file:{self.scratch}/checkpoints=file:{self.scratch}/c-{target}"]
             self.load(archive, target, *more, cluster="there")
             self.cli("undo", archive, *self.where("to", target, "there"), *more, "--yes")
-            for folder in (f"other-{target}", f"c-{target}"):
-                left = [path for path in (self.scratch / folder).rglob("*") if path.is_file()]
-                self.assertEqual(left, [], target)
+            self.assertEqual(self.files_of(f"other-{target}", f"c-{target}"), [], target)
             self.assertTrue(self.plan.exists() and (self.folder / "chk-8" / "state").exists())
             self.cli("export", self.scratch / "none", *self.where("from", target, "there"), code=4)
 
@@ -427,8 +426,7 @@ class Migration(World):
                 self.assertEqual(listed(), [note.name])
                 # How to reach Kubernetes is kubectl's to know. The others are in the note.
                 self.cli("undo", note.name, *(where if target == "kubernetes" else where[:2]), "--yes")
-                left = [path for folder in (f"by-id-{target}", f"i-{target}") for path in (self.scratch / folder).rglob("*") if path.is_file()]
-                self.assertEqual(left, [])
+                self.assertEqual(self.files_of(f"by-id-{target}", f"i-{target}"), [])
                 self.cli("export", self.scratch / "none", *self.where("from", target, "there"), code=4)
                 self.assertEqual(listed(), [])
 
@@ -460,7 +458,8 @@ class Migration(World):
         return ["--endpoint", f"http://127.0.0.1:{daemon.port}"]
 
     def files_of(self, *folders):
-        return sorted(path for folder in folders for path in (self.scratch / folder).rglob("*") if path.is_file())
+        """Without the trash."""
+        return sorted(path for folder in folders for path in (self.scratch / folder).rglob("*") if path.is_file() and ".holdfast" not in path.parts)
 
     def test_an_undo_elsewhere_removes_nothing(self):
         """It finds none of the import's objects there. The files are what they need where they are."""
@@ -673,7 +672,7 @@ class Migration(World):
                     undone = subprocess.run([str(CLI), *map(str, way), "--undo"], capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=BOUND_S)
                     self.assertIn(undone.returncode, (0, 4), undone)
                     # Where a file system has no unnamed files, a write that was killed leaves its temporary one, which nobody reads.
-                    left = [path for path in (self.scratch / there).rglob("*") if path.is_file() and path.suffix != ".tmp"]
+                    left = [path for path in self.files_of(there) if path.suffix != ".tmp"]
                     self.assertEqual(left, [])
                 self.cli(*way)
                 arrived = self.told(self.export(target, "--storage-dir", f"file:{self.scratch}/{there}", cluster=there))

@@ -320,8 +320,8 @@ static void assert_restores(const char *mode, const char *path)
     hf_buf_init(&out, 4096);
     put_graph(&input, mode, path);
     input.size -= 5; /* one thing at the top */
-    cr_assert_eq(hf_rewrite_restore(hf_buf_bytes(&input), "s3://b/ck/chk-7", &out, &err), HF_OK,
-                 "%s", err.text);
+    cr_assert_eq(hf_rewrite_restore(hf_buf_bytes(&input), "s3://b/ck/chk-7", true, &out, &err),
+                 HF_OK, "%s", err.text);
     cr_assert_eq(hf_java_read(hf_buf_bytes(&out), &stream, &err), HF_OK, "%s", err.text);
     const struct hf_java *top = hf_java_at(stream, 0);
     const struct hf_java *settings = hf_java_child(top, "savepointRestoreSettings");
@@ -353,16 +353,16 @@ HF_TEST(rewrite, what_is_no_graph_is_refused)
     struct hf_buf out;
 
     hf_buf_init(&out, 4096);
-    cr_assert_eq(hf_rewrite_restore(view(&input), "s3://b", &out, &err), HF_INVALID);
-    cr_assert_eq(
-        hf_rewrite_restore((struct hf_bytes){input.data, input.size - 3}, "s3://b", &out, &err),
-        HF_INVALID);
+    cr_assert_eq(hf_rewrite_restore(view(&input), "s3://b", true, &out, &err), HF_INVALID);
+    cr_assert_eq(hf_rewrite_restore((struct hf_bytes){input.data, input.size - 3}, "s3://b", true,
+                                    &out, &err),
+                 HF_INVALID);
     hf_buf_release(&out);
     hf_buf_init(&out, 4096);
     put_graph(&out, "NO_CLAIM", NULL); /* two things at the top */
     struct hf_buf other;
     hf_buf_init(&other, 4096);
-    cr_assert_eq(hf_rewrite_restore(hf_buf_bytes(&out), "s3://b", &other, &err), HF_INVALID);
+    cr_assert_eq(hf_rewrite_restore(hf_buf_bytes(&out), "s3://b", true, &other, &err), HF_INVALID);
     hf_buf_release(&other);
     hf_buf_release(&out);
 }
@@ -379,7 +379,7 @@ HF_TEST(rewrite, no_memory_is_said_and_nothing_leaks)
         struct hf_buf out;
         hf_buf_init(&out, 4096);
         hf_test_fail_allocation(at);
-        status = hf_rewrite_restore(hf_buf_bytes(&input), "s3://b", &out, &err);
+        status = hf_rewrite_restore(hf_buf_bytes(&input), "s3://b", true, &out, &err);
         hf_test_fail_allocation(-1);
         cr_assert(status == HF_OK || status == HF_NO_MEMORY);
         hf_buf_release(&out);

@@ -1,0 +1,98 @@
+#include "cli/ha/import_target.h"
+
+#include "cli/common/confirm.h"
+#include "cli/common/output.h"
+
+#include <inttypes.h>
+
+enum hf_status hf_import_target_open(struct hf_cli *cli, const struct hf_ha_address *address,
+                                     struct hf_import_target *t, struct hf_error *err)
+{
+    struct hf_import *m = &t->import;
+
+    t->cli = cli;
+    enum hf_status status = hf_ha_check_flink(cli, err);
+    if (status == HF_OK)
+        status = hf_ha_place_open(cli, address, &t->place, err);
+    for (size_t i = 0; status == HF_OK && i < cli->opt.rewrite.count; i++)
+        status = hf_moves_add(&m->moves, cli->opt.rewrite.at[i], err);
+    if (status != HF_OK)
+        return status;
+    struct hf_orphans *o = &t->place.sources->orphans;
+    m->places = &o->places;
+    m->target = t->place.kind;
+    m->namespace_ = o->settings.namespace_;
+    m->cluster_id = t->place.cluster;
+    m->storage = address->storage;
+    m->flink = cli->opt.flink;
+    m->agreed = !cli->opt.yes; /* the files are listed before the confirmation */
+    m->root = t->place.sources->settings.zookeeper_root;
+    m->kube = t->place.kind == HF_HA_KUBERNETES ? o->kube : NULL;
+    m->zookeeper = t->place.kind == HF_HA_ZOOKEEPER ? o->zk : NULL;
+    hf_import_home_of(cli, &t->place, &t->home);
+    m->store = t->home.store;
+    return HF_OK;
+}
+
+void hf_import_target_close(struct hf_import_target *t)
+{
+    hf_import_release(&t->import);
+    hf_ha_place_close(&t->place);
+}
+
+bool hf_import_target_confirm(struct hf_import_target *t, const char *action, const char *warning,
+                              int *out_code)
+{
+    char scope[HF_HA_SCOPE_SIZE];
+    const struct hf_cli_change change = {.action = action,
+                                         .count = t->import.created,
+                                         .unit = "object",
+                                         .scope = hf_ha_place_scope(t->cli, &t->place, scope),
+                                         .warnings = {warning}};
+
+    return hf_cli_confirm(t->cli, &change, out_code);
+}
+
+/* The note records the servers, but not the files with which they are accessed. */
+static void print_undo_command(const struct hf_import_target *t)
+{
+    const struct hf_cli_options *opt = &t->cli->opt;
+    const char *const options[][2] = {
+        {"state-dir", opt->state_dir},  {"kubeconfig", opt->kubeconfig},
+        {"config", opt->config},        {"ca-file", opt->ca_file},
+        {"cert-file", opt->cert_file},  {"key-file", opt->key_file},
+        {"token-file", opt->token_file}};
+    char word[2 * HF_GC_FILES_PATH_MAX];
+
+    if (t->note[0] == '\0' || !hf_cli_shell_word(t->note, word, sizeof word))
+        return;
+    hf_cli_print(t->cli->out, "To undo the import, run: holdfast undo %s", word);
+    for (size_t i = 0; i < HF_COUNT_OF(options); i++) {
+        if (options[i][1] != NULL && hf_cli_shell_word(options[i][1], word, sizeof word))
+            hf_cli_print(t->cli->out, " --%s %s", options[i][0], word);
+    }
+    hf_cli_print(t->cli->out, "\n");
+}
+
+int hf_import_target_report(struct hf_import_target *t, const char *result)
+{
+    const struct hf_import *m = &t->import;
+    const json_t *item;
+    size_t i;
+
+    if (t->cli->output == HF_CLI_JSON)
+        return hf_cli_end_json(
+            t->cli, json_pack("{s:s, s:I, s:I, s:O, s:s*}", "result", result, "changed",
+                              (json_int_t)m->created, "there", (json_int_t)m->there, "plan",
+                              m->plan, "undo", t->note[0] != '\0' ? t->note : NULL));
+    json_array_foreach(json_object_get(m->plan, "warnings"), i, item)
+    {
+        hf_cli_print(t->cli->out, "note: %s\n", json_string_value(item));
+    }
+    print_undo_command(t);
+    hf_cli_print(t->cli->out, "%s: %" PRIu64 " object(s) and file(s)", result, m->created);
+    if (m->there > 0)
+        hf_cli_print(t->cli->out, ", %" PRIu64 " more were there", m->there);
+    hf_cli_print(t->cli->out, "\n");
+    return 0;
+}

@@ -1,0 +1,262 @@
+/* The undo of an import, by its note or by the imported archive (docs/migration.md).
+ *
+ * After all checks it restores the source of a move, deletes the imported HA metadata, and reverts
+ * the files. In that order the jobs are always in at least one HA store, and no JobManager starts
+ * from files that are about to be deleted. */
+#include "base/mutant.h"
+#include "cli/common/client.h"
+#include "cli/common/command.h"
+#include "cli/common/contexts.h"
+#include "cli/common/output.h"
+#include "cli/common/roots.h"
+#include "cli/ha/import_source.h"
+#include "cli/ha/import_target.h"
+#include "cli/ha/undo.h"
+#include "maintenance/migrate/import_record.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+struct undo {
+    struct hf_import_target target;
+    /* Open if the import was a move. */
+    struct hf_import_source source;
+    bool restores_source;
+    bool is_note;
+    enum hf_import_step step;
+    char path[HF_GC_FILES_PATH_MAX];
+};
+
+/* At another cluster the undo would miss the HA metadata, and delete the files that it needs. */
+static enum hf_status open_note(struct undo *u, struct hf_error *err)
+{
+    struct hf_import_target *t = &u->target;
+    enum hf_status status = hf_import_open_note(&t->import, u->path, err);
+    const json_t *note = t->import.archive.manifest;
+
+    if (status != HF_OK)
+        return status;
+    /* The import has reported its own warnings. */
+    json_array_clear(json_object_get(t->import.plan, "warnings"));
+    if (hf_import_note_is_of(note, &t->home))
+        return HF_OK;
+    return hf_error_set(err, HF_CONFLICT, "the import was to %s in %s, and this is %s in %s",
+                        hf_cli_text(note, "cluster", "?"), hf_cli_text(note, "store", "?"),
+                        t->home.cluster, t->home.store);
+}
+
+/* The source's archives are in the --state-dir of the note. Only such a note is trusted to name a
+ * server that receives credentials. */
+static enum hf_status open_source(struct undo *u, struct hf_error *err)
+{
+    struct hf_cli *cli = u->target.cli;
+    const json_t *source = json_object_get(u->target.import.archive.manifest, "source");
+    char own[HF_GC_FILES_PATH_MAX];
+    struct hf_ha_address address;
+
+    if (!u->is_note || !hf_import_note_has(u->path, "moving") ||
+        HF_MUTANT(migrate_undo_forgets_source))
+        return HF_OK;
+    u->restores_source = !hf_import_note_has(u->path, "returned");
+    enum hf_status status = hf_gc_store_path(&u->target.place.sources->orphans.store, "imports",
+                                             strrchr(u->path, '/') + 1, "", own, err);
+    if (status == HF_OK && strcmp(own, u->path) != 0)
+        return hf_error_set(err, HF_INVALID,
+                            "the undo of a move needs the archives of the import; use the same "
+                            "--state-dir as for the import");
+    if (status == HF_OK)
+        status = hf_ha_address_of_import_source(cli, source, &address, err);
+    if (status != HF_OK)
+        return status;
+    if (address.service.kind == HF_HA_HOLDFAST && !cli->endpoints_are_given)
+        (void)!hf_cli_endpoints_take(cli, hf_cli_text(source, "store", ""));
+    return hf_import_source_open(cli, &address, &u->source, err);
+}
+
+/* The named sources, and the HA stores that the note names. */
+static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_error *err)
+{
+    struct undo *u = arg;
+    const struct hf_roots_loader named = hf_cli_roots_loader(u->target.cli);
+    struct hf_ha_place *const places[] = {&u->target.place, &u->source.place};
+
+    for (size_t i = 0; i < HF_COUNT_OF(places); i++) {
+        if (places[i]->sources != NULL && places[i]->kind != HF_HA_HOLDFAST)
+            hf_orphans_add_roots(&places[i]->sources->orphans, HF_ORPHANS_ALL_ROOTS, out);
+    }
+    return named.load(named.arg, out, err);
+}
+
+static enum hf_status remove_objects(struct undo *u, bool look_only, struct hf_error *err)
+{
+    struct hf_import_target *t = &u->target;
+    const struct hf_evidence *evidence = NULL;
+    bool is_complete = u->step == HF_IMPORT_WHOLE;
+
+    if (t->place.kind == HF_HA_HOLDFAST)
+        return hf_cli_daemon_remove(
+            t->cli, t->place.path, &t->import,
+            is_complete ? HF_REMOVE_COMPLETE_IMPORT : HF_REMOVE_PARTIAL_IMPORT, look_only, err);
+    enum hf_status status = hf_ha_place_look(t->cli, &t->place, &evidence, err);
+    if (status == HF_OK && is_complete && evidence != NULL && evidence->count_pointer > 0 &&
+        hf_import_lacks_pointer(&t->import, evidence))
+        return hf_error_set(
+            err, HF_CONFLICT,
+            "the cluster has run since, and a job has ended or a checkpoint was subsumed");
+    return status == HF_OK ? hf_import_remove_objects(&t->import, look_only, err) : status;
+}
+
+/* After an interrupted import or undo, the target may have no HA metadata. Otherwise its absence
+ * means that it is on another server or that the jobs have ended, and the files may be needed. */
+static enum hf_status check_objects(struct undo *u, struct hf_error *err)
+{
+    const struct hf_import_target *t = &u->target;
+    enum hf_status status = remove_objects(u, true, err);
+
+    if (status != HF_OK || t->import.created > 0 || u->step == HF_IMPORT_BEGUN ||
+        u->step == HF_IMPORT_UNDOING)
+        return status;
+    return hf_error_set(
+        err, HF_NOT_FOUND,
+        "nothing of this import is there: %.300s has no HA metadata in %.300s. No file was "
+        "deleted, "
+        "because the files may be needed elsewhere. If the import had another target, name it "
+        "(--to, "
+        "--cluster-id, %s); `holdfast undo` lists the imports. If the HA metadata was deleted by "
+        "other means, repeat the import and undo that",
+        t->home.cluster, t->home.store,
+        t->place.kind == HF_HA_HOLDFAST     ? "-n, --endpoint"
+        : t->place.kind == HF_HA_KUBERNETES ? "-n, --kubeconfig, --context"
+                                            : "--zookeeper, --zookeeper-root");
+}
+
+static enum hf_status mark_undone(struct undo *u, struct hf_error *err)
+{
+    struct hf_import *m = &u->target.import;
+    bool is_reverted = m->left == 0;
+    enum hf_status status = hf_import_notes_undone(
+        &u->target.place.sources->orphans.store, &u->target.home,
+        hf_cli_text(m->archive.manifest, "archive", u->path), is_reverted, err);
+
+    if (status == HF_OK && is_reverted)
+        hf_import_record_reset(m);
+    if (status == HF_OK && u->is_note)
+        status = hf_import_note_mark(u->path, "undone", err);
+    return status == HF_OK ? hf_import_step_add(m, HF_IMPORT_UNDONE, err) : status;
+}
+
+static enum hf_status undo_all(struct undo *u, struct hf_error *err)
+{
+    struct hf_import *m = &u->target.import;
+    const struct hf_roots_loader roots = {load_roots, u};
+    enum hf_status status = hf_import_step_add(m, HF_IMPORT_UNDOING, err);
+
+    if (status == HF_OK && u->restores_source)
+        status = hf_import_source_restore(&u->source, &m->archive, false, err);
+    if (status == HF_OK)
+        status = remove_objects(u, false, err);
+    if (status == HF_CONFLICT && u->step == HF_IMPORT_WHOLE)
+        (void)!hf_import_step_add(m, HF_IMPORT_WHOLE, NULL); /* the target is unchanged */
+    if (status != HF_OK)
+        return hf_import_note_has(u->path, "returned")
+                   ? hf_error_wrap(err, status,
+                                   "the source was restored, but the target was not deleted; start "
+                                   "the cluster in only one of them")
+                   : status;
+    status = hf_import_undo_files(m, &roots, err);
+    if (status != HF_OK)
+        return hf_error_wrap(
+            err, status,
+            "the imported HA metadata was deleted, but the undo is incomplete; repeat it later");
+    return mark_undone(u, err);
+}
+
+static void add_warnings(struct undo *u)
+{
+    struct hf_import *m = &u->target.import;
+    const json_t *file;
+    size_t unknown = 0;
+    size_t i;
+
+    json_array_foreach(json_object_get(m->plan, "files"), i, file)
+    {
+        unknown += strcmp(hf_cli_text(file, "how", ""), "metadata") == 0 &&
+                   hf_import_record_get(file) == HF_IMPORT_FOUND;
+    }
+    if (unknown > 0 && u->is_note && hf_json_int(m->archive.manifest, "format") == 0)
+        hf_import_warn(
+            m,
+            "not checked: whether the import replaced %zu _metadata file(s), because an earlier "
+            "Holdfast version did not record that. The originals are in the imported archive",
+            unknown);
+    if (m->changed > 0)
+        hf_import_warn(m, "%" PRIu64 " file(s) are kept because they have changed since the import",
+                       m->changed);
+    if (m->left > 0)
+        hf_import_warn(m, "%" PRIu64 " file(s) are kept because another import needs them: %s",
+                       m->left, m->left_to);
+}
+
+static int undo_run(struct undo *u)
+{
+    struct hf_import_target *t = &u->target;
+    struct hf_import *m = &t->import;
+    const char *result = t->cli->opt.dry_run ? "would remove" : "removed";
+    char warning[HF_HA_SCOPE_SIZE + 64];
+    char scope[HF_HA_SCOPE_SIZE];
+    struct hf_error err = {0};
+    int code = 0;
+    enum hf_status status = hf_import_step_last(m, &u->step, &err);
+
+    if (status == HF_OK && !HF_MUTANT(migrate_undo_twice) &&
+        (u->is_note ? hf_import_note_has(u->path, "undone") : u->step == HF_IMPORT_UNDONE)) {
+        hf_import_warn(m, "the import has already been undone");
+        return hf_import_target_report(t, result);
+    }
+    hf_import_files_find(&t->place.sources->orphans.store, &t->home, &m->files);
+    if (status == HF_OK)
+        status = check_objects(u, &err);
+    if (status == HF_OK)
+        status = open_source(u, &err);
+    if (status == HF_OK && u->restores_source) {
+        status = hf_import_source_restore(&u->source, &m->archive, true, &err);
+        snprintf(warning, sizeof warning, "the undo first restores the HA metadata of %s",
+                 hf_ha_place_scope(t->cli, &u->source.place, scope));
+    }
+    if (status == HF_OK)
+        status = hf_import_undo_files(m, NULL, &err);
+    if (status == HF_OK && hf_import_target_confirm(t, "Delete the imported state",
+                                                    u->restores_source ? warning : NULL, &code)) {
+        m->created = 0; /* so far, what was found */
+        status = undo_all(u, &err);
+    }
+    add_warnings(u);
+    hf_import_files_release(&m->files);
+    if (code != 0)
+        return code;
+    return status == HF_OK ? hf_import_target_report(t, result) : hf_cli_fail(&err);
+}
+
+int hf_cli_import_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *path)
+{
+    json_auto_t *manifest = hf_archive_manifest(path);
+    struct undo u = {.is_note = hf_json_int(manifest, "version") == HF_ARCHIVE_IMPORT};
+    const char *recorded = cli->opt.storage_dir != NULL ? "storage-dir"
+                           : cli->opt.rewrite.count > 0 ? "rewrite"
+                           : cli->opt.flink != NULL     ? "flink"
+                                                        : NULL;
+    struct hf_error err = {0};
+    enum hf_status status = hf_ha_archive_path(path, u.path, &err);
+
+    if (status == HF_OK && u.is_note && recorded != NULL)
+        status = hf_cli_unused(
+            cli, &err, "--%s with the ID of an import, which records its options", recorded);
+    if (status == HF_OK)
+        status = hf_import_target_open(cli, address, &u.target, &err);
+    if (status == HF_OK)
+        status = u.is_note ? open_note(&u, &err) : hf_import_open(&u.target.import, u.path, &err);
+    int code = status == HF_OK ? undo_run(&u) : hf_cli_fail(&err);
+    hf_import_source_close(&u.source);
+    hf_import_target_close(&u.target);
+    return code;
+}

@@ -1,0 +1,221 @@
+/* Checks and writes the files of an import's plan. Each file is recorded before it is created or
+ * replaced (import_record.h), so that an undo reverts only what an import has done. */
+#include "maintenance/migrate/import.h"
+
+#include "backends/common/json_buf.h"
+#include "maintenance/migrate/checkpoint_files.h"
+#include "maintenance/migrate/import_record.h"
+#include "maintenance/roots/locations.h"
+#include "gc/sweep/plan.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Whether a folder of the path is one that Flink makes: "<job id>", or "savepoint-<6
+ * digits of the job id>-<random>". */
+static bool is_in_flinks_folder(const char *uri)
+{
+    static const char savepoint[] = "savepoint-";
+
+    for (const char *at = strchr(uri, '/'); at != NULL; at = strchr(at + 1, '/')) {
+        size_t size = strcspn(at + 1, "/");
+        if (at[1 + size] == '/' &&
+            (hf_gc_job_is_valid((struct hf_bytes){(const uint8_t *)at + 1, size}) ||
+             strncmp(at + 1, savepoint, sizeof savepoint - 1) == 0))
+            return true;
+    }
+    return false;
+}
+
+/* Whether a file goes below the target's storage folder. If the user has named that
+ * folder, all of it counts; if it comes from the archive, only the folder for user jars
+ * does. */
+static bool is_in_storage(const struct hf_import *m, const char *uri)
+{
+    char folder[HF_GC_FILES_PATH_MAX];
+    bool was_named = json_object_get(m->plan, "storage") == NULL;
+
+    if (m->storage == NULL ||
+        snprintf(folder, sizeof folder, "%s%s%s%s", m->storage, was_named ? "" : "/",
+                 was_named ? "" : m->cluster_id, was_named ? "" : "/blob") >= (int)sizeof folder)
+        return false;
+    return hf_files_by_uri_is_below(m->places, folder, uri);
+}
+
+/* The archive says where its state files go, and it may have been written by anybody.
+ * Unless the user has seen the places, only folders that Flink makes for jobs and
+ * savepoints, or that the user has named, are written to. */
+static enum hf_status check_place(const struct hf_import *m, const json_t *file,
+                                  struct hf_error *err)
+{
+    const char *uri = hf_json_text(file, "uri");
+    const json_t *ref = hf_import_archived(m, hf_json_int(file, "file"));
+
+    if (m->agreed || strcmp(hf_json_text(file, "how"), "copy") != 0 ||
+        strcmp(uri, hf_json_text(ref, "uri")) != 0 || is_in_flinks_folder(uri) ||
+        is_in_storage(m, uri))
+        return HF_OK;
+    return hf_error_set(
+        err, HF_INVALID,
+        "the archive has a file for %.300s, which is not a folder of a job: name the "
+        "folder with --rewrite OLD=NEW, or leave out --yes to be asked",
+        uri);
+}
+
+/* The target's place for a file may hold one already. AS_IN_ARCHIVE: the file before its paths were
+ * rewritten, as it is after its folder was copied by hand. */
+enum there { ABSENT, SAME, AS_IN_ARCHIVE, OTHER };
+
+static enum hf_status look_at(struct hf_import *m, const json_t *file, enum there *out,
+                              struct hf_error *err)
+{
+    const json_t *ref = hf_import_archived(m, hf_json_int(file, "file"));
+    char digest[HF_DIGEST_SIZE];
+    enum hf_status status = hf_files_by_uri_digest(m->places, hf_json_text(file, "uri"),
+                                                   HF_ARCHIVE_FILE_BYTES_MAX, digest, err);
+
+    *out = status == HF_NOT_FOUND                              ? ABSENT
+           : strcmp(digest, hf_json_text(file, "sha256")) == 0 ? SAME
+           : strcmp(digest, hf_json_text(ref, "sha256")) == 0  ? AS_IN_ARCHIVE
+                                                               : OTHER;
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+/* HF_CONFLICT: another file is there. A _metadata that was copied with its folder may
+ * be replaced by the one with rewritten paths; any other file that is there stays. */
+static enum hf_status check_file(struct hf_import *m, const json_t *file, enum there *out,
+                                 struct hf_error *err)
+{
+    enum hf_status status = look_at(m, file, out, err);
+
+    if (status == HF_OK && (*out == OTHER || (*out == AS_IN_ARCHIVE &&
+                                              strcmp(hf_json_text(file, "how"), "metadata") != 0)))
+        return hf_error_set(err, HF_CONFLICT, "%.1000s: another file is there",
+                            hf_json_text(file, "uri"));
+    return status;
+}
+
+bool hf_import_is_file(const json_t *file)
+{
+    return hf_json_text(file, "uri")[0] != '\0';
+}
+
+/* Whether the file at the target may be the source's own file, under another name that
+ * works here too. */
+static bool is_shared(const struct hf_import *m, const json_t *file)
+{
+    const char *uris[] = {hf_json_text(file, "uri"),
+                          hf_json_text(hf_import_archived(m, hf_json_int(file, "file")), "uri")};
+    struct hf_location directories[2] = {0};
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+    bool is_known = true;
+
+    if (hf_files_by_uri_look(m->places, uris[1], &entry, NULL) != HF_OK)
+        return false;
+    for (size_t i = 0; is_known && i < HF_COUNT_OF(uris); i++) {
+        is_known = hf_location_spell(HF_BYTES_OF_STRING(uris[i]), path);
+        if (is_known)
+            hf_location_parent(path, path);
+        is_known = is_known && hf_location_init(&directories[i], path);
+    }
+    bool shared = !is_known || hf_location_compare(m->places, &directories[0], &directories[1],
+                                                   "_metadata") != HF_LOCATION_DIFFERENT;
+    hf_location_release(&directories[0]);
+    hf_location_release(&directories[1]);
+    return shared;
+}
+
+enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err)
+{
+    json_t *file;
+    enum there there = ABSENT;
+    size_t i;
+    enum hf_status status = hf_import_record_mark(m, err);
+
+    json_array_foreach(json_object_get(m->plan, "files"), i, file)
+    {
+        if (status != HF_OK || !hf_import_is_file(file))
+            continue;
+        status = check_place(m, file, err);
+        if (status == HF_OK)
+            status = check_file(m, file, &there, err);
+        if (status != HF_OK)
+            continue;
+        *(there == SAME ? &m->there : &m->created) += 1;
+        if (there != SAME)
+            hf_import_record_set(file, there == ABSENT      ? HF_IMPORT_MADE
+                                       : is_shared(m, file) ? HF_IMPORT_REPLACED_SHARED
+                                                            : HF_IMPORT_REPLACED);
+    }
+    return status;
+}
+
+struct hf_executor_run hf_import_replace_run(const struct hf_import *m, const json_t *file,
+                                             char id[HF_GC_ID_SIZE])
+{
+    snprintf(id, HF_GC_ID_SIZE, "import-%.16s", hf_json_text(file, "sha256"));
+    return (struct hf_executor_run){.id = id, .reason = "import", .sources.storages = m->places};
+}
+
+/* Writes one file, unless it is there already. */
+static enum hf_status write_file(struct hf_import *m, const json_t *file, struct hf_error *err)
+{
+    const char *uri = hf_json_text(file, "uri");
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    enum there there;
+    enum hf_status status = check_file(m, file, &there, err);
+
+    if (status != HF_OK || there == SAME) {
+        m->there += status == HF_OK;
+        return status;
+    }
+    status = hf_files_by_uri_find(m->places, uri, &files, path, err);
+    if (status == HF_OK)
+        status = hf_import_record_file(m, file, err);
+    if (status == HF_OK)
+        status = hf_import_bytes(m, file, &bytes, err);
+    if (status == HF_OK && there == AS_IN_ARCHIVE) {
+        char id[HF_GC_ID_SIZE];
+        const struct hf_executor_run run = hf_import_replace_run(m, file, id);
+        const struct hf_executor_file old = {
+            .uri = uri,
+            .digest = hf_json_text(hf_import_archived(m, hf_json_int(file, "file")), "sha256")};
+        status = hf_executor_replace(&run, &old, hf_buf_bytes(&bytes), err);
+    } else if (status == HF_OK) {
+        status = files->ops->create(files, path, hf_buf_bytes(&bytes), err);
+    }
+    m->created += status == HF_OK;
+    return status;
+}
+
+/* Runs before any pointer is written, since a JobManager would fail on a broken checkpoint. */
+static enum hf_status check_checkpoint(void *arg, const json_t *job, const char *directory,
+                                       struct hf_error *err)
+{
+    struct hf_import *m = arg;
+    enum hf_status status = hf_checkpoint_is_whole(m->places, directory, err);
+
+    (void)job;
+    if (status == HF_NOT_FOUND || status == HF_CORRUPT)
+        return hf_error_wrap(err, HF_CONFLICT, "checkpoint %.200s is not whole", directory);
+    if (status != HF_OK)
+        hf_import_warn(m, "not checked: the files of checkpoint %s: %s", directory, err->text);
+    return HF_OK;
+}
+
+enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err)
+{
+    const json_t *file;
+    size_t i;
+    enum hf_status status = HF_OK;
+
+    json_array_foreach(json_object_get(m->plan, "files"), i, file)
+    {
+        if (status == HF_OK && hf_import_is_file(file))
+            status = write_file(m, file, err);
+    }
+    return status == HF_OK ? hf_import_each_checkpoint(m->plan, check_checkpoint, m, err) : status;
+}

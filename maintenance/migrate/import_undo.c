@@ -1,0 +1,229 @@
+/* Reverts the files of an import through the executor: it restores each replaced _metadata, and
+ * moves each created file to the trash. */
+#include "maintenance/migrate/import.h"
+
+#include "backends/common/json_buf.h"
+#include "base/memory.h"
+#include "base/mutant.h"
+#include "maintenance/migrate/import_record.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct undo {
+    struct hf_import *import;
+    /* NULL in a check, because the imported HA metadata still references every file. */
+    const struct hf_roots_loader *sources;
+    struct hf_roots_loader loader;
+    struct hf_executor_run run;
+};
+
+/* ------------------------------------------------------------------------------ the roots */
+
+struct successors {
+    struct undo *undo;
+    struct hf_roots *roots;
+    json_t *listed;
+    const json_t *job;
+    char directory[HF_GC_FILES_PATH_MAX];
+};
+
+static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
+{
+    struct successors *s = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+    uint64_t number =
+        strncmp(entry->path, "chk-", 4) == 0 ? strtoull(entry->path + 4, NULL, 10) : 0;
+
+    if (number == 0 || number < (uint64_t)hf_json_int(s->job, "counter"))
+        return HF_OK;
+    enum hf_status status = hf_gc_path(uri, NULL, "%s/%s", s->directory, entry->path);
+    if (status == HF_OK)
+        hf_roots_add(s->roots, &(struct hf_root){.kind = HF_ROOT_CHECKPOINT,
+                                                 .state = HF_ROOT_DECLARED,
+                                                 .uri = uri,
+                                                 .source = "storage",
+                                                 .cluster = s->undo->import->cluster_id,
+                                                 .job = hf_json_text(s->job, "id"),
+                                                 .checkpoint = number});
+    return status;
+}
+
+/* A job that ran and was cancelled leaves a retained checkpoint that no HA store references. */
+static enum hf_status add_successors(void *arg, const json_t *job, const char *checkpoint,
+                                     struct hf_error *err)
+{
+    struct successors *s = arg;
+    const char *slash = strrchr(checkpoint, '/');
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+
+    s->job = job;
+    snprintf(s->directory, sizeof s->directory, "%.*s",
+             slash != NULL ? (int)(slash - checkpoint) : 0, checkpoint);
+    if (json_object_get(s->listed, s->directory) == job)
+        return HF_OK;
+    json_object_set(s->listed, s->directory, (json_t *)(uintptr_t)job);
+    enum hf_status status =
+        hf_files_by_uri_find(s->undo->import->places, s->directory, &files, path, err);
+    /* The undo deletes nothing on a storage that is not set up here. */
+    if (status == HF_INVALID)
+        return HF_OK;
+    if (status == HF_OK)
+        status = files->ops->list(files, path, false, on_entry, s, err);
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_error *err)
+{
+    struct undo *u = arg;
+    json_auto_t *listed = json_object();
+    struct successors s = {.undo = u, .roots = out, .listed = listed};
+    enum hf_status status =
+        u->sources != NULL ? u->sources->load(u->sources->arg, out, err) : HF_OK;
+
+    if (status != HF_OK || HF_MUTANT(migrate_undo_ignores_successors))
+        return status;
+    return hf_import_each_checkpoint(u->import->plan, add_successors, &s, err);
+}
+
+/* ------------------------------------------------------------------------------ the files */
+
+/* Whether another import needs the file, which then becomes that import's to undo. */
+static bool is_left(struct hf_import *m, const char *uri)
+{
+    const char *who = json_string_value(json_object_get(m->files.needed, uri));
+    const char *folder;
+    json_t *value;
+
+    json_object_foreach(m->files.needed_below, folder, value)
+    {
+        if (who == NULL && hf_files_by_uri_is_below(m->places, folder, uri))
+            who = json_string_value(value);
+    }
+    if (who != NULL && m->left++ == 0)
+        snprintf(m->left_to, sizeof m->left_to, "%s", who);
+    return who != NULL;
+}
+
+static enum hf_status still_needed(const struct hf_executor_result *result, struct hf_error *err)
+{
+    return hf_error_set(err, HF_CONFLICT, "imported files cannot be reverted: %.900s",
+                        result->kept_why);
+}
+
+/* The old content of a copy references the old directory, so a checkpoint that is in use at the new
+ * one keeps the new content. The source's own file is always restored. */
+static enum hf_status revert(const struct undo *u, const json_t *file, struct hf_error *err)
+{
+    struct hf_import *m = u->import;
+    struct hf_executor_file current = {.uri = hf_json_text(file, "uri"),
+                                       .digest = hf_json_text(file, "sha256")};
+    struct hf_executor_result result = {0};
+    struct hf_executor_run run = u->run;
+    char id[HF_GC_ID_SIZE];
+    char digest[HF_DIGEST_SIZE];
+
+    enum hf_status status =
+        hf_files_by_uri_digest(m->places, current.uri, HF_ARCHIVE_FILE_BYTES_MAX, digest, err);
+    if (status == HF_NOT_FOUND)
+        return hf_error_set(err, HF_CONFLICT,
+                            "%.1000s cannot be restored because it no longer exists", current.uri);
+    bool is_rewritten = status == HF_OK && strcmp(digest, current.digest) == 0;
+    run.dry_run = true;
+    if (is_rewritten && hf_import_record_get(file) == HF_IMPORT_REPLACED)
+        status = hf_executor_trash(&run, &current, 1, &result, err);
+    if (status != HF_OK)
+        return status;
+    if (current.outcome == HF_EXECUTOR_NEEDED)
+        return still_needed(&result, err);
+    run = hf_import_replace_run(m, file, id);
+    run.dry_run = u->run.dry_run;
+    status = hf_executor_revert(&run, &current, err);
+    if (status == HF_NOT_FOUND && !is_rewritten)
+        return HF_OK; /* the import was interrupted before it replaced the file */
+    m->created += status == HF_OK && is_rewritten;
+    return status == HF_OK
+               ? HF_OK
+               : hf_error_wrap(err, status == HF_NOT_FOUND ? HF_CONFLICT : status,
+                               "the previous content of %.1000s cannot be restored", current.uri);
+}
+
+/* The trash for a user jar is in high-availability.storageDir, outside the cluster's `blob`. NULL:
+ * the file is no user jar. */
+static json_t *storage_of_jar(const struct hf_import *m, const char *uri)
+{
+    json_auto_t *infix = json_sprintf("/%s/blob/", m->cluster_id);
+    const char *at = infix != NULL ? strstr(uri, json_string_value(infix)) : NULL;
+
+    return at != NULL && at != uri ? json_stringn(uri, (size_t)(at - uri)) : NULL;
+}
+
+static enum hf_status trash(const struct undo *u, struct hf_executor_file *files, size_t count,
+                            struct hf_error *err)
+{
+    struct hf_executor_result result = {0};
+    enum hf_status status =
+        count > 0 ? hf_executor_trash(&u->run, files, count, &result, err) : HF_OK;
+    uint64_t changed = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        u->import->created += files[i].outcome == HF_EXECUTOR_DONE;
+        changed += files[i].outcome == HF_EXECUTOR_CHANGED;
+    }
+    if (status == HF_OK && result.kept > changed)
+        return still_needed(&result, err);
+    u->import->changed = changed;
+    return status;
+}
+
+enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_loader *sources,
+                                    struct hf_error *err)
+{
+    const json_t *planned = json_object_get(m->plan, "files");
+    char id[HF_GC_ID_SIZE];
+    struct undo u = {.import = m,
+                     .sources = sources,
+                     .loader = {load_roots, &u},
+                     .run = {.id = id,
+                             .reason = "import-undo",
+                             .sources = {&u.loader, m->places, NULL},
+                             .dry_run = sources == NULL}};
+    hf_auto_free struct hf_executor_file *files =
+        hf_calloc(json_array_size(planned) + 1, sizeof *files);
+    json_auto_t *directories = json_array();
+    const json_t *file;
+    size_t count = 0;
+    size_t i;
+
+    if (files == NULL || directories == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for the undo of an import");
+    enum hf_status status = hf_import_record_mark(m, err);
+    hf_gc_store_id(id);
+    m->left = 0;
+    json_array_foreach(planned, i, file)
+    {
+        const char *uri = hf_json_text(file, "uri");
+        enum hf_import_change change = hf_import_record_get(file);
+        if (change == HF_IMPORT_FOUND)
+            change = hf_import_record_get(json_object_get(m->files.inherited, uri));
+        if (status != HF_OK || !hf_import_is_file(file) || change == HF_IMPORT_FOUND ||
+            is_left(m, uri))
+            continue;
+        if (change != HF_IMPORT_MADE) {
+            json_auto_t *replaced = json_deep_copy(file);
+            hf_import_record_set(replaced, change);
+            status = HF_MUTANT(migrate_undo_keeps_rewrite) ? HF_OK : revert(&u, replaced, err);
+            continue;
+        }
+        json_auto_t *directory = storage_of_jar(m, uri);
+        if (directory != NULL && json_array_append(directories, directory) != 0)
+            status = hf_error_set(err, HF_NO_MEMORY, "no memory for the undo of an import");
+        files[count++] = (struct hf_executor_file){.uri = uri,
+                                                   .directory = json_string_value(directory),
+                                                   .digest = hf_json_text(file, "sha256")};
+    }
+    return status == HF_OK ? trash(&u, files, count, err) : status;
+}
