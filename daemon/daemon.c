@@ -95,10 +95,16 @@ static enum hf_status start_port(struct hf_daemon *d, int *out_port, struct hf_e
     return status;
 }
 
+static void scanner_roots_add(void *scanner, struct hf_roots *roots)
+{
+    hf_scanner_add_roots(scanner, roots);
+}
+
 /* What a leader does beside serving. The sources of alerts look at all the others. */
 static enum hf_status start_workers(struct hf_daemon *d, const char **what, struct hf_error *err)
 {
-    d->collector = hf_collector_new(&d->loop, d->config, &d->service);
+    d->collector = hf_collector_new(&d->loop, d->config, &d->service,
+                                    (struct hf_external_roots){scanner_roots_add, d->scanner});
     if (d->collector == NULL)
         return no_memory(err);
     enum hf_status status =

@@ -154,6 +154,24 @@ static struct hf_zk_login login_of(const struct scan *scan)
     return hf_zk_login_of(config, scan->zookeeper, SESSION_MS);
 }
 
+static struct hf_orphans_settings sources_of(const struct hf_config *config,
+                                             const struct hf_zk_login *zookeeper)
+{
+    return (struct hf_orphans_settings){
+        .kubernetes = config->orphans_kubernetes != 0,
+        .kubeconfig = config->orphans_kubeconfig,
+        .context = config->orphans_context,
+        .prefers_pod = true,
+        .namespace_ = config->orphans_namespace[0] != '\0' ? config->orphans_namespace : NULL,
+        .zookeeper = zookeeper,
+        .zookeeper_root = config->orphans_zookeeper_root,
+        .config = config,
+        .min_age_ms = config->orphans_min_age,
+        .skips_rest = strcmp(config->orphans_rest, "off") == 0,
+        .keeps_away = strcmp(config->orphans_rest, "any") != 0,
+    };
+}
+
 /* On the worker: opens what the settings name, looks, judges, and turns the result into JSON. */
 static void scan_run(struct hf_job *job)
 {
@@ -162,24 +180,13 @@ static void scan_run(struct hf_job *job)
     hf_auto_free struct hf_orphans *orphans = hf_calloc(1, sizeof *orphans);
     uint64_t begin_ms = hf_clock_now_ms();
     struct hf_zk_login login = login_of(scan);
-    const struct hf_orphans_settings settings = {
-        .kubernetes = config->orphans_kubernetes != 0,
-        .kubeconfig = config->orphans_kubeconfig,
-        .context = config->orphans_context,
-        .prefers_pod = true,
-        .namespace_ = config->orphans_namespace[0] != '\0' ? config->orphans_namespace : NULL,
-        .zookeeper = scan->zookeeper[0] != '\0' ? &login : NULL,
-        .zookeeper_root = config->orphans_zookeeper_root,
-        .config = config,
-        .state_dir = scan->state_dir,
-        .min_age_ms = config->orphans_min_age,
-        .keeps_files = scan->keeps_files,
-        .go_on = cleans_on,
-        .go_on_arg = scan,
-        .skips_rest = strcmp(config->orphans_rest, "off") == 0,
-        .keeps_away = strcmp(config->orphans_rest, "any") != 0,
-    };
+    struct hf_orphans_settings settings =
+        sources_of(config, scan->zookeeper[0] != '\0' ? &login : NULL);
 
+    settings.state_dir = scan->state_dir;
+    settings.keeps_files = scan->keeps_files;
+    settings.go_on = cleans_on;
+    settings.go_on_arg = scan;
     hf_json_begin();
     scan->at_ms = hf_clock_wall_ms();
     scan->status = orphans == NULL
@@ -204,6 +211,34 @@ static void scan_run(struct hf_job *job)
     if (orphans != NULL)
         hf_orphans_close(orphans);
     scan->took_ms = hf_clock_now_ms() - begin_ms;
+}
+
+/* The daemon's own ZooKeeper tree is part of the metadata store, so it is not read here. */
+void hf_scanner_add_roots(const struct hf_scanner *scanner, struct hf_roots *roots)
+{
+    const struct hf_config *config = scanner->config;
+    bool has_zookeeper = config->orphans_zookeeper[0] != '\0' && scanner->door[0] == '\0';
+    struct hf_error err = {0};
+
+    if (!config->orphans_kubernetes && !has_zookeeper)
+        return;
+    hf_auto_free struct hf_orphans *orphans = hf_calloc(1, sizeof *orphans);
+    const struct hf_zk_login login = hf_zk_login_of(config, config->orphans_zookeeper, SESSION_MS);
+    const struct hf_orphans_settings settings = sources_of(config, has_zookeeper ? &login : NULL);
+
+    if (orphans == NULL) {
+        hf_roots_fail(roots, HF_NO_MEMORY, "no memory for the sources in orphans.*");
+        return;
+    }
+    hf_json_begin();
+    enum hf_status status = hf_orphans_open(orphans, &settings, &err);
+    if (status == HF_OK)
+        hf_orphans_add_roots(orphans, HF_ORPHANS_ALL_ROOTS, roots);
+    else
+        hf_roots_fail(roots, status, "a source in orphans.* cannot be read: %s", err.text);
+    if (hf_json_out_of_memory())
+        hf_roots_fail(roots, HF_NO_MEMORY, "no memory for the sources in orphans.*");
+    hf_orphans_close(orphans);
 }
 
 /* ---------------------------------------------------------------------------- on the loop */

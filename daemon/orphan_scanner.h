@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/config.h"
+#include "maintenance/roots/roots.h"
 
 #include <jansson.h>
 #include <uv.h>
@@ -30,6 +31,10 @@ void hf_scanner_lead(struct hf_scanner *scanner, bool leads);
 /* Waits for a look that is under way, then frees the scanner and calls closed. With NULL, closed
  * runs at once. */
 void hf_scanner_close(struct hf_scanner *scanner, void (*closed)(void *arg), void *arg);
+
+/* Reads Kubernetes and an external ZooKeeper, as far as orphans.* names them, and adds their roots.
+ * It blocks and uses only the scanner's settings, so any worker thread may call it. */
+void hf_scanner_add_roots(const struct hf_scanner *scanner, struct hf_roots *roots);
 
 /* New reference: the body of GET /v1/orphans. NULL: no memory. */
 json_t *hf_scanner_report(const struct hf_scanner *scanner);

@@ -7,7 +7,7 @@
  * as it is *pending*, to build a transaction on, or as it is *confirmed*, to be shown. */
 #include "daemon/daemon_parts.h"
 
-#include "daemon/gc/collect_facts.h"
+#include "daemon/gc/same_id_jobs.h"
 #include "daemon/zookeeper_clusters.h"
 #include "loop/clock.h"
 
@@ -222,7 +222,7 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .gc_status = service_gc_status,
     .gc_jobs = service_gc_jobs,
     .gc_job = service_gc_job,
-    .gc_others = hf_collect_others,
+    .gc_others = hf_same_id_jobs,
     .roots = service_roots,
     .gc_ask = service_gc_ask,
 };

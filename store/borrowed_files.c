@@ -49,6 +49,27 @@ static bool job_of(struct hf_bytes pointer, char out_job[HF_JOB_ID_SIZE], struct
     return hf_job_id_is_valid(out_job);
 }
 
+static struct hf_bytes parent_of(struct hf_bytes pointer)
+{
+    while (pointer.size > 0 && pointer.data[pointer.size - 1] == '/')
+        pointer.size--;
+    while (pointer.size > 0 && pointer.data[pointer.size - 1] != '/')
+        pointer.size--;
+    return pointer;
+}
+
+/* Whether the pointer is "<directory>/chk-N", as with execution.checkpointing.create-subdir: false. */
+static bool is_flat(struct hf_bytes pointer, struct hf_bytes *out_root)
+{
+    struct hf_bytes parent = parent_of(pointer);
+
+    if (parent.size < 2 || pointer.size - parent.size < 5 ||
+        memcmp(pointer.data + parent.size, "chk-", 4) != 0)
+        return false;
+    *out_root = (struct hf_bytes){parent.data, parent.size - 1};
+    return true;
+}
+
 static void put_root(struct hf_txn *txn, const char *key, struct hf_bytes root)
 {
     hf_value_put(txn, key, root_fields, &root, (struct hf_session_id){0});
@@ -79,8 +100,11 @@ void hf_borrowed_note(struct hf_keyspace ks, const char *job, struct hf_bytes po
     struct hf_bytes known;
     struct hf_walk walk;
 
-    if (!job_of(pointer, of, &root))
-        return;
+    if (!job_of(pointer, of, &root)) {
+        if (!is_flat(pointer, &root) || HF_MUTANT(loan_needs_job_directory))
+            return;
+        snprintf(of, sizeof of, "%s", job);
+    }
     bool own = strcmp(of, job) == 0;
     if (!own)
         files_lend(ks, of, job, txn);
@@ -108,15 +132,6 @@ static bool is_unclaimed(const struct hf_checkpoint_info *checkpoint)
     struct hf_bytes json = checkpoint->properties;
 
     return json.size > 0 && memmem(json.data, json.size, field, sizeof field - 1) != NULL;
-}
-
-static struct hf_bytes parent_of(struct hf_bytes pointer)
-{
-    while (pointer.size > 0 && pointer.data[pointer.size - 1] == '/')
-        pointer.size--;
-    while (pointer.size > 0 && pointer.data[pointer.size - 1] != '/')
-        pointer.size--;
-    return pointer;
 }
 
 /* A list that does not begin with checkpoint 1 may begin with a restored or imported one. */

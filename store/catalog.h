@@ -356,7 +356,8 @@ enum hf_status hf_catalog_counter_raise(struct hf_edit e, const char *job, uint6
 /* Flink's CheckpointSubsumeHelper as a pure rule. Marks in out_leaves which of `count` entries,
  * oldest first, leave the list, and returns how many. The newest entry always stays. So does the
  * newest that is no savepoint, unless the newest is of a stop-with-savepoint: a user may delete a
- * savepoint at any time, and the job could not recover without the other. */
+ * savepoint at any time, and the job could not recover without the other. A quarantined entry
+ * does not count, and leaves when num_retained usable entries are newer. */
 size_t hf_retention_plan(const struct hf_checkpoint_info *entries, size_t count,
                          uint64_t num_retained, bool *out_leaves);
 

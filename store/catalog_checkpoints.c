@@ -31,31 +31,45 @@ static struct hf_key discard_key(const struct hf_cluster_ref *ref, const char *j
     return hf_key_of(ref->path, "/jobs/%s/discards/%019" PRIu64, job, id);
 }
 
+static bool is_unusable(const struct hf_checkpoint_info *entry)
+{
+    return entry->quarantined.size > 0 && !HF_MUTANT(quarantined_counts_as_retained);
+}
+
 /* A savepoint belongs to the user, who may delete it at any time. So the newest plain
  * checkpoint stays as well, unless the job is being stopped with a savepoint and will not
  * recover. */
 size_t hf_retention_plan(const struct hf_checkpoint_info *entries, size_t count,
                          uint64_t num_retained, bool *out_leaves)
 {
-    size_t left = count;
+    size_t usable = 0;
     size_t newest_plain = count; /* newest that is no savepoint */
+    size_t leaving = 0;
 
     for (size_t i = 0; i < count; i++) {
-        out_leaves[i] = false;
+        if (is_unusable(&entries[i]))
+            continue;
+        usable++;
         if (!entries[i].is_savepoint)
             newest_plain = i;
     }
     if (HF_MUTANT(retains_one_less) && num_retained > 1)
         num_retained--;
-    for (size_t i = 0; i < count && left > num_retained; i++) {
+    size_t left = usable;
+    size_t newer = usable;
+    for (size_t i = 0; i < count; i++) {
         bool newest = i + 1 == count;
         bool keeps = i == newest_plain && !entries[count - 1].is_synchronous;
-        if (newest || keeps)
-            continue;
-        out_leaves[i] = true;
-        left--;
+        if (is_unusable(&entries[i])) {
+            out_leaves[i] = !newest && newer >= num_retained;
+        } else {
+            newer--;
+            out_leaves[i] = left > num_retained && newer > 0 && !keeps;
+            left -= out_leaves[i];
+        }
+        leaving += out_leaves[i];
     }
-    return count - left;
+    return leaving;
 }
 
 /* Whether a commit is a repeated one. A quarantine that came in between does not make it

@@ -1,13 +1,10 @@
-/* daemon/gc/collect_facts.h: fills a garbage-collection task from the durable state: which
- * checkpoints of a job are retained, by this cluster or by others, which are to be deleted,
- * and in which folder the files are. Runs on the loop; the task that comes out needs nothing
- * of the daemon.
- */
+/* daemon/gc/collect_facts.h: fills a garbage collection task from the confirmed state: the job's
+ * state, its directory and its due discards. Runs on the loop. Which files are needed follows from
+ * the roots, which the worker loads afterwards. */
 #ifndef HF_DAEMON_GC_COLLECT_FACTS_H
 #define HF_DAEMON_GC_COLLECT_FACTS_H
 
 #include "daemon/gc/collect_task.h"
-#include "rpc/service.h"
 
 /* Whether a recorded deletion is older than the grace period (gc.discard-grace). Until then
  * its JobManager is expected to delete the files. The age counts from when the record was
@@ -26,22 +23,22 @@ void hf_collect_discards_path(const char *cluster, const char *job, char out[HF_
  * task->root NULL with HF_OK: there are no files to look for. Either nothing is due, or the
  * discards are of checkpoints whose state is in the store, and only their records have to go.
  *
- * One task takes at most 500 recorded deletions, all in one folder. The next task takes the
- * others. */
+ * One task takes at most 500 discards, all in one directory. It starts after the ID in
+ * task->discards_after, or with the first discard if no later one is due. */
 HF_MUST_USE bool hf_collect_task_fill(struct hf_collect_task *task, struct hf_keyspace ks,
                                       uint64_t now_ms);
-/* Parts of hf_collect_task_fill, for daemon/gc/collect_zookeeper.h. The ages of files that may go,
- * by the state of the job: */
+/* Sets the job's state, and the minimum ages that follow from it. */
 void hf_collect_settings(struct hf_collect_task *task, enum hf_gc_state state);
-/* and what is on Holdfast of jobs with this id: what this cluster retains there, if it has
- * moved, and other clusters, those that are observed too; and jobs that were started from one of
- * its checkpoints. False: no memory. */
-HF_MUST_USE bool hf_collect_others_take(struct hf_collect_task *task, struct hf_keyspace ks);
-/* New reference; NULL: no memory, or an entry that cannot be read, and err says which. What other
- * clusters have of a job with the same id, as a list of {"namespace", "cluster", "folder", "id"}:
- * the folder in which such a job writes (id 0), and each checkpoint that it retains. `clusters` has
- * the patterns of the caller's hf_identity; clusters that do not match are left out. */
-json_t *hf_collect_others(struct hf_service *service, const char *clusters, const char *cluster,
-                          const char *job, struct hf_error *err);
+/* The age that a file must have before a sweep in this state deletes it. */
+uint64_t hf_collect_min_age(const struct hf_config *config, enum hf_gc_state state);
+/* Adds the directories of the jobs that were restored from the job directory with this name. False:
+ * no memory. */
+HF_MUST_USE bool hf_collect_borrowers(struct hf_collect_task *task, struct hf_keyspace ks,
+                                      const char *lender);
+
+/* Writes "<checkpoint_dir>/<job>". False: the cluster has registered no checkpoint directory. */
+enum { HF_COLLECT_DIRECTORY_SIZE = 1024 + 64 };
+bool hf_collect_registered(struct hf_keyspace ks, const char *cluster, const char *job,
+                           char out[HF_COLLECT_DIRECTORY_SIZE]);
 
 #endif

@@ -55,7 +55,8 @@ static bool mark_beside(struct hf_collect_pass *pass, bool only_anew)
     const struct hf_collect_task *first = NULL;
     struct hf_collect_task *task;
     char storage[HF_COLLECT_STORAGE_SIZE];
-    struct hf_gc_beside beside = {.recall = pass->recall, .plans = plans, .storage = storage};
+    struct hf_gc_beside beside = {
+        .recall = STAILQ_FIRST(&pass->tasks)->shared->recall, .plans = plans, .storage = storage};
     struct hf_error err = {0};
     enum hf_status status = HF_OK;
 
@@ -95,6 +96,33 @@ static bool mark_beside(struct hf_collect_pass *pass, bool only_anew)
     return beside.has_store;
 }
 
+/* Fails the task if the roots cannot be loaded. */
+static bool roots_load(struct hf_collect_pass *pass, struct hf_collect_task *task)
+{
+    const struct hf_roots_loader *loader = task->shared->loader;
+
+    if (pass->has_roots)
+        return true;
+    hf_roots_release(&pass->roots);
+    task->status = loader->load(loader->arg, &pass->roots, &task->err);
+    pass->has_roots = task->status == HF_OK;
+    return pass->has_roots;
+}
+
+/* Flink deletes checkpoints during the pass. If a task misses one of an earlier load, it is marked
+ * once more with the current roots. */
+static void task_mark(struct hf_collect_pass *pass, struct hf_collect_task *task, bool is_fresh)
+{
+    hf_collect_task_mark(task, &pass->roots);
+    if (task->status != HF_CONFLICT || task->shared_with[0] != '\0' || is_fresh)
+        return;
+    pass->has_roots = false;
+    if (roots_load(pass, task))
+        hf_collect_zookeeper_roots_complete(task, &pass->roots);
+    if (task->status == HF_OK)
+        hf_collect_task_mark(task, &pass->roots);
+}
+
 /* Marks each job's own checkpoints, as far as there is room for the names. One connection to a
  * bucket is open at a time, so jobs on another storage wait for a pass of their own. */
 static void mark_own(struct hf_collect_pass *pass)
@@ -103,14 +131,27 @@ static void mark_own(struct hf_collect_pass *pass)
     char other[HF_COLLECT_STORAGE_SIZE];
     size_t names = 0;
     struct hf_collect_task *task;
+    const struct hf_collect_task *failed = NULL;
 
-    /* All first: Flink deletes the files of retained checkpoints while others are marked. */
     STAILQ_FOREACH(task, &pass->tasks, next) {
-        if (task->status == HF_OK && task->is_on_door)
-            hf_collect_zookeeper_task_find(task);
-    }
-    STAILQ_FOREACH(task, &pass->tasks, next) {
-        if (task->status != HF_OK || task->root == NULL)
+        bool is_fresh = !pass->has_roots;
+        if (task->status != HF_OK || (task->root == NULL && !task->is_on_door))
+            continue;
+        if (failed != NULL) {
+            task_give_up(task, failed->status, &failed->err);
+            continue;
+        }
+        if (!roots_load(pass, task)) {
+            failed = task;
+            continue;
+        }
+        hf_collect_zookeeper_roots_complete(task, &pass->roots);
+        if (task->status == HF_UNAVAILABLE && !is_fresh) { /* a handle was deleted since */
+            pass->has_roots = false;
+            if (roots_load(pass, task))
+                hf_collect_zookeeper_roots_complete(task, &pass->roots);
+        }
+        if (task->status != HF_OK)
             continue;
         hf_collect_storage(task->root, other);
         if (storage[0] == '\0')
@@ -119,31 +160,37 @@ static void mark_own(struct hf_collect_pass *pass)
             task_put_off(task);
             continue;
         }
-        hf_collect_task_mark(task, pass->recall);
+        task_mark(pass, task, is_fresh);
         if (task->plan != NULL)
             names += hf_gc_plan_size(task->plan) +
                      (task->found.inside.size + task->found.owned.size) / 32;
     }
 }
 
-static void pass_run(struct hf_job *job)
+static void pins_heed(struct hf_collect_pass *pass)
 {
-    struct hf_collect_pass *pass = HF_CONTAINER_OF(job, struct hf_collect_pass, job);
     struct hf_collect_task *task;
     bool is_anew = false;
 
-    mark_own(pass);
-    if (!mark_beside(pass, false))
-        return;
     STAILQ_FOREACH(task, &pass->tasks, next) {
         if (task->plan == NULL || task->what != HF_COLLECT_DISCARDS ||
             !hf_collect_task_heed_pins(task))
             continue;
-        if (task->status == HF_OK && task->discard_count > 0)
-            hf_collect_task_mark(task, pass->recall);
+        if (task->status == HF_OK && task->discard_count > 0 && roots_load(pass, task))
+            task_mark(pass, task, false);
         task->is_anew = task->plan != NULL;
         is_anew = is_anew || task->is_anew;
     }
     if (is_anew)
         mark_beside(pass, true);
+}
+
+static void pass_run(struct hf_job *job)
+{
+    struct hf_collect_pass *pass = HF_CONTAINER_OF(job, struct hf_collect_pass, job);
+
+    mark_own(pass);
+    if (mark_beside(pass, false))
+        pins_heed(pass);
+    hf_roots_release(&pass->roots);
 }

@@ -1,18 +1,16 @@
-/* The worker's side of garbage collection for one job, in two steps. hf_collect_task_mark
- * describes the job to maintenance/sweep/target.h (folder, retained checkpoints, other jobs and clusters
- * that use its files, discards) and reads its own checkpoints. Then the jobs beside it are read,
- * for many tasks at once (daemon/gc/collect_pass.c). work() judges the files and carries the plan
- * out.
+/* The worker's side of garbage collection for one job, in two steps. hf_collect_task_mark fills a
+ * target from the roots (maintenance/sweep/target_roots.h) and reads the job's own checkpoints. The
+ * pass then reads the sibling jobs, for many tasks at once. task_run judges the files and gives the
+ * plan to the executor, which loads the roots again.
  *
- * The loop has given all facts with the task; here only the storage is asked. Whenever
- * something cannot be read, nothing is deleted: the task ends with the reason and is tried
- * again later.
- */
+ * If something cannot be read, the task fails with the cause and is retried later. */
 #include "daemon/gc/collect_task.h"
 
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
+#include "base/log.h"
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "base/uri.h"
 #include "maintenance/executor/apply.h"
 #include "maintenance/executor/history.h"
@@ -47,23 +45,11 @@ static void task_unmark(struct hf_collect_task *task)
 {
     hf_gc_plan_free(task->plan);
     task->plan = NULL;
+    hf_gc_needs_free(task->needs);
+    task->needs = NULL;
     hf_gc_found_release(&task->found);
-    for (size_t i = 0; i < task->borrower_path_count; i++)
-        hf_free(task->borrower_paths[i]);
-    hf_free(task->borrower_paths);
-    task->borrower_paths = NULL;
-    task->borrower_path_count = 0;
     hf_free(task->path);
     task->path = NULL;
-}
-
-static void places_free(struct hf_collect_places *places)
-{
-    for (size_t i = 0; i < places->count; i++) {
-        hf_free(places->at[i].uri);
-        hf_free(places->at[i].cluster);
-    }
-    hf_free(places->at);
 }
 
 void hf_collect_task_free(struct hf_collect_task *task)
@@ -71,10 +57,10 @@ void hf_collect_task_free(struct hf_collect_task *task)
     if (task == NULL)
         return;
     task_unmark(task);
-    places_free(&task->handles);
-    places_free(&task->listed);
-    places_free(&task->borrowers);
-    places_free(&task->others);
+    for (size_t i = 0; i < task->borrower_count; i++)
+        hf_free(task->borrowers[i].uri);
+    hf_free(task->borrowers);
+    hf_free(task->given);
     hf_free(task->discards);
     hf_free(task->root);
     hf_free(task);
@@ -89,47 +75,44 @@ void hf_collect_tasks_free(struct hf_collect_tasks *tasks)
     }
 }
 
-struct hf_collect_place *hf_collect_add(struct hf_collect_places *places, const char *cluster,
-                                        struct hf_bytes uri, uint64_t id, uint64_t started_ms)
+bool hf_collect_task_borrower(struct hf_collect_task *task, const struct hf_borrower *borrower)
 {
-    struct hf_collect_place *at = hf_grow(places->at, places->count, sizeof *at);
+    struct hf_collect_borrower *at = hf_grow(task->borrowers, task->borrower_count, sizeof *at);
 
     if (at == NULL)
-        return NULL;
-    places->at = at;
-    at += places->count;
-    *at = (struct hf_collect_place){.uri = hf_strndup(uri.data, uri.size),
-                                    .cluster = hf_strdup(cluster),
-                                    .id = id,
-                                    .started_ms = started_ms};
-    if (at->uri == NULL || at->cluster == NULL) {
-        hf_free(at->uri);
-        hf_free(at->cluster);
-        return NULL;
-    }
-    places->count++;
-    return at;
-}
-
-bool hf_collect_task_list(struct hf_collect_task *task, const struct hf_checkpoint_info *info)
-{
-    struct hf_collect_place *place =
-        hf_collect_add(&task->listed, "", info->pointer, info->id, info->started_ms);
-
-    if (place != NULL)
-        place->quarantined = info->quarantined.size > 0;
-    return place != NULL;
-}
-
-bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id)
-{
-    uint64_t *list = hf_grow(task->discards, task->discard_count, sizeof *list);
-
-    if (list == NULL)
         return false;
-    task->discards = list;
-    list[task->discard_count++] = id;
+    task->borrowers = at;
+    at += task->borrower_count;
+    *at = (struct hf_collect_borrower){.uri = hf_strndup(borrower->root.data, borrower->root.size)};
+    memcpy(at->job, borrower->job, sizeof at->job);
+    task->borrower_count += at->uri != NULL;
+    return at->uri != NULL;
+}
+
+bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id, uint64_t written_by_ms)
+{
+    struct hf_collect_discard *given = hf_grow(task->given, task->discards_given, sizeof *given);
+
+    if (given == NULL)
+        return false;
+    task->given = given;
+    uint64_t *ids = hf_grow(task->discards, task->discard_count, sizeof *ids);
+    if (ids == NULL)
+        return false;
+    task->discards = ids;
+    given[task->discards_given++] = (struct hf_collect_discard){id, written_by_ms};
+    ids[task->discard_count++] = id;
     return true;
+}
+
+struct hf_cluster_label hf_collect_task_cluster(const struct hf_collect_task *task)
+{
+    struct hf_cluster_label label = hf_cluster_label(task->cluster);
+    const char *slash = strchr(label.text, '/');
+
+    if (task->is_on_door && slash != NULL)
+        memmove(label.text, slash + 1, strlen(slash));
+    return label;
 }
 
 bool hf_collect_task_root(struct hf_collect_task *task, struct hf_bytes root)
@@ -193,127 +176,120 @@ static enum hf_status bucket_take(struct hf_collect_task *task, struct hf_gc_tar
 
     if (!hf_uri_is_remote(task->root))
         return HF_OK;
-    if (*task->bucket != NULL && !hf_files_object_path(*task->bucket, task->root, path)) {
-        hf_files_object_close(*task->bucket);
-        *task->bucket = NULL;
+    if (task->shared->bucket != NULL &&
+        !hf_files_object_path(task->shared->bucket, task->root, path)) {
+        hf_files_object_close(task->shared->bucket);
+        task->shared->bucket = NULL;
     }
-    if (*task->bucket == NULL) {
+    if (task->shared->bucket == NULL) {
         enum hf_status status =
-            hf_files_object_open(task->bucket, task->root, task->config, path, &task->err);
+            hf_files_object_open(&task->shared->bucket, task->root, task->config, path, &task->err);
         if (status != HF_OK)
             return status;
     }
-    hf_gc_target_lend(target, *task->bucket);
+    hf_gc_target_lend(target, task->shared->bucket);
     return HF_OK;
 }
 
-/* "<namespace>/<cluster>", decoded, for texts. */
-static void name_of(const char *cluster, char out[2 * HF_NAME_MAX + 2])
+/* Fails because of a root that needs a file, or that could not be read. */
+static enum hf_status need_fail(struct hf_collect_task *task, const struct hf_need *need,
+                                uint64_t discard)
 {
-    char ns[HF_NAME_MAX + 1] = "?";
-    char name[HF_NAME_MAX + 1] = "?";
+    const struct hf_root *root = need->root;
+    char why[HF_ERROR_TEXT_MAX];
+    bool is_other = root != NULL && strcmp(root->cluster, hf_collect_task_cluster(task).text) != 0;
 
-    hf_cluster_ref_names(cluster, ns, name, sizeof ns);
-    snprintf(out, 2 * HF_NAME_MAX + 2, "%s/%s", ns, name);
-}
-
-/* Looks whether another cluster's job uses this very folder. When it does, what it retains
- * there is retained, and this job counts as running, since the other one may be writing. The
- * same path on a storage that is reached by another protocol (PERHAPS) counts only when its
- * checkpoint is found here. */
-static enum hf_status heed_other(struct hf_collect_task *task, struct hf_gc_target *target,
-                                 const struct hf_collect_place *other)
-{
-    enum hf_gc_same same = hf_gc_target_compare(target, other->uri);
-    bool retains = false;
-
-    if (same == HF_GC_ELSEWHERE)
-        return HF_OK;
-    if (other->id != 0) {
-        enum hf_status status =
-            hf_gc_target_other(target, other->id, other->started_ms, &retains, &task->err);
-        if (status != HF_OK)
-            return status;
-    }
-    if (same == HF_GC_PERHAPS && !retains)
-        return HF_OK;
-    task->settings.state = HF_GC_RUNNING;
-    name_of(other->cluster, task->shared_with);
-    return HF_OK;
-}
-
-/* A folder that two clusters use is not swept: the catalog does not know what the other job
- * is writing just then. Recorded deletions are still finished. */
-static enum hf_status heed_others(struct hf_collect_task *task, struct hf_gc_target *target)
-{
-    enum hf_status status = HF_OK;
-
-    for (size_t i = 0; status == HF_OK && i < task->others.count; i++)
-        status = heed_other(task, target, &task->others.at[i]);
-    if (status == HF_OK && task->shared_with[0] != '\0' && task->what != HF_COLLECT_DISCARDS)
-        return hf_error_set(&task->err, HF_CONFLICT,
-                            "%.300s is the folder of a job of another cluster as well: it is not "
-                            "swept as long as both have that job",
-                            task->root);
-    return status;
-}
-
-/* A checkpoint that any cluster retains is not deleted, even if its deletion is recorded.
- * When nothing else is left to delete, that is reported as the reason. The text goes to
- * routes and alerts, whose readers may not see the other cluster, so it has no name. */
-static enum hf_status discards_fill(struct hf_collect_task *task, struct hf_gc_target *target)
-{
-    enum hf_status status = HF_OK;
-    uint64_t held = 0;
-
-    for (size_t i = 0; status == HF_OK && i < task->discard_count; i++) {
-        if (hf_gc_target_lists(target, task->discards[i]))
-            held = task->discards[i];
-        else
-            status = hf_gc_target_discard(target, task->discards[i], &task->err);
-    }
-    if (status == HF_OK && held != 0 && target->discard_count == 0)
+    if (is_other)
+        snprintf(task->shared_with, sizeof task->shared_with, "%s", root->cluster);
+    if (need->kind == HF_NEEDED)
         return hf_error_set(&task->err, HF_CONFLICT,
                             "checkpoint %" PRIu64
                             " is retained elsewhere as well: its files stay "
                             "until it is given up there",
-                            held);
+                            discard);
+    hf_need_text(need, why, sizeof why);
+    if (!is_other || !task->hides_names)
+        return hf_error_set(&task->err, HF_UNAVAILABLE, "not checked: a file is kept because %s",
+                            why);
+    hf_log_warn("gc.not_checked", "job=%s cause=%s", task->id, why);
+    return hf_error_set(&task->err, HF_UNAVAILABLE,
+                        "not checked: a checkpoint of another cluster cannot be read and may "
+                        "reference these files; the daemon's log has the cause (gc.not_checked)");
+}
+
+/* A checkpoint that a root needs is not deleted, even if its discard is recorded. That is a failure
+ * only if nothing else can be deleted. */
+static enum hf_status discards_fill(struct hf_collect_task *task, struct hf_gc_target *target)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_need held = {.kind = HF_NOT_NEEDED};
+    uint64_t held_id = 0;
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < task->discards_given; i++) {
+        const struct hf_collect_discard *given = &task->given[i];
+        struct hf_gc_discard discard = {.uri = uri, .written_by_ms = given->written_by_ms};
+        if (!hf_gc_ids_have(task->discards, task->discard_count, given->id))
+            continue; /* pinned */
+        status = hf_gc_path(uri, &task->err, "%s/chk-%" PRIu64, task->root, given->id);
+        if (status == HF_OK)
+            status = hf_gc_target_add_discard(target, &discard, &task->err);
+        if (status == HF_OK && discard.result == HF_GC_DISCARD_HELD) {
+            held = discard.need;
+            held_id = given->id;
+        }
+    }
+    if (status == HF_OK && held_id != 0 && target->discard_count == 0)
+        return need_fail(task, &held, held_id);
     return status;
 }
 
-/* Describes the job to the target, in the order that maintenance/sweep/target.h asks for. begun_ms,
- * when the newest checkpoint was begun, is found by the target while checkpoints are listed,
- * so it survives the change of settings. */
-static enum hf_status target_fill(struct hf_collect_task *task, struct hf_gc_target *target)
+/* Finds the loans that can be removed. One whose directory cannot be seen stays. */
+static void borrowers_check(struct hf_collect_task *task, const struct hf_gc_target *target)
 {
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
+
+    for (size_t i = 0; i < task->borrower_count; i++) {
+        struct hf_collect_borrower *borrower = &task->borrowers[i];
+        if (hf_gc_target_path(target, borrower->uri, path) == NULL ||
+            hf_gc_target_look(target, path, &borrower->is_gone, &ignored) != HF_OK)
+            borrower->is_gone = false;
+    }
+}
+
+static enum hf_status target_fill(struct hf_collect_task *task, struct hf_gc_target *target,
+                                  const struct hf_roots *roots)
+{
+    const struct hf_cluster_label cluster = hf_collect_task_cluster(task);
+    const struct hf_gc_target_facts facts = {
+        .roots = roots,
+        .source = task->is_on_door ? "zookeeper" : "holdfast",
+        .cluster = task->is_foreign ? NULL : cluster.text,
+        .job = task->id,
+        .discards_only = task->what == HF_COLLECT_DISCARDS,
+        .storages = &task->shared->storages,
+        .cache = task->shared->cache,
+    };
     enum hf_status status = bucket_take(task, target);
 
-    if (status == HF_OK)
-        status = hf_gc_target_root(target, task->root, task->config, task->state_dir, &task->err);
-    if (status == HF_OK)
-        status = heed_others(task, target);
-    for (size_t i = 0; status == HF_OK && i < task->listed.count; i++) {
-        const struct hf_collect_place *one = &task->listed.at[i];
-        status = hf_gc_target_listed(target, one->id, one->started_ms, one->uri, one->quarantined,
-                                     &task->err);
-    }
-    for (size_t i = 0; status == HF_OK && i < task->borrowers.count; i++)
-        status = hf_gc_target_borrower(target, task->borrowers.at[i].uri,
-                                       &task->borrowers.at[i].is_gone, &task->err);
-    if (status == HF_OK)
-        status = discards_fill(task, target);
-    if (status != HF_OK)
-        return status;
-    uint64_t begun_ms = target->sweep.settings.begun_ms;
     target->sweep.settings = task->settings;
-    target->sweep.settings.begun_ms = begun_ms;
     target->sweep.settings.now_ms = hf_clock_wall_ms();
     target->sweep.settings.refs_max = HF_COLLECT_NAMES_MAX;
     target->sweep.go_on = hf_collect_task_goes_on;
     target->sweep.arg = task;
     target->managed = true;
     target->pins_later = true;
-    return hf_gc_target_ready(target, &task->err);
+    if (status == HF_OK)
+        status = hf_gc_target_root(target, task->root, task->config, task->state_dir, &task->err);
+    if (status == HF_OK)
+        status = hf_gc_target_fill(target, &facts, &task->err);
+    snprintf(task->shared_with, sizeof task->shared_with, "%s", target->shared_with);
+    if (status == HF_OK)
+        borrowers_check(task, target);
+    if (status == HF_OK)
+        status = discards_fill(task, target);
+    return status == HF_OK ? hf_gc_target_ready(target, &task->err) : status;
 }
 
 /* Whether the storage has the job's folder: asked only when nothing was found in it. */
@@ -329,6 +305,10 @@ static enum hf_status folder_look(struct hf_collect_task *task, const struct hf_
     }
     struct hf_error why = task->err;
     enum hf_status seen = hf_gc_target_look(target, target->roots[0], &task->is_gone, &task->err);
+    if (seen == HF_UNAVAILABLE && task->is_final) {
+        task->is_gone = true;
+        return HF_OK;
+    }
     if (seen != HF_OK || task->is_gone)
         return seen;
     task->err = why;
@@ -344,38 +324,41 @@ static void take_discards(struct hf_collect_task *task, const struct hf_gc_targe
 }
 
 static enum hf_status task_mark(struct hf_collect_task *task, struct hf_gc_target *target,
-                                struct hf_gc_recall *recall)
+                                const struct hf_roots *roots)
 {
     struct hf_gc_sweep *sweep = &target->sweep;
     char storage[HF_COLLECT_STORAGE_SIZE];
 
-    enum hf_status status = target_fill(task, target);
+    enum hf_status status = target_fill(task, target, roots);
     if (status != HF_OK)
         return status;
     take_discards(task, target);
     if (task->what == HF_COLLECT_DISCARDS && task->discard_count == 0)
         return HF_OK;
     hf_collect_storage(task->root, storage);
-    sweep->recall = recall;
+    sweep->recall = task->shared->recall;
     sweep->storage = storage;
     if (task->what == HF_COLLECT_DISCARDS)
         sweep->found = &task->found;
     status = folder_look(task, target, hf_gc_sweep_mark_own(sweep, &task->plan, &task->err));
+    if (status == HF_TOO_LARGE)
+        return hf_error_set(&task->err, status,
+                            "not checked: %.200s exceeds the daemon's limit of %d referenced files "
+                            "or %d checkpoints; use `holdfast gc run`",
+                            task->root, HF_COLLECT_NAMES_MAX, HF_GC_CHECKPOINTS_MAX);
     if (status != HF_OK || task->is_gone)
         return status;
+    task->needs = target->needs;
+    target->needs = NULL;
     task->path = hf_strdup(target->roots[0]);
     if (task->path == NULL)
         return hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
     task->settings = sweep->settings;
     task->unreadable = sweep->unreadable;
-    task->borrower_paths = target->borrowers;
-    task->borrower_path_count = target->borrower_count;
-    target->borrowers = NULL;
-    target->borrower_count = 0;
     return HF_OK;
 }
 
-void hf_collect_task_mark(struct hf_collect_task *task, struct hf_gc_recall *recall)
+void hf_collect_task_mark(struct hf_collect_task *task, const struct hf_roots *roots)
 {
     struct hf_gc_target *target = hf_gc_target_new();
 
@@ -383,7 +366,7 @@ void hf_collect_task_mark(struct hf_collect_task *task, struct hf_gc_recall *rec
     if (target == NULL)
         task->status = hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
     else
-        task->status = task_mark(task, target, recall);
+        task->status = task_mark(task, target, roots);
     hf_gc_target_free(target);
     if (task->status != HF_OK || task->is_gone)
         task_unmark(task);
@@ -391,7 +374,7 @@ void hf_collect_task_mark(struct hf_collect_task *task, struct hf_gc_recall *rec
 
 struct hf_gc_files *hf_collect_task_files(const struct hf_collect_task *task)
 {
-    return hf_uri_is_remote(task->root) ? *task->bucket : hf_files_folder();
+    return hf_uri_is_remote(task->root) ? task->shared->bucket : hf_files_folder();
 }
 
 /* A target that knows where the files are, and nothing else. */
@@ -442,6 +425,9 @@ static enum hf_status carry_out(struct hf_collect_task *task, const struct hf_gc
         .store = &planning->target->store,
         .id = task->result.plan_id,
         .uri = planning->target->uri,
+        .sources = {.roots = HF_MUTANT(gc_daemon_skips_recheck) ? NULL : task->shared->loader,
+                    .storages = &task->shared->storages,
+                    .cache = task->shared->cache},
         .rate = task->config->gc_rate,
         .go_on = apply_goes_on,
         .arg = task,
@@ -455,6 +441,14 @@ static enum hf_status carry_out(struct hf_collect_task *task, const struct hf_gc
                             "%" PRIu64 " file(s) were kept because they have become needed",
                             done.needed);
     return status;
+}
+
+/* After the files were judged: fails if a root that could not be read has kept one. */
+static enum hf_status unknown_fail(struct hf_collect_task *task, const struct hf_gc_target *target)
+{
+    const struct hf_need unknown = hf_gc_needs_unknown(target->needs);
+
+    return unknown.kind == HF_NOT_NEEDED ? HF_OK : need_fail(task, &unknown, 0);
 }
 
 /* Makes the plan, writes it down, and carries it out. Nothing is deleted when a checkpoint's
@@ -473,10 +467,12 @@ static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_targ
     snprintf(task->result.plan_id, sizeof task->result.plan_id, "%.25s" PLAN_SUFFIX, id);
     status = hf_gc_planning_store(p, task->result.plan_id, task->result.trash, &task->err);
     take_counts(task, p);
-    task->result.waiting = p->waiting;
+    task->result.waiting = task->is_foreign ? 0 : p->waiting;
     if (status == HF_OK && p->marks.unreadable > 0)
         status = hf_error_set(&task->err, HF_CORRUPT, "nothing is deleted: %.400s",
                               target->sweep.unreadable.text);
+    if (status == HF_OK)
+        status = unknown_fail(task, target);
     bool discards = task->what == HF_COLLECT_DISCARDS;
     bool runs =
         status == HF_OK && task->result.to_go > 0 && !(discards && task->result.waiting > 0);
@@ -509,15 +505,12 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
     if (status != HF_OK)
         return status;
     target->store.guarded = true;
+    target->needs = task->needs;
+    task->needs = NULL;
     target->sweep.settings = task->settings;
     target->sweep.unreadable = task->unreadable;
-    target->sweep.borrowers = task->borrower_paths;
-    target->sweep.borrower_count = task->borrower_path_count;
     target->sweep.go_on = hf_collect_task_goes_on;
     target->sweep.arg = task;
-    status = hf_gc_sweep_mark_borrowers(&target->sweep, task->plan, &task->err);
-    if (status != HF_OK)
-        return status;
     /* The marks stay right while others have their turn, but a person may pin a checkpoint. Then
      * its discard waits for the next pass. */
     if (task->what == HF_COLLECT_DISCARDS && hf_clock_now_ms() - task->marked_at > PINS_MS &&
@@ -527,7 +520,9 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
     }
     if (task->what == HF_COLLECT_DISCARDS) {
         target->sweep.found = &task->found;
-        p.discarded = p.released = true;
+        p.discarded = true;
+        /* The job that claimed the shared files may have ended, and have retained a checkpoint. */
+        p.released = !task->is_foreign;
         return run_stored(task, target, &p);
     }
     if (task->what == HF_COLLECT_PLAN) {
@@ -536,7 +531,7 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
         if (status == HF_OK && p.marks.unreadable > 0)
             status = hf_error_set(&task->err, HF_CORRUPT, "nothing would be deleted: %.400s",
                                   target->sweep.unreadable.text);
-        return status;
+        return status == HF_OK ? unknown_fail(task, target) : status;
     }
     task->result.trash = true;
     status = run_stored(task, target, &p);

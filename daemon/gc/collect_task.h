@@ -6,9 +6,9 @@
  * results when it comes back. In between the worker sees the task and the storage, nothing of
  * the daemon. The two threads share three atomics: one to stop it, two to show its progress.
  *
- *   loop     hf_collect_task_new, hf_collect_task_fill: which checkpoints are retained, which go
+ *   loop     hf_collect_task_new, hf_collect_task_fill: the directory and the discards
  *   worker   hf_collect_task_mark, for many tasks in one pass (daemon/gc/collect_pass.h): what the
- *            checkpoints name
+ *            roots and the checkpoints in the directory reference
  *   worker   `job`: judges the files, writes the plan down, deletes
  *   loop     strikes finished deletions off the state, hf_collect_task_free
  *
@@ -18,8 +18,8 @@
 #define HF_DAEMON_GC_COLLECT_TASK_H
 
 #include "base/config.h"
-#include "gc/sweep/sweep.h"
 #include "loop/worker.h"
+#include "maintenance/sweep/target_roots.h"
 #include "store/borrowed_files.h"
 
 #include <stdatomic.h>
@@ -36,30 +36,33 @@ enum hf_collect_what {
  * million. */
 enum { HF_COLLECT_NAMES_MAX = 4 * 1024 * 1024 };
 
-/* A checkpoint, a folder or a file that a task has to know of. What a field means in which list,
- * struct hf_collect_task says. */
-struct hf_collect_place {
-    char *uri;     /* "" for a checkpoint without files, whose state is in the store */
-    char *cluster; /* path of another cluster that has it; "": the task's own */
-    uint64_t id;   /* of the checkpoint */
-    /* When it was triggered, by the JobManager's clock: younger files may belong to a later one. */
-    uint64_t started_ms;
-    uint64_t size;
-    bool quarantined; /* recovery leaves it out, but its files stay for a person to look at */
-    char job[HF_JOB_ID_SIZE];
-    bool is_gone;
+/* What all tasks share. Only the worker uses its fields. */
+struct hf_collect_shared {
+    const struct hf_roots_loader *loader;
+    /* The bucket of the current task, or NULL. It stays open between tasks, because opening one may
+     * fetch credentials. */
+    struct hf_gc_files *bucket;
+    struct hf_files_by_uri storages; /* of the roots */
+    struct hf_reference_cache *cache;
+    struct hf_gc_recall *recall;
 };
 
-struct hf_collect_places {
-    struct hf_collect_place *at;
-    size_t count;
+/* A job that was restored from the task's directory (store/borrowed_files.h). */
+struct hf_collect_borrower {
+    char job[HF_JOB_ID_SIZE];
+    char *uri;
+    bool is_gone; /* out: its directory does not exist, so the loan can be removed */
+};
+
+/* A due discard. `written_by_ms` is as in struct hf_gc_discard. */
+struct hf_collect_discard {
+    uint64_t id;
+    uint64_t written_by_ms;
 };
 
 /* What a task has done, and what it has found. */
 struct hf_collect_result {
-    /* Files were moved to the trash, not deleted. Sweeps do that, in a bucket only with
-     * gc.state-dir: without the plan, which is kept there, nobody could bring them back. */
-    bool trash;
+    bool trash;       /* the files were moved to the trash, as in every sweep */
     char plan_id[40]; /* for `holdfast gc undo`; "" when no plan was kept */
     uint64_t files;   /* deleted or moved */
     uint64_t bytes;   /* of those files */
@@ -80,43 +83,36 @@ struct hf_collect_task {
     enum hf_collect_what what;
     const struct hf_config *config;
     const char *state_dir; /* folder for plans and audits of buckets; borrowed */
-    /* The connection to a bucket, NULL in it: none is open. It is the collector's and goes from
-     * task to task, since opening one may mean fetching credentials. The worker replaces it when
-     * the root is in another bucket. */
-    struct hf_gc_files **bucket;
+    struct hf_collect_shared *shared;
     char cluster[HF_PATH_MAX]; /* "/clusters/<ns>/<cluster>" */
     char id[HF_JOB_ID_SIZE];
     char *root; /* URI of the job's folder, "s3://bucket/checkpoints/<job>"; NULL: nothing to do */
     /* State and ages of the job, from the loop. The worker sets now_ms and what it finds out by
      * reading, and these values then hold for the judgement too. */
     struct hf_gc_settings settings;
-    /* Of a job on door.listen: the worker reads these files first, and fills `root`, `listed` and
-     * `others` by them (daemon/gc/collect_zookeeper.h). */
+    /* The job is in the ZooKeeper tree, so the worker finds `root` (collect_zookeeper.h). */
     bool is_on_door;
-    struct hf_collect_places handles;
-    /* Checkpoints that the job retains: whatever their _metadata names stays. */
-    struct hf_collect_places listed;
-    /* Folders of other jobs that were started from one of this job's checkpoints and may go on
-     * using its files (Flink's claim mode CLAIM). What their own checkpoints name stays, too.
-     * is_gone, out: the folder does not exist, so the borrowing can be struck off. */
-    struct hf_collect_places borrowers;
-    /* Folders of jobs with the same id in other clusters. Ids of applications follow from the
-     * cluster-id, and clusters may share a checkpoint folder, so the two jobs may share one folder.
-     * `id`: of a checkpoint that is retained there; 0: the job writes there. */
-    struct hf_collect_places others;
-    char shared_with
-        [2 * HF_NAME_MAX +
-         2]; /* another cluster that uses the same folder; meant for the log, not for all readers */
-    /* Ids of checkpoints whose deletion is recorded and due. After the run: those whose files
-     * are gone, so that the records can be struck off; none after a failure. */
+    /* `root` is the directory of another job, from which this job claimed a checkpoint. */
+    bool is_foreign;
+    /* The job has left the metadata store, and Flink may have deleted its directory. */
+    bool is_final;
+    /* Clients may be restricted to some clusters, so `err` must not name another cluster. */
+    bool hides_names;
+    char lender[HF_JOB_ID_SIZE]; /* the name of `root` */
+    struct hf_collect_borrower *borrowers;
+    size_t borrower_count;
+    /* For the log: another cluster that writes to the directory or needs a file in it. */
+    char shared_with[2 * HF_NAME_MAX + 2];
+    uint64_t discards_after;
+    struct hf_collect_discard *given;
+    size_t discards_given;
+    /* The IDs of `given`. After the run: the finished ones, whose records can be removed. */
     uint64_t *discards;
     size_t discard_count;
-    size_t discards_given; /* how many there were before the run */
     /* Between the two steps on the worker; the plan is NULL when there is nothing to judge. */
     struct hf_gc_plan *plan;
-    struct hf_gc_found found; /* files of the discards, where the storage need not be listed */
-    char **borrower_paths;
-    size_t borrower_path_count;
+    struct hf_gc_needs *needs;
+    struct hf_gc_found found;   /* files of the discards, where the storage need not be listed */
     char *path;                 /* of the root, on its storage */
     struct hf_error unreadable; /* a checkpoint that keeps everything; "": none */
     bool is_gone;               /* the job's folder does not exist */
@@ -147,13 +143,9 @@ STAILQ_HEAD(hf_collect_tasks, hf_collect_task);
 struct hf_collect_task *hf_collect_task_new(void);
 void hf_collect_task_free(struct hf_collect_task *task);    /* NULL is fine */
 void hf_collect_tasks_free(struct hf_collect_tasks *tasks); /* all of them, but not the list */
-/* Adds a place, with copies of the texts; the caller sets what else there is to say. NULL: no
- * memory, and the task has to be freed. */
-struct hf_collect_place *hf_collect_add(struct hf_collect_places *places, const char *cluster,
-                                        struct hf_bytes uri, uint64_t id, uint64_t started_ms);
-/* Adds to what is retained; in ascending order of ids. False: no memory, as in the next two. */
-bool hf_collect_task_list(struct hf_collect_task *task, const struct hf_checkpoint_info *info);
-bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id);
+/* False: no memory, as in the next two functions. */
+bool hf_collect_task_borrower(struct hf_collect_task *task, const struct hf_borrower *borrower);
+bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id, uint64_t written_by_ms);
 /* Sets the job's folder, in the place of the one before. */
 bool hf_collect_task_root(struct hf_collect_task *task, struct hf_bytes root);
 
@@ -161,9 +153,12 @@ bool hf_collect_task_root(struct hf_collect_task *task, struct hf_bytes root);
 enum { HF_COLLECT_STORAGE_SIZE = 320 };
 void hf_collect_storage(const char *root, char out[HF_COLLECT_STORAGE_SIZE]);
 
-/* On the worker: reads the job's own checkpoints. task->status and task->plan have the
- * outcome; recall: see struct hf_gc_beside. */
-void hf_collect_task_mark(struct hf_collect_task *task, struct hf_gc_recall *recall);
+/* How the roots name the task's cluster. */
+struct hf_cluster_label hf_collect_task_cluster(const struct hf_collect_task *task);
+
+/* On the worker: reads the references of the roots, and the job's own checkpoints. task->status and
+ * task->plan have the outcome. */
+void hf_collect_task_mark(struct hf_collect_task *task, const struct hf_roots *roots);
 /* On the worker: asked with the task while files are read. False: the lead is lost, and the work
  * ends with HF_CANCELED. */
 bool hf_collect_task_goes_on(void *task);

@@ -8,13 +8,11 @@
 #include "base/memory.h"
 #include "maintenance/sources/flink_files.h"
 #include "daemon/gc/collect_facts.h"
-#include "gc/formats/handle.h"
 #include "store/observed.h"
 #include "znode/storage_format.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define COUNTS "/zk/c"
@@ -104,58 +102,6 @@ static bool base_of(const struct hf_collect_task *task, const char *cluster,
     return n > 0 && n < HF_KEY_SIZE_MAX - 128;
 }
 
-/* A checkpoint's node names the file in which Flink has written down where the checkpoint is. A
- * node of another form keeps everything. */
-static bool handle_take(struct hf_collect_task *task, const char *cluster, uint64_t id,
-                        struct hf_bytes data)
-{
-    hf_auto_free struct hf_handle *handle = hf_calloc(1, sizeof *handle);
-    struct hf_error why = {0};
-    bool added = true;
-
-    if (handle == NULL)
-        return false;
-    enum hf_status status = hf_handle_read(data, handle, &why);
-    if (status == HF_OK && handle->kind == HF_HANDLE_FILE) {
-        struct hf_collect_place *place =
-            hf_collect_add(&task->handles, cluster, HF_BYTES_OF_STRING(handle->path), id, 0);
-        added = place != NULL;
-        if (added)
-            place->size = handle->size;
-    } else {
-        task->status = hf_error_set(&task->err, HF_CORRUPT,
-                                    "what ZooKeeper's tree has of checkpoint %" PRIu64
-                                    " is not understood, so everything stays: %.200s",
-                                    id, status == HF_OK ? "it is in no file" : why.text);
-    }
-    return added;
-}
-
-bool hf_collect_zookeeper_task_other(struct hf_collect_task *task, struct hf_keyspace ks,
-                                     const char *cluster)
-{
-    char path[HF_KEY_SIZE_MAX];
-    struct hf_keyspace_iter iter;
-    struct hf_znode_node node;
-    struct hf_entry entry;
-
-    if (!base_of(task, cluster[0] != '\0' ? cluster : task->cluster, path))
-        return true;
-    size_t size = strlen(path);
-    size += (size_t)snprintf(path + size, sizeof path - size, JOBS "%s" CHECKPOINTS, task->id);
-    struct hf_znode_key key = hf_znode_key_children(HF_BYTES_OF_STRING(path));
-    struct hf_bytes prefix = HF_BYTES_OF_STRING(key.text);
-    hf_keyspace_seek(&iter, ks, prefix);
-    while (hf_keyspace_next(&iter, &entry) && hf_bytes_start_with(entry.key, prefix)) {
-        snprintf(path + size, sizeof path - size, "/%.*s", (int)(entry.key.size - prefix.size),
-                 (const char *)entry.key.data + prefix.size);
-        if (node_get(ks, path, &node) &&
-            !handle_take(task, cluster, strtoull(path + size + 1, NULL, 10), node.data))
-            return false;
-    }
-    return true;
-}
-
 static bool has_plan(const struct hf_collect_task *task, struct hf_keyspace ks)
 {
     static const char *const folders[] = {"jobgraphs", "execution-plans"};
@@ -176,87 +122,83 @@ static bool has_plan(const struct hf_collect_task *task, struct hf_keyspace ks)
 bool hf_collect_zookeeper_task_fill(struct hf_collect_task *task, struct hf_keyspace ks)
 {
     hf_collect_settings(task, has_plan(task, ks) ? HF_GC_RUNNING : HF_GC_UNKNOWN);
-    return hf_collect_zookeeper_task_other(task, ks, "") && hf_collect_others_take(task, ks);
+    return hf_collect_borrowers(task, ks, task->id);
 }
 
 /* ---------------------------------------------------------------------------- on the worker */
 
-/* Adds one checkpoint to what is retained, here or by another cluster. */
-static enum hf_status handle_find(struct hf_collect_task *task,
-                                  struct hf_flink_files_reader *reader,
-                                  const struct hf_collect_place *handle)
+/* Writes the job directory of a handle's checkpoint; "" if the checkpoint is in none. */
+static enum hf_status directory_read(struct hf_collect_task *task, const struct hf_root *handle,
+                                     char out[HF_GC_FILES_PATH_MAX], struct hf_error *err)
 {
-    struct hf_ev_pointer row = {
-        .kind = HF_EV_CHECKPOINT, .path = handle->uri, .file_size = handle->size};
-    struct hf_bytes root = {0};
-    enum hf_status status = reader->files.look(reader->files.arg, &row, true, &task->err);
-
-    if (status == HF_NO_MEMORY)
-        return status;
-    if (status != HF_OK || row.external == NULL || row.external[0] == '\0')
-        return hf_error_set(&task->err, HF_UNAVAILABLE,
-                            "checkpoint %" PRIu64
-                            " is retained, and %.300s %s: what it names is "
-                            "not known, so everything stays",
-                            handle->id, handle->uri,
-                            row.file == HF_EV_MISSING ? "is gone" : "could not be read");
-    struct hf_checkpoint_info info = {.id = handle->id,
-                                      .started_ms = row.triggered_ms,
-                                      .pointer = HF_BYTES_OF_STRING(row.external)};
-    bool is_inside = hf_collect_root(info.pointer, task->id, &root);
-    bool added = true;
-    if (handle->cluster[0] != '\0')
-        added = !is_inside || hf_collect_add(&task->others, handle->cluster, root, info.id,
-                                             info.started_ms) != NULL;
-    else
-        added = hf_collect_task_list(task, &info);
-    if (added && handle->cluster[0] == '\0' && is_inside)
-        added = hf_collect_task_root(task, root); /* the newest one is the last */
-    return added ? HF_OK : hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
-}
-
-static int by_id(const void *a, const void *b)
-{
-    const struct hf_collect_place *one = a;
-    const struct hf_collect_place *other = b;
-
-    return (one->id > other->id) - (one->id < other->id);
-}
-
-/* A cluster that has moved may have the same checkpoints here and on Holdfast. What is retained
- * here has to be there, whatever is known of the other. */
-static void listed_sort(struct hf_collect_places *listed)
-{
-    size_t kept = 0;
-
-    if (listed->count > 0)
-        qsort(listed->at, listed->count, sizeof *listed->at, by_id);
-    for (size_t i = 0; i < listed->count; i++) {
-        struct hf_collect_place *one = &listed->at[i];
-        struct hf_collect_place *last = kept > 0 ? &listed->at[kept - 1] : NULL;
-        if (last != NULL && last->id == one->id && strcmp(last->uri, one->uri) == 0) {
-            last->quarantined = last->quarantined && one->quarantined;
-            hf_free(one->uri);
-            hf_free(one->cluster);
-        } else {
-            listed->at[kept++] = *one;
-        }
-    }
-    listed->count = kept;
-}
-
-void hf_collect_zookeeper_task_find(struct hf_collect_task *task)
-{
-    struct hf_files_by_uri places = {.config = task->config};
+    struct hf_ev_pointer row = {.kind = HF_EV_CHECKPOINT, .path = handle->uri};
     struct hf_flink_files_reader reader;
+    struct hf_bytes directory;
 
-    hf_flink_files_init(&reader, &places, NULL);
-    for (size_t i = 0; task->status == HF_OK && i < task->handles.count; i++)
-        task->status = handle_find(task, &reader, &task->handles.at[i]);
+    out[0] = '\0';
+    hf_flink_files_init(&reader, &task->shared->storages, NULL);
+    enum hf_status status = reader.files.look(reader.files.arg, &row, true, err);
+    if (status != HF_OK || row.external == NULL || row.external[0] == '\0')
+        status = hf_error_set(err, HF_UNAVAILABLE,
+                              "checkpoint %" PRIu64
+                              " is retained, and %.300s %s: what it names is "
+                              "not known, so everything stays",
+                              handle->checkpoint, handle->uri,
+                              row.file == HF_EV_MISSING ? "is gone" : "could not be read");
+    else if (hf_collect_root(HF_BYTES_OF_STRING(row.external), task->id, &directory))
+        snprintf(out, HF_GC_FILES_PATH_MAX, "%.*s", (int)directory.size,
+                 (const char *)directory.data);
+    hf_flink_files_release(&reader);
+    return status;
+}
+
+/* A cluster that has moved from the plugin to the tree still has its old entries. Its checkpoints
+ * stay needed, but Flink may have deleted them, and that job no longer writes. */
+static void predecessor_retire(const struct hf_collect_task *task, struct hf_roots *roots)
+{
+    const struct hf_cluster_label label = hf_cluster_label(task->cluster);
+
+    for (size_t i = 0; i < roots->count; i++) {
+        struct hf_root *root = &roots->at[i];
+        if (root->state == HF_ROOT_ACTIVE && strcmp(root->job, task->id) == 0 &&
+            strcmp(root->source, "holdfast") == 0 && strcmp(root->cluster, label.text) == 0)
+            root->state = HF_ROOT_QUARANTINED;
+    }
+}
+
+/* The handles of one job are adjacent and in ascending order. A handle of another cluster that
+ * cannot be read is left to the references, which report it as unknown. */
+void hf_collect_zookeeper_roots_complete(struct hf_collect_task *task, struct hf_roots *roots)
+{
+    const struct hf_cluster_label own = hf_collect_task_cluster(task);
+    char directory[HF_GC_FILES_PATH_MAX];
+    const char *found = NULL; /* the cluster that was added last */
+    struct hf_error ignored;
+
+    if (task->is_on_door)
+        predecessor_retire(task, roots);
+    for (size_t i = roots->count; i-- > 0 && task->status == HF_OK;) {
+        struct hf_root root = roots->at[i];
+        if (root.kind != HF_ROOT_HANDLE || root.checkpoint == 0 ||
+            strcmp(root.job, task->id) != 0 || strcmp(root.source, "zookeeper") != 0 ||
+            (found != NULL && strcmp(root.cluster, found) == 0))
+            continue;
+        bool is_own = task->is_on_door && strcmp(root.cluster, own.text) == 0;
+        enum hf_status status =
+            directory_read(task, &root, directory, is_own ? &task->err : &ignored);
+        if (is_own)
+            task->status = status;
+        if (directory[0] == '\0')
+            continue;
+        found = root.cluster;
+        root.kind = HF_ROOT_WRITER;
+        root.uri = directory;
+        root.checkpoint = 0;
+        hf_roots_add(roots, &root);
+        if (is_own && !hf_collect_task_root(task, HF_BYTES_OF_STRING(directory)))
+            task->status = hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
+    }
     if (task->status == HF_OK && task->root == NULL)
         task->status = hf_error_set(&task->err, HF_NOT_FOUND,
                                     "no retained checkpoint tells where the job's files are");
-    listed_sort(&task->listed);
-    hf_flink_files_release(&reader);
-    hf_files_by_uri_release(&places);
 }

@@ -5,7 +5,7 @@
  *
  *   loop     hf_collect_zookeeper_job_next    finds the jobs
  *   loop     hf_collect_zookeeper_task_fill   copies the facts; replaces hf_collect_task_fill
- *   worker   hf_collect_zookeeper_task_find   reads Flink's files: now the task is like any other
+ *   worker   hf_collect_zookeeper_roots_complete   reads the job's directory from a handle
  *
  * What cannot be read keeps everything. Flink deletes by itself what it no longer retains, so
  * there are no recorded deletions. */
@@ -33,11 +33,9 @@ bool hf_collect_zookeeper_job_next(struct hf_keyspace ks, const struct hf_config
 /* As hf_collect_task_fill. */
 HF_MUST_USE bool hf_collect_zookeeper_task_fill(struct hf_collect_task *task,
                                                 struct hf_keyspace ks);
-/* Adds what another such cluster has of a job with the same id: both may write to one folder.
- * cluster "": what the task's own has. */
-HF_MUST_USE bool hf_collect_zookeeper_task_other(struct hf_collect_task *task,
-                                                 struct hf_keyspace ks, const char *cluster);
-/* Sets the root of the task and what is retained there, or its status. */
-void hf_collect_zookeeper_task_find(struct hf_collect_task *task);
+/* On the worker. The handles of the tree do not show where a job writes. This function reads that
+ * from the newest handle of each ZooKeeper cluster that has a job with the task's ID, and adds it to
+ * the roots. For a task of the tree it also sets task->root, or task->status. */
+void hf_collect_zookeeper_roots_complete(struct hf_collect_task *task, struct hf_roots *roots);
 
 #endif

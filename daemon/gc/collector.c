@@ -21,6 +21,7 @@
 #include "maintenance/storage/files_object.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "base/text.h"
 #include "daemon/gc/collect_zookeeper.h"
 #include "daemon/gc/collect_facts.h"
@@ -37,7 +38,8 @@ enum {
     FILLS_MAX = 10,          /* tasks whose facts are copied in one turn */
     PAUSE_MIN_MS = 5 * 1000, /* after the first failure; doubled by each */
     PAUSE_MAX_MS = 600 * 1000,
-    WAIT_MS = 10 * 1000, /* before discards are tried again that could not be finished */
+    FINAL_TRIES_MAX = 10, /* of the sweep after a job has left the state */
+    WAIT_MS = 10 * 1000,  /* before discards are tried again that could not be finished */
 };
 
 static void collector_kick(struct hf_collector *c);
@@ -57,6 +59,11 @@ static void outcome_fill(const struct hf_collector *c, const struct hf_collect_t
     };
     if (task->status != HF_OK)
         hf_text_copy(o->text, sizeof o->text, task->err.text);
+}
+
+static uint64_t struck_by(const struct hf_collect_task *task)
+{
+    return task->result.waiting == 0 ? task->discard_count : 0;
 }
 
 /* 5 s, 10 s, 20 s and so on, 10 min at most. */
@@ -121,8 +128,16 @@ static void watched_reschedule(struct hf_collector *c, struct hf_watched *w,
                          : !idle && (task->result.waiting > 0 || task->discard_count == 0)
                              ? now + WAIT_MS
                              : now;
-    else if (!task->is_asked || !failed)
+    else if (w->final_directory != NULL ? task->is_final && !task->is_asked
+                                        : !task->is_asked || !failed)
         w->sweep_at = failed ? again : now + c->config->gc_interval;
+    if (task->is_final && !task->is_asked && w->final_directory != NULL)
+        w->is_swept = !failed || w->failures[kind] >= FINAL_TRIES_MAX;
+    if (task->discards_given > 0 && (failed || struck_by(task) < task->discards_given) &&
+        !HF_MUTANT(gc_discard_blocks_later_ones))
+        w->discards_after = task->given[task->discards_given - 1].id;
+    else if (kind == 0)
+        w->discards_after = task->discards_after;
     if (idle)
         return;
     if (w->last[kind] == NULL)
@@ -138,11 +153,6 @@ static void task_free(struct hf_collector *c)
     c->task = NULL;
     if (!c->closing)
         collector_kick(c);
-}
-
-static uint64_t struck_by(const struct hf_collect_task *task)
-{
-    return task->result.waiting == 0 ? task->discard_count : 0;
 }
 
 /* A transaction that failed is no loss: see strike_off. */
@@ -166,9 +176,9 @@ static void strike_off(struct hf_collector *c)
     hf_internal_txn_init(&c->strike);
     hf_catalog_discards_collected(c->service->ops->pending(c->service), task->cluster, task->id,
                                   task->discards, struck_by(task), txn);
-    for (size_t i = 0; i < task->borrowers.count; i++) {
-        if (task->borrowers.at[i].is_gone)
-            hf_borrowed_return(task->id, task->borrowers.at[i].job, txn);
+    for (size_t i = 0; i < task->borrower_count; i++) {
+        if (task->borrowers[i].is_gone)
+            hf_borrowed_return(task->lender, task->borrowers[i].job, txn);
     }
     if (txn->op_count > 0) {
         hf_internal_txn_submit(&c->strike, c->service, strike_done);
@@ -214,12 +224,11 @@ static void task_end(struct hf_collector *c)
         task_free(c);
 }
 
-/* The task leads back to the collector only by its pointer to the collector's bucket. */
 static void task_done(struct hf_job *job)
 {
     const struct hf_collect_task *task = HF_CONTAINER_OF(job, struct hf_collect_task, job);
 
-    task_end(HF_CONTAINER_OF(task->bucket, struct hf_collector, bucket));
+    task_end(HF_CONTAINER_OF(task->shared, struct hf_collector, shared));
 }
 
 /* ---------------------------------------------------------------------------- work that is due */
@@ -259,7 +268,14 @@ static bool pass_take(struct hf_collector *c, struct hf_watched *w, enum hf_coll
         return false;
     task->what = what;
     task->config = c->config;
-    task->bucket = &c->bucket;
+    task->shared = &c->shared;
+    task->hides_names = c->service->access != NULL;
+    task->discards_after = w->discards_after;
+    task->is_final = w->final_directory != NULL && what != HF_COLLECT_DISCARDS;
+    if (task->is_final && !hf_collect_task_root(task, HF_BYTES_OF_STRING(w->final_directory))) {
+        hf_collect_task_free(task);
+        return false;
+    }
     task->is_asked = w->asked;
     task->is_on_door = w->is_on_door && what != HF_COLLECT_DISCARDS;
     snprintf(task->cluster, sizeof task->cluster, "%s", w->cluster);
@@ -280,7 +296,8 @@ static void pass_gather(struct hf_collector *c, const struct hf_watched *w,
     for (size_t i = 0; i < c->count && c->pass->count < HF_COLLECT_PASS_MAX; i++) {
         struct hf_watched *other = c->jobs[i];
         if (other != w && other->folder == w->folder && !other->asked &&
-            is_due(c, other, kind_of(what), now + ahead) && !pass_take(c, other, what))
+            is_due(c, other, kind_of(what), other->final_directory != NULL ? now : now + ahead) &&
+            !pass_take(c, other, what))
             return;
     }
 }
@@ -312,25 +329,11 @@ static void pass_done(struct hf_job *job)
 {
     struct hf_collect_pass *pass = HF_CONTAINER_OF(job, struct hf_collect_pass, job);
     struct hf_collector *c =
-        HF_CONTAINER_OF(STAILQ_FIRST(&pass->tasks)->bucket, struct hf_collector, bucket);
+        HF_CONTAINER_OF(STAILQ_FIRST(&pass->tasks)->shared, struct hf_collector, shared);
 
     pass_end(c, c->leads && c->busy_reign == c->reign && !c->closing);
     if (!c->closing)
         collector_kick(c);
-}
-
-/* Other clusters on door.listen that have a job of this id. False: no memory. */
-static bool door_others_fill(struct hf_collector *c, struct hf_keyspace ks,
-                             struct hf_collect_task *task)
-{
-    for (size_t i = 0; i < c->count; i++) {
-        const struct hf_watched *w = c->jobs[i];
-        if (w->is_on_door && strcmp(w->id, task->id) == 0 &&
-            strcmp(w->cluster, task->cluster) != 0 &&
-            !hf_collect_zookeeper_task_other(task, ks, w->cluster))
-            return false;
-    }
-    return true;
 }
 
 /* A cluster that has moved between Holdfast and door.listen may run at both by mistake. */
@@ -351,7 +354,7 @@ static void task_fill(struct hf_collector *c, struct hf_collect_task *task)
     struct hf_keyspace ks = c->service->ops->confirmed(c->service, NULL);
 
     bool filled = task->is_on_door
-                      ? hf_collect_zookeeper_task_fill(task, ks) && door_others_fill(c, ks, task)
+                      ? hf_collect_zookeeper_task_fill(task, ks)
                       : hf_collect_task_fill(task, ks, c->service->ops->wall_ms(c->service));
     if (!task->is_on_door && task->status == HF_OK)
         heed_move(c, task);
@@ -383,7 +386,6 @@ static void barrier_done(struct hf_internal_txn *barrier, enum hf_status status)
         return;
     }
     c->pass->job.done = pass_done;
-    c->pass->recall = c->recall;
     hf_worker_submit(c->worker, &c->pass->job);
 }
 
@@ -475,8 +477,20 @@ static void collector_kick(struct hf_collector *c)
 
 /* ---------------------------------------------------------------------------- life */
 
+static void collector_free(void *arg)
+{
+    struct hf_collector *c = arg;
+
+    if (c->lister != NULL)
+        hf_root_lister_close(c->lister);
+    hf_gc_recall_free(c->shared.recall);
+    hf_reference_cache_free(c->shared.cache);
+    hf_free(c->jobs);
+    hf_closed_free(c, c->closed);
+}
+
 struct hf_collector *hf_collector_new(uv_loop_t *loop, const struct hf_config *config,
-                                      struct hf_service *service)
+                                      struct hf_service *service, struct hf_external_roots external)
 {
     struct hf_collector *c = hf_calloc(1, sizeof *c);
 
@@ -486,15 +500,20 @@ struct hf_collector *hf_collector_new(uv_loop_t *loop, const struct hf_config *c
     c->service = service;
     c->round = 1;
     STAILQ_INIT(&c->ready);
-    c->recall = hf_gc_recall_new();
-    c->lister = c->recall != NULL ? hf_root_lister_new(loop, service) : NULL;
+    c->shared = (struct hf_collect_shared){.loader = &c->loader.roots,
+                                           .storages.config = config,
+                                           .cache = hf_reference_cache_new(),
+                                           .recall = hf_gc_recall_new()};
+    if (c->shared.cache != NULL && c->shared.recall != NULL)
+        c->lister = hf_root_lister_new(loop, service);
     c->pages = (struct hf_root_pages){.service = service, .lister = c->lister};
-    c->worker = c->lister != NULL ? hf_worker_new(loop, 1) : NULL;
+    if (c->lister == NULL || !hf_root_loader_init(&c->loader, loop, service, c->lister, external)) {
+        collector_free(c);
+        return NULL;
+    }
+    c->worker = hf_worker_new(loop, 1);
     if (c->worker == NULL) {
-        if (c->lister != NULL)
-            hf_root_lister_close(c->lister);
-        hf_gc_recall_free(c->recall);
-        hf_free(c);
+        hf_root_loader_close(&c->loader, collector_free, c);
         return NULL;
     }
     uv_timer_init(loop, &c->timer);
@@ -531,9 +550,7 @@ static void timer_closed(uv_handle_t *handle)
     struct hf_collector *c = handle->data;
 
     hf_collector_forget_all(c);
-    hf_gc_recall_free(c->recall);
-    hf_free(c->jobs);
-    hf_closed_free(c, c->closed);
+    hf_root_loader_close(&c->loader, collector_free, c);
 }
 
 /* The last task is back: its bucket and its folder are not in use. */
@@ -541,10 +558,10 @@ static void worker_closed(void *arg)
 {
     struct hf_collector *c = arg;
 
-    if (c->bucket != NULL)
-        hf_files_object_close(c->bucket);
+    if (c->shared.bucket != NULL)
+        hf_files_object_close(c->shared.bucket);
+    hf_files_by_uri_release(&c->shared.storages);
     hf_state_dir_close(&c->state_dir);
-    hf_root_lister_close(c->lister);
     uv_close((uv_handle_t *)&c->timer, timer_closed);
 }
 

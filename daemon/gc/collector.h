@@ -16,20 +16,18 @@
 #define HF_DAEMON_GC_COLLECTOR_H
 
 #include "base/config.h"
+#include "daemon/gc/root_loader.h"
 #include "daemon/monitor/alerts.h"
 #include "rpc/service.h"
 
 #include <uv.h>
 
-/* Jobs in the collector's table. Further ones wait until jobs in it have disappeared from the
- * store. */
-enum { HF_COLLECTOR_JOBS_MAX = 50 * 1000 };
-
 struct hf_collector;
 
 /* NULL: no memory or no thread. Everything that is passed in must outlive the collector. */
 struct hf_collector *hf_collector_new(uv_loop_t *loop, const struct hf_config *config,
-                                      struct hf_service *service);
+                                      struct hf_service *service,
+                                      struct hf_external_roots external);
 /* The replica leads: begins to look through the jobs. */
 void hf_collector_lead(struct hf_collector *collector);
 /* Stops the worker before its next file and forgets the jobs. What the task has deleted by

@@ -3,6 +3,7 @@
 #include "daemon/gc/collector_parts.h"
 
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "base/text.h"
 #include "daemon/gc/collect_zookeeper.h"
 #include "daemon/gc/collect_facts.h"
@@ -58,12 +59,12 @@ static void watched_free(struct hf_watched *w)
 {
     hf_free(w->last[0]);
     hf_free(w->last[1]);
+    hf_free(w->final_directory);
     hf_free(w->cluster);
     hf_free(w);
 }
 
-/* Finds the job or adds it. NULL: no memory, or the table is full; then the job is met again
- * in the next round. */
+/* Finds the job or adds it. NULL: no memory; the next round meets the job again. */
 static struct hf_watched *job_watch(struct hf_collector *c, const char *cluster, const char *id)
 {
     bool is;
@@ -71,8 +72,6 @@ static struct hf_watched *job_watch(struct hf_collector *c, const char *cluster,
 
     if (is)
         return c->jobs[at];
-    if (c->count == HF_COLLECTOR_JOBS_MAX)
-        return NULL;
     struct hf_watched **jobs = hf_grow(c->jobs, c->count, sizeof *jobs);
     if (jobs == NULL)
         return NULL;
@@ -92,13 +91,36 @@ static struct hf_watched *job_watch(struct hf_collector *c, const char *cluster,
     return w;
 }
 
+/* A job's entries are deleted when it ends, before the files that it left are old enough for a
+ * sweep. Returns whether the job stays in the table for that sweep. */
+static bool awaits_final_sweep(const struct hf_collector *c, struct hf_keyspace ks,
+                               struct hf_watched *w)
+{
+    char directory[HF_COLLECT_DIRECTORY_SIZE];
+    struct hf_cluster_ref ref;
+
+    if (w->final_directory != NULL)
+        return !w->is_swept;
+    if (w->is_on_door || strcmp(c->config->gc_policy, "clean") != 0 ||
+        !hf_collect_registered(ks, w->cluster, w->id, directory) || HF_MUTANT(gc_forgets_ended_job))
+        return false;
+    snprintf(ref.path, sizeof ref.path, "%s", w->cluster);
+    w->ended = hf_job_state_get(ks, &ref, w->id) == HF_JOB_ENDED;
+    w->final_directory = hf_strdup(directory);
+    w->discards = w->oldest_ms = w->failures[0] = 0;
+    w->discards_due = w->is_led = false;
+    w->sweep_at = hf_clock_now_ms() + SLACK_MS +
+                  hf_collect_min_age(c->config, w->ended ? HF_GC_ENDED : HF_GC_UNKNOWN);
+    return w->final_directory != NULL;
+}
+
 /* After a whole round: jobs that it has not met are not in the state. */
-static void forget_gone(struct hf_collector *c)
+static void forget_gone(struct hf_collector *c, struct hf_keyspace ks)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < c->count; i++) {
-        if (c->jobs[i]->round == c->round)
+        if (c->jobs[i]->round == c->round || awaits_final_sweep(c, ks, c->jobs[i]))
             c->jobs[kept++] = c->jobs[i];
         else
             watched_free(c->jobs[i]);
@@ -106,11 +128,20 @@ static void forget_gone(struct hf_collector *c)
     c->count = kept;
 }
 
+/* The job has been submitted again. */
+static void final_sweep_cancel(struct hf_watched *w)
+{
+    hf_free(w->final_directory);
+    w->final_directory = NULL;
+    w->is_swept = false;
+}
+
 void hf_collector_forget_all(struct hf_collector *c)
 {
     hf_collect_tasks_free(&c->ready);
     c->round++;
-    forget_gone(c);
+    while (c->count > 0)
+        watched_free(c->jobs[--c->count]);
     c->cursor[0] = '\0';
     c->part = HF_ROUND_JOBS;
     c->has_all = false;
@@ -185,6 +216,7 @@ static void job_look(struct hf_collector *c, struct hf_keyspace ks, const char *
 
     if (w == NULL)
         return;
+    final_sweep_cancel(w);
     snprintf(ref.path, sizeof ref.path, "%s", cluster);
     if (!hf_cluster_get(ks, &ref, &info))
         info.checkpoint_dir[0] = '\0';
@@ -219,6 +251,7 @@ static void door_look(struct hf_collector *c, const struct hf_collect_zookeeper_
 
     if (w == NULL)
         return;
+    final_sweep_cancel(w);
     bool is_new = w->round == 0;
     bool is_on_holdfast = w->round == c->round;
     w->round = w->door_round = c->round;
@@ -268,7 +301,7 @@ void hf_collector_look_on(struct hf_collector *c)
         } else if (c->part == HF_ROUND_HANDED && hf_collect_zookeeper_has_jobs(c->config)) {
             c->part = HF_ROUND_DOOR;
         } else {
-            forget_gone(c);
+            forget_gone(c, ks);
             c->round++;
             c->part = HF_ROUND_JOBS;
             c->has_all = true;

@@ -43,7 +43,10 @@ struct hf_watched {
     uint64_t oldest_ms; /* wall time of the oldest of them; 0: none, or not known */
     bool discards_due;  /* the oldest is past its grace period */
     bool ended;
-    bool is_led; /* by a JobManager on Holdfast */
+    /* The job has left the state, and stays in the table until this directory has been swept. */
+    char *final_directory;
+    bool is_swept; /* that sweep is done */
+    bool is_led;   /* by a JobManager on Holdfast */
     /* The job of a Flink without our jar, whose state is in ZooKeeper's tree
      * (daemon/gc/collect_zookeeper.h). After a move between there and Holdfast both may have it:
      * then it is swept as one that is there, with what both retain, unless a JobManager leads it on
@@ -55,9 +58,11 @@ struct hf_watched {
     uint64_t fence;      /* of the cluster's leader: another one tells of a failover */
     /* When it is its turn. A failure moves its own time back, and leaves the other's alone. */
     uint64_t discards_at; /* next try, not before */
-    uint64_t sweep_at;    /* next sweep or plan */
-    bool waits[2];        /* for its turn in a pass, or marked by one: it is not picked again */
-    bool asked;           /* by a person, through the routes */
+    /* The next task starts after this ID, so discards that cannot be finished block no others. */
+    uint64_t discards_after;
+    uint64_t sweep_at; /* next sweep or plan */
+    bool waits[2];     /* for its turn in a pass, or marked by one: it is not picked again */
+    bool asked;        /* by a person, through the routes */
     enum hf_collect_what asked_what;
     unsigned failures[2];       /* in a row; they decide how long the next pause is */
     struct hf_outcome *last[2]; /* may be NULL */
@@ -73,6 +78,8 @@ struct hf_collector {
     struct hf_worker *worker;
     struct hf_root_lister *lister;
     struct hf_root_pages pages;
+    struct hf_root_loader loader;
+    struct hf_collect_shared shared;
     uv_timer_t timer;
     uint64_t looked_at; /* the last tick, monotonic */
     bool leads;
@@ -97,7 +104,6 @@ struct hf_collector {
     struct hf_collect_task *task;
     struct hf_collect_task *filling; /* of the pass: the next whose facts are to be copied */
     struct hf_collect_tasks ready;
-    struct hf_gc_recall *recall;   /* used by the worker alone while a pass runs */
     struct hf_internal_txn strike; /* takes what the task has finished off the state */
     /* The results of the work under way change table and state only while busy_reign is the present
      * reign, since another leader may have changed the state in between. */
@@ -105,7 +111,6 @@ struct hf_collector {
     uint64_t busy_since;
     /* Before each pass, so that its facts are of a moment at which this replica led. */
     struct hf_internal_txn barrier;
-    struct hf_gc_files *bucket;    /* used by the worker alone while a task runs */
     struct hf_state_dir state_dir; /* for plans and audits of buckets */
     /* Totals since the start of the process; runs by enum hf_collect_what. */
     uint64_t struck;

@@ -1,6 +1,7 @@
 """A recorded discard deletes the checkpoint that it was recorded for, and no other. Pins are honored."""
 import shutil
 
+from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR, MINUTE
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib.failure import require
@@ -57,6 +58,60 @@ class Discards(Scenario):
         self.wait(30 * DAY)
         self.assert_deleted(f"{claimed}/_metadata")
         self.check(self.daemon.get("/v1/gc")["discards"] == 0, "the discard is still recorded")
+        self.assert_intact(retained)
+
+    def test_discard_of_a_claimed_checkpoint_keeps_the_shared_files(self):
+        """The claiming job has ended, so no root references the file that its retained checkpoint uses."""
+        claimed, shared = self.cancelled_job()
+        green = PluginJob(self, "green", JOB_B, self.cp2, subdirectory=False)
+        green.register(claimed)
+        retained = green.complete(2, [shared])
+        green.cancel()
+        self.wait(30 * DAY)
+        self.assert_deleted(f"{claimed}/_metadata")
+        self.assert_intact(retained)
+
+    def test_discard_that_is_held_does_not_block_later_ones(self):
+        claimed, _ = self.cancelled_job()
+        PluginJob(self, "red", FIXED_ID, self.cp2).register(claimed, claimed=False)
+        green = PluginJob(self, "green", JOB_B, self.cp1)
+        green.register(claimed)
+        subsumed = green.complete(2)
+        green.complete(3)
+        self.run_daemon_for(3 * HOUR)
+        self.assert_intact(claimed)
+        self.assert_deleted(f"{subsumed}/_metadata")
+
+    def test_discard_of_the_restore_path_of_a_submitted_job(self):
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        subsumed = job.complete(1)
+        job.complete(2)
+        path = self.uri(subsumed).encode()
+        graph = flink_format.job_graph("green")[:-1] + b"\x74" + len(path).to_bytes(2, "big") + path
+        PluginJob(self, "green", JOB_B, self.cp2, submit=False).session.call("PUT", f"/graphs/{JOB_B}", graph)
+        self.run_daemon_for(2 * HOUR)
+        self.assert_intact(subsumed)
+
+    def test_discard_of_a_checkpoint_that_the_orphan_scanner_sees(self):
+        self.sandbox.reset({"orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig})
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        needed, garbage = job.complete(1), job.complete(2)
+        job.complete(3)
+        self.store_job(self.kubernetes, "green", JOB_B, needed)
+        self.run_daemon_for(2 * HOUR)
+        self.assert_intact(needed)
+        self.assert_deleted(f"{garbage}/_metadata")
+
+    def test_ended_application_is_swept(self):
+        """The cluster deletes the job's result too, so the sweep waits for a day."""
+        self.reset("clean", interval="30d")
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        garbage = job.shared_file()
+        retained = job.complete(1)
+        self.run_daemon_for(10 * MINUTE)
+        job.cancel(delete_cluster=True)
+        self.run_daemon_for(25 * HOUR)
+        self.assert_deleted(garbage)
         self.assert_intact(retained)
 
     def test_ended_job_is_never_swept(self):

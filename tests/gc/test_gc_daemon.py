@@ -253,6 +253,10 @@ class Tests:
         self.assertEqual(self.has(borrowed), [True])
         path = f"{self.jm.base}/jobs/{JOB}/checkpoints"
         self.assertEqual(self.daemon.call("GET", path)[1]["borrowers"], [{"job": OTHER, "folder": self.uri(far / OTHER)}])
+        self.call("DELETE", f"/jobs/{OTHER}/checkpoints")  # it is cancelled, and its checkpoint is retained
+        sweeps = self.totals()["sweeps"]
+        wait_until(lambda: self.totals()["sweeps"] >= sweeps + 4, BOUND_S, "more sweeps")
+        self.assertEqual(self.has(borrowed), [True])
         shutil.rmtree(far / OTHER)
         wait_until(lambda: self.has(borrowed) == [False], BOUND_S, lambda: f"the next sweep: {self.job_gc()}")
         wait_until(lambda: self.daemon.call("GET", path)[1]["borrowers"] == [], BOUND_S, "the record to go")
@@ -402,13 +406,20 @@ class Bucket(Tests, OnS3, unittest.TestCase):
 
     def test_requests_grow_with_the_jobs_of_a_folder_and_not_with_their_square(self):
         """A failover of the cluster has all of its jobs planned, in one pass."""
+        self.requests_are_linear(lambda index: self.dir)
+
+    def test_requests_are_linear_with_one_checkpoint_directory_for_each_job(self):
+        """Each job has a pass of its own, which must not read the roots of all other jobs again."""
+        self.requests_are_linear(lambda index: self.dir / f"team-{index}")
+
+    def requests_are_linear(self, directory_of):
         plan, made, counts = Counting(), 0, {}
         proxy = FaultProxy(self.server.port, plan)
         self.addCleanup(proxy.stop)
         self.begin(s3_endpoint=proxy.url, gc_min__age="8s", gc_interval="30d")
         for jobs in (10, 100, 1001):  # the last are more than one answer to a list has
             for index in range(made, jobs):
-                job = self.dir / f"{index:032x}"
+                job = directory_of(index) / f"{index:032x}"
                 for number in (3, 4):
                     self.checkpoint(number, job=job)
                 begun = int((time.time() - 2 * HOUR) * 1000)
@@ -424,7 +435,7 @@ class Bucket(Tests, OnS3, unittest.TestCase):
                                 2 * BOUND_S, lambda: f"{jobs} plans: {self.totals()}\n{self.daemon.log_text()[-2000:]}")
             self.assertEqual((status["totals"]["failures"], status["not_planned"]), (0, 0), self.daemon.log_text()[-2000:])
             counts[jobs] = len(plan.seen)
-            print(f"{jobs} jobs in one folder: {counts[jobs]} requests, expected {status['requests_expected']}", file=sys.stderr)
+            print(f"{jobs} jobs: {counts[jobs]} requests, expected {status['requests_expected']}", file=sys.stderr)
             self.assertLessEqual(counts[jobs], status["requests_expected"] + 10)
             self.assertGreaterEqual(counts[jobs], status["requests_expected"] // 2)
         self.assertLess(counts[1001] - counts[100], 11 * (counts[100] - counts[10]))

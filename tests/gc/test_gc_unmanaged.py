@@ -210,7 +210,7 @@ class OnTheDoor(Scene):
             self.assertNotEqual(seen["status"], "OK")
             self.assertIn(words, seen["message"])
             self.assertEqual(self.there(), old | kept)
-        self.assertIn("everything stays", self.cli("gc", "status", "--endpoint", self.door.url, "-o", "wide"))
+        self.assertIn("nothing is deleted", self.cli("gc", "status", "--endpoint", self.door.url, "-o", "wide"))
 
     def test_after_a_move_what_either_has_retained_stays(self):
         """The plugin's cluster of that name has an older checkpoint. While its JobManager leads, nothing is swept."""

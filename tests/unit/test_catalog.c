@@ -488,6 +488,20 @@ HF_TEST(catalog, a_payload_has_ended_with_its_result)
     end();
 }
 
+HF_TEST(catalog, a_quarantined_checkpoint_does_not_count_as_retained)
+{
+    begin();
+    commit_id(1);
+    commit_id(2);
+    apply(hf_catalog_checkpoint_quarantine(EDIT, JOB, 2, "its _metadata is missing"));
+    commit_id(3);
+    cr_assert_eq(result.subsumed_count, 0, "1 and 3 are the two usable checkpoints");
+    commit_id(4);
+    cr_assert_eq(result.subsumed_count, 2);
+    cr_assert(result.subsumed[0] == 1 && result.subsumed[1] == 2);
+    end();
+}
+
 HF_TEST(catalog, a_job_without_a_recorded_end_goes_to_the_trash_and_back)
 {
     begin();

@@ -253,17 +253,3 @@ HF_TEST(catalog_damage, nothing_goes_while_it_is_not_known_where_a_borrower_has_
     cr_assert_eq(sweep_status(), HF_OK);
     end();
 }
-
-HF_TEST(catalog_damage, nothing_goes_while_it_is_not_known_what_another_cluster_retains)
-{
-    static const char key[] = "/clusters/flink/other/jobs/" JOB "/checkpoints/0000000000000000007";
-
-    begin();
-    commit_at(JOB, 1, "s3://b/old/" JOB "/chk-1");
-    register_old("/clusters/flink/other");
-    cr_assert_eq(sweep_status(), HF_OK);
-    put_raw(key, HF_BYTES_OF_STRING("\2 of a later version"));
-    cr_assert_eq(sweep_status(), HF_CORRUPT);
-    cr_assert_not_null(strstr(err.text, "7"), "%s", err.text);
-    end();
-}

@@ -11,6 +11,7 @@ import java.lang.ref.SoftReference;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -76,6 +77,24 @@ final class JobState implements CheckpointIDCounter {
     JsonNode call(String method, String rest, ObjectNode body, String what, Duration timeout) throws IOException {
         Client.Call call = new Client.Call(method, path(rest)).json(body).fenced(fence);
         return cluster.write(call, timeout, what + " of job " + job).json();
+    }
+
+    /**
+     * Reports the finished deletions that no further commit will report. A failure does not hold up the end of the job: the
+     * daemon then finds that the files are gone.
+     */
+    void reportDiscards() {
+        List<Long> finished = discards.takeFinished(Integer.MAX_VALUE);
+        if (finished.isEmpty()) {
+            return;
+        }
+        ObjectNode body = Client.object();
+        finished.forEach(body.putArray("ids")::add);
+        try {
+            call("POST", "/discards/done", body, "finished deletions");
+        } catch (IOException e) {
+            discards.giveBack(finished);
+        }
     }
 
     JsonNode list() throws IOException {

@@ -375,6 +375,9 @@ public final class Recovery {
             LOG.warn("Holdfast: files of job {} are still being deleted after {} s; holdfastd deletes what will be left",
                     id, LAST_DELETIONS.toSeconds());
         }
+        if (job != null) {
+            job.reportDiscards();
+        }
         cluster.cleanUp("/jobs/" + id.toHexString());
         synchronized (this) {
             jobs.remove(id, job);

@@ -446,6 +446,16 @@ class FaultTest extends Leading {
     }
 
     @Test
+    void finished_deletions_are_reported_when_the_job_ends() throws Exception {
+        CompletedCheckpointStore store = store();
+        add(store, 1);
+        add(store, 2);
+        assertEquals(List.of(1L), daemon.discards(JOB.toHexString()));
+        cluster.recovery.cleanUp(JOB);
+        assertEquals(1, daemon.count("/discards/done"));
+    }
+
+    @Test
     void retained_checkpoint_of_an_ended_job_never_becomes_a_discard() throws Exception {
         CompletedCheckpointStore store = store();
         CompletedCheckpoint given = checkpoint(1);
