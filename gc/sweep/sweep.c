@@ -3,8 +3,8 @@
  * 1. check_roots: every folder has to be named by the same job id.
  * 2. Mark the job's own checkpoints first. Without a list from the daemon, list and
  *    read the folder again and again until two listings in a row show nothing unread.
- * 3. Mark the checkpoints of all jobs in the folders beside this one, of jobs elsewhere
- *    that were started from this one, and those named by `also`.
+ * 3. Mark the checkpoints of all jobs in the folders beside this one, and those named
+ *    by `also`.
  * 4. hf_gc_sweep_list goes through the files and has each judged by the plan.
  *
  * Own checkpoints come before those of other jobs, because a job that is started
@@ -25,8 +25,6 @@ struct marking {
     struct hf_gc_sweep *sweep;
     struct hf_gc_plan *plan;
     struct hf_error *err;
-    /* Another job's checkpoints are read: recorded discards do not apply to them. */
-    bool is_borrower;
 };
 
 /* The name of a folder, without slashes at its end. Points into `path`. */
@@ -110,7 +108,7 @@ static enum hf_status read_one(void *arg, const char *folder, const struct hf_gc
     const struct hf_gc_sweep *sweep = m->sweep;
     enum hf_status status = go_on(sweep, m->err);
     bool discarded =
-        !m->is_borrower && hf_gc_ids_have(sweep->discards, sweep->discard_count, one->id) &&
+        hf_gc_ids_have(sweep->discards, sweep->discard_count, one->id) &&
         (sweep->review.is_discarded == NULL || sweep->review.is_discarded(sweep->review.arg, one));
 
     return status == HF_OK ? checkpoint_mark(m, folder, discarded, one) : status;
@@ -217,7 +215,7 @@ static enum hf_status check_roots(struct hf_gc_sweep *sweep, struct hf_error *er
 }
 
 /* Reads a folder to its end. Without a list of the daemon's that is how the job's own
- * checkpoints are found, and always how those of a borrower are. */
+ * checkpoints are found. */
 static enum hf_status mark_folder(struct marking *m, const char *root, struct hf_gc_found *found)
 {
     struct hf_gc_reading reading = {0};
@@ -278,17 +276,6 @@ enum hf_status hf_gc_sweep_mark_own(struct hf_gc_sweep *sweep, struct hf_gc_plan
     return HF_OK;
 }
 
-enum hf_status hf_gc_sweep_mark_borrowers(struct hf_gc_sweep *sweep, struct hf_gc_plan *plan,
-                                          struct hf_error *err)
-{
-    struct marking m = {.sweep = sweep, .plan = plan, .err = err, .is_borrower = true};
-    enum hf_status status = HF_OK;
-
-    for (size_t i = 0; status == HF_OK && i < sweep->borrower_count; i++)
-        status = mark_folder(&m, sweep->borrowers[i], NULL);
-    return failure_tell(sweep, status, err);
-}
-
 enum hf_status hf_gc_sweep_mark(struct hf_gc_sweep *sweep, struct hf_gc_plan **out_plan,
                                 struct hf_error *err)
 {
@@ -312,8 +299,6 @@ enum hf_status hf_gc_sweep_mark(struct hf_gc_sweep *sweep, struct hf_gc_plan **o
         status = failure_tell(sweep, hf_gc_beside_mark(&beside, err), err);
     if (status == HF_OK && sweep->unreadable.text[0] == '\0')
         sweep->unreadable = beside.unreadable;
-    if (status == HF_OK)
-        status = hf_gc_sweep_mark_borrowers(sweep, plan, err);
     if (status != HF_OK) {
         hf_gc_plan_free(plan);
         return status;

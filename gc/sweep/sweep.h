@@ -4,8 +4,7 @@
  *
  * hf_gc_sweep_mark does it for one job alone. For many jobs in one folder, call
  * hf_gc_sweep_mark_own for each, then hf_gc_beside_mark (gc/sweep/sibling_jobs.h) once with all
- * plans, and then hf_gc_sweep_mark_borrowers for each: in this order, for the reasons given in
- * gc/sweep/sibling_jobs.c. The number of requests then grows with the jobs, and not with their
+ * plans: in this order, for the reasons given in gc/sweep/sibling_jobs.c. The number of requests then grows with the jobs, and not with their
  * square.
  *
  * Memory grows with the number of files that checkpoints name, some 32 bytes for each,
@@ -42,10 +41,6 @@ struct hf_gc_sweep {
      * mistyped. */
     const char *const *also;
     size_t also_count;
-    /* Folders of jobs elsewhere that were started from a checkpoint of this job, directly
-     * or through other jobs. They may still use files of this job. */
-    char *const *borrowers;
-    size_t borrower_count;
     /* Ids of the retained checkpoints in roots[0], as the daemon listed them at one moment
      * before the sweep. None: the folder alone shows what there is. */
     uint64_t *listed;
@@ -70,7 +65,7 @@ struct hf_gc_sweep {
 };
 
 /* Reads the checkpoints of this job, of all jobs beside it, and of those named in
- * `also` and `borrowers`. A job that was started from another one's checkpoint may own
+ * `also`. A job that was started from another one's checkpoint may own
  * or use that job's files, so reading only its own would delete too much.
  *
  * Checkpoints may come and go meanwhile. With a list, all of it has to be read; a newer
@@ -85,14 +80,9 @@ HF_MUST_USE enum hf_status hf_gc_sweep_mark(struct hf_gc_sweep *sweep, struct hf
                                             struct hf_error *err);
 
 /* Marks the checkpoints of the job itself, and those of `also`. Statuses as above. The plan is
- * not complete yet: before a file is judged by it, hf_gc_beside_mark and
- * hf_gc_sweep_mark_borrowers have to follow. */
+ * not complete yet: before a file is judged by it, hf_gc_beside_mark has to follow. */
 HF_MUST_USE enum hf_status hf_gc_sweep_mark_own(struct hf_gc_sweep *sweep,
                                                 struct hf_gc_plan **out_plan, struct hf_error *err);
-/* Marks the checkpoints of `borrowers`. After a failure the plan may not be used. */
-HF_MUST_USE enum hf_status hf_gc_sweep_mark_borrowers(struct hf_gc_sweep *sweep,
-                                                      struct hf_gc_plan *plan,
-                                                      struct hf_error *err);
 
 /* Called for each file and each empty folder of the job. root: index of the root that
  * it is in. `entry` is valid during the call. An answer other than HF_OK ends the

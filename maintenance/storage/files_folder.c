@@ -472,15 +472,6 @@ struct hf_gc_files *hf_files_folder(void)
     return &files;
 }
 
-bool hf_files_folder_is_same(const char *path, const char *other)
-{
-    struct stat a;
-    struct stat b;
-
-    return stat(path, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
-           a.st_ino == b.st_ino;
-}
-
 /* Set once at the start of a program, before any thread. */
 static bool follows_links;
 

@@ -23,9 +23,6 @@ const char *hf_files_folder_path(const char *uri, char *out);
  * folders. */
 void hf_files_folder_follow_links(void);
 
-/* Whether both paths exist and lead to one file or folder, by device and inode. Follows links, so
- * it only compares: what is to be changed has to be opened in the safe way. */
-bool hf_files_folder_is_same(const char *path, const char *other);
 
 /* Rights of files that Holdfast keeps for itself: job graphs may hold passwords. */
 enum { HF_FILES_PRIVATE = 0600 };

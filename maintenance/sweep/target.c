@@ -37,13 +37,9 @@ void hf_gc_target_free(struct hf_gc_target *target)
     hf_gc_store_close(&target->store);
     if (target->opened != NULL && !target->lent)
         hf_files_object_close(target->opened);
-    for (size_t i = 0; i < target->borrower_count; i++)
-        hf_free(target->borrowers[i]);
-    hf_free(target->borrowers);
     for (size_t i = 0; i < target->sweep.also_count; i++)
         hf_free(target->also[i]);
     hf_gc_needs_free(target->needs);
-    hf_free(target->listed);
     hf_free(target->sweep.listed);
     hf_free(target->discards);
     hf_free(target);
@@ -194,144 +190,7 @@ enum hf_status hf_gc_target_look(const struct hf_gc_target *target, const char *
                         root);
 }
 
-enum hf_status hf_gc_target_borrower(struct hf_gc_target *target, const char *uri, bool *out_gone,
-                                     struct hf_error *err)
-{
-    char path[HF_GC_FILES_PATH_MAX];
-    size_t count = target->borrower_count;
-
-    *out_gone = false;
-    if (hf_gc_target_path(target, uri, path) == NULL)
-        return hf_error_set(err, HF_UNAVAILABLE,
-                            "the job of '%s' was started from a checkpoint of this one, and its "
-                            "own cannot be read from here: what they name is not known",
-                            uri);
-    /* A job in the folder beside this one is read by every sweep. */
-    size_t parent = parent_size(target) + 1;
-    if (strncmp(path, target->roots[0], parent) == 0 && strchr(path + parent, '/') == NULL)
-        return HF_OK;
-    enum hf_status status = hf_gc_target_look(target, path, out_gone, err);
-    if (status != HF_OK || *out_gone)
-        return status;
-    char **borrowers = hf_grow(target->borrowers, count, sizeof *borrowers);
-    if (borrowers == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
-    target->borrowers = borrowers;
-    target->borrowers[count] = hf_strdup(path);
-    if (target->borrowers[count] == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
-    target->borrower_count++;
-    return HF_OK;
-}
-
-/* ---------------------------------------------------------------------------- what is known */
-
-static enum hf_status ids_add(uint64_t **ids, size_t *count, uint64_t id, struct hf_error *err)
-{
-    uint64_t *more = hf_grow(*ids, *count, sizeof *more);
-
-    if (more == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
-    *ids = more;
-    (*ids)[(*count)++] = id;
-    return HF_OK;
-}
-
-/* Whether a pointer ends in "/<job>/chk-<id>": the same checkpoint, seen through
- * another mount or protocol. */
-static bool is_same(const struct hf_gc_target *target, const char *pointer, uint64_t id)
-{
-    char end[128];
-    size_t size = strlen(pointer);
-
-    int n = snprintf(end, sizeof end, "%s/chk-%" PRIu64, strrchr(target->roots[0], '/'), id);
-    return n > 0 && size >= (size_t)n && strcmp(pointer + size - (size_t)n, end) == 0;
-}
-
-/* Checkpoints outside of the job's folder are savepoints, or were restored from where
- * they are. They are kept by hf_gc_target_also. */
-enum hf_status hf_gc_target_listed(struct hf_gc_target *target, uint64_t id, uint64_t started_ms,
-                                   const char *pointer, bool quarantined, struct hf_error *err)
-{
-    char path[HF_GC_FILES_PATH_MAX];
-
-    enum hf_status status = ids_add(&target->listed, &target->listed_count, id, err);
-    if (status != HF_OK)
-        return status;
-    target->newest_listed = id;
-    target->sweep.settings.begun_ms = started_ms;
-    if (pointer[0] == '\0' || quarantined)
-        return HF_OK;
-    bool here = hf_gc_target_path(target, pointer, path) != NULL;
-    if (here ? hf_path_is_below(path, target->roots[0]) : is_same(target, pointer, id))
-        return ids_add(&target->sweep.listed, &target->sweep.listed_count, id, err);
-    return hf_gc_target_also(target, pointer, err);
-}
-
-/* Whether one path is the end of the other: a bucket or an HDFS that is mounted has a
- * longer path here than in its URI. */
-static bool ends_alike(const char *a, const char *b)
-{
-    size_t size_a = strlen(a);
-    size_t size_b = strlen(b);
-    size_t shorter = size_a < size_b ? size_a : size_b;
-
-    return shorter > 0 && memcmp(a + size_a - shorter, b + size_b - shorter, shorter) == 0;
-}
-
-enum hf_gc_same hf_gc_target_compare(const struct hf_gc_target *target, const char *uri)
-{
-    char path[HF_GC_FILES_PATH_MAX];
-
-    if (hf_gc_target_path(target, uri, path) != NULL) {
-        bool is_same = strcmp(path, target->roots[0]) == 0 ||
-                       (target->opened == NULL && hf_files_folder_is_same(path, target->roots[0]));
-        return is_same ? HF_GC_SAME : HF_GC_ELSEWHERE;
-    }
-    if (hf_uri_is_remote(uri) && target->opened != NULL)
-        return HF_GC_ELSEWHERE; /* another bucket */
-    return ends_alike(hf_uri_parse(uri).path, target->roots[0]) ? HF_GC_PERHAPS : HF_GC_ELSEWHERE;
-}
-
-/* HF_OK with *out_is false also if the checkpoint is not there: the other cluster then
- * has another folder. */
-enum hf_status hf_gc_target_other(struct hf_gc_target *target, uint64_t id, uint64_t started_ms,
-                                  bool *out_is, struct hf_error *err)
-{
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files = target->sweep.files;
-    struct hf_gc_entry entry;
-    enum hf_status status =
-        hf_gc_path(path, err, "%s/chk-%" PRIu64 "/_metadata", target->roots[0], id);
-
-    *out_is = false;
-    if (status == HF_OK)
-        status = files->ops->stat(files, path, &entry, err);
-    if (status != HF_OK)
-        return status == HF_NOT_FOUND ? HF_OK : status;
-    *out_is = true;
-    if (hf_gc_target_lists(target, id))
-        return HF_OK;
-    target->sweep.settings.begun_ms = started_ms;
-    status = ids_add(&target->listed, &target->listed_count, id, err);
-    return status == HF_OK ? ids_add(&target->sweep.listed, &target->sweep.listed_count, id, err)
-                           : status;
-}
-
-enum hf_status hf_gc_target_discard(struct hf_gc_target *target, uint64_t id, struct hf_error *err)
-{
-    return ids_add(&target->discards, &target->discard_count, id, err);
-}
-
-bool hf_gc_target_lists(const struct hf_gc_target *target, uint64_t id)
-{
-    return hf_gc_ids_have(target->listed, target->listed_count, id);
-}
-
-bool hf_gc_target_discards(const struct hf_gc_target *target, uint64_t id)
-{
-    return hf_gc_ids_have(target->discards, target->discard_count, id);
-}
+/* ---------------------------------------------------------------------------- pins */
 
 struct pins {
     uint64_t *discards;
@@ -376,8 +235,6 @@ enum hf_status hf_gc_target_ready(struct hf_gc_target *target, struct hf_error *
     enum hf_status status = HF_OK;
     if (!target->pins_later)
         status = hf_gc_target_heed_pins(target, target->discards, &target->discard_count, err);
-    target->sweep.borrowers = target->borrowers;
-    target->sweep.borrower_count = target->borrower_count;
     target->sweep.discards = target->discards;
     target->sweep.discard_count = target->discard_count;
     return status;

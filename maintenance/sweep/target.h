@@ -27,10 +27,6 @@ struct hf_gc_target {
     /* The catalog knows the job. */
     bool managed;
     uint64_t newest_listed;
-    /* Ids of all retained checkpoints, wherever they are. `sweep.listed`, which is owned as well,
-     * has those that are in the job's folder and can be restored. */
-    uint64_t *listed;
-    size_t listed_count;
     uint64_t *discards;
     size_t discard_count;
     /* What the roots need here (target_roots.h). Owned; NULL until the target is filled. */
@@ -44,11 +40,6 @@ struct hf_gc_target {
     char uri[HF_GC_FILES_PATH_MAX];
     char store_place[HF_GC_FILES_PATH_MAX];
     char roots[HF_GC_ROOTS_MAX][HF_GC_FILES_PATH_MAX];
-    /* A daemon was asked which jobs were started from this one. Without that, `borrowers`
-     * may lack some. */
-    bool knows_borrowers;
-    char **borrowers; /* paths */
-    size_t borrower_count;
     /* hf_gc_target_ready leaves the pins to the caller, who asks for them only where a pass
      * over the folder has shown that there may be any. */
     bool pins_later;
@@ -72,37 +63,11 @@ void hf_gc_target_lend(struct hf_gc_target *target, struct hf_gc_files *bucket);
 HF_MUST_USE enum hf_status hf_gc_target_also(struct hf_gc_target *target, const char *uri,
                                              struct hf_error *err);
 
-/* Adds the folder of a job that uses files of this one. *out_gone: that folder has been
- * deleted, and with it the use. HF_UNAVAILABLE: it cannot be read from here. */
-HF_MUST_USE enum hf_status hf_gc_target_borrower(struct hf_gc_target *target, const char *uri,
-                                                 bool *out_gone, struct hf_error *err);
-
 /* Whether a job's folder has been deleted. A folder whose storage is not mounted here
  * looks deleted too. So if neither the folder nor any other job's folder beside it can
  * be seen, the answer is HF_UNAVAILABLE. */
 HF_MUST_USE enum hf_status hf_gc_target_look(const struct hf_gc_target *target, const char *root,
                                              bool *out_gone, struct hf_error *err);
-
-/* Adds a checkpoint of the catalog's list; call in ascending order of ids. pointer: ""
- * for one without files. quarantined: it is kept, and not restored by itself. */
-HF_MUST_USE enum hf_status hf_gc_target_listed(struct hf_gc_target *target, uint64_t id,
-                                               uint64_t started_ms, const char *pointer,
-                                               bool quarantined, struct hf_error *err);
-/* HF_GC_PERHAPS: the URI belongs to another protocol, and would be the same folder if
- * that storage is mounted here. */
-enum hf_gc_same { HF_GC_ELSEWHERE, HF_GC_SAME, HF_GC_PERHAPS };
-/* Whether a URI is that of the first root, possibly in another spelling. */
-enum hf_gc_same hf_gc_target_compare(const struct hf_gc_target *target, const char *uri);
-/* Adds a checkpoint in the first root that another cluster retains. *out_is: it is
- * there. Call before hf_gc_target_listed, whose newest checkpoint has to be the last. */
-HF_MUST_USE enum hf_status hf_gc_target_other(struct hf_gc_target *target, uint64_t id,
-                                              uint64_t started_ms, bool *out_is,
-                                              struct hf_error *err);
-/* Adds a checkpoint whose discard is recorded. */
-HF_MUST_USE enum hf_status hf_gc_target_discard(struct hf_gc_target *target, uint64_t id,
-                                                struct hf_error *err);
-bool hf_gc_target_lists(const struct hf_gc_target *target, uint64_t id);
-bool hf_gc_target_discards(const struct hf_gc_target *target, uint64_t id);
 
 /* The path of a URI on the target's storage; NULL: it is elsewhere. `out` has
  * HF_GC_FILES_PATH_MAX bytes. */

@@ -132,20 +132,14 @@ static struct hf_gc_target *target_at(const char *uri)
 
 HF_TEST(uri_callers, directories_in_a_bucket)
 {
-    static const struct {
-        const char *uri;
-        enum hf_gc_same same;
-    } cases[] = {
-        {"s3://bkt/ck/job/", HF_GC_SAME},      {"s3p://bkt/ck/job", HF_GC_SAME},
-        {"s3://Bkt/ck/job", HF_GC_ELSEWHERE},  {"s3://bkt/ck//job", HF_GC_ELSEWHERE},
-        {"oss://bkt/ck/job", HF_GC_ELSEWHERE}, {"s3x://bkt/ck/job", HF_GC_ELSEWHERE},
-        {"file:///mnt/ck/job", HF_GC_PERHAPS}, {"file:/mnt/ck/job", HF_GC_PERHAPS},
-        {"file:/mnt/other", HF_GC_ELSEWHERE},
-    };
+    static const char *const elsewhere[] = {"s3://Bkt/ck/job", "oss://bkt/ck/job",
+                                            "s3x://bkt/ck/job", "file:/mnt/ck/job"};
     struct hf_gc_target *target = target_at("s3a://bkt/ck/job");
 
-    for (size_t i = 0; i < HF_COUNT_OF(cases); i++)
-        cr_expect_eq(hf_gc_target_compare(target, cases[i].uri), cases[i].same, "%s", cases[i].uri);
+    cr_expect_str_eq(hf_gc_target_path(target, "s3://bkt/ck/job/", path), target->roots[0]);
+    cr_expect_str_eq(hf_gc_target_path(target, "s3p://bkt/ck/job", path), target->roots[0]);
+    for (size_t i = 0; i < HF_COUNT_OF(elsewhere); i++)
+        cr_expect_null(hf_gc_target_path(target, elsewhere[i], path), "%s", elsewhere[i]);
     cr_expect_null(hf_gc_target_path(target, "s3://bkt/", path), "the root of a bucket");
     cr_expect_null(hf_gc_target_path(target, "s3:///ck/job", path));
     hf_gc_target_free(target);
@@ -172,18 +166,9 @@ HF_TEST(uri_callers, the_case_of_a_scheme_does_not_matter)
 {
     struct hf_gc_target *target = target_at("s3://bkt/ck/job");
 
-    cr_expect_eq(hf_gc_target_compare(target, "S3A://bkt/ck/job"), HF_GC_SAME);
+    cr_expect_str_eq(hf_gc_target_path(target, "S3A://bkt/ck/job", path), target->roots[0]);
     cr_expect_not_null(hf_files_folder_path("FILE:///a", path));
     cr_expect(allows("/a", "FILE:/a"));
-    hf_gc_target_free(target);
-}
-
-HF_TEST(uri_callers, a_uri_without_authority_may_be_a_mounted_directory)
-{
-    struct hf_gc_target *target = target_at("/mnt/hdfs/ck/job");
-
-    cr_expect_eq(hf_gc_target_compare(target, "hdfs:///ck/job"), HF_GC_PERHAPS);
-    cr_expect_eq(hf_gc_target_compare(target, "hdfs:/ck/job"), HF_GC_PERHAPS);
     hf_gc_target_free(target);
 }
 
