@@ -224,8 +224,9 @@ void hf_scanner_add_roots(const struct hf_scanner *scanner, struct hf_roots *roo
         return;
     hf_auto_free struct hf_orphans *orphans = hf_calloc(1, sizeof *orphans);
     const struct hf_zk_login login = hf_zk_login_of(config, config->orphans_zookeeper, SESSION_MS);
-    const struct hf_orphans_settings settings = sources_of(config, has_zookeeper ? &login : NULL);
+    struct hf_orphans_settings settings = sources_of(config, has_zookeeper ? &login : NULL);
 
+    settings.state_dir = "/"; /* required, but a listing of roots does not open it */
     if (orphans == NULL) {
         hf_roots_fail(roots, HF_NO_MEMORY, "no memory for the sources in orphans.*");
         return;

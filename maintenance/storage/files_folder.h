@@ -23,7 +23,6 @@ const char *hf_files_folder_path(const char *uri, char *out);
  * folders. */
 void hf_files_folder_follow_links(void);
 
-
 /* Rights of files that Holdfast keeps for itself: job graphs may hold passwords. */
 enum { HF_FILES_PRIVATE = 0600 };
 /* The port's `create` with the caller's choice of rights, for the file and for folders that are

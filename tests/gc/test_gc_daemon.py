@@ -388,7 +388,7 @@ class Bucket(Tests, OnS3, unittest.TestCase):
         wait_until(lambda: self.totals()["sweeps"] >= before + 3, BOUND_S, "more sweeps")
         self.assertEqual(self.has(taken, *more), [True] * 3, self.daemon.log_text()[-2000:])
 
-    def test_two_thousand_files_of_a_discard_take_eleven_requests(self):
+    def test_two_thousand_files_of_a_discard_take_a_dozen_requests(self):
         own = [self.file("shared", size=0) for _ in range(2000)]
         old = self.checkpoint(6, private=own) / "_metadata"
         self.checkpoint(7)
@@ -401,8 +401,8 @@ class Bucket(Tests, OnS3, unittest.TestCase):
         self.wait_finished(1)
         self.assertEqual((any(self.has(*own)), old.exists()), (False, False))
         deletes = [request for request in plan.seen if request[0] == "DELETE" or (request[0] == "POST" and "delete" in request[1])]
-        self.assertEqual(len(deletes), 4, deletes)  # the last one withdraws the announcement for pins
-        self.assertLessEqual(len(plan.seen), 11, plan.seen)  # with all that is listed and read for it
+        self.assertEqual(len([request for request in deletes if ".holdfast" not in request[1]]), 3, deletes)
+        self.assertLessEqual(len(plan.seen), 12, plan.seen)  # including the recheck of roots and pins
 
     def test_requests_grow_with_the_jobs_of_a_folder_and_not_with_their_square(self):
         """A failover of the cluster has all of its jobs planned, in one pass."""

@@ -241,7 +241,7 @@ class Neighbours(Teams):
         self.theirs(trash / JOB)
         for path in (own, own / "plans"):
             os.chown(path, 0, 0)  # as it was told; the link is still there
-        wait_until(lambda: self.collected("a", "last_sweep")["status"] != "FORBIDDEN", BOUND_S, "another sweep")
+        wait_until(lambda: f"{own} belongs" not in str(self.collected("a", "last_sweep")["message"]), BOUND_S, "another sweep")
         self.assertTrue((private / "precious").exists())
 
     def test_nothing_is_written_through_a_link(self):
