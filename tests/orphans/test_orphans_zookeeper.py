@@ -146,7 +146,7 @@ class OnZooKeeper(Base):
             self.addCleanup(proxy.close)
             proxy.lengthens = kind
             self.port = proxy.port
-            self.assertIn("marshalling error", self.run_cli("clean", "my-app", "--wait", "--yes", code=INVALID))
+            self.assertIn("the response is malformed", self.run_cli("clean", "my-app", "--wait", "--yes", code=INVALID))
             self.assertEqual(self.tree(), before)
 
     def test_what_is_larger_than_one_request_goes_and_comes_back(self):
