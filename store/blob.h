@@ -67,9 +67,10 @@ struct hf_blob_req {
     uint64_t size;                 /* read: size of the whole object */
     struct hf_blob_entry *entries; /* list: sorted by name (memcmp order) */
     size_t entry_count;
-    bool more;   /* list: there are names after the last one */
-    bool denied; /* the storage refuses this process's user, until a person changes that */
-    void *impl;  /* for the backend, during the call */
+    bool more;      /* list: there are names after the last one */
+    bool denied;    /* the storage refuses this process's user, until a person changes that */
+    bool forbidden; /* an object store responded with 403, which new credentials may end */
+    void *impl;     /* for the backend, during the call */
     /* for the listener */
     struct hf_blob *blob;
     enum hf_blob_call call;

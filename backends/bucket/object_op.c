@@ -64,6 +64,7 @@ static void op_answer(struct hf_object_op *op, enum hf_status status)
 
     if (status != HF_OK)
         req->error = op->error;
+    req->forbidden = status != HF_OK && op->http.code == 403;
     hf_object_op_free(op);
     hf_blob_turn_answer(turn, req, status);
 }

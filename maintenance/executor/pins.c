@@ -154,9 +154,12 @@ enum hf_status hf_pins_announce(const struct hf_gc_store *store, const char *job
                                        job != NULL ? job : ANY_JOB, id, unique);
     if (status == HF_OK)
         status = store->files->ops->create(store->files, next, (struct hf_bytes){0}, err);
+    /* Credentials that may delete but not write must still be able to finish a discard. The run
+     * then sees only the pins that exist when it reads them. */
+    if (status == HF_FORBIDDEN)
+        return HF_OK;
     if (status != HF_OK)
-        return hf_error_wrap(err, status, "deleting a checkpoint requires write access to %.200s",
-                             store->home);
+        return hf_error_wrap(err, status, "cannot announce the run in %.200s", store->home);
     hf_pins_withdraw(store, path);
     memcpy(path, next, sizeof next);
     return HF_OK;

@@ -351,6 +351,8 @@ static enum hf_status object_create(struct hf_gc_files *files, const char *path,
     enum hf_status status = hf_blob_wait(&of->loop, &call, err);
     if (status == HF_UNKNOWN)
         status = create_resolve(of, &call, name, body, err);
+    else if (call.req.forbidden)
+        status = hf_error_set(err, HF_FORBIDDEN, "%s", call.req.error.text);
     hf_blob_req_release(&call.req);
     return status;
 }

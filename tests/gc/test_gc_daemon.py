@@ -68,6 +68,17 @@ class Meanwhile(Counting):
         return super().draw(request)
 
 
+class WithoutPut(Counting):
+    """Credentials that may list, read and delete objects, but not write them."""
+
+    def __init__(self):
+        super().__init__()
+        self.dialect.said = {"403 AccessDenied": 1}
+
+    def draw(self, request):
+        return ("403 AccessDenied", 0) if request.method == "PUT" else super().draw(request)
+
+
 class Tests:
     daemon = None
 
@@ -387,6 +398,17 @@ class Bucket(Tests, OnS3, unittest.TestCase):
         before = self.totals()["sweeps"]
         wait_until(lambda: self.totals()["sweeps"] >= before + 3, BOUND_S, "more sweeps")
         self.assertEqual(self.has(taken, *more), [True] * 3, self.daemon.log_text()[-2000:])
+
+    def test_a_discard_is_finished_without_permission_to_write(self):
+        old = self.checkpoint(6) / "_metadata"
+        self.checkpoint(7)
+        proxy = FaultProxy(self.server.port, WithoutPut())
+        self.addCleanup(proxy.stop)
+        self.begin(s3_endpoint=proxy.url)
+        self.commit(6, age=3 * HOUR)
+        self.commit(7, age=2 * HOUR)
+        self.wait_finished(1)
+        self.assertFalse(old.exists())
 
     def test_two_thousand_files_of_a_discard_take_a_dozen_requests(self):
         own = [self.file("shared", size=0) for _ in range(2000)]
