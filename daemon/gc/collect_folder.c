@@ -7,9 +7,8 @@
 
 enum {
     /* One list for its own checkpoints, two for the jobs beside it, and one `_metadata` for each
-     * of two checkpoints, which is read again beside others while it is new. One more
-     * after a failover, when the job's root is read for the other jobs. */
-    REQUESTS = 8,
+     * of two checkpoints, which is read again beside others while it is new. */
+    REQUESTS = 7,
     PAGE = 1000, /* files in one answer */
 };
 

@@ -123,12 +123,11 @@ static void task_mark(struct hf_collect_pass *pass, struct hf_collect_task *task
         hf_collect_task_mark(task, &pass->roots);
 }
 
-/* Marks each job's own checkpoints, as far as there is room for the names. One connection to a
- * bucket is open at a time, so jobs on another storage wait for a pass of their own. */
+/* Marks each job's own checkpoints, as far as there is room for the names. A job in
+ * another checkpoint directory waits for a pass of its own. */
 static void mark_own(struct hf_collect_pass *pass)
 {
-    char storage[HF_COLLECT_STORAGE_SIZE] = "";
-    char other[HF_COLLECT_STORAGE_SIZE];
+    const struct hf_collect_task *first = NULL;
     size_t names = 0;
     struct hf_collect_task *task;
     const struct hf_collect_task *failed = NULL;
@@ -153,10 +152,9 @@ static void mark_own(struct hf_collect_pass *pass)
         }
         if (task->status != HF_OK)
             continue;
-        hf_collect_storage(task->root, other);
-        if (storage[0] == '\0')
-            memcpy(storage, other, sizeof storage);
-        if (names > HF_COLLECT_NAMES_MAX || strcmp(storage, other) != 0) {
+        if (first == NULL)
+            first = task;
+        if (names > HF_COLLECT_NAMES_MAX || !are_beside(first->root, task->root)) {
             task_put_off(task);
             continue;
         }

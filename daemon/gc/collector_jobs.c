@@ -202,6 +202,19 @@ static void due_sooner(uint64_t *at, uint64_t than)
         *at = than;
 }
 
+/* A job can have a checkpoint directory other than its cluster's. Writes the one that its newest
+ * checkpoint shows, if any. */
+static void own_directory_find(struct hf_keyspace ks, const char *cluster, const char *id,
+                               char *out, size_t size)
+{
+    struct hf_checkpoint_info newest;
+    struct hf_bytes root;
+
+    if (hf_checkpoints_of(ks, cluster, id, false, &newest) > 0 &&
+        hf_collect_root(newest.pointer, id, &root) && !HF_MUTANT(gc_groups_by_registration))
+        snprintf(out, size, "%.*s", (int)(root.size - HF_JOB_ID_SIZE), (const char *)root.data);
+}
+
 /* Notes what is due for one job. */
 static void job_look(struct hf_collector *c, struct hf_keyspace ks, const char *cluster,
                      const char *id, uint64_t *steps)
@@ -220,6 +233,7 @@ static void job_look(struct hf_collector *c, struct hf_keyspace ks, const char *
     snprintf(ref.path, sizeof ref.path, "%s", cluster);
     if (!hf_cluster_get(ks, &ref, &info))
         info.checkpoint_dir[0] = '\0';
+    own_directory_find(ks, cluster, id, info.checkpoint_dir, sizeof info.checkpoint_dir);
     w->folder = hf_collect_folder(info.checkpoint_dir);
     w->requests = hf_collect_requests(info.checkpoint_dir, files_of(w));
     if (w->round == 0)
