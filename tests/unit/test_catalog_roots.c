@@ -259,3 +259,19 @@ Test(catalog_roots, every_stored_pointer_of_a_random_catalog_is_a_root)
     cr_assert(states[HF_ROOT_ACTIVE] > 0 && states[HF_ROOT_QUARANTINED] > 0 &&
               states[HF_ROOT_IN_TRASH] > 0);
 }
+
+Test(catalog_roots, ten_thousand_clusters_are_listed_completely)
+{
+    char name[16];
+
+    begin();
+    for (unsigned i = 0; i < 10000; i++) {
+        snprintf(name, sizeof name, "c%u", i);
+        lead("fleet", name);
+        apply(pointer_commit(JOB, 1, "s3://b/" JOB "/chk-1", "{}"));
+    }
+    roots_list();
+    cr_assert_eq(roots.incomplete.status, HF_OK);
+    cr_assert_eq(roots.count, 30000, "a checkpoint, a JAR directory and a writer for each");
+    finish();
+}
