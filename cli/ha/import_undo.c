@@ -225,6 +225,12 @@ static int undo_run(struct undo *u)
     }
     if (status == HF_OK)
         status = hf_import_undo_files(m, NULL, &err);
+    if (status == HF_OK && u->restores_source && m->has_left_shared)
+        status = hf_error_set(
+            &err, HF_CONFLICT,
+            "the source's _metadata cannot be restored, because another import needs the rewritten "
+            "file; undo that import first: %s",
+            m->left_to);
     if (status == HF_OK && hf_import_target_confirm(t, "Delete the imported state",
                                                     u->restores_source ? warning : NULL, &code)) {
         m->created = 0; /* so far, what was found */

@@ -83,6 +83,8 @@ struct hf_import {
     /* Files that an undo has left, and the first import that needs one. */
     uint64_t left;
     char left_to[512];
+    /* One of them is a replaced _metadata that the source uses too. */
+    bool has_left_shared;
     /* Files that an undo has kept because their content has changed. */
     uint64_t changed;
 };

@@ -209,9 +209,12 @@ enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_l
         enum hf_import_change change = hf_import_record_get(file);
         if (change == HF_IMPORT_FOUND)
             change = hf_import_record_get(json_object_get(m->files.inherited, uri));
-        if (status != HF_OK || !hf_import_is_file(file) || change == HF_IMPORT_FOUND ||
-            is_left(m, uri))
+        if (status != HF_OK || !hf_import_is_file(file) || change == HF_IMPORT_FOUND)
             continue;
+        if (is_left(m, uri)) {
+            m->has_left_shared = m->has_left_shared || change == HF_IMPORT_REPLACED_SHARED;
+            continue;
+        }
         if (change != HF_IMPORT_MADE) {
             json_auto_t *replaced = json_deep_copy(file);
             hf_import_record_set(replaced, change);

@@ -335,6 +335,16 @@ class Undo(ImportScenario):
         self.refuse("cannot be restored", "undo", self.undo_id(moved))
         self.assert_recoverable(self.kubernetes)
 
+    def test_undo_of_a_move_whose_metadata_another_import_needs(self):
+        self.suspended_on_kubernetes_ha()
+        alias = self.cp1.replace(self.storage.root, self.storage.link)
+        moved = self.prepare(*self.import_(self.kubernetes, self.daemon, "--move", "--rewrite", f"{self.uri(self.cp1)}={self.uri(alias)}"))
+        copied = self.prepare(*self.import_(self.daemon, self.zookeeper))
+        self.refuse("undo that import first", "undo", self.undo_id(moved))
+        self.succeed("undo", self.undo_id(copied))
+        self.succeed("undo", self.undo_id(moved))
+        self.assert_recoverable(self.kubernetes)
+
     def test_second_undo_of_a_move_revives_nothing(self):
         self.suspended_on_kubernetes_ha()
         note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, "--move")))

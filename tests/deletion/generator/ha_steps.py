@@ -139,7 +139,8 @@ def _undo_import(world: World, record: Record, rng: random.Random) -> None:
     outcome = commands.run(world, rng, actor, ["undo", record.path], calls=50, dry_run=.15, user=record.user)
     if foreign := [path for path in outcome.change.removed_user_files if path not in imported]:
         world.report("LOST by undo of import: a file that no import had written", foreign[:3])
-    if outcome.succeeded_undisturbed and not record.is_undone and cluster.starts == record.starts:
+    is_handed_over = "another import needs them" in outcome.result.output
+    if outcome.succeeded_undisturbed and not record.is_undone and cluster.starts == record.starts and not is_handed_over:
         if changed := [path for path, data in record.old_files.items() if path.endswith("/_metadata") and read(path) != data]:
             world.report("EXIT 0, NOT DONE: undo of import leaves a rewritten _metadata", changed[:3])
     world.imported_files.difference_update(outcome.change.removed)
