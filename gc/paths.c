@@ -20,6 +20,12 @@ enum hf_status hf_gc_path(char out[HF_GC_FILES_PATH_MAX], struct hf_error *err, 
     return HF_OK;
 }
 
+enum hf_status hf_gc_path_in(char out[HF_GC_FILES_PATH_MAX], struct hf_error *err,
+                             const char *directory, const char *name)
+{
+    return hf_gc_path(out, err, "%.*s/%s", (int)hf_path_size(directory, 0), directory, name);
+}
+
 bool hf_gc_ids_have(const uint64_t *ids, size_t count, uint64_t id)
 {
     for (size_t i = 0; i < count; i++) {

@@ -14,6 +14,10 @@ enum {
 /* Formats a whole path. HF_INVALID: it is too long. */
 HF_MUST_USE enum hf_status hf_gc_path(char out[HF_GC_FILES_PATH_MAX], struct hf_error *err,
                                       const char *format, ...) HF_PRINTF(3, 4);
+/* Writes "<directory>/<name>" for a directory that a user or a client spelled, and that may end with
+ * a slash. In a bucket, "a//b" is not "a/b". HF_INVALID: too long. */
+enum hf_status hf_gc_path_in(char out[HF_GC_FILES_PATH_MAX], struct hf_error *err,
+                             const char *directory, const char *name);
 
 /* The id of a checkpoint's folder: "chk-7" gives 7. False for anything else, leading
  * zeros included: Flink writes none, so such a folder is somebody else's. */

@@ -22,7 +22,7 @@ static bool is_job_directory(struct hf_gc_evidence *evidence, const struct hf_cl
     struct hf_location here = {0};
 
     bool is_same =
-        hf_gc_path(uri, NULL, "%s/%s", checkpoint_dir, c->job) == HF_OK &&
+        hf_gc_path_in(uri, NULL, checkpoint_dir, c->job) == HF_OK &&
         hf_location_init(&registered, uri) && hf_location_init(&here, c->target->uri) &&
         hf_location_compare(&evidence->storages, &here, &registered, NULL) == HF_LOCATION_SAME;
     hf_location_release(&registered);

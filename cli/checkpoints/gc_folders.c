@@ -70,7 +70,7 @@ static bool store_in(const struct hf_cli *cli, const char *folder, struct hf_gc_
     char place[HF_GC_FILES_PATH_MAX];
     struct hf_error err;
 
-    if (folder[0] == '\0' || snprintf(uri, sizeof uri, "%s/x", folder) >= (int)sizeof uri ||
+    if (folder[0] == '\0' || hf_gc_path_in(uri, &err, folder, "x") != HF_OK ||
         hf_cli_state_dir(cli, state, &err) != HF_OK ||
         hf_gc_target_place(uri, state, place, &err) != HF_OK)
         return false;
@@ -99,7 +99,7 @@ static bool has_remote_run(struct hf_cli *cli, const char *folder, const char *i
     if (!hf_uri_is_remote(folder) || strstr(id, "-auto") == NULL || !hf_gc_store_id_is_valid(id))
         return false;
     struct hf_gc_target *target = hf_gc_target_new();
-    bool is_found = target != NULL && hf_gc_path(uri, &ignored, "%s/x", folder) == HF_OK &&
+    bool is_found = target != NULL && hf_gc_path_in(uri, &ignored, folder, "x") == HF_OK &&
                     hf_gc_add_root(cli, target, uri, &ignored) == HF_OK &&
                     hf_gc_target_ready(target, &ignored) == HF_OK &&
                     hf_gc_plan_state(&target->store, id, false, &state, &ignored) == HF_OK &&

@@ -115,7 +115,7 @@ static struct hf_gc_target *find_one(struct jobs *jobs, const struct job *job, s
 {
     char folder[HF_GC_FILES_PATH_MAX];
 
-    snprintf(folder, sizeof folder, "%s/%s", jobs->uri, job->id);
+    hf_gc_path_in(folder, NULL, jobs->uri, job->id);
     const struct hf_gc_scope scope = {.cluster = job->is_known ? jobs->cluster : NULL,
                                       .job = job->is_known ? job->id : NULL,
                                       .job_folder = folder};
@@ -166,7 +166,7 @@ static void mark_beside(struct jobs *jobs)
         if (jobs->jobs[i].plan != NULL)
             plans[beside.count++] = jobs->jobs[i].plan;
     }
-    snprintf(folder, sizeof folder, "%s/%s", jobs->uri, jobs->count > 0 ? jobs->jobs[0].id : "");
+    hf_gc_path_in(folder, NULL, jobs->uri, jobs->count > 0 ? jobs->jobs[0].id : "");
     enum hf_status status =
         beside.count > 0 ? hf_gc_add_root(jobs->cli, target, folder, &err) : HF_OK;
     if (status == HF_OK && beside.count > 0) {
@@ -194,7 +194,7 @@ static struct hf_gc_target *open_marked(struct jobs *jobs, struct job *job)
     char folder[HF_GC_FILES_PATH_MAX];
 
     hf_assert(target != NULL);
-    snprintf(folder, sizeof folder, "%s/%s", jobs->uri, job->id);
+    hf_gc_path_in(folder, NULL, jobs->uri, job->id);
     if (hf_gc_add_root(jobs->cli, target, folder, &job->err) != HF_OK ||
         hf_gc_add_changelog(jobs->cli, target, &job->err) != HF_OK) {
         hf_gc_target_free(target);

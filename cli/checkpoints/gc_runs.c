@@ -28,7 +28,8 @@ static enum hf_status open_store(struct hf_cli *cli, const char *folder, bool is
     char uri[HF_GC_FILES_PATH_MAX];
 
     snprintf(runs->folder, sizeof runs->folder, "%s", folder);
-    enum hf_status status = hf_gc_path(uri, err, "%s%s", folder, is_job ? "" : "/x");
+    enum hf_status status =
+        is_job ? hf_gc_path(uri, err, "%s", folder) : hf_gc_path_in(uri, err, folder, "x");
     if (status == HF_OK)
         status = hf_gc_add_root(cli, runs->target, uri, err);
     if (status != HF_OK)

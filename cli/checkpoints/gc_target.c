@@ -163,7 +163,7 @@ static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target
     snprintf(owner->cluster, sizeof owner->cluster, "%s/%s", hf_cli_text(about, "namespace", ""),
              hf_cli_text(about, "cluster", ""));
     if (folder[0] != '\0')
-        snprintf(owner->registered, sizeof owner->registered, "%s/%s", folder, job);
+        hf_gc_path_in(owner->registered, NULL, folder, job);
     if (target->sweep.root_count == 0) {
         status = folder[0] == '\0'
                      ? hf_error_set(err, HF_NOT_FOUND,
@@ -363,7 +363,7 @@ static enum hf_status on_unlisted(void *arg, const struct hf_gc_entry *entry)
         t->sweep.files->ops->stat(t->sweep.files, path, &metadata, unlisted->err);
     if (status != HF_OK || metadata.modified_ms + s->min_age_ms > s->begun_ms)
         return status == HF_NOT_FOUND ? HF_OK : status;
-    snprintf(path, sizeof path, "%s/%s", t->uri, entry->path);
+    hf_gc_path_in(path, NULL, t->uri, entry->path);
     struct hf_gc_discard discard = {.uri = path, .written_by_ms = s->begun_ms - s->min_age_ms};
     return hf_gc_target_add_discard(t, &discard, unlisted->err);
 }

@@ -195,6 +195,17 @@ class Tests:
         self.assertEqual(self.trash(), [])
         self.gc("undo", run["plan"], code=5)
 
+    def test_a_directory_may_end_with_a_slash(self):
+        self.checkpoint(7)
+        self.file("shared")
+        folder = "--folder", self.uri(self.dir) + "/", *self.options()
+        job, = json.loads(self.cli("gc", "plan", "-o", "json", *folder))["jobs"]
+        self.assertEqual(job["delete"]["files"], 1)
+        run = self.run_gc()
+        self.assertIn(run["plan"], self.cli("gc", "status", *folder))
+        self.cli("gc", "purge", "--yes", "--older-than", "0s", *folder)
+        self.assertEqual(self.trash(), [])
+
     def test_a_run_that_was_killed_is_undone_whole(self):
         self.checkpoint(7)
         garbage = [self.file("shared") for _ in range(self.killed)]
