@@ -1,14 +1,14 @@
-/* base/mutant.h: deliberate defects, to prove that the simulator finds them.
+/* base/mutant.h: deliberate defects, to prove that the tests find them.
  *
- * HF_MUTANT(name) is the constant false in every build but the simulator's (tests/sim), so the
- * compiler removes it. There, one defect can be switched on by its name, and the run must fail.
- * What each of them breaks, and which check notices, is in tests/sim/mutants.c. */
+ * HF_MUTANT(name) is the constant false in the released programs, so the compiler removes it. In
+ * the simulators and in the programs that tests/deletion builds, one defect can be enabled by its
+ * name, and a test must then fail. See tests/sim/mutants.c and tests/deletion/mutants.txt. */
 #ifndef HF_BASE_MUTANT_H
 #define HF_BASE_MUTANT_H
 
 #include <stdbool.h>
 
-/* Set by the build files of simulators in tests/. */
+/* Set by the build files in tests/. */
 #ifdef HF_MUTANTS
 extern const char *hf_mutant; /* NULL: none */
 bool hf_mutant_is(const char *name);

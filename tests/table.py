@@ -99,7 +99,8 @@ FETCH_TIMEOUT_S = 3600
 NEED_NOTHING = frozenset((
     "clang-tidy", "crash", "unit, ASan+UBSan", "contract, ASan+UBSan", "sim, many worlds", "sim, failure detector",
     "mutants", "threads, TSan", "fuzz", "model",
-    "deletion, named cases", "deletion, fixed histories", "gc, worlds from a seed", "contract, OSS", "status page", "alerts", "observed", "quotas", "limits", "TLS", "behind proxies",
+    "deletion, named cases", "deletion, planted defects", "deletion, fixed histories",
+    "gc, worlds from a seed", "contract, OSS", "status page", "alerts", "observed", "quotas", "limits", "TLS", "behind proxies",
     "election, ZooKeeper"))
 ON_KUBERNETES = frozenset((
     "election, Kubernetes", "tokens of Kubernetes", "doctor", "gc, unmodified Flink", "orphans on Kubernetes", "commands and options", "migration, killed and repaired",
@@ -413,10 +414,12 @@ SUITES = [
     Suite("deletion", "deletion, named cases", "full", "release", "junit", 600,
           pytest("tests/deletion"), ["tests/deletion/known_faults.txt", "tests/deletion/shim.c"],
           "no command or daemon task deletes what a job needs, in the smallest history of each fault; known faults are expected failures"),
-    # Tier "tool" until tests/deletion/known_faults.txt is empty, because the histories find those faults.
-    Suite("deletion", "deletion, fixed histories", "tool", "release", "junit", 900,
+    Suite("deletion", "deletion, planted defects", "full", "release", "junit", 600,
+          script("tests/deletion/mutants.py"), ["tests/deletion/mutants.py", "tests/deletion/mutants.txt"],
+          "each planted defect of the deletion code fails a case that passes without it"),
+    Suite("deletion", "deletion, fixed histories", "full", "release", "junit", 900,
           script("tests/deletion/generate.py", "--from", "1", "--seeds", "{deletion_seeds}", "--jobs", "{jobs}"), ["tests/deletion/generate.py"],
-          "random histories lose no file that a named source references, and leave no garbage; fails on known faults, so not run by default"),
+          "random histories lose no file that a named source references, and leave no garbage"),
     Suite("packages", "packages", "quick", "release", "exit", 300,
           script("tests/deploy/packages.py"), ["tests/deploy/packages.py", "deploy/packages.cmake"],
           "the Debian packages and RPMs hold what they should, and it runs: daemon, CLI, completion, manual"),

@@ -114,7 +114,7 @@ static enum hf_status check_objects(struct undo *u, struct hf_error *err)
     enum hf_status status = remove_objects(u, true, err);
 
     if (status != HF_OK || t->import.created > 0 || u->step == HF_IMPORT_BEGUN ||
-        u->step == HF_IMPORT_UNDOING)
+        u->step == HF_IMPORT_UNDOING || HF_MUTANT(undo_of_nothing_removes))
         return status;
     return hf_error_set(
         err, HF_NOT_FOUND,

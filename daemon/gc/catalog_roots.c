@@ -213,7 +213,8 @@ static void job_add(struct listing *l, struct job *job)
     bool is_recoverable = checkpoints_add(l, job, run_of(l, job, graph.revision), newest);
     if (job->has_ended)
         return;
-    jars_add(l, "job", job->id, job->state);
+    if (!HF_MUTANT(roots_skip_jars))
+        jars_add(l, "job", job->id, job->state);
     if (job->state == HF_ROOT_ACTIVE)
         writers_add(l, job, newest);
     if (has_graph && !is_recoverable && !HF_MUTANT(roots_skip_restore_paths))

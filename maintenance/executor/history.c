@@ -323,7 +323,7 @@ enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
     if (status == HF_OK)
         status = walk_pass(&w);
     w.is_second_pass = true;
-    if (status == HF_OK)
+    if (status == HF_OK && !HF_MUTANT(undo_skips_metadata))
         status = walk_pass(&w);
     /* Older versions set the mark even if files stayed in the trash, so the trash decides. */
     w.result.was_undone = w.run.marks.undone && w.result.files + w.result.taken == 0;
@@ -397,6 +397,8 @@ static enum hf_status purge_one(void *arg, const char *id)
     struct walk w = {.store = p->store, .mode = purge->mode, .is_purge = true, .err = p->err};
     struct hf_gc_plan_state local;
 
+    if (HF_MUTANT(purge_ignores_dry_run))
+        w.mode = HF_GC_PERFORM;
     if ((purge->id != NULL && strcmp(id, purge->id) != 0) ||
         (purge->suffix != NULL && !has_suffix(id, purge->suffix)))
         return HF_OK;

@@ -97,7 +97,7 @@ static enum hf_status on_pin(void *arg, const struct hf_gc_entry *entry)
                    (int)(dot - entry->path), entry->path);
     if (status == HF_OK)
         status = hf_pin_state(l->files, job_folder, id, &state, l->err);
-    if (status == HF_OK && state != HF_PIN_NONE)
+    if (status == HF_OK && state != HF_PIN_NONE && !HF_MUTANT(pins_unheeded))
         l->visit(l->arg, job_folder, id, state);
     return status;
 }

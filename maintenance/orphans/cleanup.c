@@ -72,7 +72,7 @@ static const char *why_it_stays(const struct hf_cleanup *c, const json_t *ref,
         return "they are not in the folder of this cluster below high-availability.storageDir";
     if (c->needed == NULL && hf_manifest_is_imported_file(ref))
         return "an import has made them, and one to another server may need them";
-    if (hf_json_text(imported, uri)[0] == '\0')
+    if (hf_json_text(imported, uri)[0] == '\0' || HF_MUTANT(cleanup_ignores_imports))
         return NULL;
     snprintf(text, size, "an import needs them: %s", hf_json_text(imported, uri));
     return text;

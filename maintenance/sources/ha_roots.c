@@ -29,7 +29,8 @@ static void add_jars(const struct cluster *c, const char *prefix, const char *id
     root.kind = HF_ROOT_FILES;
     root.uri = uri;
     root.job = id;
-    hf_roots_add(c->roots, &root);
+    if (!HF_MUTANT(sources_forget_jars))
+        hf_roots_add(c->roots, &root);
 }
 
 static void add_writer(const struct cluster *c, const struct hf_ev_pointer *pointer)
@@ -53,7 +54,7 @@ static void add_pointer(const struct cluster *c, const struct hf_ev_pointer *poi
     bool is_application = pointer->kind == HF_EV_POINTER_APPLICATION;
     struct hf_root root = c->root;
 
-    if (pointer->kind != HF_EV_CHECKPOINT && !HF_MUTANT(sources_forget_jars))
+    if (pointer->kind != HF_EV_CHECKPOINT)
         add_jars(c, is_application ? "application_" : "job_", pointer->job);
     /* Flink does not restore from a marked entry, and an application has no restore path. */
     root.kind = pointer->marked || is_application ? HF_ROOT_FILES : HF_ROOT_HANDLE;

@@ -31,7 +31,7 @@ class Daemon(HaStore):
         self.settings: dict[str, str] = {}
         self.log = f"{work}/holdfastd.log"
         self._clock = clock
-        self._environment = {**environment, "SHIM_DAEMON": "1"}
+        self._environment = environment
         self._process: subprocess.Popen[bytes] | None = None
         self._connection: Connection | None = None
         self._cache: dict[str, Any] = {}
@@ -40,7 +40,7 @@ class Daemon(HaStore):
 
     def start(self, settings: Mapping[str, str]) -> None:
         self.settings = {**_SETTINGS, **settings, "listen": f"127.0.0.1:{self.port}"}
-        self._process = programs.start_daemon(self.settings, self._environment, self.log)
+        self._process = programs.start_daemon(self.settings, {**self._environment, "SHIM_DAEMON": "1"}, self.log)
         self._connection = programs.connect_when_ready(self._process, self.port, self.log)
         self._cache_revision = None
         self._wait_until_idle()

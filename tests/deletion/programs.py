@@ -18,6 +18,8 @@ from tests.lib.paths import BUILD
 
 HOLDFAST = str(BUILD / "cli" / "holdfast")
 HOLDFASTD = str(BUILD / "daemon" / "holdfastd")
+#: The same programs with the planted defects, of which the variable HF_MUTANT selects one.
+MUTANT_HOLDFAST, MUTANT_HOLDFASTD = (str(BUILD / "tests" / "deletion" / name) for name in ("mutant_holdfast", "mutant_holdfastd"))
 SHIM = str(BUILD / "tests" / "deletion" / "libdeletion_shim.so")
 USAGE_ERROR = 2  # also the exit code of a change that was not confirmed
 _TIMEOUT_S = 120
@@ -60,7 +62,8 @@ class Command:
     def __init__(self, arguments: Sequence[str], environment: Mapping[str, str], directory: str) -> None:
         self.arguments = arguments
         self._output = tempfile.TemporaryFile(dir=directory)
-        self._process = subprocess.Popen([HOLDFAST, *arguments], stdin=subprocess.DEVNULL, stdout=self._output, stderr=self._output, env=environment, cwd=directory)
+        program = MUTANT_HOLDFAST if "HF_MUTANT" in environment else HOLDFAST
+        self._process = subprocess.Popen([program, *arguments], stdin=subprocess.DEVNULL, stdout=self._output, stderr=self._output, env=environment, cwd=directory)
 
     def wait_until_stopped(self) -> bool:
         """False if the command exited instead."""
@@ -91,8 +94,9 @@ class Command:
 def start_daemon(settings: Mapping[str, str], environment: Mapping[str, str], log: str) -> subprocess.Popen[bytes]:
     """setpriv kills the daemon when the test is killed."""
     options = [word for key, value in settings.items() for word in ("-D", f"{key}={value}")]
+    program = MUTANT_HOLDFASTD if "HF_MUTANT" in environment else HOLDFASTD
     with open(log, "ab") as output:
-        return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "--", HOLDFASTD, *options], env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "--", program, *options], env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
 
 
 def connect_when_ready(process: subprocess.Popen[bytes], port: int, log: str) -> Connection:

@@ -78,6 +78,12 @@ class Sandbox:
     def close(self) -> None:
         self._cleanup.close()
 
+    def plant(self, mutant: str) -> None:
+        """From the next reset() on, the programs under test have this defect. With "", they are the mutant builds without a defect."""
+        for program in (programs.MUTANT_HOLDFAST, programs.MUTANT_HOLDFASTD):
+            require(os.path.exists(program), f"{program} is missing. Build the targets mutant_holdfast, mutant_holdfastd and mutant_catalog_roots.")
+        self._environment["HF_MUTANT"] = mutant
+
     def reset(self, settings: Mapping[str, str] | None = None, in_bucket: bool = False, door: bool = False) -> None:
         """Empties all stores and starts a new daemon with these settings. With `door`, Flink's ZooKeeper is that daemon."""
         self.daemon.kill()

@@ -1,10 +1,13 @@
 """A recorded discard deletes the checkpoint that it was recorded for, and no other. Pins are honored."""
 import shutil
+import threading
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR, MINUTE
+from tests.deletion.daemon import cluster_path
+from tests.deletion.ha_store import Pointer
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
-from tests.lib.failure import require
+from tests.lib.failure import require, wait_until
 
 
 class StaleDiscards(Scenario):
@@ -71,6 +74,18 @@ class Discards(Scenario):
         self.assert_deleted(f"{claimed}/_metadata")
         self.assert_intact(retained)
 
+    def test_discard_of_a_claimed_checkpoint_leaves_the_shared_files_to_a_sweep(self):
+        """The daemon cannot know every job that uses the shared files of another job's directory."""
+        claimed, shared = self.cancelled_job()
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 7)
+        green = PluginJob(self, "green", JOB_B, self.cp2)
+        green.register(claimed)
+        green.complete(2)
+        green.cancel()
+        self.wait(30 * DAY)
+        self.assert_deleted(f"{claimed}/_metadata")
+        self.assert_exist(shared)
+
     def test_discard_that_is_held_does_not_block_later_ones(self):
         claimed, _ = self.cancelled_job()
         PluginJob(self, "red", FIXED_ID, self.cp2).register(claimed, claimed=False)
@@ -91,6 +106,7 @@ class Discards(Scenario):
         PluginJob(self, "green", JOB_B, self.cp2, submit=False).session.call("PUT", f"/graphs/{JOB_B}", graph)
         self.run_daemon_for(2 * HOUR)
         self.assert_intact(subsumed)
+        self.check(self.daemon.get("/v1/gc")["discards"] == 1, "the discard was dropped, so the checkpoint would never be deleted")
 
     def test_discard_of_a_checkpoint_that_the_orphan_scanner_sees(self):
         self.sandbox.reset({"orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig})
@@ -101,6 +117,69 @@ class Discards(Scenario):
         self.run_daemon_for(2 * HOUR)
         self.assert_intact(needed)
         self.assert_deleted(f"{garbage}/_metadata")
+
+    def test_discard_of_a_checkpoint_in_the_daemons_zookeeper_tree(self):
+        self.sandbox.reset(door=True)
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        needed, garbage = job.complete(1), job.complete(2)
+        job.complete(3)
+        self.store_job(self.zookeeper, "green", JOB_B, needed)
+        self.wait(2 * HOUR)
+        self.assert_intact(needed)
+        self.assert_deleted(f"{garbage}/_metadata")
+
+    def test_discard_of_a_checkpoint_from_which_a_job_is_restored_during_the_plan(self):
+        self.reset(in_bucket=True)
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        subsumed = job.complete(1)
+        job.complete(2)
+        green = PluginJob(self, "green", JOB_B, self.cp2)
+        is_planning, is_restored = threading.Event(), threading.Event()
+
+        def hold(request):
+            if request.path.endswith("chk-1/_metadata"):
+                is_planning.set()
+                is_restored.wait(60)
+
+        self.daemon.run_timers(rounds=2)
+        self.sandbox.bucket.server.after_request = hold
+        self.clock.advance(wall=2 * HOUR, monotonic=11)
+        wait_until(lambda: self.daemon.get("/v1/gc") and is_planning.is_set(), 60, "the daemon to plan the discard")
+        green.register(subsumed, claimed=False)
+        is_restored.set()
+        self.daemon.run_timers(0)
+        self.assert_intact(subsumed)
+
+    def test_sweep_after_a_job_was_restored_from_other_files(self):
+        """The first sweep has cached that green references nothing of blue."""
+        self.reset("clean", interval="30d")
+        blue, green = PluginJob(self, "blue", JOB_A, self.cp1), PluginJob(self, "green", JOB_B, self.cp2)
+        shared, garbage = blue.shared_file(), blue.shared_file()
+        first = blue.complete(1, [shared, garbage])
+        green.complete(1)
+
+        def sweep():
+            self.daemon.run_timers(rounds=2)
+            require(self.daemon.call("POST", f"{cluster_path('blue')}/jobs/{JOB_A}/gc/run", {})[0] < 300, "the sweep was not accepted")
+            self.daemon.run_timers(1)
+
+        sweep()
+        green.suspend()
+        PluginJob(self, "green", JOB_B, self.cp2, submit=False).complete(2, [shared])
+        self.clock.advance(wall=2 * DAY)
+        blue.complete(2, deletes=first)
+        sweep()
+        self.assert_exist(shared)
+        self.assert_deleted(garbage)
+
+    def test_requests_are_estimated_for_the_jobs_own_directory(self):
+        """The cluster has registered a local directory, and its job writes to a bucket."""
+        self.reset(in_bucket=True)
+        session = self.daemon.lead("orders", f"file:{self.cp2}", self.uri(self.storage.ha_directory), "first")
+        session.call("PUT", f"/graphs/{JOB_A}", flink_format.job_graph("orders"))
+        session.add_checkpoint(JOB_A, Pointer(1, self.uri(self.checkpoint(f"{self.cp1}/{JOB_A}", 1)), True), self.clock.now_ms(), self.clock.now_ms())
+        self.daemon.run_timers(rounds=2)
+        self.check(self.daemon.get("/v1/gc")["requests_expected"] > 0, "the job is scheduled with the cluster's directory")
 
     def test_ended_application_is_swept(self):
         """The cluster deletes the job's result too, so the sweep waits for a day."""

@@ -5,7 +5,7 @@ import shutil
 
 from tests.deletion.clock import DAY, HOUR, MINUTE
 from tests.deletion.programs import Fault
-from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob
 from tests.deletion.storage import read
 from tests.deletion.test_trash import TrashScenario
 from tests.lib.failure import require
@@ -33,6 +33,19 @@ class Recheck(TrashScenario):
         result = self.run_paused(("gc", "run", "--job-folder", self.job_directory), Fault("stop", 1, "rename"), claim)
         self.check(sum(map(os.path.exists, garbage)) == 2, "the run did not keep the files that it had not reached")
         self.check(result.code == 5 and "2 file(s) of the plan were kept" in result.output and "green" in result.output, "the kept files were not reported")
+
+    def test_a_long_run_keeps_the_jars_of_a_job_that_appears_on_kubernetes_ha(self):
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        jars = [self.jar("orders", f"job_{job}") for job in (JOB_B, FIXED_ID)]
+        self.clock.advance(wall=2 * DAY)
+
+        def submit():
+            for job in (JOB_B, FIXED_ID):
+                self.store_job(self.kubernetes, "orders", job, self.checkpoint(f"{self.cp1}/{job}", 1))
+            self.clock.advance(monotonic=31)
+
+        self.run_paused(("gc", "run", "--ha-folder", self.storage.ha_directory, "--kubernetes", "-A", "--apply"), Fault("stop", 1, "rename"), submit)
+        self.check(any(map(os.path.exists, jars)), "the run did not keep the JAR that it had not reached")
 
     def test_a_long_run_stops_if_a_source_becomes_unreadable(self):
         garbage = self.add_garbage()
@@ -129,7 +142,7 @@ class Pins(TrashScenario):
         checkpoint = self.pinned()
         shutil.rmtree(checkpoint)
         self.checkpoint(self.job_directory, 4)
-        self.prepare("checkpoints", "delete", checkpoint)
+        self.check(self.holdfast("checkpoints", "delete", checkpoint).code == 0, "the deletion was refused")
         self.assert_deleted(f"{checkpoint}/_metadata")
 
     def test_the_later_checkpoint_can_be_pinned(self):

@@ -99,7 +99,7 @@ class RoundTrips(ImportScenario):
     def test_second_move_leaves_the_checkpoint_behind(self):
         """After a move from Holdfast, only the restore path in the job graph references the checkpoint."""
         self.suspended_on_holdfast()
-        self.prepare(*self.import_(self.daemon, self.kubernetes, "--move"))
+        self.succeed(*self.import_(self.daemon, self.kubernetes, "--move"))
         self.move_or_refuse(self.kubernetes, self.zookeeper, *self.copy_to_cp2())
 
     def test_move_claims_the_users_savepoint(self):
@@ -351,6 +351,14 @@ class Undo(ImportScenario):
         self.prepare("undo", note)
         self.kubernetes.drop("orders")  # the job has run, and was cancelled
         self.check("already been undone" in self.holdfast("undo", note).output and not self.kubernetes.jobs("orders"), "the undo ran again")
+
+    def test_undo_of_a_move_to_holdfast_after_one_of_two_jobs_was_cancelled(self):
+        self.suspended_on_kubernetes_ha()
+        self.store_job(self.kubernetes, "orders", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+        moved = self.prepare(*self.import_(self.kubernetes, self.daemon, "--move"))
+        PluginJob(self, "orders", JOB_B, self.cp1, submit=False).cancel()
+        self.refuse("has run since", "undo", self.undo_id(moved))
+        self.check(not self.kubernetes.jobs("orders"), "the cancelled job would be recovered")
 
     def test_undo_of_a_move_after_one_of_two_jobs_was_cancelled(self):
         self.suspended_on_kubernetes_ha()

@@ -35,6 +35,20 @@ class StorageDirectory(Scenario):
         self.sweep("--holdfast")
         self.assert_exist(jar)
 
+    def test_jar_of_a_job_in_the_daemons_trash(self):
+        PluginJob(self, "orders", JOB_A, self.cp1).suspend()
+        jar = self.jar("orders", f"job_{JOB_A}")
+        self.prepare("clusters", "discard", "orders", PluginJob(self, "orders", JOB_B, self.cp1, owner="second").session.quarantine)
+        self.sweep("--holdfast")
+        self.assert_exist(jar)
+
+    def test_jar_of_a_job_on_kubernetes_ha(self):
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        needed, garbage = self.jar("orders", f"job_{JOB_A}"), self.jar("orders", f"job_{JOB_B}")
+        self.sweep("--kubernetes", "-A", "--apply")
+        self.assert_exist(needed)
+        self.assert_deleted(garbage)
+
     def test_files_of_a_cluster_that_has_moved_away(self):
         """The daemon still has the registration of a cluster that now runs on Kubernetes HA."""
         job = PluginJob(self, "orders", JOB_A, self.cp1)

@@ -144,6 +144,19 @@ class RootsThatCannotBeRead(Claimed):
         shutil.rmtree(self.cp2)
         self.assert_shared_state_is_kept()
 
+    def test_a_namesake_does_not_stand_in_for_a_storage_that_is_not_mounted(self):
+        self.green_references(self.shared)
+        shutil.rmtree(self.cp2)
+        self.checkpoint(f"{self.cp1}/{JOB_B}", 2)
+        self.assert_shared_state_is_kept()
+
+    def test_an_imported_job_on_a_storage_that_is_not_mounted(self):
+        """The daemon has not seen the restore. It only sees that the first checkpoint is not number 1."""
+        PluginJob(self, "green", JOB_B, self.cp2).complete(2, [self.shared])
+        for directory in (self.retained, self.cp2):
+            shutil.rmtree(directory)
+        self.assert_shared_state_is_kept()
+
     def test_a_damaged_checkpoint(self):
         _, listed = self.green_references(self.shared)
         self.storage.write(f"{listed}/_metadata", b"")

@@ -19,6 +19,17 @@ class Sources(Claimed):
         self.deploy({"job": {"state": "suspended"}}, {"lifecycleState": "SUSPENDED", "jobStatus": {"upgradeSavepointPath": self.uri(latest)}})
         self.assert_only_garbage_is_swept()
 
+    def test_suspended_flink_deployment_on_a_storage_that_is_not_mounted(self):
+        shutil.rmtree(self.retained)
+        latest = self.uri(f"{self.cp2}/{JOB_B}/chk-2")
+        self.deploy({"job": {"state": "suspended"}}, {"lifecycleState": "SUSPENDED", "jobStatus": {"upgradeSavepointPath": latest}})
+        self.check(self.sweep().code != 0, "the checkpoint that was not read is not reported")
+        self.assert_exist(self.shared)
+
+    def test_kubernetes_ha_is_read_in_addition_to_the_daemon(self):
+        self.green_references(self.shared)
+        self.assert_only_garbage_is_swept()
+
     def test_running_flink_deployment_without_ha(self):
         self.checkpoint(f"{self.cp2}/{JOB_B}", 2, [self.shared])
         shutil.rmtree(self.retained)
