@@ -8,6 +8,7 @@
 
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 enum { TIMEOUT_MAX_MS = 3600 * 1000, NAMES_SIZE = 256 };
 
@@ -184,11 +185,11 @@ static enum hf_status foreign_option(const struct hf_cli *cli, const struct hf_c
     const struct hf_cli_command *command = cli->command;
     char takers[NAMES_SIZE];
 
-    if (option->class == HF_OPTION_GLOBAL) {
+    if (option->class == HF_OPTION_GLOBAL || hf_cli_has_word(command->ignored, option->name)) {
         hf_cli_warn("'%s' does not use --%s", command->name, option->name);
         return HF_OK;
     }
-    if (option->class == HF_OPTION_SCOPE || hf_cli_has_word(command->ignored, option->name))
+    if (option->class == HF_OPTION_SCOPE)
         return hf_cli_unused(cli, err, "--%s", option->name);
     if (!list_takers(cli, option, takers))
         return hf_error_set(err, HF_INVALID, "'%s' has no option --%s; see `holdfast %s --help`",
@@ -213,6 +214,18 @@ static enum hf_status check_output(const struct hf_cli *cli, struct hf_error *er
     return HF_OK;
 }
 
+/* 60s and 1m are the same value. */
+static bool is_same_value(const struct hf_cli_option *option, const char *a, const char *b)
+{
+    uint64_t first;
+    uint64_t second;
+
+    if (option->type == HF_OPTION_TIME && hf_time_parse(a, 0, &first) &&
+        hf_time_parse(b, 0, &second))
+        return first == second;
+    return strcmp(a, b) == 0;
+}
+
 /* Whether a later option overrides this one with another value. */
 static bool is_overridden(const struct hf_cli_line *line, size_t index)
 {
@@ -220,7 +233,7 @@ static bool is_overridden(const struct hf_cli_line *line, size_t index)
 
     for (size_t i = index + 1; i < line->option_count; i++) {
         if (line->options[i].option == typed->option &&
-            strcmp(line->options[i].value, typed->value) != 0)
+            !is_same_value(typed->option, line->options[i].value, typed->value))
             return true;
     }
     return false;
@@ -234,7 +247,9 @@ static enum hf_status take_option(struct hf_cli *cli, const struct hf_cli_line *
 
     if (!hf_cli_command_takes(cli->command, option))
         return foreign_option(cli, option, err);
-    if (option->type == HF_OPTION_TARGET && is_overridden(line, index))
+    bool has_one_value = option->type == HF_OPTION_TARGET || option->type == HF_OPTION_TIME ||
+                         option->type == HF_OPTION_COUNT;
+    if (has_one_value && is_overridden(line, index))
         return hf_cli_unused(cli, err, "--%s '%.200s', because the option is given twice",
                              option->name, value);
     return option->class == HF_OPTION_OWN ? hf_cli_option_set(&cli->opt, option, value, err)
@@ -291,6 +306,21 @@ static enum hf_status check_rule(const struct hf_cli *cli, const struct hf_cli_r
     return hf_cli_unused(cli, err, "%s%s without %s", dashes_of(rule->name), rule->name, needed);
 }
 
+/* Reports a -n that contradicts the argument NAMESPACE/CLUSTER. The slash may instead belong to a
+ * directory or to a cluster-id on ZooKeeper. */
+static enum hf_status check_namespace(const struct hf_cli *cli, struct hf_error *err)
+{
+    const char *name = cli->args[0];
+
+    if (!has_argument(cli, "CLUSTER") || cli->opt.zookeeper != NULL ||
+        (cli->command->has_observed_cluster && !hf_ha_sources_given(cli)))
+        return HF_OK;
+    if (has_argument(cli, "DIR") && (name[0] == '.' || strstr(name, ":/") != NULL ||
+                                     (cli->arg_count == 1 && access(name, F_OK) == 0)))
+        return HF_OK;
+    return hf_cli_namespace_check(cli, name, err);
+}
+
 enum hf_status hf_cli_command_take(struct hf_cli *cli, const struct hf_cli_line *line,
                                    struct hf_error *err)
 {
@@ -313,5 +343,5 @@ enum hf_status hf_cli_command_take(struct hf_cli *cli, const struct hf_cli_line 
         if (is_given(cli, rule->name))
             status = check_rule(cli, rule, err);
     }
-    return status;
+    return status == HF_OK ? check_namespace(cli, err) : status;
 }

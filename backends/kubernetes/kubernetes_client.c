@@ -201,7 +201,9 @@ static enum hf_status call_refused(const struct hf_kube_client *client,
     int code = client->request.code;
     enum hf_status status = HF_INVALID;
 
-    if (code == 404)
+    if (code == 401 || code == 403)
+        status = HF_FORBIDDEN;
+    else if (code == 404)
         status = HF_NOT_FOUND;
     else if (code == 409)
         status = strcmp(reason, "AlreadyExists") == 0 ? HF_EXISTS : HF_CONFLICT;

@@ -67,11 +67,12 @@ struct hf_kube_call {
  * busy, and once with new credentials after a 401. On failure err has the sentence of the API
  * server.
  *
+ *    HF_FORBIDDEN               401 or 403
  *    HF_NOT_FOUND               404
  *    HF_EXISTS, HF_CONFLICT     409 with reason AlreadyExists; any other 409
  *    HF_GONE                    410: a version or a continuation is too old
  *    HF_TOO_LARGE               413, or an answer above HF_KUBE_ANSWER_BYTES_MAX
- *    HF_INVALID                 any other refusal, 401 and 403 too: look at code
+ *    HF_INVALID                 any other refusal
  *    HF_CORRUPT                 the answer is no JSON object
  *    HF_UNAVAILABLE, HF_TIMEOUT no server, 429 or 5xx, after several tries where allowed
  *    HF_UNKNOWN                 a change that may have been carried out: its answer was lost */

@@ -26,6 +26,11 @@ static enum hf_status file_failed(struct hf_error *err, const char *path, const 
                         "%s %.300s: %s", what, path, strerror(error));
 }
 
+static enum hf_status no_directory(const char *path, struct hf_error *err)
+{
+    return hf_error_set(err, HF_NOT_FOUND, "there is no folder '%.300s': make it first", path);
+}
+
 static bool is_pipe(const struct hf_backup_target *t)
 {
     return strcmp(t->path, "-") == 0;
@@ -41,7 +46,7 @@ static enum hf_status target_name(struct hf_backup_target *t, const char *given,
 
     t->in_folder = stat(given, &st) == 0 && S_ISDIR(st.st_mode);
     if (!t->in_folder && (size == 0 || given[size - 1] == '/'))
-        return hf_error_set(err, HF_NOT_FOUND, "there is no folder '%.300s': make it first", given);
+        return no_directory(given, err);
     if (t->in_folder)
         hf_date_text(now_ms, NAME_BEFORE "%Y%m%dT%H%M%SZ" NAME_AFTER, name, sizeof name);
     int n = snprintf(t->path, sizeof t->path, "%s%s%s", given,
@@ -121,7 +126,8 @@ enum hf_status hf_backup_target_check(struct hf_backup_target *t, const char *gi
     if (!overwrites && lstat(t->path, &st) == 0)
         return there_already(t, err);
     if (access(t->folder, W_OK | X_OK) != 0)
-        return file_failed(err, t->part, "cannot write");
+        return errno == ENOENT ? no_directory(t->folder, err)
+                               : file_failed(err, t->part, "cannot write");
     return part_is_in_use(AT_FDCWD, t->part) ? part_refused(t, err) : HF_OK;
 }
 

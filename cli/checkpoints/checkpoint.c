@@ -78,6 +78,9 @@ static enum hf_status uri_from_daemon(struct hf_cli *cli, char out[HF_GC_FILES_P
         return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster",
                             cli->args[0]);
     enum hf_status status = hf_gc_scope_take(cli, cli->arg_count, &scope, err);
+    if (status == HF_OK && scope.cluster == NULL)
+        return hf_error_set(err, HF_INVALID,
+                            "specify the checkpoint's directory, or CLUSTER JOB ID");
     if (status == HF_OK && scope.job == NULL)
         status = take_only_job(cli, &scope, path, err);
     if (status == HF_OK)

@@ -2,17 +2,28 @@
  * the daemon. */
 #include "base/memory.h"
 #include "cli/checkpoints/checkpoint.h"
+#include "cli/checkpoints/job_owner.h"
 #include "cli/common/client.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/list.h"
 #include "cli/common/output.h"
+#include "cli/common/roots.h"
 #include "gc/sweep/checkpoints.h"
+#include "maintenance/sources/ha_roots.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+/* The cluster whose checkpoint directory is listed, and the jobs of all clusters. */
+struct owner {
+    char cluster[HF_CLI_CELL_SIZE];
+    struct hf_roots roots;
+};
+
 /* A list that is being made from folders. */
 struct catalogue {
+    /* NULL: the jobs of all clusters are listed. */
+    const struct owner *owner;
     struct hf_gc_target *target;
     struct hf_gc_files *files;
     /* The folder that is being listed, as a path of the storage. */
@@ -99,6 +110,9 @@ static enum hf_status on_job(void *arg, const struct hf_gc_entry *entry)
         return on_found(cat, entry);
     if (entry->kind != HF_GC_DIRECTORY || !hf_gc_job_is_valid(HF_BYTES_OF_STRING(entry->path)))
         return HF_OK;
+    if (cat->owner != NULL &&
+        hf_gc_other_owner(&cat->owner->roots, cat->owner->cluster, entry->path) != NULL)
+        return HF_OK;
     if (hf_gc_path(folder, cat->err, "%s/%s", parent, entry->path) != HF_OK)
         return cat->err->status;
     cat->folder = folder;
@@ -161,10 +175,10 @@ static int tell_list(struct hf_cli *cli, const char *uri, json_t *list)
 /* Complete checkpoints of one job's folder (one_job), or of all jobs in a
  * folder. Files are looked at with -o wide and -o json only: that takes a
  * request for each in a bucket. */
-static int list_folder(struct hf_cli *cli, const char *uri, bool one_job)
+static int list_folder(struct hf_cli *cli, const char *uri, bool one_job, const struct owner *owner)
 {
     struct hf_error err = {0};
-    struct catalogue cat = {.target = hf_gc_target_new(), .err = &err};
+    struct catalogue cat = {.owner = owner, .target = hf_gc_target_new(), .err = &err};
 
     hf_assert(cat.target != NULL);
     enum hf_status status = hf_gc_add_root(cli, cat.target, uri, &err);
@@ -211,8 +225,8 @@ static int list_daemon(struct hf_cli *cli, const char *cluster, const char *job)
         return hf_cli_fail(&err);
     json_t *list = json_object_get(answer, "checkpoints");
     /* A job that does not exist has an empty list as well. */
-    bool exists = json_array_size(list) > 0 ||
-                  hf_cli_get_at(cli, &found, &err, "%s/jobs/%s", path, job) == HF_OK;
+    bool exists =
+        json_array_size(list) > 0 || hf_gc_get_job(cli, cluster, job, &found, &err) == HF_OK;
     if (!exists || hf_cli_select(cli, list, &err) != HF_OK)
         return hf_cli_fail(&err);
     json_auto_t *newest_first = json_array();
@@ -223,6 +237,32 @@ static int list_daemon(struct hf_cli *cli, const char *cluster, const char *job)
     return hf_cli_list_end(cli, table, json_incref(answer));
 }
 
+/* Lists the cluster's checkpoint directory without the jobs of other clusters, or scope->job in it.
+ * Releases owner->roots. */
+static int list_cluster(struct hf_cli *cli, struct hf_gc_scope *scope, const char *directory,
+                        struct owner *owner)
+{
+    const struct hf_roots_loader loader = hf_cli_roots_loader(cli);
+    bool one_job = scope->job != NULL;
+    struct hf_error err = {0};
+
+    /* The files of -f cannot be read again if they are stdin. */
+    enum hf_status status =
+        cli->opt.file.count == 0 ? loader.load(loader.arg, &owner->roots, &err) : HF_OK;
+    if (owner->roots.incomplete.status != HF_OK)
+        hf_cli_warn("the list may include jobs of other clusters: %s",
+                    owner->roots.incomplete.text);
+    if (status == HF_OK && one_job)
+        status = hf_gc_check_owner(&owner->roots, owner->cluster, scope->job, &err);
+    if (status == HF_OK && one_job)
+        status = hf_gc_scope_job_in(scope, directory, &err);
+    int code = status == HF_OK
+                   ? list_folder(cli, one_job ? scope->job_folder : directory, one_job, owner)
+                   : hf_cli_end(status, &err);
+    hf_roots_release(&owner->roots);
+    return code;
+}
+
 /* For an unmodified Flink: the first retained checkpoint tells in which folder
  * all jobs have theirs. */
 static int list_observed(struct hf_cli *cli, struct hf_gc_scope *scope)
@@ -230,6 +270,7 @@ static int list_observed(struct hf_cli *cli, struct hf_gc_scope *scope)
     struct hf_ha_sources *sources = NULL;
     const struct hf_evidence *e = NULL;
     struct hf_error err = {0};
+    struct owner owner = {.cluster = ""};
     char folder[HF_GC_FILES_PATH_MAX] = "";
 
     enum hf_status status = hf_ha_sources_observe(cli, scope->cluster, &sources, &e, &err);
@@ -243,12 +284,13 @@ static int list_observed(struct hf_cli *cli, struct hf_gc_scope *scope)
         status = hf_error_set(
             &err, HF_NOT_FOUND,
             "the cluster retains no checkpoint that shows its checkpoint directory; use --folder");
+    if (status == HF_OK) {
+        snprintf(owner.cluster, sizeof owner.cluster, "%s%s%s", e->cluster.namespace_,
+                 e->cluster.namespace_[0] != '\0' ? "/" : "", e->cluster.id);
+        hf_observation_add_roots(&sources->orphans.found, &owner.roots);
+    }
     hf_ha_sources_close(sources);
-    if (status == HF_OK && scope->job != NULL)
-        status = hf_gc_scope_job_in(scope, folder, &err);
-    if (status != HF_OK)
-        return hf_cli_end(status, &err);
-    return list_folder(cli, scope->job != NULL ? scope->job_folder : folder, scope->job != NULL);
+    return status == HF_OK ? list_cluster(cli, scope, folder, &owner) : hf_cli_end(status, &err);
 }
 
 static int run_list(struct hf_cli *cli)
@@ -266,7 +308,7 @@ static int run_list(struct hf_cli *cli)
         if (hf_gc_without_cluster(cli, &err) != HF_OK)
             return hf_cli_fail(&err);
         return list_folder(cli, scope.folder != NULL ? scope.folder : scope.job_folder,
-                           scope.folder == NULL);
+                           scope.folder == NULL, NULL);
     }
     if (scope.cluster == NULL)
         return hf_cli_refuse(
@@ -279,7 +321,9 @@ static int run_list(struct hf_cli *cli)
     enum hf_status status = hf_gc_folder_of_cluster(
         cli, scope.cluster, "; specify --folder, or one of its jobs (`holdfast jobs` lists them)",
         where, &err);
-    return status == HF_OK ? list_folder(cli, where, false) : hf_cli_fail(&err);
+    struct owner owner = {.cluster = ""};
+    hf_cli_cluster_name(cli, scope.cluster, owner.cluster);
+    return status == HF_OK ? list_cluster(cli, &scope, where, &owner) : hf_cli_fail(&err);
 }
 
 const struct hf_cli_command hf_command_checkpoints_list = {
@@ -288,7 +332,8 @@ const struct hf_cli_command hf_command_checkpoints_list = {
     .summary = "List completed checkpoints and savepoints, newest first",
     .description =
         "For a cluster or a directory, lists the checkpoints in the checkpoint storage, including "
-        "those of earlier jobs; -o wide and -o json also verify their files. For CLUSTER JOB, "
+        "those of earlier jobs; -o wide and -o json also verify their files. For a cluster, "
+        "the jobs of other clusters are omitted. For CLUSTER JOB, "
         "lists the checkpoints that the daemon retains for the job's recovery.",
     .run = run_list,
     .options = HF_CLI_DAEMON HF_CLI_LIST HF_CLI_HA_SOURCE

@@ -19,7 +19,8 @@ static int change_pin(struct hf_cli *cli, struct hf_cli_checkpoint *c, bool set)
 
     enum hf_status status = hf_cli_checkpoint_job_folder(c, path, &err);
     snprintf(metadata, sizeof metadata, "%s/_metadata", c->folder);
-    if (status == HF_OK && set)
+    /* A pin can outlive its checkpoint. */
+    if (status == HF_OK && (set || !hf_cli_checkpoint_is_pinned(c)))
         status = c->files->ops->stat(c->files, metadata, &entry, &err);
     if (status == HF_OK && !hf_cli_confirm(cli, &change, &code))
         return code;
@@ -82,6 +83,7 @@ const struct hf_cli_command hf_command_checkpoints_unpin = {
     .rules = {{"quiet", .help = "print nothing"}},
     .examples = {{"checkpoints unpin /checkpoints/JOB_ID/chk-16",
                   "Allow the checkpoint's deletion again"}},
-    .exits = {{4, "the daemon does not know the cluster, job or checkpoint"},
+    .exits = {{4,
+               "the cluster or job does not exist, or the checkpoint neither exists nor is pinned"},
               {5, "another GC run holds the lock of the checkpoint directory"}},
 };

@@ -30,8 +30,9 @@ const struct hf_cli_command hf_command_gc_plan = {
     .summary = "List the files that no checkpoint references",
     .description =
         "For one job, lists each file that `gc run` would delete, with the reason; -o wide also "
-        "lists the retained files. For a cluster, or a directory that contains several jobs, "
-        "prints the totals of each job. DIR is a path or URI, and needs no daemon. This command is "
+        "lists the retained files. For a cluster of the daemon, or a directory that contains "
+        "several jobs, prints the totals of each job. A cluster on Kubernetes HA or ZooKeeper HA "
+        "requires JOB. DIR is a path or URI, and needs no daemon. This command is "
         "read-only.",
     .run = run_gc_plan,
     .options = HF_GC_PLAN_OPTIONS "no-headers",

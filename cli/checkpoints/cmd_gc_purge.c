@@ -1,5 +1,6 @@
 /* `holdfast gc purge`: permanently deletes files in the trash. */
 #include "cli/checkpoints/gc_runs.h"
+#include "cli/checkpoints/job_owner.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/output.h"
@@ -14,6 +15,7 @@ static enum hf_status take_cluster(struct hf_cli *cli, struct hf_gc_scope *scope
                                    struct hf_error *err)
 {
     char folder[HF_GC_FILES_PATH_MAX];
+    json_auto_t *job = NULL;
 
     if (hf_gc_scope_has_folder(scope))
         return hf_cli_unused(cli, err, "CLUSTER JOB together with a directory");
@@ -26,7 +28,8 @@ static enum hf_status take_cluster(struct hf_cli *cli, struct hf_gc_scope *scope
                             "specify JOB, or use --folder %.300s to purge the trash of all jobs in "
                             "that directory, including those of other clusters",
                             folder);
-    return hf_gc_scope_job_in(scope, folder, err);
+    status = hf_gc_get_job(cli, scope->cluster, scope->job, &job, err);
+    return status == HF_OK ? hf_gc_scope_job_in(scope, folder, err) : status;
 }
 
 static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs)

@@ -24,6 +24,7 @@ static void forget_plan(struct hf_gc_cli_plan *p, const char *id)
 
     if (hf_gc_planning_forget(&p->plan, id, &err) != HF_OK)
         hf_cli_print(stderr, "holdfast: the plan %s is left: %s\n", id, err.text);
+    hf_gc_store_abandon(&p->plan.target->store);
 }
 
 /* Prints what was done. "changed": files that were written since the plan was

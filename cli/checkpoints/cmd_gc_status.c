@@ -91,9 +91,8 @@ static enum hf_status select_jobs(struct hf_cli *cli, const struct hf_gc_scope *
     char path[HF_CLI_PATH_MAX] = "";
     json_auto_t *known = NULL;
 
-    if (scope->cluster != NULL && !hf_cli_observed_path(cli, scope->cluster, path))
-        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster",
-                            scope->cluster);
+    if (scope->cluster != NULL && hf_cli_observed_path(cli, scope->cluster, path, err) != HF_OK)
+        return err->status;
     for (size_t i = json_array_size(jobs); i-- > 0;) {
         if (!is_selected(cli, scope, path, json_array_get(jobs, i)))
             json_array_remove(jobs, i);
@@ -225,6 +224,7 @@ const struct hf_cli_command hf_command_gc_status = {
     .run = run_gc_status,
     .options = HF_CLI_DAEMON "namespace no-headers config state-dir job-folder folder ha-folder",
     .outputs = "wide json name",
+    .has_observed_cluster = true,
     .rules =
         {{"folder", .excludes = "ha-folder"},
          {"job-folder",

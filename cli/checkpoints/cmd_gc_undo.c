@@ -39,9 +39,10 @@ int hf_gc_undo(struct hf_cli *cli, const char *id)
     struct hf_gc_runs runs;
 
     if (hf_gc_scope_take(cli, 0, &scope, &err) != HF_OK ||
-        (hf_gc_scope_has_folder(&scope) && hf_gc_without_cluster(cli, &err) != HF_OK) ||
         hf_gc_runs_open(cli, &scope, id, &runs, &err) != HF_OK)
         return hf_cli_fail(&err);
+    if (hf_gc_scope_has_folder(&scope))
+        hf_gc_without_daemon(cli);
     enum hf_status status = undo_run(cli, &runs, &undone, &err);
     hf_gc_target_free(runs.target);
     if (status != HF_OK)
@@ -69,6 +70,7 @@ const struct hf_cli_command hf_command_gc_undo = {
         "daemon knows. Existing files are never overwritten.",
     .run = run_gc_undo,
     .options = HF_CLI_DAEMON "config state-dir job-folder folder ha-folder",
+    .ignored = "namespace",
     .changes = true,
     .rules = {{"folder", .excludes = "ha-folder"},
               {"job-folder",

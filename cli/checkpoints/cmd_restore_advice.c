@@ -253,8 +253,9 @@ static int run_restore_advice(struct hf_cli *cli)
     json_auto_t *answer = NULL;
     enum hf_status status;
 
-    if (cluster != NULL && !hf_ha_sources_given(cli) && !hf_cli_observed_path(cli, cluster, path))
-        return hf_cli_refuse(HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
+    if (cluster != NULL && !hf_ha_sources_given(cli) &&
+        hf_cli_observed_path(cli, cluster, path, &err) != HF_OK)
+        return hf_cli_fail(&err);
     advice.job = cli->args[1];
     if (advice.job != NULL && !hf_ha_sources_given(cli) &&
         hf_cli_job_complete(cli, cluster, &advice.job, job, &err) != HF_OK)
@@ -299,6 +300,7 @@ const struct hf_cli_command hf_command_checkpoints_restore_advice = {
     .outputs = "json name",
     .ignored_args = 1,
     .has_ha_source = true,
+    .has_observed_cluster = true,
     .rules = {HF_CLI_HA_SOURCE_RULES, {"holdfast", .excludes = HF_CLI_ON_STOCK_HA}},
     .examples = {{"checkpoints restore-advice flink/orders",
                   "Show the advice for the jobs of a cluster"},

@@ -8,6 +8,7 @@
  * NOTE, and the others go on. */
 #include "base/memory.h"
 #include "cli/checkpoints/gc_plan.h"
+#include "cli/checkpoints/job_owner.h"
 #include "cli/common/client.h"
 #include "cli/common/list.h"
 #include "cli/common/names.h"
@@ -78,8 +79,8 @@ static enum hf_status find_jobs(struct jobs *jobs, struct hf_error *err)
     return status;
 }
 
-/* Whether the daemon lists the job for the cluster. If not, the folder is of an
- * earlier life, or of another cluster that writes to the same place. */
+/* Whether the daemon lists the job for the cluster. If not, the job has ended, or its cluster
+ * uses another HA service. */
 static bool is_known(struct jobs *jobs, const char *job)
 {
     char path[HF_CLI_PATH_MAX];
@@ -89,6 +90,21 @@ static bool is_known(struct jobs *jobs, const char *job)
     if (jobs->cluster == NULL || !hf_cli_cluster_path(jobs->cli, jobs->cluster, path, sizeof path))
         return false;
     return hf_cli_get_at(jobs->cli, &answer, &ignored, "%s/jobs/%s", path, job) == HF_OK;
+}
+
+static void omit_other_clusters(struct jobs *jobs)
+{
+    char name[HF_CLI_CELL_SIZE];
+    size_t kept = 0;
+
+    hf_cli_cluster_name(jobs->cli, jobs->cluster, name);
+    for (size_t i = 0; i < jobs->count; i++) {
+        const struct job *job = &jobs->jobs[i];
+        if (hf_gc_other_owner(&jobs->evidence.roots, name, job->id) == NULL ||
+            is_known(jobs, job->id))
+            jobs->jobs[kept++] = *job;
+    }
+    jobs->count = kept;
 }
 
 /* Adds the outcome for one job to the list. */
@@ -264,6 +280,8 @@ int hf_gc_plan_jobs(struct hf_cli *cli, const struct hf_gc_scope *scope)
         hf_gc_evidence_release(&jobs.evidence);
         return hf_cli_end(status, &err);
     }
+    if (jobs.cluster != NULL)
+        omit_other_clusters(&jobs);
     jobs.list = json_array();
     jobs.recall = hf_gc_recall_new(); /* NULL: each is read again */
     for (size_t i = 0; i < jobs.count; i++)

@@ -22,6 +22,9 @@ struct finding {
     struct hf_storage_dir *dir;
     /* The last segments of the IDs of the clusters that have a root or a leader in a source. */
     struct hf_gc_refs known;
+    /* The directory name of --ended-cluster, or NULL; and its NAMESPACE/CLUSTER, if given so. */
+    const char *ended;
+    const char *ended_name;
 };
 
 static struct hf_bytes last_segment(const char *path)
@@ -55,6 +58,14 @@ static enum hf_status take_roots(struct finding *f, const struct hf_roots *roots
         hf_cli_warn("not checked: %s", roots->not_checked);
     for (size_t i = 0; status == HF_OK && i < roots->count; i++) {
         const struct hf_root *root = &roots->at[i];
+        const char *slash = strchr(root->cluster, '/');
+        if (f->ended_name != NULL && slash != NULL && strcmp(slash + 1, f->ended) == 0 &&
+            strcmp(root->cluster, f->ended_name) != 0)
+            return hf_error_set(
+                err, HF_CONFLICT,
+                "the directory '%.100s' may belong to the cluster %.200s instead of "
+                "%.200s; to select the directory, use --ended-cluster %.100s",
+                f->ended, root->cluster, f->ended_name, f->ended);
         status = hf_gc_refs_add(&f->known, last_segment(root->cluster));
         if (status == HF_OK && root->uri[0] != '\0')
             status = hf_storage_dir_name(f->dir, HF_BYTES_OF_STRING(root->uri));
@@ -168,12 +179,11 @@ static bool owner_of(const struct hf_evidence *e, char *out, size_t size)
 static enum hf_status take_owners(struct finding *f, const struct hf_orphans *orphans,
                                   struct hf_error *err)
 {
-    const char *ended = hf_text_or(f->cli->opt.ended_cluster, "");
+    const char *ended = hf_text_or(f->ended, "");
     struct hf_gc_files *files = f->target->sweep.files;
     struct hf_observation candidates = {0};
     char owner[HF_ERROR_TEXT_MAX];
 
-    ended += strspn(ended, "/");
     enum hf_status status = ended[0] != '\0' ? candidate_add(&candidates, ended) : HF_OK;
     if (status == HF_OK && f->cli->opt.sole)
         status = files->ops->list(files, f->target->roots[0], false, on_cluster_directory,
@@ -257,6 +267,45 @@ static enum hf_status open_folder(struct finding *f, const char *uri, struct hf_
     return HF_OK;
 }
 
+/* HF_NOT_FOUND: the cluster has neither a directory nor job results. */
+static enum hf_status find_cluster(const struct finding *f, const char *id, struct hf_error *err)
+{
+    static const char *const parents[] = {"", "job-result-store/"};
+    struct hf_gc_files *files = f->target->sweep.files;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+    enum hf_status status = HF_NOT_FOUND;
+
+    for (size_t i = 0; status == HF_NOT_FOUND && id[0] != '\0' && i < HF_COUNT_OF(parents); i++) {
+        status = hf_gc_path(path, err, "%s/%s%s", f->target->roots[0], parents[i], id);
+        if (status == HF_OK)
+            status = files->ops->stat(files, path, &entry, err);
+    }
+    return status;
+}
+
+/* The name of a cluster's directory has no namespace. */
+static enum hf_status take_ended(struct finding *f, const char *name, struct hf_error *err)
+{
+    struct hf_cli_cluster cluster;
+
+    f->ended = name + strspn(name, "/");
+    enum hf_status status = find_cluster(f, f->ended, err);
+    if (status == HF_NOT_FOUND && f->cli->opt.zookeeper == NULL &&
+        hf_cli_cluster_parse(f->cli, name, &cluster) && cluster.id != f->ended) {
+        f->ended = cluster.id;
+        f->ended_name = name;
+        status = hf_cli_namespace_check(f->cli, name, err);
+        if (status == HF_OK)
+            status = find_cluster(f, f->ended, err);
+    }
+    if (status == HF_NOT_FOUND)
+        return hf_error_set(err, status,
+                            "--ended-cluster: %.300s has no files of a cluster '%.200s'",
+                            f->cli->opt.ha_folder, f->ended);
+    return status;
+}
+
 /* Options as settings of the judge. A file has to be a day old, as a cluster
  * that is starting writes it before its HA metadata names it. */
 static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_settings *s,
@@ -267,7 +316,6 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
         .min_age_ms = hf_gc_min_age(cli, 24ull * HOUR),
         .looked = cli->opt.holdfast || hf_ha_sources_given(cli),
         .sole = cli->opt.sole,
-        .ended = cli->opt.ended_cluster,
     };
     if (cli->opt.job_folder != NULL || cli->arg_count > 0)
         return hf_error_set(
@@ -289,6 +337,9 @@ struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_
         status = HF_NO_MEMORY;
     if (status == HF_OK)
         status = open_folder(&f, cli->opt.ha_folder, err);
+    if (status == HF_OK && cli->opt.ended_cluster != NULL)
+        status = take_ended(&f, cli->opt.ended_cluster, err);
+    settings.ended = f.ended;
     if (status == HF_OK)
         status = read_sources(&f, &settings, err);
     hf_gc_refs_release(&f.known);

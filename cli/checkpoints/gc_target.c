@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "base/uri.h"
 #include "cli/checkpoints/gc.h"
+#include "cli/checkpoints/job_owner.h"
 #include "cli/common/client.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/names.h"
@@ -178,7 +179,7 @@ static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target
     if (leader != NULL)
         s->restarted_ms = (uint64_t)hf_json_int(leader, "granted_ms");
     if (status == HF_OK)
-        status = hf_cli_get_at(cli, &known, err, "%s/jobs/%s", path, job);
+        status = hf_gc_get_job(cli, cluster, job, &known, err);
     if (status != HF_OK)
         return status;
     const char *state = hf_cli_text(known, "state", "");
@@ -461,6 +462,9 @@ static enum hf_status fill(struct hf_cli *cli, const struct hf_gc_scope *scope,
     };
 
     add_missing(&evidence->roots, &owner->roots);
+    if (scope->job != NULL && hf_ha_sources_given(cli) &&
+        hf_gc_check_owner(&evidence->roots, owner->cluster, scope->job, err) != HF_OK)
+        return err->status;
     target->managed = owner->source != NULL;
     take_times(cli, &target->sweep.settings);
     enum hf_status status = hf_gc_target_fill(target, &facts, err);

@@ -62,6 +62,27 @@ static enum hf_status take_directory(struct hf_gc_scope *scope, const char *text
     return HF_OK;
 }
 
+/* Flink writes a cluster-id as a path too, so before JOB an absolute path must exist. */
+static bool is_directory_of_jobs(const char *text)
+{
+    return text[0] == '/' ? access(text, F_OK) == 0 : hf_gc_is_location(text);
+}
+
+static enum hf_status take_job_directory(struct hf_gc_scope *scope, const char *text,
+                                         const char *job, struct hf_error *err)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+
+    if (!hf_gc_job_is_valid(HF_BYTES_OF_STRING(job)))
+        return hf_error_set(err, HF_NOT_FOUND,
+                            "%.300s has no job '%.100s'; after a directory, specify all 32 "
+                            "hexadecimal digits of the job ID",
+                            text, job);
+    enum hf_status status =
+        hf_gc_path(directory, err, "%.*s/%s", (int)hf_path_size(text, 0), text, job);
+    return status == HF_OK ? take_directory(scope, directory, err) : status;
+}
+
 enum hf_status hf_gc_scope_take(struct hf_cli *cli, size_t arg_count, struct hf_gc_scope *out,
                                 struct hf_error *err)
 {
@@ -72,6 +93,8 @@ enum hf_status hf_gc_scope_take(struct hf_cli *cli, size_t arg_count, struct hf_
         return HF_OK;
     if (arg_count == 1 && !hf_ha_sources_given(cli) && hf_gc_is_location(cli->args[0]))
         return take_directory(out, cli->args[0], err);
+    if (arg_count == 2 && !hf_ha_sources_given(cli) && is_directory_of_jobs(cli->args[0]))
+        return take_job_directory(out, cli->args[0], cli->args[1], err);
     out->cluster = cli->args[0];
     if (arg_count == 1)
         return HF_OK;
@@ -96,7 +119,7 @@ enum hf_status hf_gc_scope_job_in(struct hf_gc_scope *scope, const char *folder,
                       scope->job);
 }
 
-enum hf_status hf_gc_without_cluster(const struct hf_cli *cli, struct hf_error *err)
+void hf_gc_without_daemon(const struct hf_cli *cli)
 {
     char name[32];
 
@@ -104,6 +127,11 @@ enum hf_status hf_gc_without_cluster(const struct hf_cli *cli, struct hf_error *
         if (hf_cli_option_is_set(&cli->opt, hf_cli_option_named(name)))
             hf_cli_warn("'%s' does not use --%s for a directory", cli->command->name, name);
     }
+}
+
+enum hf_status hf_gc_without_cluster(const struct hf_cli *cli, struct hf_error *err)
+{
+    hf_gc_without_daemon(cli);
     return cli->opt.namespace_ != NULL ? hf_cli_unused(cli, err, "--namespace without a cluster")
                                        : HF_OK;
 }

@@ -27,7 +27,7 @@ HF_MUST_USE enum hf_status hf_gc_location(const char *text, char out[HF_GC_FILES
                                           struct hf_error *err);
 
 /* Takes the directory options, and "[CLUSTER|DIR] [JOB]" from the first `arg_count` arguments.
- * DIR counts as --job-folder if its name is a job ID, and otherwise as --folder.
+ * DIR counts as --job-folder if its name is a job ID, and otherwise as --folder. DIR JOB is DIR/JOB.
  * HF_NOT_FOUND: JOB is not the ID of a job, or the beginning of one. */
 HF_MUST_USE enum hf_status hf_gc_scope_take(struct hf_cli *cli, size_t arg_count,
                                             struct hf_gc_scope *out, struct hf_error *err);
@@ -36,6 +36,8 @@ HF_MUST_USE enum hf_status hf_gc_scope_job_in(struct hf_gc_scope *scope, const c
                                               struct hf_error *err);
 bool hf_gc_scope_has_folder(const struct hf_gc_scope *scope);
 
+/* Warns that the daemon's connection options are unused. */
+void hf_gc_without_daemon(const struct hf_cli *cli);
 /* For a command line that names no cluster: reports -n and the daemon's connection options as
  * unused. Fails as hf_cli_unused does. */
 HF_MUST_USE enum hf_status hf_gc_without_cluster(const struct hf_cli *cli, struct hf_error *err);

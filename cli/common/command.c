@@ -106,6 +106,11 @@ struct hf_cli_option hf_cli_command_option(const struct hf_cli_command *command,
 
     if (option->letter == 'q' && !hf_cli_has_word(command->outputs, "name"))
         own.help = "omit notes; warnings are still printed";
+    if (option->letter == 'n' && hf_cli_has_word(command->options, "kubeconfig"))
+        own.help =
+            "namespace of the cluster (default: $HOLDFAST_NAMESPACE, then the namespace of "
+            "the Holdfast context, then on Kubernetes that of the kubeconfig context, then "
+            "`default`)";
     for (const struct hf_cli_rule *rule = command->rules; rule->name != NULL; rule++) {
         if (strcmp(rule->name, option->name) != 0)
             continue;

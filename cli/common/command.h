@@ -4,8 +4,8 @@
  * the manual page, the shell completion and tests/cli all read the rows.
  *
  * No option is accepted and ignored. If an option or argument would have no effect, a command that
- * changes anything rejects it before it acts. A read-only command prints a warning and continues,
- * so that scripts written for earlier releases keep working. */
+ * changes anything rejects it before it acts, unless the row lists it in `ignored`. A read-only
+ * command prints a warning and continues, so that scripts for earlier releases keep working. */
 #ifndef HF_CLI_COMMON_COMMAND_H
 #define HF_CLI_COMMON_COMMAND_H
 
@@ -55,8 +55,9 @@ struct hf_cli_command {
     /* The formats of -o besides table: any of "wide json name tree". json includes yaml, and name
      * includes --quiet. */
     const char *outputs;
-    /* Of a read-only command: options that earlier releases accepted without effect, and that no
-     * other subcommand of the verb takes. */
+    /* Options that earlier releases accepted without effect, and that draw only a warning. In a
+     * command that changes something, such an option must not mislead about what is changed. A
+     * read-only command need not list the options of the verb's other subcommands. */
     const char *ignored;
     /* Of a read-only command: how many surplus arguments earlier releases accepted without effect. */
     size_t ignored_args;
@@ -71,6 +72,9 @@ struct hf_cli_command {
     bool without_context;
     /* --from names an HA source, and is translated into its aliases (cli/common/ha_sources.h). */
     bool has_ha_source;
+    /* CLUSTER may be an observed cluster whose ID contains a slash. The parser therefore leaves the
+     * comparison with -n to hf_cli_observed_path. */
+    bool has_observed_cluster;
     /* A failed request to the daemon is part of the report, and has no exit code of its own. */
     bool tolerates_failed_requests;
     /* These lists end at the first zeroed entry. A name may have several rules. */

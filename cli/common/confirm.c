@@ -14,6 +14,9 @@ static void print_change(const struct hf_cli_change *change)
 
     hf_cli_print(stderr, "%s: %" PRIu64 " %s%s", change->action, change->count, change->unit,
                  change->count == 1 ? "" : "s");
+    if (change->files > 0)
+        hf_cli_print(stderr, " and %" PRIu64 " file%s", change->files,
+                     change->files == 1 ? "" : "s");
     if (change->bytes > 0)
         hf_cli_print(stderr, " (%s)", hf_cli_bytes((json_int_t)change->bytes, bytes));
     hf_cli_print(stderr, " in %s\n", change->scope);

@@ -12,6 +12,8 @@ struct hf_cli_change {
     uint64_t count;
     /* In the singular; the plural adds "s". */
     const char *unit;
+    /* Files in addition to the units: "2 objects and 4 files". */
+    uint64_t files;
     /* 0: the size is unknown or does not apply. */
     uint64_t bytes;
     /* The directory, cluster or server that is changed. */

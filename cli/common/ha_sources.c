@@ -64,14 +64,16 @@ static bool differ(const char *a, const char *b)
     return a != NULL && b != NULL && a[0] != '\0' && strcmp(a, b) != 0;
 }
 
-/* The option that contradicts the source, or NULL. --kubeconfig and --context agree with ZooKeeper,
- * because JobManagers on Kubernetes can use ZooKeeper HA. */
+/* The option that contradicts the source, or NULL. --kubernetes, --kubeconfig and --context agree
+ * with ZooKeeper, because JobManagers on Kubernetes can use ZooKeeper HA. */
 static const char *contradiction(const struct hf_cli_options *opt, const struct hf_ha_service *from)
 {
     if (opt->holdfast && from->kind != HF_HA_HOLDFAST)
         return "holdfast";
-    if (from->kind != HF_HA_KUBERNETES && (opt->kubernetes || opt->file.count > 0))
-        return opt->kubernetes ? "kubernetes" : "file";
+    if (from->kind == HF_HA_HOLDFAST && opt->kubernetes)
+        return "kubernetes";
+    if (from->kind != HF_HA_KUBERNETES && opt->file.count > 0)
+        return "file";
     if (from->kind == HF_HA_HOLDFAST && (opt->kubeconfig != NULL || opt->context != NULL))
         return opt->kubeconfig != NULL ? "kubeconfig" : "context";
     if (differ(from->context, opt->context))
@@ -108,7 +110,7 @@ enum hf_status hf_ha_source_take(struct hf_cli *cli, struct hf_error *err)
                             "--zookeeper HOSTS",
                             option, option);
     opt->holdfast = from.kind == HF_HA_HOLDFAST;
-    opt->kubernetes = from.kind == HF_HA_KUBERNETES;
+    opt->kubernetes = opt->kubernetes || from.kind == HF_HA_KUBERNETES;
     if (from.context != NULL)
         opt->context = from.context;
     if (from.root != NULL)

@@ -65,21 +65,20 @@ bool hf_cli_cluster_path(const struct hf_cli *cli, const char *cluster, char *ou
     return (size_t)snprintf(out, size, "/v1/clusters/%s/%s", ns_encoded, encoded) < size;
 }
 
-bool hf_cli_observed_path(struct hf_cli *cli, const char *name, char path[HF_CLI_PATH_MAX])
+enum hf_status hf_cli_observed_path(struct hf_cli *cli, const char *name,
+                                    char path[HF_CLI_PATH_MAX], struct hf_error *err)
 {
     char whole[HF_CLI_PATH_MAX];
-    char other[HF_CLI_PATH_MAX];
     struct hf_error ignored;
     json_auto_t *answer = NULL;
 
-    if (!hf_cli_cluster_path(cli, name, path, HF_CLI_PATH_MAX))
-        return false;
     snprintf(whole, sizeof whole, "%s/%s", cli->namespace_, name);
-    if (strchr(name, '/') == NULL || !hf_cli_cluster_path(cli, whole, other, sizeof other))
-        return true;
-    if (hf_cli_get_at(cli, &answer, &ignored, "%s/observed", other) == HF_OK)
-        memcpy(path, other, HF_CLI_PATH_MAX);
-    return true;
+    if (strchr(name, '/') != NULL && hf_cli_cluster_path(cli, whole, path, HF_CLI_PATH_MAX) &&
+        hf_cli_get_at(cli, &answer, &ignored, "%s/observed", path) == HF_OK)
+        return HF_OK;
+    if (!hf_cli_cluster_path(cli, name, path, HF_CLI_PATH_MAX))
+        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", name);
+    return hf_cli_namespace_check(cli, name, err);
 }
 
 bool hf_cli_entry_path(const struct hf_cli *cli, const json_t *entry, char *out, size_t size)

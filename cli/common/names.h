@@ -28,8 +28,10 @@ HF_MUST_USE enum hf_status hf_cli_namespace_check(const struct hf_cli *cli, cons
  * namespace that of -n counts. False: a name is empty, or the path too long. */
 bool hf_cli_cluster_path(const struct hf_cli *cli, const char *cluster, char *out, size_t size);
 /* The same for a cluster that the daemon may observe. On ZooKeeper its id may contain slashes, so
- * the daemon is first queried for a cluster with the whole name as its id. */
-bool hf_cli_observed_path(struct hf_cli *cli, const char *name, char path[HF_CLI_PATH_MAX]);
+ * the daemon is first queried for a cluster with the whole name as its id. Otherwise the name
+ * is compared with -n. */
+HF_MUST_USE enum hf_status hf_cli_observed_path(struct hf_cli *cli, const char *name,
+                                                char path[HF_CLI_PATH_MAX], struct hf_error *err);
 /* The same of an entry of a list, by its members "namespace" and "cluster". */
 bool hf_cli_entry_path(const struct hf_cli *cli, const json_t *entry, char *out, size_t size);
 /* Asks the daemon for the cluster that was typed, so that a slip in its name is no empty answer.

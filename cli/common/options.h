@@ -23,6 +23,7 @@ enum hf_cli_option_type {
     HF_OPTION_TARGET,
     /* A repeatable option: every value counts. */
     HF_OPTION_LIST,
+    /* As with a target, a second, different value is a usage problem. */
     HF_OPTION_TIME,
     HF_OPTION_COUNT,
 };

@@ -321,6 +321,28 @@ static const char *name_split(const struct command *c, const char *name,
     return slash != NULL ? slash + 1 : name;
 }
 
+/* HF_CONFLICT: several namespaces have the cluster-id. HF_NOT_FOUND does not set err. */
+static enum hf_status find_in_any_namespace(const struct command *c, const char *id,
+                                            size_t *out_index, struct hf_error *err)
+{
+    const char *found = NULL;
+
+    for (size_t i = 0; i < c->orphans->count; i++) {
+        const struct hf_ev_cluster *cluster = &c->orphans->evidences[i]->cluster;
+        if (strcmp(cluster->id, id) != 0)
+            continue;
+        if (found != NULL)
+            return hf_error_set(
+                err, HF_CONFLICT,
+                "more than one namespace has a cluster '%.200s', such as %s and %s; "
+                "use NAMESPACE/CLUSTER",
+                id, found, cluster->namespace_);
+        found = cluster->namespace_;
+        *out_index = i;
+    }
+    return found != NULL ? HF_OK : HF_NOT_FOUND;
+}
+
 /* Finds a cluster by "ns/cluster" or "cluster". An id on ZooKeeper has no
  * namespace and may have slashes in it, so the whole name is tried there
  * second. */
@@ -333,11 +355,10 @@ static enum hf_status cluster_find(struct command *c, const char *name, size_t *
     if (hf_orphans_find(c->orphans, namespace_, id, out_index) ||
         hf_orphans_find(c->orphans, NULL, name, out_index))
         return HF_OK;
-    /* With -A, `explain` finds a cluster-id that only one namespace has. */
-    if (c->cli->opt.all_namespaces && !c->cli->command->changes && c->orphans->count == 1 &&
-        strcmp(c->orphans->evidences[0]->cluster.id, name) == 0) {
-        *out_index = 0;
-        return HF_OK;
+    if (c->cli->opt.all_namespaces && !c->cli->command->changes) {
+        enum hf_status status = find_in_any_namespace(c, name, out_index, err);
+        if (status != HF_NOT_FOUND)
+            return status;
     }
     const char *skipped = c->orphans->found.skipped;
     return hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'%s%s%s%s", name,
@@ -366,18 +387,9 @@ static void look_at_one(struct command *c, const char *name,
 }
 
 /* The CLUSTER argument. Flink's documentation writes high-availability.cluster-id as a path. */
-static enum hf_status name_take(const struct command *c, const char **out_name,
-                                struct hf_error *err)
+static const char *name_of(const struct command *c)
 {
-    const char *typed = c->cli->opt.namespace_;
-    char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
-
-    *out_name = c->cli->args[0] + strspn(c->cli->args[0], "/");
-    if (name_split(c, *out_name, namespace_) == *out_name || typed == NULL ||
-        c->orphans->settings.zookeeper != NULL || strcmp(namespace_, typed) == 0)
-        return HF_OK;
-    return hf_cli_unused(c->cli, err, "--namespace %.200s for the cluster '%.200s'", typed,
-                         *out_name);
+    return c->cli->args[0] + strspn(c->cli->args[0], "/");
 }
 
 /* The verdict with everything that it rests on; -o json has the evidence too. */
@@ -385,11 +397,9 @@ static int orphans_explain(struct command *c)
 {
     struct hf_error err = {0};
     char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
-    const char *name;
+    const char *name = name_of(c);
     size_t index;
 
-    if (name_take(c, &name, &err) != HF_OK)
-        return hf_cli_fail(&err);
     look_at_one(c, name, namespace_);
     if (clusters_look(c, &err) != HF_OK || cluster_find(c, name, &index, &err) != HF_OK)
         return hf_cli_fail(&err);
@@ -422,18 +432,37 @@ static bool clean_confirm(struct command *c, const struct hf_evidence *evidence,
     const struct hf_orphans_done plan = hf_cli_plan_count(evidence);
     const char *namespace_ = evidence->cluster.namespace_;
     char scope[HF_HA_SCOPE_SIZE];
-    const struct hf_cli_change change = {
-        .action = "Archive and delete", .count = plan.objects, .unit = "object", .scope = scope};
+    bool keeps_files = c->orphans->settings.keeps_files;
+    const struct hf_cli_change change = {.action = "Archive and delete",
+                                         .count = plan.objects,
+                                         .unit = "object",
+                                         .files = keeps_files ? 0 : plan.files,
+                                         .bytes = keeps_files ? 0 : hf_cli_plan_bytes(evidence),
+                                         .scope = scope};
 
     snprintf(scope, sizeof scope, "cluster %s%s%s on %s", namespace_,
              namespace_[0] != '\0' ? "/" : "", evidence->cluster.id, evidence->cluster.store);
     if (c->cli->output != HF_CLI_JSON)
-        hf_cli_plan(c->cli->out, &plan, c->orphans->settings.keeps_files);
+        hf_cli_plan(c->cli->out, &plan, keeps_files);
     if (hf_cli_confirm(c->cli, &change, out_code))
         return true;
     if (c->cli->opt.dry_run && c->cli->output == HF_CLI_JSON)
         *out_code = hf_cli_orphans_done(c->cli, &plan, "planned");
     return false;
+}
+
+/* -A widens only the search for the owner of a cluster on ZooKeeper. With NAMESPACE/CLUSTER it
+ * cannot mislead about which cluster is deleted. */
+static enum hf_status check_all_namespaces(const struct command *c, const char *name,
+                                           struct hf_error *err)
+{
+    if (!c->cli->opt.all_namespaces || c->cli->opt.zookeeper != NULL)
+        return HF_OK;
+    if (strchr(name, '/') == NULL)
+        return hf_cli_unused(c->cli, err,
+                             "--all-namespaces to find a cluster; use NAMESPACE/CLUSTER");
+    hf_cli_warn("'orphans clean' does not use --all-namespaces for the cluster %s", name);
+    return HF_OK;
 }
 
 /* Steps: complete an earlier clean-up, if there is one (with --yes at once,
@@ -446,11 +475,11 @@ static int orphans_clean(struct command *c)
     struct hf_orphans_done done = {0};
     bool dry = c->cli->opt.dry_run;
     char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
-    const char *name;
+    const char *name = name_of(c);
     size_t index;
     int code;
 
-    if (name_take(c, &name, &err) != HF_OK)
+    if (check_all_namespaces(c, name, &err) != HF_OK)
         return hf_cli_fail(&err);
     if (!dry && c->cli->opt.yes) {
         enum hf_status status = clean_resume(c, name, &done, &err);
@@ -501,7 +530,6 @@ static int clean_run(struct hf_cli *cli)
     "min-age wait no-rest "
 #define SCAN_RULES HF_CLI_HA_SOURCE_RULES, \
     {"from", .help = "where the HA metadata is: kubernetes[:CONTEXT] (default) or zookeeper[:HOSTS[/ROOT]]"}, \
-    {"namespace", .help = "Kubernetes namespace (default: that of the kubeconfig context)"}, \
     {"standalone", .needs = "zookeeper"}, \
     {"ha-folder", .excludes = "storage-dir", .help = "alias of --storage-dir"}, \
     {"min-age", .help = "minimum time between the two scans that prove a cluster orphaned (default: 15m)"}, \
@@ -547,7 +575,8 @@ const struct hf_cli_command hf_command_orphans_explain = {
     .has_ha_source = true,
     .rules = {SCAN_RULES, FILE_RULES},
     .examples = {{"orphans explain flink/orders", "Explain a cluster on Kubernetes HA"}},
-    .exits = {{4, "the cluster has no HA metadata"}},
+    .exits = {{4, "the cluster has no HA metadata"},
+              {5, "with -A, more than one namespace has the cluster"}},
 };
 
 const struct hf_cli_command hf_command_orphans_clean = {
@@ -563,9 +592,11 @@ const struct hf_cli_command hf_command_orphans_clean = {
     .changes = true,
     .confirms = true,
     .has_ha_source = true,
-    .rules = {SCAN_RULES,
-              {"all-namespaces", .needs = "zookeeper"},
-              {"older-than", .help = "refuse if the HA metadata has changed within this time"}},
+    .rules =
+        {SCAN_RULES,
+         {"all-namespaces",
+          .help = "with ZooKeeper and --kubernetes, search all namespaces for the cluster's owner"},
+         {"older-than", .help = "refuse if the HA metadata has changed within this time"}},
     .examples = {{"orphans clean flink/orders --wait", "Scan twice, ask, archive and delete"}},
     .exits = {{4, "the cluster has no HA metadata"},
               {5, "the cluster is not orphaned, or has changed since the scan"}},

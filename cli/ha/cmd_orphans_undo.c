@@ -98,6 +98,7 @@ const struct hf_cli_command hf_command_orphans_undo = {
     .run = undo_run,
     .options = HF_CLI_HA_SOURCE "timeout namespace config storage-dir ha-folder state-dir",
     .outputs = "json",
+    .ignored = "standalone",
     .changes = true,
     .confirms = true,
     .has_ha_source = true,

@@ -269,6 +269,41 @@ static int repair_cluster(struct command *c)
                          c->repair.cleanup.archive.path);
 }
 
+/* The undo writes to the objects that the archive names, so that must be the cluster that is checked
+ * and confirmed. On ZooKeeper, the names of the objects include the root. */
+static enum hf_status look_at_repaired(struct command *c, const json_t *manifest,
+                                       struct hf_error *err)
+{
+    const char *archived = hf_cli_text(manifest, "cluster", "");
+    const char *store = hf_cli_text(manifest, "store", "");
+    bool on_zookeeper = c->place.kind == HF_HA_ZOOKEEPER;
+    char name[HF_HA_SCOPE_SIZE];
+
+    snprintf(name, sizeof name, "%s%s%s",
+             on_zookeeper ? "" : c->place.sources->orphans.settings.namespace_,
+             on_zookeeper ? "" : "/", c->place.cluster);
+    /* hf_repair_undo reports an archive of another kind. */
+    bool is_repair = hf_json_int(manifest, "version") == HF_ARCHIVE_REPAIR &&
+                     strcmp(hf_cli_text(manifest, "backend", ""), hf_ha_kinds[c->place.kind]) == 0;
+    bool is_other = is_repair && strcmp(name, archived) != 0;
+    enum hf_status status =
+        is_other ? HF_OK : hf_ha_place_look(c->cli, &c->place, &c->evidence, err);
+    if (status == HF_OK && is_repair && on_zookeeper && !is_other) {
+        const char *here = c->evidence != NULL ? c->evidence->cluster.store : NULL;
+        if (here == NULL)
+            return hf_error_set(err, HF_NOT_FOUND,
+                                "there is no HA metadata of %.300s; the repair was in %.300s",
+                                hf_ha_place_scope(c->cli, &c->place, name), store);
+        is_other = strcmp(here + strcspn(here, "/"), store + strcspn(store, "/")) != 0;
+    }
+    if (!is_other)
+        return status;
+    return hf_error_set(
+        err, HF_CONFLICT,
+        "the repair was of cluster %.200s on %.300s, not of %.300s. Nothing was changed", archived,
+        store, hf_ha_place_scope(c->cli, &c->place, name));
+}
+
 /* The cluster has to rest again: a JobManager reads its pointers at its start
  * only, so one that runs would not see those that come back. */
 static int repair_undo(struct command *c, const char *archive)
@@ -277,9 +312,9 @@ static int repair_undo(struct command *c, const char *archive)
     struct hf_error err = {0};
     bool dry = cli->opt.dry_run;
 
-    if (hf_ha_place_look(cli, &c->place, &c->evidence, &err) != HF_OK)
-        return hf_cli_fail(&err);
     json_auto_t *manifest = hf_archive_manifest(archive);
+    if (look_at_repaired(c, manifest, &err) != HF_OK)
+        return hf_cli_fail(&err);
     char scope[HF_HA_SCOPE_SIZE];
     const struct hf_cli_change change = {
         .action = "Undo the repair",
@@ -369,8 +404,9 @@ const struct hf_cli_command hf_command_repair = {
         "quarantined.",
     .run = repair_run,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
-    "holdfast namespace cluster-id file complete config state-dir storage-dir wait skew undo",
+    "holdfast namespace cluster-id file complete config state-dir wait skew undo",
     .outputs = "json",
+    .ignored = "storage-dir",
     .changes = true,
     .confirms = true,
     .has_ha_source = true,
@@ -381,12 +417,13 @@ const struct hf_cli_command hf_command_repair = {
               {"complete", .needs = "file"},
               {"kubeconfig", .excludes = "file"},
               {"context", .excludes = "file"},
-              {"wait", .excludes = "file"},
-              {"storage-dir", .excludes = "holdfast"}},
+              {"wait", .excludes = "file"}},
     .examples = {{"repair --from holdfast --cluster-id orders --dry-run",
                   "List the broken pointers"},
                  {"repair --from kubernetes --cluster-id flink/orders",
                   "Repair a cluster on Kubernetes HA"}},
     .exits = {{4, "the cluster does not exist"},
-              {5, "the cluster may be running, or a job has no intact checkpoint"}},
+              {5,
+               "the cluster may be running, a job has no intact checkpoint, or ARCHIVE is of "
+               "another cluster"}},
 };

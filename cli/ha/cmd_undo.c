@@ -185,6 +185,8 @@ static int undo_archive(struct hf_cli *cli, const char *archive, const json_t *m
     if (check_options(cli, kind->operation, kind->options, &err) != HF_OK ||
         hf_ha_address_of_archive(cli, manifest, is_trusted, &address, &err) != HF_OK)
         return hf_cli_fail(&err);
+    if (kind == &repair && cli->opt.storage_dir != NULL)
+        hf_cli_warn("'undo' does not use --storage-dir for a repair");
     if (is_trusted && !cli->endpoints_are_given &&
         strcmp(hf_cli_text(manifest, "backend", ""), "holdfast") == 0)
         (void)!hf_cli_endpoints_take(cli, hf_cli_text(manifest, "store", ""));
@@ -232,8 +234,10 @@ static int undo_run(struct hf_cli *cli)
                    ? hf_cli_trash_restore(cli, id)
                    : hf_cli_fail(&err);
     if (check_options(cli, "an ID that is not an archive in --state-dir",
-                      "config state-dir job-folder folder ha-folder", &err) != HF_OK)
+                      "namespace config state-dir job-folder folder ha-folder", &err) != HF_OK)
         return hf_cli_fail(&err);
+    if (cli->opt.namespace_ != NULL)
+        hf_cli_warn("'undo' does not use --namespace for a GC run");
     if (cli->output == HF_CLI_JSON)
         hf_cli_warn("'undo' does not use -o %s for a GC run", cli->opt.output);
     return hf_gc_undo(cli, id);
@@ -250,11 +254,14 @@ const struct hf_cli_command hf_command_undo = {
     .run = undo_run,
     .options = HF_CLI_DAEMON REPAIR_OPTIONS "to rewrite job-folder folder ha-folder",
     .outputs = "json",
+    .ignored = "changelog-folder standalone",
     .changes = true,
     .confirms = true,
     .rules = {{"from", .excludes = "to",
                .help = "the HA service of the operation (default: as the archive records it)"},
               {"in", .excludes = "to from"},
+              {"namespace",
+               .help = "refuse unless the archive or trash entry is of this namespace"},
               {"to", .help = "the target of the import, if ARCHIVE is the exported archive"},
               {"folder", .excludes = "ha-folder"},
               {"ha-folder", .excludes = "storage-dir",

@@ -106,9 +106,12 @@ enum hf_status hf_ha_addresses_make(const struct hf_cli *cli, const struct hf_ha
         return hf_error_set(err, HF_INVALID, "'%.200s' is not a cluster-id or namespace/cluster-id",
                             name);
     for (size_t i = 0; i < count; i++) {
-        out[i] = (struct hf_ha_address){.service = services[i],
-                                        .namespace_is_given = cluster.namespace_is_given,
-                                        .storage = cli->opt.storage_dir};
+        out[i] =
+            (struct hf_ha_address){.service = services[i],
+                                   .namespace_is_given = cluster.namespace_is_given,
+                                   .is_qualified = services[i].kind == HF_HA_ZOOKEEPER &&
+                                                   has_namespaces && strchr(name + 1, '/') != NULL,
+                                   .storage = cli->opt.storage_dir};
         snprintf(out[i].namespace_, sizeof out[i].namespace_, "%s", cluster.namespace_);
         snprintf(out[i].cluster, sizeof out[i].cluster, "%s",
                  has_namespaces ? cluster.id : name + strspn(name, "/"));

@@ -12,6 +12,8 @@ struct hf_ha_address {
     bool namespace_is_given;
     /* The cluster-id, without the leading slash of Flink's default ("/default"). */
     char cluster[HF_CONFIG_TEXT_MAX];
+    /* On ZooKeeper: `cluster` was given as NAMESPACE/CLUSTER, for another HA service. */
+    bool is_qualified;
     /* high-availability.storageDir, or NULL. */
     const char *storage;
 };

@@ -37,6 +37,30 @@ enum hf_status hf_ha_archive_path(const char *argument, char out[HF_GC_FILES_PAT
     return HF_OK;
 }
 
+/* To a command that involves only ZooKeeper, such as `export`, NAMESPACE/CLUSTER is one cluster-id.
+ * If that cluster exists, the name is ambiguous. */
+static enum hf_status check_unambiguous(const struct hf_ha_place *p,
+                                        const struct hf_ha_address *address, const char *name,
+                                        struct hf_error *err)
+{
+    const char *root = address->service.root + strspn(address->service.root, "/");
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_zk_node node;
+
+    enum hf_status status = hf_gc_path(path, err, "%s%.*s/%s", root[0] != '\0' ? "/" : "",
+                                       (int)hf_path_size(root, 0), root, name);
+    if (status == HF_OK)
+        status = hf_zk_client_read(p->sources->orphans.zk, path, &node, err);
+    if (status != HF_OK)
+        return status == HF_NOT_FOUND ? HF_OK : status;
+    return hf_error_set(
+        err, HF_INVALID,
+        "'%.200s' is ambiguous, because ZooKeeper has a cluster with that ID. For the "
+        "cluster '%.200s', use -n %.100s --cluster-id %.200s. For the other, use "
+        "`holdfast export` and import the archive",
+        name, address->cluster, address->namespace_, address->cluster);
+}
+
 /* ZooKeeper has no list of processes. With --kubeconfig beside it, Kubernetes
  * is asked for the cluster's owner; without, the lack of a session has to be
  * enough (`standalone`). */
@@ -66,7 +90,9 @@ enum hf_status hf_ha_place_open(struct hf_cli *cli, const struct hf_ha_address *
     s->cluster = p->cluster;
     s->storage = address->storage;
     s->reads_all = true;
-    return hf_orphans_open(&p->sources->orphans, s, err);
+    status = hf_orphans_open(&p->sources->orphans, s, err);
+    return status == HF_OK && address->is_qualified ? check_unambiguous(p, address, name, err)
+                                                    : status;
 }
 
 const char *hf_ha_place_scope(const struct hf_cli *cli, const struct hf_ha_place *p,

@@ -113,6 +113,12 @@ void hf_cli_explain(FILE *out, const struct hf_orphans *orphans, size_t index)
         hf_cli_print(out, "  %s\n", evidence->rows_object[i].name);
 }
 
+static bool has_file(const struct hf_ev_pointer *pointer)
+{
+    return pointer->file == HF_EV_THERE || pointer->file == HF_EV_SHORT ||
+           pointer->file == HF_EV_DAMAGED;
+}
+
 /* Counts only files that are there: pointers to missing ones have nothing to
  * archive. */
 struct hf_orphans_done hf_cli_plan_count(const struct hf_evidence *evidence)
@@ -122,10 +128,17 @@ struct hf_orphans_done hf_cli_plan_count(const struct hf_evidence *evidence)
     for (size_t i = 0; i < evidence->count_object; i++)
         plan.objects += hf_orphans_removes(&evidence->rows_object[i]);
     for (size_t i = 0; i < evidence->count_pointer; i++)
-        plan.files += evidence->rows_pointer[i].file == HF_EV_THERE ||
-                      evidence->rows_pointer[i].file == HF_EV_SHORT ||
-                      evidence->rows_pointer[i].file == HF_EV_DAMAGED;
+        plan.files += has_file(&evidence->rows_pointer[i]);
     return plan;
+}
+
+uint64_t hf_cli_plan_bytes(const struct hf_evidence *evidence)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < evidence->count_pointer; i++)
+        bytes += has_file(&evidence->rows_pointer[i]) ? evidence->rows_pointer[i].file_size : 0;
+    return bytes;
 }
 
 void hf_cli_plan(FILE *out, const struct hf_orphans_done *plan, bool keeps_files)

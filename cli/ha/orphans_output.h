@@ -17,6 +17,8 @@ json_t *hf_cli_evidence_json(const struct hf_evidence *evidence);
 void hf_cli_explain(FILE *out, const struct hf_orphans *orphans, size_t index);
 /* Counts the objects and files that a clean-up would archive. */
 struct hf_orphans_done hf_cli_plan_count(const struct hf_evidence *evidence);
+/* The size of the files that hf_cli_plan_count counts. */
+uint64_t hf_cli_plan_bytes(const struct hf_evidence *evidence);
 /* keeps_files: --keep-files. */
 void hf_cli_plan(FILE *out, const struct hf_orphans_done *plan, bool keeps_files);
 /* Prints the result of a clean-up or its undo, and returns the exit code. what: "removed",

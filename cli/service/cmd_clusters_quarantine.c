@@ -18,8 +18,7 @@ static enum hf_status get_quarantines(struct hf_cli *cli, char path[HF_CLI_PATH_
 
     if (!hf_cli_cluster_path(cli, name, path, HF_CLI_PATH_MAX))
         return hf_error_set(err, HF_INVALID, "'%s' is not CLUSTER or NAMESPACE/CLUSTER", name);
-    enum hf_status status = hf_cli_namespace_check(cli, name, err);
-    return status == HF_OK ? hf_cli_get_at(cli, out_answer, err, "%s/quarantines", path) : status;
+    return hf_cli_get_at(cli, out_answer, err, "%s/quarantines", path);
 }
 
 /* "name (id)", or the id alone: an owner's id is a uid of Kubernetes, which

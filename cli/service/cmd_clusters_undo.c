@@ -8,6 +8,8 @@
 
 #include <string.h>
 
+enum { ID_DIGITS = 32 };
+
 /* Finds the entry, which must be in the namespace of -n if that option was typed. The caller owns
  * *out_entry. */
 static enum hf_status entry_find(struct hf_cli *cli, const char *id, json_t **out_entry,
@@ -53,20 +55,19 @@ static int dry_run(struct hf_cli *cli, const json_t *entry)
 int hf_cli_trash_restore(struct hf_cli *cli, const char *id)
 {
     char path[HF_CLI_PATH_MAX];
-    char segment[256];
     struct hf_error err;
     json_auto_t *entry = NULL;
     json_auto_t *done = NULL;
 
-    if (!hf_cli_segment(id, segment, sizeof segment))
-        return hf_cli_refuse(HF_INVALID,
-                             "'%.100s' is not a trash ID; `holdfast undo` lists the trash", id);
+    if (strlen(id) != ID_DIGITS || strspn(id, "0123456789abcdef") != ID_DIGITS)
+        return hf_cli_refuse(HF_NOT_FOUND, "unknown ID '%.100s'; `holdfast undo` lists the IDs",
+                             id);
     if ((cli->opt.dry_run || cli->opt.namespace_ != NULL) &&
         entry_find(cli, id, &entry, &err) != HF_OK)
         return hf_cli_fail(&err);
     if (cli->opt.dry_run)
         return dry_run(cli, entry);
-    snprintf(path, sizeof path, "/v1/trash/%s/restore", segment);
+    snprintf(path, sizeof path, "/v1/trash/%s/restore", id);
     struct hf_cli_request request = {.method = "POST", .path = path};
     if (hf_cli_send(cli, &request, &done, &err) != HF_OK)
         return hf_cli_fail(&err);

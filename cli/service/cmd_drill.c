@@ -518,8 +518,7 @@ static int drill_cluster(struct hf_cli *cli, const char *cluster)
     hf_cli_cluster_name(cli, cluster, drill.name);
     if (!hf_cli_cluster_path(cli, cluster, drill.path, sizeof drill.path))
         return hf_cli_refuse(HF_INVALID, "'%s' is not a valid cluster name", cluster);
-    if (hf_cli_namespace_check(cli, cluster, &err) != HF_OK ||
-        hf_cli_get_cluster(cli, cluster, &registered, &err) != HF_OK ||
+    if (hf_cli_get_cluster(cli, cluster, &registered, &err) != HF_OK ||
         hf_cli_leader_of(cli, drill.path, &drill.leader, &err) != HF_OK)
         return hf_cli_fail(&err);
     if (drill.leader == NULL)

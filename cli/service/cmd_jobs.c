@@ -50,9 +50,7 @@ static enum hf_status get_clusters(struct hf_cli *cli, json_t **out_clusters, st
     json_auto_t *answer = NULL;
 
     if (cli->arg_count > 0) {
-        enum hf_status found = hf_cli_namespace_check(cli, cli->args[0], err);
-        if (found == HF_OK)
-            found = hf_cli_get_cluster(cli, cli->args[0], &answer, err);
+        enum hf_status found = hf_cli_get_cluster(cli, cli->args[0], &answer, err);
         if (found == HF_OK)
             *out_clusters = json_pack("[O]", answer);
         return found;

@@ -28,8 +28,7 @@ static int leader_list_one(struct hf_cli *cli)
     json_auto_t *cluster = NULL;
     json_t *leader;
 
-    if (hf_cli_namespace_check(cli, cli->args[0], &err) != HF_OK ||
-        hf_cli_get_cluster(cli, cli->args[0], &cluster, &err) != HF_OK)
+    if (hf_cli_get_cluster(cli, cli->args[0], &cluster, &err) != HF_OK)
         return hf_cli_fail(&err);
     hf_cli_entry_path(cli, cluster, path, sizeof path);
     if (hf_cli_leader_of(cli, path, &leader, &err) != HF_OK)

@@ -7,11 +7,6 @@
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 
-static int bad_cluster(const char *name)
-{
-    return hf_cli_refuse(HF_INVALID, "'%s' is not CLUSTER or NAMESPACE/CLUSTER", name);
-}
-
 /* "not looked at" means that no replica asks the cluster; what is shown was recorded before. */
 static const char *answers_cell(const json_t *cluster, char *out)
 {
@@ -113,11 +108,12 @@ static int list_checkpoints(struct hf_cli *cli, const char *path)
 static int run_observed(struct hf_cli *cli)
 {
     char path[HF_CLI_PATH_MAX];
+    struct hf_error err;
 
     if (cli->arg_count == 0)
         return list_clusters(cli);
-    if (!hf_cli_observed_path(cli, cli->args[0], path))
-        return bad_cluster(cli->args[0]);
+    if (hf_cli_observed_path(cli, cli->args[0], path, &err) != HF_OK)
+        return hf_cli_fail(&err);
     return cli->arg_count == 1 ? list_jobs(cli, path) : list_checkpoints(cli, path);
 }
 
@@ -132,11 +128,10 @@ static int run_forget(struct hf_cli *cli)
     json_auto_t *answer = NULL;
     int code;
 
-    if (!hf_cli_observed_path(cli, cli->args[0], path))
-        return bad_cluster(cli->args[0]);
+    if (hf_cli_observed_path(cli, cli->args[0], path, &err) != HF_OK)
+        return hf_cli_fail(&err);
     snprintf(full, sizeof full, "%s/observed", path);
-    if (hf_cli_get(cli, full, &cluster, &err) != HF_OK ||
-        hf_cli_namespace_check(cli, hf_cli_cluster_cell(cluster, name), &err) != HF_OK)
+    if (hf_cli_get(cli, full, &cluster, &err) != HF_OK)
         return hf_cli_fail(&err);
     const struct hf_cli_change change = {.action = "Delete the recorded history",
                                          .count = json_array_size(json_object_get(cluster, "jobs")),
@@ -159,6 +154,7 @@ const struct hf_cli_command hf_command_observed = {
         "With CLUSTER, list its jobs. With JOB, list the job's recorded checkpoints and "
         "savepoints.",
     .run = run_observed,
+    .has_observed_cluster = true,
     .options = HF_CLI_DAEMON HF_CLI_LIST "namespace all-namespaces",
     .outputs = "wide json name",
     .rules = {{"namespace", .excludes = "all-namespaces"},
@@ -176,6 +172,7 @@ const struct hf_cli_command hf_command_observed_forget = {
         "No checkpoint file is deleted. If the daemon still polls the cluster, it starts a new "
         "history.",
     .run = run_forget,
+    .has_observed_cluster = true,
     .options = HF_CLI_DAEMON "namespace quiet",
     .changes = true,
     .confirms = true,

@@ -34,6 +34,7 @@ static size_t parent_size(const char *folder)
 void hf_gc_store_init(struct hf_gc_store *store, const char *job_folder)
 {
     store->guarded = false;
+    store->is_new = false;
     store->lock = -1;
     store->audit = NULL;
     hf_gc_store_attach(store, hf_files_folder(), job_folder);
@@ -133,7 +134,9 @@ enum hf_status hf_gc_store_file(const char *path, int flags, const char *mode, F
 enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX + 16];
+    struct stat st;
 
+    store->is_new = lstat(store->folder, &st) != 0;
     enum hf_status status = open_folder(store, err);
     if (status != HF_OK)
         return status;
@@ -146,8 +149,25 @@ enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err)
                    ? hf_error_set(err, HF_CONFLICT, "another holdfast is at work in %s",
                                   store->folder)
                    : hf_safe_errno(err, path);
+    /* hf_gc_store_abandon of another process may have removed the file since it was opened. */
+    if (fstat(store->lock, &st) == 0 && st.st_nlink == 0)
+        return hf_error_set(err, HF_CONFLICT, "another holdfast is at work in %s", store->folder);
     snprintf(path, sizeof path, "%s/audit", store->folder);
     return hf_gc_store_file(path, O_WRONLY | O_CREAT | O_APPEND, "a", &store->audit, err);
+}
+
+void hf_gc_store_abandon(struct hf_gc_store *store)
+{
+    hf_auto_fd int directory = open(store->folder, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct stat audit;
+
+    if (store->is_new && directory >= 0 && store->audit != NULL &&
+        fstat(fileno(store->audit), &audit) == 0 && audit.st_size == 0 &&
+        unlinkat(directory, "plans", AT_REMOVEDIR) == 0 && unlinkat(directory, "audit", 0) == 0 &&
+        unlinkat(directory, "lock", 0) == 0) {
+        hf_gc_store_close(store); /* NFS keeps an open file under another name */
+        (void)!rmdir(store->folder);
+    }
 }
 
 void hf_gc_store_close(struct hf_gc_store *store)

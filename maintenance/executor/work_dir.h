@@ -30,6 +30,8 @@ struct hf_gc_store {
      * belong to its user alone, or another user could have anything deleted. A person sees
      * the plan first, so the CLI leaves this off. */
     bool guarded;
+    /* hf_gc_store_open created `folder`. */
+    bool is_new;
     /* A descriptor; -1: not held. */
     int lock;
     FILE *audit;
@@ -52,6 +54,9 @@ bool hf_gc_store_is_remote(const struct hf_gc_store *store);
 HF_MUST_USE enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err);
 /* Releases the lock. Fine for a store that was only initialised. */
 void hf_gc_store_close(struct hf_gc_store *store);
+/* Closes and removes a `.holdfast` that hf_gc_store_open created, if it has no plan and no audit
+ * entry. */
+void hf_gc_store_abandon(struct hf_gc_store *store);
 
 /* Appends a line to the audit, with time and user. `fields` is taken over. The line has
  * left the process when this returns, so it survives a kill. */

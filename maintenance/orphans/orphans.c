@@ -564,7 +564,7 @@ static enum hf_status load_ha_files(void *arg, struct hf_roots *out, struct hf_e
 
     all.settings.namespace_ = NULL;
     hf_orphans_add_roots(&all, HF_ORPHANS_HA_FILES, out);
-    if (o->kube != NULL && out->incomplete.status == HF_INVALID)
+    if (o->kube != NULL && out->incomplete.status == HF_FORBIDDEN)
         hf_error_wrap(&out->incomplete, HF_FORBIDDEN,
                       "cannot list the ConfigMaps of all namespaces");
     if (out->not_checked[0] != '\0')

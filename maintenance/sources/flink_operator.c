@@ -225,7 +225,8 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
                  hf_text_or(namespace_, ""), kinds[i].resource);
         enum hf_status status = hf_flink_list_optional(client, api, &list, &err);
         /* Code 0: saved files that do not prove that the list is complete. */
-        if (status == HF_INVALID && (list.code == 403 || list.code == 0))
+        if ((status == HF_FORBIDDEN && list.code == 403) ||
+            (status == HF_INVALID && list.code == 0))
             hf_roots_not_checked(
                 roots, "%s (%s)", kinds[i].resource,
                 list.code == 403 ? "no permission to list them" : "not in the files");

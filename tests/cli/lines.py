@@ -211,12 +211,10 @@ OWN_VALUES = {
 CONFIRMS_ARCHIVE = "the option only confirms what the archive records; the command rejects any other value"
 UNPROVEN = {
     ("checkpoints delete", "holdfast"): "the daemon of the current context is consulted without the option too",
-    ("repair", "storage-dir"): "it only locates job results, which do not alter a repair; release 0.1.0 accepts the option",
     ("orphans undo", "namespace"): CONFIRMS_ARCHIVE,
     ("orphans undo", "kubernetes"): CONFIRMS_ARCHIVE,
     ("undo", "kubernetes"): CONFIRMS_ARCHIVE,
     ("undo", "holdfast"): CONFIRMS_ARCHIVE,
-    ("export", "state-dir"): "an export keeps no state; the option is accepted because release 0.1.0 requires it if $HOME is not set",
     ("alerts test", "timeout"): "the command waits at least 150 s, so only a longer --timeout has an effect",
     ("checkpoints list", "holdfast"): "--holdfast names the default source",
     ("checkpoints restore-advice", "holdfast"): "--holdfast names the default source",

@@ -6,6 +6,7 @@ import pytest
 
 from tests.cli import lines, rows
 from tests.cli.runs import lines_of
+from tests.cli.scene import Scene
 from tests.cli.world import normalised
 
 SCOPE = re.compile(r"(?m)^[A-Z].*: \d+ \S.* in \S.*$")
@@ -47,6 +48,14 @@ def test_a_change_needs_confirmation(world, row):
         confirmed = line.run(line.without("yes"), stdin=stdin)
         assert (confirmed.code, normalised(confirmed.out).splitlines()[-1:]) == (0, normalised(line.outcome.out).splitlines()[-1:]), str(confirmed)
         assert lasting(confirmed.changes), str(confirmed)
+
+
+@pytest.mark.parametrize("line", ["gc run ./changelog/{job} --ended", "gc run --ha-folder {dir}/other-ha --holdfast --sole"])
+def test_an_unconfirmed_run_creates_no_work_directory(world, line):
+    Scene(world).state(world.dir / "changelog" / world.names["job"] / "shared")
+    Scene(world).file(world.dir / "other-ha/moved/completedCheckpoint0123456789ab")
+    outcome = world.run(world.split(line))
+    assert outcome.code == 2 and "Use --yes" in outcome.err and ".holdfast" not in str(outcome.changes), str(outcome)
 
 
 def assert_not_found(world, row, known, unknown):

@@ -30,10 +30,12 @@ def released_options(line):
 def test_other_options_are_rejected_or_draw_a_warning(world, row):
     line = lines_of(world, row)[0]
     warned = []
+    if row.changes:
+        rows.assert_within(rows.words(row.ignored), released_options(line), "ignored options that no release accepted")
     for option in (option for option in rows.OPTIONS if option not in row.options):
         if option == "output":
             continue  # the next test covers each format
-        if option in rows.GLOBALS or (not row.changes and option in released_options(line)):
+        if option in rows.GLOBALS or option in rows.words(row.ignored) or (not row.changes and option in released_options(line)):
             warned.append(option)
             continue
         outcome = world.execute(line.words + typed(world, option)[0])

@@ -17,7 +17,6 @@ def test_every_name_in_the_row_resolves(row):
     rows.assert_within(rows.words(row.declared), rows.OPTIONS, "unknown options")
     rows.assert_within(rows.words(row.outputs), rows.FORMATS, "unknown formats")
     rows.assert_within(rows.words(row.ignored), set(rows.OPTIONS) - set(row.options), "ignored options that are unknown or taken")
-    assert not (row.ignored and row.changes), "a command that changes something rejects what it does not use"
     assert row.changes or not row.confirms, "a read-only command has nothing to confirm"
     known = {*row.options, *itertools.chain(*row.arguments)}
     for rule in row.rules:

@@ -306,7 +306,7 @@ class WithKubernetes(Scene):
     def test_who_may_not_look_makes_no_plan(self):
         self.state()
         nobody = self.server.kubeconfig("nobody", user={"token": self.server.tokens["nobody"]})
-        self.ha("plan", "--kubeconfig", nobody, code=2)
+        self.ha("plan", "--kubeconfig", nobody, code=3)
 
 
 del Base, Leftovers, Scene

@@ -13,7 +13,7 @@ from tests.lib.paths import ROOT
 
 CLI = Path(os.environ.get("HOLDFAST_CLI") or ROOT / "build" / "release" / "cli" / "holdfast")
 BOUND_S = 120
-CONFLICT, NOT_FOUND, INVALID, UNKNOWN, CORRUPT = 5, 4, 2, 9, 10
+CONFLICT, NOT_FOUND, DENIED, INVALID, UNKNOWN, CORRUPT = 5, 4, 3, 2, 9, 10
 
 
 class Base(unittest.TestCase):

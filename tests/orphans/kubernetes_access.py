@@ -6,7 +6,7 @@ from typing import Any
 from unittest import mock
 
 from tests.lib.kube import Authority
-from tests.orphans.base import INVALID, NOT_FOUND
+from tests.orphans.base import DENIED, INVALID, NOT_FOUND
 from tests.orphans.on_kubernetes import OnKubernetes
 
 V1 = "client.authentication.k8s.io/v1"
@@ -68,7 +68,7 @@ class Access(OnKubernetes):
 
     def test_a_token_that_stays_refused_is_told_with_its_program(self) -> None:
         self.use_program({"token": "old"})
-        said = self.run_cli("list", code=INVALID)
+        said = self.run_cli("list", code=DENIED)
         self.assertIn("401", said)
         self.assertIn(str(self.scratch / "give"), said)
         self.assertEqual(len(self.runs()), 2)

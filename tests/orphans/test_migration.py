@@ -762,7 +762,7 @@ class Migration(World):
                 done = json.loads(self.repair("zookeeper"))
                 said = self.cli("repair", done["archive"], "--undo", *overridden(self.where("in", "zookeeper"), "--zookeeper", f"127.0.0.1:{door.door_port}"),
                                 "--yes", code=4)
-                self.assertIn("is this another place?", said)
+                self.assertIn("the repair was", said.lower())
                 with Client(door.door_port) as client:
                     self.assertEqual(client.children("/"), ["zookeeper"])
                 planned = json.loads(self.repair("zookeeper", done["archive"], "--undo", "--dry-run"))

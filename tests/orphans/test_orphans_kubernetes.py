@@ -15,7 +15,7 @@ from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.leftovers import Leftovers
 from tests.lib.zookeeper_client import Client
-from tests.orphans.base import BOUND_S, CONFLICT, CORRUPT, INVALID, NOT_FOUND
+from tests.orphans.base import BOUND_S, CONFLICT, CORRUPT, DENIED, INVALID, NOT_FOUND
 from tests.orphans.kubernetes_access import Access  # noqa: F401
 from tests.orphans.kubernetes_owners import Labels, OpenShift, Resting  # noqa: F401
 from tests.orphans.on_kubernetes import Hooked, OnKubernetes, rules_to
@@ -81,7 +81,7 @@ class Looking(OnKubernetes):
     def test_what_may_not_be_read_is_kept(self):
         self.leftovers()
         self.user = "nobody"
-        self.assertIn("403", self.run_cli("list", code=INVALID))
+        self.assertIn("403", self.run_cli("list", code=DENIED))
         self.allow("nobody", [{"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get", "list"]}])
         found, = self.json("list", "--wait")["clusters"]
         self.assertEqual(found["verdict"], "unknown")
@@ -233,7 +233,7 @@ class Cleaning(OnKubernetes):
                       ("flink.apache.org", ["flinkdeployments", "flinksessionjobs"])]
         self.allow("nobody", [{"apiGroups": [group], "resources": resources, "verbs": ["get", "list"]}
                               for group, resources in everything])
-        self.assertIn("403", self.run_cli("clean", "my-app", "--wait", "--yes", code=INVALID))
+        self.assertIn("403", self.run_cli("clean", "my-app", "--wait", "--yes", code=DENIED))
         self.assertEqual(self.maps(), before)
 
 
@@ -402,7 +402,7 @@ class Changes(OnKubernetes):
         left = self.leftovers()
         self.run_cli("list", "--wait")
         self.hooked.at("DELETE", "configmaps/", 3, lambda: self.proxy.fault("DELETE", code=403, count=1))
-        self.run_cli("clean", "my-app", "--yes", code=INVALID)
+        self.run_cli("clean", "my-app", "--yes", code=DENIED)
         self.assertEqual(set(left.names()) & set(self.maps()), {left.names()[1]})
         done = self.json("clean", "my-app", "--yes")
         self.assertEqual((done["completed"], done["objects"], done["files"]), (True, 1, len(left.files)))
@@ -413,7 +413,7 @@ class Changes(OnKubernetes):
         before, contents = self.maps(), {path: path.read_bytes() for path in left.files}
         self.run_cli("list", "--wait")
         self.proxy.fault("DELETE", code=403, count=1)
-        self.run_cli("clean", "my-app", "--yes", code=INVALID)
+        self.run_cli("clean", "my-app", "--yes", code=DENIED)
         for name in left.names():
             self.api.call("DELETE", self.path(name))
         self.assertIn("another server at the same address", self.run_cli("clean", "my-app", "--yes", code=CONFLICT))

@@ -1,0 +1,67 @@
+#include "cli/checkpoints/job_owner.h"
+
+#include "cli/common/client.h"
+#include "cli/common/daemon_roots.h"
+#include "cli/common/names.h"
+#include "cli/common/output.h"
+
+#include <string.h>
+
+const char *hf_gc_other_owner(const struct hf_roots *roots, const char *cluster, const char *job)
+{
+    const char *other = NULL;
+
+    for (size_t i = 0; i < roots->count; i++) {
+        const struct hf_root *root = &roots->at[i];
+        if (root->cluster[0] == '\0' || strcmp(root->job, job) != 0)
+            continue;
+        if (strcmp(root->cluster, cluster) == 0)
+            return NULL;
+        other = root->cluster;
+    }
+    return other;
+}
+
+enum hf_status hf_gc_check_owner(const struct hf_roots *roots, const char *cluster, const char *job,
+                                 struct hf_error *err)
+{
+    const char *other = hf_gc_other_owner(roots, cluster, job);
+
+    if (other == NULL)
+        return HF_OK;
+    return hf_error_set(err, HF_NOT_FOUND, "job %s belongs to the cluster %.200s, not to %.200s",
+                        job, other, cluster);
+}
+
+static enum hf_status explain_unknown_job(struct hf_cli *cli, const char *cluster, const char *job,
+                                          struct hf_error *err)
+{
+    char name[HF_CLI_CELL_SIZE];
+    struct hf_roots roots = {0};
+    json_auto_t *about = NULL;
+
+    enum hf_status status = hf_cli_get_cluster(cli, cluster, &about, err);
+    if (status != HF_OK)
+        return status;
+    hf_cli_daemon_roots(cli, &roots);
+    status = hf_gc_check_owner(&roots, hf_cli_cluster_cell(about, name), job, err);
+    hf_roots_release(&roots);
+    if (status != HF_OK)
+        return status;
+    const char *directory = hf_cli_text(about, "checkpoint_dir", "");
+    return hf_error_set(err, HF_NOT_FOUND,
+                        "nothing is known of job %s in %.200s. If the job has ended, specify its "
+                        "directory instead of CLUSTER JOB: %.400s/%s",
+                        job, name, directory[0] != '\0' ? directory : "DIR", job);
+}
+
+enum hf_status hf_gc_get_job(struct hf_cli *cli, const char *cluster, const char *job,
+                             json_t **out_job, struct hf_error *err)
+{
+    char path[HF_CLI_PATH_MAX];
+
+    if (!hf_cli_cluster_path(cli, cluster, path, sizeof path))
+        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
+    enum hf_status status = hf_cli_get_at(cli, out_job, err, "%s/jobs/%s", path, job);
+    return status == HF_NOT_FOUND ? explain_unknown_job(cli, cluster, job, err) : status;
+}
