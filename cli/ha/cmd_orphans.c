@@ -587,7 +587,7 @@ const struct hf_cli_command hf_command_orphans_clean = {
         "Checkpoints and savepoints are not deleted. `holdfast undo ID` restores the "
         "HA metadata from the archive. A dry run does not count as the first scan.",
     .run = clean_run,
-    .options = SCAN_OPTIONS "older-than keep-files",
+    .options = HF_CLI_DAEMON SCAN_OPTIONS "older-than keep-files",
     .outputs = "json",
     .changes = true,
     .confirms = true,

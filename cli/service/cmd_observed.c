@@ -136,7 +136,7 @@ static int run_forget(struct hf_cli *cli)
     const struct hf_cli_change change = {.action = "Delete the recorded history",
                                          .count = json_array_size(json_object_get(cluster, "jobs")),
                                          .unit = "job",
-                                         .scope = name};
+                                         .scope = hf_cli_cluster_cell(cluster, name)};
     if (!hf_cli_confirm(cli, &change, &code))
         return code;
     if (hf_cli_send(cli, &request, &answer, &err) != HF_OK)

@@ -216,6 +216,7 @@ UNPROVEN = {
     ("undo", "kubernetes"): CONFIRMS_ARCHIVE,
     ("undo", "holdfast"): CONFIRMS_ARCHIVE,
     ("alerts test", "timeout"): "the command waits at least 150 s, so only a longer --timeout has an effect",
+    ("orphans clean", "timeout"): "it limits only the requests to the daemon, and the test pauses the scanned servers too",
     ("checkpoints list", "holdfast"): "--holdfast names the default source",
     ("checkpoints restore-advice", "holdfast"): "--holdfast names the default source",
 }
