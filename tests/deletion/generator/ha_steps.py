@@ -132,7 +132,9 @@ def _undo_import(world: World, record: Record, rng: random.Random) -> None:
 
     def was_imported(need: Need) -> bool:
         if need.kind in (oracle.COMPLETE, oracle.SAVEPOINT):
-            return need.target + "/_metadata" in imported
+            metadata = need.target + "/_metadata"
+            # The original of a rewritten _metadata may reference files that Flink has deleted since.
+            return metadata in imported or metadata in record.old_files and read(metadata) == record.old_files[metadata]
         return (need.store, need.owner) == (store.name, cluster.name) and (cluster.starts == record.starts or is_unchanged)
 
     actor = Actor("undo of import" + ", a second time" * record.is_undone, ["holdfast", store.name], may_remove=was_imported)
