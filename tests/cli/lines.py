@@ -117,7 +117,7 @@ BASELINES = {
                            only("zookeeper zookeeper-root", f"{{dir}}/checkpoints/{{zoo_job}}/chk-7 {ZOOKEEPER} --apply", code=5),
                            only("all-namespaces apply", "{dir}/checkpoints/{batch_job}/chk-7 --kubernetes --apply"),
                            only("ended", "{dir}/checkpoints/{forgotten_job}/chk-7 --ended")],
-    "checkpoints restore-advice": ["orders {job}", "legacy --kubernetes", f"zoo {ZOOKEEPER}", only("all-namespaces", "", code=4)],
+    "checkpoints restore-advice": ["orders {job}", "legacy --kubernetes", f"zoo {ZOOKEEPER}", only("all-namespaces", "")],
     "gc plan": [*gc_lines(""), "orders"],
     "gc run": [*gc_lines("--apply"), only("output", f"{JOB} --dry-run")],
     "gc status": ["", "orders {job}", JOB, BUCKET, HA, "--folder {dir}/checkpoints", only("state-dir", "{bucket_run}")],
