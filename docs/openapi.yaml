@@ -2182,6 +2182,7 @@ paths:
                         source: {type: string}
                         cluster: {type: string}
                         job: {type: string}
+                        lender: {type: string}
                         checkpoint: {type: integer}
                         started_ms: {type: integer}
                         run: {type: integer}

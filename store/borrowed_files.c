@@ -11,6 +11,7 @@
 
 #include "base/mutant.h"
 #include "store/catalog_parts.h"
+#include "store/directory_loans.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -151,12 +152,32 @@ static bool shows_restore(struct hf_keyspace ks, const char *data,
            !hf_bytes_equal(parent_of(oldest.pointer), parent_of(checkpoint->pointer));
 }
 
+/* The pointer of the checkpoint before `id` in the list. Empty if there is no such checkpoint, or
+ * if the job does not reuse its files. */
+static struct hf_bytes previous_pointer(struct hf_keyspace ks, const char *data, uint64_t id)
+{
+    struct hf_bytes pointer = {0};
+    struct hf_bytes directory;
+    struct hf_checkpoint_info info;
+    struct hf_walk walk;
+
+    hf_walk_init(&walk, ks, data, "/checkpoints/");
+    while (hf_walk_step(&walk)) {
+        if (hf_checkpoint_decode(walk.entry.value, &info) && info.id < id &&
+            is_flat(info.pointer, &directory))
+            pointer = is_unclaimed(&info) ? (struct hf_bytes){0} : info.pointer;
+    }
+    return pointer;
+}
+
 void hf_restored_note(struct hf_keyspace ks, const char *data,
                       const struct hf_checkpoint_info *checkpoint, struct hf_txn *txn)
 {
     struct hf_key key = hf_key_of(data, "/restored");
     struct hf_entry entry;
 
+    if (!HF_MUTANT(loan_needs_job_directory))
+        hf_loans_note(ks, previous_pointer(ks, data, checkpoint->id), checkpoint->pointer, txn);
     if (shows_restore(ks, data, checkpoint) && !hf_key_get(ks, key.text, &entry) &&
         !HF_MUTANT(restore_not_recorded))
         hf_txn_put(txn, key.text, HF_BYTES_OF_STRING("1"));

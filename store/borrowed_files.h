@@ -18,8 +18,8 @@ void hf_borrowed_note(struct hf_keyspace ks, const char *job, struct hf_bytes po
                       struct hf_txn *txn);
 
 /* Call before a checkpoint is added to the list below `data`, the prefix of the job's keys. Marks
- * the job if the checkpoint shows that the job may use files outside its own directory. Unlike a
- * loan, the mark does not depend on job IDs or directory names. */
+ * the job if the checkpoint shows that the job may use files outside its own directory. Also
+ * records the loans between directories (store/directory_loans.h). Neither depends on job IDs. */
 void hf_restored_note(struct hf_keyspace ks, const char *data,
                       const struct hf_checkpoint_info *checkpoint, struct hf_txn *txn);
 /* Whether the job has that mark, or a loan. */

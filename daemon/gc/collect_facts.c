@@ -140,6 +140,7 @@ static bool directory_take(struct hf_keyspace ks, struct hf_collect_task *task)
 bool hf_collect_borrowers(struct hf_collect_task *task, struct hf_keyspace ks, const char *lender)
 {
     struct hf_borrower borrower;
+    struct hf_loan loan;
     struct hf_walk walk;
 
     snprintf(task->lender, sizeof task->lender, "%s", lender);
@@ -152,6 +153,13 @@ bool hf_collect_borrowers(struct hf_collect_task *task, struct hf_keyspace ks, c
                 "are cannot be read: all files stay until it completes its next one",
                 borrower.job);
         if (borrower.root.size > 0 && !hf_collect_task_borrower(task, &borrower))
+            return false;
+    }
+    if (task->root == NULL)
+        return true;
+    hf_loans_walk(&walk, ks, task->root);
+    while (hf_loans_next(&walk, &loan)) {
+        if (!loan.is_corrupt && !hf_collect_task_loan(task, &loan))
             return false;
     }
     return true;

@@ -89,6 +89,16 @@ bool hf_collect_task_borrower(struct hf_collect_task *task, const struct hf_borr
     return at->uri != NULL;
 }
 
+bool hf_collect_task_loan(struct hf_collect_task *task, const struct hf_loan *loan)
+{
+    if (!hf_collect_task_borrower(task, &(struct hf_borrower){.root = loan->borrower}))
+        return false;
+    struct hf_collect_borrower *added = &task->borrowers[task->borrower_count - 1];
+    memcpy(added->loan, loan->name, sizeof added->loan);
+    added->loan_revision = loan->revision;
+    return true;
+}
+
 bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id, uint64_t written_by_ms)
 {
     struct hf_collect_discard *given = hf_grow(task->given, task->discards_given, sizeof *given);

@@ -21,6 +21,7 @@
 #include "loop/worker.h"
 #include "maintenance/sweep/target_roots.h"
 #include "store/borrowed_files.h"
+#include "store/directory_loans.h"
 
 #include <stdatomic.h>
 
@@ -50,6 +51,9 @@ struct hf_collect_shared {
 /* A job that was restored from the task's directory (store/borrowed_files.h). */
 struct hf_collect_borrower {
     char job[HF_JOB_ID_SIZE];
+    /* Instead of `job`, for a loan between directories (store/directory_loans.h). */
+    char loan[HF_LOAN_NAME_SIZE];
+    uint64_t loan_revision;
     char *uri;
     bool is_gone; /* out: its directory does not exist, so the loan can be removed */
 };
@@ -143,8 +147,9 @@ STAILQ_HEAD(hf_collect_tasks, hf_collect_task);
 struct hf_collect_task *hf_collect_task_new(void);
 void hf_collect_task_free(struct hf_collect_task *task);    /* NULL is fine */
 void hf_collect_tasks_free(struct hf_collect_tasks *tasks); /* all of them, but not the list */
-/* False: no memory, as in the next two functions. */
+/* False: no memory, as in the next three functions. */
 bool hf_collect_task_borrower(struct hf_collect_task *task, const struct hf_borrower *borrower);
+bool hf_collect_task_loan(struct hf_collect_task *task, const struct hf_loan *loan);
 bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id, uint64_t written_by_ms);
 /* Sets the job's folder, in the place of the one before. */
 bool hf_collect_task_root(struct hf_collect_task *task, struct hf_bytes root);

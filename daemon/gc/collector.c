@@ -177,8 +177,12 @@ static void strike_off(struct hf_collector *c)
     hf_catalog_discards_collected(c->service->ops->pending(c->service), task->cluster, task->id,
                                   task->discards, struck_by(task), txn);
     for (size_t i = 0; i < task->borrower_count; i++) {
-        if (task->borrowers[i].is_gone)
-            hf_borrowed_return(task->lender, task->borrowers[i].job, txn);
+        const struct hf_collect_borrower *borrower = &task->borrowers[i];
+        if (borrower->is_gone && borrower->loan[0] != '\0')
+            hf_loan_end(c->service->ops->pending(c->service), borrower->loan,
+                        borrower->loan_revision, txn);
+        else if (borrower->is_gone)
+            hf_borrowed_return(task->lender, borrower->job, txn);
     }
     if (txn->op_count > 0) {
         hf_internal_txn_submit(&c->strike, c->service, strike_done);

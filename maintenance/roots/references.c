@@ -5,6 +5,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "maintenance/roots/lenders.h"
 #include "maintenance/roots/root_reader.h"
 
 #include <stdlib.h>
@@ -174,22 +175,22 @@ static bool is_beside_first_scope(const struct hf_root_reader *r, const char *ur
     return strcmp(parent, own) == 0;
 }
 
-static void read_borrower(struct hf_root_reader *r, const struct hf_root *root)
+static void read_borrower(struct hf_root_reader *r, const struct hf_roots *roots,
+                          const struct hf_root *root)
 {
-    bool concerns_scope = r->scope_count == 0;
+    enum hf_location_match match = hf_lender_match(r, root);
 
-    for (size_t i = 0; !concerns_scope && i < r->scope_count; i++)
-        concerns_scope = strstr(r->scope[i].spelled, root->job) != NULL ||
-                         strstr(r->scope[i].resolved, root->job) != NULL;
-    if (!concerns_scope || is_beside_first_scope(r, root->uri))
+    if (match == HF_LOCATION_DIFFERENT || is_beside_first_scope(r, root->uri))
         return;
     if (root->uri[0] == '\0')
         add_unknown(r, root, "its entry in the metadata store is corrupt");
-    else if (hf_root_read_writer(r, root, root->uri, 0) > HF_ROOT_GONE)
+    else if (hf_root_read_writer(r, root, root->uri, 0) > HF_ROOT_GONE &&
+             (match == HF_LOCATION_SAME || !hf_scope_is_named(r, roots)))
         add_unknown(r, root, r->why.text);
 }
 
-static enum hf_status read_job(struct hf_root_reader *r, struct job *job)
+static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *roots,
+                               struct job *job)
 {
     const struct hf_references_options *options = r->options;
 
@@ -201,7 +202,7 @@ static enum hf_status read_job(struct hf_root_reader *r, struct job *job)
         if (status != HF_OK)
             return status;
         if (item->root.kind == HF_ROOT_BORROWER)
-            read_borrower(r, &item->root);
+            read_borrower(r, roots, &item->root);
         if (continues_job(item) && item->root.checkpoint > job->latest)
             job->latest = item->root.checkpoint;
         job->has_writer = job->has_writer || item->root.kind == HF_ROOT_WRITER;
@@ -254,7 +255,7 @@ static enum hf_status read_jobs(struct hf_root_reader *r, const struct hf_roots 
         while (first + job.count < roots->count &&
                by_job(&items[first].root, &items[first + job.count].root) == 0)
             job.count++;
-        status = read_job(r, &job);
+        status = read_job(r, roots, &job);
         first += job.count;
     }
     for (size_t i = 0; i < roots->count; i++) {

@@ -184,6 +184,18 @@ static void note_origin(struct hf_root_reader *r, const char *uri)
         r->names_namesake = true;
 }
 
+/* Whether the file is in the directory of the checkpoint's job. With create-subdir: false, that
+ * directory may contain the lender's directory. */
+static bool is_own_file(const struct streaming *s, const char *uri)
+{
+    char lender[HF_GC_FILES_PATH_MAX];
+
+    return hf_path_is_below(uri, s->home) &&
+           !(s->root->lender[0] != '\0' &&
+             hf_location_spell(HF_BYTES_OF_STRING(s->root->lender), lender) &&
+             hf_path_is_below(lender, s->home) && hf_path_is_below(uri, lender));
+}
+
 static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
 {
     struct streaming *s = arg;
@@ -203,7 +215,7 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
         return HF_INVALID;
     if (handle->kind != HF_METADATA_RELATIVE)
         note_origin(s->reading, uri);
-    if (s->root->kind != HF_ROOT_BORROWER || !hf_path_is_below(uri, s->home))
+    if (s->root->kind != HF_ROOT_BORROWER || !is_own_file(s, uri))
         hf_reference_index_add_file(s->reading->index, s->root, uri);
     hf_location_parent(uri, uri);
     note_directory(s, uri);

@@ -16,7 +16,7 @@ static const char *const states[] = {"active", "quarantined", "trash", "declared
 void hf_roots_add(struct hf_roots *roots, const struct hf_root *root)
 {
     struct hf_root copy = *root;
-    const char **texts[] = {&copy.uri, &copy.source, &copy.cluster, &copy.job};
+    const char **texts[] = {&copy.uri, &copy.source, &copy.cluster, &copy.job, &copy.lender};
     size_t size = 0;
 
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
@@ -75,9 +75,10 @@ void hf_roots_release(struct hf_roots *roots)
 
 json_t *hf_root_to_json(const struct hf_root *root)
 {
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:b}", "kind",
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:b}", "kind",
                      kinds[root->kind], "state", states[root->state], "uri", root->uri, "source",
-                     root->source, "cluster", root->cluster, "job", root->job, "checkpoint",
+                     root->source, "cluster", root->cluster, "job", root->job, "lender",
+                     root->lender != NULL ? root->lender : "", "checkpoint",
                      (json_int_t)root->checkpoint, "started_ms", (json_int_t)root->started_ms,
                      "run", (json_int_t)root->run, "self_contained", root->self_contained);
 }
@@ -93,8 +94,10 @@ const char *hf_root_text(const struct hf_root *root, char *out, size_t size)
                  root->job[0] != '\0' ? " of " : "");
     bool has_subject = root->checkpoint != 0 || root->job[0] != '\0';
     if (root->kind == HF_ROOT_BORROWER)
-        snprintf(out, size, "the job in %s, which was restored from job %s",
-                 root->uri[0] != '\0' ? root->uri : "an unknown directory", root->job);
+        snprintf(out, size, "the job in %s, which was restored from %s%s",
+                 root->uri[0] != '\0' ? root->uri : "an unknown directory",
+                 root->job[0] != '\0' ? "job " : "",
+                 root->job[0] != '\0' ? root->job : root->lender);
     else if (!has_subject && root->cluster[0] == '\0')
         snprintf(out, size, "%s (%s%s)", root->uri, root->source, notes[root->state]);
     else
@@ -135,6 +138,7 @@ void hf_roots_add_json(struct hf_roots *roots, const json_t *entry)
                      .source = hf_json_text(entry, "source"),
                      .cluster = hf_json_text(entry, "cluster"),
                      .job = hf_json_text(entry, "job"),
+                     .lender = hf_json_text(entry, "lender"),
                      .checkpoint = (uint64_t)hf_json_int(entry, "checkpoint"),
                      .started_ms = (uint64_t)hf_json_int(entry, "started_ms"),
                      .run = (uint64_t)hf_json_int(entry, "run"),

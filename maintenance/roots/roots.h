@@ -53,6 +53,9 @@ struct hf_root {
     /* "namespace/cluster", or the cluster-id on ZooKeeper. */
     const char *cluster;
     const char *job;
+    /* With HF_ROOT_BORROWER: the directory that the job was restored from. "": any directory of the
+     * job `job`. */
+    const char *lender;
     uint64_t checkpoint;
     /* When the checkpoint was triggered, by the JobManager's clock. */
     uint64_t started_ms;

@@ -113,6 +113,67 @@ class Spellings(Claimed):
         self.assertEqual((job["keep"]["files"], job["delete"]["files"]), (1, 1))
 
 
+class LoansBetweenDirectories(Claimed):
+    def claim_and_cancel(self, cluster, job_id, directory, checkpoint, shared, subdirectory=True):
+        job = PluginJob(self, cluster, job_id, directory, subdirectory)
+        retained = job.claim(checkpoint, shared)
+        job.cancel()
+        return retained
+
+    def loans(self):
+        return [(root["lender"], root["uri"]) for root in self.daemon.get("/v1/roots")["roots"] if root["kind"] == "borrower"]
+
+    def test_a_chain_of_cancelled_claimers(self):
+        for job_id, subdirectory in ((JOB_A, True), (JOB_B, True), (JOB_A, False)):
+            self.reset()
+            self.cancel_blue()
+            green = self.claim_and_cancel("green", JOB_A, self.cp2, self.retained, self.shared, subdirectory)
+            self.claim_and_cancel("third", job_id, f"{self.storage.root}/cp3", green, self.shared, subdirectory)
+            self.assert_only_garbage_is_swept()
+
+    def test_a_cancelled_claimer_in_the_parent_directory(self):
+        self.claim_and_cancel("green", JOB_A, self.cp1, self.retained, self.shared, subdirectory=False)
+        self.assert_only_garbage_is_swept()
+
+    def test_an_unreadable_claimer_affects_only_its_lender(self):
+        team = PluginJob(self, "team", JOB_A, f"{self.storage.root}/cp3")
+        shared = team.shared_file()
+        claimed = team.complete(1, [shared])
+        team.cancel()
+        retained = self.claim_and_cancel("green", JOB_A, self.cp2, claimed, shared)
+        self.storage.write(f"{retained}/_metadata", b"")
+        self.assert_only_garbage_is_swept()
+        result = self.holdfast("gc", "run", "--job-folder", self.uri(team.directory), "--ended")
+        self.check(result.code == UNAVAILABLE, "the unreadable claimer was not reported")
+        self.assert_exist(shared)
+
+    def test_an_unmounted_namesake_does_not_stop_the_sweep_of_a_running_job(self):
+        mount = f"{self.storage.root}/mnt"
+        team = PluginJob(self, "team", JOB_A, f"{mount}/cp1")
+        shared = team.shared_file()
+        claimed = team.complete(1, [shared])
+        team.cancel()
+        self.claim_and_cancel("green", JOB_A, f"{mount}/cp2", claimed, shared)
+        shutil.rmtree(mount)
+        result = self.sweep()
+        self.check(result.code == UNAVAILABLE, "the directory may be another mount of the lender")
+        self.assert_exist(self.garbage)
+        PluginJob(self, "again", JOB_A, self.cp1).complete_later(5)
+        self.prepare("gc", "run", "again", JOB_A)
+        self.assert_deleted(self.garbage)
+
+    def test_a_loan_ends_with_the_directory_of_the_claimer(self):
+        self.claim_and_cancel("green", JOB_A, self.cp2, self.retained, self.shared)
+        PluginJob(self, "again", JOB_A, self.cp1).complete(5)
+        green = f"{self.cp2}/{JOB_A}"
+        self.run_daemon_for(7 * HOUR)
+        self.assertEqual(self.loans(), [(self.uri(self.blue), self.uri(green))])
+        shutil.rmtree(green)
+        self.checkpoint(f"{self.cp2}/{JOB_B}", 1)  # shows that the storage is mounted
+        self.run_daemon_for(7 * HOUR)
+        self.assertEqual(self.loans(), [])
+
+
 class RootsThatCannotBeRead(Claimed):
     def assert_shared_state_is_kept(self):
         result = self.sweep()
