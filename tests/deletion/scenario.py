@@ -19,7 +19,7 @@ JOB_A, JOB_B, FIXED_ID = "a" * 32, "b" * 32, "0" * 32
 
 
 class Scenario(unittest.TestCase):
-    """Assertions state the correct outcome. A step that only prepares the case raises Failure, which is never an expected failure."""
+    """Assertions state the correct outcome. A step that only prepares the case raises Failure, which never counts as a detected defect."""
 
     sandbox: Sandbox
 
