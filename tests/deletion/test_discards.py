@@ -82,6 +82,7 @@ class Discards(Scenario):
         green.register(claimed)
         green.complete(2)
         green.cancel()
+        self.wait(2 * DAY)  # the grace period starts when the daemon first sees the discard
         self.wait(30 * DAY)
         self.assert_deleted(f"{claimed}/_metadata")
         self.assert_exist(shared)
