@@ -343,27 +343,56 @@ static enum hf_status find_in_any_namespace(const struct command *c, const char 
     return found != NULL ? HF_OK : HF_NOT_FOUND;
 }
 
-/* Finds a cluster by "ns/cluster" or "cluster". An id on ZooKeeper has no
- * namespace and may have slashes in it, so the whole name is tried there
- * second. */
-static enum hf_status cluster_find(struct command *c, const char *name, size_t *out_index,
-                                   struct hf_error *err)
+/* A leading slash selects ZooKeeper, where a cluster-id is a path. */
+static bool may_be_on_kubernetes(const struct command *c)
+{
+    const struct hf_orphans_settings *s = &c->orphans->settings;
+
+    return s->kubernetes && (s->zookeeper == NULL || c->cli->args[0][0] != '/');
+}
+
+static enum hf_status find_on_kubernetes(const struct command *c, const char *name,
+                                         size_t *out_index, struct hf_error *err)
 {
     char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
     const char *id = name_split(c, name, namespace_);
 
-    if (hf_orphans_find(c->orphans, namespace_, id, out_index) ||
-        hf_orphans_find(c->orphans, NULL, name, out_index))
+    if (!may_be_on_kubernetes(c))
+        return HF_NOT_FOUND;
+    if (hf_orphans_find(c->orphans, namespace_, id, out_index))
         return HF_OK;
-    if (c->cli->opt.all_namespaces && !c->cli->command->changes) {
-        enum hf_status status = find_in_any_namespace(c, name, out_index, err);
+    return c->cli->opt.all_namespaces && !c->cli->command->changes
+               ? find_in_any_namespace(c, name, out_index, err)
+               : HF_NOT_FOUND;
+}
+
+/* Finds a cluster by "ns/cluster" or "cluster". An ID on ZooKeeper has no namespace and may contain
+ * slashes, so the whole name is searched there. HF_CONFLICT: both stores have the name. */
+static enum hf_status cluster_find(struct command *c, const char *name, size_t *out_index,
+                                   struct hf_error *err)
+{
+    char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
+    enum hf_status status = find_on_kubernetes(c, name, out_index, err);
+    size_t on_zookeeper;
+
+    if (hf_orphans_find(c->orphans, NULL, name, &on_zookeeper)) {
         if (status != HF_NOT_FOUND)
-            return status;
+            return hf_error_set(
+                err, HF_CONFLICT,
+                "the name '%.200s' is ambiguous: both ZooKeeper and Kubernetes have "
+                "such a cluster. Use /%.200s for ZooKeeper, or omit the ZooKeeper "
+                "options for Kubernetes",
+                name, name);
+        *out_index = on_zookeeper;
+        return HF_OK;
     }
+    if (status != HF_NOT_FOUND)
+        return status;
+    (void)name_split(c, name, namespace_);
     const char *skipped = c->orphans->found.skipped;
     return hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'%s%s%s%s", name,
-                        c->orphans->settings.kubernetes ? " in namespace " : "",
-                        c->orphans->settings.kubernetes ? namespace_ : "",
+                        may_be_on_kubernetes(c) ? " in namespace " : "",
+                        may_be_on_kubernetes(c) ? namespace_ : "",
                         skipped[0] != '\0' ? "; not checked: " : "", skipped);
 }
 
@@ -420,7 +449,7 @@ static enum hf_status clean_resume(struct command *c, const char *name,
 {
     char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
 
-    if (!c->orphans->settings.kubernetes)
+    if (!may_be_on_kubernetes(c))
         return hf_orphans_resume(c->orphans, NULL, name, done, err);
     const char *id = name_split(c, name, namespace_);
     return hf_orphans_resume(c->orphans, namespace_, id, done, err);
