@@ -210,18 +210,43 @@ static enum hf_status take_owners(struct finding *f, const struct hf_orphans *or
     return status;
 }
 
+static enum hf_status take_observed(struct finding *f, const struct hf_orphans *orphans,
+                                    struct hf_error *err)
+{
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < orphans->found.count; i++) {
+        const struct hf_evidence *evidence = orphans->found.clusters[i];
+        if (hf_verdict_may_run(evidence))
+            status = take_leader(f, evidence->cluster.id);
+    }
+    if (status == HF_OK && orphans->settings.kubernetes && !HF_MUTANT(leftovers_ignore_owners))
+        status = take_owners(f, orphans, err);
+    return status;
+}
+
+/* If the other namespaces are forbidden, the roots have already reported them as not checked. */
+static enum hf_status take_all_namespaces(struct finding *f, struct hf_orphans *orphans,
+                                          struct hf_error *err)
+{
+    orphans->settings.namespace_ = NULL;
+    enum hf_status status = hf_orphans_observe(orphans, err);
+    if (status == HF_FORBIDDEN)
+        return HF_OK;
+    return status == HF_OK ? take_observed(f, orphans, err) : status;
+}
+
+/* The selected namespace is read on its own, because its owners may be the only readable ones. */
 static enum hf_status check_options(struct finding *f, struct hf_error *err)
 {
     struct hf_ha_sources *sources = NULL;
     enum hf_status status = hf_ha_sources_observe(f->cli, NULL, &sources, NULL, err);
 
-    for (size_t i = 0; status == HF_OK && i < sources->orphans.found.count; i++) {
-        const struct hf_evidence *evidence = sources->orphans.found.clusters[i];
-        if (hf_verdict_may_run(evidence))
-            status = take_leader(f, evidence->cluster.id);
-    }
-    if (status == HF_OK && sources->settings.kubernetes && !HF_MUTANT(leftovers_ignore_owners))
-        status = take_owners(f, &sources->orphans, err);
+    if (status == HF_OK)
+        status = take_observed(f, &sources->orphans, err);
+    if (status == HF_OK && sources->settings.kubernetes && sources->settings.file_count == 0 &&
+        sources->orphans.settings.namespace_ != NULL)
+        status = take_all_namespaces(f, &sources->orphans, err);
     hf_ha_sources_close(sources);
     return status;
 }

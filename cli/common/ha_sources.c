@@ -197,6 +197,7 @@ enum hf_status hf_ha_sources_new(struct hf_cli *cli, struct hf_ha_sources **out_
         .context = cli->opt.context,
         .namespace_ = cli->opt.all_namespaces ? NULL : cli->namespace_,
         .of_context = !cli->opt.all_namespaces && !cli->namespace_is_given,
+        .widens_roots = true,
         .zookeeper_root = root != NULL ? root : "/flink",
         .config = sources->config,
         .state_dir = sources->state_dir,

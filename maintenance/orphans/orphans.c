@@ -278,7 +278,7 @@ static enum hf_status observe_kubernetes(const struct hf_orphans *o, const struc
                                   HF_OBSERVATION_CLUSTERS_MAX);
         hf_observation_release(&seen);
         if (status == HF_OK && pass->roots != NULL && !is_all_files)
-            hf_flink_operator_add_roots(o->kube, options.namespace_, pass->roots);
+            hf_flink_operator_add_roots(o->kube, options.namespace_, NULL, pass->roots);
     }
     if (status == HF_OK && at != NULL)
         status =
@@ -286,7 +286,7 @@ static enum hf_status observe_kubernetes(const struct hf_orphans *o, const struc
                          "'%.64s' is not a list of namespaces, or has one that is too long", at);
     /* The loop has covered only the namespaces that have a ConfigMap in the files. */
     if (status == HF_OK && pass->roots != NULL && is_all_files)
-        hf_flink_operator_add_roots(o->kube, NULL, pass->roots);
+        hf_flink_operator_add_roots(o->kube, NULL, NULL, pass->roots);
     return status;
 }
 
@@ -352,12 +352,37 @@ static void skip_results(void *arg, struct hf_evidence *evidence)
     (void)evidence;
 }
 
+/* Reads all namespaces. RBAC grants each kind of resource separately, so each falls back to the
+ * namespace of the settings on its own. */
+static enum hf_status observe_widely(const struct hf_orphans *o, const struct pass *pass,
+                                     struct hf_roots *roots, struct hf_error *err)
+{
+    struct hf_orphans all = {.settings = o->settings, .kube = o->kube, .zk = o->zk};
+    struct pass maps = *pass;
+
+    all.settings.namespace_ = NULL;
+    maps.roots = NULL;
+    enum hf_status status = observe_sources(&all, &maps, err);
+    if (status == HF_FORBIDDEN) {
+        hf_roots_not_checked(
+            roots, "Kubernetes namespaces other than %s (no permission to list their ConfigMaps)",
+            o->settings.namespace_);
+        hf_observation_release(pass->out);
+        status = observe_sources(o, &maps, err);
+    }
+    if (status == HF_OK && pass->roots != NULL)
+        hf_flink_operator_add_roots(o->kube, NULL, o->settings.namespace_, roots);
+    return status;
+}
+
 void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, struct hf_roots *roots)
 {
     struct hf_observation seen = {0};
     struct hf_flink_files_reader files;
     struct hf_error err = {0};
     bool is_all = which == HF_ORPHANS_ALL_ROOTS;
+    bool is_narrow = o->kube != NULL && o->settings.namespace_ != NULL;
+    bool widens = is_narrow && o->settings.widens_roots && o->files == NULL;
     const struct pass pass = {.files = is_all ? &files.files : NULL,
                               .skips_owners = true,
                               .roots = is_all ? roots : NULL,
@@ -365,13 +390,14 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
 
     hf_flink_files_init(&files, &o->places, o->settings.storage);
     files.files.results = skip_results;
-    enum hf_status status = observe_sources(o, &pass, &err);
+    enum hf_status status =
+        widens ? observe_widely(o, &pass, roots, &err) : observe_sources(o, &pass, &err);
     hf_flink_files_release(&files);
     if (status != HF_OK)
         hf_roots_fail(roots, status, "%s", err.text);
     hf_observation_add_roots(&seen, roots);
     hf_observation_release(&seen);
-    if (o->kube != NULL && o->settings.namespace_ != NULL)
+    if (is_narrow && !widens)
         hf_roots_not_checked(roots, "Kubernetes namespaces other than %s", o->settings.namespace_);
     if (o->files != NULL && is_all)
         hf_roots_not_checked(roots, "changes in Kubernetes since the files were saved");

@@ -30,6 +30,8 @@ struct hf_orphans_settings {
     /* Take the namespace of the kubeconfig's context, or of the pod, instead; "default" if
      * it has none. hf_orphans_open puts it into the settings of its orphans. */
     bool of_context;
+    /* hf_orphans_add_roots reads all namespaces, and namespace_ only if that is forbidden. */
+    bool widens_roots;
     /* NULL: ZooKeeper is not looked at. */
     const struct hf_zk_login *zookeeper;
     /* high-availability.zookeeper.path.root; NULL: "/flink". */

@@ -206,7 +206,7 @@ enum hf_status hf_flink_list_optional(struct hf_kube_client *client, const char 
 }
 
 void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *namespace_,
-                                 struct hf_roots *roots)
+                                 const char *fallback, struct hf_roots *roots)
 {
     static const struct {
         const char *resource;
@@ -224,6 +224,14 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
         snprintf(path, sizeof path, "%s%s%s/%s", api, namespace_ != NULL ? "/namespaces/" : "",
                  hf_text_or(namespace_, ""), kinds[i].resource);
         enum hf_status status = hf_flink_list_optional(client, api, &list, &err);
+        if (status == HF_FORBIDDEN && list.code == 403 && fallback != NULL) {
+            snprintf(path, sizeof path, "%s/namespaces/%s/%s", api, fallback, kinds[i].resource);
+            list = (struct hf_kube_list){.path = path, .visit = kinds[i].visit, .arg = &l};
+            status = hf_flink_list_optional(client, api, &list, &err);
+            if (status == HF_OK)
+                hf_roots_not_checked(roots, "%s outside namespace %s (no permission)",
+                                     kinds[i].resource, fallback);
+        }
         /* Code 0: saved files that do not prove that the list is complete. */
         if ((status == HF_FORBIDDEN && list.code == 403) ||
             (status == HF_INVALID && list.code == 0))

@@ -115,7 +115,7 @@ BASELINES = {
     "checkpoints delete": [*checkpoint_lines(5), Baseline("orders {job} 7", code=5),
                            only("kubernetes kubeconfig context from in", "{dir}/checkpoints/{reachable_job}/chk-7"),
                            only("zookeeper zookeeper-root", f"{{dir}}/checkpoints/{{zoo_job}}/chk-7 {ZOOKEEPER} --apply", code=5),
-                           only("all-namespaces apply", "{dir}/checkpoints/{batch_job}/chk-7 --kubernetes --apply"),
+                           only("apply", "{dir}/checkpoints/{job}/chk-5 --kubernetes --apply"),
                            only("ended", "{dir}/checkpoints/{forgotten_job}/chk-7 --ended")],
     "checkpoints restore-advice": ["orders {job}", "legacy --kubernetes", f"zoo {ZOOKEEPER}", only("all-namespaces", "")],
     "gc plan": [*gc_lines(""), "orders"],
@@ -210,6 +210,8 @@ OWN_VALUES = {
 # Pairs whose effect cannot be shown here, with the reason. They are reported as skipped.
 CONFIRMS_ARCHIVE = "the option only confirms what the archive records; the command rejects any other value"
 UNPROVEN = {
+    **{(name, "all-namespaces"): "it matters only if the credentials may not list all namespaces; see tests/deletion/test_scope.py"
+       for name in ("checkpoints delete", "gc plan", "gc run")},
     ("checkpoints delete", "holdfast"): "the daemon of the current context is consulted without the option too",
     ("orphans undo", "namespace"): CONFIRMS_ARCHIVE,
     ("orphans undo", "kubernetes"): CONFIRMS_ARCHIVE,

@@ -32,6 +32,7 @@ def _matches(labels: dict[str, str], selector: str) -> bool:
 class ApiServer:
     def __init__(self) -> None:
         self.resources: dict[tuple[str, str], Resource] = {}  # by (plural, name)
+        self.namespaced_only: set[str] = set()  # the plurals that may not be listed in all namespaces
         self._version = 0
         self.server = Server(self._handle)
 
@@ -46,6 +47,8 @@ class ApiServer:
         self.resources[plural, resource["metadata"]["name"]] = resource
 
     def _handle(self, request: Request) -> Response:
+        if request.path == "/apis/flink.apache.org":
+            return _json(200, {"kind": "APIGroup"})
         match = _PATH.match(request.path)
         if not match or match[1] not in (None, "default"):
             return _status(404, "NotFound")
@@ -59,7 +62,9 @@ class ApiServer:
                 self.store(plural, body)
             return _json(201, body)
         if not name:
-            return self._list(plural, request.query)
+            if match[1] is None and plural in self.namespaced_only:
+                return _status(403, "Forbidden")
+            return self._list(plural, request.query, match[1])
         current = self.resources.get((plural, name))
         if current is None:
             return _status(404, "NotFound")
@@ -76,10 +81,11 @@ class ApiServer:
             self.store(plural, body)
         return _json(200, body)
 
-    def _list(self, plural: str, query: dict[str, str]) -> Response:
+    def _list(self, plural: str, query: dict[str, str], namespace: str | None) -> Response:
         only = query.get("fieldSelector", "").partition("metadata.name=")[2]
         items = [resource for (kind, name), resource in sorted(self.resources.items())
-                 if kind == plural and only in ("", name) and _matches(resource["metadata"].get("labels", {}), query.get("labelSelector", ""))]
+                 if kind == plural and only in ("", name) and namespace in (None, resource["metadata"]["namespace"])
+                 and _matches(resource["metadata"].get("labels", {}), query.get("labelSelector", ""))]
         return _json(200, {"kind": "List", "metadata": {"resourceVersion": str(self._version)}, "items": items})
 
 

@@ -1,6 +1,6 @@
 """A command deletes only from the store that was meant, and reads the roots of everything that it can reach."""
 from tests.deletion.clock import DAY
-from tests.deletion.scenario import JOB_A
+from tests.deletion.scenario import JOB_A, JOB_B
 from tests.deletion.test_imports import ImportScenario
 
 
@@ -24,3 +24,57 @@ class BothStores(ImportScenario):
         self.check(JOB_A not in self.zookeeper.jobs("orders"), "the znodes were not deleted")
         self.refuse("no HA metadata", "orphans", "clean", "/orders", *self.options)
         self.assert_recoverable(self.kubernetes)
+
+
+class Namespaces(ImportScenario):
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(self.kubernetes.api.namespaced_only.clear)
+        self.shared, self.garbage = (self.state_file(f"{self.cp1}/{JOB_A}/shared") for _ in range(2))
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.retained = self.checkpoint(f"{self.cp2}/{JOB_B}", 2, [self.shared])
+
+    def move_to_another_namespace(self):
+        for resource in self.kubernetes.api.resources.values():
+            resource["metadata"]["namespace"] = "prod"
+
+    def sweep(self):
+        self.wait(2 * DAY)
+        result = self.succeed("gc", "run", "--job-folder", f"{self.cp1}/{JOB_A}", "--kubernetes", "--apply")
+        self.assert_exist(self.shared)
+        self.assert_deleted(self.garbage)
+        return result
+
+    def test_job_in_another_namespace(self):
+        self.store_job(self.kubernetes, "green", JOB_B, self.retained)
+        self.move_to_another_namespace()
+        self.check("namespaces other than" not in self.sweep().output, "namespaces that were read are reported as not checked")
+        self.holdfast("checkpoints", "delete", self.retained, "--ended", "--kubernetes", "--apply")
+        self.assert_intact(self.retained)
+
+    def test_sole_with_a_job_and_an_owner_in_another_namespace(self):
+        self.store_job(self.kubernetes, "green", JOB_B, self.retained)
+        self.kubernetes.add_flink_deployment("orders", suspended=True)
+        self.move_to_another_namespace()
+        self.jar("orders", f"job_{JOB_A}")
+        files = self.storage.snapshot(self.storage.ha_directory)
+        garbage = self.jar("gone", f"job_{'c' * 32}")
+        self.wait(2 * DAY)
+        self.succeed("gc", "run", "--ha-folder", self.storage.ha_directory, "--kubernetes", "--sole", "--apply")
+        self.assert_exist(*files)
+        self.assert_deleted(garbage)
+
+    def test_other_namespaces_are_forbidden(self):
+        self.store_job(self.kubernetes, "green", JOB_B, self.retained)
+        self.kubernetes.api.namespaced_only.add("configmaps")
+        unneeded = self.checkpoint(f"{self.cp1}/{'c' * 32}", 1)
+        job = "--job-folder", f"{self.cp1}/{JOB_A}"
+        for command in ("gc", "plan", *job), ("gc", "run", *job, "--apply"), ("checkpoints", "delete", unneeded, "--ended", "--apply"):
+            self.check(self.holdfast(*command, "--kubernetes", "-A").code != 0, "-A has fallen back to one namespace")
+        self.check("namespaces other than default (no permission" in self.sweep().output, "the fallback is not reported")
+
+    def test_only_the_operators_resources_are_forbidden(self):
+        self.kubernetes.api.store("flinkdeployments", {"metadata": {"name": "green"}, "spec": {"job": {"state": "suspended"}},
+                                                       "status": {"jobStatus": {"upgradeSavepointPath": self.uri(self.retained)}}})
+        self.kubernetes.api.namespaced_only.add("flinkdeployments")
+        self.check("flinkdeployments outside namespace default" in self.sweep().output, "the fallback is not reported")

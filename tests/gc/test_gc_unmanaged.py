@@ -287,14 +287,13 @@ class WithKubernetes(Scene):
         self.kept, self.left = [plan, newest], [self.state(), self.state(kind="submittedJobGraph")]
         self.check_leftovers()
 
-    def test_one_namespace_alone_proves_nothing(self):
+    def test_roots_come_from_all_namespaces(self):
         named, left = self.state(), self.state()
         self.make(checkpoints={JOB: {7: f"file:{named}"}})
         context, self.sources = self.sources[:2], (*self.sources[:2], "-n", "default")
-        self.assertEqual(self.reasons(), {named: "HA_NAMED", left: "HA_PARTIAL"})
-        self.assertEqual(self.reasons("--sole"), {named: "HA_NAMED", left: "HA_LEFT"})
+        self.assertEqual(self.reasons(), {named: "HA_NAMED", left: "HA_LEFT"})
         self.sources = context  # whose namespace is another one
-        self.assertEqual(self.reasons("--sole"), {named: "HA_LEFT", left: "HA_LEFT"})
+        self.assertEqual(self.reasons("--sole"), {named: "HA_NAMED", left: "HA_LEFT"})
 
     def test_what_a_job_retains_is_told_by_its_config_map(self):
         named, old = self.file("shared"), self.file("shared")

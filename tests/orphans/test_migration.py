@@ -120,6 +120,8 @@ class World(Base):
         self.api = SERVER["kube"].api()
         self.namespace = f"m-{uuid.uuid4().hex[:10]}"
         self.api.call("POST", "/api/v1/namespaces", {"metadata": {"name": self.namespace}})
+        # An undo reads the roots of all namespaces.
+        self.addCleanup(self.api.call, "DELETE", f"/api/v1/namespaces/{self.namespace}/configmaps")
         self.root = f"/m-{uuid.uuid4().hex[:10]}"
         self.client = Client(SERVER["zookeeper"].port)
         self.addCleanup(self.client.close)
