@@ -199,6 +199,7 @@ enum hf_status hf_ha_sources_new(struct hf_cli *cli, struct hf_ha_sources **out_
         .of_context = !cli->opt.all_namespaces && !cli->namespace_is_given,
         .widens_roots = true,
         .zookeeper_root = root != NULL ? root : "/flink",
+        .requires_zookeeper_root = root != NULL,
         .config = sources->config,
         .state_dir = sources->state_dir,
         .skips_rest = true,

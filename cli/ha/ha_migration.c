@@ -86,6 +86,7 @@ enum hf_status hf_ha_place_open(struct hf_cli *cli, const struct hf_ha_address *
     p->sources->login.hosts = address->service.hosts;
     s->zookeeper = p->kind == HF_HA_ZOOKEEPER ? &p->sources->login : NULL;
     s->zookeeper_root = address->service.root;
+    s->requires_zookeeper_root = false; /* an import creates it */
     s->standalone = !s->kubernetes;
     s->cluster = p->cluster;
     s->storage = address->storage;

@@ -395,6 +395,14 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
     hf_flink_files_release(&files);
     if (status != HF_OK)
         hf_roots_fail(roots, status, "%s", err.text);
+    if (seen.lacks_zookeeper_root && o->settings.requires_zookeeper_root)
+        hf_roots_fail(roots, HF_NOT_FOUND,
+                      "the ZooKeeper root %.200s does not exist; use the value of "
+                      "high-availability.zookeeper.path.root",
+                      zookeeper_root(&o->settings));
+    else if (seen.lacks_zookeeper_root)
+        hf_roots_not_checked(roots, "ZooKeeper (the root %.200s does not exist)",
+                             zookeeper_root(&o->settings));
     hf_observation_add_roots(&seen, roots);
     hf_observation_release(&seen);
     if (is_narrow && !widens)

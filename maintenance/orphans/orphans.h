@@ -36,6 +36,8 @@ struct hf_orphans_settings {
     const struct hf_zk_login *zookeeper;
     /* high-availability.zookeeper.path.root; NULL: "/flink". */
     const char *zookeeper_root;
+    /* The user typed zookeeper_root, so the roots are incomplete if it does not exist. */
+    bool requires_zookeeper_root;
     /* For ZooKeeper: a cluster that has neither a session nor an owner on Kubernetes counts as
      * stopped. Without this and without Kubernetes, every such cluster is UNKNOWN. */
     bool standalone;

@@ -549,7 +549,14 @@ enum hf_status hf_flink_zookeeper_observe(struct hf_zk_client *client,
         path[--n] = '\0';
     if (n < 1 || (size_t)n >= sizeof path || path[0] != '/')
         return hf_error_set(err, HF_INVALID, "'%.200s' is not a valid znode path", options->root);
+    size_t clusters = out->count;
+    struct hf_bytes names;
     enum hf_status status = folder_take(&o, path, n == 1 ? 0 : (size_t)n, 0);
+    if (status == HF_OK && out->count == clusters) {
+        status = hf_zk_client_list(client, path, &names, o.err);
+        out->lacks_zookeeper_root = status == HF_NOT_FOUND;
+        status = status == HF_NOT_FOUND ? HF_OK : status;
+    }
     out->requests += hf_zk_client_requests(client) - requests;
     return status;
 }

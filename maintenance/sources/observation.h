@@ -11,9 +11,10 @@ enum { HF_OBSERVATION_CLUSTERS_MAX = 200 * 1000 }; /* a larger observation fails
 struct hf_observation {
     struct hf_evidence **clusters; /* owned; in the order found, until sorted */
     size_t count;
-    void *names;       /* private: to find them */
-    uint64_t requests; /* sent to gather it */
-    uint64_t items;    /* objects or znodes that were read */
+    void *names;               /* private: to find them */
+    uint64_t requests;         /* sent to gather it */
+    uint64_t items;            /* objects or znodes that were read */
+    bool lacks_zookeeper_root; /* the znode does not exist */
     /* The first place that may contain clusters and was not searched, with the cause; or "". */
     char skipped[HF_ERROR_TEXT_MAX / 2];
 };

@@ -2,6 +2,7 @@
 from tests.deletion.clock import DAY
 from tests.deletion.scenario import JOB_A, JOB_B
 from tests.deletion.test_imports import ImportScenario
+from tests.deletion.zookeeper_ha import ROOT
 
 
 class BothStores(ImportScenario):
@@ -78,3 +79,18 @@ class Namespaces(ImportScenario):
                                                        "status": {"jobStatus": {"upgradeSavepointPath": self.uri(self.retained)}}})
         self.kubernetes.api.namespaced_only.add("flinkdeployments")
         self.check("flinkdeployments outside namespace default" in self.sweep().output, "the fallback is not reported")
+
+
+class ZooKeeperRoot(ImportScenario):
+    def test_mistyped_root(self):
+        retained = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.store_job(self.zookeeper, "orders", JOB_A, retained)
+        for source in (*self.zookeeper.options, "--zookeeper-root", "/flnk"), ("--from", f"{self.zookeeper.location}/flnk"):
+            self.refuse("/flnk does not exist", "checkpoints", "delete", retained, "--ended", "--apply", *source)
+            self.assert_intact(retained)
+
+    def test_missing_default_root(self):
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.zookeeper._remove(ROOT)
+        result = self.succeed("checkpoints", "delete", checkpoint, "--ended", "--apply", *self.zookeeper.options)
+        self.check("not checked" in result.output and "/flink does not exist" in result.output, "the missing root is not reported")
