@@ -19,10 +19,11 @@
 
 struct undo {
     struct hf_import_target target;
-    /* Open if the import was a move. */
+    /* Open if the import was a move, or if the source of a copy can be read. */
     struct hf_import_source source;
     bool restores_source;
     bool is_note;
+    char not_checked[HF_ERROR_TEXT_MAX]; /* of the last load of the roots */
     enum hf_import_step step;
     char path[HF_GC_FILES_PATH_MAX];
 };
@@ -54,16 +55,13 @@ static enum hf_status open_source(struct undo *u, struct hf_error *err)
     char own[HF_GC_FILES_PATH_MAX];
     struct hf_ha_address address;
 
-    if (!u->is_note || !hf_import_note_has(u->path, "moving") ||
-        HF_MUTANT(migrate_undo_forgets_source))
-        return HF_OK;
-    u->restores_source = !hf_import_note_has(u->path, "returned");
     enum hf_status status = hf_gc_store_path(&u->target.place.sources->orphans.store, "imports",
                                              strrchr(u->path, '/') + 1, "", own, err);
     if (status == HF_OK && strcmp(own, u->path) != 0)
-        return hf_error_set(err, HF_INVALID,
-                            "the undo of a move needs the archives of the import; use the same "
-                            "--state-dir as for the import");
+        return hf_error_set(
+            err, HF_INVALID,
+            "the source is known only in the import's state directory; use the same "
+            "--state-dir as for the import");
     if (status == HF_OK)
         status = hf_ha_address_of_import_source(cli, source, &address, err);
     if (status != HF_OK)
@@ -71,6 +69,57 @@ static enum hf_status open_source(struct undo *u, struct hf_error *err)
     if (address.service.kind == HF_HA_HOLDFAST && !cli->endpoints_are_given)
         (void)!hf_cli_endpoints_take(cli, hf_cli_text(source, "store", ""));
     return hf_import_source_open(cli, &address, &u->source, err);
+}
+
+/* The user has not named the source of a copy, and it may have been shut down since. So the undo
+ * continues with a warning if the source cannot be read. */
+static void open_source_of_copy(struct undo *u)
+{
+    struct hf_import *m = &u->target.import;
+    const json_t *source = u->is_note ? json_object_get(m->archive.manifest, "source") : NULL;
+    struct hf_error why = {0};
+    json_auto_t *clusters = NULL;
+    enum hf_status status = source != NULL ? open_source(u, &why)
+                                           : hf_error_set(&why, HF_NOT_FOUND, "it is not recorded");
+
+    if (status == HF_OK && !hf_import_note_is_of(source, &u->source.home))
+        status = hf_error_set(&why, HF_CONFLICT, "the options lead to %.300s instead",
+                              u->source.home.store);
+    if (status == HF_OK)
+        status = u->source.place.kind == HF_HA_HOLDFAST
+                     ? hf_cli_get(u->target.cli, "/v1/clusters", &clusters, &why)
+                     : hf_orphans_observe(&u->source.place.sources->orphans, &why);
+    if (status == HF_OK)
+        return;
+    hf_ha_place_close(&u->source.place);
+    hf_cli_warn("not checked: whether a job at the import's source needs the imported files: %s",
+                why.text);
+}
+
+static bool has_files(const struct hf_import *m)
+{
+    const json_t *file;
+    size_t i;
+
+    json_array_foreach(json_object_get(m->plan, "files"), i, file)
+    {
+        if (hf_import_is_file(file))
+            return true;
+    }
+    return false;
+}
+
+static enum hf_status take_source(struct undo *u, struct hf_error *err)
+{
+    if (HF_MUTANT(migrate_undo_forgets_source))
+        return HF_OK;
+    if (u->is_note && hf_import_note_has(u->path, "moving")) {
+        u->restores_source = !hf_import_note_has(u->path, "returned");
+        return open_source(u, err);
+    }
+    if (has_files(&u->target.import))
+        open_source_of_copy(u);
+    return HF_OK;
 }
 
 /* The named sources, and the HA stores that the note names. */
@@ -84,7 +133,9 @@ static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_erro
         if (places[i]->sources != NULL && places[i]->kind != HF_HA_HOLDFAST)
             hf_orphans_add_roots(&places[i]->sources->orphans, HF_ORPHANS_ALL_ROOTS, out);
     }
-    return named.load(named.arg, out, err);
+    enum hf_status status = named.load(named.arg, out, err);
+    memcpy(u->not_checked, out->not_checked, sizeof u->not_checked);
+    return status;
 }
 
 static enum hf_status remove_objects(struct undo *u, bool look_only, struct hf_error *err)
@@ -189,6 +240,8 @@ static void add_warnings(struct undo *u)
             "not checked: whether the import replaced %zu _metadata file(s), because an earlier "
             "Holdfast version did not record that. The originals are in the imported archive",
             unknown);
+    if (u->not_checked[0] != '\0')
+        hf_cli_warn("not checked: %s", u->not_checked);
     if (m->changed > 0)
         hf_import_warn(m, "%" PRIu64 " file(s) are kept because they have changed since the import",
                        m->changed);
@@ -217,7 +270,7 @@ static int undo_run(struct undo *u)
     if (status == HF_OK)
         status = check_objects(u, &err);
     if (status == HF_OK)
-        status = open_source(u, &err);
+        status = take_source(u, &err);
     if (status == HF_OK && u->restores_source) {
         status = hf_import_source_restore(&u->source, &m->archive, true, &err);
         snprintf(warning, sizeof warning, "the undo first restores the HA metadata of %s",

@@ -94,3 +94,22 @@ class ZooKeeperRoot(ImportScenario):
         self.zookeeper._remove(ROOT)
         result = self.succeed("checkpoints", "delete", checkpoint, "--ended", "--apply", *self.zookeeper.options)
         self.check("not checked" in result.output and "/flink does not exist" in result.output, "the missing root is not reported")
+
+
+class UndoOfCopy(ImportScenario):
+    def test_job_at_the_source_needs_an_imported_file(self):
+        for source, target in (self.kubernetes, self.zookeeper), (self.zookeeper, self.daemon):
+            self.reset()
+            self.suspended_on(source)
+            imported = self.prepare(*self.import_(source, target, *self.copy_to_cp2()))
+            shared = next(path for path in self.copies() if "/shared/" in path)
+            self.store_job(source, "green", JOB_B, self.checkpoint(f"{self.storage.root}/cp3/{JOB_B}", 9, [shared]))
+            self.refuse("green", "undo", self.undo_id(imported))
+            self.assert_exist(shared)
+
+    def test_source_is_not_recorded(self):
+        self.suspended_on(self.kubernetes)
+        archive = self.export(self.kubernetes, "--with-files")
+        imported = self.prepare("import", archive, "--to", "holdfast", "--cluster-id", "orders", *self.copy_to_cp2()[1:])
+        result = self.succeed("undo", self.undo_id(imported))
+        self.check("not checked: whether a job at the import's source" in result.output, "the unread source is not reported")
