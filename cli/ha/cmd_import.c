@@ -200,6 +200,8 @@ static int import_write(struct command *c, const char *warning)
     struct hf_error err = {0};
     int code;
 
+    if (hf_import_check_moves(&t->import, &err) != HF_OK)
+        return hf_cli_fail(&err);
     plan_show(t);
     if (import_check(t, &err) != HF_OK)
         return hf_cli_fail(&err);

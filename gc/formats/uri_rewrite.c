@@ -60,6 +60,8 @@ bool hf_moves_apply(const struct hf_moves *moves, struct hf_bytes uri, struct hf
         if (is.is_file != from.is_file || !hf_bytes_start_with(is.rest, from.rest) ||
             (is.rest.size > size && is.rest.data[size] != '/'))
             continue;
+        if (moves->applied != NULL)
+            moves->applied[i] = true;
         hf_buf_clear(out);
         if (!to.is_file || hf_buf_append_string(out, scheme))
             hf_buf_append(out, to.rest.data, to.rest.size);

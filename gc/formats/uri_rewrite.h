@@ -19,6 +19,8 @@ struct hf_moves {
         struct hf_bytes to;
     } rules[HF_MOVES_MAX];
     size_t count;
+    /* If set, hf_moves_apply records each rule that it applies, by its index. */
+    bool *applied;
 };
 
 /* Adds the rule "OLD=NEW". The text is borrowed, and has to live as long as `moves`.

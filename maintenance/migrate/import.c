@@ -460,6 +460,7 @@ static enum hf_status plan_archive(struct hf_import *m, struct hf_error *err)
                         "results", "warnings");
     if (m->plan == NULL)
         return no_memory(err);
+    m->moves.applied = m->applied_moves;
     if (m->cluster_id[0] == '/')
         m->cluster_id++;
     json_array_extend(json_object_get(m->plan, "warnings"),
@@ -492,6 +493,39 @@ enum hf_status hf_import_open_dry(struct hf_import *m, struct hf_archive *archiv
     *archive = (struct hf_archive){0};
     enum hf_status status = hf_manifest_check(m->archive.manifest, HF_ARCHIVE_EXPORT, err);
     return status == HF_OK ? plan_archive(m, err) : status;
+}
+
+/* A path of the source: a checkpoint's, if there is one. "": the source has no path. */
+static const char *example_path(const json_t *manifest)
+{
+    const json_t *job;
+    size_t i;
+
+    json_array_foreach(json_object_get(manifest, "jobs"), i, job)
+    {
+        const char *pointer =
+            hf_json_text(json_array_get(json_object_get(job, "checkpoints"), 0), "pointer");
+        if (strchr(pointer, '/') != NULL)
+            return pointer;
+    }
+    return hf_json_text(manifest, "storage");
+}
+
+enum hf_status hf_import_check_moves(const struct hf_import *m, struct hf_error *err)
+{
+    const char *example = example_path(m->archive.manifest);
+
+    for (size_t i = 0; i < m->moves.count; i++) {
+        const struct hf_bytes from = m->moves.rules[i].from;
+        if (!m->applied_moves[i])
+            return hf_error_set(err, HF_INVALID,
+                                "--rewrite: the rule for '%.*s' applies to no path; correct or "
+                                "remove it%s%.400s",
+                                (int)from.size, (const char *)from.data,
+                                example[0] != '\0' ? ". The source spells its paths like " : "",
+                                example);
+    }
+    return HF_OK;
 }
 
 enum hf_status hf_import_note(const struct hf_import *m, const char *path, json_t *head,

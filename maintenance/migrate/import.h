@@ -50,6 +50,8 @@ struct hf_import {
      * (storage, moves), or into one that Flink makes for a job or a savepoint. */
     bool agreed;
     struct hf_moves moves;
+    /* The rules that the plan has applied to a path. */
+    bool applied_moves[HF_MOVES_MAX];
     /* "1" or "2", to override the archive's major Flink version; or NULL. */
     const char *flink;
     /* One of the two is set, except for Holdfast. */
@@ -110,6 +112,9 @@ HF_MUST_USE enum hf_status hf_import_open(struct hf_import *m, const char *archi
 /* The same for the archive of a dry export, which is taken over. */
 HF_MUST_USE enum hf_status hf_import_open_dry(struct hf_import *m, struct hf_archive *archive,
                                               struct hf_error *err);
+/* HF_INVALID: the plan has applied one of the rules to no path. An undo does not check this, because
+ * earlier versions accepted such a rule. */
+HF_MUST_USE enum hf_status hf_import_check_moves(const struct hf_import *m, struct hf_error *err);
 void hf_import_release(struct hf_import *m);
 
 /* Writes the plan down at `path`, whose last segment is an id, before anything else is written. So

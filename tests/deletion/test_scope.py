@@ -113,3 +113,19 @@ class UndoOfCopy(ImportScenario):
         imported = self.prepare("import", archive, "--to", "holdfast", "--cluster-id", "orders", *self.copy_to_cp2()[1:])
         result = self.succeed("undo", self.undo_id(imported))
         self.check("not checked: whether a job at the import's source" in result.output, "the unread source is not reported")
+
+
+class Rewrite(ImportScenario):
+    def test_rule_that_matches_no_path(self):
+        checkpoint, _ = self.suspended_on_kubernetes_ha()
+        for rules in ("--with-files", "--rewrite", f"{self.cp1}/={self.cp2}/"), (*self.copy_to_cp2(), "--rewrite", "s3://old=s3://new"):
+            self.refuse(f"like {self.uri(checkpoint)}", *self.import_(self.kubernetes, self.daemon, "--move", *rules))
+            self.assert_recoverable(self.kubernetes)
+            self.check(not self.daemon.jobs("orders") and not self.copies(), "the import has written something")
+
+    def test_rule_that_matches_only_inside_the_metadata(self):
+        shared = self.state_file(f"{self.cp1}/{JOB_B}/shared")
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1, [shared]))
+        claimed = f"{self.uri(self.cp1)}/{JOB_B}={self.uri(self.cp2)}/claimed/{JOB_B}"
+        self.succeed(*self.import_(self.kubernetes, self.daemon, "--rewrite", claimed, *self.copy_to_cp2()))
+        self.assert_recoverable(self.daemon)

@@ -89,7 +89,8 @@ def migrate(world: World, rng: random.Random) -> None:
     arguments = ["import", *from_options, *["--move"] * move, "--to", target.location, "--cluster-id", cluster.name]
     if target is not world.daemon:
         arguments += ["--storage-dir", world.storage.uri(world.storage.ha_directory)]
-    if new_directory != cluster.checkpoint_directory:
+    has_old_path = any(each.uri.startswith(f"{cluster.checkpoint_directory}/") for job in jobs.values() for each in job.checkpoints)
+    if new_directory != cluster.checkpoint_directory and has_old_path:
         arguments += ["--rewrite", f"{cluster.checkpoint_directory}={new_directory}"]
 
     def has_arrived() -> bool:
