@@ -82,14 +82,14 @@ static enum hf_status on_newer_handle(void *arg, const struct hf_gc_entry *entry
     const uint64_t *since_ms = arg;
 
     return hf_storage_dir_state_name(HF_BYTES_OF_STRING(entry->path)) > 0 &&
-                   entry->modified_ms > *since_ms
+                   entry->modified_ms >= *since_ms
                ? HF_EXISTS
                : HF_OK;
 }
 
-/* The plugin writes no handle files. One that is newer than the registration shows that the cluster
- * has moved to another HA service. */
-static bool may_have_moved(const struct finding *f, const char *id, uint64_t registered_ms)
+/* The plugin writes no handle files, so one shows that the cluster has used another HA service. It
+ * may have moved there, or have stayed there after an import, which also registers the cluster. */
+static bool has_handle_since(const struct finding *f, const char *id, uint64_t since_ms)
 {
     struct hf_gc_files *files = f->target->sweep.files;
     char directory[HF_GC_FILES_PATH_MAX];
@@ -97,7 +97,7 @@ static bool may_have_moved(const struct finding *f, const char *id, uint64_t reg
 
     return !HF_MUTANT(leftovers_trust_old_registration) &&
            (hf_gc_path(directory, &ignored, "%s/%s", f->target->roots[0], id) != HF_OK ||
-            files->ops->list(files, directory, false, on_newer_handle, &registered_ms, &ignored) !=
+            files->ops->list(files, directory, false, on_newer_handle, &since_ms, &ignored) !=
                 HF_OK);
 }
 
@@ -114,7 +114,7 @@ static enum hf_status take_registration(struct finding *f, const json_t *cluster
     if (status == HF_OK && f->cli->opt.holdfast && storage[0] != '\0' &&
         hf_gc_target_path(f->target, storage, place) != NULL &&
         strcmp(place, f->target->roots[0]) == 0 &&
-        (has_leader || !may_have_moved(f, id, (uint64_t)hf_json_int(cluster, "registered_ms"))))
+        !has_handle_since(f, id, has_leader ? (uint64_t)hf_json_int(cluster, "registered_ms") : 0))
         status = hf_storage_dir_prove(f->dir, HF_BYTES_OF_STRING(id));
     return status;
 }

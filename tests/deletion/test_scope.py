@@ -1,6 +1,6 @@
 """A command deletes only from the store that was meant, and reads the roots of everything that it can reach."""
-from tests.deletion.clock import DAY
-from tests.deletion.scenario import JOB_A, JOB_B
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_imports import ImportScenario
 from tests.deletion.zookeeper_ha import ROOT
 
@@ -129,3 +129,26 @@ class Rewrite(ImportScenario):
         claimed = f"{self.uri(self.cp1)}/{JOB_B}={self.uri(self.cp2)}/claimed/{JOB_B}"
         self.succeed(*self.import_(self.kubernetes, self.daemon, "--rewrite", claimed, *self.copy_to_cp2()))
         self.assert_recoverable(self.daemon)
+
+
+class RegistrationOfImport(ImportScenario):
+    def setUp(self):
+        super().setUp()
+        self.suspended_on(self.zookeeper)
+        self.clock.advance(wall=HOUR)
+        self.prepare(*self.import_(self.zookeeper, self.daemon))
+
+    def assert_source_survives_a_sweep(self):
+        self.wait(2 * DAY)
+        self.holdfast("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast")
+        self.assert_recoverable(self.zookeeper)
+
+    def test_source_has_written_nothing_since(self):
+        self.zookeeper.scale("orders", 1)
+        self.assert_source_survives_a_sweep()
+
+    def test_cluster_runs_at_the_source_and_at_the_target(self):
+        self.clock.advance(wall=HOUR)
+        self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
+        PluginJob(self, "orders", JOB_A, self.cp1, submit=False)
+        self.assert_source_survives_a_sweep()
