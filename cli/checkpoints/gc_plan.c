@@ -257,7 +257,7 @@ enum hf_status hf_gc_check_namespace(const struct hf_cli *cli, bool has_cluster,
 
 enum hf_status hf_gc_plan_scope(struct hf_cli *cli, struct hf_gc_scope *out, struct hf_error *err)
 {
-    enum hf_status status = hf_gc_scope_take(cli, cli->arg_count, out, err);
+    enum hf_status status = hf_gc_scope_take_swept(cli, out, err);
 
     if (status == HF_OK && out->job != NULL && out->job_folder == NULL && out->folder != NULL)
         status = hf_gc_scope_job_in(out, out->folder, err);

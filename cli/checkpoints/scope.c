@@ -110,6 +110,29 @@ enum hf_status hf_gc_scope_take(struct hf_cli *cli, size_t arg_count, struct hf_
     return status;
 }
 
+/* A cluster-id on ZooKeeper is a path too, and a local directory may have the same name. */
+static bool is_directory_beside_source(const struct hf_cli *cli)
+{
+    const char *text = cli->args[0];
+
+    if (cli->arg_count == 1)
+        return hf_gc_is_location(text);
+    return cli->arg_count == 2 && is_directory_of_jobs(text) &&
+           (text[0] != '/' || cli->opt.zookeeper == NULL);
+}
+
+enum hf_status hf_gc_scope_take_swept(struct hf_cli *cli, struct hf_gc_scope *out,
+                                      struct hf_error *err)
+{
+    enum hf_status status = hf_gc_scope_take(cli, 0, out, err);
+
+    if (status != HF_OK || !hf_ha_sources_given(cli) || hf_gc_scope_has_folder(out) ||
+        !is_directory_beside_source(cli))
+        return hf_gc_scope_take(cli, cli->arg_count, out, err);
+    return cli->arg_count == 1 ? take_directory(out, cli->args[0], err)
+                               : take_job_directory(out, cli->args[0], cli->args[1], err);
+}
+
 enum hf_status hf_gc_scope_job_in(struct hf_gc_scope *scope, const char *folder,
                                   struct hf_error *err)
 {

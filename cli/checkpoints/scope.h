@@ -31,6 +31,9 @@ HF_MUST_USE enum hf_status hf_gc_location(const char *text, char out[HF_GC_FILES
  * HF_NOT_FOUND: JOB is not the ID of a job, or the beginning of one. */
 HF_MUST_USE enum hf_status hf_gc_scope_take(struct hf_cli *cli, size_t arg_count,
                                             struct hf_gc_scope *out, struct hf_error *err);
+/* The same for a sweep, which also accepts DIR with an HA source: the source provides the roots. */
+HF_MUST_USE enum hf_status hf_gc_scope_take_swept(struct hf_cli *cli, struct hf_gc_scope *out,
+                                                  struct hf_error *err);
 /* Selects the directory of scope->job in `folder`. */
 HF_MUST_USE enum hf_status hf_gc_scope_job_in(struct hf_gc_scope *scope, const char *folder,
                                               struct hf_error *err);

@@ -152,3 +152,17 @@ class RegistrationOfImport(ImportScenario):
         self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
         PluginJob(self, "orders", JOB_A, self.cp1, submit=False)
         self.assert_source_survives_a_sweep()
+
+
+class DirectoryArgument(ImportScenario):
+    def test_directory_with_an_ha_source(self):
+        directory = f"{self.cp1}/{JOB_A}"
+        for store, arguments in (self.kubernetes, [directory]), (self.zookeeper, [directory]), (self.kubernetes, [self.cp1, JOB_A]):
+            self.reset()
+            shared, garbage = (self.state_file(f"{directory}/shared") for _ in range(2))
+            self.checkpoint(directory, 1)
+            self.store_job(store, "green", JOB_B, self.checkpoint(f"{self.cp2}/{JOB_B}", 2, [shared]))
+            self.wait(2 * DAY)
+            self.succeed("gc", "run", *arguments, *store.options, "--apply")
+            self.assert_exist(shared)
+            self.assert_deleted(garbage)
