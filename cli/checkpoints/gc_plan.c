@@ -126,6 +126,8 @@ const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p)
     const struct hf_gc_planning *plan = &p->plan;
     const struct hf_roots *roots = &p->evidence.roots;
     const char *unchecked = roots->not_checked;
+    const char *unread = hf_gc_needs_not_checked(plan->target->needs);
+    int used = 0;
 
     if (hf_gc_planning_sum(plan->count, HF_GC_DELETE) == plan->count[HF_GC_EMPTY] ||
         plan->leftovers != NULL)
@@ -134,10 +136,13 @@ const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p)
         unchecked = "other checkpoint directories were not scanned, and no HA metadata was read";
     else if (unchecked[0] == '\0' && !hf_ha_sources_given(p->cli))
         unchecked = "jobs on Kubernetes HA or ZooKeeper HA";
+    if (unread[0] != '\0')
+        used = snprintf(p->warning, sizeof p->warning, "not checked: %.400s%s", unread,
+                        unchecked[0] != '\0' ? "; " : "");
     if (unchecked[0] == '\0')
-        return NULL;
+        return used > 0 ? p->warning : NULL;
     snprintf(
-        p->warning, sizeof p->warning,
+        p->warning + used, sizeof p->warning - (size_t)used,
         "not checked: %s. A job that was restored from this job in CLAIM mode may still use these "
         "files; name its HA service with --endpoint, --kubernetes or --zookeeper%s",
         unchecked, plan->discarded ? "" : ", or its directory with --also");

@@ -32,7 +32,7 @@ struct hf_gc_cli_plan {
     const struct hf_gc_scope *scope;
     struct hf_gc_planning plan;
     struct hf_gc_evidence evidence;
-    char warning[2 * HF_ERROR_TEXT_MAX];
+    char warning[3 * HF_ERROR_TEXT_MAX];
     /* Print each file, and the summary. */
     bool show;
     /* The next file is the first of the JSON list. */

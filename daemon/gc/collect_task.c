@@ -453,7 +453,8 @@ static enum hf_status carry_out(struct hf_collect_task *task, const struct hf_gc
     return status;
 }
 
-/* After the files were judged: fails if a root that could not be read has kept one. */
+/* A sweep ends with the cause if a root that could not be read has kept a file. A discard does not:
+ * it leaves such a file to a later sweep. */
 static enum hf_status unknown_fail(struct hf_collect_task *task, const struct hf_gc_target *target)
 {
     const struct hf_need unknown = hf_gc_needs_unknown(target->needs);
@@ -481,8 +482,6 @@ static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_targ
     if (status == HF_OK && p->marks.unreadable > 0)
         status = hf_error_set(&task->err, HF_CORRUPT, "nothing is deleted: %.400s",
                               target->sweep.unreadable.text);
-    if (status == HF_OK)
-        status = unknown_fail(task, target);
     bool discards = task->what == HF_COLLECT_DISCARDS;
     bool runs =
         status == HF_OK && task->result.to_go > 0 && !(discards && task->result.waiting > 0);
@@ -545,7 +544,9 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
     }
     task->result.trash = true;
     status = run_stored(task, target, &p);
-    return status == HF_OK ? empty_trash(task, target) : status;
+    if (status == HF_OK)
+        status = empty_trash(task, target);
+    return status == HF_OK ? unknown_fail(task, target) : status;
 }
 
 /* After a failure no deletion is struck off, whatever was finished: the next task finds out. */

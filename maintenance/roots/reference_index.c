@@ -262,6 +262,13 @@ void hf_reference_index_add_unknown(struct hf_references *index, const struct hf
         index->failed = HF_NO_MEMORY;
 }
 
+void hf_reference_index_add_not_checked(struct hf_references *index, const struct hf_root *root,
+                                        const char *why)
+{
+    hf_roots_not_checked(&index->roots, "cluster %s (%s)",
+                         root->cluster[0] != '\0' ? root->cluster : "(hidden)", why);
+}
+
 static int by_name(const void *a, const void *b)
 {
     const struct file *one = a;
@@ -352,8 +359,22 @@ static const struct file *file_find(struct hf_references *index, const char *nam
     return NULL;
 }
 
+bool hf_root_is_named_in(const struct hf_root *root, const char *directory)
+{
+    return root->job[strspn(root->job, "0")] != '\0' && strstr(directory, root->job) != NULL;
+}
+
+/* A handle that could not be read may point to any checkpoint of its number. A job graph may name
+ * any checkpoint, but one that is only declared holds just those of its own job. */
+static bool may_point_to(const struct hf_root *handle, const char *directory, uint64_t id)
+{
+    if (handle->checkpoint != 0)
+        return handle->checkpoint == id;
+    return handle->state != HF_ROOT_DECLARED || hf_root_is_named_in(handle, directory);
+}
+
 /* A checkpoint references the shared state of other checkpoints, but not the contents of their
- * chk-N directories. A handle that could not be read may point to any checkpoint of its number. */
+ * chk-N directories. */
 static bool may_reference(const struct hf_root *root, const char *directory, const char *name)
 {
     uint64_t id;
@@ -361,7 +382,7 @@ static bool may_reference(const struct hf_root *root, const char *directory, con
                         hf_gc_chk_parse(HF_BYTES_OF_STRING(name), &id);
 
     if (is_exclusive)
-        return root->kind == HF_ROOT_HANDLE && (root->checkpoint == 0 || root->checkpoint == id);
+        return root->kind == HF_ROOT_HANDLE && may_point_to(root, directory, id);
     return is_state_file(name) || (root->kind == HF_ROOT_HANDLE && strcmp(name, "_metadata") == 0);
 }
 
@@ -418,6 +439,11 @@ struct hf_need hf_references_unknown(const struct hf_references *references)
 {
     return references->unknown_count > 0 ? unknown_need(references, &references->unknowns[0])
                                          : (struct hf_need){HF_NOT_NEEDED, NULL, ""};
+}
+
+const char *hf_references_not_checked(const struct hf_references *references)
+{
+    return references->roots.not_checked;
 }
 
 const char *hf_need_text(const struct hf_need *need, char *out, size_t size)

@@ -28,5 +28,12 @@ void hf_reference_index_add_tree(struct hf_references *index, const struct hf_ro
 /* A root that could not be read. `within` is the only directory that it can reference, or NULL. */
 void hf_reference_index_add_unknown(struct hf_references *index, const struct hf_root *root,
                                     const char *within, const char *cause);
+/* See hf_references_not_checked. */
+void hf_reference_index_add_not_checked(struct hf_references *index, const struct hf_root *root,
+                                        const char *why);
+
+/* Whether the path contains the ID of the root's job. The ID of zeros does not count, because
+ * unrelated applications share it. */
+bool hf_root_is_named_in(const struct hf_root *root, const char *directory);
 
 #endif

@@ -134,8 +134,15 @@ static void settle(struct hf_root_reader *r, struct job *job, const struct item 
             return;
     }
     /* A job that has a checkpoint does not go back to its restore path. */
-    if (job->latest == 0 || (root->state != HF_ROOT_DECLARED && !is_job_graph(root)))
-        add_unknown(r, root, item->cause);
+    if (job->latest != 0 && (root->state == HF_ROOT_DECLARED || is_job_graph(root)))
+        return;
+    struct hf_root unknown = *root;
+    /* Otherwise one storageDir that is absent here would prevent the deletion of any checkpoint. */
+    if (is_job_graph(root) && item->outcome == HF_ROOT_UNREACHABLE) {
+        unknown.state = HF_ROOT_DECLARED;
+        hf_reference_index_add_not_checked(r->index, root, "its job graph is not accessible here");
+    }
+    add_unknown(r, &unknown, item->cause);
 }
 
 /* A savepoint references nothing outside itself, so it says nothing about the job's next

@@ -81,6 +81,10 @@ struct hf_need hf_references_find_path(struct hf_references *references, const c
  * is none. */
 struct hf_need hf_references_unknown(const struct hf_references *references);
 
+/* The clusters with a root that was not read and that does not keep every file that it may need, as
+ * a list for a "not checked" warning. "": none. */
+const char *hf_references_not_checked(const struct hf_references *references);
+
 /* Writes why a file is kept, with the remedy if the need is unknown: "it is needed by checkpoint 4
  * of job 1f… in cluster default/orders (holdfast)". The text names another cluster, so the daemon
  * must not return it to a client that may not see that cluster. Returns `out`. */

@@ -43,6 +43,12 @@ struct hf_need hf_gc_needs_unknown(const struct hf_gc_needs *needs)
     return needs != NULL ? needs->unknown : (struct hf_need){HF_NOT_NEEDED, NULL, ""};
 }
 
+const char *hf_gc_needs_not_checked(const struct hf_gc_needs *needs)
+{
+    return needs != NULL && needs->references != NULL ? hf_references_not_checked(needs->references)
+                                                      : "";
+}
+
 static enum hf_status no_memory(struct hf_error *err)
 {
     return hf_error_set(err, HF_NO_MEMORY, "out of memory");

@@ -71,6 +71,8 @@ void hf_gc_needs_free(struct hf_gc_needs *needs); /* accepts NULL */
 /* The first root that could not be read and has kept a file; kind HF_NOT_NEEDED if there is none.
  * Call after the files were judged. Accepts NULL. */
 struct hf_need hf_gc_needs_unknown(const struct hf_gc_needs *needs);
+/* See hf_references_not_checked. Accepts NULL. */
+const char *hf_gc_needs_not_checked(const struct hf_gc_needs *needs);
 
 /* The callbacks of struct hf_gc_review; `arg` is the target. */
 bool hf_gc_needs_is_discarded(void *arg, const struct hf_gc_checkpoint *checkpoint);

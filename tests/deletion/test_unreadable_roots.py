@@ -1,0 +1,68 @@
+"""A job whose storage cannot be read here keeps the shared files that it may reference, and stops nothing else."""
+import shutil
+
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.daemon import cluster_path
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib.failure import require
+
+UNAVAILABLE = 8
+
+
+class Unreadable(Scenario):
+    def unreadable_job(self):
+        """The job may have been restored from any job, because its first checkpoint has an ID that it did not reserve."""
+        PluginJob(self, "other", JOB_B, self.cp2).complete(3)
+        shutil.rmtree(self.cp2)
+
+    def unreadable_ha_directory(self, checkpoint):
+        self.store_job(self.kubernetes, "other", JOB_B, checkpoint)
+        shutil.rmtree(self.storage.ha_directory)
+
+
+class Daemon(Unreadable):
+    def test_a_discard_is_finished_beside_an_unreadable_job(self):
+        self.unreadable_job()
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        shared = job.shared_file()
+        discarded = job.complete(1, [shared])
+        retained = job.complete_later(2)
+        self.wait(DAY)
+        self.assert_deleted(discarded)
+        self.assert_exist(shared)
+        self.assert_intact(retained)
+        self.check(self.daemon.get("/v1/gc")["discards"] == 0, "the discard is still recorded")
+
+    def test_a_sweep_deletes_what_an_unreadable_job_cannot_reference(self):
+        self.reset(policy="clean")
+        self.unreadable_job()
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        shared, aborted = job.shared_file(), self.state_file(f"{job.directory}/chk-1")
+        job.complete_later(2)
+        self.clock.advance(wall=HOUR)
+        self.daemon.run_timers(rounds=2)
+        require(self.daemon.call("POST", f"{cluster_path('orders')}/jobs/{JOB_A}/gc/run", {})[0] < 300, "the sweep was not accepted")
+        self.daemon.run_timers(rounds=2)
+        self.assert_deleted(aborted)
+        self.assert_exist(shared)
+        outcome = str(self.daemon.get(f"{cluster_path('orders')}/jobs/{JOB_A}/gc"))
+        self.check("'uncertain': 1" in outcome and "default/other" in outcome, f"the kept file or its cause is not reported: {outcome}")
+
+
+class AbsentHaDirectory(Unreadable):
+    def delete(self, checkpoint):
+        return self.holdfast("checkpoints", "delete", checkpoint, *self.kubernetes.options, "--apply")
+
+    def test_a_checkpoint_is_deleted_with_a_warning(self):
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.unreadable_ha_directory(f"{self.cp2}/{JOB_B}/chk-3")
+        result = self.delete(checkpoint)
+        self.assert_deleted(checkpoint)
+        self.check(result.code == 0 and "not checked: cluster" in result.output, "there is no warning")
+
+    def test_a_checkpoint_with_the_same_number_or_job_is_kept(self):
+        related = self.checkpoint(f"{self.cp1}/{JOB_A}", 3), self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
+        self.unreadable_ha_directory(related[0])
+        for checkpoint in related:
+            self.check(self.delete(checkpoint).code == UNAVAILABLE, "the command was not refused")
+            self.assert_intact(checkpoint)
