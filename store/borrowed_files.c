@@ -135,8 +135,8 @@ static bool is_unclaimed(const struct hf_checkpoint_info *checkpoint)
     return json.size > 0 && memmem(json.data, json.size, field, sizeof field - 1) != NULL;
 }
 
-/* A list that does not begin with checkpoint 1 may begin with a restored or imported one. */
-static bool shows_restore(struct hf_keyspace ks, const char *data,
+/* A first checkpoint whose ID the job did not reserve may be a restored or imported one. */
+static bool shows_restore(struct hf_keyspace ks, const char *data, uint64_t next_id,
                           const struct hf_checkpoint_info *checkpoint)
 {
     struct hf_checkpoint_info oldest;
@@ -146,7 +146,7 @@ static bool shows_restore(struct hf_keyspace ks, const char *data,
         return false;
     hf_walk_init(&walk, ks, data, "/checkpoints/");
     if (!hf_walk_step(&walk))
-        return checkpoint->id > 1 || checkpoint->is_savepoint;
+        return (checkpoint->id > 1 && checkpoint->id >= next_id) || checkpoint->is_savepoint;
     return !checkpoint->is_savepoint && hf_checkpoint_decode(walk.entry.value, &oldest) &&
            !oldest.is_savepoint && !is_unclaimed(&oldest) &&
            !hf_bytes_equal(parent_of(oldest.pointer), parent_of(checkpoint->pointer));
@@ -170,7 +170,7 @@ static struct hf_bytes previous_pointer(struct hf_keyspace ks, const char *data,
     return pointer;
 }
 
-void hf_restored_note(struct hf_keyspace ks, const char *data,
+void hf_restored_note(struct hf_keyspace ks, const char *data, uint64_t next_id,
                       const struct hf_checkpoint_info *checkpoint, struct hf_txn *txn)
 {
     struct hf_key key = hf_key_of(data, "/restored");
@@ -178,9 +178,28 @@ void hf_restored_note(struct hf_keyspace ks, const char *data,
 
     if (!HF_MUTANT(loan_needs_job_directory))
         hf_loans_note(ks, previous_pointer(ks, data, checkpoint->id), checkpoint->pointer, txn);
-    if (shows_restore(ks, data, checkpoint) && !hf_key_get(ks, key.text, &entry) &&
+    if (shows_restore(ks, data, next_id, checkpoint) && !hf_key_get(ks, key.text, &entry) &&
         !HF_MUTANT(restore_not_recorded))
         hf_txn_put(txn, key.text, HF_BYTES_OF_STRING("1"));
+}
+
+void hf_restored_note_raise(struct hf_keyspace ks, const char *data, uint64_t to,
+                            struct hf_txn *txn)
+{
+    struct hf_key key = hf_key_of(data, "/restored");
+    struct hf_checkpoint_info info;
+    struct hf_entry entry;
+    struct hf_walk walk;
+
+    if (to <= 1 || hf_key_get(ks, key.text, &entry) || HF_MUTANT(raise_not_recorded))
+        return;
+    hf_walk_init(&walk, ks, data, "/checkpoints/");
+    while (hf_walk_step(&walk)) {
+        if (hf_checkpoint_decode(walk.entry.value, &info) && info.id == to - 1 &&
+            is_unclaimed(&info))
+            return;
+    }
+    hf_txn_put(txn, key.text, HF_BYTES_OF_STRING("1"));
 }
 
 bool hf_job_may_borrow(struct hf_keyspace ks, const char *data, const char *job)

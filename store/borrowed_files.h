@@ -19,9 +19,14 @@ void hf_borrowed_note(struct hf_keyspace ks, const char *job, struct hf_bytes po
 
 /* Call before a checkpoint is added to the list below `data`, the prefix of the job's keys. Marks
  * the job if the checkpoint shows that the job may use files outside its own directory. Also
- * records the loans between directories (store/directory_loans.h). Neither depends on job IDs. */
-void hf_restored_note(struct hf_keyspace ks, const char *data,
+ * records the loans between directories (store/directory_loans.h). Neither depends on job IDs.
+ * `next_id` is the job's counter. */
+void hf_restored_note(struct hf_keyspace ks, const char *data, uint64_t next_id,
                       const struct hf_checkpoint_info *checkpoint, struct hf_txn *txn);
+/* Call when the job's counter is raised, which only a restore or an import does. Marks the job
+ * unless the restored snapshot, which Flink has added to the list before, is unclaimed. */
+void hf_restored_note_raise(struct hf_keyspace ks, const char *data, uint64_t to,
+                            struct hf_txn *txn);
 /* Whether the job has that mark, or a loan. */
 bool hf_job_may_borrow(struct hf_keyspace ks, const char *data, const char *job);
 

@@ -264,7 +264,7 @@ enum hf_status hf_catalog_commit(struct hf_edit e, const char *job, const struct
             hf_value_put(e.txn, key.text, hf_checkpoint_fields, &commit->checkpoint, hf_nobody);
             hf_borrowed_note(e.ks, job, commit->checkpoint.pointer, e.txn);
             hf_restored_note(e.ks, hf_key_of(e.ref->path, "/jobs/%s", job).text,
-                             &commit->checkpoint, e.txn);
+                             hf_counter_next(e.ks, e.ref, job), &commit->checkpoint, e.txn);
         }
         status = retention_apply(e, job, commit, is_there, out);
         if (status == HF_OK)
@@ -395,5 +395,6 @@ enum hf_status hf_catalog_counter_raise(struct hf_edit e, const char *job, uint6
         return status;
     uint64_t next = hf_counter_next(e.ks, e.ref, job);
     *out_next = next < to ? to : next;
+    hf_restored_note_raise(e.ks, hf_key_of(e.ref->path, "/jobs/%s", job).text, to, e.txn);
     return hf_catalog_finish(e);
 }

@@ -66,3 +66,51 @@ class AbsentHaDirectory(Unreadable):
         for checkpoint in related:
             self.check(self.delete(checkpoint).code == UNAVAILABLE, "the command was not refused")
             self.assert_intact(checkpoint)
+
+
+class Sweeps(Unreadable):
+    def setUp(self):
+        super().setUp()
+        self.directory = f"{self.cp1}/{JOB_A}"
+        self.garbage = self.state_file(f"{self.directory}/shared")
+
+    def sweep(self, *options):
+        self.wait(2 * DAY)
+        return self.holdfast("gc", "run", "--job-folder", self.directory, "--ended", *options)
+
+    def assert_swept(self, *options):
+        result = self.sweep(*options)
+        self.check(result.code == 0, "the sweep failed")
+        self.assert_deleted(self.garbage)
+        return result
+
+    def assert_kept(self, *options):
+        result = self.sweep(*options)
+        self.check(result.code == UNAVAILABLE, "the sweep does not report the kept file")
+        self.assert_exist(self.garbage)
+        return result
+
+
+class OwnDirectoryOnly(Sweeps):
+    def setUp(self):
+        super().setUp()
+        self.other = PluginJob(self, "other", JOB_B, self.cp2)
+
+    def complete_and_unmount(self, at_least=1):
+        self.other.complete(self.other.session.reserve_checkpoint_number(JOB_B, at_least))
+        shutil.rmtree(self.cp2)
+
+    def test_a_job_whose_first_checkpoint_failed(self):
+        self.other.session.reserve_checkpoint_number(JOB_B)
+        self.complete_and_unmount()
+        self.assert_swept()
+
+    def test_a_job_that_was_restored_without_a_claim(self):
+        self.other.register(self.checkpoint(f"{self.storage.root}/savepoints", 40, name="savepoint-bbbbbb-40"), claimed=False)
+        self.complete_and_unmount(at_least=41)
+        self.assert_swept()
+
+    def test_a_job_whose_counter_was_raised_may_use_other_directories(self):
+        """An import raises the counter before it adds the checkpoints."""
+        self.complete_and_unmount(at_least=41)
+        self.assert_kept()
