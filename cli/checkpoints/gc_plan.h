@@ -11,7 +11,7 @@
 #define HF_GC_PLAN_OPTIONS                                                             \
     HF_CLI_DAEMON HF_CLI_HA_SOURCE                                                     \
         "holdfast namespace all-namespaces config job-folder folder changelog-folder " \
-        "also min-age older-than ended unlisted ha-folder sole ended-cluster "
+        "also unrelated min-age older-than ended unlisted ha-folder sole ended-cluster "
 /* clang-format off */
 #define HF_GC_PLAN_RULES \
     HF_CLI_HA_SOURCE_RULES, \
@@ -19,6 +19,7 @@
     {"folder", .excludes = "job-folder ha-folder"}, \
     {"changelog-folder", .excludes = "ha-folder"}, \
     {"also", .excludes = "ha-folder"}, \
+    {"unrelated", .excludes = "ha-folder"}, \
     {"ended", .excludes = "ha-folder"}, \
     {"unlisted", .excludes = "ha-folder"}, \
     {"sole", .needs = "ha-folder"}, \

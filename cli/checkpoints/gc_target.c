@@ -115,6 +115,8 @@ enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,
         *err = evidence->roots.incomplete;
         status = err->status;
     }
+    if (status == HF_OK)
+        hf_cli_check_unrelated(cli, &evidence->roots);
     evidence->is_loaded = status == HF_OK;
     return status;
 }

@@ -3,7 +3,10 @@
 #include "base/mutant.h"
 #include "cli/common/daemon_roots.h"
 #include "cli/common/ha_sources.h"
+#include "cli/common/output.h"
 #include "maintenance/sources/ha_roots.h"
+
+#include <string.h>
 
 bool hf_cli_daemon_is_source(const struct hf_cli *cli)
 {
@@ -25,6 +28,31 @@ static void add_stock_ha(struct hf_cli *cli, enum hf_orphans_roots which, struct
     hf_ha_sources_close(sources);
 }
 
+static void mark_unrelated(const struct hf_cli *cli, struct hf_roots *roots)
+{
+    for (size_t i = 0; i < roots->count; i++) {
+        struct hf_root *root = &roots->at[i];
+        for (size_t k = 0; root->cluster[0] != '\0' && k < cli->opt.unrelated.count; k++)
+            root->is_unrelated =
+                root->is_unrelated || strcmp(root->cluster, cli->opt.unrelated.at[k]) == 0;
+    }
+}
+
+void hf_cli_check_unrelated(const struct hf_cli *cli, const struct hf_roots *roots)
+{
+    for (size_t k = 0; k < cli->opt.unrelated.count; k++) {
+        const char *cluster = cli->opt.unrelated.at[k];
+        size_t i = 0;
+        while (i < roots->count && strcmp(roots->at[i].cluster, cluster) != 0)
+            i++;
+        if (i == roots->count)
+            hf_cli_warn(
+                "--unrelated %s has no effect: no source lists a job of that cluster. Use "
+                "NAMESPACE/CLUSTER, or the cluster ID on ZooKeeper",
+                cluster);
+    }
+}
+
 static enum hf_status load(void *arg, struct hf_roots *out, struct hf_error *err)
 {
     struct hf_cli *cli = arg;
@@ -35,6 +63,7 @@ static enum hf_status load(void *arg, struct hf_roots *out, struct hf_error *err
     if (hf_cli_daemon_is_source(cli) &&
         !(hf_ha_sources_given(cli) && HF_MUTANT(sources_replace_daemon)))
         hf_cli_daemon_roots(cli, out);
+    mark_unrelated(cli, out);
     return HF_OK;
 }
 

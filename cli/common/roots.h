@@ -14,7 +14,9 @@ bool hf_cli_daemon_is_source(const struct hf_cli *cli);
  * far as they are named. A source that cannot be read makes the roots incomplete. Without a source,
  * source_count is 0. */
 struct hf_roots_loader hf_cli_roots_loader(struct hf_cli *cli);
-/* The same, reduced to what a deletion in high-availability.storageDir needs
+/* Warns about each --unrelated that matches none of the loaded roots. */
+void hf_cli_check_unrelated(const struct hf_cli *cli, const struct hf_roots *roots);
+/* The same loader, reduced to what a deletion in high-availability.storageDir needs
  * (hf_roots_reduce_to_ha_files). */
 struct hf_roots_loader hf_cli_ha_files_loader(struct hf_cli *cli);
 /* One load of that loader. Returns whether Kubernetes or ZooKeeper was read only in part. */

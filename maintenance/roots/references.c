@@ -67,6 +67,15 @@ static bool is_job_graph(const struct hf_root *root)
     return root->kind == HF_ROOT_HANDLE && root->checkpoint == 0;
 }
 
+static bool is_named_in_scope(const struct hf_root_reader *r, const struct hf_root *root)
+{
+    for (size_t i = 0; i < r->scope_count; i++) {
+        if (hf_root_is_named_in(root, r->scope[i].spelled))
+            return true;
+    }
+    return false;
+}
+
 static void add_unknown(struct hf_root_reader *r, const struct hf_root *root, const char *cause)
 {
     char directory[HF_GC_FILES_PATH_MAX];
@@ -75,8 +84,13 @@ static void add_unknown(struct hf_root_reader *r, const struct hf_root *root, co
 
     if (has_directory)
         hf_root_home(directory, home);
-    hf_reference_index_add_unknown(r->index, root,
-                                   has_directory && root->self_contained ? home : NULL, cause);
+    bool is_unrelated = root->is_unrelated && !is_named_in_scope(r, root);
+    if (is_unrelated)
+        hf_reference_index_add_not_checked(r->index, root, "unreadable, and named by --unrelated");
+    if (has_directory && (root->self_contained || is_unrelated))
+        hf_reference_index_add_unknown(r->index, root, home, cause);
+    else if (!is_unrelated)
+        hf_reference_index_add_unknown(r->index, root, NULL, cause);
 }
 
 /* A root whose file is gone, and that no later root of its job replaces. */

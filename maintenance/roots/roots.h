@@ -68,6 +68,9 @@ struct hf_root {
      * known the job since its submission, and the job neither claimed a restore path nor had a
      * checkpoint elsewhere. If such a root cannot be read, only its own directory is affected. */
     bool self_contained;
+    /* The user states that the cluster does not use the directories in question (--unrelated). The
+     * root is still read, and the statement counts only if that fails. */
+    bool is_unrelated;
 };
 
 /* Zeroed: no roots, and no source was read. */

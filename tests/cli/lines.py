@@ -49,6 +49,17 @@ def firing(world):
     yield
 
 
+@contextlib.contextmanager
+def unreadable_payments(world):
+    """The only checkpoint of the running cluster `team/payments` is missing, so it may reference any shared file."""
+    metadata = world.dir / "checkpoints" / world.names["payments_job"] / "chk-7/_metadata"
+    hidden = metadata.rename(metadata.with_name("hidden"))
+    try:
+        yield
+    finally:
+        hidden.rename(metadata)
+
+
 def only(options, line, code=0):
     return Baseline(line, code, only=options)
 
@@ -118,8 +129,8 @@ BASELINES = {
                            only("apply", "{dir}/checkpoints/{job}/chk-5 --kubernetes --apply"),
                            only("ended", "{dir}/checkpoints/{forgotten_job}/chk-7 --ended")],
     "checkpoints restore-advice": ["orders {job}", "legacy --kubernetes", f"zoo {ZOOKEEPER}", only("all-namespaces", "")],
-    "gc plan": [*gc_lines(""), "orders"],
-    "gc run": [*gc_lines("--apply"), only("output", f"{JOB} --dry-run")],
+    "gc plan": [*gc_lines(""), Baseline(JOB, during=unreadable_payments, only="unrelated"), "orders"],
+    "gc run": [*gc_lines("--apply"), Baseline(f"{JOB} --dry-run", 8, unreadable_payments, only="unrelated"), only("output", f"{JOB} --dry-run")],
     "gc status": ["", "orders {job}", JOB, BUCKET, HA, "--folder {dir}/checkpoints", only("state-dir", "{bucket_run}")],
     "gc undo": [f"{{run}} {JOB}", f"{{bucket_run}} {BUCKET}", f"{{ha_run}} {HA}", "{run} --folder {dir}/checkpoints",
                 only(CONNECTION, "{run} --state-dir {dir}/other-state")],
@@ -172,6 +183,7 @@ VALUES = {
     "ended-cluster": ["legacy", "stopped"],
     "changelog-folder": ["{dir}/changelog/{job}"],
     "folder": ["{dir}/changelog"],
+    "unrelated": ["team/payments"],
     "also": ["{dir}/savepoint-012345-0123456789ab"],
     "config": ["{etc}/wrong-credentials.yaml", "{etc}/no-credentials.yaml"],
     "state-dir": ["{dir}/other-state"],

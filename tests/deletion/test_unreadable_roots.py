@@ -114,3 +114,28 @@ class OwnDirectoryOnly(Sweeps):
         """An import raises the counter before it adds the checkpoints."""
         self.complete_and_unmount(at_least=41)
         self.assert_kept()
+
+
+class UnrelatedOption(Sweeps):
+    def test_the_message_names_the_option_that_permits_the_sweep(self):
+        self.unreadable_job()
+        self.check("--unrelated default/other" in self.assert_kept().output, "the message does not name the option")
+        self.check("has no effect" in self.assert_kept("--unrelated", "default/typo").output, "there is no warning")
+        result = self.assert_swept("--unrelated", "default/typo", "--unrelated", "default/other")
+        self.check("not checked: cluster default/other" in result.output, "there is no warning")
+
+    def test_a_readable_checkpoint_still_counts(self):
+        used = self.state_file(f"{self.directory}/shared")
+        PluginJob(self, "other", JOB_B, self.cp2).complete(3, [used])
+        self.assert_swept("--unrelated", "default/other")
+        self.assert_exist(used)
+
+    def test_a_recorded_claim_still_counts(self):
+        PluginJob(self, "other", JOB_B, self.cp2).claim(self.checkpoint(self.directory, 1, [self.garbage]), self.garbage)
+        shutil.rmtree(self.cp2)
+        self.assert_kept("--unrelated", "default/other")
+
+    def test_a_job_with_the_same_id_still_counts(self):
+        PluginJob(self, "other", JOB_A, self.cp2).complete(3, [self.garbage])
+        shutil.rmtree(self.cp2)
+        self.assert_kept("--unrelated", "default/other")
