@@ -93,6 +93,24 @@ static void add_unknown(struct hf_root_reader *r, const struct hf_root *root, co
         hf_reference_index_add_unknown(r->index, root, NULL, cause);
 }
 
+/* A directory that is mounted for each cluster or job cannot be told from one that was deleted. */
+static void report_missing_directory(struct hf_root_reader *r, const struct hf_root *root,
+                                     const char *home)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    char why[HF_ERROR_TEXT_MAX];
+
+    if (root->kind == HF_ROOT_HANDLE &&
+        hf_location_spell(HF_BYTES_OF_STRING(root->uri), directory)) {
+        hf_location_parent(directory, directory);
+        home = directory;
+    }
+    if (home[0] == '\0')
+        return;
+    snprintf(why, sizeof why, "files in %.200s were deleted or are not mounted here", home);
+    hf_reference_index_add_not_checked(r->index, root, why);
+}
+
 /* A root whose file is gone, and that no later root of its job replaces. */
 static void follow_vanished(struct hf_root_reader *r, struct job *job, const struct item *item)
 {
@@ -122,6 +140,8 @@ static void follow_vanished(struct hf_root_reader *r, struct job *job, const str
         add_unknown(r, root, r->why.text);
     else if (is_active && (job->has_writer || home[0] == '\0' || !hf_root_home_is_gone(r, home)))
         add_unknown(r, root, item->cause);
+    else if (root->kind == HF_ROOT_HANDLE || is_active)
+        report_missing_directory(r, root, home);
 }
 
 /* Decides what a root that was not read means for the files. */

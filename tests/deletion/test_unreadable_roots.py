@@ -1,5 +1,8 @@
 """A job whose storage cannot be read here keeps the shared files that it may reference, and stops nothing else."""
+import json
+import os
 import shutil
+import time
 
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.daemon import cluster_path
@@ -139,3 +142,21 @@ class UnrelatedOption(Sweeps):
         PluginJob(self, "other", JOB_A, self.cp2).complete(3, [self.garbage])
         shutil.rmtree(self.cp2)
         self.assert_kept("--unrelated", "default/other")
+
+
+class MountForEachCluster(Sweeps):
+    def setUp(self):
+        super().setUp()
+        self.unreadable_ha_directory(self.checkpoint(f"{self.cp2}/{JOB_B}", 9, [self.garbage]))
+        os.makedirs(f"{self.storage.ha_directory}/visible")
+
+    def test_a_cluster_with_a_leader_keeps_shared_state(self):
+        now = time.strftime("%Y-%m-%dT%H:%M:%S.000000Z", time.gmtime(self.clock.now_ms() // 1000))
+        lease = {"holderIdentity": "jobmanager", "leaseDuration": f"PT{3 * DAY}S", "acquireTime": now, "renewTime": now, "leaderTransitions": 1}
+        config_map = self.kubernetes.config_maps("other")["other-cluster-config-map"]
+        config_map["metadata"]["annotations"] = {"control-plane.alpha.kubernetes.io/leader": json.dumps(lease)}
+        self.assert_kept(*self.kubernetes.options, "--apply")
+
+    def test_a_stopped_cluster_is_reported(self):
+        result = self.assert_swept(*self.kubernetes.options, "--apply")
+        self.check("not checked: cluster" in result.output and "/other" in result.output, "there is no warning")
