@@ -126,7 +126,8 @@ static enum hf_status changes_read(char *lines, json_t *changes, struct hf_error
     for (char *at = lines, *end; (end = strchr(at, '\n')) != NULL; at = end + 1) {
         size_t change = HF_IMPORT_REPLACED_SHARED;
         *end = '\0';
-        while (strncmp(at, change_prefixes[change], strlen(change_prefixes[change])) != 0)
+        while (change > HF_IMPORT_MADE &&
+               strncmp(at, change_prefixes[change], strlen(change_prefixes[change])) != 0)
             change--;
         if (strcmp(at, reset_line) == 0)
             json_object_clear(changes);

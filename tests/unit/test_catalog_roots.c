@@ -123,7 +123,7 @@ Test(catalog_roots, a_corrupt_entry_makes_the_roots_incomplete)
     static const char *const keys[] = {
         "/clusters/x/y/jobs/" JOB "/checkpoints/0000000000000000001",
         "/clusters/x/y/former/" TRASH "/graphs/" JOB,
-        "/trash/" TRASH,
+        ("/trash/" TRASH),
         "/zk/n/flink//orders",
     };
 
