@@ -26,7 +26,7 @@ MANY = int(os.environ.get("HF_MANY_CLUSTERS", "2000"))
 WORLD = {}
 
 
-def setUpModule(third=HOSTILE):
+def setUpModule(*, third=HOSTILE):
     scratch = tempfile.TemporaryDirectory(prefix="holdfast-web-")
     unittest.addModuleCleanup(scratch.cleanup)
     work = Path(scratch.name)
@@ -662,7 +662,7 @@ def screenshots(folder):
     """What the documents show."""
     folder = Path(folder).resolve()
     folder.mkdir(parents=True, exist_ok=True)
-    setUpModule("clicks-backfill")
+    setUpModule(third="clicks-backfill")
     try:
         scene, browser = WORLD["scene"], WORLD["browser"]
         browser.open(scene.url)
