@@ -132,8 +132,7 @@ static enum hf_status on_chk(void *arg, const struct hf_gc_entry *entry)
     struct listing *listing = arg;
     struct hf_gc_checkpoint one = {0};
 
-    if (entry->kind == HF_GC_FILE ||
-        !hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &one.id))
+    if (entry->kind == HF_GC_FILE || !hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &one.id))
         return HF_OK;
     return hf_gc_checkpoints_add(listing->out, &one);
 }
