@@ -57,7 +57,7 @@ class Balancer(Answers):
             code, answer, _ = self.leads.call(self.command, self.path, body, dict(self.headers))
         self.send_response_only(code)
         self.end_headers()
-        self.wfile.write(json.dumps(answer).encode())
+        self.wfile.write(answer if isinstance(answer, bytes) else json.dumps(answer).encode())
 
     do_POST = do_PUT = do_DELETE = do_GET
 
@@ -195,7 +195,7 @@ class Typed(unittest.TestCase):
         for arguments in (("jobs", "nosuch"), ("jobs", "IDLE"), ("jobs", "idle", "-n", "nosuch"), ("checkpoints", "nosuch", JOB)):
             with self.subTest(arguments=arguments):
                 self.assertIn("NOT_FOUND", self.cli(*arguments, code=4))
-        self.assertIn("nothing is known of job", self.cli("checkpoints", "idle", JOB, code=4))
+        self.assertIn("nothing is known of job", self.cli("checkpoints", "idle", "e" * 32, code=4))
 
     def test_an_empty_list_says_where_was_looked(self):
         with Daemon() as daemon:
