@@ -182,7 +182,9 @@ class AccessTest(unittest.TestCase):
             config = self.file("config", "".join(f"{key}: {value}\n" for key, value in settings.items()))
 
             def run(*command):
-                return subprocess.run([CLI, *command, "--config", config], env=environment, stdin=subprocess.DEVNULL, text=True,
+                # gc reads every daemon that is named, and this one does not run.
+                own = {name: value for name, value in environment.items() if name != "HOLDFAST_ENDPOINT" or command[0] != "gc"}
+                return subprocess.run([CLI, *command, "--config", config], env=own, stdin=subprocess.DEVNULL, text=True,
                                       capture_output=True, timeout=PATIENCE_S, check=False)
             self.served(settings, environment)
             for code, *command in ((2, "doctor"),  # no daemon runs
