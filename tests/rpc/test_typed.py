@@ -56,6 +56,8 @@ class Balancer(Answers):
         else:
             code, answer, _ = self.leads.call(self.command, self.path, body, dict(self.headers))
         self.send_response_only(code)
+        if isinstance(answer, bytes):
+            self.send_header("Content-Type", "application/octet-stream")
         self.end_headers()
         self.wfile.write(answer if isinstance(answer, bytes) else json.dumps(answer).encode())
 
