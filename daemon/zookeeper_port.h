@@ -53,8 +53,8 @@ struct hf_probe_counts hf_zookeeper_port_probes(const struct hf_zookeeper_port *
 void hf_zookeeper_port_status(const struct hf_zookeeper_port *door, json_t *status);
 void hf_zookeeper_port_metrics(const struct hf_zookeeper_port *door, struct hf_buf *out);
 
-/* After the replica is closed, which brings all submissions back. Ends no session: clients go on
- * with theirs at the next leader. */
+/* Call after the replica is closed, which completes all submissions. No session expires: clients
+ * resume their sessions on the next leader. */
 void hf_zookeeper_port_close(struct hf_zookeeper_port *door);
 
 #endif

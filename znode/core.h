@@ -63,9 +63,9 @@ struct hf_znode_shell {
     /* A write was refused because the session `leader` leads this client's Flink cluster
      * (znode/fence.h). Told once for each connection. */
     void (*fenced)(void *connection, uint64_t leader);
-    /* A client proves who it is by Kerberos: the next token of SASL's exchange, borrowed. What
-     * comes of it is told by hf_znode_client_proven, never within this call. NULL: clients that try
-     * are refused. */
+    /* Passes a client's next SASL token (borrowed) for Kerberos authentication. The result is
+     * reported through hf_znode_client_proven, never within this call. NULL: clients that attempt
+     * Kerberos are refused. */
     void (*prove)(void *connection, struct hf_bytes token);
 };
 

@@ -6,7 +6,7 @@
  *   A's session ends, B leads, and its job goes on from 16
  *   A wakes, has a new session at once, and adds 17, before it hears about B
  *
- * ZooKeeper takes that, and if B's job fails before its next checkpoint, it goes on from 17: a
+ * ZooKeeper accepts that. If B's job fails before its next checkpoint, it restores from 17, a
  * state that it never had. Here it is known who leads: each JobManager has an ephemeral node in the
  * same folder, the latch (Curator's LeaderLatch), and leads while its own has the lowest number. So
  * a checkpoint that comes from one session while another one leads is refused, and so is a change

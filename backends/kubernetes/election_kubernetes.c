@@ -102,7 +102,7 @@ struct election {
     bool is_finishing; /* its handles are being closed: callbacks leave everything as it is */
     char address[HF_LEASE_ADDRESS_MAX + 1];
     char identity[HF_KUBE_HOLDER_MAX + 1];      /* holderIdentity of this process */
-    char leader_told[HF_LEASE_ADDRESS_MAX + 1]; /* to the listener; "": nobody leads */
+    char leader_told[HF_LEASE_ADDRESS_MAX + 1]; /* last reported; "": no leader */
     uint64_t valid_until_ms; /* last confirmed renewal: when it was sent + renew deadline */
     uint64_t leave_until_ms; /* a resignation that is not confirmed by then is given up */
     uint64_t claim_us;       /* renewTime of the last claim, microseconds since 1970 */
@@ -189,7 +189,7 @@ static void election_step_soon(struct election *e)
 
 /* ---------------------------------------------------------------- what the listener is told */
 
-/* Ends the grant. The listener is told once for each grant, and never after close. */
+/* Ends the grant. The listener is notified once per grant, and never after close. */
 static void grant_end(struct election *e, enum hf_status status, const char *why)
 {
     struct hf_error reason;

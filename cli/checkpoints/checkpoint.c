@@ -263,7 +263,7 @@ enum hf_status hf_cli_checkpoint_read(struct hf_cli_verify *v, const struct hf_g
         return status;
     status = hf_metadata_read(&file.source, &visitor, err);
     hf_gc_source_close(&file);
-    if (status == HF_INVALID) /* the reader's word for damage: nobody has typed this */
+    if (status == HF_INVALID) /* the file is corrupt; this is not a usage error */
         status = HF_CORRUPT;
     if (status == HF_TOO_LARGE)
         return hf_error_wrap(err, status, "%s was not checked", path);

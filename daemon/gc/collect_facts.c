@@ -42,10 +42,10 @@ static bool job_is_known(struct hf_keyspace ks, const char *cluster, const char 
     return hf_walk_step(&walk);
 }
 
-/* A job without a graph may run all the same, as an application that keeps its graph
- * elsewhere. When recorded deletions are all that is left of it, its cluster was deleted: after
- * its end, or after a move, and then the job goes on in this folder. The deletions are of before
- * that, so they are finished as after an end. For all else the job may run. */
+/* A job without a graph may still be running, like an application that stores its graph elsewhere.
+ * If only discards remain of the job, its cluster was deleted: the job has terminated, or it was
+ * migrated and continues in this directory. The discards are older than that, so they are finished
+ * as for a terminated job. Every other task assumes that the job may be running. */
 static enum hf_gc_state state_of(struct hf_keyspace ks, const struct hf_collect_task *task)
 {
     struct hf_cluster_ref ref;

@@ -29,8 +29,8 @@ void hf_door_proxy_stats(const struct hf_door_proxy *door, struct hf_door_stats 
 /* Appends all metrics of this door, those of hf_door_client_metrics included. */
 void hf_door_proxy_metrics(const struct hf_door_proxy *door, struct hf_buf *out);
 
-/* Closes all connections, which ends no session. The door is freed in later turns of the loop;
- * it must not be used after this call. */
+/* Closes all connections without expiring their sessions. The proxy is freed in a later iteration
+ * of the event loop, and must not be used after this call. */
 void hf_door_proxy_close(struct hf_door_proxy *door);
 
 #endif

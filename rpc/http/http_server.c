@@ -136,7 +136,7 @@ static void conn_closed_cb(uv_handle_t *handle)
 }
 
 /* Ends the connection. on_closed is called within, if a request is under way. Returns false, for
- * functions that say whether the connection goes on. */
+ * functions that return whether the connection is still open. */
 static bool conn_close(struct hf_http_conn *conn, enum hf_http_end end)
 {
     struct hf_http_exchange *req = conn->req;
