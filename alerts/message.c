@@ -191,7 +191,7 @@ static void json_text(struct hf_buf *out, const char *text, const char *less)
     }
 }
 
-/* An element of "alerts" in the webhook's document, docs/alerts.md. */
+/* An element of "alerts" in the webhook's document, docs/operations/alerts.md. */
 static void json_alert(struct hf_buf *out, const struct hf_alert *alert)
 {
     bool over = alert->state == HF_ALERT_OVER;

@@ -29,7 +29,7 @@ struct hf_alert_format {
     /* Feishu: the robot's secret, with which the message is signed; "": not signed. */
     const char *secret;
     /* Webhook: the text of alerts.webhook.template-file; NULL: the JSON document of
-     * docs/alerts.md. */
+     * docs/operations/alerts.md. */
     const char *template_;
     /* E-mail: the addresses of the header, as configured. */
     const char *from;

@@ -1,4 +1,4 @@
-/* The format, which docs/storage-format.md has as well (numbers are big-endian, "sized" is a
+/* The format, which docs/internals/storage-format.md has as well (numbers are big-endian, "sized" is a
  * length and as many bytes):
  *
  *    u8 version

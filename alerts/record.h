@@ -1,5 +1,5 @@
 /* alerts/record.h: what a new leader has to know of the messages that earlier leaders have sent:
- * a value of the store (docs/storage-format.md). Without it, each failover would repeat all
+ * a value of the store (docs/internals/storage-format.md). Without it, each failover would repeat all
  * messages, and the end of an alert would never be told.
  *
  * Holds HF_ALERT_RECORD_MAX alerts at most, the most severe first; others are told once more

@@ -1,7 +1,7 @@
-/* alerts/rules.h: every condition that alerts are raised for, in one table. docs/alerts.md says
+/* alerts/rules.h: every condition that alerts are raised for, in one table. docs/operations/alerts.md says
  * when each holds and what to do.
  *
- * To add one: a row here, a source in daemon/, and its line in docs/alerts.md.
+ * To add one: a row here, a source in daemon/, and its line in docs/operations/alerts.md.
  *
  * A source says what is wrong now, as often as it looks, and no more: it knows neither channels nor
  * times. alerts/engine.h keeps the alert from being told twice, waits as long as the row says, and

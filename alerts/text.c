@@ -147,7 +147,7 @@ enum hf_status hf_alert_silence_check(const char *silence, struct hf_error *err)
             known = pattern_matches(entry, rule, hf_alert_rules[i].name);
         if (!known)
             return hf_error_set(err, HF_INVALID,
-                                "alerts.silence: '%.*s' names no rule of docs/alerts.md",
+                                "alerts.silence: '%.*s' names no rule of docs/operations/alerts.md",
                                 (int)(size < 64 ? size : 64), entry);
         if (sign != NULL && memchr(sign, '/', size - rule) == NULL)
             return hf_error_set(err, HF_INVALID,

@@ -1,5 +1,5 @@
 /* backends/registry.h: finds and opens the storage backend of a URI, and the election that the
- * configuration names. One line in registry.c adds a backend (docs/add-a-backend.md).
+ * configuration names. One line in registry.c adds a backend (docs/internals/add-a-backend.md).
  */
 #ifndef HF_BACKENDS_REGISTRY_H
 #define HF_BACKENDS_REGISTRY_H

@@ -2,7 +2,7 @@
  * of the stored formats.
  *
  * All integers are big-endian, and a "sized" field is its size (4 bytes) followed by its bytes,
- * as in docs/storage-format.md. Nothing here trusts what it reads: a size from a damaged object
+ * as in docs/internals/storage-format.md. Nothing here trusts what it reads: a size from a damaged object
  * can neither pass the end of the bytes nor the limit of a buffer.
  *
  *   hf_buf_init(&out, LIMIT);                     hf_reader_init(&in, bytes);

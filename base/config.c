@@ -216,7 +216,8 @@ static enum hf_status unknown_key(const char *key, struct hf_error *err)
     if (near.word != NULL)
         return hf_error_set(err, HF_INVALID, "unknown setting '%s'; did you mean '%s'?", key,
                             near.word);
-    return hf_error_set(err, HF_INVALID, "unknown setting '%s'; docs/config.md lists them", key);
+    return hf_error_set(err, HF_INVALID,
+                        "unknown setting '%s'; docs/reference/settings.md lists them", key);
 }
 
 /* Bytes of the character at the beginning of the text, if YAML shows it as it is; 0 if not.
@@ -855,7 +856,7 @@ static struct row_reference row_reference(const struct row *row)
     return reference;
 }
 
-/* docs/config.md is this output. */
+/* docs/reference/settings.md is this output. */
 void hf_config_markdown(FILE *out)
 {
     fputs(

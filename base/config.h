@@ -1,5 +1,5 @@
 /* base/config.h: every setting of holdfastd in one table, from which come the
- * struct, the defaults, the parser, the bounds and docs/config.md.
+ * struct, the defaults, the parser, the bounds and docs/reference/settings.md.
  *
  * The kind of a row determines how its value is parsed, documented and checked by the doctor:
  *
@@ -81,7 +81,8 @@ enum {
     X(BOOL, http2, "rpc.http2", false, 0, 1,                                                       \
       "Has no effect. Clients that offer HTTP/2 fall back to HTTP/1.1.")                           \
     X(SECRET_FILE, access_file, "security.access-file", "", 0, 1023,                               \
-      "File with the access rules (docs/security.md). Reloaded when it changes; if the new file "  \
+      "File with the access rules (docs/operations/security.md). Reloaded when it changes; if "    \
+      "the new file "                                                                              \
       "is invalid, the last valid rules stay in use. If empty, every client has full access.")     \
     X(BOOL, allow_unprotected, "security.allow-unprotected", false, 0, 1,                          \
       "Allow listen and door.listen on a non-loopback address without TLS or authentication. "     \
@@ -115,7 +116,8 @@ enum {
       "Kubernetes Lease.")                                                                         \
     X(STORAGE_URI, store, "store", "file:///var/lib/holdfast", 1, 1023,                            \
       "URI of the metadata store, for example file:///path or s3://bucket/prefix. See "            \
-      "docs/stores.md for the supported schemes. A directory store is locked while in use. On "    \
+      "docs/concepts/stores.md for the supported schemes. A directory store is locked while in "   \
+      "use. On "                                                                                   \
       "remote storage, a second daemon with the same URI takes over from the first.")              \
     X(BOOL, store_create, "store.create", true, 0, 1,                                              \
       "Create an empty store if none exists. Set to false after the first start, so that a "       \
@@ -449,7 +451,8 @@ enum {
       "Absolute path of the directory for the audit log of garbage collection on remote storage. " \
       "If empty, a temporary directory is used, and the log is lost when the daemon stops.")       \
     X(BOOL, alerts_enabled, "alerts.enabled", true, 0, 1,                                          \
-      "Send alerts to the configured channels (docs/alerts.md). If false, alerts are available "   \
+      "Send alerts to the configured channels (docs/operations/alerts.md). If false, alerts are "  \
+      "available "                                                                                 \
       "only from GET /v1/alerts.")                                                                 \
     X(STRING, alerts_name, "alerts.name", "Holdfast", 1, 100,                                      \
       "Name of this installation, which begins each message. It can serve as the keyword of a "    \
@@ -489,7 +492,7 @@ enum {
       "without a restart.")                                                                        \
     X(FILE, alerts_webhook_template, "alerts.webhook.template-file", "", 0, 1023,                  \
       "File with a template for the webhook body, with placeholders such as {{title}}. If "        \
-      "empty, the JSON document in docs/alerts.md is sent.")                                       \
+      "empty, the JSON document in docs/operations/alerts.md is sent.")                            \
     X(SECRET_FILE, alerts_webhook_token, "alerts.webhook.token-file", "", 0, 1023,                 \
       "File with a bearer token for the webhook.")                                                 \
     X(SECRET_FILE, alerts_dingtalk_url, "alerts.dingtalk.url-file", "", 0, 1023,                   \
@@ -551,7 +554,7 @@ enum {
       "Remaining validity of a certificate that triggers the certificate-expiring alert.")         \
     X(STRING, observe_clusters, "observe.clusters", "", 0, 1023,                                   \
       "Clusters to monitor through Flink's REST API, as comma-separated NAMESPACE/CLUSTER=URL "    \
-      "entries (docs/observed.md).")                                                               \
+      "entries (docs/concepts/observed.md).")                                                      \
     X(BOOL, observe_known, "observe.known", false, 0, 1,                                           \
       "Also monitor reachable clusters that use Holdfast or that the orphan scan finds. The "      \
       "daemon sends GET requests to the addresses in their HA metadata, so any writer of HA "      \
@@ -575,7 +578,8 @@ enum {
       "Maximum number of checkpoints in the history of all clusters. Each cluster gets an equal "  \
       "share, up to observe.history.cluster-limit.")                                               \
     X(LISTEN_ADDRESS, door_listen, "door.listen", "", 0, 255,                                      \
-      "IP address and port of the ZooKeeper-compatible endpoint (docs/zookeeper-door.md). If "     \
+      "IP address and port of the ZooKeeper-compatible endpoint "                                  \
+      "(docs/concepts/zookeeper-endpoint.md). If "                                                 \
       "empty, the endpoint is disabled.")                                                          \
     X(LIST, door_upstream, "door.upstream", "", 0, 1023,                                           \
       "ZooKeeper servers, as host:port, to which every replica forwards clients (proxy mode). "    \
@@ -751,7 +755,7 @@ void hf_config_own_door(const struct hf_config *config, char *out, size_t size);
 void hf_config_address(const struct hf_config *config, int port, char *out, size_t size);
 /* As a file that hf_config_load reads back, but with secrets as "***". */
 void hf_config_print(const struct hf_config *config, FILE *out);
-/* docs/config.md, from the table. */
+/* docs/reference/settings.md, from the table. */
 void hf_config_markdown(FILE *out);
 /* The same as a manual page, for groff. */
 void hf_config_manual(FILE *out);

@@ -1,7 +1,7 @@
 /* base/status.h: every outcome the program can report, in one table.
  *
  * The daemon's HTTP answers, the CLI's exit codes, the plugin's retry rules and
- * docs/protocol.md section 8 all come from here. Names follow what the caller can do, not where
+ * docs/reference/http-api.md section 8 all come from here. Names follow what the caller can do, not where
  * the failure was. A new status is one row. */
 #ifndef HF_BASE_STATUS_H
 #define HF_BASE_STATUS_H

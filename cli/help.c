@@ -21,7 +21,7 @@ static const char introduction[] =
     "A command that changes anything takes --dry-run, and rejects options that it would not use. "
     "Name a cluster as CLUSTER or NAMESPACE/CLUSTER.";
 
-/* Plain text for a terminal, roff for the manual page, and Markdown for docs/reference/cli.md. */
+/* Plain text for a terminal, roff for the manual page, and Markdown for docs/reference/commands.md. */
 enum form { TEXT, ROFF, MARKDOWN };
 
 struct page {
@@ -377,7 +377,8 @@ int hf_cli_print_reference(const struct hf_cli *cli)
     const struct page page = {cli->out, MARKDOWN};
 
     fputs(
-        "<!-- Generated from the command table: holdfast __reference >docs/reference/cli.md -->\n"
+        "<!-- Generated from the command table: holdfast __reference >docs/reference/commands.md "
+        "-->\n"
         "# Command reference\n",
         page.out);
     paragraph(&page, introduction);

@@ -10,7 +10,7 @@ void hf_cli_help(const struct hf_cli *cli, const char *const *words, size_t coun
 /* `holdfast __commands`: prints all rows as JSON, for tests. The format is not an interface. */
 int hf_cli_print_table(struct hf_cli *cli);
 
-/* `holdfast __reference`: prints docs/reference/cli.md. Returns the exit code. */
+/* `holdfast __reference`: prints docs/reference/commands.md. Returns the exit code. */
 int hf_cli_print_reference(const struct hf_cli *cli);
 
 #endif

@@ -7,7 +7,7 @@
  *
  * Conditions of observed clusters come from daemon/monitor/observer_report.c, those of garbage
  * collection from daemon/gc/collector_status.c. What each rule means to an operator is in
- * docs/alerts.md.
+ * docs/operations/alerts.md.
  */
 #ifndef HF_DAEMON_ALERT_SOURCES_H
 #define HF_DAEMON_ALERT_SOURCES_H

@@ -1,5 +1,5 @@
 /* daemon/job_metrics.h: Prometheus text about the checkpoints of jobs on Holdfast, made from
- * the durable state (docs/observed.md, "Metrics and alerts").
+ * the durable state (docs/concepts/observed.md, "Metrics and alerts").
  */
 #ifndef HF_DAEMON_JOB_METRICS_H
 #define HF_DAEMON_JOB_METRICS_H

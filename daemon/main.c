@@ -20,20 +20,21 @@ enum { OPT_CONFIG = 256, OPT_PRINT, OPT_CHECK, OPT_REFERENCE, OPT_MANUAL, OPT_RO
 
 static void print_usage(FILE *out)
 {
-    fprintf(out,
-            "holdfastd: high availability and state storage for Apache Flink\n\n"
-            "  holdfastd [--config FILE] [-D key=value]...\n\n"
-            "  -c, --config FILE    settings, YAML (docs/config.md); without this and -D,\n"
-            "                       " HF_SETTINGS_FILE
-            " if it is there\n"
-            "  -D key=value         one setting; wins over the file and the environment\n"
-            "  --check              refuse what a start would refuse in the settings and in the\n"
-            "                       files that they name, and end\n"
-            "  --print-config       show the settings in force, and end\n"
-            "  --config-reference   the reference page of all settings, and end\n"
-            "  --config-manual      the same as a manual page, holdfastd.yaml(5)\n"
-            "  --routes             every route and what it takes to call it, and end\n"
-            "  -v, --version; -h, --help\n");
+    fprintf(
+        out,
+        "holdfastd: high availability and state storage for Apache Flink\n\n"
+        "  holdfastd [--config FILE] [-D key=value]...\n\n"
+        "  -c, --config FILE    settings, YAML (docs/reference/settings.md); without this and -D,\n"
+        "                       " HF_SETTINGS_FILE
+        " if it is there\n"
+        "  -D key=value         one setting; wins over the file and the environment\n"
+        "  --check              refuse what a start would refuse in the settings and in the\n"
+        "                       files that they name, and end\n"
+        "  --print-config       show the settings in force, and end\n"
+        "  --config-reference   the reference page of all settings, and end\n"
+        "  --config-manual      the same as a manual page, holdfastd.yaml(5)\n"
+        "  --routes             every route and what it takes to call it, and end\n"
+        "  -v, --version; -h, --help\n");
 }
 
 /* One line for each route, for documents and tests: "GET /v1/status any reads". */

@@ -1,7 +1,7 @@
 /* daemon/orphan_scanner.h: looks every orphans.interval for Flink clusters that are not on
  * Holdfast, and for HA metadata that clusters left behind. Keeps the last result for the routes,
  * the metrics and the admission webhook. The work is done by maintenance/orphans/orphans.h on a
- * worker thread; docs/orphans.md has the rules.
+ * worker thread; docs/concepts/orphans.md has the rules.
  *
  * Every replica looks for itself, since an API server may send the webhook's questions to any
  * of them. Only the leader cleans up, and only with orphans.policy: clean or quarantine.

@@ -117,10 +117,11 @@ static enum hf_status exposure_check(const struct hf_config *config, struct hf_e
     if (status != HF_OK || what == NULL)
         return status;
     if (!config->allow_unprotected)
-        return hf_error_set(err, HF_INVALID,
-                            "listen: others reach %s, and %s (docs/security.md). To serve whoever "
-                            "gets there all the same, set security.allow-unprotected: true",
-                            config->listen, what);
+        return hf_error_set(
+            err, HF_INVALID,
+            "listen: others reach %s, and %s (docs/operations/security.md). To serve whoever "
+            "gets there all the same, set security.allow-unprotected: true",
+            config->listen, what);
     hf_log_warn("access.unprotected", "listen=%s missing=%s", config->listen,
                 hf_log_quote(what).text);
     return HF_OK;

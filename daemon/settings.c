@@ -49,7 +49,7 @@ void hf_settings_tell(const struct hf_config *config, const struct hf_settings_g
     if (given->unknown != NULL)
         hf_log_warn("settings.unknown_variable", "variable=%.*s note=%s",
                     (int)strcspn(given->unknown, "="), given->unknown,
-                    "no setting has this name; docs/config.md lists them");
+                    "no setting has this name; docs/reference/settings.md lists them");
 }
 
 void hf_settings_reload(const struct hf_config *config, struct hf_settings_given *given)

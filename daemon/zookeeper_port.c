@@ -49,11 +49,12 @@ enum hf_status hf_zookeeper_port_check(const struct hf_config *config, struct hf
                             "file, and ZooKeeper behind it. To serve whoever gets there all the "
                             "same, set security.allow-unprotected: true",
                             config->door_listen);
-    return hf_error_set(err, HF_INVALID,
-                        "door.listen: others reach %s: set door.tls and door.credentials to true "
-                        "(docs/zookeeper-door.md). To serve whoever gets there all the same, set "
-                        "security.allow-unprotected: true",
-                        config->door_listen);
+    return hf_error_set(
+        err, HF_INVALID,
+        "door.listen: others reach %s: set door.tls and door.credentials to true "
+        "(docs/concepts/zookeeper-endpoint.md). To serve whoever gets there all the same, set "
+        "security.allow-unprotected: true",
+        config->door_listen);
 }
 
 /* ------------------------------------------------------------------------- the journal */

@@ -1,9 +1,9 @@
-# Protocol version 1 as OpenAPI. The meaning is in docs/protocol.md.
+# Protocol version 1 as OpenAPI. The meaning is in docs/reference/http-api.md.
 openapi: 3.0.3
 info:
   title: Holdfast
   version: '1'
-  description: What docs/protocol.md explains, for machines. tests/rpc/test_openapi.py holds it against a running daemon.
+  description: What docs/reference/http-api.md explains, for machines. tests/rpc/test_openapi.py holds it against a running daemon.
   license: {name: Apache-2.0}
 paths:
   /v1/clusters/{ns}/{cluster}/sessions:
@@ -3002,7 +3002,7 @@ paths:
       parameters: []
       responses:
         '200':
-          description: a backup (docs/storage-format.md), whole only with the hash at its end
+          description: a backup (docs/internals/storage-format.md), whole only with the hash at its end
           content:
             application/octet-stream:
               schema: {type: string, format: binary}

@@ -1,7 +1,7 @@
 /* election/detector.h: decides whether a process is dead. Pure: the time comes with every call.
  *
  * This is the only failure detector. It serves plugin sessions, ZooKeeper sessions and replicas;
- * docs/failure-detection.md explains the rules to operators.
+ * docs/concepts/failure-detection.md explains the rules to operators.
  *
  *   evidence                                                         verdict
  *   the connection was closed                                        none; probe the process
@@ -35,7 +35,7 @@ enum {
     HF_DETECTOR_RECHECK_MS = 60 * 1000,
 };
 
-/* The words are part of the protocol (docs/protocol.md section 2). */
+/* The words are part of the protocol (docs/reference/http-api.md section 2). */
 enum hf_probe_result {
     HF_PROBE_NONE,        /* no result yet, or a local error such as a lack of memory */
     HF_PROBE_REPLIED,     /* the process itself replied */

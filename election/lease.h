@@ -2,7 +2,7 @@
  *
  * A backend is one file in backends/ and one line in backends/registry.c. The lease decides how
  * soon a dead leader is replaced, never what is written: the log fences a replica that leads by
- * mistake, so a mistaken grant costs an epoch, not data (docs/election.md). All calls and
+ * mistake, so a mistaken grant costs an epoch, not data (docs/concepts/election.md). All calls and
  * callbacks are on the loop thread. No callback runs within a call, and none after close. */
 #ifndef HF_ELECTION_LEASE_H
 #define HF_ELECTION_LEASE_H

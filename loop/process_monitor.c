@@ -50,7 +50,7 @@ static void reach_report(struct hf_monitor *monitor)
                     monitor->name, target->host, target->port,
                     hf_probe_result_word(monitor->result),
                     "failover after a crash is slow until holdfastd can connect to this port; see "
-                    "docs/failure-detection.md");
+                    "docs/concepts/failure-detection.md");
     else
         hf_log_info("probe.reachable", "client=%s address=%s:%d", monitor->name, target->host,
                     target->port);

@@ -64,7 +64,7 @@ const char *hf_access_need_name(enum hf_access_need need)
     return need_names[need];
 }
 
-/* docs/security.md has this as a table. */
+/* docs/operations/security.md has this as a table. */
 bool hf_identity_may(const struct hf_identity *identity, enum hf_access_need need, const char *ns,
                      const char *cluster)
 {

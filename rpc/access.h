@@ -1,4 +1,4 @@
-/* rpc/access.h: who may do what. The access file (docs/security.md) names people and programs:
+/* rpc/access.h: who may do what. The access file (docs/operations/security.md) names people and programs:
  * how they prove who they are, their role, and the clusters for which it holds. Each route says
  * which role it takes (the table in rpc/routes/table.c).
  *

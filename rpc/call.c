@@ -95,7 +95,7 @@ void hf_call_answer(struct hf_call *call, json_t *object)
     answer_json(rpc, req, HF_OK, object, in_doubt);
 }
 
-/* The body of every error: docs/protocol.md section 1. */
+/* The body of every error: docs/reference/http-api.md section 1. */
 static json_t *error_object(struct hf_service *service, enum hf_status status, const char *text)
 {
     json_t *object = json_pack("{s:s, s:s, s:b}", "status", hf_status_name(status), "message",
@@ -573,7 +573,7 @@ static bool call_check(struct hf_call *call)
 
     if (route == NULL)
         return hf_call_refuse(call, call->path_known ? HF_METHOD : HF_NOT_FOUND,
-                              "%s: see docs/protocol.md",
+                              "%s: see docs/reference/http-api.md",
                               call->path_known ? "not with this method" : "no such path");
     call->audited = is_by_hand(call);
     if ((route->flags & HF_ROUTE_LEADER) != 0 && !call->service->ops->leads(call->service))

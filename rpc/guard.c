@@ -181,7 +181,7 @@ void hf_guard(struct hf_call *call, enum hf_access_need need, bool of_cluster)
         hf_call_refuse(call, HF_FORBIDDEN, "%s", refused);
     } else if (call->service->access == NULL) {
         /* Without an access file every caller is an administrator of all clusters;
-         * docs/security.md says how to keep such a daemon to itself. */
+         * docs/operations/security.md says how to keep such a daemon to itself. */
         call->who =
             (struct hf_identity){.name = "anonymous", .role = HF_ROLE_ADMIN, .clusters = "*"};
         hf_call_start(call);

@@ -2,7 +2,7 @@
  *
  * Each session that has attached an event stream has a monitor (loop/process_monitor.h) until the
  * session ends. The leader of a cluster and its first standby receive each other's RPC address in a
- * "peer" event, probe each other, and report the results with their renewals (docs/protocol.md
+ * "peer" event, probe each other, and report the results with their renewals (docs/reference/http-api.md
  * section 2).
  */
 #ifndef HF_RPC_LIVENESS_H

@@ -17,7 +17,7 @@ typedef void (*hf_call_handler)(struct hf_call *call);
 
 enum hf_route_flags {
     /* Needs the headers Holdfast-Session and Holdfast-Fence of the current leadership
-     * (docs/protocol.md section 1); without them UNFENCED, 428. */
+     * (docs/reference/http-api.md section 1); without them UNFENCED, 428. */
     HF_ROUTE_FENCED = 1 << 0,
     /* The handler runs once the whole JSON object has been read and parsed into call->body. */
     HF_ROUTE_BODY = 1 << 1,

@@ -1,4 +1,4 @@
-/* rpc/rpc.h: the resources of docs/protocol.md over the HTTP server.
+/* rpc/rpc.h: the resources of docs/reference/http-api.md over the HTTP server.
  *
  * The daemon makes one hf_rpc and tells it about changes of leadership. Everything runs on the
  * loop thread.
@@ -52,7 +52,7 @@ struct hf_rpc_stats {
     struct hf_probe_counts probes;
     /* By status; an answer that could not be built counts as the error that was sent. */
     uint64_t answers[HF_STATUS_COUNT];
-    /* New owners of a cluster (docs/protocol.md section 2, Owners): how often the state of the
+    /* New owners of a cluster (docs/reference/http-api.md section 2, Owners): how often the state of the
      * earlier one was quarantined ... */
     uint64_t owner_quarantines;
     /* ... given to the new one, or taken back out of quarantine ... */

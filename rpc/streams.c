@@ -1,5 +1,5 @@
 /* Answers that never end: the events of a session, and the watch of a cluster's leader map
- * (docs/protocol.md sections 2 and 3). One JSON object a line, and heartbeats in between, so
+ * (docs/reference/http-api.md sections 2 and 3). One JSON object a line, and heartbeats in between, so
  * that both sides notice a dead connection.
  *
  * A stream begins as a call and takes its request over. It ends when the client disconnects,
@@ -111,7 +111,7 @@ static bool stream_begin(struct stream *stream, struct hf_call *call)
 
 /* ------------------------------------------------------------------------- sessions */
 
-/* The event that tells a JobManager that it leads, docs/protocol.md section 2. */
+/* The event that tells a JobManager that it leads, docs/reference/http-api.md section 2. */
 static json_t *event_granted(const char *leader_session, uint64_t fence, uint64_t remaining_ms)
 {
     return json_pack("{s:s, s:s, s:I, s:I}", "event", "granted", "leader_session", leader_session,

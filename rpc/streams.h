@@ -9,14 +9,14 @@
 #include "rpc/call.h"
 
 /* Turns the call into an endless answer: a session's events, or the changes of a leader map
- * (docs/protocol.md sections 2 and 3). */
+ * (docs/reference/http-api.md sections 2 and 3). */
 void hf_rpc_stream_session(struct hf_call *call);
 /* For a session that the table in memory has ended: answers GONE, but only after a barrier has
  * shown that its end is durable. Until then a restart would bring the session back, and another
  * replica may lead that has kept it. */
 void hf_call_session_gone(struct hf_call *call);
 void hf_rpc_stream_watch(struct hf_call *call);
-/* The leader map of docs/protocol.md section 3 as a new object. */
+/* The leader map of docs/reference/http-api.md section 3 as a new object. */
 json_t *hf_leader_map(struct hf_keyspace ks, const char *cluster_path);
 
 /* Starts the heartbeats, every session.heartbeat. They keep proxies from closing a silent

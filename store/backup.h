@@ -2,7 +2,7 @@
  *
  * The state as a snapshot, then the objects that it refers to, in the order of their keys, and a
  * hash of all of it at the end: a file that was cut or changed is found out before anything in it
- * is used. docs/storage-format.md shows the layout. Pure: the daemon writes it into an answer, the
+ * is used. docs/internals/storage-format.md shows the layout. Pure: the daemon writes it into an answer, the
  * CLI reads it out of a file.
  *
  * A backup is of one moment, however long it takes: the state is a keyspace that never changes,

@@ -1,5 +1,5 @@
 /* Keys are looked at from their end: the same parts stand below a cluster, below what a former
- * owner left, and in the trash (docs/storage-format.md). */
+ * owner left, and in the trash (docs/internals/storage-format.md). */
 #include "store/backup_state.h"
 
 #include "store/blob.h"

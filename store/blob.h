@@ -1,7 +1,7 @@
 /* store/blob.h: what the store asks of a place that keeps immutable objects.
  *
  * A backend is one file in backends/ and one line in backends/registry.c
- * (docs/add-a-backend.md); every backend must pass tests/contract. Names are relative, with '/'
+ * (docs/internals/add-a-backend.md); every backend must pass tests/contract. Names are relative, with '/'
  * between segments of [A-Za-z0-9._-]. No name is another name's folder: beside "a/b" there must
  * be no object "a", since a folder store cannot hold both. Rules for all calls:
  *    - the request lives in the caller's memory until its callback has run;

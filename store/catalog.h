@@ -11,7 +11,7 @@
  *   /sessions/<id>                           struct hf_session_info
  *   /trash/<id>, /audit/<number>             what was deleted by hand, and who did what
  *
- * docs/storage-format.md has the bytes of each, and the keys of other modules.
+ * docs/internals/storage-format.md has the bytes of each, and the keys of other modules.
  *
  * Pure: every function looks at a keyspace and fills a transaction (struct hf_edit).
  *
@@ -110,7 +110,7 @@ struct hf_cluster_info {
     uint64_t registered_ms; /* wall clock of the first registration */
 };
 
-/* A session of a JobManager process (docs/protocol.md, section 2). Renewals are not stored: how
+/* A session of a JobManager process (docs/reference/http-api.md, section 2). Renewals are not stored: how
  * long it still lives is known to election/sessions.h on the leader alone. */
 struct hf_session_info {
     char cluster[HF_PATH_MAX]; /* path */
@@ -208,7 +208,7 @@ bool hf_result_get(struct hf_keyspace ks, const struct hf_cluster_ref *ref, cons
                    const char *id, struct hf_result_info *out);
 bool hf_result_decode(const struct hf_entry *entry, struct hf_result_info *out);
 /* Whether the job of this payload has ended, so that it must never be offered for recovery (I5
- * in docs/protocol.md). A tombstone ends only payloads stored before it: a job may run again
+ * in docs/reference/http-api.md). A tombstone ends only payloads stored before it: a job may run again
  * under its id. */
 bool hf_payload_is_ended(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *kind,
                          const char *id, const struct hf_payload_info *payload);

@@ -1,4 +1,4 @@
-/* Builds the keys of the catalog (docs/storage-format.md) and iterates over them. */
+/* Builds the keys of the catalog (docs/internals/storage-format.md) and iterates over them. */
 #include "store/catalog_parts.h"
 
 #include <stdarg.h>

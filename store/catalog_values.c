@@ -1,4 +1,4 @@
-/* The values behind the keys (docs/storage-format.md), and the readers of single entries. The order
+/* The values behind the keys (docs/internals/storage-format.md), and the readers of single entries. The order
  * in each table is that of the stored bytes, so it never changes. */
 #include "store/catalog_parts.h"
 

@@ -18,7 +18,7 @@
 #define EPOCH_KEY "/meta/epoch"
 #define REMEDY                                                                                    \
     "; nothing was changed. Restore this object from a backup of the store, or, if all after it " \
-    "may be lost, see docs/operations.md, 'A damaged store'"
+    "may be lost, see docs/operations/README.md, 'A damaged store'"
 
 static void replay_go_on(struct hf_journal *j);
 static void epoch_open(struct hf_journal *j);

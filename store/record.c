@@ -1,4 +1,4 @@
-/* The bytes of records, seals and the mark of the store (docs/storage-format.md).
+/* The bytes of records, seals and the mark of the store (docs/internals/storage-format.md).
  *
  * Decoding checks in the order in which an operator can act on the answer: is it ours at all,
  * is it a version that this program reads, is it whole, does its hash match. Only then are

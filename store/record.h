@@ -1,6 +1,6 @@
 /* store/record.h: the objects of the log, their names and their bytes.
  *
- * docs/storage-format.md shows the layout. A record is DATA (a batch of transactions) or a
+ * docs/internals/storage-format.md shows the layout. A record is DATA (a batch of transactions) or a
  * SEAL, which ends an epoch and opens the next one for the nonce in it. Each record carries
  * what is needed to notice damage (its own hash), foreign origin (the store id), a wrong place
  * (its position) and a break in the chain (the hash of the record before it).
@@ -47,7 +47,7 @@ bool hf_snapshot_name_parse(const char *name, struct hf_position *out_at);
 /* Values are stored, so they never change. */
 enum hf_record_kind { HF_RECORD_DATA = 1, HF_RECORD_SEAL = 2 };
 
-/* In memory; the stored order of the fields is in docs/storage-format.md. To write one, set all
+/* In memory; the stored order of the fields is in docs/internals/storage-format.md. To write one, set all
  * fields but `hash`. */
 struct hf_record {
     enum hf_record_kind kind;

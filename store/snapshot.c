@@ -1,7 +1,7 @@
 /* Encoder and decoder of snapshots, as machines that take or give one piece at a time: head,
  * entries, hash, done.
  *
- * The bytes are in docs/storage-format.md. The hash covers everything before it, and it is
+ * The bytes are in docs/internals/storage-format.md. The hash covers everything before it, and it is
  * checked last, so a decoded keyspace may be used only after hf_snapshot_decode_end. */
 #include "store/snapshot.h"
 

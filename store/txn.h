@@ -29,7 +29,7 @@ enum hf_compare_kind {
 };
 
 /* Both buffers hold encoded bytes. The operations go into the log as they are
- * (docs/storage-format.md).
+ * (docs/internals/storage-format.md).
  *   ops:      u8 kind (1 put, 2 delete, 3 delete prefix, 4 move prefix), sized key;
  *             for a put: owner 16 bytes, sized value; for a move: the sized prefix of the new keys
  *   compares: u8 kind, u8 status answered when it fails, sized key, u64 revision, owner 16 bytes */

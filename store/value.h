@@ -1,6 +1,6 @@
 /* store/value.h: the values of the keyspace, each described by a table of its fields.
  *
- * A value is a version byte, then the fields in the order of their table, as docs/storage-format.md
+ * A value is a version byte, then the fields in the order of their table, as docs/internals/storage-format.md
  * has them:
  *
  *   static const struct hf_field owner_fields[] = {

@@ -16,7 +16,7 @@ struct hf_weight {
     uint32_t results;  /* of jobs and applications */
 };
 
-/* What an entry adds to the use of its namespace. Keys are those of docs/storage-format.md;
+/* What an entry adds to the use of its namespace. Keys are those of docs/internals/storage-format.md;
  * others weigh their bytes only. */
 struct hf_weight hf_weight_of(struct hf_bytes key, struct hf_bytes value);
 void hf_weight_add(struct hf_weight *sum, struct hf_weight more);

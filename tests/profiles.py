@@ -10,7 +10,7 @@ from tests import table
 from tests.lib.paths import CACHE
 from tests.runner import long_run
 
-LONG_RUN = Path(__file__).resolve().parents[1] / "docs" / "long-run.md"
+LONG_RUN = Path(__file__).resolve().parents[1] / "docs/internals/long-run.md"
 
 ROTATION_FILE = CACHE / "rotation"
 #: How many times its `timeout` a suite may take.

@@ -520,7 +520,7 @@ function outcome(what, o) {
       reasons.map(([reason, count]) => h('li', null, `${reason}: ${typeof count === 'number' ? group(count) : JSON.stringify(count)}`)))));
 }
 
-/* Clusters that are looked at by REST, on Holdfast or not: docs/observed.md. */
+/* Clusters that are looked at by REST, on Holdfast or not: docs/concepts/observed.md. */
 const observedLink = (ns, name, job) => clusterLink(ns, name, job).replace('#/clusters', '#/observed');
 const STATES = { RUNNING: 'good', FAILED: 'bad', FAILING: 'bad', RESTARTING: 'warn', SUSPENDED: 'warn', GONE: 'warn' };
 const jobState = state => pill(STATES[state] ?? '', state.toLowerCase() || 'unknown');

@@ -1,4 +1,4 @@
-/* znode/storage_format.h: the keys and values of the tree, as docs/storage-format.md has them.
+/* znode/storage_format.h: the keys and values of the tree, as docs/internals/storage-format.md has them.
  * Pure.
  *
  *   /zk/n<parent>//<name>       a node; that of the root is /zk/n//

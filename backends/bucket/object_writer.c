@@ -7,7 +7,7 @@
  * The put and the completion carry the condition of a create: the object appears at once, whole,
  * and only when its name is free. A failed write is remembered and answered again by every later
  * call; the upload is given up by commit or abort. Parts of a killed process stay until a lifecycle
- * rule of the bucket removes them (docs/stores.md).
+ * rule of the bucket removes them (docs/concepts/stores.md).
  */
 #include "backends/bucket/object_op.h"
 

@@ -38,7 +38,7 @@ struct hf_s3_keys {
 };
 
 /* NULL and "" mean the default. Everything is copied. The variables named here are AWS's; those of
- * Aliyun are in keys.c and in docs/stores.md. */
+ * Aliyun are in keys.c and in docs/concepts/stores.md. */
 struct hf_s3_credentials_options {
     enum hf_s3_vendor vendor;
     /* "auto" takes the first source that is set up: static, environment, web-identity, file,

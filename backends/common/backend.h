@@ -1,6 +1,6 @@
 /* backends/common/backend.h: the row in which a storage backend describes itself. A backend
  * defines `const struct hf_backend hf_backend_NAME` in its own directory, and backends/registry.c
- * lists NAME. Other code reads the row and does not test for a scheme. See docs/add-a-backend.md.
+ * lists NAME. Other code reads the row and does not test for a scheme. See docs/internals/add-a-backend.md.
  */
 #ifndef HF_BACKENDS_COMMON_BACKEND_H
 #define HF_BACKENDS_COMMON_BACKEND_H

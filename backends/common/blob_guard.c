@@ -97,7 +97,7 @@ static void kept_cb(struct hf_blob_req *req, enum hf_status status)
     hf_error_set(&error, HF_INVALID,
                  "the server let a put overwrite %s, which was there: two leaders could overwrite "
                  "each other's records. MinIO does so with several pools of drives; see 'Servers' "
-                 "in docs/stores.md",
+                 "in docs/concepts/stores.md",
                  HF_STORE_META_NAME);
     guard_answer(req->arg, HF_INVALID, &error);
 }
@@ -128,7 +128,7 @@ static void guard_judge(struct hf_blob_guard *g)
         hf_error_set(&error, HF_INVALID,
                      "%s is there: the server has let a put overwrite another object. Copy the "
                      "store to a server without this fault ('holdfast store copy'), or remove that "
-                     "object once this one is repaired; see 'Servers' in docs/stores.md",
+                     "object once this one is repaired; see 'Servers' in docs/concepts/stores.md",
                      HF_BLOB_GUARD_FOUND_NAME);
         guard_answer(g, HF_INVALID, &error);
     } else if (found != HF_NOT_FOUND || !was_refused) {

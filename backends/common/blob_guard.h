@@ -13,7 +13,7 @@
 
 #include "store/blob.h"
 
-/* Object that exists once a put was let through; its text is for people. See docs/stores.md,
+/* Object that exists once a put was let through; its text is for people. See docs/concepts/stores.md,
  * "Servers". */
 #define HF_BLOB_GUARD_FOUND_NAME "meta/overwritten"
 

@@ -33,7 +33,7 @@ struct hf_config;
  * come that late, and after a longer failure the other replicas wait until the Lease runs out.
  *
  * HF_INVALID: a setting is wrong, the kubeconfig or the service account cannot be read, or it
- * asks for what is not supported (docs/election.md, "Credentials"). */
+ * asks for what is not supported (docs/concepts/election.md, "Credentials"). */
 HF_MUST_USE enum hf_status hf_election_kubernetes_open(struct hf_lease **out_lease, uv_loop_t *loop,
                                                        const struct hf_config *config,
                                                        const struct hf_lease_listener *listener,

@@ -6,7 +6,7 @@
  *    hf_kube_access_refresh   before each request, and after a 401
  *    `authorization`          goes into the header of that name
  *
- * docs/election.md, "Credentials", lists what is supported. */
+ * docs/concepts/election.md, "Credentials", lists what is supported. */
 #ifndef HF_BACKENDS_KUBERNETES_KUBERNETES_ACCESS_H
 #define HF_BACKENDS_KUBERNETES_KUBERNETES_ACCESS_H
 

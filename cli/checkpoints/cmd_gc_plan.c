@@ -1,4 +1,4 @@
-/* `holdfast gc plan`: lists the files that no checkpoint references (docs/gc.md). */
+/* `holdfast gc plan`: lists the files that no checkpoint references (docs/concepts/gc.md). */
 #include "cli/checkpoints/gc_plan.h"
 
 static int run_gc_plan(struct hf_cli *cli)

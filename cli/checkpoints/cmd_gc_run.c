@@ -1,5 +1,5 @@
 /* `holdfast gc run` and `holdfast checkpoints delete`: the commands that carry out a GC plan
- * (docs/gc.md).
+ * (docs/concepts/gc.md).
  *
  *   1. Find the job's directories and retained checkpoints       gc_target.c
  *   2. Read every _metadata, and classify every file             maintenance/sweep/planning.h

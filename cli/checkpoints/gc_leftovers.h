@@ -1,6 +1,6 @@
 /* cli/checkpoints/gc_leftovers.h: `gc plan|run --ha-folder DIR`: files that clusters left
  * in high-availability.storageDir. No file there tells whether it is needed;
- * only HA metadata does, so it is read first. See docs/gc.md. */
+ * only HA metadata does, so it is read first. See docs/concepts/gc.md. */
 #ifndef HF_CLI_CHECKPOINTS_GC_LEFTOVERS_H
 #define HF_CLI_CHECKPOINTS_GC_LEFTOVERS_H
 

@@ -13,7 +13,7 @@ struct hf_cli_stream {
     bool begun; /* out */
 };
 
-/* A call to the daemon's HTTP interface (docs/protocol.md). */
+/* A call to the daemon's HTTP interface (docs/reference/http-api.md). */
 struct hf_cli_request {
     const char *method;
     /* With its query, "/v1/clusters?limit=1"; names in it are encoded by

@@ -1,5 +1,5 @@
 /* cli/common/response.h: tells the daemon's responses from those of a proxy, a gateway or another server
- * at its address. It checks the shape of the response (docs/protocol.md, section 1), which all
+ * at its address. It checks the shape of the response (docs/reference/http-api.md, section 1), which all
  * versions of the daemon share. `body` is NULL if the response is not JSON. */
 #ifndef HF_CLI_COMMON_RESPONSE_H
 #define HF_CLI_COMMON_RESPONSE_H

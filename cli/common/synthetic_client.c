@@ -1,5 +1,5 @@
 /* The probe: a client that leads a cluster, as a JobManager does
- * (docs/protocol.md, section 2).
+ * (docs/reference/http-api.md, section 2).
  *
  *   1. POST .../sessions                 a session with an id drawn at random
  *   2. GET .../events?contend=true       a stream that never ends: the probe

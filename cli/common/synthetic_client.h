@@ -1,6 +1,6 @@
 /* cli/common/synthetic_client.h: a client that behaves as a JobManager does: it opens a session,
  * is granted the leadership of a cluster, and writes under its fence
- * (docs/protocol.md, sections 1 and 2). Two uses:
+ * (docs/reference/http-api.md, sections 1 and 2). Two uses:
  *
  *   drill            a cluster of its own, so that a failover of the daemon is
  *                    measured as JobManagers see it

@@ -47,7 +47,7 @@ static void check_exposure(struct hf_doctor *d)
     else
         hf_doctor_find(d, "config.exposure", c->allow_unprotected ? HF_DOCTOR_WARN : HF_DOCTOR_FAIL,
                        "listen.tls.certificate-file, listen.tls.key-file and security.access-file "
-                       "(docs/security.md)",
+                       "(docs/operations/security.md)",
                        "others reach %s, and %s", c->listen, missing);
 }
 
@@ -76,7 +76,7 @@ static void check_store(struct hf_doctor *d)
 }
 
 /* An API server calls webhooks by https only. With failurePolicy: Ignore, as
- * docs/orphans.md recommends, one that it cannot reach checks nothing, and no
+ * docs/concepts/orphans.md recommends, one that it cannot reach checks nothing, and no
  * message says so. */
 static void check_webhook(struct hf_doctor *d)
 {

@@ -78,7 +78,8 @@ static void check_version(struct hf_doctor *d, json_t *const *answers)
     const char *version = common_answer(answers, d->cli->endpoint_count, "version");
 
     if (version == NULL)
-        hf_doctor_warn(d, "daemon.version", "install one version on all hosts (docs/operations.md)",
+        hf_doctor_warn(d, "daemon.version",
+                       "install one version on all hosts (docs/operations/README.md)",
                        "the replicas are of several versions");
     else if (strcmp(version, HF_VERSION) != 0)
         hf_doctor_warn(d, "daemon.version", "install the same version of both",
@@ -106,10 +107,10 @@ static void check_leader(struct hf_doctor *d, json_t *const *answers)
             d, "daemon.leader", "restart the one with the lower epoch, if it stays like this",
             "%zu replicas believe that they lead; the store takes writes of one", leading);
     else
-        hf_doctor_fail(d, "daemon.leader",
-                       "--endpoint: all replicas; then docs/troubleshooting.md, No replica leads",
-                       "none of those that answer leads%s%s",
-                       named[0] != '\0' ? "; they name " : "", named);
+        hf_doctor_fail(
+            d, "daemon.leader",
+            "--endpoint: all replicas; then docs/operations/troubleshooting.md, No replica leads",
+            "none of those that answer leads%s%s", named[0] != '\0' ? "; they name " : "", named);
 }
 
 /* Replicas of different stores (by the id in the store's mark) are separate

@@ -93,7 +93,7 @@ static void check_quorum(struct hf_doctor *d)
         check_servers(d, "election.servers", quorum);
 }
 
-/* The servers behind door.listen (docs/zookeeper-door.md). */
+/* The servers behind door.listen (docs/concepts/zookeeper-endpoint.md). */
 void hf_doctor_door(struct hf_doctor *d)
 {
     if (d->config_is_good && d->config->door_upstream[0] != '\0')

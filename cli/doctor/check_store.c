@@ -91,11 +91,12 @@ static void tell_promises(struct hf_doctor *d, const struct hf_store_trial *tria
     if (result->status == HF_OK)
         hf_doctor_ok(d, "store.probe", "one of 16 racing puts wins, a second put is refused");
     else
-        hf_doctor_fail(d, "store.probe",
-                       result->status == HF_INVALID
-                           ? "store: another one; docs/stores.md says which keep the promise"
-                           : "what the message names; then look again",
-                       "%s", result->error.text);
+        hf_doctor_fail(
+            d, "store.probe",
+            result->status == HF_INVALID
+                ? "store: another one; docs/concepts/stores.md says which keep the promise"
+                : "what the message names; then look again",
+            "%s", result->error.text);
     if (!trial->is_bucket)
         hf_doctor_not_asked(d, "store.versions", "the store is not a bucket");
     else if (result->status != HF_OK)
@@ -130,7 +131,7 @@ static void try_store(struct hf_doctor *d)
 
 /* ---------------------------------------------------------------------------- a folder */
 
-/* Below twice the ballast the daemon refuses most writes (docs/operations.md,
+/* Below twice the ballast the daemon refuses most writes (docs/operations/README.md,
  * "Disk full"), so that and a snapshot's 64 MiB are the least. Some file
  * systems, btrfs for instance, make inodes when needed and report none. */
 static void check_room(struct hf_doctor *d, const char *folder)

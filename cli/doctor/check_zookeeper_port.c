@@ -1,5 +1,5 @@
 /* The checks "flink.door…": a Flink with ZooKeeper HA whose quorum is the port of holdfastd
- * (docs/zookeeper-door.md). The servers that Flink's settings name are asked as Flink would ask
+ * (docs/concepts/zookeeper-endpoint.md). The servers that Flink's settings name are asked as Flink would ask
  * them, with the credentials that are there. Nothing is changed. */
 #include "cli/doctor/doctor.h"
 

@@ -1,5 +1,5 @@
 /* `holdfast doctor`: runs the checks and prints their findings.
- * docs/doctor.md has the list for users.
+ * docs/operations/doctor.md has the list for users.
  *
  *   $ holdfast doctor --config /etc/holdfast/holdfastd.yaml --only tls
  *   WARN     tls.expiry                 listen.tls.certificate-file: … holds for 12 more day(s)
@@ -7,7 +7,7 @@
  *            change  a new certificate in that file (no restart needed)
  *   OK       tls.name                   it is for hf-0.example.com
  *
- * A new check is a row in findings.c and in docs/doctor.md, a call of hf_doctor_find in
+ * A new check is a row in findings.c and in docs/operations/doctor.md, a call of hf_doctor_find in
  * its group, and a broken piece in tests/doctor that makes it fail. Exit codes:
  * 2 when a check fails, 1 for a warning with --strict, else 0. */
 #include "base/memory.h"
@@ -265,8 +265,9 @@ static int run_doctor(struct hf_cli *cli)
     if (doctor.config_path != NULL) {
         doctor.config_is_good = hf_config_load(doctor.config, doctor.config_path, &err) == HF_OK;
         if (!doctor.config_is_good)
-            hf_doctor_fail(&doctor, "config.file", "that line; docs/config.md has all settings",
-                           "%s", err.text);
+            hf_doctor_fail(&doctor, "config.file",
+                           "that line; docs/reference/settings.md has all settings", "%s",
+                           err.text);
     }
     int code = groups_run(&doctor);
     hf_free(doctor.findings);

@@ -1,5 +1,5 @@
 /* cli/doctor/doctor.h: `holdfast doctor`: the checks, what each of them found, and the
- * groups that make them. docs/doctor.md has the list for users.
+ * groups that make them. docs/operations/doctor.md has the list for users.
  *
  * A check is a row of hf_doctor_checks. Its group, what stands before the dot
  * of its id, is a function below that calls hf_doctor_find once or more for
@@ -30,7 +30,7 @@ struct hf_doctor_check {
     const char *why;
 };
 
-/* Ends with a row without an id. A test compares it with docs/doctor.md. */
+/* Ends with a row without an id. A test compares it with docs/operations/doctor.md. */
 extern const struct hf_doctor_check hf_doctor_checks[];
 
 /* A bound of a downtime that is not known. */

@@ -1,6 +1,6 @@
 /* The check "flink.downtime": how long a job is down after each of four losses, and which setting
  * shortens that time at what price. The figures are computed from Flink's and the daemon's
- * settings; docs/doctor.md has the formulas. No server is contacted.
+ * settings; docs/operations/doctor.md has the formulas. No server is contacted.
  *
  * A figure ends when Flink can begin to deploy the job again. What follows, such as restoring
  * state, does not depend on these settings and is named in `excludes`. Where the result depends on
@@ -432,7 +432,8 @@ static void zookeeper(struct estimate *e)
     } else {
         set_advice(e,
                    "lower " ZOOKEEPER_TIMEOUT
-                   ", or connect through Holdfast, which detects a crash (docs/zookeeper-door.md)",
+                   ", or connect through Holdfast, which detects a crash "
+                   "(docs/concepts/zookeeper-endpoint.md)",
                    "with a lower timeout, " PAUSE_PRICE);
     }
 }

@@ -1,5 +1,5 @@
 /* `holdfast export ARCHIVE`: the HA state of a cluster that rests, for
- * `holdfast import` (docs/migration.md). Changes nothing at the source.
+ * `holdfast import` (docs/operations/migration.md). Changes nothing at the source.
  *
  *   $ holdfast export orders.export --from zookeeper:zk1:2181 --cluster-id orders
  *   1 job(s), 2 checkpoint(s), 0 result(s), 5 file(s)

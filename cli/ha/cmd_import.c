@@ -1,5 +1,5 @@
 /* `holdfast import` writes the HA state in an archive to Holdfast, ConfigMaps or znodes
- * (docs/migration.md). With --from it first exports the archive, and with --move it finally deletes
+ * (docs/operations/migration.md). With --from it first exports the archive, and with --move it finally deletes
  * the source.
  *
  * Order: check the target, confirm, write the note, write the files, write the HA metadata, compare

@@ -1,5 +1,5 @@
 /* `holdfast orphans`: HA metadata that Flink clusters left behind, and that the
- * next cluster of the same id would take up (docs/orphans.md). Works without a
+ * next cluster of the same id would take up (docs/concepts/orphans.md). Works without a
  * daemon: a kubeconfig, or the hosts of ZooKeeper, is enough.
  *
  *   $ holdfast orphans list -n flink

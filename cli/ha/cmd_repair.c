@@ -1,5 +1,5 @@
 /* `holdfast repair`: lets the jobs of a cluster that rests go on from their
- * newest checkpoint that is whole (docs/migration.md, "Broken pointers"). One
+ * newest checkpoint that is whole (docs/operations/migration.md, "Broken pointers"). One
  * pointer to a file that is gone stops a JobManager at its start, however old
  * that checkpoint is.
  *

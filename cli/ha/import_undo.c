@@ -1,4 +1,4 @@
-/* The undo of an import, by its note or by the imported archive (docs/migration.md).
+/* The undo of an import, by its note or by the imported archive (docs/operations/migration.md).
  *
  * After all checks it restores the source of a move, deletes the imported HA metadata, and reverts
  * the files. In that order the jobs are always in at least one HA store, and no JobManager starts

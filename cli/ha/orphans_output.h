@@ -1,5 +1,5 @@
 /* cli/ha/orphans_output.h: evidence and verdicts of `holdfast orphans`, for people and
- * for scripts. docs/orphans.md has the words that are used. */
+ * for scripts. docs/concepts/orphans.md has the words that are used. */
 #ifndef HF_CLI_HA_ORPHANS_OUTPUT_H
 #define HF_CLI_HA_ORPHANS_OUTPUT_H
 

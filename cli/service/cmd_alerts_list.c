@@ -1,4 +1,4 @@
-/* `holdfast alerts list` (docs/alerts.md). */
+/* `holdfast alerts list` (docs/operations/alerts.md). */
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/list.h"

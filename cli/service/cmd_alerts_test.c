@@ -1,4 +1,4 @@
-/* `holdfast alerts test` (docs/alerts.md). */
+/* `holdfast alerts test` (docs/operations/alerts.md). */
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
@@ -38,7 +38,7 @@ static int dry_run(struct hf_cli *cli)
                                          .scope = cli->answered};
     if (change.count == 0)
         return hf_cli_refuse(HF_NOT_FOUND,
-                             "%s configured in the daemon's alerts.* (docs/alerts.md)",
+                             "%s configured in the daemon's alerts.* (docs/operations/alerts.md)",
                              wanted != NULL ? "this channel is not" : "no channel is");
     int code = hf_cli_list_end(cli, hf_cli_list_table(cli, &list, channels),
                                json_pack("{s:b, s:O}", "dry_run", true, "channels", channels));

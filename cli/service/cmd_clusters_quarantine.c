@@ -1,5 +1,5 @@
 /* `holdfast clusters show`, `adopt` and `discard`: the jobs that a previous owner of a cluster-id
- * left in quarantine (docs/orphans.md). */
+ * left in quarantine (docs/concepts/orphans.md). */
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"

@@ -1,4 +1,4 @@
-/* `holdfast context`: installations by name (cli/common/contexts.h, docs/cli.md).
+/* `holdfast context`: installations by name (cli/common/contexts.h, docs/reference/cli.md).
  *
  *   $ holdfast context set prod --endpoint https://hf-0:7070 --token-file ops.token
  *   $ holdfast context use prod

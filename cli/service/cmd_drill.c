@@ -1,5 +1,5 @@
 /* `holdfast drill`: makes a failover happen on a running installation, and says
- * what clients saw of it (docs/operations.md, "Failover drills").
+ * what clients saw of it (docs/operations/README.md, "Failover drills").
  *
  * Without an argument the leading replica of holdfastd hands over:
  *   1. the probe (cli/common/synthetic_client.h) leads a cluster of its own and writes all the time

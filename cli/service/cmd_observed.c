@@ -1,5 +1,5 @@
 /* `holdfast observed`: clusters without the plugin, which the daemon polls through their REST API
- * (docs/observed.md). */
+ * (docs/concepts/observed.md). */
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"

@@ -1,4 +1,4 @@
-/* `holdfast store copy` (docs/operations.md, "Moving the store"). */
+/* `holdfast store copy` (docs/operations/README.md, "Moving the store"). */
 #include "backends/tools/store_copy.h"
 #include "base/memory.h"
 #include "cli/common/command.h"

@@ -1,4 +1,4 @@
-/* `holdfast token` (docs/security.md). */
+/* `holdfast token` (docs/operations/security.md). */
 #include "base/hash.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"

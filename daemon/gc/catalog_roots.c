@@ -1,5 +1,5 @@
 /* The listing visits keys, not clusters or jobs. A pointer is therefore found even if the entry of
- * its cluster, quarantine or trash item is missing. docs/storage-format.md describes the keys. */
+ * its cluster, quarantine or trash item is missing. docs/internals/storage-format.md describes the keys. */
 #include "daemon/gc/catalog_roots.h"
 
 #include "base/memory.h"

@@ -73,7 +73,7 @@ uint64_t hf_collect_min_age(const struct hf_config *config, enum hf_gc_state sta
 }
 
 /* Longer ages make up for what is not known. Files that TaskManagers own need seven times the
- * age, as docs/gc.md explains. */
+ * age, as docs/concepts/gc.md explains. */
 void hf_collect_settings(struct hf_collect_task *task, enum hf_gc_state state)
 {
     struct hf_gc_settings *s = &task->settings;

@@ -10,7 +10,7 @@
  *             gc.policy: report the garbage is counted, with clean it is deleted.
  *
  * A failed task is tried again for ever, with pauses that grow from 5 s to 10 min. When the
- * lead is lost the worker stops between two files. docs/gc.md has the rules.
+ * lead is lost the worker stops between two files. docs/concepts/gc.md has the rules.
  */
 #ifndef HF_DAEMON_GC_COLLECTOR_H
 #define HF_DAEMON_GC_COLLECTOR_H

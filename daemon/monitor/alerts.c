@@ -328,7 +328,7 @@ static enum hf_status test_choose(const struct hf_alerts *alerts, struct hf_aler
     }
     if (*out_channels == 0)
         return hf_error_set(&test->error, HF_NOT_FOUND,
-                            "%s is set in the daemon's alerts.* (docs/alerts.md)",
+                            "%s is set in the daemon's alerts.* (docs/operations/alerts.md)",
                             test->channel[0] != '\0' ? "not this channel" : "no channel");
     return HF_OK;
 }

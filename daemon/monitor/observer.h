@@ -1,6 +1,6 @@
 /* daemon/monitor/observer.h: asks the JobManagers of Flink clusters by their REST interface for
  * jobs and checkpoints, and records the answers (store/observed.h). Only the leader does this. See
- * docs/observed.md.
+ * docs/concepts/observed.md.
  *
  * A cluster is asked for its jobs about once a second, and for the checkpoints of a job every
  * observe.interval. A JobManager shows only the newest checkpoints (web.checkpoints.history,

@@ -1,5 +1,5 @@
 # Holdfast on Kubernetes: what the chart in deploy/helm/holdfast renders with its default values; ./test chart --write makes it again.
-# It expects the Secrets holdfast-storage, holdfast-tls and holdfast-access (docs/kubernetes.md) and a store at s3://holdfast/holdfast.
+# It expects the Secrets holdfast-storage, holdfast-tls and holdfast-access (docs/operations/kubernetes.md) and a store at s3://holdfast/holdfast.
 #
 #     kubectl create namespace holdfast
 #     kubectl apply -f holdfast.yaml

@@ -29,7 +29,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The leadership of {{ $labels.job }} has moved more than three times in half an hour"
-          description: "Too little CPU, or an election service that is slow: see docs/troubleshooting.md, The leading replica changes often."
+          description: "Too little CPU, or an election service that is slow: see docs/operations/troubleshooting.md, The leading replica changes often."
       - alert: HoldfastStoreFails
         expr: >
           sum by (job, store) (rate(holdfast_store_calls_total{status!~"OK|NOT_FOUND|EXISTS|CANCELED"}[5m]))
@@ -38,7 +38,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls to the {{ $labels.store }} store of {{ $labels.job }} fail"
-          description: "Jobs run on, and their checkpoints are not acknowledged. The log says what the storage answers (docs/stores.md)."
+          description: "Jobs run on, and their checkpoints are not acknowledged. The log says what the storage answers (docs/concepts/stores.md)."
       - alert: HoldfastStoreSlow
         expr: histogram_quantile(0.99, sum by (job, store, le) (rate(holdfast_store_call_seconds_bucket{call="create"}[5m]))) > 2
         for: 10m
@@ -51,7 +51,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The storage of {{ $labels.job }} is full"
-          description: "Writes are refused and none is lost; service resumes by itself when there is room (docs/operations.md)."
+          description: "Writes are refused and none is lost; service resumes by itself when there is room (docs/operations/README.md)."
       - alert: HoldfastCorrupt
         expr: sum by (job) (increase(holdfast_answers_total{status="CORRUPT"}[15m])) > 0
         labels: {severity: critical}
@@ -72,7 +72,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} refuses calls because a limit is reached"
-          description: "docs/security.md, Limits, names the setting of each."
+          description: "docs/operations/security.md, Limits, names the setting of each."
       - alert: HoldfastStrangers
         expr: >
           sum by (job) (rate(holdfast_answers_total{status=~"UNAUTHENTICATED|FORBIDDEN"}[10m]))

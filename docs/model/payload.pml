@@ -1,4 +1,4 @@
-/* Payloads and their removal (docs/protocol.md: payloads; discards in store/catalog_checkpoints.c). A client puts a
+/* Payloads and their removal (docs/reference/http-api.md: payloads; discards in store/catalog_checkpoints.c). A client puts a
  * payload under a fresh name, then commits a transaction that refers to it. What nothing refers to is
  * removed. Commits are linear: they are transactions of one log.
  *

@@ -1,5 +1,5 @@
 /* door/proxy/proxy.h: a port that passes ZooKeeper's protocol on to an ensemble, and has it end the
- * sessions of killed clients at once (docs/zookeeper-door.md).
+ * sessions of killed clients at once (docs/concepts/zookeeper-endpoint.md).
  *
  * Each client has a connection of its own to one of the servers. Nothing is kept between
  * connections, so it does not matter by which door, and to which server, a session comes back.

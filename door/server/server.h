@@ -1,5 +1,5 @@
 /* door/server/server.h: a port that serves ZooKeeper's clients from Holdfast's own state, without
- * an ensemble (docs/zookeeper-door.md). What they are answered is decided in znode/core.h.
+ * an ensemble (docs/concepts/zookeeper-endpoint.md). What they are answered is decided in znode/core.h.
  *
  * The port is open while this replica leads, and while it knows another one that does. Then it
  * passes its clients on, each by a connection of its own (door/server/relay_conn.h), which outlive

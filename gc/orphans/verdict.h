@@ -2,7 +2,7 @@
  * purpose, or is its HA metadata left over, and what would the metadata do to the next
  * cluster of the same id? Pure: the same evidence gives the same verdict.
  *
- * Rules, in this order (docs/orphans.md has them for operators):
+ * Rules, in this order (docs/concepts/orphans.md has them for operators):
  *
  * - One sign of life is enough for LIVE, whatever else could not be seen.
  * - An owner that would start the cluster again makes it STARTING, or SUSPENDED if it
@@ -39,7 +39,7 @@
     X(BROKEN_POINTER, "broken-pointer", "HA metadata names a file that is gone: no JobManager can recover it") \
     X(ZOMBIE_PAIR, "zombie-pair", "two of it run at once")
 
-/* Why a verdict was reached. `code` is stable and documented in docs/orphans.md. The
+/* Why a verdict was reached. `code` is stable and documented in docs/concepts/orphans.md. The
  * last column is the kind that the reason supports; hf_verdict_show collects these
  * kinds as bits, so a row here is all that a new sign needs.
  *

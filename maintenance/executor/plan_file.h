@@ -1,4 +1,4 @@
-/* maintenance/executor/plan_file.h: stored GC plans and their marks (docs/storage-format.md).
+/* maintenance/executor/plan_file.h: stored GC plans and their marks (docs/internals/storage-format.md).
  *
  * A plan is in the `.holdfast` directory of the storage that it applies to. A run on remote storage
  * also has a copy in the local state directory, which is the only copy for runs of older versions.

@@ -6,7 +6,7 @@
 #include "maintenance/migrate/export.h"
 #include "maintenance/migrate/import.h"
 
-/* Requests of docs/protocol.md. Paths are relative to /v1/clusters/<ns>/<cluster>, and responses
+/* Requests of docs/reference/http-api.md. Paths are relative to /v1/clusters/<ns>/<cluster>, and responses
  * belong to the caller. */
 struct hf_daemon_cluster {
     void *arg;

@@ -115,7 +115,7 @@ static json_t *java_text(const struct hf_java *object, const char *name)
     return json_stringn((const char *)text->text.data, text->text.size);
 }
 
-/* CheckpointProperties in the form in which the plugin sends them (docs/protocol.md,
+/* CheckpointProperties in the form in which the plugin sends them (docs/reference/http-api.md,
  * section 5). NULL: not understood, or no memory. */
 static json_t *properties_of(const struct hf_java *props)
 {

@@ -3,7 +3,7 @@
  * CLI makes them itself, the daemon on a worker thread.
  *
  * Use: open, scan, then find, clean or print clusters by their index, close. A clean-up
- * needs two scans, some time apart, that show the same (docs/orphans.md). */
+ * needs two scans, some time apart, that show the same (docs/concepts/orphans.md). */
 #ifndef HF_MAINTENANCE_ORPHANS_ORPHANS_H
 #define HF_MAINTENANCE_ORPHANS_ORPHANS_H
 

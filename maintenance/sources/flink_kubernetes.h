@@ -2,7 +2,7 @@
  * ConfigMaps of every version, and everything that could own them: Deployments, StatefulSets, Jobs,
  * OpenShift's DeploymentConfigs, pods, and the resources of Flink's operator.
  *
- * Rights (docs/orphans.md):
+ * Rights (docs/concepts/orphans.md):
  *
  *    get, list  configmaps
  *    list       pods, apps/deployments, apps/statefulsets, batch/jobs
@@ -38,7 +38,7 @@ HF_MUST_USE enum hf_status hf_flink_kubernetes_observe(struct hf_kube_client *cl
                                                        struct hf_error *err);
 
 /* Adds to each cluster what owns it, or may own it: workloads, pods and resources of Flink's
- * operator, by the rules in docs/orphans.md, "Matching workloads". hf_flink_kubernetes_observe
+ * operator, by the rules in docs/concepts/orphans.md, "Matching workloads". hf_flink_kubernetes_observe
  * does it itself; call it for clusters that keep their metadata in ZooKeeper and run on this
  * Kubernetes. Their namespace is not known, so all are searched, and namespace_ is NULL.
  *

@@ -1,5 +1,5 @@
 /* Finds what owns each cluster of an observation: what runs its JobManagers, or would start them
- * again. docs/orphans.md, "Matching workloads to clusters", has the rules.
+ * again. docs/concepts/orphans.md, "Matching workloads to clusters", has the rules.
  *
  * Every kind is listed once (owners_list), and each object is compared with all clusters. A
  * workload belongs to a cluster when one of these is the cluster-id:

@@ -3,7 +3,7 @@
  *
  * Running JobManagers show by their ephemeral nodes. What could start them again is not seen
  * here: on Kubernetes hf_flink_kubernetes_owners finds it; elsewhere a person has to say that a
- * cluster is not needed (docs/orphans.md). */
+ * cluster is not needed (docs/concepts/orphans.md). */
 #ifndef HF_MAINTENANCE_SOURCES_FLINK_ZOOKEEPER_H
 #define HF_MAINTENANCE_SOURCES_FLINK_ZOOKEEPER_H
 

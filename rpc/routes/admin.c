@@ -1,4 +1,4 @@
-/* What people and monitoring call: docs/protocol.md section 7. Lists are pages: at most ?limit=
+/* What people and monitoring call: docs/reference/http-api.md section 7. Lists are pages: at most ?limit=
  * entries, and "next" is what to pass as ?after= for the page behind. A list across clusters
  * leaves out those that the caller may not see.
  *
@@ -422,7 +422,7 @@ void hf_handler_trash(struct hf_call *call)
     hf_call_answer(call, answer);
 }
 
-/* Brings a job or a whole quarantine back. Refused if there is newer data, docs/protocol.md
+/* Brings a job or a whole quarantine back. Refused if there is newer data, docs/reference/http-api.md
  * section 7. */
 void hf_handler_trash_restore(struct hf_call *call)
 {

@@ -1,4 +1,4 @@
-/* What is wrong at the moment, and a message to try out the channels: docs/alerts.md. This is
+/* What is wrong at the moment, and a message to try out the channels: docs/operations/alerts.md. This is
  * the replica's own knowledge, so no barrier is needed, and both calls work while the store does
  * not.
  */

@@ -1,4 +1,4 @@
-/* What the daemon does about files of old checkpoints: docs/gc.md, docs/protocol.md section 7.
+/* What the daemon does about files of old checkpoints: docs/concepts/gc.md, docs/reference/http-api.md section 7.
  * This is the leader's own knowledge, not part of the stored state, so no barrier is needed.
  */
 #include "rpc/routes/handlers.h"

@@ -1,4 +1,4 @@
-/* Checkpoints, counters, discards, results and the end of jobs: docs/protocol.md sections 5 to
+/* Checkpoints, counters, discards, results and the end of jobs: docs/reference/http-api.md sections 5 to
  * 7.
  *
  * Each handler turns JSON into arguments, has a function of store/catalog.h fill the
@@ -52,7 +52,7 @@ static bool ids_of(struct hf_call *call, json_t *array, uint64_t **out_ids, size
 
 /* ------------------------------------------------------------------------- commit */
 
-/* The body of a commit as it was sent: docs/protocol.md section 5. Everything is borrowed from
+/* The body of a commit as it was sent: docs/reference/http-api.md section 5. Everything is borrowed from
  * call->body. */
 struct commit_texts {
     json_t *properties;
@@ -194,7 +194,7 @@ void hf_handler_checkpoint_commit(struct hf_call *call)
 
 /* --------------------------------------------------------------------------- lists */
 
-/* An entry of the list: docs/protocol.md section 5. */
+/* An entry of the list: docs/reference/http-api.md section 5. */
 static json_t *checkpoint_json(const struct hf_checkpoint_info *info)
 {
     return json_pack("{s:I, s:o, s:I, s:I, s:I, s:o?, s:o, s:o}", "id", (json_int_t)info->id,

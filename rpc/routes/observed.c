@@ -1,5 +1,5 @@
 /* Clusters that are watched through Flink's REST interface, without the plugin:
- * docs/observed.md, and docs/protocol.md section 7. Their history is part of the stored state
+ * docs/concepts/observed.md, and docs/reference/http-api.md section 7. Their history is part of the stored state
  * (store/observed.h); how a cluster is at this moment is known to this leader's observer only,
  * and shown as "live".
  */

@@ -1,4 +1,4 @@
-/* Flink clusters that are not on Holdfast: docs/orphans.md.
+/* Flink clusters that are not on Holdfast: docs/concepts/orphans.md.
  *
  *    GET /v1/orphans  what this replica's last scan has found
  *    POST /admission  Kubernetes' admission webhook: warns of, or refuses, a new Flink cluster

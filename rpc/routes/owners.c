@@ -1,4 +1,4 @@
-/* What earlier owners of a cluster left: quarantines, docs/protocol.md sections 2 (Owners) and
+/* What earlier owners of a cluster left: quarantines, docs/reference/http-api.md sections 2 (Owners) and
  * 7. A quarantine keeps the graphs, jobs and results of a JobManager whose cluster-id was taken
  * over by another owner or by a new deployment of the application, until a person adopts or
  * discards them.

@@ -567,7 +567,7 @@ void hf_handler_payload_get(struct hf_call *call)
 
 /* -------------------------------------------------------------------------- others */
 
-/* An entry of the list: docs/protocol.md section 4. */
+/* An entry of the list: docs/reference/http-api.md section 4. */
 static json_t *payload_json(const char *id, const struct hf_payload_info *payload)
 {
     char digest[80];

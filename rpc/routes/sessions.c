@@ -1,4 +1,4 @@
-/* Sessions, leadership and published addresses: docs/protocol.md sections 2 and 3.
+/* Sessions, leadership and published addresses: docs/reference/http-api.md sections 2 and 3.
  *
  * Sessions live in two places. The store knows which there are and who leads; the table in
  * memory (election/sessions.h) knows for how long each has been promised life, and decides who
@@ -31,7 +31,7 @@ static bool copy_text(char *out, size_t size, const char *text)
 }
 
 /* A session that is being opened, and what the owner it names means for the cluster
- * (docs/protocol.md section 2, Owners). */
+ * (docs/reference/http-api.md section 2, Owners). */
 struct opening {
     struct hf_call *call;
     struct hf_cluster_owner owner;

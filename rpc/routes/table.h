@@ -1,4 +1,4 @@
-/* rpc/routes/table.h: the routes of the HTTP API (docs/protocol.md). */
+/* rpc/routes/table.h: the routes of the HTTP API (docs/reference/http-api.md). */
 #ifndef HF_RPC_ROUTES_TABLE_H
 #define HF_RPC_ROUTES_TABLE_H
 

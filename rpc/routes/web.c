@@ -1,5 +1,5 @@
 /* The status page: files that hold no data. The page asks the routes of rpc/routes/admin.c and
- * others, with the credentials of its user. docs/status-page.md.
+ * others, with the credentials of its user. docs/operations/status-page.md.
  */
 #include "rpc/routes/handlers.h"
 #include "rpc/web_files.h"

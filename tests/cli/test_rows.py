@@ -39,7 +39,7 @@ def test_the_examples_parse_without_a_warning(row):
 
 def test_the_reference_page_is_current():
     generated = subprocess.run([CLI, "__reference"], capture_output=True, text=True, check=True).stdout
-    assert (ROOT / "docs/reference/cli.md").read_text("utf-8") == generated, "run `holdfast __reference >docs/reference/cli.md`"
+    assert (ROOT / "docs/reference/commands.md").read_text("utf-8") == generated, "run `holdfast __reference >docs/reference/commands.md`"
 
 
 def test_every_option_is_taken_by_a_command():

@@ -516,7 +516,7 @@ class Access(KubernetesTest):
                         "KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(world.kube.port)}
 
     def test_a_pod_with_the_role_of_the_manual(self):
-        text = (ROOT / "docs" / "election.md").read_text("utf-8")
+        text = (ROOT / "docs/concepts/election.md").read_text("utf-8")
         objects = [thing for block in re.findall(r"^```yaml\n(.*?)^```", text, re.M | re.S)
                    for thing in yaml.safe_load_all(block) if isinstance(thing, dict) and "kind" in thing]
         self.assertEqual({thing["kind"] for thing in objects}, {"ServiceAccount", "Role", "RoleBinding"})

@@ -45,7 +45,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--from", dest="first", type=int, default=secrets.randbelow(10**9), metavar="N", help="the first seed; default: a random one")
     parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)), metavar="N", help="parallel histories; default: one for each CPU")
     parser.add_argument("--administrator", choices=("sources", "also"), default="sources",
-                        help="sources (default): names every HA source and never passes --also; also: passes --also wherever docs/gc.md requires it")
+                        help="sources (default): names every HA source and never passes --also; also: passes --also wherever docs/concepts/gc.md requires it")
     parser.add_argument("--with", dest="enabled", type=feature_list, default=[], metavar="FEATURE,...", help="enable these features in every history")
     parser.add_argument("--without", dest="disabled", type=feature_list, default=[], metavar="FEATURE,...", help="disable these features")
     parser.add_argument("--only", default="", metavar="REGEX", help="report only the kinds of finding that match")

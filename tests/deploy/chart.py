@@ -310,7 +310,7 @@ class Rendering(unittest.TestCase):
                 self.assertEqual([peer["ipBlock"]["cidr"] for peers in found for peer in peers], expected)
 
     def test_the_manual_names_these_rights(self):
-        text = (ROOT / "docs" / "kubernetes.md").read_text("utf-8")
+        text = (ROOT / "docs/operations/kubernetes.md").read_text("utf-8")
         told = {}
         for verbs, resource, group in re.findall(r"^\| ([a-z, ]+) \| `([a-z]+)` \| `([a-z0-9.]*)` \|", text, re.M):
             told.setdefault((group, resource), set()).update(verbs.split(", "))

@@ -1,4 +1,4 @@
-"""What docs/operations.md says: what to do about every alert, and how a store moves.
+"""What docs/operations/README.md says: what to do about every alert, and how a store moves.
 
 `holdfast store copy` takes one from a folder to a real S3 server and back, and clients see the same. A copy that was cut short can be
 continued, and no daemon starts on it before. Beside a running daemon, onto another store or out of none nothing is copied."""
@@ -41,7 +41,7 @@ class Meanwhile(Plan):
 class Alerts(unittest.TestCase):
     def test_every_alert_has_a_line(self):
         rules = (ROOT / "deploy" / "monitoring" / "rules.yaml").read_text("utf-8")
-        text = (ROOT / "docs" / "operations.md").read_text("utf-8")
+        text = (ROOT / "docs/operations/README.md").read_text("utf-8")
         names = re.findall(r"^ *- alert: (\w+)$", rules, re.M)
         self.assertTrue(names)
         self.assertEqual(re.findall(r"^\| `([A-Z]\w+)` \|", text, re.M), names)

@@ -750,7 +750,7 @@ class Whole(DoctorTest):
         self.assertEqual(len(ids), len(set(ids)))
         self.assertEqual(set(ids) - BROKEN, set(), "no test breaks these")
         self.assertEqual(BROKEN - set(ids), set(), "there are no such checks")
-        documented = re.findall(r"^\| `([a-z]+\.[a-z-]+)` \|", (ROOT / "docs" / "doctor.md").read_text("utf-8"), re.M)
+        documented = re.findall(r"^\| `([a-z]+\.[a-z-]+)` \|", (ROOT / "docs/operations/doctor.md").read_text("utf-8"), re.M)
         self.assertEqual(sorted(documented), sorted(ids))
 
 

@@ -4,7 +4,7 @@
     python3 -m tests.door.differential --seed 7 --round 12          one round again, as it is printed when answers differ
 
 Each round has a node of its own and new sessions. Several clients take turns; each sends a row of requests without waiting, and when
-it has its answers, the others are asked for their events. Left out is what differs on purpose (docs/zookeeper-door.md).
+it has its answers, the others are asked for their events. Left out is what differs on purpose (docs/concepts/zookeeper-endpoint.md).
 """
 import argparse
 import os

@@ -1,4 +1,4 @@
-"""holdfastd in the place of an ensemble (docs/zookeeper-door.md): sessions, nodes and bad input, as ZooKeeper's clients see them."""
+"""holdfastd in the place of an ensemble (docs/concepts/zookeeper-endpoint.md): sessions, nodes and bad input, as ZooKeeper's clients see them."""
 import os
 import re
 import socket

@@ -1,4 +1,4 @@
-"""A ZooKeeper session ends early only if its JobManager is proven dead (docs/failure-detection.md).
+"""A ZooKeeper session ends early only if its JobManager is proven dead (docs/concepts/failure-detection.md).
 
 The same cases run in server mode, through a replica that does not lead, and in proxy mode.
 """

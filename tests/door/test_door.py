@@ -1,4 +1,4 @@
-"""holdfastd as a door to a real ensemble of ZooKeeper (docs/zookeeper-door.md): who keeps a session, and who does not."""
+"""holdfastd as a door to a real ensemble of ZooKeeper (docs/concepts/zookeeper-endpoint.md): who keeps a session, and who does not."""
 import argparse
 import os
 import signal

@@ -1,4 +1,4 @@
-"""Clients that prove to holdfastd by Kerberos who they are (docs/zookeeper-door.md): a real KDC, and ZooKeeper's client as Flink brings it."""
+"""Clients that prove to holdfastd by Kerberos who they are (docs/concepts/zookeeper-endpoint.md): a real KDC, and ZooKeeper's client as Flink brings it."""
 import os
 import socket
 import subprocess

@@ -1,4 +1,4 @@
-"""Flink clusters at door.listen are looked after as all others, without a setting for it (docs/zookeeper-door.md)."""
+"""Flink clusters at door.listen are looked after as all others, without a setting for it (docs/concepts/zookeeper-endpoint.md)."""
 import subprocess
 import tempfile
 import unittest

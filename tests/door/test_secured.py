@@ -1,4 +1,4 @@
-"""holdfastd in the place of an ensemble, with credentials (docs/zookeeper-door.md)."""
+"""holdfastd in the place of an ensemble, with credentials (docs/concepts/zookeeper-endpoint.md)."""
 import os
 import socket
 import ssl

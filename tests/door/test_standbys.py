@@ -1,4 +1,4 @@
-"""Clients of replicas that do not lead (docs/zookeeper-door.md): their connections outlive the leading one, and nothing is lost or done twice."""
+"""Clients of replicas that do not lead (docs/concepts/zookeeper-endpoint.md): their connections outlive the leading one, and nothing is lost or done twice."""
 import contextlib
 import signal
 import socket

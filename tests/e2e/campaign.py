@@ -33,7 +33,7 @@ def arguments():
     parser.add_argument("--seed", type=int, help="of the random moments; default: a new one, printed")
     parser.add_argument("--ha", choices=("holdfast", "zookeeper", "door", "alone"), default="holdfast",
                         help="an unmodified Flink; door: on ZooKeeper, through holdfastd; alone: on holdfastd, without ZooKeeper "
-                             "(docs/zookeeper-door.md)")
+                             "(docs/concepts/zookeeper-endpoint.md)")
     parser.add_argument("--store", choices=places.PLACES, default="file",
                         help="where holdfastd and Flink keep their files: folders, an S3 server or an HDFS; default file")
     args = parser.parse_args()

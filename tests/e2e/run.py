@@ -36,7 +36,7 @@ def arguments():
     parser.add_argument("--ha", choices=("holdfast", "zookeeper"), default="holdfast",
                         help="zookeeper: the same with Flink's own HA, to compare")
     parser.add_argument("--unmodified", dest="ha", action="store_const", const="door",
-                        help="a Flink without our jar, on ZooKeeper behind holdfastd (docs/zookeeper-door.md)")
+                        help="a Flink without our jar, on ZooKeeper behind holdfastd (docs/concepts/zookeeper-endpoint.md)")
     parser.add_argument("--without-zookeeper", action="store_true", help="with --unmodified: holdfastd takes the place of ZooKeeper")
     parser.add_argument("--replicas", type=int, default=1, help="of holdfastd; more than 1 elect their leader; default 1")
     parser.add_argument("--election", choices=sorted(ELECTIONS), help="of the replicas; default zookeeper")

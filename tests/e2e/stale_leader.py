@@ -27,7 +27,7 @@ REVOKED = r"DefaultDispatcherRunner was revoked the leadership"
 def arguments():
     parser = Parser("stale_leader", __doc__)
     parser.add_argument("--ha", choices=("holdfast", "alone"), default="holdfast",
-                        help="alone: an unmodified Flink on holdfastd, without ZooKeeper (docs/zookeeper-door.md)")
+                        help="alone: an unmodified Flink on holdfastd, without ZooKeeper (docs/concepts/zookeeper-endpoint.md)")
     return parser.parse_args()
 
 

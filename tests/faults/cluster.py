@@ -105,7 +105,7 @@ class Cluster:
                    "state.storage.fs.memory-threshold": "0"}
         if not self._restarts_left:
             options["restart-strategy.fixed-delay.attempts"] = "0"
-            if self.setup in (Setup.PARTITION, Setup.LOST_RESPONSE):  # as docs/zookeeper-door.md advises for such jobs
+            if self.setup in (Setup.PARTITION, Setup.LOST_RESPONSE):  # as docs/concepts/zookeeper-endpoint.md advises for such jobs
                 options["high-availability.zookeeper.client.tolerate-suspended-connections"] = "false"
         if self.setup is Setup.GATEWAY:
             direct = f"http://{self.service.endpoint}"

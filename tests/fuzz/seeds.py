@@ -1,4 +1,4 @@
-"""First inputs for the fuzzers, made from docs/storage-format.md and docs/protocol.md."""
+"""First inputs for the fuzzers, made from docs/internals/storage-format.md and docs/reference/http-api.md."""
 
 import hashlib
 import pathlib

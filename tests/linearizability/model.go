@@ -1,4 +1,4 @@
-// The sequential model: what one cluster of Holdfast is, as clients see it (docs/protocol.md). A history is right when its
+// The sequential model: what one cluster of Holdfast is, as clients see it (docs/reference/http-api.md). A history is right when its
 // operations can be put into one order, each at a moment between its call and its answer, in which this model gives the
 // answers that were received.
 package main

@@ -107,7 +107,7 @@ class Settings(unittest.TestCase):
 
     def test_the_reference_in_the_manual_is_up_to_date(self):
         generated = subprocess.run([DAEMON, "--config-reference"], capture_output=True, text=True, check=True).stdout
-        self.assertEqual(Path(ROOT, "docs", "config.md").read_text("utf-8"), generated, "run: holdfastd --config-reference > docs/config.md")
+        self.assertEqual(Path(ROOT, "docs/reference/settings.md").read_text("utf-8"), generated, "run: holdfastd --config-reference > docs/reference/settings.md")
 
     def test_an_unknown_key_names_the_nearest(self):
         self.refused("did you mean 'session.close-grace'", "-D", "session.close-grce=1s")
@@ -195,7 +195,7 @@ class Stores(unittest.TestCase):
         record.write_bytes(good[:-1])
         self.refused("log/0000000000000001/0000000000000002: byte", os.path.join(self.folder, "s"), 10)
         record.write_bytes(b"")
-        self.refused("see docs/operations.md", os.path.join(self.folder, "s"), 10)
+        self.refused("see docs/operations/README.md", os.path.join(self.folder, "s"), 10)
         record.unlink()
         left = sorted(record.parent.parent.glob("*/*"))
         self.refused("log/0000000000000001/0000000000000002: missing, and log/", os.path.join(self.folder, "s"), 10)

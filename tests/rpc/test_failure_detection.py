@@ -1,4 +1,4 @@
-"""The failure detector in a real daemon, for plugin sessions and replicas: docs/failure-detection.md."""
+"""The failure detector in a real daemon, for plugin sessions and replicas: docs/concepts/failure-detection.md."""
 import os
 import re
 import tempfile

@@ -1,4 +1,4 @@
-"""Owners of a cluster against a real daemon: docs/protocol.md, section 2, Owners; and `holdfast clusters`."""
+"""Owners of a cluster against a real daemon: docs/reference/http-api.md, section 2, Owners; and `holdfast clusters`."""
 import json
 import os
 import subprocess
@@ -75,7 +75,7 @@ class Case(unittest.TestCase):
 
 
 class Deployments(Case):
-    """docs/protocol.md, section 2, Deployments."""
+    """docs/reference/http-api.md, section 2, Deployments."""
     current = None
 
     def deploy(self, owner="operator", **deployment):

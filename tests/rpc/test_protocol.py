@@ -1,4 +1,4 @@
-"""The protocol against a real daemon: docs/protocol.md, section by section."""
+"""The protocol against a real daemon: docs/reference/http-api.md, section by section."""
 import hashlib
 import http.server
 import json

@@ -1,4 +1,4 @@
-"""docs/long-run.md: what `./test long` found, suite by suite, written by it. A run of single suites renews just those."""
+"""docs/internals/long-run.md: what `./test long` found, suite by suite, written by it. A run of single suites renews just those."""
 from __future__ import annotations
 
 import re

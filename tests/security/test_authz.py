@@ -43,7 +43,7 @@ def filled(pattern):
 
 
 def matrix():
-    """The table of docs/security.md: a route's need, and the roles that meet it."""
+    """The table of docs/operations/security.md: a route's need, and the roles that meet it."""
     rows = []
     for method, pattern, need, _ in routes():
         marks = [" yes " if role in MAY[need] else " - " for role in ("nobody", "jobmanager", "read-only", "admin")]
@@ -156,7 +156,7 @@ class Matrix(Case):
                 self.assertIn(need, ("read", "write", "admin"), pattern)
 
     def test_the_documents_table_is_this_one(self):
-        with open(os.path.join(ROOT, "docs/security.md")) as document:
+        with open(os.path.join(ROOT, "docs/operations/security.md")) as document:
             lines = document.read().splitlines()
         self.assertEqual([line for line in lines if line.startswith("| `") and "/" in line.split("`")[1]
                           and line.split("`")[1].split()[0] in ("GET", "PUT", "POST", "DELETE")], matrix())

@@ -1,6 +1,6 @@
 /* ZooKeeper's tree as the transactions on H make it, with every state that a node ever had. What a
  * client is answered bears a zxid, and has to be what ZooKeeper's rules say of the tree at that
- * revision. The keys and values are read by docs/storage-format.md; nothing of znode/ is asked. */
+ * revision. The keys and values are read by docs/internals/storage-format.md; nothing of znode/ is asked. */
 #include "zk.h"
 
 #include "base/memory.h"

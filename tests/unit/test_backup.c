@@ -1,4 +1,4 @@
-/* The bytes of a backup, format 1, for ever: the constant was made from docs/storage-format.md, not
+/* The bytes of a backup, format 1, for ever: the constant was made from docs/internals/storage-format.md, not
  * by our encoder, and must never be changed. And what of an old state comes back.
  */
 #include "base/memory.h"

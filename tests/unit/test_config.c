@@ -312,10 +312,10 @@ HF_TEST(config, an_unknown_key_names_the_nearest_if_one_is_near)
     ASSERT_REFUSED("listn", "x", "unknown setting 'listn'; did you mean 'listen'?");
     ASSERT_REFUSED("store_workers", "4", "did you mean 'store.workers'?");
     ASSERT_REFUSED("Listen", "x", "did you mean 'listen'?");
-    ASSERT_REFUSED("kafka.brokers", "x", "docs/config.md");
+    ASSERT_REFUSED("kafka.brokers", "x", "docs/reference/settings.md");
     memset(key, 'k', sizeof key - 1);
     key[sizeof key - 1] = '\0';
-    ASSERT_REFUSED(key, "x", "docs/config.md");
+    ASSERT_REFUSED(key, "x", "docs/reference/settings.md");
 }
 
 HF_TEST(config, settings_that_contradict_each_other_are_refused)

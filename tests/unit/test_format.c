@@ -1,5 +1,5 @@
 /* The bytes of storage format 1, for ever. The constants were made from
- * docs/storage-format.md, not by our encoder, and must never be changed: a new
+ * docs/internals/storage-format.md, not by our encoder, and must never be changed: a new
  * format gets constants of its own beside these.
  */
 #include "base/memory.h"

@@ -1,5 +1,5 @@
 /* The keys and values of the catalog in storage format 1, for ever. As in test_format.c the constants
- * were made from docs/storage-format.md, not by our encoder, and must never be changed. */
+ * were made from docs/internals/storage-format.md, not by our encoder, and must never be changed. */
 #include "base/memory.h"
 #include "store/catalog.h"
 #include "tests/lib/hf_test.h"

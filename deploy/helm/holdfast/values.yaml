@@ -1,4 +1,4 @@
-# Values of the chart. What each setting of the daemon does: docs/config.md; a guide: docs/kubernetes.md.
+# Values of the chart. What each setting of the daemon does: docs/reference/settings.md; a guide: docs/operations/kubernetes.md.
 
 image:
   repository: holdfast
@@ -41,7 +41,7 @@ tls:
   # Whoever shows no certificate is turned away; then the probes look at the port only.
   clientCertificateRequired: false
 
-# Who may do what (docs/security.md), a Secret with this key.
+# Who may do what (docs/operations/security.md), a Secret with this key.
 access:
   enabled: true
   existingSecret: holdfast-access
@@ -49,7 +49,7 @@ access:
   # Service accounts are let in by tokens for this audience, such as holdfast; their lines are in the file. Empty: they are not.
   tokenReviewAudience: ""
 
-# A port for ZooKeeper's clients, for Flink without our jar and for its Kubernetes operator (docs/zookeeper-door.md). It has the
+# A port for ZooKeeper's clients, for Flink without our jar and for its Kubernetes operator (docs/concepts/zookeeper-endpoint.md). It has the
 # certificate and the users of the other port. Flink up to 1.19 sends no token: it logs in by Kerberos (config:
 # {door.kerberos.keytab: ...}), or needs config: {door.credentials: false} and allowUnprotected.
 door:
@@ -59,7 +59,7 @@ door:
 # Without TLS or without access the daemon does not start, unless this is true.
 allowUnprotected: false
 
-# Looking at Flink clusters that are not on Holdfast (docs/orphans.md).
+# Looking at Flink clusters that are not on Holdfast (docs/concepts/orphans.md).
 orphans:
   enabled: false
   # Only these namespaces, by a Role in each. Empty: all of them, by a ClusterRole, which for quarantine and clean may delete
@@ -71,7 +71,7 @@ orphans:
   # the files go as well. The last two need persistence.
   policy: report
 
-# A ValidatingWebhookConfiguration; needs orphans and TLS. See docs/kubernetes.md for how the API server logs in.
+# A ValidatingWebhookConfiguration; needs orphans and TLS. See docs/operations/kubernetes.md for how the API server logs in.
 webhook:
   enabled: false
   # warn or refuse.
@@ -163,7 +163,7 @@ pod:
   topologySpreadConstraints: []
   priorityClassName: ""
   terminationGracePeriodSeconds: 40
-  # Memory: docs/operations.md. No limit of CPU: a leader that is held back loses its lease.
+  # Memory: docs/operations/README.md. No limit of CPU: a leader that is held back loses its lease.
   resources:
     requests: {cpu: 250m, memory: 256Mi}
     limits: {memory: 1Gi}

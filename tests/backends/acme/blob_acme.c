@@ -1,6 +1,6 @@
 /* An object store that exists only in test programs: acme://bucket/prefix, with the alias
  * cloudfs://. It is a separate dialect, but it uses the S3 protocol and the s3.* settings, so that
- * the S3 servers of the tests can serve it. It is also the example of docs/add-a-backend.md. */
+ * the S3 servers of the tests can serve it. It is also the example of docs/internals/add-a-backend.md. */
 #include "backends/bucket/object_op.h"
 #include "backends/bucket/object_store.h"
 #include "loop/clock.h"

@@ -80,7 +80,7 @@ def _let_daemon_work(world: World, rng: random.Random, name: str, work: Callable
 
 
 def pass_time(world: World, rng: random.Random, seconds: int) -> None:
-    """Flink keeps the limits of docs/gc.md: a checkpoint takes less than 30 minutes, and a materialization less than 6 hours."""
+    """Flink keeps the limits of docs/concepts/gc.md: a checkpoint takes less than 30 minutes, and a materialization less than 6 hours."""
     world.log(f"{seconds // DAY} days pass" if seconds >= DAY else f"{seconds // MINUTE} minutes pass")
     _let_daemon_work(world, rng, "the daemon", world.daemon.run_timers)  # the daemon notes when the discards were recorded
     world.storage.snapshot(f"{world.sandbox.work}/state")

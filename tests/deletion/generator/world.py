@@ -95,7 +95,7 @@ def pick(rng: random.Random, choices: Sequence[T]) -> T | None:
 class World:
     def __init__(self, sandbox: Sandbox, features: frozenset[str], uses_also: bool, run_step: Callable[[World, str, int], None]) -> None:
         self.sandbox, self.features, self.run_step = sandbox, features, functools.partial(run_step, self)
-        #: True: the administrator passes --also wherever docs/gc.md requires it. False: the administrator names all HA sources instead.
+        #: True: the administrator passes --also wherever docs/concepts/gc.md requires it. False: the administrator names all HA sources instead.
         self.uses_also = uses_also
         self.storage, self.clock, self.daemon = sandbox.storage, sandbox.clock, sandbox.daemon
         self.kubernetes, self.zookeeper = sandbox.kubernetes, sandbox.zookeeper

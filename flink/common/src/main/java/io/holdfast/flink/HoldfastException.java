@@ -6,7 +6,7 @@ import java.io.IOException;
 public class HoldfastException extends IOException {
     private static final long serialVersionUID = 1L;
 
-    final String status; /* its name in the table of docs/protocol.md, section 8 */
+    final String status; /* its name in the table of docs/reference/http-api.md, section 8 */
     private final boolean ambiguous;
     /** The daemon has refused an attempt. A proxy that retries requests may have delivered another one before. */
     boolean wasRefused;

@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 
 /**
  * Tells holdfastd's responses from those of a proxy, a gateway or another server at its address. It checks the shape of
- * the response (docs/protocol.md, section 1), which all versions of the daemon share.
+ * the response (docs/reference/http-api.md, section 1), which all versions of the daemon share.
  */
 final class Responses {
     static final String OK = "OK";
