@@ -126,13 +126,14 @@ class Daemon(HaStore):
             self._wait_until_idle()
 
     def _wait_until_idle(self) -> None:
-        deadline, idle = time.monotonic() + 120, 0
+        deadline, idle, pause = time.monotonic() + 120, 0, .003
         while idle < 3:  # a request can be served before the timers fire, or between two tasks
             busy = self.get("/v1/gc").get("now") or "orphans.policy" in self.settings and self.get("/v1/orphans")["looking"]
             idle = 0 if busy else idle + 1
             if busy:
                 require(time.monotonic() < deadline, "the daemon does not become idle")
-                time.sleep(0.002)
+                time.sleep(pause)
+                pause = min(pause * 1.5, .05)
         self.invalidate()
 
     def expire_cli_sessions(self) -> None:

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import argparse
+import ctypes
 import json
 import multiprocessing
 import os
@@ -51,17 +52,22 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--only", default="", metavar="REGEX", help="report only the kinds of finding that match")
     parser.add_argument("--shrink", action="store_true", help="shrink the first history of each kind of finding before printing it")
     parser.add_argument("--trace", action="store_true", help="print every history")
-    parser.add_argument("--json", metavar="FILE", help="write the findings and counts to FILE")
+    parser.add_argument("--json", metavar="FILE", help="write the findings and counts to FILE, also after SIGTERM")
     return parser.parse_args()
 
 
-def play_seeds(args: argparse.Namespace, seeds: range, results: Connection) -> None:
-    """A worker process."""
-    sandbox = Sandbox()
+def play_seeds(args: argparse.Namespace, index: int, results: Connection, stop: ctypes.c_bool) -> None:
+    """A worker process. It shares one CPU with its programs, because they take turns and a wake-up of another CPU is expensive."""
+    cpus = sorted(os.sched_getaffinity(0))
+    if args.jobs % len(cpus) == 0:
+        os.sched_setaffinity(0, {cpus[index % len(cpus)]})
+    sandbox = Sandbox(forks=True)
     try:
-        for seed in seeds:
+        for seed in range(args.first + index, args.first + args.seeds, args.jobs):
             drawn = history.draw(seed, args.enabled, args.disabled)
             world = play(sandbox, drawn, args.administrator == "also")
+            if stop.value:  # a signal to the process group also ends the programs, which is no finding
+                break
             if args.trace:
                 print(sandbox.abbreviate("\n  ".join([f"seed {seed}, features {' '.join(sorted(drawn.features))}", *world.trace])), flush=True)
             traces = {kind: sandbox.abbreviate("\n  ".join(world.trace[:length])) for kind, length in world.findings.items() if re.search(args.only, kind)}
@@ -70,11 +76,11 @@ def play_seeds(args: argparse.Namespace, seeds: range, results: Connection) -> N
         sandbox.close()
 
 
-def play_all(args: argparse.Namespace) -> list[Played]:
+def play_all(args: argparse.Namespace, stop: ctypes.c_bool) -> list[Played]:
     workers, pipes, played = [], [], []
     for index in range(min(args.jobs, args.seeds)):
         receiver, sender = multiprocessing.Pipe(duplex=False)
-        workers.append(multiprocessing.Process(target=play_seeds, args=(args, range(args.first + index, args.first + args.seeds, args.jobs), sender), daemon=True))
+        workers.append(multiprocessing.Process(target=play_seeds, args=(args, index, sender, stop), daemon=True))
         workers[-1].start()
         sender.close()
         pipes.append(receiver)
@@ -86,6 +92,8 @@ def play_all(args: argparse.Namespace) -> list[Played]:
             except EOFError:
                 pipes.remove(pipe)
                 continue
+            for kind in played[-1].findings:
+                print(f"seed {played[-1].seed}: {kind}", flush=True)
             if len(played) % 500 == 0:
                 print(f"{len(played)} histories, {sum(bool(each.findings) for each in played)} with findings", flush=True)
     for worker in workers:
@@ -95,7 +103,7 @@ def play_all(args: argparse.Namespace) -> list[Played]:
 
 def shrunk_trace(args: argparse.Namespace, seed: int, kind: str) -> str | None:
     """None if the finding does not recur."""
-    sandbox, traces = Sandbox(), []
+    sandbox, traces = Sandbox(forks=True), []
 
     def fails(candidate: history.History) -> bool:
         world = play(sandbox, candidate, args.administrator == "also")
@@ -113,17 +121,18 @@ def shrunk_trace(args: argparse.Namespace, seed: int, kind: str) -> str | None:
 
 def main() -> int:
     args = parse_arguments()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    stop = multiprocessing.RawValue(ctypes.c_bool)  # the workers inherit the handler
+    signal.signal(signal.SIGTERM, lambda *_: setattr(stop, "value", True))
     print(f"seeds {args.first} to {args.first + args.seeds - 1}", flush=True)
     started = time.monotonic()
-    played = play_all(args)
+    played = play_all(args, stop)
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     seconds, cpu_seconds = time.monotonic() - started, usage.ru_utime + usage.ru_stime
     findings = {}
     for kind in sorted({kind for each in played for kind in each.findings}):
         affected = [each for each in played if kind in each.findings]
         first = affected[0]
-        trace = args.shrink and shrunk_trace(args, first.seed, kind) or first.findings[kind]
+        trace = args.shrink and not stop.value and shrunk_trace(args, first.seed, kind) or first.findings[kind]
         findings[kind] = {"seeds": [each.seed for each in affected], "trace": trace}
         print(f"\n{kind}, seed {first.seed}\n  {trace}", flush=True)
     print()
@@ -131,10 +140,15 @@ def main() -> int:
         print(f"{len(finding['seeds']):6}  {kind}  (seeds {', '.join(map(str, finding['seeds'][:5]))})")
     counts = sum((each.counts for each in played), Counter[str]())
     print(f"{len(played)} histories, {counts['steps']} steps, {counts['commands']} commands, {seconds:.0f} s, {cpu_seconds:.1f} s of CPU")
+    if stop.value:
+        print(f"Stopped by SIGTERM after {len(played)} of {args.seeds} histories.")
     if args.json:
         with open(args.json, "w", encoding="utf-8") as file:
-            json.dump({"from": args.first, "histories": len(played), "administrator": args.administrator, "seconds": seconds, "cpu_seconds": cpu_seconds,
+            json.dump({"from": args.first, "requested": args.seeds, "histories": len(played), "stopped_early": stop.value,
+                       "administrator": args.administrator, "seconds": seconds, "cpu_seconds": cpu_seconds,
                        "counts": dict(sorted(counts.items())), "findings": findings}, file, indent=2)
+    if stop.value:
+        return 128 + signal.SIGTERM
     results, by_seed = junit.Results("deletion-histories"), {each.seed: each for each in played}
     for seed in range(args.first, args.first + args.seeds):
         problems = list(by_seed[seed].findings) if seed in by_seed else ["not played, because its worker failed"]

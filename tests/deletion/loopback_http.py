@@ -2,11 +2,12 @@
 from __future__ import annotations
 
 import contextlib
+import io
 import socket
 import threading
 import urllib.parse
 from collections.abc import Callable, Mapping
-from typing import BinaryIO, NamedTuple
+from typing import NamedTuple
 
 TIMEOUT_S = 120
 
@@ -25,18 +26,19 @@ class Response(NamedTuple):
     headers: Mapping[str, str] = {}
 
 
-def _read_head(stream: BinaryIO) -> tuple[list[str], dict[str, str]]:
+def _read_head(stream: io.BufferedReader) -> tuple[list[str], dict[str, str]]:
     """The words of the first line, and the headers."""
-    first, headers = stream.readline().decode().split(), {}
-    while (line := stream.readline()) != b"\r\n":
-        if not line:
+    end = stream.peek().find(b"\r\n\r\n")
+    head = stream.read(end + 4) if end >= 0 else b""
+    while not head.endswith(b"\r\n\r\n"):
+        if not (line := stream.readline()):
             raise ConnectionResetError("the connection was closed")
-        name, _, value = line.decode().partition(":")
-        headers[name.lower()] = value.strip()
-    return first, headers
+        head += line
+    first, *lines = head[:-4].decode().split("\r\n")
+    return first.split(), {name.lower(): value.strip() for name, _, value in [line.partition(":") for line in lines]}
 
 
-def _read_body(stream: BinaryIO, headers: Mapping[str, str]) -> bytes:
+def _read_body(stream: io.BufferedReader, headers: Mapping[str, str]) -> bytes:
     if "chunked" in headers.get("transfer-encoding", ""):
         chunks = []
         while chunk := stream.read(int(stream.readline() or b"0", 16) + 2)[:-2]:

@@ -22,7 +22,7 @@ HOLDFASTD = str(BUILD / "daemon" / "holdfastd")
 MUTANT_HOLDFAST, MUTANT_HOLDFASTD = (str(BUILD / "tests" / "deletion" / name) for name in ("mutant_holdfast", "mutant_holdfastd"))
 SHIM = str(BUILD / "tests" / "deletion" / "libdeletion_shim.so")
 USAGE_ERROR = 2  # also the exit code of a change that was not confirmed
-_TIMEOUT_S = 120
+TIMEOUT_S = 120
 
 
 class Fault(NamedTuple):
@@ -56,14 +56,18 @@ class Result(NamedTuple):
         return list(dict.fromkeys(re.findall(r"holdfast (?:gc )?undo ([^\s`]+)", self.output)))
 
 
+def cli(environment: Mapping[str, str]) -> str:
+    return MUTANT_HOLDFAST if "HF_MUTANT" in environment else HOLDFAST
+
+
 class Command:
     """One running `holdfast` process."""
 
     def __init__(self, arguments: Sequence[str], environment: Mapping[str, str], directory: str) -> None:
         self.arguments = arguments
         self._output = tempfile.TemporaryFile(dir=directory)
-        program = MUTANT_HOLDFAST if "HF_MUTANT" in environment else HOLDFAST
-        self._process = subprocess.Popen([program, *arguments], stdin=subprocess.DEVNULL, stdout=self._output, stderr=self._output, env=environment, cwd=directory)
+        self._process = subprocess.Popen([cli(environment), *arguments], stdin=subprocess.DEVNULL, stdout=self._output, stderr=self._output, env=environment,
+                                         cwd=directory)
 
     def wait_until_stopped(self) -> bool:
         """False if the command exited instead."""
@@ -80,8 +84,8 @@ class Command:
         with self._output:
             exited = os.pidfd_open(self._process.pid) if self._process.returncode is None else None
             try:  # Popen.wait() with a timeout would poll
-                if exited is not None and not select.select([exited], [], [], _TIMEOUT_S)[0]:
-                    raise Failure(f"holdfast {' '.join(self.arguments)} did not exit within {_TIMEOUT_S} s")
+                if exited is not None and not select.select([exited], [], [], TIMEOUT_S)[0]:
+                    raise Failure(f"holdfast {' '.join(self.arguments)} did not exit within {TIMEOUT_S} s")
             finally:
                 if exited is not None:
                     os.close(exited)
@@ -100,7 +104,7 @@ def start_daemon(settings: Mapping[str, str], environment: Mapping[str, str], lo
 
 
 def connect_when_ready(process: subprocess.Popen[bytes], port: int, log: str) -> Connection:
-    deadline = time.monotonic() + _TIMEOUT_S
+    deadline = time.monotonic() + TIMEOUT_S
     while process.poll() is None and time.monotonic() < deadline:
         time.sleep(0.004)
         try:

@@ -12,6 +12,7 @@ from tests.deletion import programs
 from tests.deletion.bucket import Bucket
 from tests.deletion.clock import Clock
 from tests.deletion.daemon import Daemon
+from tests.deletion.fork_server import ForkServer
 from tests.deletion.kubernetes_ha import KubernetesHa
 from tests.deletion.programs import Command, Fault, Result
 from tests.deletion.storage import Storage
@@ -29,7 +30,8 @@ _CONFIGURED = ("gc", "import", "export", "repair", "undo", "orphans")
 class Sandbox:
     """Call reset() before each test. The servers that are not under test keep running in between."""
 
-    def __init__(self) -> None:
+    def __init__(self, forks: bool = False) -> None:
+        """With `forks`, run() uses a fork server, and must not be called while another run() is in progress."""
         for program in (programs.HOLDFAST, programs.HOLDFASTD, programs.SHIM):
             require(os.path.exists(program), f"{program} is missing. Build the targets holdfast, holdfastd and deletion_shim.")
         with contextlib.ExitStack() as cleanup:
@@ -38,6 +40,7 @@ class Sandbox:
             os.mkdir(self.work)
             self.clock = Clock(f"{self._top}/control")
             self.storage = Storage(self.work, self.clock)
+            cleanup.callback(self.storage.tree.close)
             self.bucket = Bucket(self.storage)
             cleanup.callback(self.bucket.server.close)
             self.kubernetes = KubernetesHa(self.storage)
@@ -62,6 +65,7 @@ class Sandbox:
             cleanup.callback(self.zookeeper.close)
             self.daemon = Daemon(self.work, port, self.clock, self._environment)
             cleanup.callback(self.daemon.kill)
+            self._fork_server = cleanup.enter_context(contextlib.closing(ForkServer(self._environment, self._top))) if forks else None
             self._cleanup = cleanup.pop_all()
 
     def _start_zookeeper(self, cleanup: contextlib.ExitStack) -> int:
@@ -110,16 +114,19 @@ class Sandbox:
         """The default of --state-dir for this user."""
         return f"{self.work}/state/{user}/holdfast"
 
-    def start(self, arguments: Sequence[str], fault: Fault | None = None, user: str = "alice", confirm: bool = True) -> Command:
+    def _invocation(self, arguments: Sequence[str], fault: Fault | None, user: str, confirm: bool) -> tuple[Sequence[str], dict[str, str]]:
         if confirm and " ".join(arguments).startswith(_CONFIRMING) and "--dry-run" not in arguments:
             arguments = [*arguments, "--yes"]
         if self.storage.in_bucket and arguments[0] in _CONFIGURED:
             arguments = [*arguments, "--config", self._s3_config]
-        environment = {**self._environment, "XDG_STATE_HOME": os.path.dirname(self.state_directory(user)), **(fault.environment() if fault else {})}
-        return Command(arguments, environment, self._top)
+        return arguments, {**self._environment, "XDG_STATE_HOME": os.path.dirname(self.state_directory(user)), **(fault.environment() if fault else {})}
+
+    def start(self, arguments: Sequence[str], fault: Fault | None = None, user: str = "alice", confirm: bool = True) -> Command:
+        return Command(*self._invocation(arguments, fault, user, confirm), self._top)
 
     def run(self, arguments: Sequence[str], fault: Fault | None = None, user: str = "alice", confirm: bool = True) -> Result:
-        result = self.start(arguments, fault, user, confirm).wait()
+        invocation = self._invocation(arguments, fault, user, confirm)
+        result = self._fork_server.run(*invocation) if self._fork_server else Command(*invocation, self._top).wait()
         self.invalidate()
         return result
 

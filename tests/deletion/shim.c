@@ -25,6 +25,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "shim.h"
+
 #define NS_PER_S 1000000000
 #define DAEMON_SLOWDOWN 200
 
@@ -47,7 +49,6 @@ static atomic_long calls;
 __attribute__((constructor)) static void read_environment(void)
 {
     const char *path = getenv("SHIM_CONTROL");
-    const char *at = getenv("SHIM_FAULT_AT");
     int fd = path != NULL ? open(path, O_RDWR | O_CLOEXEC) : -1;
     void *map = mmap(NULL, sizeof(struct control), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 
@@ -58,6 +59,13 @@ __attribute__((constructor)) static void read_environment(void)
     close(fd);
     control = map;
     is_daemon = getenv("SHIM_DAEMON") != NULL;
+    shim_read_fault();
+}
+
+void shim_read_fault(void)
+{
+    const char *at = getenv("SHIM_FAULT_AT");
+
     fault = getenv("SHIM_FAULT");
     fault_on = getenv("SHIM_FAULT_ON");
     fault_at = at != NULL ? strtol(at, NULL, 10) : 0;

@@ -9,16 +9,10 @@ from collections.abc import Iterator
 
 from tests.deletion import flink_format
 from tests.deletion.clock import Clock
+from tests.deletion.file_tree import FileTree
+from tests.deletion.file_tree import read as read
 
 BUCKET = "bkt"
-
-
-def read(path: str) -> bytes | None:
-    try:
-        with open(path, "rb", buffering=0) as file:
-            return file.readall()
-    except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
-        return None
 
 
 class Storage:
@@ -28,12 +22,12 @@ class Storage:
         self.in_bucket = False
         self.path_of = functools.lru_cache(maxsize=4096)(self._path_of)
         self._clock = clock
-        self._contents: dict[str, tuple[tuple[int, int, int], bytes]] = {}
+        self.tree = FileTree(clock)
 
     def reset(self, in_bucket: bool) -> None:
         """The caller has emptied the working directory."""
         self.in_bucket = in_bucket
-        self._contents.clear()
+        self.tree.forget()
         os.makedirs(self.ha_directory)
         os.symlink(self.root, self.link)
 
@@ -48,7 +42,8 @@ class Storage:
 
     def write(self, path: str, data: bytes, length: int = 0) -> None:
         """`length` extends the file with a hole."""
-        os.makedirs(os.path.dirname(path), exist_ok=True)
+        if not os.path.isdir(directory := os.path.dirname(path)):
+            os.makedirs(directory, exist_ok=True)
         with open(path, "wb", buffering=0) as file:
             file.write(data)
             if length:
@@ -64,30 +59,7 @@ class Storage:
 
     def snapshot(self, top: str | None = None) -> dict[str, bytes]:
         """All files by path. Files that a program under test wrote get the current simulated time."""
-        files: dict[str, bytes] = {}
-        pending = [top or self.root]
-        while pending:
-            try:
-                entries = list(os.scandir(pending.pop()))
-            except FileNotFoundError:
-                continue
-            for entry in entries:
-                try:
-                    status = entry.stat(follow_symlinks=False)
-                    if status.st_mtime < self._clock.first_simulated:
-                        os.utime(entry.path, (self._clock.now(),) * 2, follow_symlinks=False)
-                except FileNotFoundError:
-                    continue
-                if entry.is_dir(follow_symlinks=False):
-                    pending.append(entry.path)
-                    continue
-                version, known = (status.st_ino, status.st_mtime_ns, status.st_size), self._contents.get(entry.path)
-                if known and known[0] == version:
-                    files[entry.path] = known[1]
-                elif (data := read(entry.path)) is not None:
-                    files[entry.path] = data
-                    self._contents[entry.path] = version, data
-        return files
+        return self.tree.files(top or self.root)
 
     def checkpoint_files(self, directory: str) -> list[str] | None:
         """_metadata and the files that it references. None if one of them is missing."""

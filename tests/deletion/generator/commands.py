@@ -93,10 +93,10 @@ def _attempt(world: World, rng: random.Random, actor: Actor, arguments: Sequence
     before = Snapshot(world)
     line = len(world.trace)
     world.log(f"{outcome.user}: holdfast {' '.join(arguments)}")
-    with world.storage.mounted_elsewhere() if other_host else contextlib.nullcontext():
+    if fault and fault.action == "stop":
         command = world.sandbox.start(arguments, fault, outcome.user)
         try:
-            if fault and fault.action == "stop" and command.wait_until_stopped():
+            if command.wait_until_stopped():
                 oracle.check(world, actor, before, outcome.change)
                 own_records = _records(world, outcome.user)
                 outcome.was_paused = world.is_paused = True
@@ -111,6 +111,9 @@ def _attempt(world: World, rng: random.Random, actor: Actor, arguments: Sequence
             command.wait()
             raise
         outcome.result = result = command.wait()
+    else:
+        with world.storage.mounted_elsewhere() if other_host else contextlib.nullcontext():
+            outcome.result = result = world.sandbox.run(arguments, fault, outcome.user)
     world.trace[line] += (f"  [{fault.action} at call {fault.at}]" if fault and result.fault_hit else "") + f"  -> {result.summary}"
     world.counts["commands"] += 1
     world.counts[f"{actor.name.split(',')[0].split(' --')[0]}: {'interrupted' if result.fault_hit and result.code else 'refused' if result.code else 'succeeded'}"] += 1
