@@ -1,7 +1,7 @@
 # Holdfast. Each top-level source directory is one static library. The hf_module lines below are the
 # dependency rule.
 cmake_minimum_required(VERSION 3.25)
-project(holdfast VERSION 0.1.0 LANGUAGES C)
+project(holdfast VERSION 0.3.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -127,6 +127,13 @@ hf_module(cli         USES base gc loop backends maintenance
 # Only these files can include maintenance/storage/destructive.h (docs/decisions/0026-one-rule-for-deletion.md).
 file(GLOB may_delete CONFIGURE_DEPENDS maintenance/executor/*.c maintenance/storage/files_folder.c maintenance/storage/files_object.c)
 set_property(SOURCE ${may_delete} APPEND PROPERTY COMPILE_DEFINITIONS HF_MAY_DELETE)
+
+# The commit is in a generated file of its own, so a new commit recompiles nothing else.
+add_custom_target(hf_commit BYPRODUCTS ${CMAKE_BINARY_DIR}/commit.c
+    COMMAND ${CMAKE_COMMAND} -D SOURCE=${CMAKE_SOURCE_DIR} -D OUT=${CMAKE_BINARY_DIR}/commit.c
+        -P ${CMAKE_SOURCE_DIR}/base/version.cmake VERBATIM)
+target_sources(hf_base PRIVATE ${CMAKE_BINARY_DIR}/commit.c)
+add_dependencies(hf_base hf_commit)
 
 # The status page goes into the program: web/embed.cmake writes its files as C.
 set(web_files index.html app.js style.css icon.svg)

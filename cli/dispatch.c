@@ -11,6 +11,7 @@
 
 #include "base/memory.h"
 #include "base/text.h"
+#include "base/version.h"
 #include "cli/commands.h"
 #include "cli/common/contexts.h"
 #include "cli/common/table.h"
@@ -120,7 +121,7 @@ static int run_line(struct hf_cli *cli, int argc, char **argv, bool check_only)
     size_t help = line.word_count > 0 && strcmp(line.words[0], "help") == 0;
 
     if (line_has(&line, "version")) {
-        hf_cli_print(cli->out, "holdfast %s\n", HF_VERSION);
+        hf_cli_print(cli->out, "holdfast %s (commit %s)\n", HF_VERSION, hf_version_commit());
         return 0;
     }
     if (help > 0 || line_has(&line, "help")) {

@@ -13,6 +13,7 @@
 #include "backends/registry.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/version.h"
 #include "daemon/check.h"
 #include "daemon/daemon_parts.h"
 #include "daemon/limits.h"
@@ -321,7 +322,7 @@ int hf_daemon_run(const struct hf_config *config, void (*reload)(void))
     signal(SIGUSR2, SIG_IGN);
     hf_files_raise(config);
     struct hf_daemon *d = daemon_new(config, reload);
-    hf_log_info("daemon.starting", "version=%s store=%s", HF_VERSION,
+    hf_log_info("daemon.starting", "version=%s commit=%s store=%s", HF_VERSION, hf_version_commit(),
                 hf_log_quote(config->store).text);
     if (config->http2 != 0)
         hf_log_warn("setting.without_effect", "setting=rpc.http2 reason=%s",

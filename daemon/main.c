@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/version.h"
 #include "daemon/check.h"
 #include "daemon/settings.h"
 #include "daemon/systemd.h"
@@ -73,7 +74,7 @@ static bool print_option(int option)
         print_routes();
         return true;
     case 'v':
-        printf("holdfastd %s\n", HF_VERSION);
+        printf("holdfastd %s (commit %s)\n", HF_VERSION, hf_version_commit());
         return true;
     case 'h':
         print_usage(stdout);

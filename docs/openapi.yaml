@@ -2942,6 +2942,7 @@ paths:
                   leads_since_ms: {type: integer, description: 0 when it does not lead}
                   now_ms: {type: integer}
                   version: {type: string}
+                  commit: {type: string, description: 'the commit of the build: 12 hex digits, with "-dirty" if files were modified, or "unknown"'}
                   state: {type: string}
                   leader: {type: string, nullable: true}
                   epoch: {type: integer}

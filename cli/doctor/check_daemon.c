@@ -1,5 +1,6 @@
 /* The group "daemon.": the replicas that answer at --endpoint. /v1/status is
  * read from each; the comparisons are made between these answers. */
+#include "base/version.h"
 #include "cli/common/client.h"
 #include "cli/common/output.h"
 #include "cli/doctor/doctor.h"
@@ -71,11 +72,33 @@ static const char *common_answer(json_t *const *answers, size_t count, const cha
     return first;
 }
 
+static bool are_other_commits(const char *a, const char *b)
+{
+    return strcmp(a, HF_COMMIT_UNKNOWN) != 0 && strcmp(b, HF_COMMIT_UNKNOWN) != 0 &&
+           strcmp(a, b) != 0;
+}
+
+/* The commit of the replicas that know theirs: HF_COMMIT_UNKNOWN if none does, NULL if they differ. */
+static const char *common_commit(json_t *const *answers, size_t count)
+{
+    const char *common = HF_COMMIT_UNKNOWN;
+
+    for (size_t i = 0; i < count; i++) {
+        const char *commit = hf_cli_text(answers[i], "commit", HF_COMMIT_UNKNOWN);
+        if (are_other_commits(common, commit))
+            return NULL;
+        if (strcmp(commit, HF_COMMIT_UNKNOWN) != 0)
+            common = commit;
+    }
+    return common;
+}
+
 /* Replicas of two versions are normal during an upgrade, and a warning at other
  * times. */
 static void check_version(struct hf_doctor *d, json_t *const *answers)
 {
     const char *version = common_answer(answers, d->cli->endpoint_count, "version");
+    const char *commit = common_commit(answers, d->cli->endpoint_count);
 
     if (version == NULL)
         hf_doctor_warn(d, "daemon.version",
@@ -84,8 +107,16 @@ static void check_version(struct hf_doctor *d, json_t *const *answers)
     else if (strcmp(version, HF_VERSION) != 0)
         hf_doctor_warn(d, "daemon.version", "install the same version of both",
                        "holdfastd is %s, and this program %s", version, HF_VERSION);
+    else if (commit == NULL)
+        hf_doctor_warn(d, "daemon.version", "install the same build on all hosts",
+                       "the replicas run version %s, but were built from different commits",
+                       version);
+    else if (are_other_commits(commit, hf_version_commit()))
+        hf_doctor_warn(d, "daemon.version", "install the same build of holdfastd and holdfast",
+                       "holdfastd was built from commit %s, and this program from commit %s",
+                       commit, hf_version_commit());
     else
-        hf_doctor_ok(d, "daemon.version", "%s", version);
+        hf_doctor_ok(d, "daemon.version", "%s (commit %s)", version, commit);
 }
 
 /* Two replicas may believe that they lead for a moment, when one was cut off.

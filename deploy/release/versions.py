@@ -8,13 +8,12 @@ NUMBER = r"\d+\.\d+\.\d+"
 PLACES = {
     SOURCE: r"project\(holdfast VERSION ",
     "flink/pom.xml": r"<artifactId>holdfast-flink-parent</artifactId>\s*<version>",
-    "flink/*/pom.xml": r"<artifactId>holdfast-flink[\w-]*</artifactId>\s*<version>",
+    "flink/*/pom.xml": r"(?:<artifactId>holdfast-flink[\w-]*</artifactId>\s*<version>|/holdfast-flink-)",
     "deploy/helm/holdfast/Chart.yaml": r'^(?:version: |appVersion: ")',
     "deploy/manifests/*.yaml": r'(?:app\.kubernetes\.io/version: "|helm\.sh/chart: holdfast-|image: "?holdfast:)',
     "README.md": r"holdfast-flink-",
     "flink/README.md": r"holdfast-flink-",
     "docs/**/*.md": r"(?:holdfast:|holdfast-flink-|/dist/holdfast-)",
-    "tests/lib/maven.py": r"holdfast-flink-",
 }
 
 

@@ -405,6 +405,15 @@ class Daemons(DoctorTest):
     def fake(self, clusters=None, **more):
         return Fake({"GET /v1/status": (200, lambda: self.status(**more)), "GET /v1/clusters": clusters or (200, {"clusters": []})})
 
+    def test_replicas_of_one_version_from_different_commits(self):
+        with self.fake(commit="a" * 12) as first, self.fake(commit="b" * 12, state="standby") as second, self.fake(commit="unknown") as unknown:
+            self.bad(self.look(first.url, unknown.url, second.url), "daemon.version", "different commits", "WARN")
+            self.fine(self.look(unknown.url), "daemon.version")
+            own = json.loads(subprocess.run([CLI, "version", "-o", "json", "--endpoint", first.url], capture_output=True, check=True).stdout)
+            self.assertEqual(own["daemon_commit"], "a" * 12)
+            if own["client_commit"] != "unknown":
+                self.bad(self.look(first.url), "daemon.version", f"this program from commit {own['client_commit']}", "WARN")
+
     @breaks("daemon.reachable", "daemon.version", "daemon.leader", "daemon.store", "daemon.answers", "daemon.clock")
     def test_daemons_that_are_not_as_they_should_be(self):
         nobody = f"http://127.0.0.1:{free_port()}"

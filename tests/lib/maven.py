@@ -5,6 +5,7 @@ import subprocess
 import threading
 from pathlib import Path
 
+from deploy.release import versions
 from tests.lib import cache
 from tests.lib.failure import Failure
 from tests.lib.paths import CACHE, FIXTURE, ROOT
@@ -16,7 +17,7 @@ PLUGIN_LINES = {"1.15": "1.15.4", "1.16": "1.16.3", "1.17": "1.17.2", "1.18": "1
 #: Lines that run without the plugin alone, on their own ZooKeeper HA.
 UNMODIFIED_LINES = {"1.12": "1.12.7", "1.13": "1.13.6", "1.14": "1.14.6"}
 PLUGIN = ROOT / "flink"
-PLUGIN_JAR = PLUGIN / "target" / "holdfast-flink-0.1.0.jar"
+PLUGIN_JAR = PLUGIN / "target" / f"holdfast-flink-{versions.version(ROOT)}.jar"
 
 
 def flink_version(text):

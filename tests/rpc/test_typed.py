@@ -108,8 +108,8 @@ class Typed(unittest.TestCase):
 
     def test_habits_of_other_tools(self):
         for words in ("--version", "-v"):
-            self.assertRegex(self.cli(words), r"^holdfast \d")
-            self.assertRegex(subprocess.run([DAEMON, words], capture_output=True, text=True, check=True).stdout, r"^holdfastd \d")
+            self.assertRegex(self.cli(words), r"^holdfast [\d.]+ \(commit \S+\)$")
+            self.assertRegex(subprocess.run([DAEMON, words], capture_output=True, text=True, check=True).stdout, r"^holdfastd [\d.]+ \(commit \S+\)$")
         self.assertEqual(self.cli("leaders", "-o", "JSON"), self.cli("leaders", "-o", "json"))
         self.assertEqual(self.cli("help"), self.cli("--help"))
         self.assertEqual(self.cli("help", "gc"), self.cli("gc", "--help"))
