@@ -83,7 +83,7 @@ static enum hf_status start_port(struct hf_daemon *d, int *out_port, struct hf_e
     enum hf_status status = hf_alerts_new(&d->alerts, &d->loop, d->config, &d->service, err);
     if (status != HF_OK)
         return status;
-    d->scanner = hf_scanner_new(&d->loop, d->config, hf_zookeeper_port_number(d->door),
+    d->scanner = hf_scanner_new(&d->loop, d->config, &d->service, hf_zookeeper_port_number(d->door),
                                 hf_zookeeper_port_identity(d->door));
     if (d->scanner == NULL)
         return no_memory(err);

@@ -17,10 +17,12 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/metric.h"
+#include "base/mutant.h"
 #include "backends/kubernetes/kubernetes_names.h"
 #include "backends/kubernetes/kubernetes_watch.h"
 #include "maintenance/orphans/orphans.h"
 #include "daemon/common/state_dir.h"
+#include "daemon/gc/root_loader.h"
 #include "loop/clock.h"
 #include "loop/worker.h"
 #include "rpc/json.h"
@@ -76,6 +78,10 @@ struct scan {
 struct hf_scanner {
     const struct hf_config *config;
     struct hf_worker *worker;
+    /* The daemon's own roots, with orphans.policy: clean; otherwise the lister is NULL. The
+     * collector's lister is not shared, because the collector is closed first. */
+    struct hf_root_lister *lister;
+    struct hf_root_loader loader;
     char door[HF_CONFIG_TEXT_MAX]; /* this process as a ZooKeeper server, if that is looked at */
     char door_identity[128];       /* for it; empty: none is needed */
     uv_timer_t timer;
@@ -113,7 +119,8 @@ static bool cleans_on(void *arg)
  * with the next look.
  *
  * A cluster whose objects have begun to go is brought to its end also without the lead: its
- * archive is in this replica's folder, where no other one looks. */
+ * archive is in this replica's folder, where no other one looks. Its files are then kept, because
+ * only the leader knows the daemon's roots. */
 static enum hf_status clean_all(struct scan *scan, struct hf_orphans *orphans)
 {
     for (size_t i = 0; i < orphans->count && cleans_on(scan); i++) {
@@ -185,6 +192,8 @@ static void scan_run(struct hf_job *job)
 
     settings.state_dir = scan->state_dir;
     settings.keeps_files = scan->keeps_files;
+    if (!HF_MUTANT(cleanup_ignores_the_catalog))
+        settings.more_roots = scan->scanner->loader.roots;
     settings.go_on = cleans_on;
     settings.go_on_arg = scan;
     hf_json_begin();
@@ -457,7 +466,34 @@ static void door_find(struct hf_scanner *scanner, int port)
                  own, port);
 }
 
-struct hf_scanner *hf_scanner_new(uv_loop_t *loop, const struct hf_config *config, int door_port,
+static void scanner_free(void *arg)
+{
+    struct hf_scanner *scanner = arg;
+
+    if (scanner->lister != NULL)
+        hf_root_lister_close(scanner->lister);
+    hf_closed_free(scanner, scanner->closed);
+}
+
+/* Frees the scanner, after its loader if it has one. */
+static void loader_close(struct hf_scanner *scanner)
+{
+    if (scanner->lister != NULL)
+        hf_root_loader_close(&scanner->loader, scanner_free, scanner);
+    else
+        scanner_free(scanner);
+}
+
+static bool loader_open(uv_loop_t *loop, struct hf_scanner *scanner, struct hf_service *service)
+{
+    scanner->lister = hf_root_lister_new(loop, service);
+    return scanner->lister != NULL &&
+           hf_root_loader_init(&scanner->loader, loop, service, scanner->lister,
+                               (struct hf_external_roots){NULL, NULL});
+}
+
+struct hf_scanner *hf_scanner_new(uv_loop_t *loop, const struct hf_config *config,
+                                  struct hf_service *service, int door_port,
                                   const char *door_identity)
 {
     struct hf_scanner *scanner = hf_calloc(1, sizeof *scanner);
@@ -468,9 +504,13 @@ struct hf_scanner *hf_scanner_new(uv_loop_t *loop, const struct hf_config *confi
     snprintf(scanner->door_identity, sizeof scanner->door_identity, "%s",
              door_identity != NULL ? door_identity : "");
     door_find(scanner, door_port);
+    if (strcmp(config->orphans_policy, "clean") == 0 && !loader_open(loop, scanner, service)) {
+        scanner_free(scanner);
+        return NULL;
+    }
     scanner->worker = hf_worker_new(loop, 1);
     if (scanner->worker == NULL) {
-        hf_free(scanner);
+        loader_close(scanner);
         return NULL;
     }
     uv_timer_init(loop, &scanner->timer);
@@ -486,6 +526,8 @@ void hf_scanner_lead(struct hf_scanner *scanner, bool leads)
     scanner->leads = leads;
     if (!leads && scanner->running != NULL)
         atomic_store_explicit(&scanner->running->stop, true, memory_order_relaxed);
+    if (!leads && scanner->lister != NULL)
+        hf_root_lister_cancel(scanner->lister);
     if (!leads || scanner->door[0] == '\0' || scanner->closing)
         return;
     scanner->is_kicked = true; /* a look that is under way does not see the own port */
@@ -500,7 +542,7 @@ static void timer_closed(uv_handle_t *handle)
 
     scan_free(scanner->last);
     hf_state_dir_close(&scanner->state_dir);
-    hf_closed_free(scanner, scanner->closed);
+    loader_close(scanner);
 }
 
 /* The last look is back. */

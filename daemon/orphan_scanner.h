@@ -17,13 +17,15 @@
 #include <uv.h>
 
 struct hf_scanner;
+struct hf_service;
 
-/* Starts the first look at once, when orphans.* names a place to look at. config must outlive
+/* Starts the first look at once, when orphans.* names a place to look at. config and service must outlive
  * the scanner. door_port: where this process serves ZooKeeper's clients while it leads, or 0. If
  * orphans.zookeeper.quorum is that port, ZooKeeper is looked at while this replica leads, with
  * door_identity (hf_zookeeper_port_identity), which is copied.
  * NULL: no memory or no thread. */
-struct hf_scanner *hf_scanner_new(uv_loop_t *loop, const struct hf_config *config, int door_port,
+struct hf_scanner *hf_scanner_new(uv_loop_t *loop, const struct hf_config *config,
+                                  struct hf_service *service, int door_port,
                                   const char *door_identity);
 /* Whether looks that start from here on may clean up. False also ends a clean-up that is
  * under way, as soon as no cluster is left half removed: another replica may lead by then. */

@@ -64,6 +64,13 @@ struct hf_gc_files_ops {
      * for reading only. False: it leads to no directory. NULL: the storage has no links. */
     bool (*resolve)(struct hf_gc_files *files, const char *path, char *out);
 
+    /* Whether a directory contains a symbolic link, or cannot be listed. NULL as for `resolve`. */
+    bool (*may_have_links)(struct hf_gc_files *files, const char *folder);
+    /* Writes the absolute path that a symbolic link leads to (HF_GC_FILES_PATH_MAX bytes). The
+     * target may be on a file system that is not mounted here. False: `path` is no link. NULL as for
+     * `resolve`. */
+    bool (*read_link)(struct hf_gc_files *files, const char *path, char *out);
+
     /* Opens a file to be read to its end. HF_NOT_FOUND. Close every stream that was opened. */
     enum hf_status (*open)(struct hf_gc_files *files, const char *path,
                            struct hf_gc_stream **out_stream, struct hf_error *err);

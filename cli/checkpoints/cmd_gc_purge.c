@@ -63,9 +63,10 @@ static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs)
                          found.files, found.plans);
         return code;
     }
-    if (found.plans > 0)
+    bool is_due = found.plans + found.files > 0;
+    if (is_due)
         status = hf_gc_store_open(store, &err);
-    if (found.plans > 0 && status == HF_OK)
+    if (is_due && status == HF_OK)
         status = hf_gc_history_purge(store, &purge, &err);
     if (status == HF_OK)
         hf_cli_print(cli->out, "%" PRIu64 " file(s) of %" PRIu64 " plan(s) are gone\n", purge.files,

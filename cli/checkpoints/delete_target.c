@@ -82,9 +82,9 @@ static enum hf_status check_newest(struct hf_cli *cli, struct hf_gc_evidence *ev
     return hf_error_set(err, HF_CONFLICT,
                         "chk-%" PRIu64
                         " is the newest checkpoint in the directory, and its job may "
-                        "still need it; name the job's HA service with --endpoint, --kubernetes or "
+                        "still need it; name the job's HA service with %s--kubernetes or "
                         "--zookeeper, or use --ended if the job has ended",
-                        c->id);
+                        c->id, hf_cli_daemon_is_source(cli) ? "" : "--endpoint, ");
 }
 
 static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_written_ms,
@@ -119,6 +119,7 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
         .discards = &discard,
         .discard_count = 1,
         .discards_only = true,
+        .registrations = hf_gc_registrations(cli),
         .storages = &evidence->storages,
     };
     uint64_t written_ms = 0;

@@ -38,6 +38,9 @@ HF_MUST_USE enum hf_status hf_gc_take_ended(const struct hf_cli *cli, struct hf_
 HF_MUST_USE enum hf_status hf_gc_add_changelog(struct hf_cli *cli, struct hf_gc_target *target,
                                                struct hf_error *err);
 
+/* The daemon's clusters, if the daemon is a source. */
+struct hf_registrations hf_gc_registrations(struct hf_cli *cli);
+
 /* The larger of --min-age and --older-than, or `fallback_ms` if neither is given. */
 uint64_t hf_gc_min_age(const struct hf_cli *cli, uint64_t fallback_ms);
 

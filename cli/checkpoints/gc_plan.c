@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cli/checkpoints/gc_leftovers.h"
 #include "cli/common/output.h"
+#include "cli/common/roots.h"
 #include "maintenance/executor/work_dir.h"
 
 #include <inttypes.h>
@@ -150,8 +151,9 @@ const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p)
     snprintf(
         p->warning + used, sizeof p->warning - (size_t)used,
         "not checked: %s. A job that was restored from this job in CLAIM mode may still use these "
-        "files; name its HA service with --endpoint, --kubernetes or --zookeeper%s",
-        unchecked, plan->discarded ? "" : ", or its directory with --also");
+        "files; name its HA service with %s--kubernetes or --zookeeper%s",
+        unchecked, hf_cli_daemon_is_source(p->cli) ? "" : "--endpoint, ",
+        plan->discarded ? "" : ", or its directory with --also");
     return p->warning;
 }
 

@@ -8,7 +8,6 @@
  * before the directories are listed: a checkpoint that the roots lack is then newer than the roots,
  * and its files are young or referenced by an older checkpoint. */
 #include "base/memory.h"
-#include "base/mutant.h"
 #include "base/uri.h"
 #include "cli/checkpoints/gc.h"
 #include "cli/checkpoints/job_owner.h"
@@ -450,51 +449,40 @@ static void add_missing(struct hf_roots *roots, const struct hf_roots *more)
         hf_roots_fail(roots, more->incomplete.status, "%s", more->incomplete.text);
 }
 
-/* Whether the directory exists, or the cluster has had the job. */
-static bool may_have_written(struct hf_cli *cli, const struct hf_gc_target *target,
-                             const json_t *cluster, const char *uri, const char *job)
+static bool has_had_job(struct hf_cli *cli, const json_t *cluster, const char *job)
 {
-    struct hf_gc_files *files = target->sweep.files;
     char path[HF_GC_FILES_PATH_MAX];
     char name[HF_CLI_PATH_MAX];
     json_auto_t *known = NULL;
-    struct hf_gc_entry entry;
     struct hf_error ignored;
 
-    if (hf_gc_target_path(target, uri, path) != NULL &&
-        files->ops->stat(files, path, &entry, &ignored) == HF_OK)
-        return true;
     snprintf(name, sizeof name, "%s/%s", hf_cli_text(cluster, "namespace", ""),
              hf_cli_text(cluster, "cluster", ""));
     return hf_cli_cluster_path(cli, name, path, sizeof path) &&
            hf_cli_get_at(cli, &known, &ignored, "%s/jobs/%s", path, job) != HF_NOT_FOUND;
 }
 
-/* Flink names a changelog directory by the job ID alone, so jobs with the same ID share it. An
- * ended job has no roots, but its cluster's registration shows where its checkpoints are. */
-static enum hf_status add_changelog_sharers(struct hf_cli *cli, const struct hf_gc_target *target,
-                                            struct hf_roots *roots, struct hf_error *err)
+static enum hf_status each_registration(void *arg, const char *job, hf_registration_visit visit,
+                                        void *visit_arg, struct hf_error *err)
 {
-    const char *job = strrchr(target->roots[0], '/') + 1;
-    char uri[HF_GC_FILES_PATH_MAX];
-    const struct hf_root root = {
-        .kind = HF_ROOT_BORROWER, .uri = uri, .source = "holdfast", .cluster = "", .job = job};
+    struct hf_cli *cli = arg;
     json_auto_t *answer = NULL;
     const json_t *cluster;
     size_t i;
 
-    if (cli->opt.changelog_folder.count == 0 || !hf_cli_daemon_is_source(cli) ||
-        HF_MUTANT(gc_changelog_is_exclusive) || !hf_gc_job_is_valid(HF_BYTES_OF_STRING(job)))
-        return HF_OK;
     enum hf_status status = hf_cli_get_all(cli, "/v1/clusters", &answer, err);
     json_array_foreach(json_object_get(answer, "clusters"), i, cluster)
     {
         const char *directory = hf_cli_text(cluster, "checkpoint_dir", "");
-        if (directory[0] != '\0' && hf_gc_path_in(uri, NULL, directory, job) == HF_OK &&
-            !has_root(roots, &root) && may_have_written(cli, target, cluster, uri, job))
-            hf_roots_add(roots, &root);
+        if (directory[0] != '\0')
+            visit(visit_arg, directory, has_had_job(cli, cluster, job));
     }
     return status;
+}
+
+struct hf_registrations hf_gc_registrations(struct hf_cli *cli)
+{
+    return (struct hf_registrations){hf_cli_daemon_is_source(cli) ? each_registration : NULL, cli};
 }
 
 static enum hf_status fill(struct hf_cli *cli, const struct hf_gc_scope *scope,
@@ -507,6 +495,7 @@ static enum hf_status fill(struct hf_cli *cli, const struct hf_gc_scope *scope,
         .cluster = owner->source != NULL ? owner->cluster : NULL,
         .job = scope->job,
         .registered_uri = owner->registered[0] != '\0' ? owner->registered : NULL,
+        .registrations = hf_gc_registrations(cli),
         .storages = &evidence->storages,
         .cache = evidence->cache,
     };
@@ -536,8 +525,6 @@ struct hf_gc_target *hf_gc_find(struct hf_cli *cli, const struct hf_gc_scope *sc
     enum hf_status status = find_directories(cli, scope, target, &owner, err);
     if (status == HF_OK && !evidence->is_loaded)
         status = hf_gc_evidence_load(cli, target->uri, evidence, err);
-    if (status == HF_OK)
-        status = add_changelog_sharers(cli, target, &owner.roots, err);
     if (status == HF_OK)
         status = fill(cli, scope, evidence, target, &owner, err);
     json_decref(owner.lists);

@@ -42,6 +42,11 @@ static bool job_is_known(struct hf_keyspace ks, const char *cluster, const char 
     return hf_walk_step(&walk);
 }
 
+bool hf_collect_has_had_job(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *id)
+{
+    return hf_job_state_get(ks, ref, id) != HF_JOB_NO_GRAPH || job_is_known(ks, ref->path, id);
+}
+
 /* A job without a graph may still be running, like an application that stores its graph elsewhere.
  * If only discards remain of the job, its cluster was deleted: the job has terminated, or it was
  * migrated and continues in this directory. The discards are older than that, so they are finished

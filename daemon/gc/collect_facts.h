@@ -41,4 +41,8 @@ enum { HF_COLLECT_DIRECTORY_SIZE = 1024 + 64 };
 bool hf_collect_registered(struct hf_keyspace ks, const char *cluster, const char *job,
                            char out[HF_COLLECT_DIRECTORY_SIZE]);
 
+/* Whether the cluster has a graph, a result or any other entry of the job. */
+bool hf_collect_has_had_job(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                            const char *id);
+
 #endif

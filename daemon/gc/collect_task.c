@@ -12,10 +12,12 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/uri.h"
+#include "daemon/gc/collect_facts.h"
 #include "maintenance/executor/apply.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/sweep/planning.h"
 #include "loop/clock.h"
+#include "store/clusters.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,8 +26,6 @@
 /* The ids of the daemon's plans end like this, so that it empties only its own trash, and
  * never that of `holdfast gc run`. */
 #define PLAN_SUFFIX "-auto"
-
-enum { PINS_MS = 60 * 1000 }; /* age of the marks from which pins are looked for again */
 
 static void task_run(struct hf_job *job);
 
@@ -63,6 +63,7 @@ void hf_collect_task_free(struct hf_collect_task *task)
     hf_free(task->given);
     hf_free(task->discards);
     hf_free(task->root);
+    hf_keyspace_unref(task->state);
     hf_free(task);
 }
 
@@ -268,6 +269,21 @@ static void borrowers_check(struct hf_collect_task *task, const struct hf_gc_tar
     }
 }
 
+static enum hf_status each_registration(void *arg, const char *job, hf_registration_visit visit,
+                                        void *visit_arg, struct hf_error *err)
+{
+    const struct hf_collect_task *task = arg;
+    struct hf_cluster_ref ref = {""};
+    struct hf_cluster_info info;
+
+    (void)err;
+    while (hf_cluster_next(task->state, &ref)) {
+        if (hf_cluster_get(task->state, &ref, &info) && info.checkpoint_dir[0] != '\0')
+            visit(visit_arg, info.checkpoint_dir, hf_collect_has_had_job(task->state, &ref, job));
+    }
+    return HF_OK;
+}
+
 static enum hf_status target_fill(struct hf_collect_task *task, struct hf_gc_target *target,
                                   const struct hf_roots *roots)
 {
@@ -278,6 +294,7 @@ static enum hf_status target_fill(struct hf_collect_task *task, struct hf_gc_tar
         .cluster = task->is_foreign ? NULL : cluster.text,
         .job = task->id,
         .discards_only = task->what == HF_COLLECT_DISCARDS,
+        .registrations = {each_registration, task},
         .storages = &task->shared->storages,
         .cache = task->shared->cache,
     };
@@ -520,13 +537,6 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
     target->sweep.unreadable = task->unreadable;
     target->sweep.go_on = hf_collect_task_goes_on;
     target->sweep.arg = task;
-    /* The marks stay right while others have their turn, but a person may pin a checkpoint. Then
-     * its discard waits for the next pass. */
-    if (task->what == HF_COLLECT_DISCARDS && hf_clock_now_ms() - task->marked_at > PINS_MS &&
-        hf_collect_task_heed_pins(task)) {
-        task->discard_count = 0;
-        return task->status;
-    }
     if (task->what == HF_COLLECT_DISCARDS) {
         target->sweep.found = &task->found;
         p.discarded = true;

@@ -94,6 +94,8 @@ struct hf_collect_task {
     /* State and ages of the job, from the loop. The worker sets now_ms and what it finds out by
      * reading, and these values then hold for the judgement too. */
     struct hf_gc_settings settings;
+    /* A reference to the confirmed state at that time, for the registered checkpoint directories. */
+    struct hf_keyspace state;
     /* The job is in the ZooKeeper tree, so the worker finds `root` (collect_zookeeper.h). */
     bool is_on_door;
     /* `root` is the directory of another job, from which this job claimed a checkpoint. */
@@ -120,7 +122,6 @@ struct hf_collect_task {
     char *path;                 /* of the root, on its storage */
     struct hf_error unreadable; /* a checkpoint that keeps everything; "": none */
     bool is_gone;               /* the job's folder does not exist */
-    uint64_t marked_at;         /* monotonic */
     uint64_t marks_ms;          /* the task's part of the time that the marks took */
     /* For the collector. */
     STAILQ_ENTRY(hf_collect_task) next;

@@ -148,7 +148,6 @@ static enum hf_status directory_read(struct hf_collect_task *task, const struct 
     else if (hf_collect_root(HF_BYTES_OF_STRING(row.external), task->id, &directory))
         snprintf(out, HF_GC_FILES_PATH_MAX, "%.*s", (int)directory.size,
                  (const char *)directory.data);
-    hf_flink_files_release(&reader);
     return status;
 }
 

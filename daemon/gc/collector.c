@@ -315,10 +315,8 @@ static void pass_end(struct hf_collector *c, bool is_good)
     c->pass = NULL;
     c->filling = NULL;
     uint64_t now = hf_clock_now_ms();
-    STAILQ_FOREACH(task, &pass->tasks, next) {
-        task->marked_at = now;
+    STAILQ_FOREACH(task, &pass->tasks, next)
         task->marks_ms = (now - c->busy_since) / pass->count;
-    }
     if (is_good) { /* before those that are ready already */
         STAILQ_CONCAT(&pass->tasks, &c->ready);
         STAILQ_CONCAT(&c->ready, &pass->tasks);
@@ -357,6 +355,7 @@ static void task_fill(struct hf_collector *c, struct hf_collect_task *task)
 {
     struct hf_keyspace ks = c->service->ops->confirmed(c->service, NULL);
 
+    task->state = hf_keyspace_ref(ks);
     bool filled = task->is_on_door
                       ? hf_collect_zookeeper_task_fill(task, ks)
                       : hf_collect_task_fill(task, ks, c->service->ops->wall_ms(c->service));

@@ -27,7 +27,8 @@ static void deliver(struct hf_mail *mail)
 
 static void external_refresh(struct hf_root_loader *loader)
 {
-    if (hf_clock_now_ms() < loader->external_until || HF_MUTANT(gc_daemon_ignores_scanner))
+    if (loader->source.add == NULL || hf_clock_now_ms() < loader->external_until ||
+        HF_MUTANT(gc_daemon_ignores_scanner))
         return;
     hf_roots_release(&loader->external);
     loader->source.add(loader->source.arg, &loader->external);

@@ -1,4 +1,4 @@
-/* daemon/gc/root_loader.h: gives the collector's worker thread the current roots. Each load asks the
+/* daemon/gc/root_loader.h: gives a worker thread the current roots. Each load asks the
  * loop for a new list (root_lister.h) and waits for it. It adds the roots of the external sources
  * that the orphan scanner is configured for. */
 #ifndef HF_DAEMON_GC_ROOT_LOADER_H
@@ -7,7 +7,7 @@
 #include "daemon/gc/root_lister.h"
 #include "loop/mailbox.h"
 
-/* Adds the roots of sources outside the daemon. It blocks, and runs on the worker thread. */
+/* Adds the roots of sources outside the daemon. It blocks, and runs on the worker thread. `add` may be NULL. */
 struct hf_external_roots {
     void (*add)(void *arg, struct hf_roots *roots);
     void *arg;

@@ -4,6 +4,7 @@
 #include "gc/sweep/cross_job_refs.h"
 
 #include "base/hash_table.h"
+#include "gc/sweep/linked_files.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -220,7 +221,8 @@ enum hf_status hf_gc_links_read(struct hf_gc_recall *recall, const struct hf_gc_
     linking->is_too_much = recall == NULL;
     if (hf_gc_path_job(HF_BYTES_OF_STRING(linking->folder), &at))
         memcpy(linking->job, linking->folder + at, sizeof linking->job);
-    enum hf_status status = hf_metadata_read(source, &visitor, err);
+    enum hf_status status =
+        hf_gc_metadata_read_linked(linking->files, linking->folder, source, &visitor, err);
     if (status == HF_OK)
         recall_put(recall, identity, linking);
     hf_free(linking->links);

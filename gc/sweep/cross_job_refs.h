@@ -57,7 +57,8 @@ bool hf_gc_recall_get(struct hf_gc_recall *recall, const struct hf_gc_identity *
 
 /* The reading of one checkpoint. */
 struct hf_gc_linking {
-    const char *folder; /* of the checkpoint, below that of its job */
+    const char *folder;        /* of the checkpoint, below that of its job */
+    struct hf_gc_files *files; /* as for hf_gc_metadata_read_linked */
     /* Called for each link while the checkpoint is read; NULL: they are only remembered. An
      * answer other than HF_OK ends the reading with that status. */
     enum hf_status (*found)(void *arg, const struct hf_gc_link *link);

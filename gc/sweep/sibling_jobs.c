@@ -104,7 +104,8 @@ static enum hf_status read_file(struct pass *pass, const char *folder,
                                 const struct hf_gc_identity *identity)
 {
     struct hf_gc_beside *beside = pass->beside;
-    struct hf_gc_linking linking = {.folder = folder, .found = on_link, .arg = pass};
+    struct hf_gc_linking linking = {
+        .folder = folder, .files = beside->files, .found = on_link, .arg = pass};
     struct hf_gc_source file;
     struct hf_error why = {0};
 

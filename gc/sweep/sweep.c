@@ -16,6 +16,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/sweep/linked_files.h"
 #include "gc/sweep/sibling_jobs.h"
 
 #include <stdio.h>
@@ -46,17 +47,18 @@ static enum hf_status go_on(const struct hf_gc_sweep *sweep, struct hf_error *er
 }
 
 /* Has the plan see a checkpoint. Its links to other jobs are noted on the way: the pass over the
- * jobs beside each other then need not read it again. */
-static enum hf_status checkpoint_see(struct marking *m, const char *folder, const char *path,
-                                     const struct hf_metadata_source *source,
+ * jobs beside each other then need not read it again. A discarded checkpoint does not own the targets of symbolic links. */
+static enum hf_status checkpoint_see(struct marking *m, const char *folder, bool discarded,
+                                     const char *path, const struct hf_metadata_source *source,
                                      const struct hf_gc_checkpoint *one,
                                      const struct hf_metadata_visitor *plan, struct hf_error *why)
 {
     const struct hf_gc_sweep *sweep = m->sweep;
-    struct hf_gc_linking linking = {.folder = folder, .next = plan};
+    struct hf_gc_linking linking = {
+        .folder = folder, .files = discarded ? NULL : sweep->files, .next = plan};
 
     if (sweep->recall == NULL || one == NULL)
-        return hf_metadata_read(source, plan, why);
+        return hf_gc_metadata_read_linked(linking.files, folder, source, plan, why);
     const struct hf_gc_identity identity = {sweep->storage, path, one->size, one->modified_ms,
                                             sweep->settings.now_ms};
     return hf_gc_links_read(sweep->recall, &identity, &linking, source, why);
@@ -82,7 +84,7 @@ static enum hf_status checkpoint_mark(struct marking *m, const char *folder, boo
         return status;
     status = hf_gc_plan_mark(m->plan, folder, discarded, &plan);
     if (status == HF_OK) {
-        status = checkpoint_see(m, folder, path, &file.source, one, &plan, &why);
+        status = checkpoint_see(m, folder, discarded, path, &file.source, one, &plan, &why);
         hf_gc_plan_mark_end(m->plan, status);
     }
     hf_gc_source_close(&file);

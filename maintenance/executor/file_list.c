@@ -472,10 +472,11 @@ static enum hf_status overwrite(struct replacing *r, const char *action, const s
     snprintf(staged, sizeof staged, "%s.new", r->saved);
     store_init(&store, &r->at);
     enum hf_status status = store_open(r->run, &store, r->err);
-    if (status == HF_OK && save != NULL) {
+    /* The copy of an earlier attempt is written again, because a purge counts from its time. */
+    if (status == HF_OK && save != NULL)
+        status = files->ops->destructive->remove(files, r->saved, r->err);
+    if (status == HF_OK && save != NULL)
         status = files->ops->create(files, r->saved, hf_buf_bytes(save), r->err);
-        status = status == HF_EXISTS ? HF_OK : status; /* saved by an earlier attempt */
-    }
     if (status == HF_OK)
         status = hf_pin_survive_rewrite(files, r->at.path, r->err);
     if (status == HF_OK)

@@ -426,6 +426,68 @@ static enum hf_status purge_one(void *arg, const char *id)
     return status;
 }
 
+/* Removes a file of `replaced`, and the directories that become empty. */
+static enum hf_status remove_replaced(const struct purging *p, const char *name)
+{
+    struct hf_gc_files *files = p->store->files;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
+
+    enum hf_status status = hf_gc_path(path, p->err, "%s/replaced/%s", p->store->home, name);
+    if (status == HF_OK)
+        status = files->ops->destructive->remove(files, path, p->err);
+    for (bool is_removed = status == HF_OK && !files->ops->flat; is_removed;) {
+        *strrchr(path, '/') = '\0';
+        is_removed = strlen(path) > strlen(p->store->home) &&
+                     files->ops->destructive->remove_folder(files, path, &ignored) == HF_OK;
+    }
+    return status;
+}
+
+struct replaced {
+    const struct hf_gc_purge *purge;
+    uint64_t until_ms;
+    struct hf_buf names; /* each with a NUL */
+    uint64_t bytes;
+};
+
+/* The path of an entry is "<id>/<job>/…". */
+static enum hf_status on_replaced(void *arg, const struct hf_gc_entry *entry)
+{
+    struct replaced *r = arg;
+    const char *job = r->purge->job;
+    const char *slash = strchr(entry->path, '/');
+
+    if (entry->kind != HF_GC_FILE || slash == NULL || entry->modified_ms == 0 ||
+        (entry->modified_ms > r->until_ms && !HF_MUTANT(purge_takes_young_replaced)) ||
+        (job != NULL && !hf_path_is_below(slash + 1, job)))
+        return HF_OK;
+    hf_buf_append(&r->names, entry->path, strlen(entry->path) + 1);
+    r->bytes += entry->size;
+    return r->names.failed;
+}
+
+static enum hf_status purge_replaced(const struct purging *p, uint64_t until_ms)
+{
+    struct hf_gc_files *files = p->store->files;
+    struct replaced r = {.purge = p->purge, .until_ms = until_ms, .names = HF_BUF(SIZE_MAX / 2)};
+    bool performs = p->purge->mode == HF_GC_PERFORM;
+    char path[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status = hf_gc_path(path, p->err, "%s/replaced", p->store->home);
+    if (status == HF_OK)
+        status = files->ops->list(files, path, true, on_replaced, &r, p->err);
+    for (size_t at = 0; status == HF_OK && at < r.names.size;) {
+        const char *name = (const char *)r.names.data + at;
+        status = performs ? remove_replaced(p, name) : HF_OK;
+        p->purge->files += status == HF_OK;
+        at += strlen(name) + 1;
+    }
+    p->purge->bytes += performs ? 0 : r.bytes;
+    hf_buf_release(&r.names);
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
 enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge *purge,
                                    struct hf_error *err)
 {
@@ -433,7 +495,9 @@ enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge
     uint64_t until_ms = purge->now_ms > purge->older_ms ? purge->now_ms - purge->older_ms : 0;
 
     enum hf_status status = hf_gc_plan_each(store, until_ms, purge_one, &purging, err);
-    if (status != HF_OK || purge->plans == 0 || purge->mode != HF_GC_PERFORM)
+    if (status == HF_OK && purge->id == NULL && purge->suffix == NULL)
+        status = purge_replaced(&purging, until_ms);
+    if (status != HF_OK || purge->plans + purge->files == 0 || purge->mode != HF_GC_PERFORM)
         return status;
     return hf_gc_store_audit(store,
                              json_pack("{s:s, s:I, s:I}", "action", "purge", "plans",

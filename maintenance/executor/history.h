@@ -89,7 +89,8 @@ struct hf_gc_purge {
     uint64_t bytes;
 };
 /* Deletes the trash of all plans whose folder was last changed `older_ms` before
- * `now_ms`. This cannot be undone. */
+ * `now_ms`. Without `id` and `suffix`, it also deletes the files of that age in `replaced`.
+ * This cannot be undone. */
 HF_MUST_USE enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge *purge,
                                                struct hf_error *err);
 

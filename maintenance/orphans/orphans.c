@@ -341,7 +341,6 @@ static enum hf_status observe(struct hf_orphans *o, struct hf_error *err)
     enum hf_status status = observe_sources(o, &pass, err);
     if (status == HF_OK && !s->skips_rest)
         status = hf_flink_rest_observe(s->keeps_away, &o->found, err);
-    hf_flink_files_release(&files);
     hf_observation_sort(&o->found);
     return status;
 }
@@ -392,7 +391,6 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
     files.files.results = skip_results;
     enum hf_status status =
         widens ? observe_widely(o, &pass, roots, &err) : observe_sources(o, &pass, &err);
-    hf_flink_files_release(&files);
     if (status != HF_OK)
         hf_roots_fail(roots, status, "%s", err.text);
     if (seen.lacks_zookeeper_root && o->settings.requires_zookeeper_root)
@@ -858,7 +856,6 @@ static enum hf_status observe_archived(struct hf_orphans *o, const struct hf_cle
     hf_flink_files_init(&files, &o->places, NULL);
     files.files.results = skip_results;
     enum hf_status status = observe_sources(&one, &pass, err);
-    hf_flink_files_release(&files);
     *out_evidence = hf_observation_find(seen, namespace_, pass.cluster);
     return status;
 }

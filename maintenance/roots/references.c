@@ -97,18 +97,29 @@ static void add_unknown(struct hf_root_reader *r, const struct hf_root *root, co
 static void report_missing_directory(struct hf_root_reader *r, const struct hf_root *root,
                                      const char *home)
 {
-    char directory[HF_GC_FILES_PATH_MAX];
     char why[HF_ERROR_TEXT_MAX];
 
-    if (root->kind == HF_ROOT_HANDLE &&
-        hf_location_spell(HF_BYTES_OF_STRING(root->uri), directory)) {
-        hf_location_parent(directory, directory);
-        home = directory;
-    }
-    if (home[0] == '\0')
-        return;
     snprintf(why, sizeof why, "files in %.200s were deleted or are not mounted here", home);
     hf_reference_index_add_not_checked(r->index, root, why);
+}
+
+/* Other files in the cluster's directory show that the handle's file was deleted. Without them, the
+ * file may exist where the cluster runs, and point to any checkpoint. */
+static void settle_missing_handle(struct hf_root_reader *r, const struct hf_root *handle)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    char cause[HF_ERROR_TEXT_MAX];
+    struct hf_root unknown = *handle;
+
+    if (!hf_location_spell(HF_BYTES_OF_STRING(handle->uri), directory))
+        return;
+    hf_location_parent(directory, directory);
+    report_missing_directory(r, handle, directory);
+    if (!hf_root_is_vacant(r, directory) || HF_MUTANT(references_missing_handle_is_free))
+        return;
+    snprintf(cause, sizeof cause, "%.300s is empty or missing here", directory);
+    unknown.state = HF_ROOT_DECLARED;
+    add_unknown(r, &unknown, cause);
 }
 
 /* A root whose file is gone, and that no later root of its job replaces. */
@@ -140,7 +151,9 @@ static void follow_vanished(struct hf_root_reader *r, struct job *job, const str
         add_unknown(r, root, r->why.text);
     else if (is_active && (job->has_writer || home[0] == '\0' || !hf_root_home_is_gone(r, home)))
         add_unknown(r, root, item->cause);
-    else if (root->kind == HF_ROOT_HANDLE || is_active)
+    else if (root->kind == HF_ROOT_HANDLE)
+        settle_missing_handle(r, root);
+    else if (is_active)
         report_missing_directory(r, root, home);
 }
 

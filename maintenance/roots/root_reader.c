@@ -6,6 +6,7 @@
 #include "gc/formats/java.h"
 #include "maintenance/storage/file_source.h"
 #include "gc/sweep/checkpoints.h"
+#include "gc/sweep/linked_files.h"
 #include "loop/clock.h"
 
 #include <inttypes.h>
@@ -99,6 +100,17 @@ static enum hf_status on_any_entry(void *arg, const struct hf_gc_entry *entry)
     (void)arg;
     (void)entry;
     return HF_EXISTS;
+}
+
+bool hf_root_is_vacant(struct hf_root_reader *r, const char *directory)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error ignored;
+
+    return !hf_uri_is_remote(directory) &&
+           (locate(r, directory, &files, path) != HF_OK ||
+            files->ops->list(files, path, false, on_any_entry, NULL, &ignored) != HF_EXISTS);
 }
 
 /* A missing mount looks like deleted files. `home` is the directory that a missing file belongs to.
@@ -270,7 +282,7 @@ static enum hf_root_outcome stream_metadata(struct hf_root_reader *r, const stru
     if (root->kind != HF_ROOT_BORROWER)
         add_checkpoint(r, root, directory);
     hf_gc_refs_init(&s.listed, DIRECTORIES_BYTES_MAX);
-    status = hf_metadata_read(&file.source, &visitor, &why);
+    status = hf_gc_metadata_read_linked(files, directory, &file.source, &visitor, &why);
     hf_gc_refs_release(&s.listed);
     hf_gc_source_close(&file);
     if (status == HF_OK)

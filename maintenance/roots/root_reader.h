@@ -41,6 +41,8 @@ void hf_root_home(const char *directory, char out[HF_GC_FILES_PATH_MAX]);
 bool hf_root_is_read_by_caller(const struct hf_root_reader *r, const char *home);
 /* Whether the job's directory has been deleted as a whole. */
 bool hf_root_home_is_gone(struct hf_root_reader *r, const char *home);
+/* Whether a local directory is missing or empty, as a mount point is on another host. */
+bool hf_root_is_vacant(struct hf_root_reader *r, const char *directory);
 /* Adds the handle file to the index, and writes the checkpoint pointer or restore path in it; "" if
  * it has none. */
 enum hf_root_outcome hf_root_read_handle(struct hf_root_reader *r, const struct hf_root *root,

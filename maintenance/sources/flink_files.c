@@ -238,8 +238,3 @@ void hf_flink_files_init(struct hf_flink_files_reader *reader, struct hf_files_b
         .storage = storage,
     };
 }
-
-void hf_flink_files_release(struct hf_flink_files_reader *reader)
-{
-    (void)reader;
-}

@@ -26,6 +26,5 @@ struct hf_flink_files_reader {
  * reported as not looked at, which is no failure. */
 void hf_flink_files_init(struct hf_flink_files_reader *reader, struct hf_files_by_uri *places,
                          const char *storage);
-void hf_flink_files_release(struct hf_flink_files_reader *reader);
 
 #endif

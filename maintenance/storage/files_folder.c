@@ -200,6 +200,38 @@ static bool folder_resolve(struct hf_gc_files *files, const char *path, char *ou
     return realpath(path, out) != NULL && stat(out, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
+/* This function and the next follow every link, because their results can only keep files. */
+static bool folder_may_have_links(struct hf_gc_files *files, const char *folder)
+{
+    DIR *directory = opendir(folder);
+    const struct dirent *entry;
+
+    (void)files;
+    if (directory == NULL)
+        return errno != ENOENT && errno != ENOTDIR;
+    do {
+        errno = 0;
+        entry = readdir(directory);
+    } while (entry != NULL && entry->d_type != DT_LNK && entry->d_type != DT_UNKNOWN);
+    bool may_have = entry != NULL || errno != 0;
+    closedir(directory);
+    return may_have;
+}
+
+static bool folder_read_link(struct hf_gc_files *files, const char *path, char *out)
+{
+    char text[PATH_MAX];
+    ssize_t size = readlink(path, text, sizeof text - 1);
+
+    (void)files;
+    if (size <= 0)
+        return false;
+    if (realpath(path, out) != NULL)
+        return true;
+    snprintf(out, HF_GC_FILES_PATH_MAX, "%.*s", (int)size, text);
+    return out[0] == '/';
+}
+
 /* O_NONBLOCK: a named pipe in the place of the file would block the process for ever. */
 static enum hf_status folder_open(struct hf_gc_files *files, const char *path,
                                   struct hf_gc_stream **out_stream, struct hf_error *err)
@@ -458,6 +490,8 @@ static const struct hf_gc_files_ops folder_ops = {
     .list = folder_list,
     .stat = folder_stat,
     .resolve = folder_resolve,
+    .may_have_links = folder_may_have_links,
+    .read_link = folder_read_link,
     .open = folder_open,
     .read = folder_read,
     .close = folder_close,

@@ -25,6 +25,10 @@ struct hf_gc_needs {
     struct limit *limits;
     size_t limit_count;
     struct hf_need unknown;
+    /* The references of the jobs that share the changelog, or why they could not be read. */
+    struct hf_registrations registrations;
+    struct hf_references *sharers;
+    struct hf_error sharers_error;
 };
 
 void hf_gc_needs_free(struct hf_gc_needs *needs)
@@ -32,6 +36,7 @@ void hf_gc_needs_free(struct hf_gc_needs *needs)
     if (needs == NULL)
         return;
     hf_references_free(needs->references);
+    hf_references_free(needs->sharers);
     hf_location_release(&needs->here);
     hf_location_release(&needs->registered);
     hf_free(needs->limits);
@@ -99,6 +104,56 @@ static enum hf_status compare(const struct hf_gc_needs *needs, const char *direc
         *out = HF_LOCATION_SAME;
     hf_location_release(&other);
     return HF_OK;
+}
+
+/* The URIs of the target's directories. */
+struct scope {
+    char uris[HF_GC_ROOTS_MAX][HF_GC_FILES_PATH_MAX];
+    const char *at[HF_GC_ROOTS_MAX];
+};
+
+/* Sets the options that follow from the target. They point into *out_scope, which the caller frees. */
+static enum hf_status options_init(const struct hf_gc_target *target, struct scope **out_scope,
+                                   struct hf_references_options *out, struct hf_error *err)
+{
+    char storage[HF_GC_FILES_PATH_MAX];
+    struct scope *scope = *out_scope = hf_malloc(sizeof *scope);
+    enum hf_status status = HF_OK;
+
+    if (scope == NULL)
+        return no_memory(err);
+    if (!hf_uri_storage(target->uri, storage, sizeof storage))
+        storage[0] = '\0';
+    for (size_t i = 0; status == HF_OK && i < target->sweep.root_count; i++) {
+        status = hf_gc_path(scope->uris[i], err, "%s%s", storage, target->roots[i]);
+        scope->at[i] = scope->uris[i];
+    }
+    *out = (struct hf_references_options){.storages = target->needs->storages,
+                                          .scope = scope->at,
+                                          .scope_count = target->sweep.root_count,
+                                          .skips_first_scope = true,
+                                          .go_on = target->sweep.go_on,
+                                          .arg = target->sweep.arg};
+    return status;
+}
+
+static struct hf_need sharers_find(const struct hf_gc_target *target, const char *path)
+{
+    struct hf_gc_needs *needs = target->needs;
+    struct hf_error *err = &needs->sharers_error;
+
+    if (needs->sharers == NULL && err->status == HF_OK) {
+        hf_auto_free struct scope *scope = NULL;
+        struct hf_references_options options;
+        struct hf_roots roots = {0};
+        hf_changelog_sharers_add(target, &needs->registrations, &roots);
+        err->status = options_init(target, &scope, &options, err);
+        if (err->status == HF_OK)
+            err->status = hf_references_read(&roots, &options, &needs->sharers, err);
+        hf_roots_release(&roots);
+    }
+    return needs->sharers != NULL ? hf_references_find_path(needs->sharers, target->uri, path)
+                                  : (struct hf_need){HF_NEED_UNKNOWN, NULL, err->text};
 }
 
 /* ---------------------------------------------------------------------------- discards */
@@ -174,7 +229,10 @@ enum hf_gc_reason hf_gc_needs_review(void *arg, size_t root, const struct hf_gc_
         return HF_GC_PENDING;
     if (hf_gc_path(path, NULL, "%s/%s", target->roots[root], entry->path) != HF_OK)
         return HF_GC_FOREIGN;
-    const struct hf_need need = hf_references_find_path(needs->references, target->uri, path);
+    struct hf_need need = hf_references_find_path(needs->references, target->uri, path);
+    if (need.kind == HF_NOT_NEEDED && entry->kind == HF_GC_FILE &&
+        hf_changelog_has(root, entry->path))
+        need = sharers_find(target, path);
     if (need.kind == HF_NOT_NEEDED || HF_MUTANT(gc_ignores_roots))
         return reason;
     if (need.kind == HF_NEEDED)
@@ -333,35 +391,19 @@ static enum hf_status take_writers(struct filling *f)
 static enum hf_status read_references(struct filling *f)
 {
     struct hf_gc_target *target = f->target;
-    char storage[HF_GC_FILES_PATH_MAX] = "";
-    hf_auto_free char(*uris)[HF_GC_FILES_PATH_MAX] =
-        hf_calloc(target->sweep.root_count, sizeof *uris);
-    const char *scope[HF_GC_ROOTS_MAX];
-    enum hf_status status = uris != NULL ? HF_OK : no_memory(f->err);
+    hf_auto_free struct scope *scope = NULL;
+    struct hf_references_options options;
 
-    if (!hf_uri_storage(target->uri, storage, sizeof storage))
-        storage[0] = '\0';
-    for (size_t i = 0; status == HF_OK && i < target->sweep.root_count; i++) {
-        status = hf_gc_path(uris[i], f->err, "%s%s", storage, target->roots[i]);
-        scope[i] = uris[i];
-    }
+    enum hf_status status = options_init(target, &scope, &options, f->err);
     if (status != HF_OK)
         return status;
-    if (!hf_location_init(&target->needs->here, uris[0]) ||
+    if (!hf_location_init(&target->needs->here, scope->uris[0]) ||
         (f->facts->registered_uri != NULL &&
          !hf_location_init(&target->needs->registered, f->facts->registered_uri)))
         return no_memory(f->err);
-    const struct hf_references_options options = {
-        .storages = f->facts->storages,
-        .scope = scope,
-        .scope_count = target->sweep.root_count,
-        .skips_first_scope = true,
-        .cache = f->facts->cache,
-        .go_on = target->sweep.go_on,
-        .arg = target->sweep.arg,
-        .on_root = on_root,
-        .on_root_arg = f,
-    };
+    options.cache = f->facts->cache;
+    options.on_root = on_root;
+    options.on_root_arg = f;
     status = hf_references_read(f->facts->roots, &options, &target->needs->references, f->err);
     return status != HF_OK ? status : f->status;
 }
@@ -376,6 +418,7 @@ enum hf_status hf_gc_target_fill(struct hf_gc_target *target,
     if (target->needs == NULL)
         return no_memory(err);
     target->needs->storages = facts->storages;
+    target->needs->registrations = facts->registrations;
     target->needs->unknown.cause = "";
     enum hf_status status = read_references(&f);
     for (size_t i = 0; status == HF_OK && i < f.copies.count; i++)

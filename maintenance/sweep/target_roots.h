@@ -9,7 +9,7 @@
 #define HF_MAINTENANCE_SWEEP_TARGET_ROOTS_H
 
 #include "maintenance/roots/references.h"
-#include "maintenance/sweep/target.h"
+#include "maintenance/sweep/changelog_sharers.h"
 
 enum hf_gc_discard_result {
     HF_GC_DISCARD_ACCEPTED,
@@ -45,6 +45,9 @@ struct hf_gc_target_facts {
     /* Only discards will be carried out, which is permitted in a directory that several clusters
      * write to. */
     bool discards_only;
+    /* Read when the first changelog file is about to be deleted. Its `arg` must outlive
+     * target->needs. */
+    struct hf_registrations registrations;
     /* See struct hf_references_options. `storages` must outlive target->needs. */
     struct hf_files_by_uri *storages;
     struct hf_reference_cache *cache;

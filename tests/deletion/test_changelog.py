@@ -1,7 +1,7 @@
 """Jobs with the same ID share one changelog directory, also if their checkpoint directories differ."""
 import shutil
 
-from tests.deletion.clock import DAY
+from tests.deletion.clock import DAY, HOUR
 from tests.deletion.scenario import FIXED_ID, PluginJob, Scenario
 
 
@@ -50,3 +50,35 @@ class SharedChangelog(Scenario):
         with self.storage.mounted_elsewhere() as mount:
             result = self.sweep(lambda path: path.replace(self.storage.root, mount))
         self.assert_only_garbage_was_swept(result)
+
+
+class ChangelogInTheCheckpointDirectory(Scenario):
+    """Both jobs have their changelog base path in cp1, which is also blue's checkpoint directory."""
+
+    def setUp(self):
+        super().setUp()
+        self.reset(policy="clean", interval="1h")
+        self.needed, self.garbage = (self.state_file(f"{self.cp1}/{FIXED_ID}/dstl") for _ in range(2))
+        green = PluginJob(self, "green", FIXED_ID, self.cp2)
+        green.complete(1, [self.needed])
+        green.cancel()
+        self.blue = PluginJob(self, "blue", FIXED_ID, self.cp1)
+        self.shared_garbage = self.blue.shared_file()
+        self.clock.advance(wall=DAY // 2)
+        self.blue.complete(1)
+
+    def test_the_daemon_keeps_the_changelog_of_a_cancelled_job(self):
+        self.run_daemon_for(3 * HOUR)
+        self.assert_exist(self.needed)
+        self.assert_deleted(self.garbage, self.shared_garbage)
+
+    def test_the_cli_keeps_the_changelog_without_the_option(self):
+        self.prepare("gc", "run", "blue", FIXED_ID)
+        self.assert_exist(self.needed)
+        self.assert_deleted(self.garbage, self.shared_garbage)
+
+    def test_an_unreadable_sharer_keeps_only_the_changelog(self):
+        shutil.rmtree(self.cp2)
+        self.run_daemon_for(3 * HOUR)
+        self.assert_exist(self.needed, self.garbage)
+        self.assert_deleted(self.shared_garbage)

@@ -6,7 +6,7 @@ import os
 import shutil
 
 from tests.deletion import flink_format
-from tests.deletion.clock import HOUR
+from tests.deletion.clock import DAY, HOUR
 from tests.deletion.ha_store import GRAPH
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
@@ -413,6 +413,21 @@ class Undo(ImportScenario):
         shutil.rmtree(f"{self.cp2}/.holdfast/replaced")
         self.refuse("cannot be restored", "undo", note)
         self.assert_recoverable(self.daemon)
+
+    def test_a_purge_expires_the_previous_metadata(self):
+        checkpoint, _, _ = self.import_of_a_moved_directory()
+        replaced = f"{self.cp2}/.holdfast/replaced"
+        for path in self.storage.snapshot(replaced):
+            os.utime(path, (self.clock.now(),) * 2)  # otherwise the file would not age with the simulated clock
+        self.clock.advance(wall=6 * DAY)
+        self.succeed("gc", "purge", self.cp2)
+        self.clock.advance(wall=2 * DAY)
+        self.succeed("gc", "purge", self.cp2, "--dry-run")
+        self.prepare("gc", "purge", "--job-folder", os.path.dirname(self.checkpoint(f"{self.cp2}/{'c' * 32}", 1)))
+        self.check(self.storage.snapshot(replaced), "the previous content was purged too early, or with another job")
+        self.succeed("gc", "purge", "--job-folder", os.path.dirname(self.in_cp2(checkpoint)))
+        self.assert_deleted(replaced)
+        self.assert_intact(self.in_cp2(checkpoint))
 
     def test_undo_keeps_the_rewritten_metadata_of_a_pinned_checkpoint(self):
         checkpoint, _, note = self.import_of_a_moved_directory()

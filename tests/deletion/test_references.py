@@ -54,6 +54,34 @@ class Spellings(Claimed):
         self.green_references(f"{link}/{os.path.basename(self.shared)}")
         self.assert_only_garbage_is_swept()
 
+    def link_to(self, target, directory):
+        link = self.state_file(directory)
+        os.remove(link)
+        os.symlink(target, link)
+        return link
+
+    def test_through_a_link_to_the_file(self):
+        self.green_references(self.link_to(self.shared, f"{self.cp2}/{JOB_B}/shared"))
+        self.assert_only_garbage_is_swept()
+
+    def test_through_a_link_to_the_file_on_a_mount_that_is_missing_here(self):
+        self.green_references(self.link_to(self.shared.replace(self.cp1, f"{self.storage.root}/mnt/nas"), f"{self.cp2}/{JOB_B}/shared"))
+        self.assert_only_garbage_is_swept()
+
+    def test_through_a_link_in_the_jobs_own_directory(self):
+        shutil.rmtree(self.retained)
+        self.checkpoint(self.blue, 2, [self.link_to(os.path.basename(self.shared), f"{self.blue}/shared")])
+        self.assert_only_garbage_is_swept()
+
+    def test_through_a_link_of_a_neighbour_that_no_source_knows(self):
+        shutil.rmtree(self.retained)
+        self.checkpoint(f"{self.cp1}/{JOB_B}", 2, [self.link_to(self.shared, f"{self.cp1}/{JOB_B}/shared")])
+        self.assert_only_garbage_is_swept()
+
+    def test_the_warning_does_not_suggest_a_daemon_that_was_named(self):
+        output = self.sweep().output
+        self.check("--kubernetes or --zookeeper" in output and "--endpoint" not in output, "the warning is wrong")
+
     def test_through_a_mount_that_is_missing_here(self):
         self.green_references(self.shared.replace(self.cp1, f"{self.storage.root}/mnt/nas"))
         self.assert_only_garbage_is_swept()

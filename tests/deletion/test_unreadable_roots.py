@@ -157,6 +157,15 @@ class MountForEachCluster(Sweeps):
         config_map["metadata"]["annotations"] = {"control-plane.alpha.kubernetes.io/leader": json.dumps(lease)}
         self.assert_kept(*self.kubernetes.options, "--apply")
 
-    def test_a_stopped_cluster_is_reported(self):
+    def test_a_stopped_cluster_keeps_shared_state(self):
+        self.check("--unrelated default/other" in self.assert_kept(*self.kubernetes.options, "--apply").output, "the message names no remedy")
+        self.assert_swept(*self.kubernetes.options, "--apply", "--unrelated", "default/other")
+
+    def test_a_stopped_cluster_with_an_empty_mount_point_keeps_shared_state(self):
+        os.makedirs(f"{self.storage.ha_directory}/other")
+        self.assert_kept(*self.kubernetes.options, "--apply")
+
+    def test_a_stopped_cluster_whose_files_were_deleted_is_reported(self):
+        self.jar("other", "no_job")
         result = self.assert_swept(*self.kubernetes.options, "--apply")
         self.check("not checked: cluster" in result.output and "/other" in result.output, "there is no warning")

@@ -1,0 +1,68 @@
+#include "maintenance/sweep/changelog_sharers.h"
+
+#include "base/mutant.h"
+
+#include <string.h>
+
+struct adding {
+    const struct hf_gc_target *target;
+    const char *job;
+    struct hf_roots *roots;
+    /* Many clusters register the same directory. */
+    struct hf_gc_refs added;
+    struct hf_gc_refs absent;
+};
+
+bool hf_changelog_has(size_t root, const char *path)
+{
+    return !HF_MUTANT(gc_changelog_is_exclusive) &&
+           (root > 0 || (strncmp(path, "dstl/", 5) == 0 && !HF_MUTANT(gc_changelog_is_elsewhere)));
+}
+
+/* Only the target's storage is contacted for a cluster that is not known to have had the job. */
+static bool may_exist(struct adding *a, const char *uri)
+{
+    struct hf_gc_files *files = a->target->sweep.files;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+    struct hf_error ignored;
+
+    if (hf_gc_refs_has(&a->absent, HF_BYTES_OF_STRING(uri)) ||
+        hf_gc_target_path(a->target, uri, path) == NULL)
+        return false;
+    enum hf_status status = files->ops->stat(files, path, &entry, &ignored);
+    return status == HF_OK || hf_gc_refs_add(&a->absent, HF_BYTES_OF_STRING(uri)) != HF_OK;
+}
+
+static void on_registration(void *arg, const char *directory, bool has_had_job)
+{
+    struct adding *a = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (hf_gc_path_in(uri, NULL, directory, a->job) != HF_OK ||
+        hf_gc_refs_has(&a->added, HF_BYTES_OF_STRING(uri)) || !(has_had_job || may_exist(a, uri)))
+        return;
+    if (hf_gc_refs_add(&a->added, HF_BYTES_OF_STRING(uri)) != HF_OK)
+        hf_roots_fail(a->roots, HF_NO_MEMORY, "no memory for the list of checkpoint directories");
+    hf_roots_add(a->roots,
+                 &(struct hf_root){
+                     .kind = HF_ROOT_BORROWER, .uri = uri, .source = "holdfast", .job = a->job});
+}
+
+void hf_changelog_sharers_add(const struct hf_gc_target *target,
+                              const struct hf_registrations *registrations, struct hf_roots *roots)
+{
+    struct adding a = {.target = target, .job = strrchr(target->roots[0], '/') + 1, .roots = roots};
+    struct hf_error err = {0};
+
+    if (registrations->each == NULL)
+        return;
+    hf_gc_refs_init(&a.added, HF_GC_REFS_MAX);
+    hf_gc_refs_init(&a.absent, HF_GC_REFS_MAX);
+    enum hf_status status =
+        registrations->each(registrations->arg, a.job, on_registration, &a, &err);
+    if (status != HF_OK)
+        hf_roots_fail(roots, status, "cannot list the jobs that share the changelog: %s", err.text);
+    hf_gc_refs_release(&a.added);
+    hf_gc_refs_release(&a.absent);
+}

@@ -1,0 +1,33 @@
+"""The daemon's own cleanup of orphans uses all of the daemon's roots."""
+from tests.deletion.clock import HOUR
+from tests.deletion.ha_store import COUNTER
+from tests.deletion.scenario import JOB_A, Scenario
+from tests.lib.failure import require
+
+
+class OrphanPolicy(Scenario):
+    """The scanner reads only Kubernetes. The daemon also serves ZooKeeper clients."""
+
+    def setUp(self):
+        super().setUp()
+        self.sandbox.reset({"orphans.policy": "clean", "orphans.state-dir": self.sandbox.state_directory("daemon") + "/orphans", "orphans.interval": "1s",
+                            "orphans.watch": "false", "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig}, door=True)
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        job = self.kubernetes.jobs("orders")[JOB_A]
+        self.files = job.graph_file, job.checkpoints[0].handle_file
+
+    def let_the_daemon_clean(self):
+        self.wait(HOUR)
+        self.wait(HOUR)
+        require(not self.kubernetes.jobs("orders"), "the orphan was not cleaned up")
+
+    def test_control_the_daemon_deletes_the_files_of_an_orphan(self):
+        self.let_the_daemon_clean()
+        self.assert_deleted(*self.files)
+
+    def test_the_daemon_keeps_the_files_of_an_orphan_that_its_zookeeper_tree_references(self):
+        for (job, number), value in self.kubernetes.entries("orders").items():
+            if number != COUNTER:
+                self.zookeeper.put("orders", job, number, value)
+        self.let_the_daemon_clean()
+        self.assert_exist(*self.files)
