@@ -90,7 +90,7 @@ static void group_text(const struct hf_alert_message *m, char *out, size_t size)
     if (m->is_test)
         snprintf(out, size, "a test message");
     else if (m->groups > 1 || m->count == 0)
-        snprintf(out, size, "%zu clusters and others", m->groups);
+        snprintf(out, size, "%zu groups of alerts", m->groups);
     else
         whom_text(&m->alerts[0]->id, out, size);
 }
@@ -104,7 +104,7 @@ static void title_text(const struct hf_alert_message *m, char out[TITLE_MAX])
     group_text(m, whole, sizeof whole);
     hf_alert_text(group, sizeof group, whole); /* cut between two characters */
     if (m->is_test)
-        snprintf(out, TITLE_MAX, "[TEST] %.100s: this is a test, nothing is wrong", m->name);
+        snprintf(out, TITLE_MAX, "[TEST] %.100s: test notification", m->name);
     else if (m->firing + m->over == 1)
         snprintf(out, TITLE_MAX, "[%s] %.100s: %s: %s", severity_word(m), m->name, group,
                  hf_alert_rules[m->alerts[0]->id.rule].title);
@@ -143,7 +143,7 @@ bool hf_alert_plain_text(const struct hf_alert_message *m, size_t limit, struct 
     title_text(m, title);
     hf_buf_append_format(out, "%s\n", title);
     if (m->is_test)
-        hf_buf_append_string(out, "Sent by: holdfast alerts test. Nobody has to do anything.\n");
+        hf_buf_append_string(out, "Sent by holdfast alerts test. No action is required.\n");
     /* Whole alerts only: half a sentence could say the opposite. */
     for (; told < m->count; told++) {
         alert_line(m->alerts[told], m->wall_ms, line);
@@ -152,7 +152,7 @@ bool hf_alert_plain_text(const struct hf_alert_message *m, size_t limit, struct 
         hf_buf_append_format(out, "\n%s", line);
     }
     if (m->firing + m->over > told)
-        hf_buf_append_format(out, "\n... and %zu more: holdfast alerts list\n",
+        hf_buf_append_format(out, "\n... and %zu more; see holdfast alerts list\n",
                              m->firing + m->over - told);
     time_text(m->wall_ms, at);
     hf_buf_append_format(out, "\nreplica %.63s, %s\n", m->replica, at);
@@ -292,13 +292,15 @@ enum hf_status hf_alert_template_check(const char *text, struct hf_error *err)
 
     const char *wrong = template_fill(&out, &none, HF_ALERT_WEBHOOK, text);
     if (out.failed != HF_OK)
-        return hf_error_set(err, out.failed, "the template makes too long a text, or no memory");
+        return hf_error_set(err, out.failed,
+                            "the template's output is too large, or memory is exhausted");
     if (wrong != NULL)
-        return hf_error_set(err, HF_INVALID,
-                            "'%.*s' is none of {{status}}, {{severity}}, {{title}}, {{text}}, "
-                            "{{group}}, {{name}}, {{replica}}, {{firing}}, {{resolved}}, "
-                            "{{sent_ms}}, {{alerts}}",
-                            (int)strcspn(wrong, "\r\n"), wrong);
+        return hf_error_set(
+            err, HF_INVALID,
+            "'%.*s' is not a placeholder; use {{status}}, {{severity}}, {{title}}, {{text}}, "
+            "{{group}}, {{name}}, {{replica}}, {{firing}}, {{resolved}}, "
+            "{{sent_ms}}, {{alerts}}",
+            (int)strcspn(wrong, "\r\n"), wrong);
     return HF_OK;
 }
 

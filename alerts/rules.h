@@ -31,31 +31,31 @@ enum {
 /* clang-format off: a table is read by its columns. */
 /*    enum                  name                      scope      true for, s  title
  * `true for`: how long the condition must hold before channels are told. */
-#define HF_ALERT_RULES(X)                                                                        \
-    X(NO_LEADER, "no-leader", OF_REPLICA, 60, "No Holdfast replica leads")                       \
-    X(STORE_UNREACHABLE, "store-unreachable", OF_REPLICA, 30, "The store does not answer")       \
-    X(STORE_FULL, "store-full", OF_REPLICA, 0, "The store is full")                              \
-    X(ELECTION_AWAY, "election-away", OF_REPLICA, 60, "The election backend is away")            \
-    X(CERTIFICATE, "certificate-expiring", OF_REPLICA, 0, "A TLS certificate runs out")          \
-    X(LEADER_CHANGES, "leader-changes", OF_ALL, 0, "Holdfast's leader changes often")            \
-    X(SESSION_CHURN, "session-churn", OF_ALL, 0, "Many JobManagers lose their session")          \
-    X(JOBMANAGER_FLAPPING, "jobmanager-flapping", OF_ALL, 0,                                     \
-      "The leading JobManager changes often")                                                    \
-    X(CLUSTER_NO_LEADER, "cluster-without-leader", OF_ALL, 120,                                  \
-      "A cluster with jobs has no leader")                                                       \
-    X(APPLICATION_TWO_JOBS, "application-two-jobs", OF_ALL, 0,                                   \
-      "An application cluster runs more than one job")                                           \
-    X(CHECKPOINT_OLD, "checkpoint-old", OF_ALL, 0, "The newest checkpoint is old")               \
-    X(CHECKPOINT_SLOW, "checkpoint-slow", OF_ALL, 0, "Checkpoints take long")                    \
-    X(CHECKPOINT_FAILING, "checkpoint-failing", OF_ALL, 0, "Checkpoints fail")                   \
-    X(JOB_RESTARTING, "job-restarting", OF_ALL, 0, "A job restarts again and again")             \
-    X(JOB_FAILED, "job-failed", OF_ALL, 0, "A job has failed")                                   \
-    X(CLUSTER_SILENT, "cluster-silent", OF_ALL, 60, "A cluster's REST endpoint does not answer") \
-    X(GC_FAILING, "gc-failing", OF_ALL, 0, "Garbage collection of a job fails")                  \
-    X(DISCARDS_STUCK, "discards-stuck", OF_ALL, 0, "Deletions of checkpoints do not get done")   \
-    X(QUOTA, "quota-near", OF_ALL, 0, "A quota is nearly used up")                               \
-    X(ORPHANS, "orphans-found", OF_ALL, 0, "Leftover HA metadata of clusters that are gone")     \
-    X(ZOMBIE_PAIR, "zombie-pair", OF_ALL, 0, "Two living clusters are in each other's way")
+#define HF_ALERT_RULES(X)                                                                          \
+    X(NO_LEADER, "no-leader", OF_REPLICA, 60, "No Holdfast replica is the leader")                 \
+    X(STORE_UNREACHABLE, "store-unreachable", OF_REPLICA, 30, "The metadata store is unreachable") \
+    X(STORE_FULL, "store-full", OF_REPLICA, 0, "The metadata store is full")                       \
+    X(ELECTION_AWAY, "election-away", OF_REPLICA, 60, "The election backend is unreachable")       \
+    X(CERTIFICATE, "certificate-expiring", OF_REPLICA, 0, "A TLS certificate is expiring")         \
+    X(LEADER_CHANGES, "leader-changes", OF_ALL, 0, "The leading replica changes often")            \
+    X(SESSION_CHURN, "session-churn", OF_ALL, 0, "Many JobManager sessions were lost")             \
+    X(JOBMANAGER_FLAPPING, "jobmanager-flapping", OF_ALL, 0,                                       \
+      "The leading JobManager changes often")                                                      \
+    X(CLUSTER_NO_LEADER, "cluster-without-leader", OF_ALL, 120,                                    \
+      "A cluster with jobs has no leader")                                                         \
+    X(APPLICATION_TWO_JOBS, "application-two-jobs", OF_ALL, 0,                                     \
+      "An application cluster runs more than one job")                                             \
+    X(CHECKPOINT_OLD, "checkpoint-old", OF_ALL, 0, "The latest checkpoint is too old")             \
+    X(CHECKPOINT_SLOW, "checkpoint-slow", OF_ALL, 0, "Checkpoints are slow")                       \
+    X(CHECKPOINT_FAILING, "checkpoint-failing", OF_ALL, 0, "Checkpoints are failing")              \
+    X(JOB_RESTARTING, "job-restarting", OF_ALL, 0, "A job restarts repeatedly")                    \
+    X(JOB_FAILED, "job-failed", OF_ALL, 0, "A job has failed")                                     \
+    X(CLUSTER_SILENT, "cluster-silent", OF_ALL, 60, "A cluster's REST endpoint is unreachable")    \
+    X(GC_FAILING, "gc-failing", OF_ALL, 0, "Garbage collection of a job is failing")               \
+    X(DISCARDS_STUCK, "discards-stuck", OF_ALL, 0, "Checkpoint deletions are overdue")             \
+    X(QUOTA, "quota-near", OF_ALL, 0, "A quota is almost exhausted")                               \
+    X(ORPHANS, "orphans-found", OF_ALL, 0, "Orphaned HA metadata was found")                       \
+    X(ZOMBIE_PAIR, "zombie-pair", OF_ALL, 0, "Two running clusters use the same data")
 /* clang-format on */
 
 /* HF_ALERT_NO_LEADER and so on. The order is that of the lists; the record stores names, not

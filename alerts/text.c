@@ -146,13 +146,15 @@ enum hf_status hf_alert_silence_check(const char *silence, struct hf_error *err)
         for (int i = 0; i < HF_ALERT_RULE_COUNT && !known; i++)
             known = pattern_matches(entry, rule, hf_alert_rules[i].name);
         if (!known)
-            return hf_error_set(err, HF_INVALID,
-                                "alerts.silence: '%.*s' names no rule of docs/operations/alerts.md",
-                                (int)(size < 64 ? size : 64), entry);
+            return hf_error_set(
+                err, HF_INVALID,
+                "alerts.silence: '%.*s' matches no alert rule; see docs/operations/alerts.md",
+                (int)(size < 64 ? size : 64), entry);
         if (sign != NULL && memchr(sign, '/', size - rule) == NULL)
-            return hf_error_set(err, HF_INVALID,
-                                "alerts.silence: '%.*s': what follows @ is NAMESPACE/CLUSTER",
-                                (int)(size < 64 ? size : 64), entry);
+            return hf_error_set(
+                err, HF_INVALID,
+                "alerts.silence: '%.*s': the part after @ must be NAMESPACE/CLUSTER",
+                (int)(size < 64 ? size : 64), entry);
     }
     return HF_OK;
 }

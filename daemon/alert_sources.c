@@ -146,11 +146,11 @@ static void look_at_store(struct hf_alert_sources *s, uint64_t now)
     s->written = written;
     hf_alerts_set(s->in.alerts, s->is_bad || stuck, HF_ALERT_STORE_UNREACHABLE, NULL,
                   HF_ALERT_CRITICAL,
-                  "Calls to the store (%.100s) fail or have no answer; nothing is acknowledged "
-                  "meanwhile, running jobs go on",
+                  "Requests to the metadata store (%.100s) fail or time out. Jobs keep running, "
+                  "but their checkpoints are not acknowledged",
                   s->in.config->store);
     hf_alerts_set(s->in.alerts, s->is_full, HF_ALERT_STORE_FULL, NULL, HF_ALERT_CRITICAL,
-                  "The store (%.100s) takes no more: checkpoints cannot be recorded",
+                  "The metadata store (%.100s) is out of space, so checkpoints cannot be committed",
                   s->in.config->store);
 }
 
@@ -164,10 +164,10 @@ static void look_at_certificate(struct hf_alert_sources *s)
 
     if (is && left_s <= 0)
         hf_alerts_set(s->in.alerts, true, HF_ALERT_CERTIFICATE, NULL, HF_ALERT_CRITICAL,
-                      "The certificate of listen.tls.certificate-file has run out");
+                      "The certificate in listen.tls.certificate-file has expired");
     else
         hf_alerts_set(s->in.alerts, is, HF_ALERT_CERTIFICATE, NULL, HF_ALERT_WARNING,
-                      "The certificate of listen.tls.certificate-file runs out in %" PRId64
+                      "The certificate in listen.tls.certificate-file expires in %" PRId64
                       " days and %" PRId64 " hours",
                       left_s / 86400, left_s % 86400 / 3600);
 }
@@ -182,12 +182,12 @@ static void look_at_replica(struct hf_alert_sources *s, uint64_t now)
     look_at_certificate(s);
     hf_alerts_set(s->in.alerts, service->ops->leader(service) == NULL, HF_ALERT_NO_LEADER, NULL,
                   HF_ALERT_CRITICAL,
-                  "This replica sees none that leads: JobManagers cannot register, fail over or "
+                  "This replica sees no leading replica. JobManagers cannot register, fail over or "
                   "complete checkpoints");
     hf_alerts_set(s->in.alerts, leads && !hf_candidate_holds_lease(s->in.candidate),
                   HF_ALERT_ELECTION_AWAY, NULL, HF_ALERT_WARNING,
-                  "This replica leads without a lease, since the election backend does not answer: "
-                  "all is served, but nobody could take over");
+                  "This replica leads without a lease because the election backend is unreachable. "
+                  "It serves all requests, but no standby can take over");
 }
 
 /* ---------------------------------------------------------------------------- counts */
@@ -200,7 +200,8 @@ static void look_at_leads(struct hf_alert_sources *s)
     size_t leads = hf_alerts_leads_within(s->in.alerts, c->alerts_window);
 
     hf_alerts_set(s->in.alerts, leads > c->alerts_leader_changes, HF_ALERT_LEADER_CHANGES, NULL,
-                  HF_ALERT_WARNING, "%zu replicas began to lead in the last %" PRIu64 " s", leads,
+                  HF_ALERT_WARNING,
+                  "A replica became the leader %zu times in the last %" PRIu64 " s", leads,
                   c->alerts_window / 1000);
 }
 
@@ -235,8 +236,8 @@ static void look_at_sessions(struct hf_alert_sources *s, uint64_t now)
     bool is = sum >= s->in.config->alerts_sessions_lost;
     if (is || has_counted(s, HF_ALERT_SESSION_CHURN, NULL))
         hf_alerts_set(s->in.alerts, is, HF_ALERT_SESSION_CHURN, NULL, HF_ALERT_WARNING,
-                      "%" PRIu64 " sessions of JobManagers were lost in the last %" PRIu64 " s",
-                      sum, s->in.config->alerts_window / 1000);
+                      "%" PRIu64 " JobManager sessions were lost in the last %" PRIu64 " s", sum,
+                      s->in.config->alerts_window / 1000);
 }
 
 /* Without room the cluster is not counted. */
@@ -271,7 +272,8 @@ static void look_at_grants(struct hf_alert_sources *s, uint64_t now)
         bool is = recent > c->alerts_jobmanager_changes;
         if (is || has_counted(s, HF_ALERT_JOBMANAGER_FLAPPING, &labels))
             hf_alerts_set(s->in.alerts, is, HF_ALERT_JOBMANAGER_FLAPPING, &labels, HF_ALERT_WARNING,
-                          "Its leadership went to a JobManager %zu times in the last %" PRIu64 " s",
+                          "The cluster elected a leading JobManager %zu times in the last %" PRIu64
+                          " s",
                           recent, c->alerts_window / 1000);
         if (recent > 0)
             s->flapping[kept++] = *f;
@@ -358,9 +360,9 @@ static void look_at_job(struct hf_alert_sources *s, struct hf_keyspace ks, const
         old = true;
     if (old)
         hf_alerts_set(s->in.alerts, true, HF_ALERT_CHECKPOINT_OLD, &labels, HF_ALERT_WARNING,
-                      "Checkpoint %" PRIu64 " was completed %" PRIu64 " s ago; %s%" PRIu64 " s",
+                      "Checkpoint %" PRIu64 " completed %" PRIu64 " s ago; %s%" PRIu64 " s",
                       newest.id, (wall - newest.completed_ms) / 1000,
-                      gap_ms > 0 ? "they used to come every " : "the limit is ",
+                      gap_ms > 0 ? "the usual interval is " : "the limit is ",
                       (gap_ms > 0 ? gap_ms : limit_ms) / 1000);
 }
 
@@ -414,7 +416,7 @@ static void look_at_cluster(struct hf_alert_sources *s, struct hf_keyspace ks, c
     if (running > 0 && !led)
         hf_alerts_set(s->in.alerts, true, HF_ALERT_CLUSTER_NO_LEADER,
                       &(struct hf_alert_labels){.path = path}, HF_ALERT_CRITICAL,
-                      "%zu job(s) of it have not ended, and no JobManager leads it", running);
+                      "The cluster has %zu unfinished job(s) and no leading JobManager", running);
 }
 
 /* The conditions under which look_at_cluster and look_at_job come to a finding. */
@@ -442,13 +444,13 @@ static void look_at_quotas(struct hf_alert_sources *s, struct hf_keyspace ks, co
         const struct hf_quota_use *use = &uses[i];
         uint64_t percent = use->limit > 0 ? use->used * 100 / use->limit : 0;
         if (percent >= QUOTA_NEAR_PERCENT)
-            hf_alerts_set(s->in.alerts, true, HF_ALERT_QUOTA,
-                          &(struct hf_alert_labels){.ns = ns, .job = use->what},
-                          percent >= 100 ? HF_ALERT_CRITICAL : HF_ALERT_WARNING,
-                          "%" PRIu64 " of %" PRIu64
-                          " are in use (limit.%s%s): at the limit new "
-                          "clusters and job graphs are refused",
-                          use->used, use->limit, path != NULL ? "namespace." : "", use->what);
+            hf_alerts_set(
+                s->in.alerts, true, HF_ALERT_QUOTA,
+                &(struct hf_alert_labels){.ns = ns, .job = use->what},
+                percent >= 100 ? HF_ALERT_CRITICAL : HF_ALERT_WARNING,
+                "%" PRIu64 " of %" PRIu64
+                " used (limit.%s%s). At the limit, new clusters and job graphs are rejected",
+                use->used, use->limit, path != NULL ? "namespace." : "", use->what);
     }
 }
 
@@ -548,8 +550,8 @@ static void look_at_orphans(struct hf_alert_sources *s)
         hf_alerts_set(s->in.alerts, true, HF_ALERT_ORPHANS,
                       &(struct hf_alert_labels){.ns = list[i].ns},
                       list[i].harmful > 0 ? HF_ALERT_CRITICAL : HF_ALERT_WARNING,
-                      "%zu cluster(s), of which %zu would revive or override jobs: %s. See: "
-                      "holdfast orphans list",
+                      "%zu orphaned cluster(s), of which %zu would restart or override jobs: %s. "
+                      "Run holdfast orphans list",
                       list[i].count, list[i].harmful, list[i].names);
     json_array_foreach(json_object_get(report, "pairs"), i, item)
     {

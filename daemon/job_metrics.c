@@ -23,10 +23,11 @@ static const struct {
     const char *help;
     bool is_ms; /* shown as seconds with three digits */
 } metrics[] = {
-    {"holdfast_job_checkpoint_id", "Number of the newest checkpoint.", false},
-    {"holdfast_job_checkpoint_completed_seconds", "When it was completed, Unix time.", true},
-    {"holdfast_job_checkpoint_bytes", "Its size.", false},
-    {"holdfast_job_checkpoints", "Checkpoints that are retained.", false},
+    {"holdfast_job_checkpoint_id", "ID of the job's latest checkpoint.", false},
+    {"holdfast_job_checkpoint_completed_seconds",
+     "Completion time of the job's latest checkpoint, in seconds since the Unix epoch.", true},
+    {"holdfast_job_checkpoint_bytes", "Size of the job's latest checkpoint in bytes.", false},
+    {"holdfast_job_checkpoints", "Number of checkpoints that the job retains.", false},
 };
 
 struct row {
@@ -96,14 +97,18 @@ void hf_job_metrics(struct hf_keyspace ks, const char *clusters, uint64_t jobs_m
             jobs++;
         }
     }
-    hf_metric(out, "holdfast_jobs", "Jobs on Holdfast that have checkpoints.", rows.jobs);
-    hf_metric(out, "holdfast_jobs_checkpoints", "Checkpoints that they retain.", rows.checkpoints);
+    hf_metric(out, "holdfast_jobs", "Number of jobs on Holdfast that have at least one checkpoint.",
+              rows.jobs);
+    hf_metric(out, "holdfast_jobs_checkpoints",
+              "Number of checkpoints retained by all jobs on Holdfast.", rows.checkpoints);
     hf_metric(out, "holdfast_jobs_oldest_checkpoint_seconds",
-              "When the newest checkpoint was completed of the job whose is the oldest, Unix time; "
-              "0: there is none.",
+              "Completion time of the oldest of all jobs' latest checkpoints, in seconds since the "
+              "Unix epoch; 0 if no job has a checkpoint.",
               rows.jobs > 0 ? rows.oldest_ms / 1000 : 0);
-    hf_metric(out, "holdfast_jobs_without_series",
-              "Jobs over metrics.jobs.limit, which only the sums count.", rows.jobs - rows.count);
+    hf_metric(
+        out, "holdfast_jobs_without_series",
+        "Number of jobs on Holdfast that have no per-job series because of metrics.jobs.limit.",
+        rows.jobs - rows.count);
     for (size_t i = 0; jobs_max > 0 && i < HF_COUNT_OF(metrics); i++) {
         hf_metric_head(out, metrics[i].name, metrics[i].help);
         for (size_t k = 0; k < rows.count; k++)

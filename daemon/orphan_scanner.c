@@ -628,30 +628,42 @@ void hf_scanner_metrics(const struct hf_scanner *scanner, struct hf_buf *out)
             counts[kind] += strcmp(text_of(cluster, "verdict"),
                                    hf_verdict_name((enum hf_verdict_kind)kind)) == 0;
     }
-    hf_metric_head(out, "holdfast_orphans_clusters", "Clusters seen by the last look, by verdict.");
+    hf_metric_head(out, "holdfast_orphans_clusters",
+                   "Number of clusters found by the last orphan scan, by verdict.");
     for (int kind = 0; kind < HF_VERDICT_COUNT; kind++)
         hf_metric_sample(out, "holdfast_orphans_clusters", "verdict",
                          hf_verdict_name((enum hf_verdict_kind)kind), counts[kind]);
     for (i = 0; i < scanner->watch_count; i++)
         hf_kube_watch_stats(scanner->watches[i], &watch);
     hf_metric(out, "holdfast_orphans_watches",
-              "Kinds of owners whose coming and going the API server tells.", watch.open);
-    hf_metric(out, "holdfast_orphans_watch_events_total", "Owners that came or went.",
+              "Number of open Kubernetes watches on workloads that can own a Flink cluster.",
+              watch.open);
+    hf_metric(out, "holdfast_orphans_watch_events_total",
+              "Number of workload creations and deletions that the orphan scanner's Kubernetes "
+              "watches reported.",
               watch.events);
     hf_metric(out, "holdfast_orphans_watch_resumed_total",
-              "Watches that went on where they had ended.", watch.resumed);
-    hf_metric(out, "holdfast_orphans_watch_begun_total", "Watches that began anew.", watch.begun);
-    hf_metric(out, "holdfast_orphans_kicks_total", "Owners that came or went and asked for a look.",
+              "Number of times a Kubernetes watch of the orphan scanner resumed from its last "
+              "resource version.",
+              watch.resumed);
+    hf_metric(out, "holdfast_orphans_watch_begun_total",
+              "Number of times a Kubernetes watch of the orphan scanner started with a new list.",
+              watch.begun);
+    hf_metric(out, "holdfast_orphans_kicks_total",
+              "Number of workload creations and deletions that triggered an orphan scan.",
               scanner->kicks);
     hf_metric(out, "holdfast_orphans_looked_seconds",
-              "When the last whole look began, Unix time; 0: never.",
+              "Start time of the last complete orphan scan, in seconds since the Unix epoch; 0 if "
+              "no scan has completed.",
               scanner->last != NULL ? scanner->last->at_ms / 1000 : 0);
     hf_metric(out, "holdfast_orphans_pairs",
-              "Pairs of living clusters that get in each other's way.",
+              "Number of pairs of running clusters that use the same data, according to the last "
+              "orphan scan.",
               scanner->last != NULL ? json_array_size(scanner->last->pairs) : 0);
-    hf_metric(out, "holdfast_orphans_looks_total", "Looks.", scanner->scans);
-    hf_metric(out, "holdfast_orphans_failures_total", "Looks and clean-ups that failed.",
+    hf_metric(out, "holdfast_orphans_looks_total", "Number of orphan scans.", scanner->scans);
+    hf_metric(out, "holdfast_orphans_failures_total", "Number of failed orphan scans and cleanups.",
               scanner->failures);
-    hf_metric(out, "holdfast_orphans_cleaned_total", "Clusters whose leftovers were removed.",
+    hf_metric(out, "holdfast_orphans_cleaned_total",
+              "Number of clusters whose orphaned HA metadata the daemon archived and deleted.",
               scanner->cleaned);
 }

@@ -18,31 +18,40 @@ static void rpc_metrics(const struct hf_rpc *server, struct hf_buf *out)
     struct hf_rpc_stats rpc;
 
     hf_rpc_stats(server, &rpc);
-    hf_metric(out, "holdfast_streams", "Open event streams and watches.", rpc.streams);
-    hf_metric(out, "holdfast_connections", "Open connections.", rpc.http.connections);
-    hf_metric(out, "holdfast_requests_total", "Requests begun.", rpc.http.requests);
-    hf_metric(out, "holdfast_requests_http2_total", "Always 0: HTTP/1.1 is spoken.", 0);
-    hf_metric(out, "holdfast_requests_bad_total", "Requests refused before a resource saw them.",
+    hf_metric(out, "holdfast_streams", "Number of open event streams and watches on the HTTP port.",
+              rpc.streams);
+    hf_metric(out, "holdfast_connections", "Number of open connections on the HTTP port.",
+              rpc.http.connections);
+    hf_metric(out, "holdfast_requests_total", "Number of HTTP requests received.",
+              rpc.http.requests);
+    hf_metric(out, "holdfast_requests_http2_total",
+              "Number of HTTP/2 requests. Always 0, because the daemon supports only HTTP/1.1.", 0);
+    hf_metric(out, "holdfast_requests_bad_total",
+              "Number of HTTP requests rejected before routing, such as malformed requests.",
               rpc.http.bad_requests);
-    hf_metric(out, "holdfast_connections_refused_total", "Connections closed for want of room.",
+    hf_metric(out, "holdfast_connections_refused_total",
+              "Number of HTTP connections closed because a connection limit was reached.",
               rpc.http.refused);
     hf_metric(out, "holdfast_requests_throttled_total",
-              "Times that a connection waited because its address asked for too much.",
+              "Number of times an HTTP connection was delayed because its client address exceeded "
+              "limit.requests-per-second.",
               rpc.http.throttled);
-    hf_metric(out, "holdfast_handshakes_failed_total", "TLS handshakes that were refused.",
-              rpc.http.handshakes_failed);
-    hf_metric(out, "holdfast_calls_waiting", "Requests that wait for the storage.",
-              rpc.calls_waiting);
+    hf_metric(out, "holdfast_handshakes_failed_total",
+              "Number of failed TLS handshakes on the HTTP port.", rpc.http.handshakes_failed);
+    hf_metric(out, "holdfast_calls_waiting",
+              "Number of HTTP requests waiting for the metadata store.", rpc.calls_waiting);
     hf_metric(out, "holdfast_owner_quarantines_total",
-              "Times that a cluster got a new owner and what the former one left was set aside.",
+              "Number of times a cluster changed its owner and the previous owner's jobs were "
+              "quarantined.",
               rpc.owner_quarantines);
     hf_metric(out, "holdfast_owner_adoptions_total",
-              "Times that what a former owner left was given to the present one.",
+              "Number of times a cluster's current owner adopted the jobs of a previous owner.",
               rpc.owner_adoptions);
     hf_metric(out, "holdfast_owner_refusals_total",
-              "Sessions refused because a JobManager of another owner of the cluster lives.",
+              "Number of sessions rejected because a JobManager of another owner of the cluster "
+              "was still running.",
               rpc.owner_refusals);
-    hf_metric_head(out, "holdfast_answers_total", "Answers by status.");
+    hf_metric_head(out, "holdfast_answers_total", "Number of HTTP API responses, by status.");
     for (int i = 0; i < HF_STATUS_COUNT; i++)
         hf_metric_sample(out, "holdfast_answers_total", "status", hf_status_name((enum hf_status)i),
                          rpc.answers[i]);
@@ -61,8 +70,9 @@ struct hf_probe_counts hf_daemon_probes(const struct hf_daemon *d)
 
 static void probe_metrics(struct hf_probe_counts counts, struct hf_buf *out)
 {
-    hf_metric_head(out, "holdfast_jobmanager_probes",
-                   "Connected JobManagers, by whether this replica can probe their port.");
+    hf_metric_head(
+        out, "holdfast_jobmanager_probes",
+        "Number of connected JobManagers, by whether this replica can probe their RPC port.");
     hf_metric_sample(out, "holdfast_jobmanager_probes", "state", "reachable", counts.reachable);
     hf_metric_sample(out, "holdfast_jobmanager_probes", "state", "unreachable", counts.unreachable);
 }
@@ -74,20 +84,34 @@ static void journal_metrics(const struct hf_journal *journal, struct hf_buf *out
     struct hf_keyspace ks = hf_journal_confirmed(journal, &revision);
 
     hf_journal_stats(journal, &stats);
-    hf_metric(out, "holdfast_epoch", "Number of the present reign.", hf_journal_epoch(journal));
-    hf_metric(out, "holdfast_revision_total", "Transactions since the store was made.", revision);
-    hf_metric(out, "holdfast_entries", "Keys in the keyspace.", ks.count);
-    hf_metric(out, "holdfast_state_bytes", "Bytes of keys and values.", ks.bytes);
-    hf_metric(out, "holdfast_records_written_total", "Records written to the log.",
-              stats.records_written);
-    hf_metric(out, "holdfast_transactions_written_total", "Transactions in those records.",
-              stats.txns_written);
-    hf_metric(out, "holdfast_record_bytes_total", "Bytes of those records.", stats.bytes_written);
-    hf_metric(out, "holdfast_creates_retried_total", "Writes of a record that were tried again.",
-              stats.creates_retried);
-    hf_metric(out, "holdfast_proofs_total", "Proofs of leadership asked of the storage.",
+    hf_metric(out, "holdfast_epoch",
+              "Epoch of the metadata log as known to this replica. The epoch increases whenever a "
+              "replica becomes leader.",
+              hf_journal_epoch(journal));
+    hf_metric(out, "holdfast_revision_total",
+              "Number of transactions committed since the metadata store was created.", revision);
+    hf_metric(out, "holdfast_entries",
+              "Number of keys in the HA metadata that this replica holds in memory.", ks.count);
+    hf_metric(out, "holdfast_state_bytes",
+              "Size in bytes of the keys and values of the HA metadata that this replica holds in "
+              "memory.",
+              ks.bytes);
+    hf_metric(
+        out, "holdfast_records_written_total",
+        "Number of records written to the metadata log. A record contains a batch of transactions.",
+        stats.records_written);
+    hf_metric(out, "holdfast_transactions_written_total",
+              "Number of transactions written to the metadata log.", stats.txns_written);
+    hf_metric(out, "holdfast_record_bytes_total", "Bytes of records written to the metadata log.",
+              stats.bytes_written);
+    hf_metric(out, "holdfast_creates_retried_total",
+              "Number of retried writes of a record to the metadata log.", stats.creates_retried);
+    hf_metric(out, "holdfast_proofs_total",
+              "Number of reads from the metadata store made to confirm that this replica is still "
+              "the leader.",
               stats.proofs);
-    hf_metric(out, "holdfast_snapshots_total", "Snapshots written.", stats.snapshots);
+    hf_metric(out, "holdfast_snapshots_total", "Number of snapshots written to the metadata store.",
+              stats.snapshots);
 }
 
 /* Allowed, warned, refused. */
@@ -95,7 +119,8 @@ static void admission_metrics(const uint64_t answers[3], struct hf_buf *out)
 {
     static const char *const words[] = {"allowed", "warned", "refused"};
 
-    hf_metric_head(out, "holdfast_admissions_total", "Questions to the webhook, by answer.");
+    hf_metric_head(out, "holdfast_admissions_total",
+                   "Number of admission webhook requests, by decision.");
     for (int i = 0; i < 3; i++)
         hf_metric_sample(out, "holdfast_admissions_total", "answer", words[i], answers[i]);
 }
@@ -147,8 +172,8 @@ void hf_daemon_metrics(struct hf_service *service, const char *clusters, struct 
     const struct hf_journal *journal = hf_replica_journal(d->replica);
     struct hf_keyspace ks = hf_journal_confirmed(journal, NULL);
 
-    hf_metric(out, "holdfast_leader", "1 while this replica leads.", d->leads);
-    hf_metric(out, "holdfast_sessions", "Sessions of JobManagers.",
+    hf_metric(out, "holdfast_leader", "1 if this replica is the leader, otherwise 0.", d->leads);
+    hf_metric(out, "holdfast_sessions", "Number of open JobManager sessions.",
               hf_sessions_count(d->service.sessions));
     rpc_metrics(d->rpc, out);
     probe_metrics(hf_daemon_probes(d), out);
@@ -161,9 +186,13 @@ void hf_daemon_metrics(struct hf_service *service, const char *clusters, struct 
     if (d->leads)
         hf_job_metrics(ks, clusters, d->config->metrics_jobs, out);
     hf_metric_head(out, "holdfast_quota_used",
-                   "What a namespace, or \"\" for all, has of limit.*.");
+                   "Quota usage of a namespace, or of the installation if flink_namespace is "
+                   "empty. In bytes for the quotas state and graphs, otherwise a count.");
     quotas_print(ks, &d->service.quotas, clusters, "holdfast_quota_used", false, out);
-    hf_metric_head(out, "holdfast_quota_limit", "What it may have.");
+    hf_metric_head(
+        out, "holdfast_quota_limit",
+        "Quota limit of a namespace, or of the installation if flink_namespace is empty. In bytes "
+        "for the quotas state and graphs, otherwise a count. Absent if unlimited.");
     quotas_print(ks, &d->service.quotas, clusters, "holdfast_quota_limit", true, out);
     hf_scanner_metrics(d->scanner, out);
     hf_alerts_metrics(d->alerts, out);

@@ -27,21 +27,26 @@ void hf_door_refused(struct hf_door_clients *clients, const char *address, const
 
 void hf_door_client_metrics(const struct hf_door_clients *clients, struct hf_buf *out)
 {
-    hf_metric(out, "holdfast_door_connections", "ZooKeeper clients at door.listen.",
+    hf_metric(out, "holdfast_door_connections",
+              "Number of open connections on the ZooKeeper-compatible endpoint.",
               clients->connections);
-    hf_metric(out, "holdfast_door_connections_total", "Connections that came to door.listen.",
+    hf_metric(out, "holdfast_door_connections_total",
+              "Number of connections accepted on the ZooKeeper-compatible endpoint.",
               clients->accepted);
     hf_metric(out, "holdfast_door_connections_refused_total",
-              "Connections closed for want of room, or because they did not speak ZooKeeper's "
-              "protocol.",
+              "Number of connections to the ZooKeeper-compatible endpoint closed because of a "
+              "limit or a protocol error.",
               clients->refused);
-    hf_metric_head(out, "holdfast_door_clients_gone_total",
-                   "Clients whose connection ended, by the failure detector's verdict.");
+    hf_metric_head(
+        out, "holdfast_door_clients_gone_total",
+        "Number of ZooKeeper client connections that ended, by the failure detector's verdict.");
     for (int i = 0; i < HF_GONE_COUNT; i++)
         hf_metric_sample(out, "holdfast_door_clients_gone_total", "verdict", verdicts[i].word,
                          clients->gone[i]);
-    hf_metric(out, "holdfast_door_sessions_ended_total",
-              "Sessions that were ended early because their client was dead.", clients->ended);
+    hf_metric(
+        out, "holdfast_door_sessions_ended_total",
+        "Number of ZooKeeper sessions ended before their timeout because the client had crashed.",
+        clients->ended);
 }
 
 /* -------------------------------------------------------------------- a client's process */

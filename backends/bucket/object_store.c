@@ -137,11 +137,20 @@ static void store_counters(const struct hf_blob *blob, hf_blob_counter_cb take, 
 {
     const struct hf_object_store *store = hf_object_store_of(blob);
 
-    take(arg, "requests_total", "HTTP requests to the server.", store->requests);
-    take(arg, "retries_total", "Requests that were tried again.", store->retries.count);
-    take(arg, "throttled_total", "Requests that the server put off (429, 503).", store->throttled);
-    take(arg, "http_sent_bytes_total", "Bytes of bodies sent.", store->sent_bytes);
-    take(arg, "http_got_bytes_total", "Bytes of bodies received.", store->got_bytes);
+    take(arg, "requests_total",
+         "Number of HTTP requests sent to the metadata store (S3, OSS and HDFS).", store->requests);
+    take(arg, "retries_total",
+         "Number of retried HTTP requests to the metadata store (S3, OSS and HDFS).",
+         store->retries.count);
+    take(arg, "throttled_total",
+         "Number of requests that the metadata store throttled with HTTP 429 or 503 (S3 and OSS).",
+         store->throttled);
+    take(arg, "http_sent_bytes_total",
+         "HTTP body bytes sent to the metadata store, including retries (S3 and OSS).",
+         store->sent_bytes);
+    take(arg, "http_got_bytes_total",
+         "HTTP body bytes received from the metadata store, including retries (S3 and OSS).",
+         store->got_bytes);
 }
 
 static const struct hf_blob_ops store_ops = {

@@ -68,7 +68,8 @@ void hf_blob_meter_attach(struct hf_blob_meter *meter, struct hf_blob *blob)
 static void print_outcomes(const struct hf_blob_meter *meter, struct hf_buf *out)
 {
     hf_metric_head(out, "holdfast_store_calls_total",
-                   "Calls to the store that have ended, by status.");
+                   "Number of completed calls to the metadata store, by status. NOT_FOUND, EXISTS "
+                   "and CANCELED are not errors.");
     for (int call = 0; call < HF_BLOB_CALLS; call++) {
         for (int status = 0; status < HF_STATUS_COUNT; status++) {
             /* The series for OK is printed at 0 too, so that Prometheus can compute a rate from the
@@ -90,7 +91,7 @@ static void print_outcomes(const struct hf_blob_meter *meter, struct hf_buf *out
 static void print_under_way(const struct hf_blob_meter *meter, struct hf_buf *out)
 {
     hf_metric_head(out, "holdfast_store_calls_under_way",
-                   "Calls to the store that have no answer yet.");
+                   "Number of calls to the metadata store that are in flight.");
     for (int call = 0; call < HF_BLOB_CALLS; call++) {
         uint64_t count = meter->calls[call].begun;
         for (int status = 0; status < HF_STATUS_COUNT; status++)
@@ -105,8 +106,8 @@ static void print_under_way(const struct hf_blob_meter *meter, struct hf_buf *ou
 static void print_times(const struct hf_blob_meter *meter, struct hf_buf *out)
 {
     hf_buf_append_string(out,
-                         "# HELP holdfast_store_call_seconds Time from a call to its answer, "
-                         "with what was tried again.\n"
+                         "# HELP holdfast_store_call_seconds Latency of calls to the metadata "
+                         "store in seconds, including retries.\n"
                          "# TYPE holdfast_store_call_seconds histogram\n");
     for (int call = 0; call < HF_BLOB_CALLS; call++) {
         char labels[64];
@@ -154,8 +155,10 @@ void hf_blob_meter_print(const struct hf_blob_meter *meter, struct hf_buf *out)
     print_outcomes(meter, out);
     print_under_way(meter, out);
     print_times(meter, out);
-    print_counter(&p, "sent_bytes_total", "Bytes that were given to the store.", meter->sent_bytes);
-    print_counter(&p, "read_bytes_total", "Bytes that were read from it.", meter->read_bytes);
+    print_counter(&p, "sent_bytes_total", "Object bytes written to the metadata store.",
+                  meter->sent_bytes);
+    print_counter(&p, "read_bytes_total", "Object bytes read from the metadata store.",
+                  meter->read_bytes);
     if (meter->blob->ops->counters != NULL)
         meter->blob->ops->counters(meter->blob, print_counter, &p);
 }

@@ -374,10 +374,13 @@ static void hdfs_counters(const struct hf_blob *blob, hf_blob_counter_cb take, v
 {
     const struct hf_hdfs *hdfs = hf_hdfs_of(blob);
 
-    take(arg, "requests_total", "HTTP requests to NameNodes and DataNodes.", hdfs->requests);
-    take(arg, "retries_total", "Requests that were tried again.", hdfs->retries.count);
-    take(arg, "failovers_total", "Turns to another NameNode.", hdfs->failovers);
-    take(arg, "doubts_total", "Renames whose answer was lost.", hdfs->doubts);
+    take(arg, "requests_total",
+         "Number of HTTP requests sent to the metadata store (S3, OSS and HDFS).", hdfs->requests);
+    take(arg, "retries_total",
+         "Number of retried HTTP requests to the metadata store (S3, OSS and HDFS).",
+         hdfs->retries.count);
+    take(arg, "failovers_total", "Number of switches to another HDFS NameNode.", hdfs->failovers);
+    take(arg, "doubts_total", "Number of HDFS renames whose response was lost.", hdfs->doubts);
 }
 
 static const struct hf_blob_ops hdfs_ops = {

@@ -175,12 +175,12 @@ static void job_alert(const struct hf_collector *c, const struct hf_watched *w,
 
     if (w->failures[worse] >= c->config->alerts_gc_failures)
         hf_alerts_set(alerts, true, HF_ALERT_GC_FAILING, &labels, HF_ALERT_WARNING,
-                      "%u times in a row: %s", w->failures[worse],
+                      "%u consecutive failures: %s", w->failures[worse],
                       w->last[worse] != NULL ? w->last[worse]->text : "");
     if (w->oldest_ms > 0 &&
         w->oldest_ms + c->config->gc_grace + c->config->alerts_discards_age < wall)
         hf_alerts_set(alerts, true, HF_ALERT_DISCARDS_STUCK, &labels, HF_ALERT_WARNING,
-                      "%" PRIu64 " deletions are recorded, the oldest for %" PRIu64 " h",
+                      "%" PRIu64 " deletions are pending, the oldest for %" PRIu64 " h",
                       w->discards, (wall - w->oldest_ms) / 3600000);
 }
 
@@ -200,21 +200,32 @@ void hf_collector_metrics(const struct hf_collector *c, struct hf_buf *out)
 {
     struct sums sums = sums_of(c);
 
-    hf_metric(out, "holdfast_gc_jobs", "Jobs whose checkpoints are looked after.", c->count);
+    hf_metric(out, "holdfast_gc_jobs", "Number of jobs that the garbage collector tracks.",
+              c->count);
     hf_metric(out, "holdfast_gc_discards",
-              "Checkpoints whose deletion is recorded and not finished.", sums.discards);
-    hf_metric(out, "holdfast_gc_failing_jobs", "Jobs whose last collection failed.", sums.failing);
+              "Number of checkpoints whose deletion is recorded but not finished.", sums.discards);
+    hf_metric(out, "holdfast_gc_failing_jobs",
+              "Number of jobs whose last garbage collection failed.", sums.failing);
     hf_metric(out, "holdfast_gc_requests_expected",
-              "Requests to the storage that the sweeps of one gc.interval need.", sums.requests);
-    hf_metric(out, "holdfast_gc_working", "1 while a job is collected.", hf_collector_is_busy(c));
-    hf_metric(out, "holdfast_gc_discards_finished_total", "Discards that the daemon has finished.",
-              c->struck);
+              "Estimated number of requests to checkpoint storage that the sweeps of one "
+              "gc.interval require.",
+              sums.requests);
+    hf_metric(out, "holdfast_gc_working",
+              "1 while a garbage collection task is running, otherwise 0.",
+              hf_collector_is_busy(c));
+    hf_metric(out, "holdfast_gc_discards_finished_total",
+              "Number of pending checkpoint deletions that the daemon finished.", c->struck);
     hf_metric(out, "holdfast_gc_files_total",
-              "Files that the daemon has deleted or moved to a trash.", c->files);
-    hf_metric(out, "holdfast_gc_bytes_total", "Bytes of those files.", c->bytes);
-    hf_metric(out, "holdfast_gc_plans_total", "Folders that were judged.",
+              "Number of files that garbage collection deleted or moved to the trash.", c->files);
+    hf_metric(out, "holdfast_gc_bytes_total",
+              "Bytes of the files that garbage collection deleted or moved to the trash.",
+              c->bytes);
+    hf_metric(out, "holdfast_gc_plans_total",
+              "Number of read-only garbage collection scans of a job's checkpoint directory.",
               c->runs[HF_COLLECT_PLAN]);
-    hf_metric(out, "holdfast_gc_sweeps_total", "Folders that were swept.",
+    hf_metric(out, "holdfast_gc_sweeps_total",
+              "Number of garbage collection sweeps of a job's checkpoint directory.",
               c->runs[HF_COLLECT_SWEEP]);
-    hf_metric(out, "holdfast_gc_failures_total", "Collections that failed.", c->failures);
+    hf_metric(out, "holdfast_gc_failures_total", "Number of failed garbage collection tasks.",
+              c->failures);
 }

@@ -497,13 +497,16 @@ void hf_alerts_metrics(const struct hf_alerts *alerts, struct hf_buf *out)
     for (size_t i = 0; (alert = hf_alert_at(alerts->engine, i)) != NULL; i++)
         firing[alert->severity] += alert->state == HF_ALERT_FIRING;
     hf_metric_head(out, "holdfast_alerts_firing",
-                   "Alerts that are firing, silenced ones included.");
+                   "Number of built-in alerts that are firing, including silenced alerts. Only the "
+                   "leading replica counts alerts about clusters.");
     for (int s = 0; s < HF_ALERT_SEVERITIES; s++)
         hf_metric_sample(out, "holdfast_alerts_firing", "severity",
                          hf_alert_severity_name((enum hf_alert_severity)s), firing[s]);
     hf_metric(out, "holdfast_alerts_dropped_total",
-              "Conditions that found no room among the alerts.", hf_alert_dropped(alerts->engine));
-    hf_metric_head(out, "holdfast_notifications_total", "Messages to channels, by outcome.");
+              "Number of built-in alerts dropped because the limit of active alerts was reached.",
+              hf_alert_dropped(alerts->engine));
+    hf_metric_head(out, "holdfast_notifications_total",
+                   "Number of attempts to deliver an alert notification, by channel and outcome.");
     for (int c = 0; c < HF_ALERT_CHANNELS; c++) {
         const char *name = hf_alert_channel_name((enum hf_alert_channel)c);
         const uint64_t counts[] = {alerts->told[c].sent, alerts->told[c].failed};

@@ -44,8 +44,8 @@ static void alert_age(const struct hf_observer *o, const struct hf_observer_clus
 
     if (takes_them && age > age_max(o->config, job))
         hf_alerts_set(o->alerts, true, HF_ALERT_CHECKPOINT_OLD, &labels, HF_ALERT_WARNING,
-                      "%.200s: its newest checkpoint, %" PRIu64 ", is %" PRIu64
-                      " s old; its interval is %" PRIu64 " s",
+                      "%.200s: the latest checkpoint, %" PRIu64 ", is %" PRIu64
+                      " s old; the checkpoint interval is %" PRIu64 " s",
                       name_of(job), job->id_newest, age / 1000, job->config.interval_ms / 1000);
 }
 
@@ -91,13 +91,14 @@ void hf_observer_alert_job(struct hf_observer_cluster *c, const struct hf_observ
                   job->took_ms / 1000);
     hf_alerts_set(alerts, runs && job->failures_in_a_row >= config->alerts_checkpoint_failures,
                   HF_ALERT_CHECKPOINT_FAILING, &labels, HF_ALERT_WARNING,
-                  "%.200s: %" PRIu64 " checkpoints have failed in a row", name_of(job),
+                  "%.200s: %" PRIu64 " consecutive checkpoints failed", name_of(job),
                   job->failures_in_a_row);
     hf_alerts_set(alerts, runs && restarts >= enough, HF_ALERT_JOB_RESTARTING, &labels,
                   HF_ALERT_WARNING, "%.200s: restarted %zu times within %" PRIu64 " s",
                   name_of(job), restarts, config->alerts_window / 1000);
     hf_alerts_set(alerts, strcmp(job->state, "FAILED") == 0, HF_ALERT_JOB_FAILED, &labels,
-                  HF_ALERT_CRITICAL, "%.200s: it has failed, and does not restart", name_of(job));
+                  HF_ALERT_CRITICAL, "%.200s: the job has failed and will not restart",
+                  name_of(job));
 }
 
 void hf_observer_alert_cluster(struct hf_observer_cluster *c)
@@ -166,24 +167,36 @@ struct series {
     bool is_ms;
 };
 
-#define SERIES(name) "holdfast_observed_job_" name
 #define FIELD(field) offsetof(struct hf_observer_job, field)
 static const struct series all_series[] = {
-    {SERIES("checkpoint_id"), "Number of the newest checkpoint.", FIELD(id_newest), false},
-    {SERIES("checkpoint_completed_seconds"), "When it was completed, Unix time.",
+    {"holdfast_observed_job_checkpoint_id", "ID of the observed job's latest checkpoint.",
+     FIELD(id_newest), false},
+    {"holdfast_observed_job_checkpoint_completed_seconds",
+     "Completion time of the observed job's latest checkpoint, in seconds since the Unix epoch.",
      FIELD(completed_ms), true},
-    {SERIES("checkpoint_duration_seconds"), "How long it took.", FIELD(took_ms), true},
-    {SERIES("checkpoint_bytes"), "Size of the state in it.", FIELD(size), false},
-    {SERIES("checkpoint_written_bytes"), "What of that it wrote itself.", FIELD(written), false},
-    {SERIES("checkpoint_failures_in_a_row"), "Checkpoints that failed since one was completed.",
-     FIELD(failures_in_a_row), false},
-    {SERIES("checkpoints_completed_total"), "Checkpoints, as its JobManager counts.",
-     FIELD(completed), false},
-    {SERIES("checkpoints_failed_total"), "Checkpoints that failed, as its JobManager counts.",
-     FIELD(failed), false},
-    {SERIES("checkpoints_missed_total"), "Checkpoints that no look has seen.", FIELD(missed),
+    {"holdfast_observed_job_checkpoint_duration_seconds",
+     "Duration of the observed job's latest checkpoint in seconds.", FIELD(took_ms), true},
+    {"holdfast_observed_job_checkpoint_bytes",
+     "Full state size of the observed job's latest checkpoint in bytes.", FIELD(size), false},
+    {"holdfast_observed_job_checkpoint_written_bytes",
+     "Bytes uploaded for the observed job's latest checkpoint (incremental size).", FIELD(written),
      false},
-    {SERIES("restarts_total"), "Restarts, as its JobManager counts.", FIELD(restarts), false},
+    {"holdfast_observed_job_checkpoint_failures_in_a_row",
+     "Number of the observed job's checkpoints that failed since its last completed checkpoint.",
+     FIELD(failures_in_a_row), false},
+    {"holdfast_observed_job_checkpoints_completed_total",
+     "Number of completed checkpoints of the observed job, as reported by its JobManager.",
+     FIELD(completed), false},
+    {"holdfast_observed_job_checkpoints_failed_total",
+     "Number of failed checkpoints of the observed job, as reported by its JobManager.",
+     FIELD(failed), false},
+    {"holdfast_observed_job_checkpoints_missed_total",
+     "Number of the observed job's checkpoints that left the JobManager's history before the "
+     "daemon polled them.",
+     FIELD(missed), false},
+    {"holdfast_observed_job_restarts_total",
+     "Number of restarts of the observed job, as reported by its JobManager.", FIELD(restarts),
+     false},
 };
 
 /* One sample for each job that has not ended and of which an answer has come, metrics.jobs.limit
@@ -223,8 +236,8 @@ static uint64_t samples_print(const struct hf_observer *o, const char *clusters,
             else
                 snprintf(labels + n, sizeof labels - (size_t)n, ",state=\"%s\"",
                          hf_metric_label(job->state, state, sizeof state));
-            hf_metric_value(out, series != NULL ? series->name : SERIES("state"), labels, value,
-                            series != NULL && series->is_ms);
+            hf_metric_value(out, series != NULL ? series->name : "holdfast_observed_job_state",
+                            labels, value, series != NULL && series->is_ms);
         }
     }
     return more;
@@ -242,25 +255,36 @@ void hf_observer_metrics(const struct hf_observer *o, const char *clusters, stru
         jobs += o->clusters[i]->job_count;
     }
     hf_metric(out, "holdfast_observed_clusters",
-              "Clusters that are looked at through their REST interface, and answer.", answering);
-    hf_metric(out, "holdfast_observed_clusters_silent", "Those that do not answer.", silent);
-    hf_metric(out, "holdfast_observed_jobs", "Jobs that they tell of.", jobs);
-    hf_metric(out, "holdfast_observed_looks_total", "Lists of jobs that came.", o->looks);
-    hf_metric(out, "holdfast_observed_failures_total", "Looks that failed.", o->failures);
-    hf_metric(out, "holdfast_observed_checkpoints_total", "Checkpoints and savepoints recorded.",
-              o->recorded);
+              "Number of observed clusters whose REST endpoint responds.", answering);
+    hf_metric(out, "holdfast_observed_clusters_silent",
+              "Number of observed clusters whose REST endpoint does not respond.", silent);
+    hf_metric(out, "holdfast_observed_jobs", "Number of jobs in all observed clusters.", jobs);
+    hf_metric(out, "holdfast_observed_looks_total",
+              "Number of successful polls of an observed cluster's job list.", o->looks);
+    hf_metric(out, "holdfast_observed_failures_total",
+              "Number of failed polls of an observed cluster.", o->failures);
+    hf_metric(out, "holdfast_observed_checkpoints_total",
+              "Number of checkpoints and savepoints recorded for all observed jobs.", o->recorded);
     hf_metric(out, "holdfast_observed_checkpoints_missed_total",
-              "Checkpoints that were completed between two looks and seen in none.", o->missed);
+              "Number of checkpoints of all observed jobs that left the JobManager's history "
+              "before the daemon polled them.",
+              o->missed);
     hf_metric(out, "holdfast_observed_checkpoints_maybe_missed_total",
-              "At most so many more, before a JobManager failed.", o->maybe_missed);
-    hf_metric(out, "holdfast_observed_not_written_total", "Looks that the store did not take.",
+              "Maximum number of unrecorded checkpoints that observed jobs may have completed "
+              "between the last poll and a JobManager failure.",
+              o->maybe_missed);
+    hf_metric(out, "holdfast_observed_not_written_total",
+              "Number of poll results of observed clusters that could not be written to the "
+              "metadata store.",
               o->not_written);
     if (o->config->metrics_jobs == 0)
         return;
-    hf_metric_head(out, SERIES("state"), "1 with the state it is in.");
+    hf_metric_head(out, "holdfast_observed_job_state",
+                   "State of the observed job, in the label state. The value is always 1.");
     uint64_t more = samples_print(o, clusters, NULL, out);
     hf_metric(out, "holdfast_observed_jobs_without_series",
-              "Jobs over metrics.jobs.limit, which only the sums count.", more);
+              "Number of observed jobs that have no per-job series because of metrics.jobs.limit.",
+              more);
     /* Metric by metric, since all samples of one have to stand together. */
     for (size_t i = 0; i < HF_COUNT_OF(all_series); i++) {
         hf_metric_head(out, all_series[i].name, all_series[i].help);

@@ -95,13 +95,18 @@ void hf_door_proxy_metrics(const struct hf_door_proxy *door, struct hf_buf *out)
 {
     hf_door_client_metrics(&door->clients, out);
     hf_metric(out, "holdfast_door_connections_unserved_total",
-              "Connections for which no server of door.upstream could be reached.", door->unserved);
+              "Number of ZooKeeper client connections for which no server in door.upstream was "
+              "reachable.",
+              door->unserved);
     hf_metric(out, "holdfast_door_server_failures_total",
-              "Failed attempts to reach a server of door.upstream.", door->attempts_failed);
+              "Number of failed connection attempts to a ZooKeeper server in door.upstream.",
+              door->attempts_failed);
     hf_metric(out, "holdfast_door_sessions_kept_total",
-              "Sessions that were resumed before they were ended.", door->resumed);
+              "Number of ZooKeeper sessions that their client resumed before the proxy ended them.",
+              door->resumed);
     hf_metric(out, "holdfast_door_sessions_not_ended_total",
-              "Sessions of killed clients that ZooKeeper was not able to end.", door->unended);
+              "Number of sessions of crashed clients that the proxy failed to end in ZooKeeper.",
+              door->unended);
 }
 
 void hf_door_proxy_close(struct hf_door_proxy *door)

@@ -368,16 +368,22 @@ void hf_door_server_metrics(const struct hf_door_server *server, struct hf_buf *
 
     hf_znode_core_stats(server->core, &stats);
     hf_door_client_metrics(&server->clients, out);
-    hf_metric(out, "holdfast_door_sessions", "Sessions of ZooKeeper clients, connected or not.",
+    hf_metric(out, "holdfast_door_sessions",
+              "Number of sessions on the ZooKeeper-compatible endpoint, including those of "
+              "disconnected clients.",
               stats.sessions);
-    hf_metric(out, "holdfast_door_watches", "Paths that ZooKeeper clients watch.", stats.watches);
-    hf_metric(out, "holdfast_door_requests_total", "Requests of ZooKeeper clients.",
+    hf_metric(out, "holdfast_door_watches", "Number of paths that ZooKeeper clients watch.",
+              stats.watches);
+    hf_metric(out, "holdfast_door_requests_total", "Number of requests from ZooKeeper clients.",
               stats.requests);
-    hf_metric(out, "holdfast_door_events_total", "Changes that ZooKeeper clients were told of.",
-              stats.events);
-    hf_metric(out, "holdfast_door_fenced_total", "Writes refused because another JobManager leads.",
-              stats.fenced);
+    hf_metric(out, "holdfast_door_events_total",
+              "Number of watch events sent to ZooKeeper clients.", stats.events);
+    hf_metric(
+        out, "holdfast_door_fenced_total",
+        "Number of writes by ZooKeeper clients rejected because another JobManager is the leader.",
+        stats.fenced);
     hf_metric(out, "holdfast_door_clients_moved_total",
-              "Times that a client went on with another leading replica, on the same connection.",
+              "Number of times a ZooKeeper client was handed to a new leading replica without "
+              "losing its connection.",
               server->moved);
 }

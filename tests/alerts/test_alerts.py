@@ -102,7 +102,7 @@ class Channels(Case):
             self.assertEqual(message.status, "firing")
             text = message.text.replace("＜", "<")
             self.assertTrue(text.startswith(f"[CRITICAL] Holdfast: default/{ODD}: A cluster with jobs has no leader\n"), text)
-            self.assertIn("1 job(s) of it have not ended, and no JobManager leads it", text)
+            self.assertIn("The cluster has 1 unfinished job(s) and no leading JobManager", text)
         first = mail.wait(lambda mails: mails and mails[0], "a mail")
         headers = dict(first["headers"])
         self.assertEqual((first["from"], first["to"], first["tls"], first["user"], first["defects"]),
@@ -386,12 +386,12 @@ class Settings(Case):
         url, empty = self.file("url", self.services.url("webhook")), self.file("empty", "\n")
         template = self.file("template", '{"x": "{{nothing}}"}')
         for settings, error in (
-                ({"alerts_silence": "no-such-rule"}, "names no rule"), ({"alerts_silence": "orphans-found@default"}, "NAMESPACE/CLUSTER"),
+                ({"alerts_silence": "no-such-rule"}, "matches no alert rule"), ({"alerts_silence": "orphans-found@default"}, "NAMESPACE/CLUSTER"),
                 ({"alerts_severity": "loud"}, "none of info, warning, critical"),
                 ({"alerts_slack_url__file": "/nowhere/at/all"}, "alerts.slack.url-file: /nowhere/at/all: No such file"),
                 ({"alerts_slack_url__file": empty}, "does not hold one line"),
                 ({"alerts_slack_url__file": self.file("no-url", "slack.example.com")}, "does not hold an http"),
-                ({"alerts_webhook_url__file": url, "alerts_webhook_template__file": template}, r"""'\{\{nothing\}\}"\}' is none of"""),
+                ({"alerts_webhook_url__file": url, "alerts_webhook_template__file": template}, r"""'\{\{nothing\}\}"\}' is not a placeholder"""),
                 ({"alerts_webhook_template__file": template}, "need alerts.webhook.url-file"),
                 ({"alerts_dingtalk_secret__file": url}, "needs alerts.dingtalk.url-file"),
                 ({"alerts_email_server": "mail.example.com:25"}, "begins with neither smtp:// nor smtps://"),

@@ -113,8 +113,8 @@ HF_TEST(alerts_message, says_what_is_wrong_with_whom_and_since_when)
     hf_buf_init(&out, 10000);
     cr_assert(hf_alert_plain_text(&m, 5000, &out) && hf_buf_append_u8(&out, 0));
     cr_assert_str_eq((char *)out.data,
-                     "[CRITICAL] prod: default/orders: The newest checkpoint is old\n\n"
-                     "FIRING critical: The newest checkpoint is old\n  it is 5 min old\n"
+                     "[CRITICAL] prod: default/orders: The latest checkpoint is too old\n\n"
+                     "FIRING critical: The latest checkpoint is too old\n  it is 5 min old\n"
                      "  default/orders, j1; checkpoint-old, since 2023-11-14 22:08:20 UTC\n\n"
                      "replica hf-1, 2023-11-14 22:13:20 UTC\n");
     alerts[0].state = HF_ALERT_OVER;
@@ -124,8 +124,8 @@ HF_TEST(alerts_message, says_what_is_wrong_with_whom_and_since_when)
     hf_buf_clear(&out);
     cr_assert(hf_alert_plain_text(&m, 5000, &out) && hf_buf_append_u8(&out, 0));
     cr_assert_str_eq((char *)out.data,
-                     "[RESOLVED] prod: default/orders: The newest checkpoint is old\n\n"
-                     "RESOLVED: The newest checkpoint is old\n  it is 5 min old\n"
+                     "[RESOLVED] prod: default/orders: The latest checkpoint is too old\n\n"
+                     "RESOLVED: The latest checkpoint is too old\n  it is 5 min old\n"
                      "  default/orders, j1; checkpoint-old, lasted 5 min\n\n"
                      "replica hf-1, 2023-11-14 22:13:20 UTC\n");
     hf_buf_release(&out);
@@ -158,7 +158,8 @@ HF_TEST(alerts_message, of_none_to_many_alerts_fits_each_service)
             }
             json_t *wecom = loaded(HF_ALERT_WECOM, &m);
             cr_assert_leq(strlen(at(wecom, "text", "content")), 2048);
-            cr_assert_not_null(strstr(at(wecom, "text", "content"), "more: holdfast alerts list"));
+            cr_assert_not_null(
+                strstr(at(wecom, "text", "content"), "more; see holdfast alerts list"));
             json_decref(wecom);
             json_t *slack = loaded(HF_ALERT_SLACK, &m);
             const json_t *blocks = json_object_get(slack, "blocks");
@@ -231,7 +232,7 @@ HF_TEST(alerts_message, a_test_says_that_it_is_one)
     m.firing = 0;
     json_t *webhook = loaded(HF_ALERT_WEBHOOK, &m);
     cr_assert_str_eq(at(webhook, "status", NULL), "test");
-    cr_assert_str_eq(at(webhook, "title", NULL), "[TEST] prod: this is a test, nothing is wrong");
+    cr_assert_str_eq(at(webhook, "title", NULL), "[TEST] prod: test notification");
     json_decref(webhook);
 }
 
