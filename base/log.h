@@ -31,6 +31,8 @@ bool hf_log_enabled(enum hf_log_level level);
  * one word, or would act on a terminal, is quoted here, so that no value can add a field or a
  * line. Therefore the format has no quotes around a %s.
  *
+ * Describe each event in scripts/reference/log_events.toml.
+ *
  * Safe from any thread; lines do not mix. A line of more than 2 KiB is cut. One that cannot be
  * written is lost, and nobody is told. */
 void hf_log(enum hf_log_level level, const char *event, const char *format, ...) HF_PRINTF(3, 4);

@@ -4,6 +4,9 @@
  * registered, and a metric costs nothing between two scrapes. A name that was released stays, as
  * dashboards and alert rules of users refer to it.
  *
+ * scripts/reference extracts docs/reference/metrics.md from the callers, so pass the name and the
+ * help as string literals. The help must name its subject and unit: Grafana shows it alone.
+ *
  * Values of labels that come from outside have to pass hf_metric_label. */
 #ifndef HF_BASE_METRIC_H
 #define HF_BASE_METRIC_H

@@ -377,13 +377,12 @@ int hf_cli_print_reference(const struct hf_cli *cli)
     const struct page page = {cli->out, MARKDOWN};
 
     fputs(
-        "<!-- Generated from the command table: holdfast __reference >docs/reference/commands.md "
+        "<!-- Generated from the command table. Do not edit; run: python3 -m scripts.reference "
         "-->\n"
         "# Command reference\n",
         page.out);
     paragraph(&page, introduction);
-    paragraph(&page,
-              "[The command line](../cli.md) describes contexts, lists and shell completion.");
+    paragraph(&page, "[The command line](cli.md) describes contexts, lists and shell completion.");
     paragraph(&page, exit_codes);
     fputs("\n| Command | Read-only | Summary\n|---|---|---\n", page.out);
     for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++)

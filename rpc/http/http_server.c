@@ -43,6 +43,8 @@ enum {
     /* Read at a time during a handshake. A client's hello is smaller, and what is read has to
      * wait. */
     SHAKE_SIZE = 4 * 1024,
+    /* Unread bytes of an event stream before its connection is closed. */
+    STREAM_BYTES_MAX = 256 * 1024,
     /* How exact the time-outs are. */
     SWEEP_MS = 250,
 };
@@ -53,7 +55,7 @@ static void conn_run(struct hf_http_conn *conn, const char *data, size_t size);
 void hf_http_options_default(struct hf_http_options *options, const struct hf_config *config)
 {
     *options = (struct hf_http_options){
-        .config = config, .idle_crowded_ms = 75000, .stream_bytes_max = 256 * 1024};
+        .config = config, .idle_crowded_ms = 75000, .stream_bytes_max = STREAM_BYTES_MAX};
 }
 
 static uint64_t now_ms(const struct hf_http_server *server)

@@ -6,7 +6,6 @@ import subprocess
 import pytest
 
 from tests.cli import lines, rows
-from tests.lib.paths import ROOT
 from tests.rpc.harness import CLI
 
 each_row = pytest.mark.parametrize("row", rows.ROWS, ids=lambda row: row.name)
@@ -35,11 +34,6 @@ def test_the_examples_parse_without_a_warning(row):
         words = itertools.takewhile(lambda word: word[:1] not in ("|", "<", ">", ";", "&"), lexer)
         done = subprocess.run([CLI, "__check", *words], capture_output=True, text=True, check=False)
         assert (done.returncode, done.stderr, done.stdout.split()[:1]) == (0, "", [row.verb]), f"{example}: {done.stderr}"
-
-
-def test_the_reference_page_is_current():
-    generated = subprocess.run([CLI, "__reference"], capture_output=True, text=True, check=True).stdout
-    assert (ROOT / "docs/reference/commands.md").read_text("utf-8") == generated, "run `holdfast __reference >docs/reference/commands.md`"
 
 
 def test_every_option_is_taken_by_a_command():

@@ -105,10 +105,6 @@ class Settings(unittest.TestCase):
         self.assertEqual(code, 2, text)
         self.assertIn(expected, text)
 
-    def test_the_reference_in_the_manual_is_up_to_date(self):
-        generated = subprocess.run([DAEMON, "--config-reference"], capture_output=True, text=True, check=True).stdout
-        self.assertEqual(Path(ROOT, "docs/reference/settings.md").read_text("utf-8"), generated, "run: holdfastd --config-reference > docs/reference/settings.md")
-
     def test_an_unknown_key_names_the_nearest(self):
         self.refused("did you mean 'session.close-grace'", "-D", "session.close-grce=1s")
 
