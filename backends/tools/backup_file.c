@@ -28,11 +28,11 @@ enum hf_status hf_backup_file_pump(FILE *file, struct hf_backup_reader *reader,
     size_t size;
 
     if (piece == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory to read a backup");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while reading the backup");
     while (status == HF_OK && (size = fread(piece, 1, PIECE, file)) > 0)
         status = hf_backup_read(reader, (struct hf_bytes){piece, size}, err);
     if (status == HF_OK && ferror(file))
-        return hf_error_set(err, HF_UNAVAILABLE, "the backup cannot be read: %s", strerror(errno));
+        return hf_error_set(err, HF_UNAVAILABLE, "cannot read the backup: %s", strerror(errno));
     return status == HF_OK ? hf_backup_read_end(reader, err) : status;
 }
 
@@ -68,9 +68,11 @@ static enum hf_status name_cb(void *arg, const char *name, struct hf_error *err)
             continue;
         }
         c->hash = hf_hash_new();
-        return c->hash != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "no memory for a hash");
+        return c->hash != NULL
+                   ? HF_OK
+                   : hf_error_set(err, HF_NO_MEMORY, "out of memory while computing a hash");
     }
-    return hf_error_set(err, HF_CORRUPT, "the backup is damaged: nothing in its state refers to %s",
+    return hf_error_set(err, HF_CORRUPT, "the backup is corrupt: its state does not reference %s",
                         name);
 }
 
@@ -117,13 +119,13 @@ enum hf_status hf_backup_file_read(FILE *file, struct hf_backup_file *out, struc
 
     *out = (struct hf_backup_file){0};
     if (!hf_snapshot_decoder_init(&check.decoder))
-        return hf_error_set(err, status, "no memory to read a backup");
+        return hf_error_set(err, status, "out of memory while reading the backup");
     if (hf_backup_reader_init(&reader, &visitor))
         status = hf_backup_file_pump(file, &reader, err);
     else
-        hf_error_set(err, status, "no memory to read a backup");
+        hf_error_set(err, status, "out of memory while reading the backup");
     if (status == HF_OK && !check.has_state)
-        status = hf_error_set(err, HF_CORRUPT, "the backup is damaged: it holds no state");
+        status = hf_error_set(err, HF_CORRUPT, "the backup is corrupt: it contains no state");
     while (status == HF_OK && payload_next(&check))
         file_unusable(&check);
     if (status == HF_OK) {

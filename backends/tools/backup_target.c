@@ -28,7 +28,8 @@ static enum hf_status file_failed(struct hf_error *err, const char *path, const 
 
 static enum hf_status no_directory(const char *path, struct hf_error *err)
 {
-    return hf_error_set(err, HF_NOT_FOUND, "there is no folder '%.300s': make it first", path);
+    return hf_error_set(err, HF_NOT_FOUND, "the directory '%.300s' does not exist; create it first",
+                        path);
 }
 
 static bool is_pipe(const struct hf_backup_target *t)
@@ -66,7 +67,7 @@ static enum hf_status target_name(struct hf_backup_target *t, const char *given,
 static enum hf_status there_already(const struct hf_backup_target *t, struct hf_error *err)
 {
     return hf_error_set(err, HF_EXISTS,
-                        "%.300s is there already: take another name, or --overwrite", t->path);
+                        "%.300s already exists; choose another name or use --overwrite", t->path);
 }
 
 /* A run holds a lock on its scratch file. The kernel releases it however the run ends, so what a
@@ -91,10 +92,10 @@ static bool part_is_own(const struct hf_backup_target *t)
 
 static enum hf_status part_refused(const struct hf_backup_target *t, struct hf_error *err)
 {
-    return hf_error_set(err, HF_CONFLICT,
-                        "another backup is being written to %.300s: wait until it is done, or take "
-                        "another name",
-                        t->path);
+    return hf_error_set(
+        err, HF_CONFLICT,
+        "another backup is being written to %.300s; wait until it finishes or choose another name",
+        t->path);
 }
 
 /* Makes the scratch file, in the place of one that a killed run has left. */
@@ -142,14 +143,15 @@ enum hf_status hf_backup_target_open(struct hf_backup_target *t, const char *giv
 enum hf_status hf_backup_target_begin(struct hf_backup_target *t, struct hf_error *err)
 {
     if (t->reader.offset > 0 && is_pipe(t))
-        return hf_error_set(err, HF_INVALID,
-                            "the backup broke off, and a pipe cannot be emptied: start again");
+        return hf_error_set(
+            err, HF_INVALID,
+            "the backup was interrupted and cannot be restarted on a pipe; run the command again");
     if (t->reader.offset > 0 && (ftruncate(t->fd, 0) != 0 || lseek(t->fd, 0, SEEK_SET) != 0))
         return file_failed(err, t->part, "cannot write");
     hf_backup_reader_release(&t->reader);
     return hf_backup_reader_init(&t->reader, NULL)
                ? HF_OK
-               : hf_error_set(err, HF_NO_MEMORY, "no memory for a backup");
+               : hf_error_set(err, HF_NO_MEMORY, "out of memory while writing the backup");
 }
 
 enum hf_status hf_backup_target_write(struct hf_backup_target *t, struct hf_bytes bytes,
@@ -203,13 +205,13 @@ enum hf_status hf_backup_target_close(struct hf_backup_target *t, enum hf_status
         status = file_failed(err, t->part, "cannot flush");
     bool is_own = part_is_own(t);
     if (status == HF_OK && !is_own)
-        status =
-            hf_error_set(err, HF_CONFLICT,
-                         "%.300s was removed or replaced before the backup was complete: start "
-                         "again",
-                         t->part);
+        status = hf_error_set(
+            err, HF_CONFLICT,
+            "%.300s was removed or replaced before the backup was complete; run the command again",
+            t->part);
     if (status == HF_OK && name_give(t) != 0)
-        status = errno == EEXIST ? there_already(t, err) : file_failed(err, t->path, "cannot make");
+        status =
+            errno == EEXIST ? there_already(t, err) : file_failed(err, t->path, "cannot create");
     if (status != HF_OK && is_own)
         unlink(t->part);
     close(t->fd);

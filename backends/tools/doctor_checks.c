@@ -127,7 +127,7 @@ static void try_store(struct hf_store_trial *trial, const struct hf_config *conf
     char name[NAME_SIZE];
 
     if (uv_loop_init(&a.loop) != 0) {
-        hf_error_set(&err, HF_LIMIT, "no more file descriptors");
+        hf_error_set(&err, HF_LIMIT, "too many open files");
         trial_note(trial, HF_TRIAL_OPEN, HF_LIMIT, &err);
         return;
     }
@@ -181,7 +181,8 @@ void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config
     random_name("doctor-", name, sizeof name);
     snprintf(own, sizeof own, "%s/%s", folder, name);
     if (mkdir(own, 0700) != 0) {
-        hf_error_set(&err, HF_UNAVAILABLE, "make the folder '%s': %s", own, strerror(errno));
+        hf_error_set(&err, HF_UNAVAILABLE, "cannot create the directory '%s': %s", own,
+                     strerror(errno));
         trial_note(trial, HF_TRIAL_OPEN, HF_OK, NULL);
         trial_note(trial, HF_TRIAL_CREATE, HF_UNAVAILABLE, &err);
         return;
@@ -200,7 +201,7 @@ enum hf_status hf_trial_store_settings(const struct hf_config *config, struct hf
     if (hf_trial_folder(config) != NULL)
         return HF_OK;
     if (uv_loop_init(&loop) != 0)
-        return hf_error_set(err, HF_LIMIT, "no more file descriptors");
+        return hf_error_set(err, HF_LIMIT, "too many open files");
     enum hf_status status = hf_registry_blob_open(&blob, &loop, config->store, &options, err);
     hf_blob_loop_close(&loop, blob);
     return status;
@@ -216,7 +217,7 @@ enum hf_status hf_trial_election(const struct hf_config *config, struct hf_error
     uv_loop_t loop;
 
     if (uv_loop_init(&loop) != 0)
-        return hf_error_set(err, HF_LIMIT, "no more file descriptors");
+        return hf_error_set(err, HF_LIMIT, "too many open files");
     enum hf_status status = hf_registry_election_open(&lease, &loop, config, &listener, err);
     if (status == HF_OK)
         hf_lease_close(lease, NULL, NULL);

@@ -97,7 +97,7 @@ static enum hf_status write_large(struct copying *c, const char *name, struct hf
     struct hf_blob_writer *writer = hf_blob_writer_open(to->blob, name);
 
     if (writer == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory to write %s", name);
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while writing %s", name);
     while (status == HF_OK && at < size) {
         if (at > 0)
             status = read_piece(c, &c->from, name, at, err);
@@ -109,7 +109,7 @@ static enum hf_status write_large(struct copying *c, const char *name, struct hf
         status = wait_for(c, to, &to->call, name, err);
     }
     if (status == HF_OK && at != size)
-        status = hf_error_set(err, HF_CONFLICT, "%s has changed while it was read", name);
+        status = hf_error_set(err, HF_CONFLICT, "%s changed while it was being read", name);
     if (status == HF_OK) {
         hf_blob_writer_commit(writer, &to->call.req, hf_blob_waited_cb);
         return wait_for(c, to, &to->call, name, err);
@@ -128,9 +128,10 @@ static enum hf_status object_judged(struct copying *c, const char *name, enum hf
 
     if (!equal)
         return hf_error_set(err, wrote == HF_EXISTS ? HF_EXISTS : HF_CORRUPT,
-                            wrote == HF_EXISTS
-                                ? "%.200s: %.100s is there with other bytes: name an empty place"
-                                : "%.200s: %.100s was written, and is read back as something else",
+                            wrote == HF_EXISTS ? "%.200s: %.100s already exists with different "
+                                                 "content; choose an empty destination"
+                                               : "%.200s: %.100s failed verification: the data "
+                                                 "read back differs from the data written",
                             c->to.name, name);
     copy->there += wrote == HF_EXISTS;
     copy->copied += wrote != HF_EXISTS;
@@ -180,10 +181,10 @@ static enum hf_status slots_copy(struct copying *c, struct hf_error *err)
         slot->status = wait_for(c, &c->from, &slot->from, slot->name, &slot->error);
         if (slot->status == HF_NOT_FOUND ||
             (slot->status == HF_OK && read->size != read->data.size))
-            slot->status = hf_error_set(
-                &slot->error, HF_CONFLICT,
-                "%.200s: %.100s was removed or changed meanwhile: is a daemon running?",
-                c->from.name, slot->name);
+            slot->status = hf_error_set(&slot->error, HF_CONFLICT,
+                                        "%.200s: %.100s was removed or changed during the copy; "
+                                        "stop all daemons that use this store",
+                                        c->from.name, slot->name);
         if (slot->status == HF_OK)
             hf_blob_create(c->to.blob, &slot->to.req, slot->name, hf_buf_bytes(&read->data),
                            hf_blob_waited_cb);
@@ -222,7 +223,7 @@ static enum hf_status copy_object(struct copying *c, const char *name, uint64_t 
                                   struct hf_error *err)
 {
     if (c->copy->go_on != NULL && !c->copy->go_on(c->copy->arg, c->copy))
-        return hf_error_set(err, HF_CANCELED, "ended; again it goes on from here");
+        return hf_error_set(err, HF_CANCELED, "interrupted; run the command again to resume");
     if (size > PIECE)
         return copy_large(c, name, err);
     snprintf(c->slots[c->count++].name, sizeof c->slots->name, "%s", name);
@@ -291,7 +292,8 @@ static enum hf_status expect_ours(struct copying *c, const struct hf_blob_entry 
     hf_blob_read(c->from.blob, &c->from.call.req, entry->name, 0, 1, 1, hf_blob_waited_cb);
     enum hf_status status = wait_for(c, &c->from, &c->from.call, entry->name, err);
     if (status == HF_NOT_FOUND)
-        return hf_error_set(err, HF_EXISTS, "%.200s: %.100s is there already: name an empty place",
+        return hf_error_set(err, HF_EXISTS,
+                            "%.200s: %.100s already exists; choose an empty destination",
                             c->to.name, entry->name);
     return status;
 }
@@ -338,7 +340,7 @@ static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
 
     if (status == HF_NOT_FOUND)
         return hf_error_set(err, HF_NOT_FOUND,
-                            "%.300s is not a store of Holdfast: it has no " HF_STORE_META_NAME,
+                            "%.300s is not a Holdfast store: it has no " HF_STORE_META_NAME,
                             c->from.name);
     c->bytes = c->from.call.req.size;
     if (status == HF_OK)
@@ -378,14 +380,15 @@ static enum hf_status side_open(struct copying *c, struct side *side,
 static enum hf_status run(struct hf_store_copy *copy, enum mode mode, struct hf_error *err)
 {
     if (strcmp(copy->from->store, copy->to->store) == 0)
-        return hf_error_set(err, HF_INVALID, "both are %.300s", copy->to->store);
+        return hf_error_set(err, HF_INVALID, "the source and the destination are both %.300s",
+                            copy->to->store);
     hf_auto_free struct copying *c = hf_calloc(1, sizeof *c);
     if (c == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a copy");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while copying the store");
     c->copy = copy;
     c->mode = mode;
     if (uv_loop_init(&c->loop) != 0)
-        return hf_error_set(err, HF_LIMIT, "no more file descriptors");
+        return hf_error_set(err, HF_LIMIT, "too many open files");
     copy->all = copy->copied = copy->copied_bytes = copy->there = 0;
     enum hf_status status = side_open(c, &c->from, copy->from, err);
     if (status == HF_OK)

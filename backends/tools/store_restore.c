@@ -53,8 +53,9 @@ static enum hf_status object_begin(struct restoring *r, const char *name, struct
     snprintf(r->name, sizeof r->name, "%s", name);
     r->hash = hf_hash_new();
     r->writer = r->hash != NULL ? hf_blob_writer_open(r->blob, name) : NULL;
-    return r->writer != NULL ? HF_OK
-                             : hf_error_set(err, HF_NO_MEMORY, "no memory to write %s", name);
+    return r->writer != NULL
+               ? HF_OK
+               : hf_error_set(err, HF_NO_MEMORY, "out of memory while writing %s", name);
 }
 
 static enum hf_status object_piece(struct restoring *r, struct hf_bytes piece, struct hf_error *err)
@@ -74,9 +75,10 @@ static enum hf_status object_compare(struct restoring *r, const struct hf_hash *
     if (status != HF_OK)
         return hf_error_wrap(err, status, "%.200s: %.100s", r->restore->to->store, r->name);
     if (!hf_hash_equal(&found, wanted))
-        return hf_error_set(err, HF_CORRUPT,
-                            "%.200s: %.100s was written, and is read back as something else",
-                            r->restore->to->store, r->name);
+        return hf_error_set(
+            err, HF_CORRUPT,
+            "%.200s: %.100s failed verification: the data read back differs from the data written",
+            r->restore->to->store, r->name);
     return status;
 }
 
@@ -143,7 +145,7 @@ static enum hf_status payloads_write(struct restoring *r, struct hf_error *err)
     struct hf_backup_reader reader;
 
     if (!hf_backup_reader_init(&reader, &visitor))
-        return hf_error_set(err, HF_NO_MEMORY, "no memory to read a backup");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while reading the backup");
     enum hf_status status = hf_backup_file_pump(r->restore->file, &reader, err);
     object_drop(r);
     hf_backup_reader_release(&reader);
@@ -173,7 +175,7 @@ static enum hf_status pieces_write(struct restoring *r, struct hf_snapshot_encod
         hf_buf_clear(&piece);
         status = hf_snapshot_encode(encoder, PIECE, &piece, &is_last);
         if (status != HF_OK)
-            hf_error_set(err, status, "no memory for a piece of the state");
+            hf_error_set(err, status, "out of memory while encoding the state");
         else
             status = object_piece(r, hf_buf_bytes(&piece), err);
     }
@@ -199,7 +201,7 @@ static enum hf_status state_write(struct restoring *r, struct hf_error *err)
 
     hf_snapshot_name(head.at, name);
     if (!state_make(r, &ks))
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for the state");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while encoding the state");
     if (hf_snapshot_encoder_init(&encoder, &head, ks)) {
         status = object_begin(r, name, err);
         if (status == HF_OK)
@@ -209,7 +211,7 @@ static enum hf_status state_write(struct restoring *r, struct hf_error *err)
         object_drop(r);
         hf_snapshot_encoder_release(&encoder);
     } else {
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory for the state");
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory while encoding the state");
     }
     hf_keyspace_unref(ks);
     return status;
@@ -224,14 +226,14 @@ static enum hf_status state_withdraw(struct restoring *r, struct hf_error *err)
     hf_blob_remove(r->blob, &r->call.req, name, hf_blob_waited_cb);
     enum hf_status status = wait_for(r, name, err);
     if (status != HF_OK && status != HF_NOT_FOUND)
-        return hf_error_set(err, status,
-                            "%.200s holds another store by now, which cannot start before %s is "
-                            "removed from it",
-                            r->restore->to->store, name);
-    return hf_error_set(err, HF_EXISTS,
-                        "%.300s holds another store by now: something else was writing there at "
-                        "the same time",
-                        r->restore->to->store);
+        return hf_error_set(
+            err, status,
+            "%.200s now contains another store, which cannot start until %s is removed from it",
+            r->restore->to->store, name);
+    return hf_error_set(
+        err, HF_EXISTS,
+        "%.300s now contains another store: another process wrote to it during the restore",
+        r->restore->to->store);
 }
 
 static enum hf_status mark_write(struct restoring *r, struct hf_error *err)
@@ -244,7 +246,7 @@ static enum hf_status mark_write(struct restoring *r, struct hf_error *err)
                        hf_blob_waited_cb);
         status = wait_for(r, HF_STORE_META_NAME, err);
     } else {
-        hf_error_set(err, status, "no memory for the mark");
+        hf_error_set(err, status, "out of memory while encoding the store marker");
     }
     if (status == HF_UNKNOWN || status == HF_EXISTS) { /* perhaps by this very request */
         struct hf_hash wanted = hf_hash_of(hf_buf_bytes(&mark));
@@ -306,13 +308,15 @@ static enum hf_status expect_ours(struct restoring *r, const char *name, struct 
         /* The state of an earlier try. The new one has to be the newest. */
         if (r->from.epoch <= at.epoch)
             r->from.epoch = at.epoch + 1;
-        return name_add(&r->left, name) ? HF_OK
-                                        : hf_error_set(err, HF_NO_MEMORY, "no memory for names");
+        return name_add(&r->left, name)
+                   ? HF_OK
+                   : hf_error_set(err, HF_NO_MEMORY, "out of memory while listing objects");
     }
     if (strncmp(name, "probe/", 6) == 0 ||
         hf_keyspace_get(r->ours, HF_BYTES_OF_STRING(name), &entry))
         return HF_OK;
-    return hf_error_set(err, HF_EXISTS, "%.300s is not empty: %.100s is there; name an empty place",
+    return hf_error_set(err, HF_EXISTS,
+                        "%.300s is not empty: it contains %.100s; choose an empty destination",
                         r->restore->to->store, name);
 }
 
@@ -321,10 +325,11 @@ static enum hf_status expect_no_mark(struct restoring *r, struct hf_error *err)
     hf_blob_read(r->blob, &r->call.req, HF_STORE_META_NAME, 0, 1, 1, hf_blob_waited_cb);
     enum hf_status status = wait_for(r, HF_STORE_META_NAME, err);
     if (status == HF_OK)
-        return hf_error_set(err, HF_EXISTS,
-                            "%.300s holds a store already, and nothing of it was changed: name an "
-                            "empty place, or stop all replicas and move that store aside first",
-                            r->restore->to->store);
+        return hf_error_set(
+            err, HF_EXISTS,
+            "%.300s already contains a store, which was not changed; choose an empty destination, "
+            "or stop all replicas and move that store aside first",
+            r->restore->to->store);
     return status == HF_NOT_FOUND ? HF_OK : status;
 }
 
@@ -335,7 +340,7 @@ static enum hf_status expect_empty(struct restoring *r, struct hf_error *err)
     bool more;
 
     if (!names_collect(r))
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for the names of objects");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while listing objects");
     status = expect_no_mark(r, err);
     if (status != HF_OK)
         return status;
@@ -387,9 +392,9 @@ enum hf_status hf_store_restore(struct hf_store_restore *restore, struct hf_erro
     hf_auto_free struct restoring *r = hf_calloc(1, sizeof *r);
 
     if (r == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory to restore");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while restoring the backup");
     if (uv_loop_init(&r->loop) != 0)
-        return hf_error_set(err, HF_LIMIT, "no more file descriptors");
+        return hf_error_set(err, HF_LIMIT, "too many open files");
     r->restore = restore;
     restore->written = 0;
     hf_random_bytes(r->store_id.bytes, sizeof r->store_id.bytes);

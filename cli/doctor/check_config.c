@@ -29,7 +29,8 @@ static void check_election(struct hf_doctor *d)
     struct hf_error err;
 
     if (hf_trial_election(d->config, &err) != HF_OK)
-        hf_doctor_fail(d, "config.election", "the setting that the message names", "%s", err.text);
+        hf_doctor_fail(d, "config.election", "correct the setting named in the error", "%s",
+                       err.text);
     else
         hf_doctor_ok(d, "config.election", "%s", d->config->election);
 }
@@ -46,9 +47,9 @@ static void check_exposure(struct hf_doctor *d)
         hf_doctor_ok(d, "config.exposure", "%s", c->listen);
     else
         hf_doctor_find(d, "config.exposure", c->allow_unprotected ? HF_DOCTOR_WARN : HF_DOCTOR_FAIL,
-                       "listen.tls.certificate-file, listen.tls.key-file and security.access-file "
-                       "(docs/operations/security.md)",
-                       "others reach %s, and %s", c->listen, missing);
+                       "set listen.tls.certificate-file, listen.tls.key-file and "
+                       "security.access-file (docs/operations/security.md)",
+                       "%s is not a loopback address, and %s", c->listen, missing);
 }
 
 /* A store in memory, or in a folder that is emptied at the next start, breaks
@@ -62,13 +63,14 @@ static void check_store(struct hf_doctor *d)
 
     if (backend != NULL && backend->kind == HF_BACKEND_MEMORY) {
         hf_doctor_fail(d, "config.store", "store: file:///var/lib/holdfast",
-                       "%s forgets everything at its end", store);
+                       "%s loses all data when the daemon stops", store);
         return;
     }
     for (size_t i = 0; path != NULL && i < HF_COUNT_OF(gone); i++) {
         if (strncmp(path, gone[i], strlen(gone[i])) == 0) {
             hf_doctor_warn(d, "config.store", "store: file:///var/lib/holdfast",
-                           "%s is emptied when the machine starts, or before", path);
+                           "%s is in a temporary directory, which can be emptied at any time",
+                           path);
             return;
         }
     }
@@ -83,8 +85,9 @@ static void check_webhook(struct hf_doctor *d)
     const struct hf_config *c = d->config;
 
     if (strcmp(c->admission_policy, "off") != 0 && c->tls_certificate[0] == '\0')
-        hf_doctor_fail(d, "config.webhook", "listen.tls.certificate-file and listen.tls.key-file",
-                       "admission.policy is %s, and there is no TLS", c->admission_policy);
+        hf_doctor_fail(d, "config.webhook",
+                       "set listen.tls.certificate-file and listen.tls.key-file",
+                       "admission.policy is %s, but TLS is not enabled", c->admission_policy);
     else
         hf_doctor_ok(d, "config.webhook", "admission.policy is %s", c->admission_policy);
 }
@@ -100,15 +103,16 @@ static void check_sessions(struct hf_doctor *d)
 
     if (lease >= c->session_ttl_max)
         hf_doctor_fail(d, "config.sessions", "session.ttl-max: at least twice the election's lease",
-                       "no session may be longer than %" PRIu64
-                       " ms, and a silent leader is replaced after %" PRIu64 " ms",
+                       "sessions are limited to %" PRIu64
+                       " ms, but replacing an unresponsive leader takes %" PRIu64 " ms",
                        c->session_ttl_max, lease);
     else if (c->session_heartbeat > c->session_ttl_min)
         hf_doctor_warn(d, "config.sessions", "session.heartbeat: at most session.ttl-min",
-                       "a heartbeat each %" PRIu64 " ms, and sessions of %" PRIu64 " ms",
+                       "the heartbeat interval is %" PRIu64
+                       " ms, but a session timeout can be as short as %" PRIu64 " ms",
                        c->session_heartbeat, c->session_ttl_min);
     else
-        hf_doctor_ok(d, "config.sessions", "sessions of %" PRIu64 " to %" PRIu64 " ms",
+        hf_doctor_ok(d, "config.sessions", "session timeouts from %" PRIu64 " to %" PRIu64 " ms",
                      c->session_ttl_min, c->session_ttl_max);
 }
 
@@ -122,7 +126,7 @@ static void check_close_grace(struct hf_doctor *d)
 
     snprintf(change, sizeof change, "session.close-grace: %" PRIu64 "ms or more", needed);
     if (grace == 0)
-        hf_doctor_ok(d, "config.close-grace", "0: a closed connection never ends a session");
+        hf_doctor_ok(d, "config.close-grace", "0: closing a connection never ends a session");
     else if (grace < needed)
         hf_doctor_warn(d, "config.close-grace", change,
                        "session.close-grace is %" PRIu64
@@ -155,20 +159,20 @@ void hf_doctor_config(struct hf_doctor *d)
     struct hf_error err;
 
     if (d->config->from_files == 0)
-        hf_doctor_warn(d, "config.file", "was it saved? Bring back its settings",
-                       "%s has no setting, so that the defaults are in force", d->config_path);
+        hf_doctor_warn(d, "config.file", "restore the settings if the file was emptied by mistake",
+                       "%s contains no settings, so the defaults apply", d->config_path);
     else
         hf_doctor_ok(d, "config.file", "%s", d->config_path);
     if (hf_config_check(d->config, &err) != HF_OK)
-        hf_doctor_fail(d, "config.relations", "one of the settings that the message names", "%s",
-                       err.text);
+        hf_doctor_fail(d, "config.relations", "correct one of the settings named in the error",
+                       "%s", err.text);
     else if (!roots_agree(d->config))
         hf_doctor_warn(d, "config.relations",
-                       "both: high-availability.zookeeper.path.root of the Flink clusters",
-                       "door.path.root is %s, and orphans.zookeeper.path.root %s",
+                       "set both to high-availability.zookeeper.path.root of the Flink clusters",
+                       "door.path.root is %s, but orphans.zookeeper.path.root is %s",
                        d->config->door_path_root, d->config->orphans_zookeeper_root);
     else
-        hf_doctor_ok(d, "config.relations", "none contradicts another");
+        hf_doctor_ok(d, "config.relations", "no conflicting settings");
     hf_doctor_start(d);
     check_election(d);
     check_exposure(d);
@@ -192,15 +196,16 @@ static void check_file(struct hf_doctor *d, const struct hf_config_file *file)
     errno = 0;
     if (stat(file->path, &st) != 0 || !S_ISREG(st.st_mode)) {
         hf_doctor_fail(d, "secrets.readable", file->key, "%s: %s: %s", file->key, file->path,
-                       errno != 0 ? strerror(errno) : "no file");
+                       errno != 0 ? strerror(errno) : "not a regular file");
         return;
     }
     if (access(file->path, R_OK) == 0)
         hf_doctor_ok(d, "secrets.readable", "%s: %s", file->key, file->path);
     else
-        hf_doctor_not_asked(d, "secrets.readable",
-                            "%s: %s: not for us to read; run this as the user of holdfastd",
-                            file->key, file->path);
+        hf_doctor_not_asked(
+            d, "secrets.readable",
+            "%s: %s: not readable by this user; run this command as the user of holdfastd",
+            file->key, file->path);
     snprintf(change, sizeof change, "chmod %s %s", is_secret ? "o-rwx,g-w" : "go-w", file->path);
     mode_t wrong = st.st_mode & (is_secret ? 027u : 022u);
     hf_doctor_find(d, "secrets.mode", wrong != 0 ? HF_DOCTOR_FAIL : HF_DOCTOR_OK, change,
@@ -224,7 +229,7 @@ void hf_doctor_secrets(struct hf_doctor *d)
         if (options[i].path != NULL && options[i].path[0] != '\0')
             check_file(d, &options[i]);
     }
-    hf_doctor_skip(d, "secrets.", "no file is named by a setting");
+    hf_doctor_skip(d, "secrets.", "the settings reference no files");
 }
 
 /* ---------------------------------------------------------------------------- limits */
@@ -257,26 +262,27 @@ void hf_doctor_limits(struct hf_doctor *d)
 {
     const char *pid = d->cli->opt.pid;
     uint64_t want = d->config->connections_max + FILES_BESIDE;
-    const char *whose = pid != NULL ? "the process" : "this shell (--pid looks at a daemon)";
+    const char *whose = pid != NULL ? "the process" : "this shell (use --pid to check a daemon)";
     struct rlimit limit;
     uint64_t hard = 0;
     char change[128];
 
     if (pid != NULL ? !limits_of(pid, &hard) : getrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        hf_doctor_fail(d, "limits.files", "--pid", "no process %s on this machine",
+        hf_doctor_fail(d, "limits.files", "--pid", "no process with ID %s exists on this host",
                        pid != NULL ? pid : "");
         return;
     }
     if (pid == NULL)
         hard = limit.rlim_max == RLIM_INFINITY ? UINT64_MAX : (uint64_t)limit.rlim_max;
     snprintf(change, sizeof change,
-             "LimitNOFILE=%" PRIu64 " in the unit, or a smaller limit.connections", want);
+             "set LimitNOFILE=%" PRIu64 " in the systemd unit, or lower limit.connections", want);
     if (hard < want)
-        hf_doctor_find(d, "limits.files", pid != NULL ? HF_DOCTOR_FAIL : HF_DOCTOR_SKIPPED, change,
-                       "%s may open %" PRIu64
-                       " files; limit.connections and what is beside needs %" PRIu64,
-                       whose, hard, want);
+        hf_doctor_find(
+            d, "limits.files", pid != NULL ? HF_DOCTOR_FAIL : HF_DOCTOR_SKIPPED, change,
+            "%s can open %" PRIu64
+            " files, but limit.connections and the daemon's other files require %" PRIu64,
+            whose, hard, want);
     else
-        hf_doctor_ok(d, "limits.files", "%s may open as many files as needed (%" PRIu64 ")", whose,
-                     want);
+        hf_doctor_ok(d, "limits.files", "%s can open the required number of files (%" PRIu64 ")",
+                     whose, want);
 }

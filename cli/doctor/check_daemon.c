@@ -15,7 +15,8 @@ static void check_clock(struct hf_doctor *d, const char *endpoint, const json_t 
     json_int_t theirs_ms = hf_json_int(answer, "now_ms");
 
     if (theirs_ms == 0)
-        hf_doctor_not_asked(d, "daemon.clock", "%s is too old to tell", endpoint);
+        hf_doctor_not_asked(d, "daemon.clock",
+                            "%s is an older version that does not report its time", endpoint);
     else
         hf_doctor_clock(d, "daemon.clock", endpoint, theirs_ms, before_ms, hf_clock_wall_ms());
 }
@@ -40,16 +41,16 @@ static size_t check_reachable(struct hf_doctor *d, json_t **answers)
                          hf_cli_text(a, "name", "?"), hf_cli_text(a, "state", "?"),
                          (long long)hf_json_int(a, "epoch"), (long long)hf_json_int(a, "revision"));
             if (hf_cli_text(a, "store_error", NULL) != NULL)
-                hf_doctor_warn(d, "daemon.store", "what the message names",
-                               "the last call of %s to its store failed: %s", endpoint,
+                hf_doctor_warn(d, "daemon.store", "correct the cause in the message",
+                               "the last request from %s to its store failed: %s", endpoint,
                                hf_cli_text(a, "store_error", NULL));
         } else {
             answers[i] = NULL;
-            hf_doctor_find(
-                d, "daemon.reachable",
-                cli->endpoints_are_given ? HF_DOCTOR_FAIL : HF_DOCTOR_SKIPPED,
-                "start it, or --endpoint; with TLS or an access file: --ca-file, --token-file",
-                "%s", err.text);
+            hf_doctor_find(d, "daemon.reachable",
+                           cli->endpoints_are_given ? HF_DOCTOR_FAIL : HF_DOCTOR_SKIPPED,
+                           "start the daemon or correct --endpoint; with TLS or an access file, "
+                           "use --ca-file and --token-file",
+                           "%s", err.text);
         }
     }
     return count;
@@ -102,11 +103,11 @@ static void check_version(struct hf_doctor *d, json_t *const *answers)
 
     if (version == NULL)
         hf_doctor_warn(d, "daemon.version",
-                       "install one version on all hosts (docs/operations/README.md)",
-                       "the replicas are of several versions");
+                       "install the same version on all hosts (docs/operations/README.md)",
+                       "the replicas run different versions");
     else if (strcmp(version, HF_VERSION) != 0)
-        hf_doctor_warn(d, "daemon.version", "install the same version of both",
-                       "holdfastd is %s, and this program %s", version, HF_VERSION);
+        hf_doctor_warn(d, "daemon.version", "install the same version of holdfastd and holdfast",
+                       "holdfastd is version %s, but this CLI is version %s", version, HF_VERSION);
     else if (commit == NULL)
         hf_doctor_warn(d, "daemon.version", "install the same build on all hosts",
                        "the replicas run version %s, but were built from different commits",
@@ -132,16 +133,18 @@ static void check_leader(struct hf_doctor *d, json_t *const *answers)
         named = hf_cli_text(answers[i], "leader", named);
     }
     if (leading == 1)
-        hf_doctor_ok(d, "daemon.leader", "%s leads", named);
+        hf_doctor_ok(d, "daemon.leader", "%s is the leader", named);
     else if (leading > 1)
         hf_doctor_warn(
-            d, "daemon.leader", "restart the one with the lower epoch, if it stays like this",
-            "%zu replicas believe that they lead; the store takes writes of one", leading);
+            d, "daemon.leader", "if this persists, restart the replica with the lower epoch",
+            "%zu replicas report that they are the leader; the store accepts writes from only one",
+            leading);
     else
-        hf_doctor_fail(
-            d, "daemon.leader",
-            "--endpoint: all replicas; then docs/operations/troubleshooting.md, No replica leads",
-            "none of those that answer leads%s%s", named[0] != '\0' ? "; they name " : "", named);
+        hf_doctor_fail(d, "daemon.leader",
+                       "pass all replicas to --endpoint; then see \"No replica leads\" in "
+                       "docs/operations/troubleshooting.md",
+                       "no reachable replica is the leader%s%s",
+                       named[0] != '\0' ? "; the reported leader is " : "", named);
 }
 
 /* Replicas of different stores (by the id in the store's mark) are separate
@@ -157,14 +160,15 @@ static void check_store(struct hf_doctor *d, json_t *const *answers)
         made_ms = hf_json_int(answers[i], "store_made_ms");
     if (id == NULL)
         hf_doctor_fail(d, "daemon.store",
-                       "store: the same for all replicas, or --endpoint: those of one installation",
+                       "configure the same store on all replicas, or pass only the replicas of one "
+                       "installation to --endpoint",
                        "the replicas have different stores");
     else if (d->config_is_good && store != NULL && strcmp(store, d->config->store) != 0)
-        hf_doctor_warn(d, "daemon.store", "start the daemon again, or --config: its file",
-                       "the daemon has %s, and %s says %s", store, d->config_path,
-                       d->config->store);
+        hf_doctor_warn(
+            d, "daemon.store", "restart the daemon, or pass its configuration file to --config",
+            "the daemon uses %s, but %s specifies %s", store, d->config_path, d->config->store);
     else
-        hf_doctor_ok(d, "daemon.store", "store id %s, new and empty %s ago", id,
+        hf_doctor_ok(d, "daemon.store", "store ID %s, created %s ago", id,
                      hf_cli_age(made_ms, age));
 }
 
@@ -179,13 +183,14 @@ static void check_answers(struct hf_doctor *d)
     enum hf_status status = hf_cli_get(d->cli, "/v1/clusters?limit=1", &answer, &err);
     uint64_t took_ms = hf_clock_now_ms() - began_ms;
     if (status != HF_OK)
-        hf_doctor_fail(d, "daemon.answers",
-                       "what the message names; the daemon's log says what the storage answers",
-                       "%s", err.text);
+        hf_doctor_fail(
+            d, "daemon.answers",
+            "correct the cause in the message; the daemon's log shows the store's response", "%s",
+            err.text);
     else
         hf_doctor_find(d, "daemon.answers", took_ms > 2000 ? HF_DOCTOR_WARN : HF_DOCTOR_OK,
-                       "a faster storage: each checkpoint waits for it", "after %" PRIu64 " ms",
-                       took_ms);
+                       "use a store with lower latency, because each checkpoint waits for it",
+                       "responded in %" PRIu64 " ms", took_ms);
 }
 
 /* Each replica counts only the JobManagers that are connected to it, so a replica without any is
@@ -231,7 +236,7 @@ void hf_doctor_daemon(struct hf_doctor *d)
     json_t *answers[HF_CLI_ENDPOINTS_MAX] = {NULL};
 
     if (check_reachable(d, answers) == 0) {
-        hf_doctor_skip(d, "daemon.", "no daemon answers");
+        hf_doctor_skip(d, "daemon.", "no daemon is reachable");
         return;
     }
     check_version(d, answers);

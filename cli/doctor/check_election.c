@@ -38,21 +38,21 @@ static void check_server(struct hf_doctor *d, const char *id, const char *addres
 
     if (!hf_doctor_ask_server(address, d->cli->timeout_ms, text, sizeof text)) {
         hf_doctor_fail(d, id,
-                       is_door ? "start it, or door.upstream without it"
-                               : "start it, or election.zookeeper.quorum without it",
-                       "%s does not answer", address);
+                       is_door ? "start the server, or remove it from door.upstream"
+                               : "start the server, or remove it from election.zookeeper.quorum",
+                       "%s does not respond", address);
         return;
     }
     const char *mode = strstr(text, "Mode: ");
     if (strstr(text, "not currently serving") != NULL)
         hf_doctor_fail(d, id, "start the other servers of the ensemble",
-                       "%s serves nobody: it finds no majority of servers", address);
+                       "%s is not serving requests because it has no quorum", address);
     else if (mode == NULL)
-        hf_doctor_ok(d, id, "%s takes connections (srvr is not among its 4lw.commands.whitelist)",
+        hf_doctor_ok(d, id, "%s accepts connections (srvr is not in its 4lw.commands.whitelist)",
                      address);
     else if (strncmp(mode + 6, "standalone", 10) == 0 && of > 1)
-        hf_doctor_fail(d, id, "server.N lines in zoo.cfg of all servers, and myid of each",
-                       "%s is not a member of an ensemble: it runs alone", address);
+        hf_doctor_fail(d, id, "add server.N lines to zoo.cfg and a myid file on each server",
+                       "%s runs in standalone mode and is not a member of an ensemble", address);
     else
         hf_doctor_ok(d, id, "%s is %.*s", address, (int)strcspn(mode + 6, "\r\n"), mode + 6);
 }
@@ -88,7 +88,8 @@ static void check_quorum(struct hf_doctor *d)
                    "election.zookeeper.quorum: three or five servers, host:port,…",
                    "%zu server(s): %.*s", count, (int)strcspn(quorum, "/"), quorum);
     if (d->config->zookeeper_tls_ca[0] != '\0')
-        hf_doctor_skip(d, "election.servers", "servers with TLS are asked by a session only");
+        hf_doctor_skip(d, "election.servers",
+                       "servers with TLS are checked only by election.session");
     else
         check_servers(d, "election.servers", quorum);
 }
@@ -99,7 +100,7 @@ void hf_doctor_door(struct hf_doctor *d)
     if (d->config_is_good && d->config->door_upstream[0] != '\0')
         check_servers(d, "door.servers", d->config->door_upstream);
     else
-        hf_doctor_skip(d, "door.", "no door.upstream is set");
+        hf_doctor_skip(d, "door.", "door.upstream is not set");
 }
 
 /* Opens a session as the daemon does. A server bounds the timeout that is asked
@@ -121,28 +122,30 @@ static void check_session(struct hf_doctor *d)
     snprintf(hosts, sizeof hosts, "%.*s", (int)(chroot - c->zookeeper_quorum), c->zookeeper_quorum);
     snprintf(folder, sizeof folder, "%s%s/replicas", strcmp(chroot, "/") == 0 ? "" : chroot, root);
     if (hf_zk_client_open(&client, &login, (uint64_t)d->cli->timeout_ms, &err) != HF_OK) {
-        hf_doctor_fail(d, "election.session", "election.zookeeper.* as the message says", "%s",
+        hf_doctor_fail(d, "election.session",
+                       "correct the election.zookeeper.* setting that causes the error", "%s",
                        err.text);
         return;
     }
     enum hf_status status = hf_zk_client_list(client, folder, &children, &err);
     if (status == HF_OK || status == HF_NOT_FOUND)
         hf_doctor_ok(d, "election.rights", "%s %s", folder,
-                     status == HF_OK ? "can be read" : "is not there yet");
+                     status == HF_OK ? "is readable" : "does not exist yet");
     else
         hf_doctor_fail(d, "election.rights",
-                       "election.zookeeper.auth-file with the credentials that the node was made "
-                       "with, or its ACL",
+                       "set election.zookeeper.auth-file to the credentials that created the "
+                       "znode, or change the znode's ACL",
                        "%s: %s", folder, err.text);
     uint64_t granted_ms = hf_zk_client_timeout_ms(client);
     snprintf(change, sizeof change,
-             "zoo.cfg: %s; or election.zookeeper.session-timeout: %" PRIu64 "ms",
-             granted_ms < c->zookeeper_session_timeout ? "a longer maxSessionTimeout"
-                                                       : "a shorter minSessionTimeout or tickTime",
+             "%s in zoo.cfg, or set election.zookeeper.session-timeout: %" PRIu64 "ms",
+             granted_ms < c->zookeeper_session_timeout ? "raise maxSessionTimeout"
+                                                       : "lower minSessionTimeout or tickTime",
              granted_ms);
     if (granted_ms != c->zookeeper_session_timeout)
         hf_doctor_warn(d, "election.session", change,
-                       "%" PRIu64 " ms are set, %" PRIu64 " ms are granted",
+                       "the configured timeout is %" PRIu64 " ms, but ZooKeeper grants %" PRIu64
+                       " ms",
                        c->zookeeper_session_timeout, granted_ms);
     else
         hf_doctor_ok(d, "election.session", "%" PRIu64 " ms", granted_ms);
@@ -197,7 +200,7 @@ static void check_rights(struct hf_doctor *d, struct hf_kube_client *client,
         bool allowed;
         if (!is_allowed(client, r, namespace_, &err, &allowed)) {
             hf_doctor_fail(d, "election.rights",
-                           "the credentials: the kubeconfig, or the pod's service account",
+                           "check the credentials in the kubeconfig, or the pod's service account",
                            "%s: %s", what, err.text);
             return;
         }
@@ -205,14 +208,16 @@ static void check_rights(struct hf_doctor *d, struct hf_kube_client *client,
             continue;
         denied++;
         snprintf(change, sizeof change,
-                 "a %s with apiGroups: [\"%s\"], resources: [%s], verbs: [%s], bound to us",
+                 "bind a %s with apiGroups: [\"%s\"], resources: [%s], verbs: [%s] to the daemon's "
+                 "account",
                  namespace_[0] != '\0' ? "Role" : "ClusterRole", r->group, r->resource, r->verb);
-        hf_doctor_fail(d, "election.rights", change, "%s: we may not %s %s%s%s%s%s", what, r->verb,
-                       r->resource, r->name[0] != '\0' ? " " : "", r->name,
+        hf_doctor_fail(d, "election.rights", change, "%s: no permission to %s %s%s%s%s%s", what,
+                       r->verb, r->resource, r->name[0] != '\0' ? " " : "", r->name,
                        namespace_[0] != '\0' ? " in namespace " : "", namespace_);
     }
     if (denied == 0)
-        hf_doctor_ok(d, "election.rights", "%s: all %zu", what, count);
+        hf_doctor_ok(d, "election.rights", "%s: all required permissions are granted (%zu)", what,
+                     count);
 }
 
 /* Managed clusters write the minor version as "27+". */
@@ -227,7 +232,7 @@ static void check_version(struct hf_doctor *d, const json_t *answer)
                    version >= MINOR_TESTED  ? HF_DOCTOR_OK
                    : version >= MINOR_FIRST ? HF_DOCTOR_WARN
                                             : HF_DOCTOR_FAIL,
-                   "a newer Kubernetes, or election: zookeeper", "%s", git);
+                   "upgrade Kubernetes, or set election: zookeeper", "%s", git);
 }
 
 /* GET /version needs no right. The header Date of the answer has the server's
@@ -241,10 +246,11 @@ static void check_api(struct hf_doctor *d, struct hf_kube_client *client)
     enum hf_status status = hf_kube_call(client, &call, &err);
     uint64_t after_ms = hf_clock_wall_ms();
     if (status != HF_OK) {
-        hf_doctor_fail(d, "election.api",
-                       "election.kubernetes.kubeconfig and context, or the pod's network policy",
-                       "%s: %s", hf_kube_client_server(client), err.text);
-        hf_doctor_skip(d, "election.", "the API server does not answer");
+        hf_doctor_fail(
+            d, "election.api",
+            "check election.kubernetes.kubeconfig, its context and the pod's network policy",
+            "%s: %s", hf_kube_client_server(client), err.text);
+        hf_doctor_skip(d, "election.", "the API server does not respond");
         return;
     }
     hf_doctor_ok(d, "election.api", "%s", hf_kube_client_server(client));
@@ -252,7 +258,7 @@ static void check_api(struct hf_doctor *d, struct hf_kube_client *client)
     json_decref(call.answer);
     time_t theirs = curl_getdate(call.date, NULL);
     if (theirs == -1)
-        hf_doctor_not_asked(d, "election.clock", "its answers have no Date");
+        hf_doctor_not_asked(d, "election.clock", "the API server's responses have no Date header");
     else
         hf_doctor_clock(d, "election.clock", "the API server", (int64_t)theirs * 1000, before_ms,
                         after_ms);
@@ -271,7 +277,8 @@ static struct hf_kube_client *client_open(struct hf_doctor *d, const char *kubec
 
     if (hf_kube_client_open(&client, &options, &err) == HF_OK)
         return client;
-    hf_doctor_fail(d, "election.rights", "the kubeconfig's setting", "%s: %s", what, err.text);
+    hf_doctor_fail(d, "election.rights", "correct the kubeconfig setting", "%s: %s", what,
+                   err.text);
     return NULL;
 }
 
@@ -302,12 +309,12 @@ static void check_kubernetes(struct hf_doctor *d)
     struct hf_kube_client *client =
         client_open(d, c->kubernetes_kubeconfig, c->kubernetes_context, "the election");
 
-    hf_doctor_skip(d, "election.quorum", "the election is on Kubernetes");
-    hf_doctor_skip(d, "election.servers", "the election is on Kubernetes");
-    hf_doctor_skip(d, "election.session", "the election is on Kubernetes");
+    hf_doctor_skip(d, "election.quorum", "the election uses Kubernetes");
+    hf_doctor_skip(d, "election.servers", "the election uses Kubernetes");
+    hf_doctor_skip(d, "election.session", "the election uses Kubernetes");
     if (client == NULL) {
         hf_doctor_fail(d, "election.api", "election.kubernetes.kubeconfig",
-                       "no access to Kubernetes");
+                       "cannot create a Kubernetes client");
         return;
     }
     check_api(d, client);
@@ -363,15 +370,15 @@ void hf_doctor_election(struct hf_doctor *d)
             check_quorum(d);
             check_session(d);
         }
-        hf_doctor_skip(d, "election.api", "the election is on ZooKeeper");
-        hf_doctor_skip(d, "election.version", "the election is on ZooKeeper");
-        hf_doctor_skip(d, "election.clock", "sessions of ZooKeeper count no clock of ours");
+        hf_doctor_skip(d, "election.api", "the election uses ZooKeeper");
+        hf_doctor_skip(d, "election.version", "the election uses ZooKeeper");
+        hf_doctor_skip(d, "election.clock", "ZooKeeper sessions do not depend on the local clock");
     } else if (strcmp(election, "kubernetes") == 0) {
         check_kubernetes(d);
     }
     check_orphans(d);
     check_tokens(d);
     hf_doctor_skip(d, "election.",
-                   strcmp(election, "standalone") == 0 ? "one daemon alone, which nobody elects"
-                                                       : "something before it stood in the way");
+                   strcmp(election, "standalone") == 0 ? "a standalone daemon has no election"
+                                                       : "an earlier check failed or was skipped");
 }

@@ -34,12 +34,12 @@ static void check_jar(struct hf_doctor *d, const char *settings, const struct hf
     glob_t found = {0};
 
     if (!hf_flink_uses_holdfast(conf)) {
-        hf_doctor_not_asked(d, "flink.plugin-jar", "the cluster is not on Holdfast");
+        hf_doctor_not_asked(d, "flink.plugin-jar", "the cluster does not use the Holdfast plugin");
         return;
     }
     snprintf(folder, sizeof folder, "%s/../lib", settings);
     if (access(folder, R_OK | X_OK) != 0) {
-        hf_doctor_not_asked(d, "flink.plugin-jar", "there is no %s to look into", folder);
+        hf_doctor_not_asked(d, "flink.plugin-jar", "%s does not exist or is not readable", folder);
         return;
     }
     snprintf(pattern, sizeof pattern, "%s/holdfast-flink*.jar", folder);
@@ -47,11 +47,11 @@ static void check_jar(struct hf_doctor *d, const char *settings, const struct hf
     if (failed != 0)
         hf_doctor_fail(d, "flink.plugin-jar",
                        "copy or link holdfast-flink-" HF_VERSION
-                       ".jar into it, on JobManagers and TaskManagers",
-                       "%s has no holdfast-flink*.jar", folder);
+                       ".jar into that directory, on JobManagers and TaskManagers",
+                       "%s contains no holdfast-flink*.jar", folder);
     else if (found.gl_pathc > 1)
-        hf_doctor_warn(d, "flink.plugin-jar", "leave one of them",
-                       "%zu jars of the plugin are in %s", (size_t)found.gl_pathc, folder);
+        hf_doctor_warn(d, "flink.plugin-jar", "remove all but one of the JARs",
+                       "found %zu plugin JARs in %s", (size_t)found.gl_pathc, folder);
     else
         hf_doctor_ok(d, "flink.plugin-jar", "%s", found.gl_pathv[0]);
     globfree(&found);
@@ -109,13 +109,13 @@ static void check_neighbours(struct hf_doctor *d, const char *path)
         return;
     if (file_of(folder, read) && strcmp(strrchr(read, '/') + 1, name) != 0)
         hf_doctor_find(d, "flink.file", version != 0 ? HF_DOCTOR_FAIL : HF_DOCTOR_WARN,
-                       "leave one of the two files", "Flink%s reads %s, and not this file",
+                       "remove one of the two files", "Flink%s reads %s instead of this file",
                        version != 0 ? "" : " 1.19 and 1.20", read);
     else if (version != 0 && (is_old ? version >= 200 : version < 119))
-        hf_doctor_fail(d, "flink.file",
-                       is_old ? "write the settings into config.yaml"
-                              : "write the settings into flink-conf.yaml",
-                       "Flink %d.%d does not read %s", version / 100, version % 100, name);
+        hf_doctor_fail(
+            d, "flink.file",
+            is_old ? "move the settings to config.yaml" : "move the settings to flink-conf.yaml",
+            "Flink %d.%d does not read %s", version / 100, version % 100, name);
 }
 
 /* ------------------------------------------------------------------------- judging */
@@ -132,19 +132,19 @@ static void settings_judge(struct hf_doctor *d, const char *name, const char *pa
         deployment.version = version_beside(folder);
     }
     if (conf->skipped > 0)
-        hf_doctor_warn(d, "flink.file", "`key: value`, with a blank behind the colon",
-                       "%s: line %zu is not a setting, and Flink skips it (%zu in all)", name,
-                       conf->skipped_line, conf->skipped);
+        hf_doctor_warn(d, "flink.file", "write `key: value`, with a space after the colon",
+                       "%s: line %zu is not a setting, so Flink skips it (%zu skipped in total)",
+                       name, conf->skipped_line, conf->skipped);
     if (conf->cut_line > 0)
-        hf_doctor_warn(d, "flink.file",
-                       "a value without #, or config.yaml, which Flink reads since 1.19",
-                       "%s: line %zu: %.200s is cut off at its #, where a comment begins for Flink",
-                       name, conf->cut_line, conf->settings[conf->cut].key);
+        hf_doctor_warn(
+            d, "flink.file", "remove # from the value, or use config.yaml (Flink 1.19 and later)",
+            "%s: line %zu: %.200s is truncated at #, which Flink treats as the start of a comment",
+            name, conf->cut_line, conf->settings[conf->cut].key);
     /* Of config.yaml the parser has taken it. */
     bool has_mark = conf->count > 0 && strncmp(conf->settings[0].key, "\xef\xbb\xbf", 3) == 0;
     if (has_mark)
-        hf_doctor_warn(d, "flink.file", "the file, saved as UTF-8 without that mark",
-                       "%s begins with a byte-order mark, so that Flink does not find %.200s", name,
+        hf_doctor_warn(d, "flink.file", "save the file as UTF-8 without a byte-order mark",
+                       "%s begins with a byte-order mark, so Flink does not recognize %.200s", name,
                        conf->settings[0].key + 3);
     if (conf->skipped == 0 && conf->cut_line == 0 && !has_mark)
         hf_doctor_ok(d, "flink.file", "%s: %zu settings", name, conf->count);
@@ -157,7 +157,7 @@ static void settings_judge(struct hf_doctor *d, const char *name, const char *pa
 
 static void settings_unreadable(struct hf_doctor *d, const char *name, const struct hf_error *err)
 {
-    hf_doctor_fail(d, "flink.file", "the file", "%s: %s", name, err->text);
+    hf_doctor_fail(d, "flink.file", "correct the file", "%s: %s", name, err->text);
 }
 
 static void object_cb(void *arg, const struct hf_flink_object *object)
@@ -186,7 +186,7 @@ static void look_at(struct hf_doctor *d, const char *path, struct hf_bytes text)
         }
         hf_flink_conf_release(&conf);
     } else {
-        hf_doctor_skip(d, "flink.plugin-jar", "the settings are those of an object of Kubernetes");
+        hf_doctor_skip(d, "flink.plugin-jar", "the settings come from a Kubernetes object");
     }
     if (status != HF_OK)
         settings_unreadable(d, path, &err);
@@ -201,16 +201,19 @@ void hf_doctor_flink(struct hf_doctor *d)
     struct hf_buf text;
 
     if (path == NULL) {
-        hf_doctor_skip(d, "flink.", "say --flink-conf FILE");
+        hf_doctor_skip(d, "flink.", "no Flink configuration to check; use --flink-conf FILE");
         return;
     }
     bool is_folder = stat(path, &file) == 0 && S_ISDIR(file.st_mode);
     if (is_folder && !file_of(path, chosen)) {
-        hf_doctor_fail(d, "flink.file", "the file",
-                       "%s: neither config.yaml nor flink-conf.yaml is in it", path);
+        hf_doctor_fail(d, "flink.file",
+                       "pass Flink's configuration file or directory to --flink-conf",
+                       "%s contains neither config.yaml nor flink-conf.yaml", path);
     } else if (hf_kube_file_read(&text, is_folder ? chosen : path, HF_FLINK_CONF_BYTES_MAX, &err) !=
                HF_OK) {
-        hf_doctor_fail(d, "flink.file", "the file", "%s", err.text);
+        hf_doctor_fail(d, "flink.file",
+                       "pass Flink's configuration file or directory to --flink-conf", "%s",
+                       err.text);
     } else {
         look_at(d, is_folder ? chosen : path, hf_buf_bytes(&text));
         hf_buf_release(&text);

@@ -50,11 +50,13 @@ void hf_doctor_start(struct hf_doctor *d)
         return;
     int code = check_run(d->config_path, said, sizeof said);
     if (code == 0)
-        hf_doctor_ok(d, "config.start", "holdfastd takes them");
+        hf_doctor_ok(d, "config.start", "holdfastd accepts the settings");
     else if (code < 0)
-        hf_doctor_skip(d, "config.start", "there is no holdfastd on this machine");
+        hf_doctor_skip(d, "config.start", "holdfastd was not found in PATH or could not be run");
     else if (strstr(said, strerror(EACCES)) != NULL)
-        hf_doctor_skip(d, "config.start", "this user may not read the files that the daemon reads");
+        hf_doctor_skip(
+            d, "config.start",
+            "this user cannot read the daemon's files; run this command as the user of holdfastd");
     else
-        hf_doctor_fail(d, "config.start", "what the message names", "%s", said);
+        hf_doctor_fail(d, "config.start", "correct the cause in the message", "%s", said);
 }

@@ -74,7 +74,7 @@ static void tell_clock(struct hf_doctor *d, const struct hf_store_trial *trial)
     if (!listed->was_tried || listed->status != HF_OK)
         return;
     if (trial->modified_ms == 0)
-        hf_doctor_not_asked(d, "store.clock", "the store does not say when an object was written");
+        hf_doctor_not_asked(d, "store.clock", "the store does not report modification times");
     else
         hf_doctor_clock(d, "store.clock", "the store", (int64_t)trial->modified_ms,
                         trial->before_ms, trial->after_ms);
@@ -89,23 +89,23 @@ static void tell_promises(struct hf_doctor *d, const struct hf_store_trial *tria
     if (!result->was_tried)
         return;
     if (result->status == HF_OK)
-        hf_doctor_ok(d, "store.probe", "one of 16 racing puts wins, a second put is refused");
+        hf_doctor_ok(d, "store.probe",
+                     "exactly one of 16 concurrent puts succeeds, and a second put is rejected");
     else
-        hf_doctor_fail(
-            d, "store.probe",
-            result->status == HF_INVALID
-                ? "store: another one; docs/concepts/stores.md says which keep the promise"
-                : "what the message names; then look again",
-            "%s", result->error.text);
+        hf_doctor_fail(d, "store.probe",
+                       result->status == HF_INVALID
+                           ? "use a store that enforces put-if-absent (docs/concepts/stores.md)"
+                           : "correct the cause in the message, then repeat the check",
+                       "%s", result->error.text);
     if (!trial->is_bucket)
         hf_doctor_not_asked(d, "store.versions", "the store is not a bucket");
     else if (result->status != HF_OK)
         hf_doctor_not_asked(d, "store.versions", "the probe failed");
     else if (trial->has_versions)
-        hf_doctor_warn(d, "store.versions",
-                       "switch versioning off, or a lifecycle rule that expires noncurrent "
-                       "versions (and nothing else)",
-                       "the bucket keeps versions of what is removed");
+        hf_doctor_warn(
+            d, "store.versions",
+            "disable versioning, or add a lifecycle rule that expires only noncurrent versions",
+            "the bucket keeps versions of deleted objects");
     else
         hf_doctor_ok(d, "store.versions", "the bucket keeps no versions");
 }
@@ -119,7 +119,7 @@ static void try_store(struct hf_doctor *d)
     hf_trial_store(trial, d->config);
     const struct hf_trial_result *opened = &trial->steps[HF_TRIAL_OPEN];
     if (opened->status != HF_OK)
-        hf_doctor_fail(d, "store.open", "the setting that the message names", "%s",
+        hf_doctor_fail(d, "store.open", "correct the setting named in the error", "%s",
                        opened->error.text);
     else
         hf_doctor_ok(d, "store.open", "%s", d->config->store);
@@ -150,18 +150,18 @@ static void check_room(struct hf_doctor *d, const char *folder)
                                  : free_bytes < 1024ull * MIB || free_bytes < all_bytes / 20
                                      ? HF_DOCTOR_WARN
                                      : HF_DOCTOR_OK;
-    hf_doctor_find(d, "store.space", state, "make room there, or store: a folder on another disk",
+    hf_doctor_find(d, "store.space", state, "free disk space, or move the store to another disk",
                    "%" PRIu64 " of %" PRIu64 " MiB are free", free_bytes / MIB, all_bytes / MIB);
     uint64_t inodes = fs.f_favail;
     state = fs.f_files == 0        ? HF_DOCTOR_OK /* made as needed */
             : inodes < INODES_FAIL ? HF_DOCTOR_FAIL
             : inodes < INODES_WARN ? HF_DOCTOR_WARN
                                    : HF_DOCTOR_OK;
-    hf_doctor_find(
-        d, "store.inodes", state,
-        "remove small files there, or a file system with more inodes (mkfs -N)",
-        fs.f_files == 0 ? "this file system makes them as needed" : "%" PRIu64 " inodes are free",
-        inodes);
+    hf_doctor_find(d, "store.inodes", state,
+                   "delete small files, or use a file system with more inodes (mkfs -N)",
+                   fs.f_files == 0 ? "this file system allocates inodes on demand"
+                                   : "%" PRIu64 " inodes are free",
+                   inodes);
 }
 
 /* nftw has no argument for its callback. */
@@ -193,10 +193,11 @@ static void check_owner(struct hf_doctor *d, const char *folder, uid_t owner)
     nftw(folder, owner_look, FOLDERS_OPEN, FTW_PHYS);
     snprintf(change, sizeof change, "chown -R --reference='%s' '%s'", folder, folder);
     if (owners.path[0] != '\0')
-        hf_doctor_fail(d, "store.owner", change, "%s belongs to uid %u, and the folder to uid %u",
-                       owners.path, (unsigned)owners.other, (unsigned)owner);
+        hf_doctor_fail(d, "store.owner", change,
+                       "%s belongs to uid %u, but the directory belongs to uid %u", owners.path,
+                       (unsigned)owners.other, (unsigned)owner);
     else
-        hf_doctor_ok(d, "store.owner", "all belongs to uid %u", (unsigned)owner);
+        hf_doctor_ok(d, "store.owner", "all files belong to uid %u", (unsigned)owner);
 }
 
 /* False: there is no folder to look at. A folder that is missing is made by the
@@ -213,15 +214,17 @@ static bool check_folder(struct hf_doctor *d, const char *folder)
             *slash = '\0';
         if (errno == ENOENT && access(above, W_OK) == 0)
             hf_doctor_warn(d, "store.open", NULL,
-                           "%s is not there; holdfastd makes it at its first start", folder);
+                           "%s does not exist; holdfastd creates it at its first start", folder);
         else
             hf_doctor_fail(d, "store.open",
-                           "make the folder and give it to holdfastd's user, or store: another one",
+                           "create the directory with the user of holdfastd as its owner, or "
+                           "configure another store",
                            "%s: %s", folder, strerror(errno));
         return false;
     }
     if (!S_ISDIR(st.st_mode)) {
-        hf_doctor_fail(d, "store.open", "store: a folder", "%s is none", folder);
+        hf_doctor_fail(d, "store.open", "set store to a directory", "%s is not a directory",
+                       folder);
         return false;
     }
     char change[OUR_PATH_MAX + 32];
@@ -240,12 +243,12 @@ void hf_doctor_store(struct hf_doctor *d)
     const char *folder = hf_trial_folder(d->config);
 
     if (folder == NULL) {
-        hf_doctor_skip(d, "store.space", "the store is not a folder");
-        hf_doctor_skip(d, "store.inodes", "the store is not a folder");
-        hf_doctor_skip(d, "store.mode", "the store is not a folder");
-        hf_doctor_skip(d, "store.owner", "the store is not a folder");
+        hf_doctor_skip(d, "store.space", "the store is not a directory");
+        hf_doctor_skip(d, "store.inodes", "the store is not a directory");
+        hf_doctor_skip(d, "store.mode", "the store is not a directory");
+        hf_doctor_skip(d, "store.owner", "the store is not a directory");
     } else if (!check_folder(d, folder)) {
-        hf_doctor_skip(d, "store.", "there is no folder");
+        hf_doctor_skip(d, "store.", "the store's directory is not available");
         return;
     }
     if (d->writes)

@@ -55,13 +55,15 @@ static void check_expiry(struct hf_doctor *d, const char *key, const char *path,
                                  : days < DAYS_WARN ? HF_DOCTOR_WARN
                                                     : HF_DOCTOR_OK;
     if (count == 0)
-        hf_doctor_fail(d, "tls.expiry", key, "%s: %s holds no certificate in PEM", key, path);
+        hf_doctor_fail(d, "tls.expiry", key, "%s: %s contains no PEM certificate", key, path);
     else if (days < 0)
-        hf_doctor_find(d, "tls.expiry", state, "a new certificate in that file (no restart needed)",
+        hf_doctor_find(d, "tls.expiry", state,
+                       "renew the certificate in that file (no restart needed)",
                        "%s: %s: %s has expired", key, path, subject);
     else
-        hf_doctor_find(d, "tls.expiry", state, "a new certificate in that file (no restart needed)",
-                       "%s: %s holds for %d more day(s)", key, path, days);
+        hf_doctor_find(d, "tls.expiry", state,
+                       "renew the certificate in that file (no restart needed)",
+                       "%s: %s expires in %d day(s)", key, path, days);
 }
 
 /* Clients call the address that the daemon names to them. The certificate has to
@@ -76,15 +78,16 @@ static void check_name(struct hf_doctor *d, X509 *certificate)
     hf_doctor_host(address, host, sizeof host);
     if (X509_check_host(certificate, host, 0, 0, NULL) == 1 ||
         X509_check_ip_asc(certificate, host, 0) == 1)
-        hf_doctor_ok(d, "tls.name", "it is for %s", host);
+        hf_doctor_ok(d, "tls.name", "the certificate is valid for %s", host);
     else if (d->config->advertise[0] == '\0' && strncmp(d->config->listen, host, strlen(host)) != 0)
-        hf_doctor_warn(d, "tls.name", "advertise: the name that the certificate has, and the port",
-                       "advertise is not set, and %s, this host's name, is not among the names of "
-                       "%s",
+        hf_doctor_warn(d, "tls.name", "set advertise to a name in the certificate and the port",
+                       "advertise is not set, and the host name %s is not among the names in %s",
                        host, d->config->tls_certificate);
     else
-        hf_doctor_fail(d, "tls.name", "a certificate with that alternative name, or advertise",
-                       "%s is not among the names of %s", host, d->config->tls_certificate);
+        hf_doctor_fail(
+            d, "tls.name",
+            "issue a certificate with that subject alternative name, or change advertise",
+            "%s is not among the names in %s", host, d->config->tls_certificate);
 }
 
 /* The daemon's certificate: its names, and whether the key fits. The empty
@@ -106,13 +109,13 @@ static void check_own(struct hf_doctor *d)
     if (file == NULL)
         hf_doctor_not_asked(d, "tls.key", "%s cannot be read", c->tls_key);
     else if (key == NULL)
-        hf_doctor_fail(d, "tls.key", "listen.tls.key-file: PEM without a password",
-                       "%s holds no key", c->tls_key);
+        hf_doctor_fail(d, "tls.key", "set listen.tls.key-file to an unencrypted PEM key",
+                       "%s contains no usable private key", c->tls_key);
     else if (X509_check_private_key(certificate, key) != 1)
-        hf_doctor_fail(d, "tls.key", "listen.tls.key-file: the certificate's own",
-                       "%s is not the key of %s", c->tls_key, c->tls_certificate);
+        hf_doctor_fail(d, "tls.key", "set listen.tls.key-file to the certificate's private key",
+                       "%s does not match the certificate %s", c->tls_key, c->tls_certificate);
     else
-        hf_doctor_ok(d, "tls.key", "%s fits", c->tls_key);
+        hf_doctor_ok(d, "tls.key", "%s matches the certificate", c->tls_key);
     if (file != NULL)
         fclose(file);
     EVP_PKEY_free(key);

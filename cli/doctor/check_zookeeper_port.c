@@ -41,16 +41,16 @@ static bool check_doors(const struct doors *doors)
         any = any || answers;
         if (!answers)
             hf_doctor_fail(doors->d, "flink.door",
-                           "start holdfastd there, or " QUORUM " without it", "%s does not answer",
-                           name);
+                           "start holdfastd on that host, or correct " QUORUM " to omit the host",
+                           "%s does not respond", name);
         else if (!passes_on && text[0] != '\0' && strstr(text, "-holdfast-") == NULL)
             hf_doctor_fail(doors->d, "flink.door",
                            QUORUM ": the replicas of holdfastd, with the port of door.listen",
-                           "%s is no door of holdfastd, but: %.*s", name,
+                           "%s is not a Holdfast endpoint; it responded: %.*s", name,
                            (int)strcspn(text, "\r\n"), text);
         else
-            hf_doctor_ok(doors->d, "flink.door", "%s answers%s", name,
-                         text[0] != '\0' ? "" : ", and asks for TLS");
+            hf_doctor_ok(doors->d, "flink.door", "%s responds%s", name,
+                         text[0] != '\0' ? "" : " and requires TLS");
     }
     return any;
 }
@@ -101,7 +101,7 @@ static void check_replicas(const struct doors *doors)
     bool all = true;
 
     if (!cli->endpoints_are_given) {
-        hf_doctor_skip(doors->d, id, "say --endpoint with all replicas of holdfastd");
+        hf_doctor_skip(doors->d, id, "pass all replicas of holdfastd to --endpoint");
         return;
     }
     for (size_t i = 0; i < cli->endpoint_count; i++) {
@@ -112,7 +112,8 @@ static void check_replicas(const struct doors *doors)
                        "%s is not in Flink's quorum", cli->endpoints[i]);
     }
     if (all)
-        hf_doctor_ok(doors->d, id, "all %zu of --endpoint", cli->endpoint_count);
+        hf_doctor_ok(doors->d, id, "the quorum includes every replica in --endpoint (%zu)",
+                     cli->endpoint_count);
 }
 
 /* ------------------------------------------------------------------------ who gets in */
@@ -185,8 +186,8 @@ static void check_access(const struct doors *doors, int flink_version)
 {
     const char *id = "flink.door-access";
     const char *change = AUTHORIZATION
-        ".digest: NAME:TOKEN of a line in security.access-file "
-        "whose role may write and that has this cluster";
+        ".digest: NAME:TOKEN of an access rule in security.access-file that grants write access to "
+        "this cluster";
     const char *cluster = hf_flink_conf_get(
         doors->conf, NAMES("high-availability.cluster-id", "kubernetes.cluster-id"));
     const char *root =
@@ -200,25 +201,28 @@ static void check_access(const struct doors *doors, int flink_version)
     snprintf(path, sizeof path, "%s/%s", root, cluster);
     if (has_ticket(doors->conf) && doors->d->config->door_keytab[0] == '\0')
         hf_doctor_fail(doors->d, id,
-                       "door.kerberos.keytab; or zookeeper.sasl.disable: true in Flink's settings",
-                       "Flink logs in by Kerberos, and door.kerberos.keytab is not set");
+                       "set door.kerberos.keytab, or set zookeeper.sasl.disable: true in Flink's "
+                       "configuration",
+                       "Flink authenticates with Kerberos, but door.kerberos.keytab is not set");
     else if (!doors->d->config->door_credentials)
-        hf_doctor_ok(doors->d, id, "door.credentials is false: all get in");
+        hf_doctor_ok(doors->d, id, "door.credentials is false: clients are not authenticated");
     else if (has_ticket(doors->conf) && identity == NULL)
-        hf_doctor_skip(doors->d, id, "Flink logs in by Kerberos, which cannot be tried from here");
+        hf_doctor_skip(doors->d, id,
+                       "Flink authenticates with Kerberos, which this command cannot test");
     else if (flink_version > 0 && flink_version < 120)
         hf_doctor_fail(doors->d, id,
-                       "door.kerberos.keytab and a Kerberos login of Flink; or Flink 1.20; or "
-                       "door.credentials: false, where the network protects the port",
-                       "Flink %d.%d sends no name and token", flink_version / 100,
+                       "use Kerberos (door.kerberos.keytab), upgrade to Flink 1.20, or set "
+                       "door.credentials: false if the network protects the port",
+                       "Flink %d.%d cannot send digest credentials", flink_version / 100,
                        flink_version % 100);
     else if (identity == NULL)
-        hf_doctor_fail(doors->d, id, change, "door.credentials is true, and Flink has none");
+        hf_doctor_fail(doors->d, id, change,
+                       "door.credentials is true, but Flink has no credentials");
     else if (try_access(doors, identity, path, &err) == HF_OK)
-        hf_doctor_ok(doors->d, id, "%s is open to %.*s", path, (int)strcspn(identity, ":"),
+        hf_doctor_ok(doors->d, id, "%s is accessible to %.*s", path, (int)strcspn(identity, ":"),
                      identity);
     else
-        hf_doctor_fail(doors->d, id, change, "%s is not open to %.*s: %s", path,
+        hf_doctor_fail(doors->d, id, change, "%s is not accessible to %.*s: %s", path,
                        (int)strcspn(identity, ":"), identity, err.text);
 }
 
@@ -233,12 +237,12 @@ static void check_acl(const struct doors *doors)
         hf_doctor_ok(doors->d, "flink.door-acl", "open");
     else if (!has_identity)
         hf_doctor_fail(doors->d, "flink.door-acl", ACL ": open",
-                       "%s: that needs credentials, and Flink has none", acl);
+                       "%s: this ACL requires credentials, but Flink has none", acl);
     else
         hf_doctor_warn(
             doors->d, "flink.door-acl", ACL ": open",
-            "%s: holdfastd and `holdfast orphans` cannot read what this cluster keeps%s", acl,
-            doors->d->config->door_credentials ? "" : ", and /flink belongs to it alone");
+            "%s: holdfastd and `holdfast orphans` cannot read this cluster's znodes%s", acl,
+            doors->d->config->door_credentials ? "" : ", and no other cluster can use /flink");
 }
 
 /* ------------------------------------------------------------------------ all of them */
@@ -249,11 +253,11 @@ void hf_doctor_flink_door(struct hf_doctor *d, const struct hf_flink_conf *conf,
     struct doors doors = {.d = d, .conf = conf};
 
     if (!hf_flink_uses_zookeeper(conf)) {
-        hf_doctor_skip(d, "flink.door", "Flink does not elect by ZooKeeper");
+        hf_doctor_skip(d, "flink.door", "Flink does not use ZooKeeper HA");
         return;
     }
     if (!d->config_is_good) {
-        hf_doctor_skip(d, "flink.door", "the daemon's settings are not known: say --config FILE");
+        hf_doctor_skip(d, "flink.door", "requires the daemon's settings; use --config FILE");
         return;
     }
     /* The servers with the port of door.listen: all replicas have the same one. */
@@ -261,18 +265,19 @@ void hf_doctor_flink_door(struct hf_doctor *d, const struct hf_flink_conf *conf,
            hf_doctor_next_server(&quorum, doors.names[doors.count], HOST_MAX))
         doors.count += hf_doctor_is_door(d, doors.names[doors.count]);
     if (doors.count == 0) {
-        hf_doctor_skip(d, "flink.door", "no server of Flink's quorum has the port of door.listen");
+        hf_doctor_skip(d, "flink.door", "no server in Flink's quorum uses the port of door.listen");
         return;
     }
     bool answers = check_doors(&doors);
     check_replicas(&doors);
     if (d->config->door_upstream[0] != '\0') {
-        hf_doctor_skip(d, "flink.door", "the ZooKeeper servers of door.upstream decide that");
+        hf_doctor_skip(d, "flink.door",
+                       "in proxy mode, the ZooKeeper servers in door.upstream control access");
         return;
     }
     check_acl(&doors);
     if (answers)
         check_access(&doors, flink_version);
     else
-        hf_doctor_skip(d, "flink.door", "no door answers");
+        hf_doctor_skip(d, "flink.door", "no ZooKeeper-compatible endpoint responds");
 }

@@ -151,7 +151,7 @@ static void print_text(struct hf_doctor *doctor)
                          f->downtime.price);
         i += count;
     }
-    hf_cli_print(out, "%zu ok, %zu to look at, %zu wrong, %zu not looked at\n",
+    hf_cli_print(out, "%zu ok, %zu with warnings, %zu failed, %zu skipped\n",
                  count_of(doctor, HF_DOCTOR_OK), count_of(doctor, HF_DOCTOR_WARN),
                  count_of(doctor, HF_DOCTOR_FAIL), count_of(doctor, HF_DOCTOR_SKIPPED));
 }
@@ -161,7 +161,7 @@ static int print_list(struct hf_cli *cli)
 {
     static const struct hf_cli_list checks = {
         .name = {.key = "id"},
-        .columns = {{"ID", .key = "id"}, {"LOOKS AT", .key = "what"}, {"WHY", .key = "why"}},
+        .columns = {{"ID", .key = "id"}, {"CHECKS", .key = "what"}, {"WHY", .key = "why"}},
     };
     json_t *list = json_array();
 
@@ -213,7 +213,7 @@ static enum hf_status options_check(const struct hf_doctor *doctor, struct hf_er
 /* Runs the groups, prints the report, and returns the exit code. */
 static int groups_run(struct hf_doctor *doctor)
 {
-    struct hf_cli_progress progress = {.what = "looking"};
+    struct hf_cli_progress progress = {.what = "checking"};
 
     for (size_t i = 0; i < HF_COUNT_OF(groups); i++) {
         if (!wants_group(doctor, groups[i].prefix))
@@ -266,7 +266,7 @@ static int run_doctor(struct hf_cli *cli)
         doctor.config_is_good = hf_config_load(doctor.config, doctor.config_path, &err) == HF_OK;
         if (!doctor.config_is_good)
             hf_doctor_fail(&doctor, "config.file",
-                           "that line; docs/reference/settings.md has all settings", "%s",
+                           "correct the file; docs/reference/settings.md lists all settings", "%s",
                            err.text);
     }
     int code = groups_run(&doctor);

@@ -178,8 +178,7 @@ enum hf_status hf_doctor_only_check(const struct hf_doctor *doctor, struct hf_er
         if (!known)
             return hf_error_set(
                 err, HF_INVALID,
-                "--only '%.*s' is neither a check nor a group; `holdfast doctor --list` "
-                "has them",
+                "--only '%.*s' is neither a check nor a group; `holdfast doctor --list` lists them",
                 (int)(size < 100 ? size : 100), at);
         at += size + (at[size] != '\0');
     }
@@ -250,10 +249,10 @@ void hf_doctor_clock(struct hf_doctor *doctor, const char *id, const char *whose
                                                        : HF_DOCTOR_OK;
 
     if (state == HF_DOCTOR_OK)
-        hf_doctor_find(doctor, id, state, NULL, "%s's clock is less than %d s from ours", whose,
-                       SKEW_WARN_MS / 1000 + 1);
+        hf_doctor_find(doctor, id, state, NULL, "%s's clock is within %d s of the local clock",
+                       whose, SKEW_WARN_MS / 1000 + 1);
     else
-        hf_doctor_find(doctor, id, state, "run chrony or systemd-timesyncd on both machines",
-                       "%s's clock is %" PRId64 " s %s ours", whose, skew / 1000,
+        hf_doctor_find(doctor, id, state, "run chrony or systemd-timesyncd on both hosts",
+                       "%s's clock is %" PRId64 " s %s the local clock", whose, skew / 1000,
                        early > late ? "behind" : "ahead of");
 }

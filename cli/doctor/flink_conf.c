@@ -41,14 +41,14 @@ static enum hf_status setting_add(struct hf_flink_conf *conf, const char *key, s
                                   struct hf_error *err)
 {
     if (conf->count == HF_FLINK_CONF_ENTRIES_MAX)
-        return line_error(err, HF_INVALID, line, "more settings than are looked at");
+        return line_error(err, HF_INVALID, line, "too many settings to check");
     struct hf_flink_setting *setting = &conf->settings[conf->count];
     setting->key = hf_strndup(key, key_size);
     setting->value = hf_strndup(value, value_size);
     conf->count++;
     return setting->key != NULL && setting->value != NULL
                ? HF_OK
-               : line_error(err, HF_NO_MEMORY, line, "no memory");
+               : line_error(err, HF_NO_MEMORY, line, "out of memory");
 }
 
 /* ---------------------------------------------------------------------------- flink-conf.yaml */
@@ -159,7 +159,7 @@ static enum hf_status yaml_twice(struct reader *r, const yaml_node_t *map)
     const char *twice = NULL;
 
     if (names == NULL)
-        return hf_error_set(r->err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(r->err, HF_NO_MEMORY, "out of memory");
     for (size_t i = 0; i < count; i++)
         names[i] =
             (const char *)yaml_at(r, map->data.mapping.pairs.start[i].key)->data.scalar.value;
@@ -175,10 +175,10 @@ static enum hf_status yaml_twice(struct reader *r, const yaml_node_t *map)
         if (strcmp((const char *)key->data.scalar.value, twice) == 0)
             line = key->start_mark.line + 1;
     }
-    return hf_error_set(r->err, HF_INVALID,
-                        "line %zu: '%.*s%s%.200s' is set twice: Flink refuses the file and does "
-                        "not start",
-                        line, (int)r->path_size, r->path, r->path_size > 0 ? "." : "", twice);
+    return hf_error_set(
+        r->err, HF_INVALID,
+        "line %zu: '%.*s%s%.200s' is set twice, so Flink rejects the file and does not start", line,
+        (int)r->path_size, r->path, r->path_size > 0 ? "." : "", twice);
 }
 
 /* Lists of lists or of mappings are no settings of Flink's. */
@@ -192,7 +192,7 @@ static enum hf_status yaml_list(struct reader *r, const yaml_node_t *node)
     for (yaml_node_item_t *i = node->data.sequence.items.start; i < end && status == HF_OK; i++) {
         const yaml_node_t *item = yaml_at(r, *i);
         if (item->type != YAML_SCALAR_NODE) {
-            status = yaml_error(r, item, "a list of something else than texts");
+            status = yaml_error(r, item, "a list may contain only scalar values");
             break;
         }
         if (list.size > 0)
@@ -200,7 +200,7 @@ static enum hf_status yaml_list(struct reader *r, const yaml_node_t *node)
         hf_buf_append(&list, item->data.scalar.value, item->data.scalar.length);
     }
     if (status == HF_OK && list.failed != HF_OK)
-        status = hf_error_set(r->err, HF_NO_MEMORY, "no memory");
+        status = hf_error_set(r->err, HF_NO_MEMORY, "out of memory");
     if (status == HF_OK)
         status = setting_add(r->conf, r->path, r->path_size, (const char *)list.data, list.size,
                              node->start_mark.line + 1, r->err);
@@ -221,7 +221,7 @@ static enum hf_status yaml_map(struct reader *r, const yaml_node_t *node, size_t
         return yaml_error(r, node, "nested too deeply");
     for (yaml_node_pair_t *pair = node->data.mapping.pairs.start; pair < end; pair++) {
         if (yaml_at(r, pair->key)->type != YAML_SCALAR_NODE)
-            return yaml_error(r, yaml_at(r, pair->key), "a setting's name must be a text");
+            return yaml_error(r, yaml_at(r, pair->key), "a setting's name must be a string");
     }
     status = yaml_twice(r, node);
     for (yaml_node_pair_t *pair = node->data.mapping.pairs.start; pair < end && status == HF_OK;
@@ -242,7 +242,7 @@ static enum hf_status yaml_map(struct reader *r, const yaml_node_t *node, size_t
 static enum hf_status yaml_value(struct reader *r, const yaml_node_t *node, size_t depth)
 {
     if (r->left-- == 0)
-        return yaml_error(r, node, "more settings than are looked at");
+        return yaml_error(r, node, "too many settings to check");
     if (node->type == YAML_MAPPING_NODE)
         return yaml_map(r, node, depth);
     if (node->type == YAML_SEQUENCE_NODE)
@@ -263,7 +263,7 @@ static enum hf_status yaml_load(yaml_parser_t *parser, struct hf_bytes text, yam
                       parser->problem_mark.line + 1,
                       hidden != NULL            ? hidden
                       : parser->problem != NULL ? parser->problem
-                                                : "not YAML");
+                                                : "invalid YAML");
 }
 
 /* Flink takes a single document. */
@@ -276,7 +276,8 @@ static enum hf_status yaml_ends(yaml_parser_t *parser, struct hf_bytes text, str
         return status;
     if (yaml_document_get_root_node(&next) != NULL)
         status = line_error(err, HF_INVALID, next.start_mark.line + 1,
-                            "a second document begins: Flink refuses the file and does not start");
+                            "the file contains a second YAML document, so Flink rejects the file "
+                            "and does not start");
     yaml_document_delete(&next);
     return status;
 }
@@ -288,7 +289,7 @@ static enum hf_status yaml_parse(struct hf_flink_conf *conf, struct hf_bytes byt
     yaml_parser_t parser;
 
     if (!yaml_parser_initialize(&parser))
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     /* libyaml aborts on an empty input, so an empty file is read as one empty line. */
     yaml_parser_set_input_string(&parser, bytes.size != 0 ? bytes.data : (const uint8_t *)"\n",
                                  bytes.size != 0 ? bytes.size : 1);
@@ -300,7 +301,7 @@ static enum hf_status yaml_parse(struct hf_flink_conf *conf, struct hf_bytes byt
         if (root != NULL && root->type == YAML_MAPPING_NODE)
             status = yaml_value(&r, root, 0);
         else if (root != NULL && !is_empty)
-            status = yaml_error(&r, root, "no mapping of settings");
+            status = yaml_error(&r, root, "expected a mapping of settings");
         if (status == HF_OK && root != NULL)
             status = yaml_ends(&parser, bytes, err);
         yaml_document_delete(&r.yaml);
@@ -316,10 +317,11 @@ enum hf_status hf_flink_conf_parse(struct hf_flink_conf *conf, enum hf_flink_for
 {
     *conf = (struct hf_flink_conf){.form = form};
     if (bytes.size > HF_FLINK_CONF_BYTES_MAX)
-        return hf_error_set(err, HF_INVALID, "longer than %d bytes", HF_FLINK_CONF_BYTES_MAX);
+        return hf_error_set(err, HF_INVALID, "the file is larger than %d bytes",
+                            HF_FLINK_CONF_BYTES_MAX);
     conf->settings = hf_calloc(HF_FLINK_CONF_ENTRIES_MAX, sizeof *conf->settings);
     if (conf->settings == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     return form == HF_FLINK_FLAT ? flat_parse(conf, bytes, err) : yaml_parse(conf, bytes, err);
 }
 

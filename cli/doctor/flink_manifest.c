@@ -153,12 +153,12 @@ enum hf_status hf_flink_manifest(struct hf_bytes bytes,
     enum hf_status status = hf_kube_documents(bytes, document_cb, &s, err);
 
     if (status == HF_NO_MEMORY)
-        return hf_error_set(err, status, "no memory");
+        return hf_error_set(err, status, "out of memory");
     if (!s.is_kubernetes)
-        return hf_error_set(err, HF_NOT_FOUND, "no objects of Kubernetes");
+        return hf_error_set(err, HF_NOT_FOUND, "the file contains no Kubernetes objects");
     if (status == HF_OK && s.count == 0)
         return hf_error_set(err, HF_INVALID,
-                            "neither a FlinkDeployment nor a ConfigMap with Flink's settings is in "
-                            "it");
+                            "the file contains neither a FlinkDeployment nor a ConfigMap with "
+                            "Flink's configuration");
     return status;
 }

@@ -101,7 +101,7 @@ static void check_type(const struct rules *r)
 
     if (is_none(type))
         hf_doctor_fail(r->d, r->id, HA_TYPE ": io.holdfast.flink.HoldfastHaServicesFactory",
-                       "there is no high availability: " HA_TYPE " is %s",
+                       "high availability is off: " HA_TYPE " is %s",
                        type != NULL ? type : "not set");
     else if (hf_flink_ha_type(r->conf, r->flink_version) == NULL)
         hf_doctor_fail(r->d, r->id, "rename " HA_TYPE " to high-availability",
@@ -112,8 +112,9 @@ static void check_type(const struct rules *r)
                        "%.200s is not a class of the plugin", type);
     else if (strcasecmp(type, "zookeeper") != 0 && strcasecmp(type, "kubernetes") != 0 &&
              !is_class(type))
-        hf_doctor_fail(r->d, r->id, HA_TYPE ": zookeeper, kubernetes or the name of a class",
-                       "'%.200s' is none of these: no JobManager starts", type);
+        hf_doctor_fail(r->d, r->id,
+                       HA_TYPE ": zookeeper, kubernetes or the name of a factory class",
+                       "'%.200s' is not a known HA service, so no JobManager can start", type);
     else
         hf_doctor_ok(r->d, r->id, "%.200s", type);
 }
@@ -146,10 +147,10 @@ static void check_place(const struct rules *r, const char *dir, const char *chan
                         const char *change_local, const char *note)
 {
     if (place_of(r, dir) == PLACE_GOES)
-        hf_doctor_fail(r->d, r->id, change, "%.300s is emptied when the machine starts, or before",
-                       dir);
+        hf_doctor_fail(r->d, r->id, change,
+                       "%.300s is in a temporary directory, which can be emptied at any time", dir);
     else if (place_of(r, dir) == PLACE_LOCAL)
-        hf_doctor_warn(r->d, r->id, change_local, "%.300s is a folder of one machine%s", dir, note);
+        hf_doctor_warn(r->d, r->id, change_local, "%.300s is a local directory%s", dir, note);
     else
         hf_doctor_ok(r->d, r->id, "%.300s", dir);
 }
@@ -166,7 +167,7 @@ static void check_storage_dir(const struct rules *r)
 {
     if (storage_dir(r) == NULL)
         hf_doctor_fail(r->d, r->id, STORAGE_DIR ": s3://BUCKET/flink-ha",
-                       HA_TYPE " is set and " STORAGE_DIR " is not: no JobManager starts");
+                       HA_TYPE " is set but " STORAGE_DIR " is not, so no JobManager can start");
     else
         hf_doctor_ok(r->d, r->id, "%.300s", storage_dir(r));
 }
@@ -177,8 +178,11 @@ static void check_storage_local(const struct rules *r)
         hf_doctor_not_asked(r->d, r->id, STORAGE_DIR " is not set");
     else
         check_place(
-            r, storage_dir(r), STORAGE_DIR ": a bucket, an HDFS or a folder that all hosts mount",
-            STORAGE_DIR ": a bucket or an HDFS; fine if this folder is mounted on every host", "");
+            r, storage_dir(r),
+            STORAGE_DIR ": a bucket, HDFS, or a directory that is mounted on every host",
+            STORAGE_DIR
+            ": a bucket or HDFS; no change is needed if this directory is mounted on every host",
+            "");
 }
 
 /* Without a folder Flink keeps checkpoints in the JobManager's memory
@@ -193,16 +197,17 @@ static void check_checkpoint_dir(const struct rules *r)
                           : "execution.checkpointing.dir: s3://BUCKET/checkpoints";
 
     if (storage != NULL && strcasecmp(storage, "jobmanager") == 0)
-        hf_doctor_fail(r->d, r->id, key,
-                       "checkpoints are in the JobManager's memory (%.100s), and gone with it",
-                       storage);
+        hf_doctor_fail(
+            r->d, r->id, key,
+            "checkpoints are stored in the JobManager's memory (%.100s) and are lost when it fails",
+            storage);
     else if (dir == NULL)
         hf_doctor_fail(
             r->d, r->id, key,
-            "no folder is set: checkpoints are in the JobManager's memory, and gone with it, "
-            "unless the job's code names one");
+            "no checkpoint directory is set: unless the job's code sets one, checkpoints are "
+            "stored in the JobManager's memory and are lost when it fails");
     else
-        check_place(r, dir, key, key, "; fine if it is mounted on every host");
+        check_place(r, dir, key, key, "; this is safe only if it is mounted on every host");
 }
 
 /* ------------------------------------------------------------------------ identity */
@@ -228,17 +233,17 @@ static void check_cluster_id(const struct rules *r)
                                           "high-availability.zookeeper.path.namespace"));
 
     if (is_on_yarn(r) && id == NULL)
-        hf_doctor_ok(r->d, r->id, "on YARN, the application's id");
+        hf_doctor_ok(r->d, r->id, "on YARN, the application ID is used");
     else if (is_on_yarn(r))
         hf_doctor_warn(
-            r->d, r->id, "no high-availability.cluster-id: on YARN it is the application's id",
-            "the id is %.200s for each application that reads this file: they take each other's "
-            "jobs",
+            r->d, r->id,
+            "remove high-availability.cluster-id; on YARN it defaults to the application ID",
+            "every application that reads this file has the cluster ID %.200s, so they recover "
+            "each other's jobs",
             id);
     else if (id == NULL || strcmp(id, "/default") == 0 || strcmp(id, "default") == 0)
-        hf_doctor_warn(r->d, r->id,
-                       "high-availability.cluster-id: a name of its own for each cluster",
-                       "the id is %s: two clusters with it take each other's jobs",
+        hf_doctor_warn(r->d, r->id, "high-availability.cluster-id: a unique name for each cluster",
+                       "the cluster ID is %s; clusters with the same ID recover each other's jobs",
                        id == NULL ? "the default, /default" : id);
     else
         hf_doctor_ok(r->d, r->id, "%.200s", id);
@@ -270,7 +275,7 @@ static void check_endpoints(const struct rules *r)
     for (const char *at = text; *at != '\0'; count++) {
         if (strncmp(at, "http://", 7) != 0 && strncmp(at, "https://", 8) != 0) {
             hf_doctor_fail(r->d, r->id, set,
-                           "'%.200s' is not a list of http://host:port with ';' between", text);
+                           "'%.200s' is not a semicolon-separated list of http://host:port", text);
             return;
         }
         far = far || !is_loopback(at);
@@ -278,9 +283,9 @@ static void check_endpoints(const struct rules *r)
         at += strspn(at, ";, ");
     }
     if (!far)
-        hf_doctor_warn(r->d, r->id, set, "%.200s: only this machine gets there", text);
+        hf_doctor_warn(r->d, r->id, set, "%.200s is reachable only from the local host", text);
     else if (count == 1)
-        hf_doctor_ok(r->d, r->id, "%.200s (with replicas: name all of them)", text);
+        hf_doctor_ok(r->d, r->id, "%.200s (if the daemon has replicas, list all of them)", text);
     else
         hf_doctor_ok(r->d, r->id, "%.300s", text);
 }
@@ -292,29 +297,30 @@ static void check_quorum(const struct rules *r)
     const char *text =
         setting_get(r, NAMES("high-availability.zookeeper.quorum", "recovery.zookeeper.quorum"));
     const char *set =
-        "high-availability.zookeeper.quorum: three or five servers, host:port,…; doors of "
-        "holdfastd may be fewer";
+        "high-availability.zookeeper.quorum: three or five servers, host:port,…; fewer are enough "
+        "for Holdfast's ZooKeeper-compatible endpoints";
     const char *at = text;
     char server[300];
     size_t count = 0;
     size_t doors = 0;
 
     if (text == NULL) {
-        hf_doctor_fail(r->d, r->id, set, "no server is named");
+        hf_doctor_fail(r->d, r->id, set, "high-availability.zookeeper.quorum is not set");
         return;
     }
     for (; hf_doctor_next_server(&at, server, sizeof server); count++)
         doors += hf_doctor_is_door(r->d, server);
     if (count > 0 && doors == count) {
-        hf_doctor_ok(r->d, r->id, "%.300s, behind which holdfastd has ZooKeeper", text);
+        hf_doctor_ok(r->d, r->id, "%.300s (Holdfast's ZooKeeper-compatible endpoint)", text);
         return;
     }
     bool is_odd = count % 2 == 1 && count > 1;
-    hf_doctor_find(r->d, r->id, is_odd ? HF_DOCTOR_OK : HF_DOCTOR_WARN, set,
-                   "%zu server(s): %.300s%s", count, text,
-                   count == 1 && !r->d->config_is_good
-                       ? " (a door of holdfastd? --config FILE with its settings tells)"
-                       : "");
+    hf_doctor_find(
+        r->d, r->id, is_odd ? HF_DOCTOR_OK : HF_DOCTOR_WARN, set, "%zu server(s): %.300s%s", count,
+        text,
+        count == 1 && !r->d->config_is_good
+            ? " (if this is a Holdfast endpoint, pass the daemon's settings with --config FILE)"
+            : "");
 }
 
 /* Whether a job can run out of restart attempts. Flink's default strategies have no limit. */
@@ -342,24 +348,24 @@ static void check_suspended(const struct rules *r)
     int version = r->flink_version;
 
     if (version > 0 && version < 114)
-        hf_doctor_not_asked(r->d, r->id, "Flink %d.%d has no setting for it", version / 100,
+        hf_doctor_not_asked(r->d, r->id, "Flink %d.%d does not have this option", version / 100,
                             version % 100);
     else if (tolerates && restarts_are_limited(r))
-        hf_doctor_warn(r->d, r->id, "a restart strategy without a limit, or " SUSPENDED ": false",
-                       "suspended connections are tolerated and restarts are limited: a leader "
-                       "that is cut off from ZooKeeper can fail the job for good, and the job's "
-                       "state is then deleted");
+        hf_doctor_warn(
+            r->d, r->id, "use a restart strategy without a limit, or set " SUSPENDED ": false",
+            "suspended connections are tolerated and restarts are limited: a leader that is cut "
+            "off from ZooKeeper can fail the job permanently, and the job's state is then deleted");
     else if (restarts_are_limited(r))
         hf_doctor_ok(r->d, r->id,
                      "a closed connection restarts the jobs; with limited restarts, that is safer "
                      "than tolerating it");
     else if (tolerates)
-        hf_doctor_ok(r->d, r->id, "a closed connection costs nothing while the session lives");
+        hf_doctor_ok(r->d, r->id,
+                     "a closed connection does not restart jobs while the session is valid");
     else
-        hf_doctor_warn(
-            r->d, r->id, SUSPENDED ": true",
-            "whenever a connection to ZooKeeper closes, as at the restart of a server or of a "
-            "door, the JobManager gives up its leadership and all its jobs restart");
+        hf_doctor_warn(r->d, r->id, SUSPENDED ": true",
+                       "whenever a ZooKeeper connection closes, for example when a server or proxy "
+                       "restarts, the JobManager loses its leadership and all its jobs restart");
 }
 
 /* ------------------------------------------------------------------------ what survives */
@@ -372,15 +378,14 @@ static void check_results(const struct rules *r)
     const char *text = setting_get(r, NAMES("job-result-store.delete-on-commit"));
 
     if (hf_flink_uses_holdfast(r->conf))
-        hf_doctor_not_asked(r->d, r->id, "Holdfast keeps results");
+        hf_doctor_not_asked(r->d, r->id, "the Holdfast plugin retains job results");
     else if (text == NULL || strcasecmp(text, "false") != 0)
         hf_doctor_warn(
             r->d, r->id, "job-result-store.delete-on-commit: false",
-            "delete-on-commit is %s: an application that has ended may be run again by the next "
-            "JobManager",
-            text != NULL ? text : "true, by default");
+            "delete-on-commit is %s: the next JobManager may run a terminated application again",
+            text != NULL ? text : "true (the default)");
     else
-        hf_doctor_ok(r->d, r->id, "results stay (%.20s)", text);
+        hf_doctor_ok(r->d, r->id, "job results are retained (delete-on-commit is %.20s)", text);
 }
 
 /* Without a strategy Flink restarts jobs that have checkpoints. Only an
@@ -392,11 +397,12 @@ static void check_restart(const struct rules *r)
     if (text != NULL && (strcasecmp(text, "none") == 0 || strcasecmp(text, "off") == 0 ||
                          strcasecmp(text, "disable") == 0))
         hf_doctor_fail(r->d, r->id, "restart-strategy.type: exponential-delay",
-                       "%.40s: a job ends with its first failure, and a lost TaskManager is one",
+                       "%.40s: any failure, including a lost TaskManager, terminates the job",
                        text);
     else
-        hf_doctor_ok(r->d, r->id, "%.100s",
-                     text != NULL ? text : "not set: a job with checkpoints is restarted");
+        hf_doctor_ok(
+            r->d, r->id, "%.100s",
+            text != NULL ? text : "not set: jobs with checkpointing are restarted by default");
 }
 
 /* A risk only: the job's own code may enable checkpoints. */
@@ -406,12 +412,12 @@ static void check_interval(const struct rules *r)
     uint64_t ms;
 
     if (text == NULL)
-        hf_doctor_warn(
-            r->d, r->id, "execution.checkpointing.interval: 1 min",
-            "not set: a job whose code sets none takes no checkpoints, and starts from nothing");
+        hf_doctor_warn(r->d, r->id, "execution.checkpointing.interval: 1 min",
+                       "not set: unless its code enables checkpointing, a job takes no checkpoints "
+                       "and restarts without state");
     else if (!hf_flink_duration(text, &ms) || ms == 0)
         hf_doctor_fail(r->d, r->id, "execution.checkpointing.interval: 1 min",
-                       "'%.100s' is not a time", text);
+                       "'%.100s' is not a positive duration", text);
     else
         hf_doctor_ok(r->d, r->id, "%.100s", text);
 }
@@ -432,8 +438,8 @@ static void check_retained(const struct rules *r)
         hf_doctor_warn(r->d, r->id,
                        r->conf->form == HF_FLINK_FLAT ? "state.checkpoints.num-retained: 3"
                                                       : "execution.checkpointing.num-retained: 3",
-                       "%s: when the one checkpoint cannot be read there is no other",
-                       text != NULL ? text : "1, by default");
+                       "%s: if the only retained checkpoint is unreadable, the job cannot recover",
+                       text != NULL ? text : "1 (the default)");
     else
         hf_doctor_ok(r->d, r->id, "%ld", count);
 }
@@ -449,18 +455,18 @@ static void check_retention(const struct rules *r)
 
     if (text == NULL || strcasecmp(text, "RETAIN_ON_CANCELLATION") != 0)
         hf_doctor_ok(r->d, r->id, "%.60s",
-                     text != NULL ? text : "checkpoints of a cancelled job go, by default");
+                     text != NULL ? text : "checkpoints of cancelled jobs are deleted by default");
     else if (cleaned)
         hf_doctor_ok(r->d, r->id,
-                     "RETAIN_ON_CANCELLATION, and the daemon cleans (gc.policy: clean)");
+                     "RETAIN_ON_CANCELLATION, and the daemon collects garbage (gc.policy: clean)");
     else
-        hf_doctor_warn(
-            r->d, r->id,
-            hf_flink_uses_holdfast(r->conf)
-                ? "holdfastd's gc.policy: clean (and --config, if it is set already)"
-                : "run `holdfast gc run` regularly, or put the cluster on Holdfast with gc.policy: "
-                  "clean",
-            "RETAIN_ON_CANCELLATION, and nobody removes what cancelled jobs leave");
+        hf_doctor_warn(r->d, r->id,
+                       hf_flink_uses_holdfast(r->conf)
+                           ? "set gc.policy: clean for holdfastd; if it is already set, pass the "
+                             "daemon's settings with --config"
+                           : "run `holdfast gc run` regularly, or use the Holdfast plugin with "
+                             "gc.policy: clean",
+                       "RETAIN_ON_CANCELLATION, and nothing deletes the files of cancelled jobs");
 }
 
 /* ------------------------------------------------------------------------ times */
@@ -477,21 +483,20 @@ static void check_session(const struct rules *r)
     uint64_t ms = SESSION_DEFAULT_MS;
 
     if (text != NULL && !hf_flink_duration(text, &ms))
-        hf_doctor_fail(r->d, r->id, set, "'%.100s' is not a time", text);
+        hf_doctor_fail(r->d, r->id, set, "'%.100s' is not a duration", text);
     else if (!r->d->config_is_good)
-        hf_doctor_not_asked(r->d, r->id, "the daemon's settings are not known: say --config FILE");
+        hf_doctor_not_asked(r->d, r->id, "requires the daemon's settings; use --config FILE");
     else if (ms < c->session_ttl_min || ms > c->session_ttl_max)
         hf_doctor_fail(r->d, r->id, set,
                        "%" PRIu64 " ms is not between the daemon's session.ttl-min (%" PRIu64
                        " ms) and session.ttl-max (%" PRIu64 " ms)",
                        ms, c->session_ttl_min, c->session_ttl_max);
     else if (lease_ms > 0 && ms <= lease_ms)
-        hf_doctor_fail(
-            r->d, r->id, set,
-            "%" PRIu64 " ms is not more than %s (%" PRIu64
-            " ms): when the leading replica falls silent, JobManagers give up before the next one "
-            "leads, and all jobs restart",
-            ms, lease_key, lease_ms);
+        hf_doctor_fail(r->d, r->id, set,
+                       "%" PRIu64 " ms does not exceed %s (%" PRIu64
+                       " ms): if the leading replica stops responding, sessions expire before the "
+                       "next replica leads, and all jobs restart",
+                       ms, lease_key, lease_ms);
     else
         hf_doctor_ok(r->d, r->id, "%" PRIu64 " ms", ms);
 }
@@ -523,24 +528,25 @@ static void check_outage(const struct rules *r)
         setting_get(r, NAMES("execution.checkpointing.tolerable-failed-checkpoints"));
     const char *session = setting_get(r, NAMES("holdfast.session.timeout"));
     const char *change =
-        "execution.checkpointing.tolerable-failed-checkpoints: as many as fit "
+        "execution.checkpointing.tolerable-failed-checkpoints: the number of checkpoints that fit "
         "into holdfast.session.timeout";
     uint64_t ms = SESSION_DEFAULT_MS;
 
     if (tolerable != NULL && strcmp(tolerable, "0") != 0)
-        hf_doctor_ok(r->d, r->id, "%.20s may fail", tolerable);
+        hf_doctor_ok(r->d, r->id, "%.20s failed checkpoint(s) are tolerated", tolerable);
     else if (setting_get(r, NAMES("holdfast.commit.timeout")) != NULL)
-        hf_doctor_warn(
-            r->d, r->id, change,
-            "holdfast.commit.timeout is set: a checkpoint that takes longer to be stored restarts "
-            "its job");
+        hf_doctor_warn(r->d, r->id, change,
+                       "holdfast.commit.timeout is set: a checkpoint that takes longer to commit "
+                       "restarts its job");
     else if (session != NULL && hf_flink_duration(session, &ms) && ms > HELD_BACK_MS)
         hf_doctor_warn(r->d, r->id, change,
-                       "the leadership outlives an outage of %" PRIu64
-                       " ms, but a checkpoint that cannot be stored for 40 s restarts its job",
+                       "the leadership survives an outage of %" PRIu64
+                       " ms, but a checkpoint that cannot be committed for 40 s restarts its job",
                        ms);
     else
-        hf_doctor_ok(r->d, r->id, "none may fail, and none does before the leadership would end");
+        hf_doctor_ok(r->d, r->id,
+                     "no failed checkpoint is tolerated, but an outage fails none before the "
+                     "session expires");
 }
 
 /* The daemon takes unnamed files that are older than gc.min-age for left over.
@@ -553,16 +559,16 @@ static void check_timeout(const struct rules *r)
 
     if (text != NULL && !hf_flink_duration(text, &ms))
         hf_doctor_fail(r->d, r->id, "execution.checkpointing.timeout: 10 min",
-                       "'%.100s' is not a time", text);
+                       "'%.100s' is not a duration", text);
     else if (!r->d->config_is_good)
-        hf_doctor_not_asked(r->d, r->id, "the daemon's settings are not known: say --config FILE");
+        hf_doctor_not_asked(r->d, r->id, "requires the daemon's settings; use --config FILE");
     else if (ms >= r->d->config->gc_min_age)
-        hf_doctor_fail(r->d, r->id,
-                       "holdfastd's gc.min-age: more than execution.checkpointing.timeout",
-                       "a checkpoint may take %" PRIu64
-                       " ms, and the daemon takes files that are older than "
-                       "gc.min-age (%" PRIu64 " ms) for left over",
-                       ms, r->d->config->gc_min_age);
+        hf_doctor_fail(
+            r->d, r->id, "set gc.min-age of holdfastd higher than execution.checkpointing.timeout",
+            "a checkpoint may take %" PRIu64
+            " ms, but the daemon treats unreferenced files older than gc.min-age (%" PRIu64
+            " ms) as garbage",
+            ms, r->d->config->gc_min_age);
     else
         hf_doctor_ok(r->d, r->id, "%" PRIu64 " ms, gc.min-age %" PRIu64 " ms", ms,
                      r->d->config->gc_min_age);
@@ -605,9 +611,10 @@ static void check_old(const struct rules *r)
                                      used > 0 ? "; " : "", old_keys[i].now, old_keys[i].old);
     }
     if (at == 0)
-        hf_doctor_ok(r->d, r->id, "none of %zu old names is used", HF_COUNT_OF(old_keys));
+        hf_doctor_ok(r->d, r->id, "none of the %zu obsolete options is used",
+                     HF_COUNT_OF(old_keys));
     else
-        hf_doctor_warn(r->d, r->id, change, "old names: %.600s", seen);
+        hf_doctor_warn(r->d, r->id, change, "obsolete options: %.600s", seen);
 }
 
 /* Names below high-availability. and holdfast. that Flink or the plugin reads.
@@ -662,10 +669,11 @@ static void check_unknown(const struct rules *r)
                 (size_t)snprintf(seen + at, sizeof seen - at, "%s%.120s", at > 0 ? ", " : "", key);
     }
     if (at == 0)
-        hf_doctor_ok(r->d, r->id, "all names below high-availability and holdfast are known");
+        hf_doctor_ok(r->d, r->id, "all high-availability.* and holdfast.* options are known");
     else
-        hf_doctor_warn(r->d, r->id, "the name as README.md or Flink has it", "nobody reads %.600s",
-                       seen);
+        hf_doctor_warn(r->d, r->id,
+                       "correct the spelling; see the option reference of Flink or of the plugin",
+                       "unknown options: %.600s", seen);
 }
 
 /* ------------------------------------------------------------------------ all of them */
@@ -704,11 +712,11 @@ void hf_doctor_flink_rules(struct hf_doctor *d, const struct hf_flink_conf *conf
     for (size_t i = 0; i < HF_COUNT_OF(rules); i++) {
         const struct rules r = {d, conf, flink_version, rules[i].id};
         if (rules[i].subject == ANY_HA && is_none(ha_type(conf)))
-            hf_doctor_not_asked(d, r.id, "no high availability");
+            hf_doctor_not_asked(d, r.id, "high availability is off");
         else if (rules[i].subject == HOLDFAST_HA && !hf_flink_uses_holdfast(conf))
-            hf_doctor_not_asked(d, r.id, "the cluster is not on Holdfast");
+            hf_doctor_not_asked(d, r.id, "the cluster does not use the Holdfast plugin");
         else if (rules[i].subject == ZOOKEEPER_HA && !hf_flink_uses_zookeeper(conf))
-            hf_doctor_not_asked(d, r.id, "Flink does not elect by ZooKeeper");
+            hf_doctor_not_asked(d, r.id, "Flink does not use ZooKeeper HA");
         else
             rules[i].check(&r);
     }

@@ -304,7 +304,7 @@ class Cut(Case):
             first.send_signal(signal.SIGSTOP)
             try:
                 self.assertTrue(part.exists(), "it was over before the second began")
-                self.assertIn("take another name", self.backup(daemon, "--overwrite", self.file, code=5))
+                self.assertIn("choose another name", self.backup(daemon, "--overwrite", self.file, code=5))
             finally:
                 first.send_signal(signal.SIGCONT)
             self.assertEqual(first.wait(BOUND_S), 0)
@@ -320,7 +320,7 @@ class Cut(Case):
             at = rng.randrange(8, len(whole))
             bad.write_bytes(whole[:at] if number % 2 else whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1:])
             error = holdfast("restore", bad, "--to", f"file://{place}", code=10)
-            self.assertRegex(error, r"cut short|damaged|byte")
+            self.assertRegex(error, r"cut short|damaged|corrupt|byte")
         for content in (b"", b"PK\x03\x04 something else", whole + b"\0"):
             bad.write_bytes(content)
             done = subprocess.run([CLI, "restore", bad, "--to", f"file://{place}"], capture_output=True, text=True, timeout=BOUND_S, check=False)
@@ -362,7 +362,7 @@ class Places(Case):
 
     def test_a_folder_keeps_the_newest(self):
         folder = self.work / "backups"
-        self.assertIn("make it first", self.backup(self.source, f"{folder}/", code=4))
+        self.assertIn("create it first", self.backup(self.source, f"{folder}/", code=4))
         folder.mkdir()
         others = ["holdfast-notes.backup", "mine"]
         old = [f"holdfast-2026010{day}T000000Z.backup" for day in range(1, 6)]
@@ -391,7 +391,7 @@ class Places(Case):
         self.assertIn("in use by another holdfastd", holdfast(*copy, new, code=5))
         self.source.stop()
         before = files_of(self.work), files_of(Path(self.source.store))
-        self.assertIn("holds a store already", holdfast(*restore, used, code=5))
+        self.assertIn("already contains a store", holdfast(*restore, used, code=5))
         for command in (restore, copy):
             holdfast(*command, f"{new}/below", code=8)
             holdfast(*command, f"file://{self.work}", code=5)
@@ -421,11 +421,11 @@ class Places(Case):
         used = f"file://{self.source.store}"
         self.assertIn("in use by another holdfastd", holdfast("restore", self.file, "--to", used, code=5))
         self.source.stop()
-        self.assertIn("holds a store already", holdfast("restore", self.file, "--to", used, code=5))
+        self.assertIn("already contains a store", holdfast("restore", self.file, "--to", used, code=5))
         other = self.work / "other"
         other.mkdir()
         (other / "photo.jpg").write_text("not ours")
-        self.assertIn("photo.jpg is there", holdfast("restore", self.file, "--to", f"file://{other}", code=5))
+        self.assertIn("it contains photo.jpg", holdfast("restore", self.file, "--to", f"file://{other}", code=5))
         self.assertEqual((other / "photo.jpg").read_text(), "not ours")
 
     def test_cut_short_it_goes_on(self):

@@ -282,8 +282,8 @@ class StoreCopy(unittest.TestCase):
 
     def test_what_is_refused(self):
         source = f"file://{self.first}"
-        self.assertIn("both are", self.copy("--yes", "--from", source, "--to", source, code=2))
-        self.assertIn("not a store of Holdfast", self.copy("--yes", "--from", f"file://{self.work / 'empty'}", "--to", f"file://{self.work / 'x'}", code=4))
+        self.assertIn("are both", self.copy("--yes", "--from", source, "--to", source, code=2))
+        self.assertIn("not a Holdfast store", self.copy("--yes", "--from", f"file://{self.work / 'empty'}", "--to", f"file://{self.work / 'x'}", code=4))
         self.assertIn("specify the store with --to-config FILE or --to URL", self.copy("--yes", "--from", source, code=2))
         self.assertIn("Use --yes", self.copy("--from", source, "--to", f"file://{self.work / 'y'}", code=2))
         self.assertFalse((self.work / "y").exists())
@@ -295,7 +295,7 @@ class StoreCopy(unittest.TestCase):
             self.assertIn("process", self.copy("--yes", "--from", source, "--to", f"file://{other}", code=5))
         finally:
             self.end(daemon)
-        self.assertIn("name an empty place", self.copy("--yes", "--from", source, "--to", f"file://{other}", code=5))
+        self.assertIn("choose an empty destination", self.copy("--yes", "--from", source, "--to", f"file://{other}", code=5))
         daemon = self.daemon(other)  # which is as it was
         try:
             daemon.start()

@@ -76,12 +76,12 @@ class Settings(DoctorTest):
                 ({"listen_tls_key__file": "/k"}, "config.relations", "go together", "FAIL"),
                 ({"election": "zookeeper"}, "config.election", "quorum is not set", "FAIL"),
                 ({"election": "raft"}, "config.election", "is not known", "FAIL"),
-                ({"listen": "0.0.0.0:7070"}, "config.exposure", "others reach", "FAIL"),
-                ({"listen": "0.0.0.0:7070", "security_allow__unprotected": "true"}, "config.exposure", "others reach", "WARN"),
-                ({"store": "memory:"}, "config.store", "forgets everything", "FAIL"),
-                ({"store": "file:///tmp/holdfast"}, "config.store", "is emptied", "WARN"),
-                ({"door_listen": "127.0.0.1:1", "door_path_root": "/apps"}, "config.relations", "orphans.zookeeper.path.root /flink", "WARN"),
-                ({"orphans_kubernetes": "true", "admission_policy": "warn"}, "config.webhook", "no TLS", "FAIL"),
+                ({"listen": "0.0.0.0:7070"}, "config.exposure", "not a loopback address", "FAIL"),
+                ({"listen": "0.0.0.0:7070", "security_allow__unprotected": "true"}, "config.exposure", "not a loopback address", "WARN"),
+                ({"store": "memory:"}, "config.store", "loses all data", "FAIL"),
+                ({"store": "file:///tmp/holdfast"}, "config.store", "temporary directory", "WARN"),
+                ({"door_listen": "127.0.0.1:1", "door_path_root": "/apps"}, "config.relations", "orphans.zookeeper.path.root is /flink", "WARN"),
+                ({"orphans_kubernetes": "true", "admission_policy": "warn"}, "config.webhook", "TLS is not enabled", "FAIL"),
                 ({"election": "zookeeper", "election_zookeeper_quorum": "a:1", "session_ttl__max": "15s"}, "config.sessions", "15000 ms", "FAIL"),
                 ({"session_heartbeat": "3s"}, "config.sessions", "3000 ms", "WARN")):
             found = self.doctor("--only", "config", "--config", self.config(**settings))
@@ -143,19 +143,19 @@ class Files(DoctorTest):
             return self.doctor("--only", "tls", "--config", self.config(
                 listen_tls_certificate__file=str(certificate), listen_tls_key__file=str(key), **more))
         self.fine(look(*good), "tls.expiry", "tls.key", "tls.name")
-        self.bad(look(*ends), "tls.expiry", "more day", "FAIL")
-        self.bad(look(*soon), "tls.expiry", "more day", "WARN")
-        self.bad(look(good[0], ends[1]), "tls.key", "is not the key of", "FAIL")
-        self.bad(look(good[0], good[0]), "tls.key", "holds no key", "FAIL")
+        self.bad(look(*ends), "tls.expiry", "expires in", "FAIL")
+        self.bad(look(*soon), "tls.expiry", "expires in", "WARN")
+        self.bad(look(good[0], ends[1]), "tls.key", "does not match the certificate", "FAIL")
+        self.bad(look(good[0], good[0]), "tls.key", "no usable private key", "FAIL")
         self.bad(look(*far), "tls.name", "127.0.0.1 is not among", "FAIL")
         self.fine(look(*far, advertise="hf.example:7070"), "tls.name")
-        self.bad(look(*good, listen="0.0.0.0:7070"), "tls.name", "this host's name", "WARN")
+        self.bad(look(*good, listen="0.0.0.0:7070"), "tls.name", "the host name", "WARN")
         # Of authorities one has to hold.
         both = self.work / "both.pem"
         both.write_text(ends[0].read_text("utf-8") + good[0].read_text("utf-8"), "utf-8")
         self.fine(look(*good, listen_tls_client__ca__file=str(both)), "tls.expiry")
         both.write_text("nothing\n", "utf-8")
-        self.bad(look(*good, listen_tls_client__ca__file=str(both)), "tls.expiry", "no certificate", "FAIL")
+        self.bad(look(*good, listen_tls_client__ca__file=str(both)), "tls.expiry", "no PEM certificate", "FAIL")
 
     @breaks("limits.files")
     def test_open_files(self):
@@ -205,9 +205,9 @@ class Storage(DoctorTest):
     def test_folders_that_are_none(self):
         self.bad(self.doctor("--only", "store", "--config", self.config(store="file:///proc/none/store")), "store.open", "No such", "FAIL")
         (self.work / "file").write_text("", "utf-8")
-        self.bad(self.doctor("--only", "store", "--config", self.config(store=str(self.work / "file"))), "store.open", "is none", "FAIL")
+        self.bad(self.doctor("--only", "store", "--config", self.config(store=str(self.work / "file"))), "store.open", "is not a directory", "FAIL")
         found = self.doctor("--only", "store", "--config", self.config(store=str(self.work / "later")))
-        self.bad(found, "store.open", "makes it at its first start", "WARN")
+        self.bad(found, "store.open", "creates it at its first start", "WARN")
         self.assertFalse((self.work / "later").exists())
         self.store().chmod(0o755)
         self.bad(self.doctor("--only", "store", "--config", self.config()), "store.mode", "mode 755", "WARN")
@@ -272,7 +272,7 @@ class Storage(DoctorTest):
                 ("is_read_only", "store.rights", "create: ", "FAIL"), ("refuses_reads", "store.rights", "read: ", "FAIL"),
                 ("refuses_lists", "store.rights", "list: ", "FAIL"), ("refuses_removals", "store.rights", "remove: ", "FAIL"),
                 ("ignores_the_condition", "store.probe", "", "FAIL"), ("checks_before_it_waits", "store.probe", "", "FAIL"),
-                ("keeps_versions", "store.versions", "", "WARN"), ("has_another_clock", "store.clock", "s behind ours", "FAIL")):
+                ("keeps_versions", "store.versions", "", "WARN"), ("has_another_clock", "store.clock", "s behind the local clock", "FAIL")):
             with FakeS3(fault) as server:
                 self.bad(self.doctor("--only", "store", "--config", self.bucket(server.endpoint)), check, words, state)
 
@@ -300,14 +300,14 @@ class Zookeeper(DoctorTest):
             self.fine(found, "config.election", "election.quorum", "election.servers", "election.session", "election.rights")
             self.assertEqual(len(found.of("election.servers")), 3)
             found = look(ensemble.quorum, election_zookeeper_session__timeout="400ms")
-            self.bad(found, "election.session", "400 ms are set, 2000 ms are granted", "WARN")
+            self.bad(found, "election.session", "is 400 ms, but ZooKeeper grants 2000 ms", "WARN")
             found = look(ensemble.quorum, election_zookeeper_session__timeout="90s")
-            self.bad(found, "election.session", "60000 ms are granted", "WARN")
+            self.bad(found, "election.session", "grants 60000 ms", "WARN")
             first, *_ = ensemble.members
             self.bad(look(f"127.0.0.1:{first.port}"), "election.quorum", "1 server", "WARN")
             found = look(f"{ensemble.quorum},127.0.0.1:{free_port()}/chroot")
             self.bad(found, "election.quorum", "4 server", "WARN")
-            self.bad(found, "election.servers", "does not answer", "FAIL")
+            self.bad(found, "election.servers", "does not respond", "FAIL")
             self.fine(found, "election.session")
             for upstream, judged in ((ensemble.quorum.replace(",", ", "), self.fine), (f"{ensemble.quorum},127.0.0.1:{free_port()}", self.bad)):
                 judged(self.doctor("--only", "door", "--timeout", 60, "--config", self.config(
@@ -322,7 +322,7 @@ class Zookeeper(DoctorTest):
             member = ensemble.members[0]
             found = self.doctor("--only", "election.servers", "--timeout", 60, "--config", self.config(
                 election="zookeeper", election_zookeeper_quorum=f"127.0.0.1:{member.port},127.0.0.1:{free_port()}"))
-            self.bad(found, "election.servers", "it runs alone", "FAIL")
+            self.bad(found, "election.servers", "standalone mode", "FAIL")
         finally:
             ensemble.stop()
 
@@ -344,9 +344,9 @@ class Kubernetes(DoctorTest):
             kube.start()
             found = self.look(kube.kubeconfig())
             self.fine(found, "election.api", "election.version", "election.clock", "election.rights")
-            self.assertIn("all 4", found.of("election.rights")[0]["seen"])
+            self.assertIn("granted (4)", found.of("election.rights")[0]["seen"])
             found = self.look(kube.kubeconfig(user={"token": kube.tokens["blind"]}))
-            self.bad(found, "election.rights", "we may not watch leases holdfast in namespace holdfast", "FAIL")
+            self.bad(found, "election.rights", "no permission to watch leases holdfast in namespace holdfast", "FAIL")
             self.assertEqual(len(found.of("election.rights")), 1)
             found = self.look(kube.kubeconfig(user={"token": kube.tokens["nobody"]}))
             self.assertEqual(len([e for e in found.of("election.rights") if e["state"] == "FAIL"]), 4)
@@ -388,7 +388,7 @@ contexts: [{{name: c, context: {{cluster: c, user: u, namespace: n}}}}]
                 if minor == "13":
                     self.bad(found, "election.version", "v1.13")
         with fake("36", time.time() + 3600) as server:
-            self.bad(self.look(kubeconfig(server.url)), "election.clock", "ahead of ours", "FAIL")
+            self.bad(self.look(kubeconfig(server.url)), "election.clock", "ahead of the local clock", "FAIL")
         found = self.doctor("--only", "election", "--timeout", 2, "--config", self.config(
             election="kubernetes", election_kubernetes_kubeconfig=str(kubeconfig(f"https://127.0.0.1:{free_port()}"))))
         self.bad(found, "election.api", "", "FAIL")
@@ -423,9 +423,9 @@ class Daemons(DoctorTest):
             self.assertLessEqual(found.states("daemon.answers"), {"OK", "WARN"})  # slow, on a busy machine
             self.bad(self.look(good.url, nobody), "daemon.reachable", nobody, "FAIL")
             with self.fake(version="0.0.9", state="standby") as other:
-                self.bad(self.look(good.url, other.url), "daemon.version", "several versions", "WARN")
-                self.bad(self.look(other.url), "daemon.version", "holdfastd is 0.0.9", "WARN")
-                self.bad(self.look(other.url), "daemon.leader", "none of those", "FAIL")
+                self.bad(self.look(good.url, other.url), "daemon.version", "different versions", "WARN")
+                self.bad(self.look(other.url), "daemon.version", "holdfastd is version 0.0.9", "WARN")
+                self.bad(self.look(other.url), "daemon.leader", "no reachable replica", "FAIL")
             with self.fake(store_id="1" * 32) as other:
                 found = self.look(good.url, other.url)
                 self.bad(found, "daemon.store", "different stores", "FAIL")
@@ -437,7 +437,7 @@ class Daemons(DoctorTest):
         with self.fake(store_error="no permission") as other:
             self.bad(self.look(other.url), "daemon.store", "no permission", "WARN")
         with self.fake(now_ms=lambda: int(time.time() * 1000) - 5000) as other:
-            self.bad(self.look(other.url), "daemon.clock", "behind ours")
+            self.bad(self.look(other.url), "daemon.clock", "behind the local clock")
 
     @breaks("daemon.probes")
     def test_jobmanager_ports_that_cannot_be_probed(self):
@@ -516,26 +516,26 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
         for text, check, words, state in (
                 ("a: [", "flink.file", "line", "FAIL"),
                 ("a: b", "flink.ha-type", "not set", "FAIL"),
-                (HOLDFAST, "flink.storage-dir", "no JobManager starts", "FAIL"),
-                (HOLDFAST + "high-availability.storageDir: file:///mnt/ha", "flink.storage-local", "one machine", "WARN"),
+                (HOLDFAST, "flink.storage-dir", "no JobManager can start", "FAIL"),
+                (HOLDFAST + "high-availability.storageDir: file:///mnt/ha", "flink.storage-local", "local directory", "WARN"),
                 (HOLDFAST, "flink.cluster-id", "/default", "WARN"),
                 (HOLDFAST, "flink.endpoints", "is not set", "FAIL"),
-                ("high-availability.type: zookeeper", "flink.quorum", "no server", "FAIL"),
+                ("high-availability.type: zookeeper", "flink.quorum", "quorum is not set", "FAIL"),
                 ("high-availability.type: zookeeper", "flink.suspended", "all its jobs restart", "WARN"),
-                ("high-availability.type: zookeeper", "flink.job-result-store", "may be run again", "WARN"),
+                ("high-availability.type: zookeeper", "flink.job-result-store", "terminated application again", "WARN"),
                 ("a: b", "flink.checkpoint-dir", "memory", "FAIL"),
                 ("a: b", "flink.checkpoint-interval", "not set", "WARN"),
                 ("execution.checkpointing.num-retained: 1", "flink.num-retained", "1:", "WARN"),
-                ("execution.checkpointing.externalized-checkpoint-retention: RETAIN_ON_CANCELLATION", "flink.retention", "nobody removes", "WARN"),
+                ("execution.checkpointing.externalized-checkpoint-retention: RETAIN_ON_CANCELLATION", "flink.retention", "nothing deletes", "WARN"),
                 ("restart-strategy.type: none", "flink.restart-strategy", "none:", "FAIL"),
                 (HOLDFAST + "holdfast.session.timeout: 1 s", "flink.session-timeout", "session.ttl-min", "FAIL"),
                 (HOLDFAST + "holdfast.session.timeout: 2 min", "flink.failed-checkpoints", "for 40 s", "WARN"),
                 ("execution.checkpointing.timeout: 2 h", "flink.checkpoint-timeout", "gc.min-age", "FAIL"),
                 ("recovery.mode: zookeeper", "flink.old-keys", "recovery.mode", "WARN"),
                 ("a: b\na: c", "flink.file", "set twice", "FAIL"),
-                ("a: b\n---\na: c", "flink.file", "second document", "FAIL"),
+                ("a: b\n---\na: c", "flink.file", "second YAML document", "FAIL"),
                 ("high-availability:\n\ttype: kubernetes", "flink.file", "line 2", "FAIL"),
-                ("high-availability: {type: kubernetes, storage-dir: 's3://b/ha'}", "flink.storage-dir", "no JobManager starts", "FAIL"),
+                ("high-availability: {type: kubernetes, storage-dir: 's3://b/ha'}", "flink.storage-dir", "no JobManager can start", "FAIL"),
                 ("high-availability: {type: kubernetes, storage-dir: 's3://b/ha'}", "flink.unknown-keys", "high-availability.storage-dir", "WARN"),
                 ("holdfast.endpoint: http://a:1", "flink.unknown-keys", "holdfast.endpoint", "WARN")):
             self.bad(self.look(text), check, words, state)
@@ -544,14 +544,14 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
                      "type: &type kubernetes\nhigh-availability: *type\n"):
             self.fine(self.look(text), "flink.file", "flink.ha-type")
         for text, words in (("a: b\nwrong\n", "line 2"), ("a: b\nc:\td\n", "line 2"), ("a:b\n", "line 1"),
-                            ("s3.secret-key: abc/def#ghi\n", "s3.secret-key is cut off at its #"),
-                            ("\ufeffhigh-availability: zookeeper\n", "Flink does not find high-availability")):
+                            ("s3.secret-key: abc/def#ghi\n", "s3.secret-key is truncated at #"),
+                            ("\ufeffhigh-availability: zookeeper\n", "Flink does not recognize high-availability")):
             self.bad(self.look(text, "flink-conf.yaml"), "flink.file", words, "WARN")
         self.bad(self.doctor("--only", "flink", "--flink-conf", self.work / "none.yaml"), "flink.file", "No such file", "FAIL")
 
     def test_the_daemon_s_settings_count(self):
         retains = self.good + "execution.checkpointing.externalized-checkpoint-retention: RETAIN_ON_CANCELLATION\n"
-        self.bad(self.look(retains), "flink.retention", "nobody removes")
+        self.bad(self.look(retains), "flink.retention", "nothing deletes")
         self.fine(self.look(retains, config=self.config(gc_policy="clean")), "flink.retention")
         long = self.config(election="kubernetes", election_kubernetes_lease__duration="30s")
         self.bad(self.look(self.good, config=long), "flink.session-timeout", "election.kubernetes.lease-duration", "FAIL")
@@ -587,14 +587,14 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
         self.fine(look(), "flink.door", "flink.door-replicas", "flink.door-access", "flink.door-acl")
         self.bad(look(quorum=f"127.0.0.1:{door.door_port},127.0.0.2:{door.door_port}"), "flink.door", "127.0.0.2", "FAIL")
         self.bad(look(endpoint=f"{door.url},http://127.0.0.2:{door.port}"), "flink.door-replicas", "127.0.0.2", "WARN")
-        for user, words in (("looks", "is not open to looks"), ("billing", "is not open to billing"), ("nobody", "is not open to nobody"), ("", "has none")):
+        for user, words in (("looks", "is not accessible to looks"), ("billing", "is not accessible to billing"), ("nobody", "is not accessible to nobody"), ("", "has no credentials")):
             self.bad(look(user), "flink.door-access", words, "FAIL")
         creator = "high-availability.zookeeper.client.acl: creator\n"
         self.bad(look(more=creator), "flink.door-acl", "creator", "WARN")
         self.bad(look("", more=creator), "flink.door-acl", "creator", "FAIL")
         kerberos = "security.kerberos.login.contexts: KafkaClient,Client\n"
         self.bad(look("", more=kerberos), "flink.door-access", "door.kerberos.keytab is not set", "FAIL")
-        self.bad(look("", more=kerberos + "zookeeper.sasl.disable: true\n"), "flink.door-access", "has none", "FAIL")
+        self.bad(look("", more=kerberos + "zookeeper.sasl.disable: true\n"), "flink.door-access", "has no credentials", "FAIL")
         ticket = self.config(door_listen=f"0.0.0.0:{door.door_port}", door_credentials="true", door_kerberos_keytab=str(access))
         self.assertEqual(look("", more=kerberos, config=ticket).states("flink.door-access"), {"SKIPPED"})
         self.assertEqual(look(quorum="zk-0:1").states("flink.door"), {"SKIPPED"})
@@ -602,7 +602,7 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
         self.addCleanup(server.stop)
         server.start()
         found = look(quorum=f"127.0.0.1:{server.port}", config=self.config(door_listen=f"0.0.0.0:{server.port}"))
-        self.bad(found, "flink.door", "is no door of holdfastd", "FAIL")
+        self.bad(found, "flink.door", "is not a Holdfast endpoint", "FAIL")
 
     def test_the_flink_at_hand_decides_which_file_counts(self):
         conf, lib = self.work / "flink" / "conf", self.work / "flink" / "lib"
@@ -612,8 +612,8 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
         for version, there, named, state, words in (
                 ("1.14.6", both, "", "OK", "its.old"), ("1.20.2", both, "", "OK", "its.old"), ("1.20.2", ["config.yaml"], "", "OK", "its.new"),
                 ("2.3.0", both, "", "OK", "its.new"), ("", both, "", "OK", "its.old"), ("", ["config.yaml"], "", "OK", "its.new"),
-                ("2.3.0", ["flink-conf.yaml"], "", "FAIL", "neither"), ("1.20.2", both, "config.yaml", "FAIL", "and not this file"),
-                ("", both, "config.yaml", "WARN", "and not this file"), ("2.3.0", both, "config.yaml", "OK", "its.new"),
+                ("2.3.0", ["flink-conf.yaml"], "", "FAIL", "neither"), ("1.20.2", both, "config.yaml", "FAIL", "instead of this file"),
+                ("", both, "config.yaml", "WARN", "instead of this file"), ("2.3.0", both, "config.yaml", "OK", "its.new"),
                 ("2.3.0", ["flink-conf.yaml"], "flink-conf.yaml", "FAIL", "Flink 2.3 does not read"),
                 ("1.18.1", ["config.yaml"], "config.yaml", "FAIL", "Flink 1.18 does not read")):
             with self.subTest(version=version, there=list(there), named=named):
@@ -634,7 +634,7 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
         found = self.look(json.dumps({"apiVersion": "flink.apache.org/v1beta1", "kind": "FlinkDeployment", "metadata": {"name": "clicks"}, "spec": {
             "flinkConfiguration": {"high-availability.type": "kubernetes"}}}), "clicks.json")
         self.fine(found, "flink.file")
-        self.bad(found, "flink.storage-dir", "no JobManager starts", "FAIL")
+        self.bad(found, "flink.storage-dir", "no JobManager can start", "FAIL")
         self.bad(self.look("kind: Pod\napiVersion: v1\n", "pod.yaml"), "flink.file", "neither a FlinkDeployment", "FAIL")
 
     @breaks("flink.lost-node-timeout")
@@ -673,11 +673,11 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
     def test_the_jar(self):
         lib = self.work / "flink" / "lib"
         lib.mkdir(parents=True)
-        self.bad(self.look(self.good), "flink.plugin-jar", "has no", "FAIL")
+        self.bad(self.look(self.good), "flink.plugin-jar", "contains no", "FAIL")
         (lib / "holdfast-flink-0.1.0.jar").write_text("", "utf-8")
         self.fine(self.look(self.good), "flink.plugin-jar")
         (lib / "holdfast-flink.jar").write_text("", "utf-8")
-        self.bad(self.look(self.good), "flink.plugin-jar", "2 jars", "WARN")
+        self.bad(self.look(self.good), "flink.plugin-jar", "2 plugin JARs", "WARN")
 
 
 class Output(DoctorTest):
@@ -722,13 +722,13 @@ class Output(DoctorTest):
         self.assertNotIn("\033", piped.stdout + piped.stderr)
         shown = self.on_terminal(*arguments, env={"TERM": "xterm"})
         self.assertIn("\033[32mOK", shown)
-        self.assertIn("looking [", shown)
+        self.assertIn("checking [", shown)
         self.assertNotIn("\033[32m", self.on_terminal(*arguments, env={"TERM": "xterm", "NO_COLOR": "1"}))
         self.assertNotIn("\033[32m", self.on_terminal(*arguments, env={"TERM": "dumb"}))
 
     def test_text_says_why_and_what_to_change(self):
         text = self.run_text("--only", "config.store", "--config", self.config(store="memory:")).stdout
-        for words in ("FAIL", "config.store", "forgets everything", "why ", "change  store: file:///var/lib/holdfast", "1 wrong"):
+        for words in ("FAIL", "config.store", "loses all data", "why ", "change  store: file:///var/lib/holdfast", "1 failed"):
             self.assertIn(words, text)
 
     def test_what_comes_from_files_does_not_reach_the_terminal_as_control_characters(self):

@@ -58,7 +58,7 @@ HF_TEST(backup_target, a_second_backup_to_the_same_file_is_refused_and_harms_not
     scratch = hf_test_folder();
     cr_assert_eq(hf_backup_target_open(&first, in("file"), true, &err), HF_OK, "%s", err.text);
     cr_assert_eq(hf_backup_target_open(&second, in("file"), true, &err), HF_CONFLICT);
-    cr_assert_not_null(strstr(err.text, "take another name"), "%s", err.text);
+    cr_assert_not_null(strstr(err.text, "choose another name"), "%s", err.text);
     write_all(&first, "the first");
     cr_assert_eq(hf_backup_target_close(&first, HF_OK, &err), HF_OK, "%s", err.text);
     cr_assert(holds("file", "the first"));

@@ -72,14 +72,14 @@ HF_TEST(flink_conf, what_is_no_yaml_is_refused_with_its_line)
         {"a: b\nc:\xc2\xa0"
          "d\ne: f\n",
          "a no-break space"},
-        {"- a\n- b\n", "line 1: no mapping"},
-        {"text\n", "line 1: no mapping"},
+        {"- a\n- b\n", "line 1: expected a mapping"},
+        {"text\n", "line 1: expected a mapping"},
         {"a: b\n? [c]\n: d\n", "line 2"},
-        {"a: [[b]]\n", "line 1: a list of"},
+        {"a: [[b]]\n", "line 1: a list may contain only"},
         {"a: &x [*x]\n", "line 1: a list"},
         {"a: &x {b: *x}\n", "nested too deeply"},
         {"a: *x\n", "line 1: found undefined alias"},
-        {"a: b\n---\nc: d\n", "line 2: a second document"},
+        {"a: b\n---\nc: d\n", "line 2: the file contains a second"},
         {"a: [{b: c}]\n", "line 1: a list"},
         {"a: b\nc: d\na: b\n", "line 3: 'a' is set twice"},
         {"a:\n  b.c: 1\n  b.c: 2\n", "line 3: 'a.b.c' is set twice"},
@@ -111,7 +111,7 @@ HF_TEST(flink_conf, an_alias_stands_for_what_it_names)
                                    k < 9 ? ", " : "}\n");
     }
     cr_assert_eq(parse(HF_FLINK_YAML, text, &err), HF_INVALID);
-    cr_assert_not_null(strstr(err.text, "more settings"), "%s", err.text);
+    cr_assert_not_null(strstr(err.text, "too many settings"), "%s", err.text);
     hf_flink_conf_release(&conf);
 }
 
