@@ -167,7 +167,7 @@ static int complete_line(struct hf_cli *cli, int count, char **words)
  * would delete or write on the basis of incomplete data, so the process exits as if killed. */
 static void *json_malloc(size_t size)
 {
-    static const char why[] = "holdfast: no memory\n";
+    static const char why[] = "holdfast: out of memory\n";
     void *memory = hf_malloc(size);
 
     if (memory == NULL) {
@@ -201,7 +201,7 @@ int hf_cli_main(int argc, char **argv)
     hf_free(cli.endpoint_storage);
     json_decref(cli.contexts);
     if (fflush(stdout) != 0 || ferror(stdout)) {
-        hf_cli_print(stderr, "holdfast: the output cannot be written: %s\n", strerror(errno));
+        hf_cli_print(stderr, "holdfast: cannot write the output: %s\n", strerror(errno));
         code = hf_status_exit(HF_INTERNAL);
     }
     return code;

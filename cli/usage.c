@@ -45,15 +45,17 @@ static enum hf_status take_global(struct hf_cli *cli, const struct hf_cli_typed_
         if (!hf_time_parse(value, 1000, &timeout_ms) || timeout_ms == 0 ||
             timeout_ms > TIMEOUT_MAX_MS)
             return hf_error_set(err, HF_INVALID,
-                                "--timeout '%s' is not a time up to 1h, such as 5 or 5s", value);
+                                "--timeout '%s' is not a duration of up to 1h, such as 5 or 5s",
+                                value);
         cli->timeout_ms = (long)timeout_ms;
     }
     /* An unset variable in a script must not mean all namespaces. */
     if (strcmp(name, "namespace") == 0 && value[0] == '\0')
         return hf_error_set(err, HF_INVALID, "-n needs a namespace; -A selects all namespaces");
     if (strcmp(name, "output") == 0 && !parse_output(value, cli))
-        return hf_error_set(err, HF_INVALID,
-                            "-o '%s' is none of table, wide, json, yaml, name, tree", value);
+        return hf_error_set(
+            err, HF_INVALID,
+            "-o '%s' is not an output format; use table, wide, json, yaml, name or tree", value);
     return hf_cli_option_set(&cli->opt, typed->option, value, err);
 }
 

@@ -118,8 +118,8 @@ enum hf_status hf_cli_token_read(const char *path, char *out, size_t size, struc
         n--;
     out[n] = '\0';
     if (n == 0 || is_cut || strcspn(out, " \t\r\n") != n)
-        return hf_error_set(err, HF_INVALID, "--token-file %s: holds no token, or more than one",
-                            path);
+        return hf_error_set(err, HF_INVALID,
+                            "--token-file %s: the file must contain exactly one token", path);
     return HF_OK;
 }
 
@@ -149,7 +149,7 @@ enum hf_status hf_cli_curl_prepare(const struct hf_cli *cli, void *curl, struct 
         if (status != HF_OK)
             return status;
     } else if (access->token[strcspn(access->token, " \t\r\n")] != '\0') {
-        return hf_error_set(err, HF_INVALID, "$HOLDFAST_TOKEN has a blank or a line end in it");
+        return hf_error_set(err, HF_INVALID, "$HOLDFAST_TOKEN must not contain whitespace");
     }
     curl_easy_setopt(curl, CURLOPT_HTTPAUTH, (long)CURLAUTH_BEARER);
     curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, access->token != NULL ? access->token : token);
@@ -215,9 +215,9 @@ static void take_clock(struct hf_cli *cli, CURL *curl)
 static const char *advice_for(CURLcode result, const char *url)
 {
     if (result == CURLE_COULDNT_CONNECT)
-        return ": is holdfastd running there?";
+        return "; check that holdfastd is running at this address";
     if (result == CURLE_SSL_CONNECT_ERROR && strncmp(url, "https:", 6) == 0)
-        return ": if the daemon has no TLS, its endpoint begins with http://";
+        return "; if the daemon does not use TLS, use an http:// endpoint";
     return "";
 }
 
@@ -262,7 +262,7 @@ static enum hf_status client_call(struct hf_cli *cli, const char *endpoint,
     struct sink sink = {curl, request->stream, body, HF_OK, err};
 
     if (curl == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a connection");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while opening a connection");
     struct curl_slist *headers = headers_of(request);
     CURLcode result = CURLE_OK;
     enum hf_status status = hf_cli_curl_prepare(cli, curl, err);
@@ -480,7 +480,7 @@ enum hf_status hf_cli_get_bytes(struct hf_cli *cli, const char *path, const char
     hf_hex_encode(hash.bytes, sizeof hash.bytes, seen + strlen(seen));
     return strcmp(seen, digest) == 0
                ? HF_OK
-               : hf_error_set(err, HF_CORRUPT, "%s: its digest is %s, and should be %.80s", path,
+               : hf_error_set(err, HF_CORRUPT, "%s: digest mismatch: got %s, expected %.80s", path,
                               seen, digest);
 }
 

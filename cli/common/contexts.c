@@ -28,7 +28,7 @@ static enum hf_status folder_of(char out[PATH_SIZE], struct hf_error *err)
     bool given = base != NULL && base[0] == '/';
 
     if (!given && (home == NULL || home[0] == '\0'))
-        return hf_error_set(err, HF_NOT_FOUND, "contexts: $HOME is not set");
+        return hf_error_set(err, HF_NOT_FOUND, "cannot locate the contexts file: $HOME is not set");
     int n = snprintf(out, PATH_SIZE, "%s%s/holdfast", given ? base : home, given ? "" : "/.config");
     return n < PATH_SIZE - 32 ? HF_OK : hf_error_set(err, HF_INVALID, "$HOME is too long");
 }
@@ -48,8 +48,8 @@ const json_t *hf_contexts_find(const json_t *contexts, const char *name, struct 
     const json_t *context = json_object_get(json_object_get(contexts, "contexts"), name);
 
     if (context == NULL)
-        hf_error_set(err, HF_NOT_FOUND, "there is no context '%s': `holdfast context` lists them",
-                     name);
+        hf_error_set(err, HF_NOT_FOUND,
+                     "there is no context '%s'; `holdfast context` lists the contexts", name);
     return context;
 }
 
@@ -103,14 +103,14 @@ static enum hf_status check_context(const char *folder, const char *name, json_t
             i++;
         if (hf_contexts_keys[i] == NULL)
             return hf_error_set(err, HF_INVALID,
-                                "context '%s': '%s' is none of endpoint, namespace, ca-file, "
-                                "cert-file, key-file, token-file",
+                                "context '%s': unknown setting '%s'; use endpoint, namespace, "
+                                "ca-file, cert-file, key-file or token-file",
                                 name, key);
         if (json_is_null(value))
             json_object_del(context, key);
         else if (!json_is_string(value))
             return hf_error_set(err, HF_INVALID,
-                                "context '%s': %s has to be a text: put it in quotes", name, key);
+                                "context '%s': %s must be a string; put it in quotes", name, key);
         else if (i >= 2) /* a file */
             json_object_set_new(context, key, whole_path(folder, json_string_value(value)));
     }
@@ -124,17 +124,16 @@ static enum hf_status check_file(const char *folder, json_t *file, struct hf_err
     json_t *context;
 
     if (!json_is_object(file))
-        return hf_error_set(err, HF_INVALID, "it has no `contexts:`");
+        return hf_error_set(err, HF_INVALID, "expected a mapping with the key `contexts`");
     if (json_object_get(file, "contexts") == NULL ||
         json_is_null(json_object_get(file, "contexts")))
         json_object_set_new(file, "contexts", json_object());
     json_t *contexts = json_object_get(file, "contexts");
     if (!json_is_object(contexts))
         return hf_error_set(err, HF_INVALID,
-                            "`contexts` has to have names, and below each its settings");
+                            "`contexts` must map each context name to its settings");
     if (current != NULL && !json_is_null(current) && !json_is_string(current))
-        return hf_error_set(err, HF_INVALID,
-                            "`current` has to be the name of a context, in quotes");
+        return hf_error_set(err, HF_INVALID, "`current` must be the name of a context, in quotes");
     json_object_foreach(contexts, name, context)
     {
         if (check_context(folder, name, context, err) != HF_OK)
@@ -282,7 +281,7 @@ enum hf_status hf_cli_installation_take(struct hf_cli *cli, struct hf_error *err
     bool is_of_context = cli->endpoint_count == 0 && endpoint == NULL;
     if (is_of_context) {
         endpoint = hf_cli_text(context, "endpoint", NULL);
-        where = "endpoint of the context:";
+        where = "the context's endpoint";
     }
     cli->endpoints_are_given = cli->endpoint_count > 0 || endpoint != NULL;
     if (cli->endpoint_count == 0 &&

@@ -55,8 +55,8 @@ enum hf_status hf_ha_service_parse(const char *option, const char *text, struct 
             return text[size] == ':' ? parse_address(option, text + size + 1, out, err) : HF_OK;
         }
     }
-    return hf_error_set(err, HF_INVALID, "--%s is holdfast, kubernetes or zookeeper, not %.200s",
-                        option, text);
+    return hf_error_set(err, HF_INVALID,
+                        "--%s must be holdfast, kubernetes or zookeeper, not %.200s", option, text);
 }
 
 static bool differ(const char *a, const char *b)
@@ -156,15 +156,16 @@ void hf_ha_files_tell(const struct hf_orphans *orphans)
     if (orphans->files == NULL)
         return;
     if (hf_kube_files_saved_ms(orphans->files) + OLD_MS < hf_clock_wall_ms())
-        hf_cli_print(stderr, "holdfast: this is how it was %s ago, when the files were saved\n",
+        hf_cli_print(stderr,
+                     "holdfast: the files were saved %s ago, so the result may be out of date\n",
                      hf_cli_age((json_int_t)hf_kube_files_saved_ms(orphans->files), age));
     for (size_t i = 0; i < orphans->count; i++)
         matters = matters || orphans->verdicts[i].kind == HF_VERDICT_UNKNOWN;
     if (matters && lacking[0] != '\0')
         hf_cli_print(stderr,
-                     "holdfast: the files do not show all %s; add them:\n"
+                     "holdfast: the files may not contain all %s; add them:\n"
                      "  kubectl get %s %s%s -o yaml >more.yaml    # and -f more.yaml\n"
-                     "or say --complete if there are no others\n",
+                     "or use --complete if there are no others\n",
                      lacking, lacking, namespace_ != NULL ? "-n " : "-A",
                      namespace_ != NULL ? namespace_ : "");
 }
@@ -183,7 +184,7 @@ enum hf_status hf_ha_sources_new(struct hf_cli *cli, struct hf_ha_sources **out_
     const char *root = cli->opt.zookeeper_root;
 
     if (sources == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     enum hf_status status = hf_cli_state_dir(cli, sources->state_dir, err);
     if (status == HF_OK)
         status = hf_cli_config(cli, &sources->config, err);
@@ -246,8 +247,9 @@ static enum hf_status cluster_select(const struct hf_cli *cli, struct hf_ha_sour
     struct hf_orphans_settings *settings = &sources->settings;
 
     if (!hf_cli_cluster_parse(cli, name, &sources->cluster))
-        return hf_error_set(err, HF_INVALID, "'%.200s' is not a cluster or namespace/cluster",
-                            name);
+        return hf_error_set(
+            err, HF_INVALID,
+            "'%.200s' is not a valid cluster name; use CLUSTER or NAMESPACE/CLUSTER", name);
     settings->reads_all = true;
     settings->cluster = name + strspn(name, "/");
     if (settings->zookeeper == NULL && settings->cluster != sources->cluster.id) {

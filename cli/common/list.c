@@ -86,7 +86,7 @@ static enum hf_status check_key(const json_t *list, const char *key, struct hf_e
         if (!json_is_object(member) && !json_is_array(member))
             snprintf(names + used, sizeof names - used, "%s%s", used > 0 ? ", " : "", name);
     }
-    return hf_error_set(err, HF_INVALID, "-l '%s': there are %s", key, names);
+    return hf_error_set(err, HF_INVALID, "-l: unknown key '%s'; use one of: %s", key, names);
 }
 
 /* Removes what does not fit one condition. */
@@ -150,7 +150,7 @@ void hf_cli_list_empty_in(const struct hf_cli *cli, struct hf_cli_table *table, 
     char number[64] = "";
 
     if (looked_at > 0)
-        snprintf(number, sizeof number, " (%zu looked at)", looked_at);
+        snprintf(number, sizeof number, " (%zu checked)", looked_at);
     if (cli->opt.all_namespaces)
         hf_cli_list_empty(table, "no %s in all namespaces%s", what, number);
     else

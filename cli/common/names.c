@@ -77,7 +77,9 @@ enum hf_status hf_cli_observed_path(struct hf_cli *cli, const char *name,
         hf_cli_get_at(cli, &answer, &ignored, "%s/observed", path) == HF_OK)
         return HF_OK;
     if (!hf_cli_cluster_path(cli, name, path, HF_CLI_PATH_MAX))
-        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", name);
+        return hf_error_set(err, HF_INVALID,
+                            "'%s' is not a valid cluster name; use CLUSTER or NAMESPACE/CLUSTER",
+                            name);
     return hf_cli_namespace_check(cli, name, err);
 }
 
@@ -121,7 +123,9 @@ enum hf_status hf_cli_get_cluster(struct hf_cli *cli, const char *name, json_t *
     char path[HF_CLI_PATH_MAX];
 
     if (!hf_cli_cluster_path(cli, name, path, sizeof path))
-        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", name);
+        return hf_error_set(err, HF_INVALID,
+                            "'%s' is not a valid cluster name; use CLUSTER or NAMESPACE/CLUSTER",
+                            name);
     enum hf_status status = hf_cli_get(cli, path, out_cluster, err);
     const char *id = name + strspn(name, "/");
     if (status == HF_NOT_FOUND && strchr(id, '/') == NULL)
@@ -214,10 +218,11 @@ enum hf_status hf_cli_job_complete(struct hf_cli *cli, const char *cluster, cons
         }
     }
     if (found > 1)
-        return hf_error_set(err, HF_INVALID, "the ids of %zu jobs of %s begin with '%s': give more",
-                            found, cluster, *job);
+        return hf_error_set(err, HF_INVALID,
+                            "the IDs of %zu jobs in %s begin with '%s'; use a longer prefix", found,
+                            cluster, *job);
     if (found == 0)
-        return hf_error_set(err, HF_NOT_FOUND, "no job of %s has an id that begins with '%s'",
+        return hf_error_set(err, HF_NOT_FOUND, "no job in %s has an ID that begins with '%s'",
                             cluster, *job);
     memcpy(out, whole, sizeof whole);
     *job = out;

@@ -53,8 +53,9 @@ enum hf_status hf_cli_option_set(struct hf_cli_options *options, const struct hf
         break;
     case HF_OPTION_TIME:
         if (!hf_time_parse(value, 0, &number->value))
-            return hf_error_set(err, HF_INVALID, "--%s '%s' is not a time like 90s, 24h or 7d",
-                                option->name, value);
+            return hf_error_set(err, HF_INVALID,
+                                "--%s '%s' is not a duration such as 90s, 24h or 7d", option->name,
+                                value);
         number->given = true;
         break;
     case HF_OPTION_COUNT:

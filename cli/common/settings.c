@@ -57,7 +57,7 @@ enum hf_status hf_cli_config(const struct hf_cli *cli, struct hf_config **out_co
         return HF_OK;
     struct hf_config *config = hf_calloc(1, sizeof *config);
     if (config == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     hf_config_init(config);
     enum hf_status status = hf_config_load(config, file, err);
     if (status == HF_OK)
@@ -75,7 +75,7 @@ enum hf_status hf_cli_store_settings(const char *file, const char *store, const 
 
     *out_config = config;
     if (config == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     hf_config_init(config);
     if (file == NULL && store == NULL)
         return hf_error_set(err, HF_INVALID, "specify the store with %s", options);
@@ -92,8 +92,8 @@ void hf_cli_tell_owner(const struct hf_config *to)
     struct stat st;
 
     if (geteuid() == 0 && folder != NULL && stat(folder, &st) == 0 && st.st_uid == 0)
-        hf_cli_print(
-            stderr,
-            "%s belongs to root. If the daemon has a user of its own: chown -R holdfast: %s\n",
-            folder, folder);
+        hf_cli_print(stderr,
+                     "%s belongs to root. If the daemon runs as another user, change the owner: "
+                     "chown -R holdfast: %s\n",
+                     folder, folder);
 }

@@ -121,8 +121,9 @@ enum hf_status hf_probe_send(struct hf_probe *p, const char *method, const char 
     char *text = json_dumps(body, JSON_COMPACT);
     const struct hf_cli_request request = {.method = method, .path = path, .body = text};
 
-    enum hf_status status = text != NULL ? call_do(p, request, BYTES_MS, err)
-                                         : hf_error_set(err, HF_NO_MEMORY, "no memory for a call");
+    enum hf_status status =
+        text != NULL ? call_do(p, request, BYTES_MS, err)
+                     : hf_error_set(err, HF_NO_MEMORY, "out of memory while building a request");
     hf_free(text);
     json_decref(body);
     return status;
@@ -211,7 +212,7 @@ static enum hf_status stream_open(struct hf_probe *p, const char *endpoint, stru
     curl_easy_setopt(p->stream, CURLOPT_URL, url);
     return curl_multi_add_handle(p->multi, p->stream) == CURLM_OK
                ? HF_OK
-               : hf_error_set(err, HF_NO_MEMORY, "no memory for a connection");
+               : hf_error_set(err, HF_NO_MEMORY, "out of memory while opening a connection");
 }
 
 /* Opens the stream again when it has ended before the grant. Behind a balancer each connection may
@@ -266,7 +267,7 @@ static enum hf_status keeper_start(struct hf_probe *p, struct hf_error *err)
         stream_open(p, p->cli.answered, err) != HF_OK)
         return err->status;
     if (pthread_create(&p->keeper, NULL, keeper_run, p) != 0)
-        return hf_error_set(err, HF_NO_MEMORY, "no thread to renew the session");
+        return hf_error_set(err, HF_NO_MEMORY, "cannot start the thread that renews the session");
     p->is_kept = true;
     return HF_OK;
 }
@@ -306,8 +307,9 @@ static enum hf_status probe_lead(struct hf_probe *p, const struct hf_probe_ident
                                      identity->flink_version, "storage_dir", identity->storage_dir);
     hf_auto_free char *body = json_dumps(session, JSON_COMPACT);
     const struct hf_cli_request request = {.method = "POST", .path = "/sessions", .body = body};
-    enum hf_status status = body != NULL ? call_do(p, request, GRANT_MS, err)
-                                         : hf_error_set(err, HF_NO_MEMORY, "no memory for a call");
+    enum hf_status status =
+        body != NULL ? call_do(p, request, GRANT_MS, err)
+                     : hf_error_set(err, HF_NO_MEMORY, "out of memory while building a request");
     if (status == HF_OK)
         status = keeper_start(p, err);
     uint64_t end = hf_clock_now_ms() + grant_ms;
@@ -327,7 +329,7 @@ enum hf_status hf_probe_open(struct hf_probe **out, struct hf_cli *cli, const ch
     struct hf_probe *p = hf_calloc(1, sizeof *p);
 
     if (p == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a probe");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while creating a client");
     curl_global_init(CURL_GLOBAL_DEFAULT);
     hf_buf_init(&p->events, EVENT_MAX);
     snprintf(p->path, sizeof p->path, "%s", path);
@@ -339,7 +341,7 @@ enum hf_status hf_probe_open(struct hf_probe **out, struct hf_cli *cli, const ch
     p->multi = curl_multi_init();
     enum hf_status status =
         p->cli.connection == NULL || p->stream == NULL || p->multi == NULL
-            ? hf_error_set(err, HF_NO_MEMORY, "no memory for a connection")
+            ? hf_error_set(err, HF_NO_MEMORY, "out of memory while opening a connection")
             : probe_lead(p, identity, path[0] != '\0' ? GRANT_LATE_MS : GRANT_MS, err);
     if (status == HF_OK)
         *out = p;

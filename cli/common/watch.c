@@ -170,7 +170,7 @@ static bool wait_for_daemon(struct hf_cli *cli)
     json_t *answer;
     enum hf_status status;
 
-    hf_cli_print(stderr, "holdfast: goes on as soon as it answers\n");
+    hf_cli_print(stderr, "holdfast: waiting for the daemon; the watch resumes when it responds\n");
     do {
         sleep(PERIOD_S);
         status = hf_cli_get(cli, "/readyz", &answer, &err);

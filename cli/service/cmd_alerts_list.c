@@ -33,13 +33,13 @@ static const char *told_cell(const json_t *alert, char *out)
 
 static const struct hf_cli_list alert_list = {
     .name = {.key = "rule"},
-    .spare = "TOLD TO,STATE",
+    .spare = "NOTIFIED,STATE",
     .columns = {{"SEVERITY", .key = "severity"},
                 {"STATE", .cell = state_cell},
                 {"SINCE", .key = "since_ms", HF_CLI_WHEN},
                 {"RULE", .key = "rule"},
                 {"CLUSTER", .cell = cluster_cell},
-                {"TOLD TO", .cell = told_cell},
+                {"NOTIFIED", .cell = told_cell},
                 {"TEXT", .key = "text"}},
 };
 
@@ -83,7 +83,7 @@ static int alerts_list(struct hf_cli *cli)
         return hf_cli_fail(&err);
     size_t count = json_array_size(json_object_get(answer, "alerts"));
     return hf_cli_list_print(cli, &alert_list, answer, "alerts",
-                             count > 0 ? "no alerts match -l (%zu looked at)" : "no alerts", count);
+                             count > 0 ? "no alerts match -l (%zu checked)" : "no alerts", count);
 }
 
 const struct hf_cli_command hf_command_alerts_list = {

@@ -131,7 +131,7 @@ static int run_audit(struct hf_cli *cli)
     if (hf_cli_get_all(cli, "/v1/audit", &answer, &err) != HF_OK)
         return hf_cli_fail(&err);
     return hf_cli_list_print(cli, &audit, answer, "audit",
-                             "no manual changes (%zu entries looked at)",
+                             "no manual changes (%zu entries checked)",
                              json_array_size(json_object_get(answer, "audit")));
 }
 

@@ -25,14 +25,14 @@ static int backup_show(struct hf_cli *cli)
         const uint64_t numbers[] = {counts->clusters, counts->jobs, counts->checkpoints,
                                     counts->trash};
         hf_cli_print(cli->out,
-                     "whole        yes, %s\n"
+                     "intact       yes, %s\n"
                      "taken        %s, %s ago, by version %s\n",
                      hf_cli_bytes((json_int_t)backup.bytes, bytes),
                      hf_backup_date(backup.taken_ms, taken),
                      hf_cli_age((json_int_t)backup.taken_ms, age), backup.by);
         for (size_t i = 0; i < HF_COUNT_OF(names); i++)
             hf_cli_print(cli->out, "%-12s %" PRIu64 "\n", names[i], numbers[i]);
-        hf_cli_print(cli->out, "nodes        %" PRIu64 " of ZooKeeper's clients\n", counts->nodes);
+        hf_cli_print(cli->out, "znodes       %" PRIu64 "\n", counts->nodes);
     }
     if (code == 0)
         hf_backup_warn_unusable(&backup);

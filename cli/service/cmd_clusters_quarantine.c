@@ -17,7 +17,9 @@ static enum hf_status get_quarantines(struct hf_cli *cli, char path[HF_CLI_PATH_
     const char *name = cli->args[0];
 
     if (!hf_cli_cluster_path(cli, name, path, HF_CLI_PATH_MAX))
-        return hf_error_set(err, HF_INVALID, "'%s' is not CLUSTER or NAMESPACE/CLUSTER", name);
+        return hf_error_set(err, HF_INVALID,
+                            "'%s' is not a valid cluster name; use CLUSTER or NAMESPACE/CLUSTER",
+                            name);
     return hf_cli_get_at(cli, out_answer, err, "%s/quarantines", path);
 }
 
@@ -48,7 +50,7 @@ static void show_quarantine(struct hf_cli *cli, const json_t *quarantine)
 
     owner_of(quarantine, "owner", "owner_name", before, sizeof before);
     owner_of(quarantine, "next_owner", "next_owner_name", next, sizeof next);
-    hf_cli_print(cli->out, "quarantine %s, for %s: left by %s when %s came\n",
+    hf_cli_print(cli->out, "quarantine %s, created %s ago: left by %s, replaced by %s\n",
                  hf_cli_text(quarantine, "id", "-"),
                  hf_cli_age(hf_json_int(quarantine, "since_ms"), age), before, next);
     size_t applications = json_array_size(json_object_get(quarantine, "applications"));
@@ -154,17 +156,17 @@ static void print_adopted(struct hf_cli *cli, const json_t *done)
 
     if (json_is_true(json_object_get(done, "application")))
         hf_cli_print(cli->out,
-                     "given back. This is an application cluster: a job resumes from its "
-                     "checkpoints when main() submits its job ID. %s. If the application has "
-                     "another job ID, redeploy it with $internal.pipeline.job-id set to the "
-                     "adopted job's ID. Jobs that are not submitted return to quarantine\n",
+                     "adopted. This is an application cluster: a job resumes from its checkpoints "
+                     "when main() submits its job ID. %s. If the application has another job ID, "
+                     "redeploy it with $internal.pipeline.job-id set to the adopted job's ID. Jobs "
+                     "that are not submitted return to quarantine\n",
                      now ? "The JobManager runs main() again now" : "Restart the JobManager");
     else if (now)
-        hf_cli_print(cli->out, "given back; the jobs are being recovered\n");
+        hf_cli_print(cli->out, "adopted; the jobs are being recovered\n");
     else
         hf_cli_print(cli->out,
-                     "given back; the next leader recovers the jobs (restart the "
-                     "JobManager, or adopt with --recover-now)\n");
+                     "adopted; the next leader recovers the jobs (restart the JobManager, or adopt "
+                     "with --recover-now)\n");
 }
 
 /* If --recover-now fails, the quarantine has still been adopted or discarded. */

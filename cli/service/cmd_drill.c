@@ -175,12 +175,12 @@ static int replicas_report(struct hf_cli *cli, const json_t *report)
         return code != 0 || ok ? code : EXIT_FOUND;
     }
     hf_cli_print(cli->out,
-                 "led before     %s at %s, epoch %" JSON_INTEGER_FORMAT
+                 "old leader     %s at %s, epoch %" JSON_INTEGER_FORMAT
                  "\n"
-                 "leads now      %s at %s, epoch %" JSON_INTEGER_FORMAT
+                 "new leader     %s at %s, epoch %" JSON_INTEGER_FORMAT
                  "\n"
                  "gap            %" JSON_INTEGER_FORMAT
-                 " ms without an acknowledgement, for a client that always writes\n"
+                 " ms without an acknowledgement, for a client that writes continuously\n"
                  "writes         %" JSON_INTEGER_FORMAT
                  ", all acknowledged\n"
                  "sessions       %" JSON_INTEGER_FORMAT " before, %" JSON_INTEGER_FORMAT
@@ -284,10 +284,9 @@ static int drill_replicas(struct hf_cli *cli)
     if (leading_status(cli, &before, &err) != HF_OK)
         return hf_cli_fail(&err);
     if (strcmp(hf_cli_text(before, "election", ""), "standalone") == 0)
-        return hf_cli_refuse(
-            HF_CONFLICT,
-            "this daemon is alone (election: standalone): there is no standby that "
-            "could take over");
+        return hf_cli_refuse(HF_CONFLICT,
+                             "the daemon is standalone (election: standalone), so there is no "
+                             "standby to fail over to");
     const char *name = hf_cli_text(before, "name", "-");
     snprintf(warning, sizeof warning,
              "%s (epoch %" JSON_INTEGER_FORMAT ", %" JSON_INTEGER_FORMAT
@@ -465,9 +464,9 @@ static int cluster_report(struct cluster_drill *drill)
                            (json_int_t)drill->jobs_ms, "ok", ok));
         return code != 0 || ok ? code : EXIT_FOUND;
     }
-    hf_cli_print(cli->out, "%-14s %s\n", "led before", hf_cli_text(drill->leader, "holder", "-"));
-    hf_cli_print(cli->out, "%-14s %s\n", "leads now",
-                 drill->holder[0] != '\0' ? drill->holder : "nobody");
+    hf_cli_print(cli->out, "%-14s %s\n", "old leader", hf_cli_text(drill->leader, "holder", "-"));
+    hf_cli_print(cli->out, "%-14s %s\n", "new leader",
+                 drill->holder[0] != '\0' ? drill->holder : "none");
     cluster_line(drill, "leadership", drill->granted_ms);
     cluster_line(drill, "dispatcher", drill->address_ms);
     if (drill->jobs_waited_for)

@@ -114,9 +114,9 @@ static int run_jobs(struct hf_cli *cli)
     if (cluster != NULL) {
         hf_cli_table_hide(table, "NAMESPACE");
         hf_cli_table_hide(table, "CLUSTER");
-        hf_cli_list_empty(table, "no jobs of %s", cluster);
+        hf_cli_list_empty(table, "no jobs in cluster %s", cluster);
     } else {
-        hf_cli_list_empty(table, "no jobs in %s%s (%zu cluster(s) looked at)",
+        hf_cli_list_empty(table, "no jobs in %s%s (%zu cluster(s) checked)",
                           cli->opt.all_namespaces ? "all namespaces" : "namespace ",
                           cli->opt.all_namespaces ? "" : cli->namespace_, count);
     }

@@ -16,7 +16,7 @@ static const struct hf_cli_list leader_list = {
                 {"WAITING", .key = "waiting", HF_CLI_NUMBER},
                 {"SINCE", .key = "granted_ms", HF_CLI_WHEN},
                 {"LEADER SESSION", .key = "leader_session"},
-                {"WEB PAGE", .key = "rest"}},
+                {"WEB UI", .key = "rest"}},
 };
 
 /* The one cluster that is named. It is asked for first: without that a slip in its name would look

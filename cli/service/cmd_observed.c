@@ -13,7 +13,7 @@ static const char *answers_cell(const json_t *cluster, char *out)
     const json_t *live = json_object_get(cluster, "live");
 
     (void)out;
-    return !json_is_object(live)                               ? "not looked at"
+    return !json_is_object(live)                               ? "not polled"
            : json_is_true(json_object_get(live, "answers"))    ? "yes"
            : json_string_value(json_object_get(live, "error")) ? "no"
                                                                : "not yet";
@@ -23,15 +23,15 @@ static int list_clusters(struct hf_cli *cli)
 {
     static const struct hf_cli_list clusters = {
         .name = {.cell = hf_cli_cluster_cell},
-        .spare = "NAMESPACE,MISSED,FLINK,LOOKED",
+        .spare = "NAMESPACE,MISSED,FLINK,POLLED",
         .columns = {{"NAMESPACE", .key = "namespace"},
                     {"CLUSTER", .key = "cluster"},
                     {"FLINK", .key = "flink_version"},
-                    {"ANSWERS", .cell = answers_cell},
+                    {"REACHABLE", .cell = answers_cell},
                     {"RUNNING", .key = "running", HF_CLI_NUMBER},
                     {"JOBS", .key = "jobs", HF_CLI_NUMBER},
                     {"MISSED", .key = "missed", HF_CLI_NUMBER},
-                    {"LOOKED", .key = "live.looked_ms", HF_CLI_WHEN},
+                    {"POLLED", .key = "live.looked_ms", HF_CLI_WHEN},
                     {"URL", .key = "url"}},
     };
     return hf_cli_list_all(cli, &clusters, "/v1/observed", "observed clusters");
@@ -59,7 +59,7 @@ static int list_jobs(struct hf_cli *cli, const char *path)
 
     if (hf_cli_get_at(cli, &answer, &err, "%s/observed", path) != HF_OK)
         return hf_cli_fail(&err);
-    return hf_cli_list_print(cli, &jobs, answer, "jobs", "no jobs of %s", cli->args[0]);
+    return hf_cli_list_print(cli, &jobs, answer, "jobs", "no jobs in cluster %s", cli->args[0]);
 }
 
 static const char *took_cell(const json_t *checkpoint, char *out)
@@ -102,7 +102,7 @@ static int list_checkpoints(struct hf_cli *cli, const char *path)
                       cli->args[1]) != HF_OK)
         return hf_cli_fail(&err);
     return hf_cli_list_print(cli, &checkpoints, answer, "checkpoints",
-                             "no checkpoints of job %s of %s", cli->args[1], cli->args[0]);
+                             "no checkpoints of job %s in cluster %s", cli->args[1], cli->args[0]);
 }
 
 static int run_observed(struct hf_cli *cli)

@@ -38,13 +38,13 @@ static int print_restored(struct hf_cli *cli, const struct hf_config *to,
     if (cli->output == HF_CLI_JSON)
         return print_json(cli, to, backup);
     hf_cli_print(cli->out,
-                 "%s: %" PRIu64 " cluster(s), %" PRIu64 " job(s), %" PRIu64
-                 " checkpoint(s), as they were %s ago (%s)\n",
+                 "%s: restored %" PRIu64 " cluster(s), %" PRIu64 " job(s), %" PRIu64
+                 " checkpoint(s) from a backup taken %s ago (%s)\n",
                  to->store, counts->clusters, counts->jobs, counts->checkpoints,
                  hf_cli_age((json_int_t)backup->taken_ms, age),
                  hf_backup_date(backup->taken_ms, taken));
     if (counts->nodes > 0)
-        hf_cli_print(cli->out, "And %" PRIu64 " node(s) of ZooKeeper's clients.\n", counts->nodes);
+        hf_cli_print(cli->out, "Also restored %" PRIu64 " znode(s).\n", counts->nodes);
     hf_cli_print(cli->out,
                  "The store lacks all later changes: newer checkpoints, new jobs and job results.\n"
                  "A JobManager that connects restarts the listed jobs. Review the jobs first, as\n"

@@ -53,7 +53,7 @@ static void print_replicas(struct hf_cli *cli, const json_t *replicas)
     static const struct hf_cli_list list = {
         .columns = {{"ENDPOINT", .key = "endpoint"},
                     {"REPLICA", .key = "status.name"},
-                    {"STATE", .key = "status.state", .none = "does not answer"},
+                    {"STATE", .key = "status.state", .none = "unreachable"},
                     {"VERSION", .key = "status.version"},
                     {"UP FOR", .key = "status.started_ms", HF_CLI_WHEN}},
     };

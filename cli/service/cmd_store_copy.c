@@ -27,8 +27,8 @@ static int print_copied(struct hf_cli *cli, const struct hf_store_copy *copy)
                            "already_there", (json_int_t)copy->there, "dry_run",
                            cli->opt.dry_run ? json_true() : NULL));
     hf_cli_print(cli->out,
-                 "%" PRIu64 " object(s) (%s) copied and read back, %" PRIu64
-                 " were there already: %s is the same store as %s\n",
+                 "%" PRIu64 " object(s) (%s) copied and verified, %" PRIu64
+                 " already present: %s is now a copy of %s\n",
                  copy->copied, hf_cli_bytes((json_int_t)copy->copied_bytes, bytes), copy->there,
                  copy->to->store, copy->from->store);
     return 0;

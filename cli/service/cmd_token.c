@@ -35,8 +35,10 @@ static enum hf_status token_take(const char *path, char *token, size_t size, str
     if (path != NULL && access(path, F_OK) == 0) {
         enum hf_status status = hf_cli_token_read(path, token, size, err);
         if (status == HF_OK && strlen(token) < TOKEN_MIN)
-            status = hf_error_set(err, HF_INVALID, "--save %s: a token has at least %d characters",
-                                  path, TOKEN_MIN);
+            status =
+                hf_error_set(err, HF_INVALID,
+                             "--save %s: the token in this file must have at least %d characters",
+                             path, TOKEN_MIN);
         return status;
     }
     hf_random_bytes(drawn, sizeof drawn);

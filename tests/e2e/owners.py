@@ -95,7 +95,7 @@ def adopt(rig, cluster, job, own, result):
     manager = cluster.wait_leader()
     since = manager.lines.mark()
     told = holdfast("clusters", "adopt", cluster.cluster_id, "--yes", "--recover-now", "--endpoint", rig.ha.url)
-    require(job in told and "given back" in told, told)
+    require(job in told and "adopted" in told, told)
     restored = manager.lines.wait_for(rf"Restoring job {job} from Checkpoint (\d+) @", flink.JOB_TIMEOUT, f"job {job} to be restored",
                                       since, manager)
     result["restored"] = int(restored[1][1])

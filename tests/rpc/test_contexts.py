@@ -74,7 +74,7 @@ class Contexts(unittest.TestCase):
             with self.subTest(words=words, environment=environment):
                 self.assertEqual(self.asked(*words, **environment), expected)
         self.assertIn("there is no context 'nosuch'", self.cli("clusters", code=4, HOLDFAST_CONTEXT="nosuch"))
-        self.assertIn("has a blank", self.cli("clusters", code=2, HOLDFAST_TOKEN="a b"))
+        self.assertIn("must not contain whitespace", self.cli("clusters", code=2, HOLDFAST_TOKEN="a b"))
 
     def test_the_file_is_its_owner_s_and_never_half(self):
         self.assertIn("no contexts", self.cli("context"))
@@ -114,9 +114,9 @@ class Contexts(unittest.TestCase):
             with self.subTest(text=text):
                 self.file.write_bytes(text)
                 self.assertEqual(self.asked(), ("prod", "Bearer prod-token", "default"))
-        for text, told in (("", None), ("# nothing\n", None), ("contexts:\n", None), ("current: x\n", "no context 'x'"), ("- a\n", "no `contexts:`"),
-                           ("contexts: [a]\n", "has to have names"), ("contexts:\n  a: b\n", "has no settings"),
-                           ("contexts:\n  a:\n    endpiont: x\n", "'endpiont' is none of endpoint"), ("contexts:\n  a:\n    namespace: 7\n", "in quotes"),
+        for text, told in (("", None), ("# nothing\n", None), ("contexts:\n", None), ("current: x\n", "no context 'x'"), ("- a\n", "the key `contexts`"),
+                           ("contexts: [a]\n", "must map each context name"), ("contexts:\n  a: b\n", "has no settings"),
+                           ("contexts:\n  a:\n    endpiont: x\n", "unknown setting 'endpiont'; use endpoint"), ("contexts:\n  a:\n    namespace: 7\n", "in quotes"),
                            ("contexts:\n\ta: b\n", "line 2"), (good.replace("http:", "ftp:"), "is not a list of")):
             with self.subTest(text=text):
                 self.file.write_text(text, "utf-8")

@@ -387,7 +387,7 @@ class Owners(Case):
         self.assertIn("quarantined again", self.cli("undo", quarantine))
         self.cli("clusters", "discard", self.cluster, "--yes")
         self.assertIn("quarantined again", self.cli("clusters", "undo", quarantine))
-        self.assertIn("given back", self.cli("clusters", "adopt", self.cluster, quarantine, "--yes", "--recover-now"))
+        self.assertIn("adopted; ", self.cli("clusters", "adopt", self.cluster, quarantine, "--yes", "--recover-now"))
         self.assertEqual(self.graphs(), [JOB])
         self.assertEqual(second.stream.next("ended")["event"], "ended")
 

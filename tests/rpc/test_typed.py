@@ -131,8 +131,8 @@ class Typed(unittest.TestCase):
             self.assertIn(told, self.cli(*words, code=2))
         for words in ("explain", "clean", "undo"):
             self.assertIn("too few arguments", self.cli("orphans", words, code=2))
-        self.assertIn("its endpoint begins with http://", self.cli("status", endpoint=f"https://{self.address}", code=8))
-        self.assertIn("is holdfastd running there?", self.cli("status", endpoint="127.0.0.1:1", code=8))
+        self.assertIn("use an http:// endpoint", self.cli("status", endpoint=f"https://{self.address}", code=8))
+        self.assertIn("check that holdfastd is running", self.cli("status", endpoint="127.0.0.1:1", code=8))
 
     def test_a_drill_and_an_import_ask_first(self):
         manager = JobManager(self.daemon, cluster="asked").wait_granted()
@@ -203,16 +203,16 @@ class Typed(unittest.TestCase):
         with Daemon() as daemon:
             endpoint = f"http://127.0.0.1:{daemon.port}"
             leader = JobManager(daemon, cluster="else", ns="where").wait_granted()  # as long as it is not forgotten
-            for words, told in ((["clusters"], "no clusters in namespace default (1 looked at); -A lists all namespaces"),
-                                (["clusters", "-n", "x", "-o", "name"], "no clusters in namespace x (1 looked at); -A lists all namespaces"),
-                                (["leaders", "-A", "-l", "cluster=x"], "no leaders in all namespaces (1 looked at)"),
+            for words, told in ((["clusters"], "no clusters in namespace default (1 checked); -A lists all namespaces"),
+                                (["clusters", "-n", "x", "-o", "name"], "no clusters in namespace x (1 checked); -A lists all namespaces"),
+                                (["leaders", "-A", "-l", "cluster=x"], "no leaders in all namespaces (1 checked)"),
                                 (["observed"], "no observed clusters in namespace default"),
-                                (["jobs"], "no jobs in namespace default (0 cluster(s) looked at)"),
-                                (["jobs", "where/else"], "no jobs of where/else"),
+                                (["jobs"], "no jobs in namespace default (0 cluster(s) checked)"),
+                                (["jobs", "where/else"], "no jobs in cluster where/else"),
                                 (["gc", "plan", "--folder", daemon.folder], f"no jobs have files in {daemon.folder}"),
                                 (["checkpoints", "list", "--folder", daemon.folder], f"no complete checkpoints in {daemon.folder} (0 looked at)"),
                                 (["alerts", "-l", "rule=x"], "no alerts"),
-                                (["audit"], "no manual changes (0 entries looked at)")):
+                                (["audit"], "no manual changes (0 entries checked)")):
                 with self.subTest(words=words):
                     done = self.run_cli(*words, endpoint=endpoint)
                     self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", f"holdfast: {told}\n"))
@@ -239,7 +239,7 @@ class Typed(unittest.TestCase):
         self.assertRegex(self.cli("clusters", "-n", "lists", "--no-headers"), r"^lists +订单      -        .*\nlists +first     1\.20\.5   ")
         for cluster, line in (("lists/first", "lists/first, Flink 1.20.5"), ("lists/订单", "lists/订单")):
             self.assertRegex(self.cli("clusters", "show", cluster), rf"(?m)^cluster +{line}$")
-        self.assertIn("there are namespace, cluster,", self.cli("clusters", "-A", "-l", "nmae=x", code=2))
+        self.assertIn("use one of: namespace, cluster,", self.cli("clusters", "-A", "-l", "nmae=x", code=2))
         self.assertIn("is not KEY=VALUE", self.cli("clusters", "-l", "x", code=2))
         self.assertIn("not registered", self.cli("leaders", "nosuch", code=4))
         for words in (["clusters", "adopt", "first", "-w"], ["alerts", "test", "-w"], ["observed", "forget", "x", "-l", "a=b"]):
@@ -308,7 +308,7 @@ class Typed(unittest.TestCase):
             self.cli("export", f"{folder}/a", "--from", "holdfast", "--cluster-id", "balanced", *place)
             self.assertIn("imported: 1 ", self.cli("import", f"{folder}/a", "--to", "holdfast", "--cluster-id", "far", "--yes", *place, endpoint=endpoint))
         with served({"/v1/clusters": {"clusters": []}, "/v1/status": {"state": "standby", "epoch": 1, "leader": self.address}}) as endpoint:
-            self.assertRegex(self.cli("drill", "--yes", endpoint=endpoint, code=5), r"^holdfast: this daemon is alone")
+            self.assertRegex(self.cli("drill", "--yes", endpoint=endpoint, code=5), r"^holdfast: the daemon is standalone")
 
     def test_jobs_have_the_names_that_people_gave_them(self):
         field = b"\x4c\x00\x07jobName\x74\x00\x12Ljava/lang/String;"
@@ -357,7 +357,7 @@ class Typed(unittest.TestCase):
     def test_a_disk_that_is_full_is_named(self):
         with open("/dev/full", "w", encoding="ascii") as full:
             done = subprocess.run([CLI, "--help"], stdout=full, stderr=subprocess.PIPE, text=True, timeout=BOUND_S, check=False)
-        self.assertEqual((done.returncode, done.stderr), (70, "holdfast: the output cannot be written: No space left on device\n"))
+        self.assertEqual((done.returncode, done.stderr), (70, "holdfast: cannot write the output: No space left on device\n"))
 
     def test_dates(self):
         began = time.time()
@@ -383,7 +383,7 @@ class Typed(unittest.TestCase):
                 self.assertRegex(watch.stdout.readline(), "^default +first ")
                 daemon.stop()
                 self.assertIn("holdfast: ", watch.stderr.readline())
-                self.assertIn("goes on as soon as it answers", watch.stderr.readline())
+                self.assertIn("the watch resumes when it responds", watch.stderr.readline())
                 daemon.start()
                 JobManager(daemon, cluster="second").wait_granted()
                 line = watch.stdout.readline()
@@ -411,7 +411,7 @@ class Typed(unittest.TestCase):
             Path(folder, "chk-7", "_metadata").write_bytes(b"")
             for job in (JOB, JOB.upper(), JOB[:6]):
                 self.assertRegex(self.cli("checkpoints", "advised", job), rf"(?m)^7 .* file:{folder}/chk-7$")
-            self.assertIn("no job of advised has an id that begins with 'fade'", self.cli("checkpoints", "advised", "fade", code=4))
+            self.assertIn("no job in advised has an ID that begins with 'fade'", self.cli("checkpoints", "advised", "fade", code=4))
             told, = json.loads(self.cli("checkpoints", "restore-advice", "advised", JOB[:8], "-o", "json"))["jobs"]
             self.assertRegex(told["command"], rf"^flink run -d -s file:{folder}/chk-7 --claimMode NO_CLAIM ")
         self.assertIn("not registered", self.cli("checkpoints", "restore-advice", "nosuch", code=4))
@@ -421,7 +421,7 @@ class Typed(unittest.TestCase):
         shown = self.cli("status", endpoint=both)
         self.assertRegex(shown, r"(?m)^state +leading$")
         self.assertRegex(shown, r"(?m)^up for +\d+")
-        self.assertRegex(shown, r"(?m)^http://127.0.0.1:1 +- +does not answer ")
+        self.assertRegex(shown, r"(?m)^http://127.0.0.1:1 +- +unreachable ")
         self.assertRegex(shown, rf"(?m)^http://{self.address} +\S+ +leading ")
         told = json.loads(self.cli("status", "-o", "json", endpoint=both))
         self.assertEqual((told["state"], len(told["replicas"])), ("leading", 2))

@@ -416,7 +416,7 @@ class Cli(Case):
         code, text = self.cli(daemon, "--token-file", file, "clusters")
         self.assertEqual(code, 3, text)
         self.assertIn("FORBIDDEN", text)
-        for content, expected in (("", "holds no token"), ("a b", "or more than one"), (None, "No such file")):
+        for content, expected in (("", "exactly one token"), ("a b", "exactly one token"), (None, "No such file")):
             file.unlink() if content is None else file.write_text(content)
             code, text = self.cli(daemon, "--token-file", file, "status")
             self.assertEqual(code, 2, text)
