@@ -72,19 +72,16 @@ find_library(HF_LLHTTP_ARCHIVE NAMES libllhttp.a HINTS ${LLHTTP_LIBRARY_DIRS} ${
 add_library(hf_llhttp INTERFACE)
 target_include_directories(hf_llhttp SYSTEM INTERFACE ${LLHTTP_INCLUDE_DIRS})
 target_link_libraries(hf_llhttp INTERFACE ${HF_LLHTTP_ARCHIVE})
-# ZooKeeper's C library brings no pkg-config file. Whether it was built with SASL and TLS shows in
-# its symbols only (Debian's was not); without them the settings are refused at start.
+# ZooKeeper's C library brings no pkg-config file. Whether it was built with SASL shows in its symbols only
+# (Debian's was not); without SASL the setting is refused at start. TLS support is detected at run time.
 find_library(HF_ZOOKEEPER_LIBRARY NAMES zookeeper_mt REQUIRED)
 find_path(HF_ZOOKEEPER_INCLUDE NAMES zookeeper/zookeeper.h REQUIRED)
 include(CheckLibraryExists)
 check_library_exists(${HF_ZOOKEEPER_LIBRARY} zookeeper_init_sasl "" HF_HAVE_ZOOKEEPER_SASL)
-check_library_exists(${HF_ZOOKEEPER_LIBRARY} zookeeper_init_ssl "" HF_HAVE_ZOOKEEPER_TLS)
 add_library(hf_zookeeper INTERFACE)
 target_include_directories(hf_zookeeper SYSTEM INTERFACE ${HF_ZOOKEEPER_INCLUDE})
 target_link_libraries(hf_zookeeper INTERFACE ${HF_ZOOKEEPER_LIBRARY})
-target_compile_definitions(hf_zookeeper INTERFACE
-    $<$<BOOL:${HF_HAVE_ZOOKEEPER_SASL}>:HF_HAVE_ZOOKEEPER_SASL>
-    $<$<BOOL:${HF_HAVE_ZOOKEEPER_TLS}>:HF_HAVE_ZOOKEEPER_TLS>)
+target_compile_definitions(hf_zookeeper INTERFACE $<$<BOOL:${HF_HAVE_ZOOKEEPER_SASL}>:HF_HAVE_ZOOKEEPER_SASL>)
 if(HF_HAVE_ZOOKEEPER_SASL)
     target_link_libraries(hf_zookeeper INTERFACE sasl2)
 endif()
@@ -160,6 +157,7 @@ endforeach()
 
 if(HF_PACKAGES AND NOT HF_SANITIZE AND NOT HF_COVERAGE)
     include(deploy/packages.cmake)
+    include(deploy/archive/targets.cmake)
 endif()
 
 if(HF_TESTS OR HF_FUZZ)

@@ -12,6 +12,7 @@
 
 #include "base/memory.h"
 #include "loop/clock.h"
+#include "loop/system_ca.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -453,6 +454,7 @@ static void easy_set_blob(CURL *easy, CURLoption option, const struct hf_buf *bu
 static void easy_set_trust(CURL *easy, const struct hf_http_settings *settings)
 {
     curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+    hf_system_ca_select(easy);
     if (settings->ca_pem.size > 0)
         easy_set_blob(easy, CURLOPT_CAINFO_BLOB, &settings->ca_pem);
     else if (settings->ca_file != NULL)

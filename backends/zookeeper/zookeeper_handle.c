@@ -23,11 +23,13 @@
 #ifdef HF_HAVE_ZOOKEEPER_SASL
 #define HAVE_CYRUS_SASL_H 1
 #endif
-#ifdef HF_HAVE_ZOOKEEPER_TLS
 #define HAVE_OPENSSL_H 1
 #include <openssl/err.h>
-#endif
 #include <zookeeper/zookeeper.h>
+
+/* NULL if the library that was loaded has no TLS, like Debian's. The CLI archive combines the same
+ * binary with a library that has TLS. */
+#pragma weak zookeeper_init_ssl
 
 /* Bytes of an auth file, a key's password, and the name of a file. */
 enum { SECRET_MAX = 1024 };
@@ -64,15 +66,10 @@ static bool log_is_allowed(uint64_t *out_suppressed)
  * which is the one that logs. */
 static const char *log_tls_reason(void)
 {
-    const char *reason = NULL;
-
-#ifdef HF_HAVE_ZOOKEEPER_TLS
     unsigned long code = ERR_peek_last_error();
+    const char *reason = code != 0 ? ERR_reason_error_string(code) : NULL;
 
-    if (code != 0)
-        reason = ERR_reason_error_string(code);
     ERR_clear_error();
-#endif
     return reason;
 }
 
@@ -181,12 +178,10 @@ enum hf_status hf_zk_login_check(const struct hf_zk_login *login, struct hf_erro
             "election.zookeeper.sasl.service-name is set, but the ZooKeeper library "
             "of this build has no SASL");
 #endif
-#ifndef HF_HAVE_ZOOKEEPER_TLS
-    if (tls)
+    if (tls && zookeeper_init_ssl == NULL)
         return hf_error_set(err, HF_INVALID,
                             "election.zookeeper.tls.ca-file is set, but the ZooKeeper library of "
                             "this build has no TLS");
-#endif
     return HF_OK;
 }
 
@@ -251,7 +246,6 @@ static enum hf_status authenticate(zhandle_t *zh, const struct hf_zk_login *logi
 
 /* ------------------------------------------------------------------------------- handles */
 
-#ifdef HF_HAVE_ZOOKEEPER_TLS
 static zhandle_t *init_tls(const struct hf_zk_login *login, watcher_fn watcher, void *context,
                            struct hf_error *err)
 {
@@ -272,7 +266,6 @@ static zhandle_t *init_tls(const struct hf_zk_login *login, watcher_fn watcher, 
         zoo_set_log_callback(zh, log_cb);
     return zh;
 }
-#endif
 
 #ifdef HF_HAVE_ZOOKEEPER_SASL
 static zhandle_t *init_sasl(const struct hf_zk_login *login, watcher_fn watcher, void *context,
@@ -294,11 +287,8 @@ static zhandle_t *init_sasl(const struct hf_zk_login *login, watcher_fn watcher,
 static zhandle_t *handle_init(const struct hf_zk_login *login, watcher_fn watcher, void *context,
                               struct hf_error *err)
 {
-    (void)err; /* of TLS and SASL alone */
-#ifdef HF_HAVE_ZOOKEEPER_TLS
     if (is_given(login->tls_ca_file))
         return init_tls(login, watcher, context, err);
-#endif
 #ifdef HF_HAVE_ZOOKEEPER_SASL
     if (is_given(login->sasl_service_name))
         return init_sasl(login, watcher, context, err);

@@ -25,6 +25,7 @@
 #include "base/text.h"
 #include "cli/common/output.h"
 #include "cli/common/response.h"
+#include "loop/system_ca.h"
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -134,6 +135,7 @@ enum hf_status hf_cli_curl_prepare(const struct hf_cli *cli, void *curl, struct 
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, cli->timeout_ms);
     curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+    hf_system_ca_select(curl);
     if (access->ca_file != NULL) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, access->ca_file);
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
