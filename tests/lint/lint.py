@@ -288,6 +288,32 @@ def links_in_documents_lead_somewhere(root, paths):
     return findings
 
 
+def anchors(root, path):
+    """The anchors of a Markdown file's headings, as GitHub derives them."""
+    return {re.sub(r"[^\w\- ]", "", found[1].strip().lower()).replace(" ", "-")
+            for _, line in prose_lines(root, path) for found in [re.match(r"#+ (.*)", line)] if found}
+
+
+@check
+def manual_pages_in_messages_exist(root, paths):
+    """Covers code, the chart and the alert rules. A page is cited as docs/PAGE.md, docs/PAGE.md#anchor or docs/PAGE.md, 'Heading'."""
+    findings = []
+    for path in paths:
+        if path.endswith(".md") or path.startswith("tests/"):
+            continue
+        # Joins adjacent string literals of C and Java, because a formatter may split a path.
+        text = re.sub(r'"\s*[\\+]?\n\s*\+?\s*"', "", read(root, path))
+        for page, anchor, heading in re.findall(r"(?<![\w/])(docs/[\w/.-]+\.md)(?:#([\w-]+)|, '([^'\n]+)')?", text):
+            section = anchor or heading.lower().replace(" ", "-")
+            if page == "docs/PAGE.md":
+                continue
+            if not os.path.isfile(os.path.join(root, page)):
+                findings.append(f"{path}: {page} does not exist")
+            elif section and section not in anchors(root, page):
+                findings.append(f"{path}: {page} has no section {anchor or heading}")
+    return findings
+
+
 def is_repository_path(root, name):
     """Whether a code span names something in the repository, and not a key, a URI, a file of the user or a path with the placeholder NAME."""
     if not re.fullmatch(r"\w[\w.*-]*(/[\w.*-]+)*/?", name) or re.search(r"(?<![A-Z])NAME(?![A-Z])", name):
@@ -383,6 +409,8 @@ PLANTED = {
         ("a.md", "`gc/old/`\n", "gc/new/a.c", ""), ("a.md", "`gc/new/`, `gc/new/*.c`, `a.c`, `prod/orders`\n", "gc/new/a.c", "")),
     "architecture_names_every_source_directory": (
         ("ARCHITECTURE.md", "`gc/`\n", "gc/new/a.c", ""), ("ARCHITECTURE.md", "`gc/new/`\n", "gc/new/a.c", "")),
+    "manual_pages_in_messages_exist": (
+        ("cli/a.c", '"see docs/"\n"a.md#old-name"\n', "docs/a.md", "# New name\n"), ("cli/a.c", '"see docs/a.md#new-name"\n', "docs/a.md", "# New name\n")),
     "links_in_documents_lead_somewhere": (("a.md", "[x](b.md)\n"), ("a.md", "[x](a.md) [y](https://x.org)\n")),
 }
 
