@@ -1,9 +1,11 @@
 #include "cli/help.h"
 
+#include "base/install_path.h"
 #include "base/roff.h"
 #include "cli/common/command.h"
 #include "cli/common/output.h"
 
+#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -28,6 +30,13 @@ struct page {
     FILE *out;
     enum form form;
 };
+
+/* kubectl runs the plugin `kubectl holdfast` as a program with the name kubectl-holdfast. */
+static const char *program_name(void)
+{
+    return strcmp(program_invocation_short_name, "kubectl-holdfast") == 0 ? "kubectl holdfast"
+                                                                          : "holdfast";
+}
 
 /* Writes text and ends the line. Outside `code`, characters that Markdown interprets are escaped. */
 static void print_markdown(FILE *out, const char *text)
@@ -178,7 +187,7 @@ static void print_example(const struct page *page, const struct hf_cli_example *
 {
     char line[512];
 
-    snprintf(line, sizeof line, "holdfast %s", example->line);
+    snprintf(line, sizeof line, "%s %s", program_name(), example->line);
     if (page->form == ROFF)
         entry(page, line, example->text, 0);
     else if (page->form == MARKDOWN)
@@ -236,7 +245,7 @@ static void print_command(const struct page *page, const struct hf_cli_command *
     } else if (page->form == MARKDOWN) {
         hf_cli_print(page->out, "\n## holdfast %s\n\nUsage: `holdfast %s`\n", command->name, line);
     } else {
-        hf_cli_print(page->out, "Usage: holdfast %s\n", line);
+        hf_cli_print(page->out, "Usage: %s %s\n", program_name(), line);
     }
     snprintf(line, sizeof line, "%s.", command->summary);
     paragraph(page, line);
@@ -255,17 +264,22 @@ static void print_command(const struct page *page, const struct hf_cli_command *
 
 static void print_overview(const struct page *page, const struct hf_cli_command *const *commands)
 {
-    fputs(
-        "holdfast: inspect and operate a Holdfast installation\n\n"
-        "Usage: holdfast [OPTIONS] COMMAND [ARGUMENTS]\n\nCommands:\n",
-        page->out);
+    char text[PATH_MAX];
+
+    hf_cli_print(page->out,
+                 "holdfast: inspect and operate a Holdfast installation\n\n"
+                 "Usage: %s [OPTIONS] COMMAND [ARGUMENTS]\n\nCommands:\n",
+                 program_name());
     for (; *commands != NULL; commands++)
         entry(page, (*commands)->name, (*commands)->summary, TEXT_AT);
     list_title(page, "Global options:");
     print_global_options(page);
     paragraph(page, introduction);
-    paragraph(page, "`holdfast COMMAND --help` shows a command's options and examples.");
+    snprintf(text, sizeof text, "`%s COMMAND --help` shows a command's options and examples.",
+             program_name());
+    paragraph(page, text);
     paragraph(page, exit_codes);
+    hf_cli_print(page->out, "\n" HF_MANUAL_NOTE, hf_manual_index("holdfast", text));
 }
 
 /* The subcommands of a verb. If the verb alone is a command, its help comes first. */
@@ -291,8 +305,8 @@ static void print_verb(const struct page *page, const struct hf_cli_command *con
         paragraph(page, "Examples:");
     for (size_t i = 0; shown == NULL && i < count; i++)
         print_example(page, &rows[i]->examples[0]);
-    snprintf(line, sizeof line, "`holdfast %.*s SUBCOMMAND --help` shows a subcommand's options.",
-             (int)strcspn(rows[0]->name, " "), rows[0]->name);
+    snprintf(line, sizeof line, "`%s %.*s SUBCOMMAND --help` shows a subcommand's options.",
+             program_name(), (int)strcspn(rows[0]->name, " "), rows[0]->name);
     paragraph(page, line);
 }
 
@@ -312,7 +326,7 @@ void hf_cli_help(const struct hf_cli *cli, const char *const *words, size_t coun
         print_overview(&page, cli->commands);
     } else if (siblings == 1 || used == 2) {
         print_command(&page, used == 2 ? command : rows[0]);
-        paragraph(&page, "`holdfast --help` shows the global options.");
+        hf_cli_print(page.out, "\n`%s --help` shows the global options.\n", program_name());
     } else {
         print_verb(&page, rows, siblings);
     }
@@ -350,6 +364,11 @@ static int run_manual(struct hf_cli *cli)
     print_global_options(&page);
     fputs(".SH EXIT STATUS\n", page.out);
     paragraph(&page, exit_codes);
+    fputs(".SH FILES\n", page.out);
+    entry(&page, "/usr/share/doc/holdfast/docs/",
+          "The manual, which messages refer to as docs/PAGE.md. With another installation prefix, "
+          "`holdfast --help` prints the location.",
+          0);
     fputs(".SH SEE ALSO\n.BR holdfastd (8),\n.BR holdfastd.yaml (5)\n", page.out);
     return 0;
 }

@@ -4,6 +4,7 @@
  */
 #include "daemon/daemon.h"
 
+#include "base/install_path.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/version.h"
@@ -21,13 +22,16 @@ enum { OPT_CONFIG = 256, OPT_PRINT, OPT_CHECK, OPT_REFERENCE, OPT_MANUAL, OPT_RO
 
 static void print_usage(FILE *out)
 {
+    char manual[PATH_MAX];
+
     fprintf(
         out,
         "holdfastd: high availability and state storage for Apache Flink\n\n"
         "  holdfastd [--config FILE] [-D key=value]...\n\n"
         "  -c, --config FILE    settings, YAML (docs/reference/settings.md); without this and -D,\n"
         "                       " HF_SETTINGS_FILE
-        " if it is there\n"
+        ", or else the same path below\n"
+        "                       the installation prefix, if it exists\n"
         "  -D key=value         one setting; wins over the file and the environment\n"
         "  --check              refuse what a start would refuse in the settings and in the\n"
         "                       files that they name, and end\n"
@@ -35,7 +39,8 @@ static void print_usage(FILE *out)
         "  --config-reference   the reference page of all settings, and end\n"
         "  --config-manual      the same as a manual page, holdfastd.yaml(5)\n"
         "  --routes             every route and what it takes to call it, and end\n"
-        "  -v, --version; -h, --help\n");
+        "  -v, --version; -h, --help\n\n" HF_MANUAL_NOTE,
+        hf_manual_index("holdfastd", manual));
 }
 
 /* One line for each route, for documents and tests: "GET /v1/status any reads". */
@@ -84,6 +89,16 @@ static bool print_option(int option)
     }
 }
 
+/* The file that is read without --config and -D, or NULL. */
+static const char *default_settings_file(void)
+{
+    static char below_prefix[PATH_MAX];
+
+    if (access(HF_SETTINGS_FILE, F_OK) == 0)
+        return HF_SETTINGS_FILE;
+    return hf_install_path(&HF_SETTINGS_FILE[1], below_prefix) ? below_prefix : NULL;
+}
+
 static enum hf_status arguments_parse(int argc, char **argv, struct hf_settings_given *given,
                                       struct wish *wish, struct hf_error *err)
 {
@@ -121,8 +136,10 @@ static enum hf_status arguments_parse(int argc, char **argv, struct hf_settings_
         return hf_error_set(err, HF_INVALID,
                             "'%s' is not an option; settings are read from --config FILE",
                             argv[optind]);
-    if (given->file_count == 0 && given->define_count == 0 && access(HF_SETTINGS_FILE, F_OK) == 0)
-        given->files[given->file_count++] = HF_SETTINGS_FILE;
+    const char *file =
+        given->file_count == 0 && given->define_count == 0 ? default_settings_file() : NULL;
+    if (file != NULL)
+        given->files[given->file_count++] = file;
     return HF_OK;
 }
 

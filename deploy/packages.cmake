@@ -1,6 +1,6 @@
 # What `cmake --install` puts where, and the packages that `cpack` makes of it:
-#   holdfast        the CLI, its manual and completion
-#   holdfastd       the daemon, its unit, settings and manual
+#   holdfast        the CLI, its man page, shell completion and the manual
+#   holdfastd       the daemon, its units, configuration file, man pages and the manual
 #   holdfast-flink  the plugin jar; only where Maven has built it
 include(GNUInstallDirs)
 
@@ -22,7 +22,6 @@ get_property(generated GLOBAL PROPERTY hf_generated)
 add_custom_target(manual ALL DEPENDS ${generated})
 
 install(TARGETS holdfastd RUNTIME COMPONENT daemon)
-install(CODE "set(source \"${CMAKE_SOURCE_DIR}\")\nset(build \"${CMAKE_BINARY_DIR}\")" COMPONENT daemon)
 install(SCRIPT deploy/settings.cmake COMPONENT daemon)
 install(FILES docs/man/holdfastd.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8 COMPONENT daemon)
 install(FILES ${manual}/holdfastd.yaml.5 DESTINATION ${CMAKE_INSTALL_MANDIR}/man5 COMPONENT daemon)
@@ -35,9 +34,19 @@ foreach(folder vendor-completions site-functions) # Debian's zsh looks in the fi
 endforeach()
 install(FILES ${manual}/holdfast.fish DESTINATION share/fish/vendor_completions.d COMPONENT cli)
 
+# Each package has its own copy of the manual, because either can be installed alone. base/install_path.c finds it.
+function(hf_manual component package)
+    install(CODE "set(manual_directory \"\${CMAKE_INSTALL_PREFIX}/share/doc/${package}\")" COMPONENT ${component})
+    install(SCRIPT deploy/manual.cmake COMPONENT ${component})
+endfunction()
+hf_manual(daemon holdfastd)
+hf_manual(cli holdfast)
+
 # Looked for when packages are made: Maven may build it after this.
 set(HF_PLUGIN_JAR ${CMAKE_SOURCE_DIR}/flink/target/holdfast-flink-${PROJECT_VERSION}.jar CACHE FILEPATH "The plugin, built by Maven")
 install(FILES ${HF_PLUGIN_JAR} DESTINATION share/java RENAME holdfast-flink.jar COMPONENT flink OPTIONAL)
+set(without_jar "holdfast-flink is left out: the plugin ${HF_PLUGIN_JAR} does not exist. Build it with: mvn -f flink/pom.xml package")
+install(CODE "if(NOT EXISTS \"${HF_PLUGIN_JAR}\")\n    message(\"${without_jar}\")\n  endif()" COMPONENT flink)
 
 set(licence_text "Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/
 Upstream-Name: Holdfast
@@ -60,7 +69,7 @@ set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_COMPONENTS_ALL daemon cli flink)
 file(WRITE ${CMAKE_BINARY_DIR}/without_jar.cmake "if(NOT EXISTS \"${HF_PLUGIN_JAR}\")
     list(REMOVE_ITEM CPACK_COMPONENTS_ALL flink)
-    message(\"holdfast-flink is left out: ${HF_PLUGIN_JAR} is not there; mvn -f flink/pom.xml package makes it\")
+    message(\"${without_jar}\")
 endif()
 ")
 set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_BINARY_DIR}/without_jar.cmake)

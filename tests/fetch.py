@@ -73,7 +73,7 @@ SUPPLIES: list[Supply] = [
     Supply("contenders", "many leader election clients in one JVM", probe("faults/Contenders.java")),
     Supply("oss-client", "Aliyun's client of OSS", oss_sdk.folder),
     Supply("etcd", "what the API server keeps its objects in", kube.etcd),
-    Supply("kubectl", "for guides with Kubernetes", programs.kubectl, builds=True, in_table=False),
+    Supply("kubectl", "runs the CLI as a plugin, and the guides with Kubernetes", programs.kubectl, builds=True),
     Supply("helm", "for the chart", programs.helm, builds=True, in_table=False),
     Supply("promtool", "for metrics and alert rules", programs.promtool, builds=True, in_table=False),
     Supply("operator", "resources of Flink's Kubernetes operator", maven.operator_jar, in_table=False),

@@ -18,7 +18,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from deploy.release import image, tree, versions
+from deploy.release import archive, image, progress, tree, versions
 from tests.lib.containerfile import instructions
 from tests.lib.debian import Machine, bootstrap, debian_sources, machine_settings, package_settings, require_tools, run
 from tests.lib.failure import Failure, require
@@ -31,17 +31,22 @@ DEBIANS = {"debian12": "bookworm", "debian13": "trixie"}
 PARTS = {
     "plugin": "the jar for Flink's lib folder",
     "chart": "the Helm chart",
+    "cli": "the CLI as an archive for any Linux distribution, with its krew manifest",
     "debian12": "packages for Debian 12",
     "debian13": "packages for Debian 13",
     "rpm": "packages for Fedora and Red Hat Enterprise Linux 10",
     "image": "the container image, as an OCI archive",
 }
-ON_DEBIAN = {"debian12", "debian13", "rpm", "image"}
+ON_DEBIAN = {"cli", "debian12", "debian13", "rpm", "image"}
+WITH_PLUGIN = {"plugin", "debian12", "debian13", "rpm"}
+#: Where the ZooKeeper client with TLS and SASL is built, in the Debian 12 system.
+ZOOKEEPER = "/opt/zookeeper"
 DISK_GB = 5
 NEEDED = {"git": "git"}
 NEEDED_FOR = {"plugin": {"mvn": "maven", "javac": "openjdk-17-jdk-headless"},
               "debian": {"mmdebstrap": "mmdebstrap", "unshare": "util-linux"}}
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+ARCHITECTURE = ARCHITECTURES.get(platform.machine(), platform.machine())
 #: What the image leaves out, as debian:12-slim does.
 WITHOUT = ("/usr/share/man/*", "/usr/share/info/*", "/usr/share/locale/*", "/usr/share/doc/*")
 #: Traces of how the image was made, and copies of files before their last change.
@@ -69,9 +74,12 @@ class Release:
     def say(self, text):
         print(f"release: {time.monotonic() - self.begin:5.0f} s  {text}", flush=True)
 
+    def progress(self, what):
+        return progress.reported(what, self.say, self.log)
+
     def step(self, what, *command, **options):
         """A program on this machine; what it prints goes to the log."""
-        with open(self.log, "a", encoding="utf-8") as log:
+        with open(self.log, "a", encoding="utf-8") as log, self.progress(what):
             at = log.tell()
             code = subprocess.run(["setpriv", "--pdeathsig", "KILL", "--", *map(str, command)], stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=False, **options).returncode
         if code:
@@ -81,7 +89,8 @@ class Release:
         """A program in a system of this run."""
         at = self.log.stat().st_size
         try:
-            machine.run(self.log, "/", "host", *command, show=False)
+            with self.progress(what):
+                machine.run(self.log, "/", "host", *command, show=False)
         except Failure as failure:
             raise self.failure(what, at) from failure
 
@@ -97,10 +106,10 @@ class Release:
     def export(self):
         """The commit's files, without what else lies about in the work tree."""
         self.source.mkdir()
-        archive = self.work / "source.tar"
-        run(["git", "-C", ROOT, "archive", "--output", archive, "HEAD"])
-        run(["tar", "-x", "-C", self.source, "-f", archive])
-        archive.unlink()
+        packed = self.work / "source.tar"
+        run(["git", "-C", ROOT, "archive", "--output", packed, "HEAD"])
+        run(["tar", "-x", "-C", self.source, "-f", packed])
+        packed.unlink()
 
     def plugin(self):
         self.say("the plugin, by Maven")
@@ -141,12 +150,26 @@ class Release:
         self.say("RPMs")
         return self.packages(DEBIANS["debian12"], "rpm")
 
-    def image(self):
+    def system_with_zookeeper_client(self):
         machine = self.system(DEBIANS["debian12"])
-        self.say("the programs of the image, with a ZooKeeper client that can TLS and Kerberos")
+        if not (machine.root / ZOOKEEPER[1:]).exists():
+            self.say("the ZooKeeper client library with TLS and Kerberos")
+            self.inside("the ZooKeeper client library", machine, "/srv/holdfast/scripts/zookeeper-client", ZOOKEEPER)
+        return machine
+
+    def cli(self, url):
+        machine = self.system_with_zookeeper_client()
+        self.say("the CLI archive")
+        self.inside("the CLI archive", machine, "/srv/holdfast/deploy/release/packages", "cli", ZOOKEEPER)
+        archive.write(self.out, machine.root / "cli", self.version, ARCHITECTURE, self.seconds, url)
+        if not url:
+            self.say(f"before you publish {archive.MANIFEST_NAME}, replace {archive.URL_PLACEHOLDER} in it, or use --download-url")
+
+    def image(self):
+        machine = self.system_with_zookeeper_client()
+        self.say("the programs of the image")
         self.inside("what the image is built with", machine, "/srv/holdfast/scripts/install", "--build")
-        self.inside("the image's ZooKeeper client", machine, "/srv/holdfast/scripts/zookeeper-client", "/opt/zookeeper")
-        self.inside("the image's programs", machine, "/srv/holdfast/deploy/build", "/opt/zookeeper", "/image", "/srv/image.build")
+        self.inside("the image's programs", machine, "/srv/holdfast/deploy/build", ZOOKEEPER, "/image", "/srv/image.build")
         self.say("the image")
         root = self.bootstrap(DEBIANS["debian12"], self.work / "image", *(f"--dpkgopt=path-exclude={path}" for path in WITHOUT),
                               "--dpkgopt=path-include=/usr/share/doc/*/copyright")
@@ -167,9 +190,9 @@ class Release:
             "description": "High availability and state storage for Apache Flink"}.items()}
         scratch = self.work / "oci"
         scratch.mkdir()
-        architecture = ARCHITECTURES.get(platform.machine(), platform.machine())
-        image.write(self.out / f"holdfast-{self.version}-image-{architecture}.tar", root, "holdfast", self.version, config, self.seconds,
-                    architecture, scratch)
+        with self.progress("packing the image"):
+            image.write(self.out / f"holdfast-{self.version}-image-{ARCHITECTURE}.tar", root, "holdfast", self.version, config, self.seconds,
+                        ARCHITECTURE, scratch)
 
     @staticmethod
     def tidy(root):
@@ -185,10 +208,10 @@ class Release:
         lines = [f"{digest(path)}  {path.name}\n" for path in sorted(self.out.iterdir())]
         (self.out / "SHA256SUMS").write_text("".join(lines), "utf-8")
 
-    def make(self, parts):
+    def make(self, parts, download_url):
         self.say(f"Holdfast {self.version}, commit {self.commit[:12]}")
         self.export()
-        if parts - {"chart"}:
+        if parts & WITH_PLUGIN:
             jar = self.plugin()
             if "plugin" in parts:
                 shutil.copy(jar, self.out)
@@ -196,6 +219,8 @@ class Release:
             self.chart()
         made = [path for part in DEBIANS if part in parts or (part == "debian12" and parts & {"rpm"}) for path in self.debian(part)
                 if part in parts]
+        if "cli" in parts:  # before the RPMs, which relink the same build with other libraries
+            self.cli(download_url)
         if "rpm" in parts:
             made += self.rpm()
         for path in made:
@@ -215,24 +240,30 @@ def arguments():
                                      epilog="parts:\n" + "".join(f"  {name:10} {what}\n" for name, what in PARTS.items()))
     parser.add_argument("parts", metavar="PART", nargs="*", help="only these; default: all")
     parser.add_argument("--set-version", metavar="X.Y.Z", help="write a new version into all files that name it, and do nothing else")
+    parser.add_argument("--download-url", metavar="URL",
+                        help=f"the directory in which you will publish the CLI archive, for the krew manifest; default: {archive.URL_PLACEHOLDER}")
     args = parser.parse_args()
     unknown = set(args.parts) - set(PARTS)
     if unknown:
         parser.error(f"there is no part {', '.join(sorted(unknown))}: give some of {', '.join(PARTS)}")
     if args.set_version and not re.fullmatch(versions.NUMBER, args.set_version):
         parser.error(f"--set-version: {args.set_version!r} is not of the form 0.2.0")
+    if args.download_url is not None and not re.fullmatch(r"https?://[^\s/]\S*", args.download_url):
+        parser.error(f"--download-url: {args.download_url!r} is not an http:// or https:// URL")
+    if args.download_url and (args.set_version or "cli" not in (args.parts or PARTS)):
+        parser.error("--download-url applies only when the part cli is built")
     return args
 
 
 def check(parts):
     """All that can be known to be missing before the first minute is spent."""
     needed = dict(NEEDED)
-    if parts - {"chart"}:
+    if parts & WITH_PLUGIN:
         needed.update(NEEDED_FOR["plugin"])
     if parts & ON_DEBIAN:
         needed.update(NEEDED_FOR["debian"])
-        require(os.geteuid() == 0, "packages and image are built in systems of their own, and that takes root: run it as root, or "
-                                   "make what needs none: ./release plugin chart")
+        require(os.geteuid() == 0, "the packages, the CLI archive and the image are built in separate Debian systems, which requires root. "
+                                   "Run it as root, or build only the other parts: ./release plugin chart")
     require_tools(needed)
     changed = run(["git", "-C", ROOT, "status", "--porcelain"]).splitlines()
     require(not changed, f"{len(changed)} file(s) differ from the commit that would be released, the first: "
@@ -283,7 +314,7 @@ def main():
         log = build / "release.log"
         log.write_text("", "utf-8")
         release = Release(work, log)
-        release.make(parts)
+        release.make(parts, args.download_url)
         put_in_place(release.out, build / "dist")
         release.say(f"build/dist: {', '.join(sorted(path.name for path in (build / 'dist').iterdir()))}")
     return 0

@@ -15,11 +15,11 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.lib import pytest_main, secure_zookeeper as secure
+from tests.lib import containerfile, pytest_main, secure_zookeeper as secure
 from tests.lib.failure import wait_until
 from tests.lib.kerberos import Kdc
 from tests.lib.kube import Authority
-from tests.lib.paths import BUILD
+from tests.lib.paths import BUILD, ROOT
 from tests.lib.replicas import Replica, Replicas
 from tests.lib.rig import write_json
 
@@ -122,6 +122,12 @@ class Image(unittest.TestCase):
             for name in needed:
                 owners = subprocess.run(["dpkg-query", "-S", f"*/{name}"], capture_output=True, text=True, check=True).stdout
                 self.assertTrue({line.split(":")[0] for line in owners.splitlines()} & known, f"{program.name}: {owners}")
+
+    def test_the_daemon_has_a_default_configuration_and_the_manual(self):
+        self.assertNotIn("CMD", dict(containerfile.instructions()), "a CMD would replace the search for the configuration file")
+        self.assertEqual((world.image / "usr/local/etc/holdfast/holdfastd.yaml").read_bytes(), (ROOT / "deploy/holdfastd.yaml").read_bytes())
+        for name in ("holdfastd", "holdfast"):
+            self.assertTrue((world.image / "usr/local/share/doc" / name / "docs/README.md").is_file())
 
     def test_the_programs_start(self):
         for name in ("holdfastd", "holdfast"):

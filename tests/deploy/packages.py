@@ -14,6 +14,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from tests.deploy import manual
 from tests.lib import http
 from tests.lib.failure import Failure, wait_until
 from tests.lib.paths import BUILD, ROOT
@@ -33,6 +34,7 @@ SETTINGS = "/etc/holdfast/holdfastd.yaml"
 UNIT = "/usr/lib/systemd/system/holdfastd.service"
 #: What systemd-analyze security says of it, 10 being the worst.
 EXPOSURE_MAX = 2.0
+NOBODY = 65534
 
 
 def run(*command, code=0, **options):
@@ -57,11 +59,16 @@ def make(folder, version=None):
     return found
 
 
+def without_manual(files):
+    """unpacked() checks the manual."""
+    return sorted(name for name in files if not re.fullmatch(r"usr/share/doc/holdfastd?/(?!copyright$).*", name))
+
+
 def contents(packages):
     for name, path in packages.items():
         listed = [line.split(None, 5)[5][2:] for line in run("dpkg-deb", "-c", path).splitlines()]
         files = sorted(entry for entry in listed if not entry.endswith("/"))
-        check(files == sorted(FILES[name]), f"{path.name} holds {files}")
+        check(without_manual(files) == sorted(FILES[name]), f"{path.name} holds {files}")
     depends = run("dpkg-deb", "-f", packages["holdfastd"], "Depends")
     for needed in ("libuv1", "libcurl4", "libssl3", "libzookeeper-mt2", "adduser"):
         check(needed in depends, f"holdfastd does not depend on {needed}: {depends}")
@@ -75,7 +82,8 @@ def rpms(folder, names):
     for name, path in found.items():
         listed = run("rpm", "-qp", "--qf", "[%{FILEMODES:perms} %{FILEGROUPNAME} %{FILENAMES}\n]", path).splitlines()
         files = sorted(line.split()[2][1:] for line in listed if not line.startswith("d"))
-        check(files == sorted(FILES[name]), f"{path.name} holds {files}")
+        check(without_manual(files) == sorted(FILES[name]), f"{path.name} holds {files}")
+        check(name == "holdfast-flink" or f"usr/share/doc/{name}/docs/README.md" in files, f"{path.name} has no manual")
         check(name != "holdfastd" or f"-rw-r----- holdfast {SETTINGS}" in listed, f"{path.name}: {SETTINGS} is for all to read: {listed}")
     # Flags: a file of settings (1), and not replaced (16).
     flags = run("rpm", "-qp", "--qf", "[%{FILENAMES} %{FILEFLAGS}\n]", found["holdfastd"]).splitlines()
@@ -126,6 +134,9 @@ def unpacked(work, packages):
     root = work / "root"
     for path in packages.values():
         run("dpkg-deb", "-x", path, root)
+    for name in ("holdfast", "holdfastd"):
+        manual.check(root / "usr/bin" / name, root / "usr/share/doc" / name)
+    check((root / SETTINGS[1:]).read_bytes() == (ROOT / "deploy/holdfastd.yaml").read_bytes(), "the packaged settings are not those of the sources")
     program, *arguments = exec_start(root / UNIT[1:])
     check(arguments == ["--config", "/etc/holdfast/holdfastd.yaml"], f"the unit starts {program} {arguments}")
     port = free_port()
@@ -259,12 +270,40 @@ def prefix(work):
     settings = root / "etc/holdfast/holdfastd.yaml"
     install = ("cmake", "--install", BUILD, "--prefix", root)
     run(*install)
-    check(settings.read_bytes() == (ROOT / "deploy/holdfastd.yaml").read_bytes(), "the settings are not those of the sources")
+    check(os.geteuid() != 0 or settings.read_bytes() == (ROOT / "deploy/holdfastd.yaml").read_bytes(), "the settings are not those of the sources")
     settings.write_text("store: s3://prod/holdfast\n", "utf-8")
     run(*install)
     check(settings.read_text("utf-8") == "store: s3://prod/holdfast\n", "an installation replaced the operator's settings")
     unit = (root / "lib/systemd/system/holdfastd.service").read_text("utf-8")
     check(f"ExecStart={root}/bin/holdfastd --config {settings}\n" in unit, "the unit does not start what was installed")
+
+
+def unprivileged(work):
+    """A user other than root installs into a prefix, and starts the daemon without options."""
+    home = work / "home"
+    home.mkdir()
+    user = reader = []
+    if os.geteuid() == 0:
+        work.chmod(0o755)
+        os.chown(home, NOBODY, NOBODY)
+        user = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
+        # The source tree may be in a directory that only root can enter.
+        reader = [*user, "--securebits=+no_setuid_fixup", "--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
+    # The user's own build directory, in which Maven has not run.
+    script = (BUILD / "cmake_install.cmake").read_text("utf-8").replace(f'file(WRITE "{BUILD}/', f'file(WRITE "{home}/')
+    (home / "cmake_install.cmake").write_text(re.sub(r"holdfast-flink-[\d.]+\.jar", "absent.jar", script), "utf-8")
+    root = home / "my prefix #1"
+    said = run(*reader, "cmake", "--install", home, "--prefix", root.name, cwd=home)
+    check("holdfast-flink is left out" in said and "mvn " in said, f"the installation does not report the missing plugin: {said}")
+    check(f"{root}/var/lib/holdfast" in run(*user, root / "bin/holdfastd", "--print-config"), "the default store is not below the prefix")
+    port = free_port()
+    service = Service(*user, "env", f"HOLDFASTD_LISTEN=127.0.0.1:{port}", root / "bin/holdfastd")
+    try:
+        service.start(port)
+    finally:
+        service.stop()
+    check((root / "var/lib/holdfast/meta/store").is_file(), "the daemon created no store below the prefix")
+    manual.check(root / "bin/holdfast", root / "share/doc/holdfast")
 
 
 def plain(work):
@@ -287,6 +326,7 @@ def main():
         rpms(work / "rpm", packages)
         unpacked(work, packages)
         prefix(work)
+        unprivileged(work)
         plain(work)
         if args.install:
             check("holdfast-flink" in packages, "the plugin is not built: mvn -f flink/pom.xml package")

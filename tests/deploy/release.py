@@ -13,7 +13,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from deploy.release import image, tree, versions
+from deploy.release import image, progress, tree, versions
 from tests.lib.containerfile import instructions
 from tests.lib.failure import wait_until
 from tests.lib.paths import BUILD
@@ -105,7 +105,13 @@ class Command(unittest.TestCase):
             (few / name).symlink_to(path)
         self.refused("apt-get install maven", "plugin", path=str(few))
         if os.geteuid() == 0:
-            self.refused("that takes root", "debian12", before=["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"])
+            self.refused("requires root", "debian12", before=["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"])
+
+    def test_download_url_is_checked(self):
+        for words, text in ((("cli", "--download-url", "example.org"), "is not an http"), (("chart", "--download-url", "https://example.org"), "part cli")):
+            done = self.command(*words)
+            self.assertEqual(done.returncode, 2)
+            self.assertIn(text, done.stderr)
 
     def test_version(self):
         chart = self.root / "deploy/helm/holdfast/Chart.yaml"
@@ -134,6 +140,18 @@ class Command(unittest.TestCase):
         self.maven()
         self.made("plugin")
         self.assertEqual(list(self.dist.parent.glob(".dist-*")), [], "a killed run's folder is left")
+
+
+class Progress(unittest.TestCase):
+    def test_a_long_step_shows_its_latest_output(self):
+        said = []
+        with tempfile.NamedTemporaryFile(buffering=0) as log:
+            log.write(b"output of an earlier step\n")
+            with progress.reported("step", said.append, Path(log.name), 0.01):
+                wait_until(lambda: said, 60, "a report")
+                log.write(b"first\nsecond\n\n")
+                wait_until(lambda: said[-1] == "  step: second", 60, "the latest line")
+        self.assertEqual(said[0], "  step: running")
 
 
 class Image(unittest.TestCase):

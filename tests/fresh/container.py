@@ -24,11 +24,11 @@ from tests.lib.rig import main_guard, write_json
 
 BASE = "debian:12-slim"
 WITHOUT = ("/usr/share/man", "/usr/share/doc", "/usr/share/locale", "/usr/share/info")  # of the slim image
-#: In the image, as its user: the daemon serves on a store of its own.
+#: In the image, as its user: the daemon serves with its default settings.
 SERVES = """
 set -e
-cd /var/lib/holdfast
-{entrypoint} -D listen=127.0.0.1:7070 -D store=file:///var/lib/holdfast/store >log 2>&1 &
+cd /tmp
+{entrypoint} >log 2>&1 &
 for try in $(seq 600); do
     if /usr/local/bin/holdfast status >status 2>&1 && grep -q leading status; then break; fi
     sleep 0.1

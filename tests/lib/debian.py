@@ -149,7 +149,7 @@ class Machine:
         lines = []
         process = self.start(folder, network, *command)
         try:
-            with open(log, "a", encoding="utf-8") as out:
+            with open(log, "a", buffering=1, encoding="utf-8") as out:
                 for line in process.stdout:
                     seconds = time.monotonic() - begin
                     lines.append((seconds, line.rstrip()))

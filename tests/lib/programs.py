@@ -23,6 +23,8 @@ def go_zookeeper_tests() -> Path:
 
 
 def kubectl() -> Path:
+    if conda.is_available():
+        return conda.program("kubernetes-client-1.34.3", "kubernetes-client=1.34.3", "kubectl")
     return golang.program("kubectl", TESTS / "fixtures" / "kubectl", minimum=(1, 21))
 
 

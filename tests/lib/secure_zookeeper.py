@@ -66,18 +66,21 @@ def kerberos_ensemble(work, kdc, tick_ms):
                     "-Dzookeeper.sessionRequireClientSASLAuth=true", *kdc.java_options))
 
 
-def tls_ensemble(work, authority, tick_ms):
-    """Its servers take clients on their tls_port that have a certificate of the authority; without TLS on the other."""
+def tls_lines(authority, port):
+    """Lines of zoo.cfg for an additional port that requires TLS and a client certificate from the authority."""
     certificate, key = authority.sign("zookeeper-server", "/CN=zookeeper", "DNS:localhost,IP:127.0.0.1")
     pem = authority.folder / "zookeeper-server.pem"
     pem.write_bytes(key.read_bytes() + certificate.read_bytes())
     trusted = authority.folder / "trusted.pem"
     trusted.write_bytes(authority.certificate.read_bytes())
-    return Ensemble(
-        work, 3, tick_ms=tick_ms,
-        extra=["secureClientPort={member.tls_port}", "secureClientPortAddress=127.0.0.1",
-               "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory", f"ssl.keyStore.location={pem}",
-               f"ssl.trustStore.location={trusted}", "ssl.clientAuth=need", "ssl.hostnameVerification=false"])
+    return [f"secureClientPort={port}", "secureClientPortAddress=127.0.0.1",
+            "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory", f"ssl.keyStore.location={pem}",
+            f"ssl.trustStore.location={trusted}", "ssl.clientAuth=need", "ssl.hostnameVerification=false"]
+
+
+def tls_ensemble(work, authority, tick_ms):
+    """Its servers require TLS on their tls_port, and accept plaintext on the other port."""
+    return Ensemble(work, 3, tick_ms=tick_ms, extra=tls_lines(authority, "{member.tls_port}"))
 
 
 def tls_settings(authority, certificate, key):
