@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import mmap
+import signal
 import struct
 import time
 
@@ -14,8 +15,8 @@ class Clock:
     def __init__(self, path: str) -> None:
         self.path = path
         with open(path, "w+b") as file:
-            file.truncate(32)
-            self._control = mmap.mmap(file.fileno(), 32)  # struct control
+            file.truncate(40)
+            self._control = mmap.mmap(file.fileno(), 40)  # struct control
         self.first_simulated = int(time.time()) + 50 * DAY
         self.reset()
 
@@ -23,7 +24,7 @@ class Clock:
         """Only while no program runs on this clock."""
         self._wall, self._monotonic = 100 * DAY, 0
         self.advance()
-        self.kill_daemon_at_removal(0)
+        self.signal_daemon_at_removal(0)
 
     def advance(self, wall: int = 0, monotonic: int = 0) -> None:
         """The wall clock ages files. The monotonic clock fires timers and expires sessions."""
@@ -37,6 +38,6 @@ class Clock:
     def now_ms(self) -> int:
         return int(self.now() * 1000)
 
-    def kill_daemon_at_removal(self, count: int) -> None:
-        """The daemon is killed before its count-th rename or unlink from now. 0 cancels the kill."""
-        self._control[24:] = struct.pack("q", count)
+    def signal_daemon_at_removal(self, count: int, number: int = signal.SIGKILL) -> None:
+        """The daemon receives the signal before its count-th rename or unlink from now. 0 cancels the signal."""
+        self._control[24:] = struct.pack("qq", number, count)

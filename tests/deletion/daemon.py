@@ -3,6 +3,8 @@ from __future__ import annotations
 
 import json
 import os
+import select
+import signal
 import subprocess
 import time
 from collections.abc import Mapping, Sequence
@@ -11,11 +13,15 @@ from typing import Any
 from tests.deletion import programs
 from tests.deletion.clock import DAY, Clock
 from tests.deletion.ha_store import HaStore, Pointer, StoredJob
-from tests.deletion.loopback_http import Connection
+from tests.deletion.loopback_http import Connection, Response
 from tests.lib.failure import Failure, require
 
 _SETTINGS = {"store.ballast": "0", "session.ttl-max": "1d", "session.proof-of-death": "false", "session.close-grace": "0", "gc.rate": "0",
              "observe.known": "false", "orphans.rest": "off"}  # no request to a JobManager
+
+
+class Paused(Exception):
+    """The daemon has received SIGSTOP."""
 
 
 def cluster_path(cluster: str) -> str:
@@ -30,6 +36,7 @@ class Daemon(HaStore):
         self.port = port
         self.settings: dict[str, str] = {}
         self.log = f"{work}/holdfastd.log"
+        self.may_be_paused = False  # whether call() looks out for a pause
         self._clock = clock
         self._environment = environment
         self._process: subprocess.Popen[bytes] | None = None
@@ -39,16 +46,40 @@ class Daemon(HaStore):
         self._cache_is_current = False
 
     def start(self, settings: Mapping[str, str]) -> None:
-        self.settings = {**_SETTINGS, **settings, "listen": f"127.0.0.1:{self.port}"}
-        self._process = programs.start_daemon(self.settings, {**self._environment, "SHIM_DAEMON": "1"}, self.log)
-        self._connection = programs.connect_when_ready(self._process, self.port, self.log)
-        self._cache_revision = None
+        self.settings = dict(settings)
+        self.attach(self.port, self.launch(self.port))
+
+    def launch(self, port: int) -> subprocess.Popen[bytes]:
+        """Each replica has its own gc.state-dir, as on separate hosts."""
+        settings = {**_SETTINGS, **self.settings, "listen": f"127.0.0.1:{port}"}
+        if "election" in settings:
+            settings["gc.state-dir"] += f"-{port}"
+        return programs.start_daemon(settings, {**self._environment, "SHIM_DAEMON": "1"}, self.log)
+
+    def attach(self, port: int, process: subprocess.Popen[bytes]) -> None:
+        """Further requests go to this process."""
+        self.port, self._process, self._cache_revision = port, process, None
+        self._connection = programs.connect_when_ready(process, port, self.log)
         self._wait_until_idle()
 
-    def send_kill(self) -> None:
+    def detach(self) -> subprocess.Popen[bytes]:
+        assert self._process and self._connection
+        self._connection.close()
+        process, self._process, self._connection = self._process, None, None
+        return process
+
+    def send_signal(self, number: int = signal.SIGKILL) -> None:
         """Can be called from any thread."""
         if self._process:
-            self._process.kill()
+            self._process.send_signal(number)
+
+    def _request(self, method: str, path: str, data: bytes, headers: Mapping[str, str]) -> Response:
+        assert self._process and self._connection
+        self._connection.send(method, path, data, headers)
+        while self.may_be_paused and not select.select([self._connection.input], [], [], .01)[0]:
+            if os.waitid(os.P_PID, self._process.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT):
+                raise Paused
+        return self._connection.receive()
 
     def kill(self) -> None:
         if self._connection:
@@ -77,11 +108,11 @@ class Daemon(HaStore):
         data = json.dumps(body).encode() if isinstance(body, dict) else body or b""
         assert self._connection
         try:
-            response = self._connection.request(method, path, data, headers)
+            response = self._request(method, path, data, headers)
         except ConnectionError:  # the daemon closes idle connections when the clock advances
             self._connection.close()
             self._connection = Connection(self.port)
-            response = self._connection.request(method, path, data, headers)
+            response = self._request(method, path, data, headers)
         return response.status, json.loads(response.body) if "json" in response.headers.get("content-type", "") else response.body
 
     def get(self, path: str) -> Any:

@@ -19,7 +19,7 @@ def read(path: str) -> bytes | None:
     try:
         with open(path, "rb", buffering=0) as file:
             return file.readall()
-    except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
+    except (FileNotFoundError, NotADirectoryError, IsADirectoryError, ProcessLookupError):
         return None
 
 

@@ -11,7 +11,7 @@ from tests.deletion.loopback_http import Request, Response, Server
 from tests.deletion.storage import Storage
 
 Resource = dict[str, Any]
-_PATH = re.compile(r"/(?:api/v1|apis/(?:apps|batch)/v1|apis/flink\.apache\.org/v1beta1)(?:/namespaces/([^/]+))?/([a-z]+)(?:/(.+))?$")
+_PATH = re.compile(r"/(?:api/v1|apis/(?:apps|batch|coordination\.k8s\.io)/v1|apis/flink\.apache\.org/v1beta1)(?:/namespaces/([^/]+))?/([a-z]+)(?:/(.+))?$")
 
 
 def _json(status: int, body: Resource) -> Response:
@@ -33,6 +33,7 @@ class ApiServer:
     def __init__(self) -> None:
         self.resources: dict[tuple[str, str], Resource] = {}  # by (plural, name)
         self.namespaced_only: set[str] = set()  # the plurals that may not be listed in all namespaces
+        self.lease_candidate = ""  # the address of the only replica whose claims of a Lease arrive
         self._version = 0
         self.server = Server(self._handle)
 
@@ -55,6 +56,10 @@ class ApiServer:
         plural, name = match[2], match[3]
         body = json.loads(request.body) if request.body else {}
         dry_run = "dryRun" in request.query or "dryRun" in body
+        if plural == "leases" and "watch" in request.query:
+            return _status(403, "Forbidden")
+        if plural == "leases" and (holder := body.get("spec", {}).get("holderIdentity")) and f"/{self.lease_candidate}/" not in holder:
+            return _status(503, "ServiceUnavailable")
         if request.method == "POST":
             if (plural, body["metadata"]["name"]) in self.resources:
                 return _status(409, "AlreadyExists")

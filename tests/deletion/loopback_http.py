@@ -72,6 +72,9 @@ class Connection:
 
     def request(self, method: str, path: str, body: bytes = b"", headers: Mapping[str, str] | None = None) -> Response:
         self.send(method, path, body, headers)
+        return self.receive()
+
+    def receive(self) -> Response:
         first, received = _read_head(self.input)
         return Response(int(first[1]), _read_body(self.input, received), received)
 

@@ -6,7 +6,7 @@ import os
 import re
 import shutil
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from tests.deletion import programs
 from tests.deletion.bucket import Bucket
@@ -15,7 +15,9 @@ from tests.deletion.daemon import Daemon
 from tests.deletion.fork_server import ForkServer
 from tests.deletion.kubernetes_ha import KubernetesHa
 from tests.deletion.programs import Command, Fault, Result
+from tests.deletion.replicas import Replicas
 from tests.deletion.storage import Storage
+from tests.deletion.webhdfs import WebHdfs
 from tests.deletion.zookeeper_ha import ZooKeeperHa
 from tests.lib.failure import require
 from tests.lib.paths import IN_MEMORY
@@ -43,16 +45,18 @@ class Sandbox:
             cleanup.callback(self.storage.tree.close)
             self.bucket = Bucket(self.storage)
             cleanup.callback(self.bucket.server.close)
+            self.hdfs = WebHdfs(self.storage)
+            cleanup.callback(self.hdfs.server.close)
             self.kubernetes = KubernetesHa(self.storage)
             cleanup.callback(self.kubernetes.api.server.close)
             self.kubeconfig = f"{self._top}/kubeconfig"
             with open(self.kubeconfig, "w", encoding="utf-8") as file:
                 file.write(self.kubernetes.api.kubeconfig())
-            self._s3_settings = {"s3.endpoint": self.bucket.server.url, "s3.path.style.access": "true",
-                                 "s3.credentials": "static", "s3.access-key": "key", "s3.secret-key": "secret"}
-            self._s3_config = f"{self._top}/s3.yaml"
-            with open(os.open(self._s3_config, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
-                file.writelines(f"{key}: {value}\n" for key, value in self._s3_settings.items())
+            self._storage_settings = {"s3.endpoint": self.bucket.server.url, "s3.path.style.access": "true",
+                                      "s3.credentials": "static", "s3.access-key": "key", "s3.secret-key": "secret", "hdfs.namenodes": self.hdfs.server.url}
+            self._storage_config = f"{self._top}/storage.yaml"
+            with open(os.open(self._storage_config, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
+                file.writelines(f"{key}: {value}\n" for key, value in self._storage_settings.items())
             port = free_port()
             # Every default of the programs (daemon, API server, S3 endpoint, credentials) resolves to this sandbox.
             self._isolation = {
@@ -64,7 +68,8 @@ class Sandbox:
             self.zookeeper = ZooKeeperHa(self.storage)
             cleanup.callback(self.zookeeper.close)
             self.daemon = Daemon(self.work, port, self.clock, self._environment)
-            cleanup.callback(self.daemon.kill)
+            self.replicas = Replicas(self.daemon, self.kubernetes.api, self.kubeconfig, self.clock, self._environment)
+            cleanup.callback(self.replicas.kill)
             self._fork_server = cleanup.enter_context(contextlib.closing(ForkServer(self._environment, self._top))) if forks else None
             self._cleanup = cleanup.pop_all()
 
@@ -88,22 +93,23 @@ class Sandbox:
             require(os.path.exists(program), f"{program} is missing. Build the targets mutant_holdfast, mutant_holdfastd and mutant_catalog_roots.")
         self._environment["HF_MUTANT"] = mutant
 
-    def reset(self, settings: Mapping[str, str] | None = None, in_bucket: bool = False, door: bool = False) -> None:
+    def reset(self, settings: Mapping[str, str] | None = None, in_bucket: bool = False, door: bool = False, in_hdfs: bool = False, replicas: int = 1) -> None:
         """Empties all stores and starts a new daemon with these settings. With `door`, Flink's ZooKeeper is that daemon."""
-        self.daemon.kill()
+        self.replicas.kill()
         shutil.rmtree(self.work)
         os.makedirs(f"{self.work}/home")
         self.clock.reset()
-        self.storage.reset(in_bucket)
+        self.storage.reset("s3" if in_bucket else "hdfs" if in_hdfs else "file")
         self.kubernetes.api.resources.clear()
-        self.kubernetes.api.server.after_request = self.bucket.server.after_request = None
+        self.kubernetes.api.server.after_request = self.bucket.server.after_request = self.hdfs.server.after_request = None
         endpoint = {"door.listen": self.quorum(door), "door.flink-fence": "false", "door.session-timeout-max": "1d", "orphans.zookeeper.quorum": ""} if door else {}
-        self.daemon.start({"store": f"file://{self.work}/store", "gc.state-dir": self.state_directory("daemon"), **self._s3_settings, **endpoint, **(settings or {})})
+        self.replicas.start(replicas, {"store": f"file://{self.work}/store", "gc.state-dir": self.state_directory("daemon"), **self._storage_settings, **endpoint,
+                                       **(settings or {})})
         self.zookeeper.reset(self._door_port if door else self._zookeeper_port)
 
     def restart_daemon(self, changed_settings: Mapping[str, str] | None = None) -> None:
-        self.daemon.kill()
-        self.daemon.start({**self.daemon.settings, **(changed_settings or {})})
+        self.replicas.kill()
+        self.replicas.start(len(self.replicas.ports), {**self.daemon.settings, **(changed_settings or {})})
         if "door.listen" in self.daemon.settings:
             self.zookeeper.reconnect()
 
@@ -117,8 +123,8 @@ class Sandbox:
     def _invocation(self, arguments: Sequence[str], fault: Fault | None, user: str, confirm: bool) -> tuple[Sequence[str], dict[str, str]]:
         if confirm and " ".join(arguments).startswith(_CONFIRMING) and "--dry-run" not in arguments:
             arguments = [*arguments, "--yes"]
-        if self.storage.in_bucket and arguments[0] in _CONFIGURED:
-            arguments = [*arguments, "--config", self._s3_config]
+        if self.storage.is_remote and arguments[0] in _CONFIGURED + ("checkpoints",) * (self.storage.scheme == "hdfs"):
+            arguments = [*arguments, "--config", self._storage_config]
         return arguments, {**self._environment, "XDG_STATE_HOME": os.path.dirname(self.state_directory(user)), **(fault.environment() if fault else {})}
 
     def start(self, arguments: Sequence[str], fault: Fault | None = None, user: str = "alice", confirm: bool = True) -> Command:
@@ -129,6 +135,15 @@ class Sandbox:
         result = self._fork_server.run(*invocation) if self._fork_server else Command(*invocation, self._top).wait()
         self.invalidate()
         return result
+
+    @contextlib.contextmanager
+    def impatient_commands(self) -> Iterator[None]:
+        """A command that waits for a paused process gives up after a fraction of its timeout."""
+        self._environment["SHIM_IMPATIENT"] = "1"
+        try:
+            yield
+        finally:
+            del self._environment["SHIM_IMPATIENT"]
 
     def invalidate(self) -> None:
         """Call after a program under test has run."""

@@ -3,6 +3,7 @@
  *   SHIM_CONTROL   the file that holds struct control (clock.py)
  *   SHIM_DAEMON    if set, the main thread's timers almost stop, and fire when the test advances
  *                  the clock
+ *   SHIM_IMPATIENT if set, a thread that polls with usleep() reaches its deadline much earlier
  *   SHIM_FAULT     kill (SIGKILL), stop (SIGSTOP) or fail (EIO)
  *   SHIM_FAULT_AT  the number of the call before which the fault occurs, from 1
  *   SHIM_FAULT_ON  count only calls of this kind: open, rename, link, unlink or send
@@ -29,14 +30,16 @@
 
 #define NS_PER_S 1000000000
 #define DAEMON_SLOWDOWN 200
+#define SLEEP_SPEEDUP 200
 
 struct control {
     int64_t wall_offset_s;
     int64_t monotonic_offset_s;
     /* A modification time before this one is real, and wall_offset_s is added to it. */
     int64_t first_simulated_s;
-    /* If positive, the daemon is killed before it renames or unlinks that many more files. */
-    _Atomic int64_t daemon_kill_countdown;
+    int64_t daemon_signal;
+    /* If positive, the daemon gets daemon_signal before its n-th next rename or unlink. */
+    _Atomic int64_t daemon_countdown;
 };
 
 static volatile struct control *control;
@@ -45,6 +48,7 @@ static const char *fault;
 static const char *fault_on;
 static long fault_at;
 static atomic_long calls;
+static _Thread_local int64_t skipped_ns;
 
 __attribute__((constructor)) static void read_environment(void)
 {
@@ -87,8 +91,8 @@ static bool fails(const char *kind)
 
 static void count_removal(void)
 {
-    if (is_daemon && control->daemon_kill_countdown > 0 && --control->daemon_kill_countdown == 0)
-        raise(SIGKILL);
+    if (is_daemon && control->daemon_countdown > 0 && --control->daemon_countdown == 0)
+        raise((int)control->daemon_signal);
 }
 
 int clock_gettime(clockid_t clock_id, struct timespec *tp)
@@ -114,7 +118,7 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp)
         thread = gettid();
         process = getpid();
     }
-    now_ns = tp->tv_sec * NS_PER_S + tp->tv_nsec;
+    now_ns = tp->tv_sec * NS_PER_S + tp->tv_nsec + skipped_ns;
     if (is_daemon && thread == process) {
         start_ns = start_ns != 0 ? start_ns : now_ns;
         now_ns = start_ns + (now_ns - start_ns) / DAEMON_SLOWDOWN;
@@ -122,6 +126,15 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp)
     tp->tv_sec = now_ns / NS_PER_S + control->monotonic_offset_s;
     tp->tv_nsec = now_ns % NS_PER_S;
     return 0;
+}
+
+int usleep(useconds_t useconds)
+{
+    const int64_t ns = (int64_t)useconds * 1000;
+
+    if (getenv("SHIM_IMPATIENT") != NULL)
+        skipped_ns += ns * SLEEP_SPEEDUP;
+    return nanosleep(&(struct timespec){ns / NS_PER_S, ns % NS_PER_S}, NULL);
 }
 
 int fstatat(int fd, const char *file, struct stat *buf, int flag)

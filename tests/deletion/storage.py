@@ -1,4 +1,4 @@
-"""Flink's storage: one directory, which is also served as the bucket s3://bkt and reachable through a symbolic link."""
+"""Flink's storage: one directory, which is also served as the bucket s3://bkt and as hdfs://ns, and is reachable through a symbolic link."""
 from __future__ import annotations
 
 import contextlib
@@ -6,6 +6,7 @@ import functools
 import os
 import re
 from collections.abc import Iterator
+from typing import Literal
 
 from tests.deletion import flink_format
 from tests.deletion.clock import Clock
@@ -13,31 +14,39 @@ from tests.deletion.file_tree import FileTree
 from tests.deletion.file_tree import read as read
 
 BUCKET = "bkt"
+Scheme = Literal["file", "s3", "hdfs"]
+#: The spellings of the root of remote storage. Flink writes the first.
+REMOTE_ROOTS = {"s3": [f"{scheme}://{BUCKET}" for scheme in ("s3", "s3a", "s3p")], "hdfs": ["hdfs://ns", "hdfs://namenode:8020"]}
+_REMOTE_ROOT = re.compile("|".join(f"^{root}" for roots in REMOTE_ROOTS.values() for root in roots))
 
 
 class Storage:
     def __init__(self, work: str, clock: Clock) -> None:
         self.root, self.link, self.other_mount = f"{work}/data", f"{work}/link", f"{work}/mnt"
         self.ha_directory = f"{self.root}/ha"  # high-availability.storageDir
-        self.in_bucket = False
+        self.scheme: Scheme = "file"
         self.path_of = functools.lru_cache(maxsize=4096)(self._path_of)
         self._clock = clock
         self.tree = FileTree(clock)
 
-    def reset(self, in_bucket: bool) -> None:
+    @property
+    def is_remote(self) -> bool:
+        return self.scheme != "file"
+
+    def reset(self, scheme: Scheme) -> None:
         """The caller has emptied the working directory."""
-        self.in_bucket = in_bucket
+        self.scheme = scheme
         self.tree.forget()
         os.makedirs(self.ha_directory)
         os.symlink(self.root, self.link)
 
     def uri(self, path: str) -> str:
         """The URI that Flink writes."""
-        return path.replace(self.root, f"s3://{BUCKET}") if self.in_bucket else "file:" + path
+        return path.replace(self.root, REMOTE_ROOTS[self.scheme][0]) if self.is_remote else "file:" + path
 
     def _path_of(self, uri: str) -> str:
         """The canonical path of any spelling."""
-        path = re.sub("^file:/*", "/", re.sub(f"^s3[ap]?://{BUCKET}", self.root, uri))
+        path = re.sub("^file:/*", "/", _REMOTE_ROOT.sub(self.root, uri))
         return os.path.normpath(path).replace(self.link, self.root)
 
     def write(self, path: str, data: bytes, length: int = 0) -> None:

@@ -13,9 +13,6 @@ from tests.deletion.generator import oracle
 from tests.deletion.generator.oracle import Actor, Change, Snapshot
 from tests.deletion.generator.world import World
 from tests.deletion.programs import USAGE_ERROR, Fault, Result
-from tests.deletion.storage import BUCKET
-
-_STEPS_DURING_A_PAUSE = ("checkpoint", "checkpoint", "start", "submit", "crash", "cancel", "pin", "gc", "undo")
 
 
 @dataclass
@@ -42,9 +39,10 @@ def _children(directory: str) -> list[str]:
 
 
 def _records(world: World, user: str) -> set[str]:
-    """The plans of a bucket are in the user's state directory."""
+    """The plans of remote storage are in the user's state directory."""
     state = world.sandbox.state_directory(user)
-    plans = [f"{each}/.holdfast/plans" for each in _children(f"{state}/s3/{BUCKET}" if world.storage.in_bucket else world.storage.root)]
+    roots = _children(f"{state}/{world.storage.scheme[:2]}") if world.storage.is_remote else [world.storage.root]
+    plans = [f"{each}/.holdfast/plans" for root in roots for each in _children(root)]
     return {path for directory in (*plans, f"{state}/orphans/archives", f"{state}/orphans/imports") for path in _children(directory)}
 
 
@@ -53,7 +51,7 @@ def choose_user(world: World, rng: random.Random) -> str:
 
 
 def on_other_host(world: World, rng: random.Random) -> bool:
-    return world.has("other-host") and not world.storage.in_bucket and not world.is_paused and rng.random() < .4
+    return world.has("other-host") and not world.storage.is_remote and not world.is_paused and rng.random() < .4
 
 
 def location(world: World, rng: random.Random, path: str, other_host: bool) -> str:
@@ -80,6 +78,7 @@ def run(world: World, rng: random.Random, actor: Actor, arguments: Sequence[str]
     if outcome.result.fault_hit and outcome.result.code != 0 and not outcome.was_paused and rng.random() < .6:
         outcome.was_repeated = True
         _attempt(world, rng, dataclasses.replace(actor, name=actor.name + ", repeated"), arguments, None, other_host, outcome, earlier_records)
+    world.counts["commands: files removed from changelog directories"] += sum("/changelog/" in path for path in outcome.change.removed_user_files)
     if undoable:
         outcome.records = sorted(_records(world, outcome.user) - earlier_records)
     if outcome.dry_run and outcome.change:
@@ -99,10 +98,8 @@ def _attempt(world: World, rng: random.Random, actor: Actor, arguments: Sequence
             if command.wait_until_stopped():
                 oracle.check(world, actor, before, outcome.change)
                 own_records = _records(world, outcome.user)
-                outcome.was_paused = world.is_paused = True
-                for _ in range(rng.randint(1, 4)):
-                    world.run_step(rng.choice(_STEPS_DURING_A_PAUSE), rng.getrandbits(32))
-                world.is_paused = False
+                outcome.was_paused = True
+                world.run_steps_during_a_pause(rng)
                 foreign_records |= _records(world, outcome.user) - own_records
                 actor, before = dataclasses.replace(actor, name=actor.name + ", resumed"), Snapshot(world)
                 command.resume()

@@ -1,16 +1,17 @@
-"""The steps of the daemon: time passes, it sweeps, it is killed, and its metadata store is copied or restored."""
+"""The steps of the daemon: time passes, it sweeps, it is killed or replaced, and its metadata store is copied or restored."""
 from __future__ import annotations
 
 import functools
 import os
 import random
+import signal
 from collections.abc import Callable
 
 from tests.deletion.clock import DAY, HOUR, MINUTE
-from tests.deletion.daemon import cluster_path
+from tests.deletion.daemon import Paused, cluster_path
 from tests.deletion.generator import commands, flink_steps, oracle
 from tests.deletion.generator.oracle import Actor, Change, Need, Snapshot
-from tests.deletion.generator.world import World
+from tests.deletion.generator.world import World, job_directory
 from tests.deletion.loopback_http import Request
 from tests.deletion.programs import Fault
 from tests.deletion.sandbox import Sandbox
@@ -47,39 +48,74 @@ def _is_listed(world: World, need: Need) -> bool:
     return any(store.name == need.store and cluster.name == need.owner for store, cluster, *_ in world.stored_jobs())
 
 
-def _let_daemon_work(world: World, rng: random.Random, name: str, work: Callable[[], object]) -> Change:
-    """With the feature daemon-kills, the daemon may be killed at one of its deletions. It is then restarted."""
-    if not (world.has("daemon-kills") and rng.random() < .5):
-        return oracle.watch(world, _daemon_actor(world, name), work)
-    countdown = rng.randint(1, 6)
+def _watch(world: World, name: str, work: Callable[[], object]) -> Change:
+    """Runs `work` under the oracle, and counts what the daemon has removed."""
+    before, change = Snapshot(world), Change()
+    work()
+    oracle.check(world, _daemon_actor(world, name), before, change)
+    if change:
+        in_trash = {os.path.basename(path) for path in change.added if "/.holdfast/trash/" in path}
+        on_zookeeper = {job_id for store, _, job_id, _ in before.jobs if store == "zookeeper"} - {job_id for store, _, job_id, _ in before.jobs if store == "holdfast"}
+        for path in filter(job_directory, change.removed_user_files):
+            task = "sweeps" if os.path.basename(path) in in_trash else "discards"
+            world.counts[f"daemon: files removed by {task}"] += 1
+            world.counts["daemon: files removed from changelog directories"] += "/changelog/" in path
+            world.counts["daemon: files removed by sweeps of ZooKeeper clusters"] += (
+                task == "sweeps" and world.has("door") and os.path.basename(job_directory(path)) in on_zookeeper)
+    if change.changed_stores and world.has("orphan-policy"):
+        world.counts["daemon: clusters cleaned by orphans.policy"] += sum(bool(old and not new) for old, new in zip(before.entries, Snapshot(world).entries))
+    return change
+
+
+def _signal_at_a_deletion(world: World, rng: random.Random, number: int, work: Callable[[], object]) -> bool:
+    """Sends the signal to the daemon at one of its next deletions. False if `work` ended before that."""
+    countdown, servers = rng.randint(1, 6), (world.sandbox.bucket.server, world.sandbox.hdfs.server)
 
     def count(request: Request) -> None:
         nonlocal countdown
-        countdown -= request.method not in ("GET", "HEAD")
-        if countdown == 0:
-            world.daemon.send_kill()
+        if request.method not in ("GET", "HEAD"):
+            countdown -= 1
+            if countdown == 0:
+                world.daemon.send_signal(number)
 
+    world.clock.signal_daemon_at_removal(countdown, number)
+    world.daemon.may_be_paused = number == signal.SIGSTOP
+    for server in servers:
+        server.after_request = count
+    try:
+        work()
+    except (ConnectionError, Paused):
+        verb = "killed" if number == signal.SIGKILL else "paused"
+        world.log(f"holdfastd is {verb} while it deletes")
+        world.counts[f"daemon: {verb} while deleting"] += 1
+        return True
+    finally:
+        world.clock.signal_daemon_at_removal(0)
+        world.daemon.may_be_paused = False
+        for server in servers:
+            server.after_request = None
+    return False
+
+
+def _replace_killed_daemon(world: World) -> None:
+    if world.has("replicas"):
+        world.counts["replicas: killed leaders replaced"] += 1
+        world.sandbox.replicas.replace_killed_leader()
+    else:
+        world.sandbox.restart_daemon()
+    world.daemon.run_timers()
+
+
+def _let_daemon_work(world: World, rng: random.Random, name: str, work: Callable[[], object]) -> Change:
+    """With the feature daemon-kills, the daemon may be killed at one of its deletions."""
     def work_until_killed() -> None:
-        world.clock.kill_daemon_at_removal(countdown)
-        world.sandbox.bucket.server.after_request = count
-        try:
-            work()
-        except ConnectionError:
-            world.log("holdfastd is killed while it deletes, and is restarted")
-            world.counts["daemon killed while deleting"] += 1
-            killed = True
-        else:
-            killed = False
-        world.clock.kill_daemon_at_removal(0)
-        world.sandbox.bucket.server.after_request = None
-        if killed:
-            world.sandbox.restart_daemon()
-            world.daemon.run_timers()
+        if _signal_at_a_deletion(world, rng, signal.SIGKILL, work):
+            _replace_killed_daemon(world)
 
-    return oracle.watch(world, _daemon_actor(world, name), work_until_killed)
+    return _watch(world, name, work_until_killed if world.has("daemon-kills") and not world.is_paused and rng.random() < .5 else work)
 
 
-def pass_time(world: World, rng: random.Random, seconds: int) -> None:
+def _advance_wall_clock(world: World, rng: random.Random, seconds: int) -> None:
     """Flink keeps the limits of docs/concepts/gc.md: a checkpoint takes less than 30 minutes, and a materialization less than 6 hours."""
     world.log(f"{seconds // DAY} days pass" if seconds >= DAY else f"{seconds // MINUTE} minutes pass")
     _let_daemon_work(world, rng, "the daemon", world.daemon.run_timers)  # the daemon notes when the discards were recorded
@@ -90,6 +126,10 @@ def pass_time(world: World, rng: random.Random, seconds: int) -> None:
         if job.pending and now - job.pending.started >= 30 * MINUTE:
             job.pending = None
         job.late = {uri: written for uri, written in job.late.items() if job.merges_files or now - written < 6 * HOUR}
+
+
+def pass_time(world: World, rng: random.Random, seconds: int) -> None:
+    _advance_wall_clock(world, rng, seconds)
     _let_daemon_work(world, rng, "the daemon", lambda: world.daemon.run_timers(61, rounds=2))
 
 
@@ -116,7 +156,7 @@ def sweep(world: World, rng: random.Random) -> list[tuple[str, Change]]:
             world.periodic_sweeps += 1
             world.log("the periodic sweeps of holdfastd become due")
             change = _let_daemon_work(world, rng, "the daemon", lambda: daemon.run_timers(HOUR + 2 * MINUTE))
-            world.counts["files removed by periodic sweeps"] += len(change.removed_user_files)
+            world.counts["daemon: files removed by periodic sweeps"] += len(change.removed_user_files)
         return []
 
     def request(path: str) -> None:
@@ -130,10 +170,45 @@ def sweep(world: World, rng: random.Random) -> list[tuple[str, Change]]:
         action = "run" if world.has("clean") else "plan"
         world.log(f"holdfastd: gc {action} {job['cluster']} {job['job']}")
         change = _let_daemon_work(world, rng, "the daemon's sweep", functools.partial(request, f"{path}/{action}"))
-        world.counts["files removed by requested sweeps"] += len(change.removed_user_files)
+        world.counts["daemon: files removed by requested sweeps"] += len(change.removed_user_files)
         if plan := (daemon.get(path).get("last_sweep") or {}).get("plan"):
             runs.append((plan, change))
     return runs
+
+
+def failover(world: World, rng: random.Random) -> None:
+    """The leading replica is killed or paused, if possible while it deletes. A paused replica resumes after its successor has worked."""
+    if not world.has("replicas"):
+        return
+    daemon, replicas, number = world.daemon, world.sandbox.replicas, rng.choice([signal.SIGKILL, signal.SIGSTOP, signal.SIGSTOP])
+    if rng.random() < .7:
+        flink_steps.crash(world, rng)  # leaves garbage or a discard
+    _advance_wall_clock(world, rng, 2 * DAY)
+    for cluster, job in world.running_jobs():
+        flink_steps.take_checkpoint(world, rng, cluster, job)
+
+    def work() -> None:
+        daemon.run_timers(61, rounds=2)
+        for job in daemon.get("/v1/gc/jobs")["jobs"] if world.has("clean") else ():
+            daemon.call("POST", f"{cluster_path(job['cluster'])}/jobs/{job['job']}/gc/run", {})
+            daemon.run_timers(1)
+
+    def replace_leader() -> None:
+        if not _signal_at_a_deletion(world, rng, number, work):
+            world.log(f"the leading replica receives {number.name}")
+            daemon.send_signal(number)
+        if number == signal.SIGKILL:
+            _replace_killed_daemon(world)
+        else:
+            world.counts["replicas: paused leaders replaced"] += 1
+            replicas.replace_paused_leader()
+            daemon.run_timers()
+
+    _watch(world, "the daemon", replace_leader)
+    if number == signal.SIGSTOP:
+        world.run_steps_during_a_pause(rng, ["daemon_sweep", "submit"])
+        world.log("the former leader resumes")
+        world.counts["replicas: files removed after a former leader resumed"] += len(_watch(world, "a former leader", replicas.resume).removed_user_files)
 
 
 def metadata_store(world: World, rng: random.Random) -> None:
@@ -152,6 +227,7 @@ def metadata_store(world: World, rng: random.Random) -> None:
     before, store = Snapshot(world), world.daemon.settings["store"]
     world.log(f"holdfastd is restarted after: {action}" + " of an outdated backup" * is_outdated)
     if action != "kill":
+        world.sandbox.replicas.kill_standbys()
         world.daemon.shut_down()
         source, store = store, f"file://{world.sandbox.work}/store-{len(world.trace)}"
         arguments = [*(["restore", backup] if action == "restore" else ["store", "copy", "--from", source]), "--to", store]

@@ -113,7 +113,8 @@ def _choose_cluster(world: World, rng: random.Random) -> Cluster | None:
         cluster = Cluster(f"c{len(world.clusters)}x", world.has("applications") and rng.random() < .5, world.daemon)
         world.clusters.append(cluster)
     if cluster and not cluster.is_running:
-        cluster.store = rng.choice([world.daemon, *world.stores]) if world.has("flink-ha") and not cluster.is_application else world.daemon
+        favorite = world.zookeeper if world.has("door") else world.daemon
+        cluster.store = rng.choice([favorite, *world.stores]) if world.has("flink-ha") and not cluster.is_application else world.daemon
         directory = world.spell(rng, f"{world.storage.root}/cp{rng.randrange(3) if world.has('directories') else 0}")
         cluster.checkpoint_directory = re.sub("^(file:/*|/)", "file:/", directory.rstrip("/"))
         cluster.creates_subdirectory = not (world.has("no-subdir") and rng.random() < .4)
@@ -165,6 +166,7 @@ def submit(world: World, rng: random.Random) -> None:
 
 def _begin(world: World, rng: random.Random, cluster: Cluster, job: Job) -> PendingCheckpoint:
     while not job.pending:
+        world.clock.advance(wall=1)  # a bucket cannot order two checkpoints with one number that were written in the same second
         number = cluster.session.reserve_checkpoint_number(job.id, job.counter) if cluster.session else job.counter
         job.counter = number + 1
         directory = f"{job.directory}/chk-{number}"
@@ -176,6 +178,9 @@ def _begin(world: World, rng: random.Random, cluster: Cluster, job: Job) -> Pend
 
 
 def take_checkpoint(world: World, rng: random.Random, cluster: Cluster, job: Job, until: int = FINISHED) -> None:
+    if world.has("aborts") and rng.random() < .25:
+        world.log(f"flink: {cluster.name} checkpoint {_begin(world, rng, cluster, job).number} of {job.id}: aborted")
+        job.pending = None
     pending = _begin(world, rng, cluster, job)
     stage = ("started", "_metadata written", "registered", "old files partly deleted", "old files deleted", "completed")[until]
     world.log(f"flink: {cluster.name} checkpoint {pending.number} of {job.id}: {stage}")

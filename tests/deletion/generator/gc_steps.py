@@ -52,8 +52,9 @@ def _job_directory_options(world: World, rng: random.Random, directory: str, act
     if world.uses_also:
         actor.also = sorted({job_directory(checkpoint) or checkpoint for checkpoint in _borrowers(world, files, [directory, *changelogs])
                              if not (daemon_knows_job and checkpoint in world.known_to_daemon)})
+    # Another authority may be another HDFS, and the command refuses a changelog directory there.
     return [word for option, paths in (("--changelog-folder", changelogs), ("--also", actor.also)) for path in paths
-            for word in (option, commands.location(world, rng, path, other_host))]
+            for word in (option, world.storage.uri(path) if world.has("hdfs") and path in changelogs else commands.location(world, rng, path, other_host))]
 
 
 def gc(world: World, rng: random.Random) -> None:
@@ -247,8 +248,25 @@ def _garbage(world: World) -> list[str]:
     return [path for path in sorted(files) if is_user_file(path) and job_directory(path) and tail(path) not in referenced]
 
 
+def _collect_ha_directory(world: World, rng: random.Random) -> None:
+    """Only quarantined jobs and applications still have HA data. Their IDs keep JARs in the directory of every cluster."""
+    kept = {f"job_{job_id}" for each in world.quarantines.values() for job_id in each.checkpoints}
+    if any(cluster.is_application and world.daemon.get_stored(cluster_path(cluster.name)) for cluster in world.clusters):
+        kept.add(f"application_{flink_steps.APPLICATION_ID}")
+
+    def garbage() -> list[str]:
+        return sorted(path for path in world.storage.snapshot(world.storage.ha_directory) if is_user_file(path) and path.split("/")[-2] not in kept)
+
+    if garbage():
+        arguments = ["gc", "run", "--ha-folder", world.storage.uri(world.storage.ha_directory), "--sole", "--delete", *source_options(world.stores)]
+        outcome = commands.run(world, rng, Actor("gc run --ha-folder", [store.name for store in world.stores]), arguments)
+        world.counts["files removed from storageDir at the end"] += len(outcome.change.removed_user_files)
+        if remaining := garbage():
+            world.report("GARBAGE remains in high-availability.storageDir", remaining[:3])
+
+
 def collect_all(world: World, rng: random.Random) -> None:
-    """The last step: all jobs end, the trash is emptied, and every job directory with garbage is swept. No garbage may remain."""
+    """The last step: all jobs end, the trash is emptied, and every directory with garbage is swept. No garbage may remain."""
     _end_all_jobs(world)
     daemon_steps.pass_time(world, rng, 30 * DAY)
     world.clock.advance(wall=MINUTE)  # ages what the daemon has just moved to the trash
@@ -269,3 +287,4 @@ def collect_all(world: World, rng: random.Random) -> None:
             swept |= {directory, world.changelog_directory(os.path.basename(directory))}
     if garbage := [path for path in _garbage(world) if job_directory(path) in swept]:
         world.report("GARBAGE remains after gc run", garbage[:3])
+    _collect_ha_directory(world, rng)

@@ -12,7 +12,7 @@ from tests.deletion.generator.commands import Outcome
 from tests.deletion.generator.oracle import Actor, Need
 from tests.deletion.generator.world import Cluster, World, pick
 from tests.deletion.ha_store import Entries, FlinkHaStore, HaStore, StoredJob
-from tests.deletion.storage import read
+from tests.deletion.storage import REMOTE_ROOTS, read
 
 
 @dataclass
@@ -59,7 +59,8 @@ def _choose_rewrite(world: World, rng: random.Random, cluster: Cluster, jobs: di
     if not how:
         return old, rng.random() < .2
     if how == "alias":
-        return old.replace("s3:", "s3a:") if storage.in_bucket else old.replace(storage.root, storage.link), False
+        usual, alias = REMOTE_ROOTS[storage.scheme][:2] if storage.is_remote else (storage.root, storage.link)
+        return old.replace(usual, alias), False
     new = f"{storage.root}/cp{3 + len(world.trace)}"
     if how == "by hand":
         _copy_by_hand(world, jobs, storage.path_of(old), new)

@@ -12,6 +12,9 @@ from typing import NamedTuple
 #: Feature -> probability.
 FEATURES = {
     "bucket": .3,  # Flink's storage is S3
+    "hdfs": .15,  # Flink's storage is HDFS
+    "replicas": .08,  # two replicas of the daemon, whose leader is killed or paused
+    "third-replica": .3,
     "fixed-ids": .5,  # jobs reuse two job IDs
     "directories": .6,  # clusters have different checkpoint directories
     "no-subdir": .15,  # execution.checkpointing.create-subdir: false
@@ -19,6 +22,7 @@ FEATURES = {
     "owners": .3,  # a deleted cluster is created again by another owner, which quarantines its jobs
     "applications": .15,  # clusters have an application with its own JAR
     "late-files": .4,  # materializations and merged files, which only a later checkpoint references
+    "aborts": .4,  # checkpoints are aborted, and Flink fails to delete their files
     "changelog": .2,  # state changelog files in a directory of their own
     "spellings": .4,  # file://, symbolic links, s3a://, trailing slashes
     "other-host": .2,  # commands run where the storage has another mount point
@@ -42,13 +46,16 @@ FEATURES = {
 #: Step -> weight.
 STEPS = {"submit": 8, "checkpoint": 12, "begin_checkpoint": 2, "crash": 4, "start": 5, "suspend": 5, "cancel": 5, "savepoint": 1,
          "wait": 4, "gc": 7, "daemon_sweep": 4, "delete": 2, "pin": 2, "undo": 7, "purge": 2, "gc_ha_directory": 3, "migrate": 7, "clean_orphan": 2,
-         "repair": 1, "quarantine": 2, "metadata_store": 2, "inspect": 1}
+         "repair": 1, "quarantine": 2, "metadata_store": 2, "inspect": 1, "failover": 8}
 #: (features that are enabled, steps that are frequent)
 THEMES = [("", ""), ("directories", "submit cancel checkpoint gc"), ("migrate flink-ha", "migrate undo start cancel clean_orphan"),
           ("migrate rewrite", "migrate undo start checkpoint cancel"), ("", "crash delete pin purge undo gc"),
-          ("owners ha-directory", "suspend start quarantine gc_ha_directory"), ("clean periodic directories", "submit cancel crash daemon_sweep")]
+          ("owners ha-directory", "suspend start quarantine gc_ha_directory"), ("clean periodic directories", "submit cancel crash daemon_sweep"),
+          ("clean door aborts", "checkpoint daemon_sweep")]
 #: The features that are pointless without another one.
 _IMPLIED = {"door": "flink-ha", "orphan-policy": "flink-ha"}
+#: The features that replace another one.
+_EXCLUDED = {"hdfs": "bucket", "replicas": "door"}
 
 
 class History(NamedTuple):
@@ -61,9 +68,13 @@ def draw(seed: int, enabled: Collection[str] = (), disabled: Collection[str] = (
     theme_features, frequent = (words.split() for words in rng.choice(THEMES))
     features = {name for name, probability in FEATURES.items() if rng.random() < probability} | {*theme_features, *enabled}
     features |= {_IMPLIED[name] for name in features & _IMPLIED.keys()}
-    weights = [weight * rng.choice([.5, 1, 2]) * (4 if name in frequent else 1) for name, weight in STEPS.items()]
+    features -= set(disabled)
+    for first, second in _EXCLUDED.items():
+        if {first, second} <= features:
+            features.remove(first if second in enabled else second)
+    weights = [weight * rng.choice([.5, 1, 2]) * (4 if name in frequent else 1) * (name != "failover" or "replicas" in features) for name, weight in STEPS.items()]
     steps = ["submit", "checkpoint", *rng.choices(list(STEPS), weights, k=rng.randint(15, 40)), "collect_all"]
-    return History(frozenset(features - set(disabled)), tuple((step, rng.getrandbits(32)) for step in steps))
+    return History(frozenset(features), tuple((step, rng.getrandbits(32)) for step in steps))
 
 
 def shrink(history: History, fails: Callable[[History], bool]) -> History:

@@ -138,10 +138,3 @@ def check(world: World, actor: Actor, before: Snapshot, change: Change) -> None:
             world.counts["losses that no source could have revealed"] += 1
         else:
             world.fail(f"LOST by {actor.name}: {need.kind}", f"{' '.join(filter(None, need[1:]))} lacks {lost[:3] or 'its HA entry'}")
-
-
-def watch(world: World, actor: Actor, action: Callable[[], object]) -> Change:
-    before, change = Snapshot(world), Change()
-    action()
-    check(world, actor, before, change)
-    return change

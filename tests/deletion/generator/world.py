@@ -14,10 +14,11 @@ from tests.deletion import flink_format
 from tests.deletion.daemon import Session
 from tests.deletion.ha_store import HaStore, Pointer, StoredJob
 from tests.deletion.sandbox import Sandbox
-from tests.deletion.storage import read
+from tests.deletion.storage import REMOTE_ROOTS, read
 
 T = TypeVar("T")
 _JOB_DIRECTORY = re.compile(".*?/[0-9a-f]{32}(?=/|$)")
+_STEPS_DURING_A_PAUSE = ("checkpoint", "checkpoint", "start", "submit", "crash", "cancel", "pin", "gc", "undo")
 
 
 class Diverged(Exception):
@@ -112,13 +113,20 @@ class World:
         self.swept_with_changelog: set[str] = set()  # checkpoint directories
         self.periodic_sweeps = 0
         self.undos: list[Callable[[random.Random], None]] = []
-        self.is_paused = False  # whether a command is paused while this step runs
+        self.is_paused = False  # whether a command or a replica is paused while this step runs
         self.trace: list[str] = []
         self.findings: dict[str, int] = {}  # kind -> the length of the trace when it was found
         self.counts: Counter[str] = Counter()
 
     def has(self, feature: str) -> bool:
         return feature in self.features
+
+    def run_steps_during_a_pause(self, rng: random.Random, more_steps: Sequence[str] = ()) -> None:
+        self.is_paused = True
+        with self.sandbox.impatient_commands():
+            for _ in range(rng.randint(1, 4)):
+                self.run_step(rng.choice([*_STEPS_DURING_A_PAUSE, *more_steps]), rng.getrandbits(32))
+        self.is_paused = False
 
     def log(self, text: str) -> None:
         self.trace.append("    " + text if self.is_paused else text)
@@ -136,8 +144,8 @@ class World:
         uri = self.storage.uri(path)
         if not self.has("spellings"):
             return str(uri)
-        if self.storage.in_bucket:
-            return str(rng.choice(["s3", "s3a", "s3p"]) + uri[2:] + rng.choice(["", "/"]))
+        if self.storage.is_remote:
+            return path.replace(self.storage.root, rng.choice(REMOTE_ROOTS[self.storage.scheme])) + rng.choice(["", "/"])
         return rng.choice(["", "file:", "file://"]) + path.replace(self.storage.root, rng.choice([self.storage.root, self.storage.link])) + rng.choice(["", "/"])
 
     def references(self, checkpoint: str, files: Mapping[str, bytes] | None = None) -> list[str]:
