@@ -145,7 +145,12 @@ class Discards(Scenario):
         self.daemon.run_timers(rounds=2)
         self.sandbox.bucket.server.after_request = hold
         self.clock.advance(wall=2 * HOUR, monotonic=11)
-        wait_until(lambda: self.daemon.get("/v1/gc") and is_planning.is_set(), 60, "the daemon to plan the discard")
+
+        def has_begun():
+            self.clock.advance(monotonic=1)  # a timer that was set after the first advance would never fire
+            return self.daemon.get("/v1/gc") and is_planning.wait(.2)
+
+        wait_until(has_begun, 60, "the daemon to plan the discard")
         green.register(subsumed, claimed=False)
         is_restored.set()
         self.daemon.run_timers(0)
