@@ -96,31 +96,63 @@ static bool mark_beside(struct hf_collect_pass *pass, bool only_anew)
     return beside.has_store;
 }
 
-/* Fails the task if the roots cannot be loaded. */
-static bool roots_load(struct hf_collect_pass *pass, struct hf_collect_task *task)
+static void roots_forget(struct hf_collect_shared *shared)
 {
-    const struct hf_roots_loader *loader = task->shared->loader;
+    hf_root_index_free(shared->roots);
+    shared->roots = NULL;
+}
 
-    if (pass->has_roots)
+/* Fails the task if the roots cannot be loaded. */
+static bool roots_load(struct hf_collect_task *task)
+{
+    struct hf_collect_shared *shared = task->shared;
+    struct hf_roots roots = {0};
+
+    if (shared->roots != NULL)
         return true;
-    hf_roots_release(&pass->roots);
-    task->status = loader->load(loader->arg, &pass->roots, &task->err);
-    pass->has_roots = task->status == HF_OK;
-    return pass->has_roots;
+    task->status = shared->loader->load(shared->loader->arg, &roots, &task->err);
+    if (task->status == HF_OK)
+        shared->roots = hf_root_index_new(&roots);
+    if (task->status == HF_OK && shared->roots == NULL)
+        task->status = hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
+    hf_roots_release(&roots);
+    return task->status == HF_OK;
+}
+
+/* Replaces *roots by those with the task's job ID. They show the directory of a job in the
+ * ZooKeeper tree. */
+static bool own_roots_take(struct hf_collect_task *task, struct hf_roots *roots)
+{
+    hf_roots_release(roots);
+    if (!roots_load(task))
+        return false;
+    hf_root_index_add_job(task->shared->roots, task->id, roots);
+    hf_collect_zookeeper_roots_complete(task, roots);
+    return task->status == HF_OK;
+}
+
+static void mark_with_others(struct hf_collect_task *task, struct hf_roots *roots)
+{
+    struct hf_collect_shared *shared = task->shared;
+    const struct hf_references_options options = {.storages = &shared->storages,
+                                                  .cache = shared->cache,
+                                                  .go_on = hf_collect_task_goes_on,
+                                                  .arg = task};
+
+    hf_root_index_add_others(shared->roots, task->id, task->root, &options, roots);
+    hf_collect_task_mark(task, roots);
 }
 
 /* Flink deletes checkpoints during the pass. If a task misses one of an earlier load, it is marked
- * once more with the current roots. */
-static void task_mark(struct hf_collect_pass *pass, struct hf_collect_task *task, bool is_fresh)
+ * once more with the current roots. `roots` is the result of own_roots_take. */
+static void task_mark(struct hf_collect_task *task, struct hf_roots *roots, bool is_fresh)
 {
-    hf_collect_task_mark(task, &pass->roots);
+    mark_with_others(task, roots);
     if (task->status != HF_CONFLICT || task->shared_with[0] != '\0' || is_fresh)
         return;
-    pass->has_roots = false;
-    if (roots_load(pass, task))
-        hf_collect_zookeeper_roots_complete(task, &pass->roots);
-    if (task->status == HF_OK)
-        hf_collect_task_mark(task, &pass->roots);
+    roots_forget(task->shared);
+    if (own_roots_take(task, roots))
+        mark_with_others(task, roots);
 }
 
 /* Marks each job's own checkpoints, as far as there is room for the names. A job in
@@ -131,24 +163,23 @@ static void mark_own(struct hf_collect_pass *pass)
     size_t names = 0;
     struct hf_collect_task *task;
     const struct hf_collect_task *failed = NULL;
+    struct hf_roots roots = {0};
 
     STAILQ_FOREACH(task, &pass->tasks, next) {
-        bool is_fresh = !pass->has_roots;
+        bool is_fresh = task->shared->roots == NULL;
         if (task->status != HF_OK || (task->root == NULL && !task->is_on_door))
             continue;
         if (failed != NULL) {
             task_give_up(task, failed->status, &failed->err);
             continue;
         }
-        if (!roots_load(pass, task)) {
+        if (!roots_load(task)) {
             failed = task;
             continue;
         }
-        hf_collect_zookeeper_roots_complete(task, &pass->roots);
-        if (task->status == HF_UNAVAILABLE && !is_fresh) { /* a handle was deleted since */
-            pass->has_roots = false;
-            if (roots_load(pass, task))
-                hf_collect_zookeeper_roots_complete(task, &pass->roots);
+        if (!own_roots_take(task, &roots) && task->status == HF_UNAVAILABLE && !is_fresh) {
+            roots_forget(task->shared); /* a handle was deleted since */
+            own_roots_take(task, &roots);
         }
         if (task->status != HF_OK)
             continue;
@@ -158,27 +189,30 @@ static void mark_own(struct hf_collect_pass *pass)
             task_put_off(task);
             continue;
         }
-        task_mark(pass, task, is_fresh);
+        task_mark(task, &roots, is_fresh);
         if (task->plan != NULL)
             names += hf_gc_plan_size(task->plan) +
                      (task->found.inside.size + task->found.owned.size) / 32;
     }
+    hf_roots_release(&roots);
 }
 
 static void pins_heed(struct hf_collect_pass *pass)
 {
     struct hf_collect_task *task;
+    struct hf_roots roots = {0};
     bool is_anew = false;
 
     STAILQ_FOREACH(task, &pass->tasks, next) {
         if (task->plan == NULL || task->what != HF_COLLECT_DISCARDS ||
             !hf_collect_task_heed_pins(task))
             continue;
-        if (task->status == HF_OK && task->discard_count > 0 && roots_load(pass, task))
-            task_mark(pass, task, false);
+        if (task->status == HF_OK && task->discard_count > 0 && own_roots_take(task, &roots))
+            task_mark(task, &roots, false);
         task->is_anew = task->plan != NULL;
         is_anew = is_anew || task->is_anew;
     }
+    hf_roots_release(&roots);
     if (is_anew)
         mark_beside(pass, true);
 }
@@ -187,8 +221,9 @@ static void pass_run(struct hf_job *job)
 {
     struct hf_collect_pass *pass = HF_CONTAINER_OF(job, struct hf_collect_pass, job);
 
+    if (!pass->reuses_roots)
+        roots_forget(STAILQ_FIRST(&pass->tasks)->shared);
     mark_own(pass);
     if (mark_beside(pass, false))
         pins_heed(pass);
-    hf_roots_release(&pass->roots);
 }

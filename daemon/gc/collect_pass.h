@@ -16,9 +16,9 @@ enum { HF_COLLECT_PASS_MAX = 2000 };
 
 struct hf_collect_pass {
     struct hf_job job; /* `run` is set by hf_collect_pass_init, `done` by the caller */
-    /* The worker loads them when the first task needs them. */
-    struct hf_roots roots;
-    bool has_roots;
+    /* The roots of the previous pass are recent enough. Otherwise the worker loads the roots when the
+     * first task needs them. */
+    bool reuses_roots;
     /* All of one kind, in the order in which they are to run. Afterwards each has a plan, or
      * has ended, or is put off: there was no room for its names, or it is in another folder than
      * the first. The job of one that is put off is due again in the next pass. */

@@ -19,6 +19,7 @@
 
 #include "base/config.h"
 #include "loop/worker.h"
+#include "maintenance/roots/root_index.h"
 #include "maintenance/sweep/target_roots.h"
 #include "store/borrowed_files.h"
 #include "store/directory_loans.h"
@@ -40,6 +41,7 @@ enum { HF_COLLECT_NAMES_MAX = 4 * 1024 * 1024 };
 /* What all tasks share. Only the worker uses its fields. */
 struct hf_collect_shared {
     const struct hf_roots_loader *loader;
+    struct hf_root_index *roots; /* of the last load for marks; may be NULL */
     /* The bucket of the current task, or NULL. It stays open between tasks, because opening one may
      * fetch credentials. */
     struct hf_gc_files *bucket;

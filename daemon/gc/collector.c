@@ -39,6 +39,7 @@ enum {
     PAUSE_MIN_MS = 5 * 1000, /* after the first failure; doubled by each */
     PAUSE_MAX_MS = 600 * 1000,
     FINAL_TRIES_MAX = 10, /* of the sweep after a job has left the state */
+    ROOTS_MS = 30 * 1000, /* how long later passes may use the roots of one pass */
     WAIT_MS = 10 * 1000,  /* before discards are tried again that could not be finished */
 };
 
@@ -314,6 +315,8 @@ static void pass_end(struct hf_collector *c, bool is_good)
 
     c->pass = NULL;
     c->filling = NULL;
+    if (!is_good)
+        c->roots_since = 0;
     uint64_t now = hf_clock_now_ms();
     STAILQ_FOREACH(task, &pass->tasks, next)
         task->marks_ms = (now - c->busy_since) / pass->count;
@@ -406,6 +409,11 @@ static void pass_start(struct hf_collector *c, struct hf_watched *w, enum hf_col
     }
     if (!w->asked && w->folder != 0)
         pass_gather(c, w, what, now);
+    /* Sweeps that are due together share one load, which began after they became due. */
+    c->pass->reuses_roots = what != HF_COLLECT_DISCARDS && !w->asked &&
+                            w->sweep_at < c->roots_since && now - c->roots_since < ROOTS_MS;
+    if (!c->pass->reuses_roots)
+        c->roots_since = now;
     w->asked = false;
     c->busy_since = now;
     c->busy_reign = c->reign;
@@ -486,6 +494,7 @@ static void collector_free(void *arg)
 
     if (c->lister != NULL)
         hf_root_lister_close(c->lister);
+    hf_root_index_free(c->shared.roots);
     hf_gc_recall_free(c->shared.recall);
     hf_reference_cache_free(c->shared.cache);
     hf_free(c->jobs);
@@ -536,6 +545,7 @@ void hf_collector_lost_lead(struct hf_collector *c)
     struct hf_collect_task *task;
 
     c->leads = false;
+    c->roots_since = 0;
     uv_timer_stop(&c->timer);
     if (c->task != NULL)
         atomic_store(&c->task->stop, true);

@@ -79,6 +79,7 @@ struct hf_collector {
     struct hf_root_lister *lister;
     struct hf_root_pages pages;
     struct hf_root_loader loader;
+    uint64_t roots_since; /* monotonic; shared.roots was loaded after it. 0: do not reuse them */
     struct hf_collect_shared shared;
     uv_timer_t timer;
     uint64_t looked_at; /* the last tick, monotonic */

@@ -12,8 +12,6 @@
 #include <sys/stat.h>
 
 enum {
-    /* Flink's deepest directory below a job's is shared/op_…/db. */
-    DEPTH_MAX = 3,
     /* Storages report the time of one file with different precision. */
     SAME_TIME_MS = 1000,
 };
@@ -127,17 +125,25 @@ static bool has_segment(const char *uri, const char *name)
     return false;
 }
 
-/* Follows ".." in the file system, so it finds `outer` behind a link or a mount of another name. */
-static bool has_ancestor(const char *path, const struct hf_location *outer)
+size_t hf_location_ancestors(const char *spelled, uint64_t out[HF_LOCATION_ANCESTORS_MAX])
 {
     char up[HF_GC_FILES_PATH_MAX];
     struct stat st;
+    size_t count = 0;
 
-    for (int depth = 0; depth <= DEPTH_MAX; depth++) {
-        if (hf_gc_path(up, NULL, "%s%.*s", path, 3 * depth, "/../../..") != HF_OK ||
-            stat(up, &st) != 0)
-            return false;
-        if (st.st_ino == outer->inode)
+    while (spelled[0] == '/' && count < HF_LOCATION_ANCESTORS_MAX &&
+           hf_gc_path(up, NULL, "%s%.*s", spelled, 3 * (int)count, "/../../..") == HF_OK &&
+           stat(up, &st) == 0)
+        out[count++] = st.st_ino;
+    return count;
+}
+
+static bool has_ancestor(const char *spelled, const struct hf_location *outer)
+{
+    uint64_t inodes[HF_LOCATION_ANCESTORS_MAX];
+
+    for (size_t i = hf_location_ancestors(spelled, inodes); i-- > 0;) {
+        if (inodes[i] == outer->inode)
             return true;
     }
     return false;
@@ -147,7 +153,7 @@ bool hf_location_may_be_in(const char *spelled, const struct hf_location *outer)
 {
     return has_segment(spelled, hf_location_name(outer->spelled)) ||
            has_segment(spelled, hf_location_name(outer->resolved)) ||
-           (outer->is_visible && spelled[0] == '/' && has_ancestor(spelled, outer));
+           (outer->is_visible && has_ancestor(spelled, outer));
 }
 
 bool hf_location_may_contain(const char *spelled, const struct hf_location *inner)

@@ -31,6 +31,13 @@ const char *hf_location_name(const char *spelled);
 /* Writes everything before the last segment. `out` may be `spelled`. */
 void hf_location_parent(const char *spelled, char out[HF_GC_FILES_PATH_MAX]);
 
+/* Flink's deepest directory below a job's is shared/op_…/db. */
+enum { HF_LOCATION_ANCESTORS_MAX = 4 };
+/* Writes the inodes of a local directory and its parents, and returns their number. It follows ".."
+ * in the file system, so it finds a parent behind a link or a mount of another name. */
+size_t hf_location_ancestors(const char *spelled, uint64_t out[HF_LOCATION_ANCESTORS_MAX]);
+
+/* root_index.c must have a key for each condition of the next two functions. */
 /* Whether a directory may be `outer` or lie below it. It errs towards true, and makes no request to
  * a remote storage. */
 bool hf_location_may_be_in(const char *spelled, const struct hf_location *outer);

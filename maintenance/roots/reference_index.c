@@ -42,6 +42,8 @@ struct hf_references {
     struct hf_files_by_uri *storages;
     struct hf_location *scope;
     size_t scope_count;
+    void (*on_path)(void *arg, const char *path, bool may_contain);
+    void *on_path_arg;
     /* Only the roots that an entry refers to. */
     struct hf_roots roots;
     struct directory *by_uri;
@@ -73,6 +75,8 @@ struct hf_references *hf_reference_index_new(const struct hf_references_options 
     if (index == NULL)
         return NULL;
     index->storages = options->storages;
+    index->on_path = options->on_path;
+    index->on_path_arg = options->on_root_arg;
     hf_gc_refs_init(&index->added, HF_GC_REFS_MAX);
     index->scope = hf_calloc(options->scope_count + 1, sizeof *index->scope);
     bool ok = index->scope != NULL;
@@ -120,10 +124,17 @@ const struct hf_location *hf_reference_index_scope(const struct hf_references *i
     return index->scope;
 }
 
+static void report(const struct hf_references *index, const char *path, bool may_contain)
+{
+    if (index->on_path != NULL)
+        index->on_path(index->on_path_arg, path, may_contain);
+}
+
 bool hf_reference_index_covers(struct hf_references *index, const char *directory)
 {
     if (index->last_covered != NULL && strcmp(index->last_covered, directory) == 0)
         return index->last_is_covered;
+    report(index, directory, false);
     bool covered = index->scope_count == 0;
     for (size_t i = 0; !covered && i < index->scope_count; i++)
         covered = hf_location_may_be_in(directory, &index->scope[i]);
@@ -135,6 +146,7 @@ bool hf_reference_index_covers(struct hf_references *index, const char *director
 
 bool hf_reference_index_overlaps(struct hf_references *index, const char *directory)
 {
+    report(index, directory, true);
     for (size_t i = 0; i < index->scope_count; i++) {
         if (hf_location_may_contain(directory, &index->scope[i]))
             return true;
@@ -145,6 +157,7 @@ bool hf_reference_index_overlaps(struct hf_references *index, const char *direct
 /* The scope's directories themselves, and not only their contents, can be asked about. */
 static bool is_in_scope(struct hf_references *index, const char *parent, const char *name)
 {
+    report(index, name, false);
     for (size_t i = 0; i < index->scope_count; i++) {
         if (strcmp(name, hf_location_name(index->scope[i].spelled)) == 0)
             return true;

@@ -33,7 +33,10 @@ struct hf_references_options {
     /* Receives each root that has a URI. For a handle it receives the checkpoint or restore path in
      * the handle, if that could be read. May be NULL. */
     void (*on_root)(void *arg, const struct hf_root *root);
-    void *on_root_arg;
+    /* Receives each path or file name that is compared with the scope. `may_contain`: it also counts
+     * if it contains the scope. May be NULL. */
+    void (*on_path)(void *arg, const char *path, bool may_contain);
+    void *on_root_arg; /* for on_root and on_path */
 };
 
 /* Reads the roots, which may be released afterwards. Fails with the status of roots->incomplete if
