@@ -90,6 +90,7 @@ class Scenario(unittest.TestCase):
     def wait(self, seconds: int) -> None:
         """Ages all files. The daemon finishes due discards, but its periodic sweep does not become due."""
         self.daemon.run_timers(rounds=2)
+        self.daemon.get("/v1/roots?limit=1")  # waits for the write that starts the grace period of a new discard
         self.clock.advance(wall=seconds)
         self.daemon.run_timers(rounds=2)
 
