@@ -4,6 +4,7 @@
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/output.h"
+#include "cli/common/roots.h"
 
 #include <inttypes.h>
 
@@ -32,11 +33,30 @@ static enum hf_status take_cluster(struct hf_cli *cli, struct hf_gc_scope *scope
     return status == HF_OK ? hf_gc_scope_job_in(scope, folder, err) : status;
 }
 
-static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs)
+static int report_held(const struct hf_gc_purge *purge)
 {
+    struct hf_error err = {0};
+
+    if (purge->held == 0)
+        return 0;
+    hf_error_set(&err, HF_CONFLICT,
+                 "the trash of %" PRIu64
+                 " run(s) is kept. Restore it with `holdfast undo %s`, "
+                 "because that run deleted a file and %s",
+                 purge->held, purge->held_id, purge->held_why);
+    return hf_cli_fail(&err);
+}
+
+static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs,
+                      struct hf_gc_evidence *evidence)
+{
+    const struct hf_roots_loader roots = hf_cli_roots_loader(cli);
     struct hf_gc_store *store = &runs->target->store;
     struct hf_gc_purge purge = {.id = runs->id,
                                 .job = runs->job,
+                                .sources = {hf_cli_daemon_is_source(cli) ? &roots : NULL,
+                                            &evidence->storages, evidence->cache},
+                                .uri = runs->target->uri,
                                 .now_ms = hf_clock_wall_ms(),
                                 .older_ms = hf_cli_number_or(cli->opt.older_than, PURGE_MS)};
     struct hf_error err = {0};
@@ -61,7 +81,7 @@ static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs)
         if (code == 0)
             hf_cli_print(cli->out, "%" PRIu64 " file(s) of %" PRIu64 " plan(s) would go\n",
                          found.files, found.plans);
-        return code;
+        return code != 0 ? code : report_held(&found);
     }
     bool is_due = found.plans + found.files > 0;
     if (is_due)
@@ -71,7 +91,7 @@ static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs)
     if (status == HF_OK)
         hf_cli_print(cli->out, "%" PRIu64 " file(s) of %" PRIu64 " plan(s) are gone\n", purge.files,
                      purge.plans);
-    return hf_cli_end(status, &err);
+    return status != HF_OK ? hf_cli_end(status, &err) : report_held(is_due ? &purge : &found);
 }
 
 static int run_gc_purge(struct hf_cli *cli)
@@ -84,13 +104,15 @@ static int run_gc_purge(struct hf_cli *cli)
     enum hf_status status = hf_gc_scope_take(cli, id != NULL ? 0 : cli->arg_count, &scope, &err);
     if (status == HF_OK && scope.cluster != NULL)
         status = take_cluster(cli, &scope, &err);
-    else if (status == HF_OK && hf_gc_scope_has_folder(&scope))
-        status = hf_gc_without_cluster(cli, &err);
     else if (status == HF_OK && cli->opt.namespace_ != NULL)
         status = hf_cli_unused(cli, &err, "--namespace without a cluster");
     if (status != HF_OK || hf_gc_runs_open(cli, &scope, id, &runs, &err) != HF_OK)
         return hf_cli_fail(&err);
-    int code = purge_runs(cli, &runs);
+    struct hf_gc_evidence evidence = {.is_loaded = false};
+    int code = hf_gc_evidence_open(cli, runs.target->uri, &evidence, &err) == HF_OK
+                   ? purge_runs(cli, &runs, &evidence)
+                   : hf_cli_fail(&err);
+    hf_gc_evidence_release(&evidence);
     hf_gc_target_free(runs.target);
     return code;
 }
@@ -101,7 +123,9 @@ const struct hf_cli_command hf_command_gc_purge = {
     .summary = "Permanently delete the files that GC runs moved to the trash",
     .description =
         "Purges one run, the runs of one job, or all runs in a checkpoint directory. Shows the "
-        "number and size of the files before it asks for confirmation. This cannot be undone.",
+        "number and size of the files before it asks for confirmation. This cannot be undone. If a "
+        "daemon is "
+        "specified, a run is kept while one of the daemon's jobs needs a file in its trash.",
     .run = run_gc_purge,
     .options = HF_CLI_DAEMON "namespace config state-dir job-folder folder ha-folder older-than",
     .changes = true,
@@ -118,5 +142,5 @@ const struct hf_cli_command hf_command_gc_purge = {
     .examples = {{"gc purge /checkpoints", "Purge the runs of all jobs that are older than 7 days"},
                  {"gc purge 20261223T171500Z-04d2", "Purge one run now"}},
     .exits = {{4, "the run, cluster, job or directory does not exist"},
-              {5, "another run holds the lock"}},
+              {5, "another run holds the lock, or a job needs a file in the trash"}},
 };

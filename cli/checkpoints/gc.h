@@ -19,6 +19,10 @@ struct hf_gc_evidence {
     struct hf_reference_cache *cache;
 };
 
+/* Sets everything but the roots. */
+HF_MUST_USE enum hf_status hf_gc_evidence_open(struct hf_cli *cli, const char *directory,
+                                               struct hf_gc_evidence *evidence,
+                                               struct hf_error *err);
 /* Loads the current roots. Fails if a source cannot be read completely. `directory` is the one that
  * the command is about: if it is mounted here, no remote storage is contacted without --config. */
 HF_MUST_USE enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,

@@ -85,7 +85,7 @@ const char *hf_gc_plan_obstacle(const struct hf_gc_planning *plan, char *out, si
     if (plan->target->sweep.unreadable.text[0] != '\0' || unknown.kind == HF_NOT_NEEDED)
         snprintf(out, size, "%s", plan->target->sweep.unreadable.text);
     else if (!plan->discarded && unknown.root != NULL && unknown.root->cluster[0] != '\0' &&
-             !unknown.root->is_unrelated)
+             !unknown.root->is_unrelated && !unknown.root->is_related)
         snprintf(out, size,
                  "shared state is kept; pass --unrelated %s if none of its jobs was restored from "
                  "this job: %s",

@@ -91,12 +91,9 @@ const char *hf_gc_job_in(const char *path)
 
 /* ---------------------------------------------------------------------------- roots */
 
-enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,
+enum hf_status hf_gc_evidence_open(struct hf_cli *cli, const char *directory,
                                    struct hf_gc_evidence *evidence, struct hf_error *err)
 {
-    const struct hf_roots_loader loader = hf_cli_roots_loader(cli);
-
-    hf_roots_release(&evidence->roots);
     if (evidence->config == NULL && hf_cli_config(cli, &evidence->config, err) != HF_OK)
         return err->status;
     if (evidence->config == NULL && hf_uri_is_remote(directory)) {
@@ -109,7 +106,18 @@ enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,
     evidence->storages.config = evidence->config;
     if (evidence->cache == NULL)
         evidence->cache = hf_reference_cache_new();
-    enum hf_status status = loader.load(loader.arg, &evidence->roots, err);
+    return HF_OK;
+}
+
+enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,
+                                   struct hf_gc_evidence *evidence, struct hf_error *err)
+{
+    const struct hf_roots_loader loader = hf_cli_roots_loader(cli);
+
+    hf_roots_release(&evidence->roots);
+    enum hf_status status = hf_gc_evidence_open(cli, directory, evidence, err);
+    if (status == HF_OK)
+        status = loader.load(loader.arg, &evidence->roots, err);
     if (status == HF_OK && evidence->roots.incomplete.status != HF_OK) {
         *err = evidence->roots.incomplete;
         status = err->status;

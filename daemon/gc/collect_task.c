@@ -444,6 +444,14 @@ static void take_counts(struct hf_collect_task *task, const struct hf_gc_plannin
     atomic_store_explicit(&task->planned, task->result.to_go, memory_order_relaxed);
 }
 
+static struct hf_executor_sources sources_of(const struct hf_collect_task *task)
+{
+    return (struct hf_executor_sources){
+        .roots = HF_MUTANT(gc_daemon_skips_recheck) ? NULL : task->shared->loader,
+        .storages = &task->shared->storages,
+        .cache = task->shared->cache};
+}
+
 /* The plan is on disk already. Files are counted also when the run ends early. */
 static enum hf_status carry_out(struct hf_collect_task *task, const struct hf_gc_planning *planning)
 {
@@ -452,9 +460,7 @@ static enum hf_status carry_out(struct hf_collect_task *task, const struct hf_gc
         .store = &planning->target->store,
         .id = task->result.plan_id,
         .uri = planning->target->uri,
-        .sources = {.roots = HF_MUTANT(gc_daemon_skips_recheck) ? NULL : task->shared->loader,
-                    .storages = &task->shared->storages,
-                    .cache = task->shared->cache},
+        .sources = sources_of(task),
         .rate = task->config->gc_rate,
         .go_on = apply_goes_on,
         .arg = task,
@@ -516,10 +522,20 @@ static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_targ
 /* Files that sweeps have moved to the trash go for good after trash.keep. */
 static enum hf_status empty_trash(struct hf_collect_task *task, struct hf_gc_target *target)
 {
-    struct hf_gc_purge purge = {
-        .now_ms = hf_clock_wall_ms(), .older_ms = task->config->trash_keep, .suffix = PLAN_SUFFIX};
+    struct hf_gc_purge purge = {.now_ms = hf_clock_wall_ms(),
+                                .older_ms = task->config->trash_keep,
+                                .suffix = PLAN_SUFFIX,
+                                .sources = sources_of(task),
+                                .uri = target->uri};
+    enum hf_status status = hf_gc_history_purge(&target->store, &purge, &task->err);
 
-    return hf_gc_history_purge(&target->store, &purge, &task->err);
+    if (status != HF_OK || purge.held == 0)
+        return status;
+    return hf_error_set(&task->err, HF_CONFLICT,
+                        "a job needs a file in the trash of run %s. Restore the file with "
+                        "`holdfast gc undo %s --folder %.*s`",
+                        purge.held_id, purge.held_id, (int)(strrchr(task->root, '/') - task->root),
+                        task->root);
 }
 
 /* The marks are there; the files are judged now. */
@@ -537,11 +553,16 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
     target->sweep.unreadable = task->unreadable;
     target->sweep.go_on = hf_collect_task_goes_on;
     target->sweep.arg = task;
+    const char *not_checked = hf_gc_needs_not_checked(target->needs);
+    if (not_checked[0] != '\0')
+        hf_log_warn("gc.not_checked", "job=%s cause=%s", task->id, not_checked);
     if (task->what == HF_COLLECT_DISCARDS) {
         target->sweep.found = &task->found;
         p.discarded = true;
-        /* The job that claimed the shared files may have ended, and have retained a checkpoint. */
-        p.released = !task->is_foreign;
+        /* The job that claimed the shared files may have ended, and have retained a checkpoint. A
+         * discard is permanent, so after an incomplete check it leaves them to a sweep too. */
+        p.released = !task->is_foreign &&
+                     (not_checked[0] == '\0' || HF_MUTANT(gc_discard_ignores_not_checked));
         return run_stored(task, target, &p);
     }
     if (task->what == HF_COLLECT_PLAN) {

@@ -372,8 +372,78 @@ enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone, struct hf_e
 struct purging {
     struct hf_gc_store *store;
     struct hf_gc_purge *purge;
+    /* Covers the directory that contains the store, so that all plans share one load of the roots. */
+    struct hf_recheck shared;
+    bool is_shared_too_large;
     struct hf_error *err;
 };
+
+struct need_check {
+    struct purging *purging;
+    struct walk *walk;
+    /* Covers the directories of the plan. */
+    struct hf_recheck own;
+};
+
+/* HF_EXISTS: a root needs the file, and only the trash has it. A root that cannot be read does not
+ * hold the trash, because the run has already kept what such a root could reference. */
+static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry *entry)
+{
+    struct need_check *c = arg;
+    struct purging *p = c->purging;
+    const struct hf_gc_plan_head *head = &c->walk->run.head;
+    const char *root = head->roots[entry->root];
+    char path[HF_GC_FILES_PATH_MAX];
+    char trash[HF_GC_FILES_PATH_MAX];
+    struct hf_need need = {.kind = HF_NOT_NEEDED};
+    struct hf_gc_entry found;
+
+    if (!entry->is_file || root[0] == '\0')
+        return HF_OK;
+    bool is_shared = entry->root == 0 && !p->is_shared_too_large;
+    enum hf_status status = hf_gc_path(path, p->err, "%s/%s", root, entry->path);
+    if (status == HF_OK)
+        status = hf_recheck_file(is_shared ? &p->shared : &c->own, path, &need, p->err);
+    if (status == HF_TOO_LARGE && is_shared) {
+        p->is_shared_too_large = true;
+        status = hf_recheck_file(&c->own, path, &need, p->err);
+    }
+    if (status != HF_OK || need.kind != HF_NEEDED)
+        return status;
+    status = hf_gc_store_trash(root, head->inside, c->walk->run.id, entry->path, trash, p->err);
+    if (exists(c->walk, path, &found, &status) || !exists(c->walk, trash, &found, &status))
+        return status;
+    if (p->purge->held++ == 0) {
+        snprintf(p->purge->held_id, sizeof p->purge->held_id, "%s", c->walk->run.id);
+        hf_need_text(&need, p->purge->held_why, sizeof p->purge->held_why);
+    }
+    return HF_EXISTS;
+}
+
+static enum hf_status check_trash_not_needed(struct purging *p, struct walk *w)
+{
+    const char *directories[HF_GC_ROOTS_MAX];
+    struct need_check check = {
+        .purging = p,
+        .walk = w,
+        .own = {.sources = p->purge->sources,
+                .store = p->store,
+                .uri = p->purge->uri,
+                .directories = directories},
+    };
+
+    if (p->purge->sources.roots == NULL || !w->run.head.trash || w->run.marks.purging ||
+        HF_MUTANT(purge_ignores_roots))
+        return HF_OK;
+    for (size_t i = 0; i < w->run.head.root_count; i++) {
+        if (w->run.head.roots[i][0] != '\0')
+            directories[check.own.directory_count++] = w->run.head.roots[i];
+    }
+    enum hf_status status =
+        hf_gc_plan_read(p->store, w->run.id, &w->run.head, check_not_needed, &check, p->err);
+    hf_recheck_release(&check.own);
+    return status;
+}
 
 /* An interrupted purge is always completed, although its mark has made the plan look new. */
 static bool is_due(const struct hf_gc_purge *purge, const struct hf_gc_plan_state *marks)
@@ -392,7 +462,7 @@ static bool has_suffix(const char *text, const char *suffix)
 
 static enum hf_status purge_one(void *arg, const char *id)
 {
-    const struct purging *p = arg;
+    struct purging *p = arg;
     struct hf_gc_purge *purge = p->purge;
     struct walk w = {.store = p->store, .mode = purge->mode, .is_purge = true, .err = p->err};
     struct hf_gc_plan_state local;
@@ -410,6 +480,9 @@ static enum hf_status purge_one(void *arg, const char *id)
         return is_unusable(status) ? HF_OK : status;
     bool is_purged = w.run.marks.purged;
     if (is_due(purge, &w.run.marks)) {
+        status = check_trash_not_needed(p, &w);
+        if (status != HF_OK)
+            return status == HF_EXISTS ? HF_OK : status;
         status = HF_MUTANT(purge_marks_last) ? HF_OK : set_mark(&w, "purging");
         if (status == HF_OK)
             status = walk_pass(&w);
@@ -491,10 +564,25 @@ static enum hf_status purge_replaced(const struct purging *p, uint64_t until_ms)
 enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge *purge,
                                    struct hf_error *err)
 {
-    struct purging purging = {store, purge, err};
+    char parent[HF_GC_FILES_PATH_MAX];
+    const char *const directories[] = {parent};
+    struct purging purging = {
+        .store = store,
+        .purge = purge,
+        .shared = {.sources = purge->sources,
+                   .store = store,
+                   .uri = purge->uri,
+                   .directories = directories,
+                   .directory_count = 1},
+        .err = err,
+    };
     uint64_t until_ms = purge->now_ms > purge->older_ms ? purge->now_ms - purge->older_ms : 0;
+    const char *slash = strrchr(store->home, '/');
 
+    snprintf(parent, sizeof parent, "%.*s", slash != NULL ? (int)(slash - store->home) : 0,
+             store->home);
     enum hf_status status = hf_gc_plan_each(store, until_ms, purge_one, &purging, err);
+    hf_recheck_release(&purging.shared);
     if (status == HF_OK && purge->id == NULL && purge->suffix == NULL)
         status = purge_replaced(&purging, until_ms);
     if (status != HF_OK || purge->plans + purge->files == 0 || purge->mode != HF_GC_PERFORM)

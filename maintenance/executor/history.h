@@ -4,6 +4,7 @@
 #define HF_MAINTENANCE_EXECUTOR_HISTORY_H
 
 #include "maintenance/executor/plan_file.h"
+#include "maintenance/executor/recheck.h"
 
 /* One plan, as its first line and the marks beside it tell. */
 struct hf_gc_history {
@@ -82,6 +83,14 @@ struct hf_gc_purge {
     uint64_t now_ms;
     uint64_t older_ms;
     enum hf_gc_history_mode mode;
+    /* A plan is not purged while a root needs a file in its trash. `uri` is any URI on the store's
+     * storage. */
+    struct hf_executor_sources sources;
+    const char *uri;
+    /* Out: how many plans were kept for that reason, the first of them, and why. */
+    uint64_t held;
+    char held_id[HF_GC_ID_SIZE];
+    char held_why[HF_ERROR_TEXT_MAX];
     /* Out: plans whose trash was emptied, and files that were deleted. */
     uint64_t plans;
     uint64_t files;

@@ -3,8 +3,10 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "maintenance/roots/locations.h"
 #include "maintenance/storage/destructive.h"
 #include "maintenance/storage/files_by_uri.h"
+#include "maintenance/storage/files_folder.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -16,6 +18,15 @@ struct pin {
     char checkpoint[HF_GC_FILES_PATH_MAX];
     char metadata[HF_GC_FILES_PATH_MAX];
 };
+
+/* New pins of a job directory that is a symbolic link are stored beside the link's target, where
+ * every path to the directory finds them. Pins beside the link count too. */
+static bool link_target(const struct hf_gc_files *files, const char *job_folder,
+                        char out[HF_GC_FILES_PATH_MAX])
+{
+    return files == hf_files_folder() && hf_location_link_target(job_folder, out) &&
+           !HF_MUTANT(pins_ignore_link_target);
+}
 
 static enum hf_status pin_locate(const char *job_folder, uint64_t id, struct pin *out,
                                  struct hf_error *err)
@@ -58,13 +69,24 @@ static enum hf_status pin_check(struct hf_gc_files *files, const struct pin *pin
     return status == HF_NOT_FOUND ? HF_OK : status;
 }
 
-enum hf_status hf_pin_state(struct hf_gc_files *files, const char *job_folder, uint64_t id,
-                            enum hf_pin_state *out, struct hf_error *err)
+static enum hf_status state_beside(struct hf_gc_files *files, const char *job_folder, uint64_t id,
+                                   enum hf_pin_state *out, struct hf_error *err)
 {
     struct pin pin;
     enum hf_status status = pin_locate(job_folder, id, &pin, err);
 
     return status == HF_OK ? pin_check(files, &pin, out, err) : status;
+}
+
+enum hf_status hf_pin_state(struct hf_gc_files *files, const char *job_folder, uint64_t id,
+                            enum hf_pin_state *out, struct hf_error *err)
+{
+    char target[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = state_beside(files, job_folder, id, out, err);
+
+    if (status == HF_OK && *out == HF_PIN_NONE && link_target(files, job_folder, target))
+        status = state_beside(files, target, id, out, err);
+    return status;
 }
 
 struct listing {
@@ -96,22 +118,38 @@ static enum hf_status on_pin(void *arg, const struct hf_gc_entry *entry)
         hf_gc_path(job_folder, l->err, "%.*s/%.*s", (int)(strrchr(l->home, '/') - l->home), l->home,
                    (int)(dot - entry->path), entry->path);
     if (status == HF_OK)
-        status = hf_pin_state(l->files, job_folder, id, &state, l->err);
+        status = state_beside(l->files, job_folder, id, &state, l->err);
     if (status == HF_OK && state != HF_PIN_NONE && !HF_MUTANT(pins_unheeded))
         l->visit(l->arg, job_folder, id, state);
     return status;
 }
 
+static enum hf_status list_pins(struct listing *l)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = hf_gc_path(path, l->err, "%s/pins", l->home);
+
+    if (status == HF_OK)
+        status = l->files->ops->list(l->files, path, false, on_pin, l, l->err);
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
 enum hf_status hf_pins_each(struct hf_gc_files *files, const char *home, const char *job,
                             hf_pin_visit visit, void *arg, struct hf_error *err)
 {
-    struct listing listing = {files, home, job, visit, arg, err};
     char path[HF_GC_FILES_PATH_MAX];
-    enum hf_status status = hf_gc_path(path, err, "%s/pins", home);
+    char target[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = list_pins(&(struct listing){files, home, job, visit, arg, err});
 
-    if (status == HF_OK)
-        status = files->ops->list(files, path, false, on_pin, &listing, err);
-    return status == HF_NOT_FOUND ? HF_OK : status;
+    if (status != HF_OK || job == NULL)
+        return status;
+    status = hf_gc_path(path, err, "%.*s/%s", (int)(strrchr(home, '/') - home), home, job);
+    if (status != HF_OK || !link_target(files, path, target))
+        return status;
+    const char *name = strrchr(target, '/');
+    status = hf_gc_path(path, err, "%.*s/.holdfast", (int)(name - target), target);
+    return status == HF_OK ? list_pins(&(struct listing){files, path, name + 1, visit, arg, err})
+                           : status;
 }
 
 enum hf_status hf_pin_survive_rewrite(struct hf_gc_files *files, const char *path,
@@ -266,10 +304,12 @@ enum hf_status hf_pin_set(struct hf_gc_store *store, const char *job_folder, uin
 {
     struct hf_gc_files *files = store->files;
     enum hf_pin_state before = HF_PIN_NONE;
+    char target[HF_GC_FILES_PATH_MAX];
     struct hf_error ignored;
     struct pin pin;
 
-    enum hf_status status = pin_locate(job_folder, id, &pin, err);
+    enum hf_status status =
+        pin_locate(link_target(files, job_folder, target) ? target : job_folder, id, &pin, err);
     if (status == HF_OK)
         status = pin_check(files, &pin, &before, err);
     if (status == HF_OK && before != HF_PIN_HOLDS)
@@ -285,10 +325,17 @@ enum hf_status hf_pin_set(struct hf_gc_store *store, const char *job_folder, uin
 enum hf_status hf_pin_remove(struct hf_gc_store *store, const char *job_folder, uint64_t id,
                              struct hf_error *err)
 {
+    struct hf_gc_files *files = store->files;
+    char target[HF_GC_FILES_PATH_MAX];
     struct pin pin;
     enum hf_status status = pin_locate(job_folder, id, &pin, err);
 
     if (status == HF_OK)
-        status = store->files->ops->destructive->remove(store->files, pin.path, err);
+        status = files->ops->destructive->remove(files, pin.path, err);
+    if (status == HF_OK && link_target(files, job_folder, target)) {
+        status = pin_locate(target, id, &pin, err);
+        if (status == HF_OK)
+            status = files->ops->destructive->remove(files, pin.path, err);
+    }
     return status == HF_OK ? pin_audit(store, "unpin", &pin, err) : status;
 }

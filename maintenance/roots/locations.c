@@ -270,3 +270,12 @@ enum hf_location_match hf_location_compare(struct hf_files_by_uri *storages,
     return witness_differs(storages, here, other, witness) ? HF_LOCATION_DIFFERENT
                                                            : HF_LOCATION_PERHAPS;
 }
+
+bool hf_location_link_target(const char *path, char out[HF_GC_FILES_PATH_MAX])
+{
+    char resolved[PATH_MAX];
+    struct stat link;
+
+    return lstat(path, &link) == 0 && S_ISLNK(link.st_mode) && realpath(path, resolved) != NULL &&
+           hf_gc_path(out, NULL, "%s", resolved) == HF_OK;
+}

@@ -176,7 +176,8 @@ static uint32_t root_number(struct hf_references *index, const struct hf_root *r
 {
     struct hf_roots *roots = &index->roots;
 
-    if (roots->count == 0 || !is_same_root(&roots->at[roots->count - 1], root))
+    if (roots->count == 0 || !is_same_root(&roots->at[roots->count - 1], root) ||
+        roots->at[roots->count - 1].is_related != root->is_related)
         hf_roots_add(roots, root);
     if (roots->incomplete.status != HF_OK)
         index->failed = HF_NO_MEMORY;
@@ -469,6 +470,12 @@ const char *hf_need_text(const struct hf_need *need, char *out, size_t size)
         snprintf(out, size, "%s", need->cause);
     else if (need->kind == HF_NEEDED)
         snprintf(out, size, "it is needed by %s", hf_root_text(need->root, root, sizeof root));
+    else if (need->root->kind == HF_ROOT_BORROWER)
+        snprintf(out, size,
+                 "it may be needed by %s, which cannot be read: %s. Mount or configure that "
+                 "storage here. If the job's directory was deleted, create it as an empty "
+                 "directory",
+                 hf_root_text(need->root, root, sizeof root), need->cause);
     else
         snprintf(out, size,
                  "it may be needed by %s, which cannot be read: %s. Mount or configure that "

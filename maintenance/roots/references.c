@@ -5,6 +5,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/uri.h"
 #include "maintenance/roots/lenders.h"
 #include "maintenance/roots/root_reader.h"
 
@@ -60,6 +61,8 @@ struct job {
     /* The latest checkpoint that was read and that the job goes on from; 0: none. */
     uint64_t latest;
     bool has_writer;
+    /* The job's restore path is in the scope, so the job may use files there. */
+    bool is_restored_from_scope;
 };
 
 static bool is_job_graph(const struct hf_root *root)
@@ -76,6 +79,16 @@ static bool is_named_in_scope(const struct hf_root_reader *r, const struct hf_ro
     return false;
 }
 
+static bool is_restore_path_in_scope(struct hf_root_reader *r, const struct hf_root *root)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+
+    return root->kind == HF_ROOT_CHECKPOINT && root->state == HF_ROOT_DECLARED &&
+           r->scope_count > 0 && root->uri[0] != '\0' && hf_root_directory(root, directory) &&
+           hf_reference_index_covers(r->index, directory) &&
+           !HF_MUTANT(references_ignore_restore_path);
+}
+
 static void add_unknown(struct hf_root_reader *r, const struct hf_root *root, const char *cause)
 {
     char directory[HF_GC_FILES_PATH_MAX];
@@ -84,7 +97,7 @@ static void add_unknown(struct hf_root_reader *r, const struct hf_root *root, co
 
     if (has_directory)
         hf_root_home(directory, home);
-    bool is_unrelated = root->is_unrelated && !is_named_in_scope(r, root);
+    bool is_unrelated = root->is_unrelated && !root->is_related;
     if (is_unrelated)
         hf_reference_index_add_not_checked(r->index, root, "unreadable, and named by --unrelated");
     if (has_directory && (root->self_contained || is_unrelated))
@@ -149,7 +162,8 @@ static void follow_vanished(struct hf_root_reader *r, struct job *job, const str
     r->vanished += hf_gc_ref_of(HF_BYTES_OF_STRING(root->uri)).low;
     if (outcome != HF_ROOT_GONE)
         add_unknown(r, root, r->why.text);
-    else if (is_active && (job->has_writer || home[0] == '\0' || !hf_root_home_is_gone(r, home)))
+    else if (is_active && (job->has_writer || job->is_restored_from_scope || home[0] == '\0' ||
+                           !hf_root_home_is_gone(r, home)))
         add_unknown(r, root, item->cause);
     else if (root->kind == HF_ROOT_HANDLE)
         settle_missing_handle(r, root);
@@ -255,11 +269,17 @@ static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *
         enum hf_status status = read_item(r, item);
         if (status != HF_OK)
             return status;
-        if (item->root.kind == HF_ROOT_BORROWER)
-            read_borrower(r, roots, &item->root);
+        job->is_restored_from_scope =
+            job->is_restored_from_scope || is_restore_path_in_scope(r, &item->root);
         if (continues_job(item) && item->root.checkpoint > job->latest)
             job->latest = item->root.checkpoint;
         job->has_writer = job->has_writer || item->root.kind == HF_ROOT_WRITER;
+    }
+    for (size_t i = 0; i < job->count; i++) {
+        struct hf_root *root = &job->items[i].root;
+        root->is_related = job->is_restored_from_scope || is_named_in_scope(r, root);
+        if (root->kind == HF_ROOT_BORROWER)
+            read_borrower(r, roots, root);
     }
     for (size_t i = 0; i < job->count; i++) {
         if (job->items[i].outcome != HF_ROOT_READ)
@@ -268,6 +288,30 @@ static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *
     if (job->latest == 0)
         read_writers(r, job);
     return HF_OK;
+}
+
+/* A sweep reads the jobs beside the path that it was given. If that path is a symbolic link, other
+ * jobs are beside the link's target. */
+static enum hf_status read_jobs_beside_link_target(struct hf_root_reader *r)
+{
+    hf_auto_buf struct hf_buf directories = HF_BUF(SIZE_MAX / 2);
+    char target[HF_GC_FILES_PATH_MAX];
+    struct hf_root root = {
+        .kind = HF_ROOT_BORROWER, .source = "storage", .cluster = "", .lender = "", .uri = target};
+
+    if (!r->options->skips_first_scope || hf_uri_is_remote(r->scope[0].spelled) ||
+        !hf_location_link_target(r->scope[0].spelled, target) ||
+        HF_MUTANT(references_skip_jobs_beside_link_target))
+        return HF_OK;
+    root.job = hf_location_name(r->scope[0].spelled);
+    if (hf_root_list_siblings(r, target, &directories) != HF_OK)
+        add_unknown(r, &root, r->why.text);
+    for (size_t at = 0; at < directories.size; at += strlen(root.uri) + 1) {
+        root.uri = (const char *)directories.data + at;
+        if (hf_root_read_writer(r, &root, root.uri, 0) > HF_ROOT_GONE)
+            add_unknown(r, &root, r->why.text);
+    }
+    return directories.failed;
 }
 
 /* ---------------------------------------------------------------------------- all roots */
@@ -336,6 +380,8 @@ static enum hf_status read_roots(const struct hf_roots *roots,
         r.scope = hf_reference_index_scope(r.index, &r.scope_count);
         status = read_jobs(&r, roots);
     }
+    if (status == HF_OK)
+        status = read_jobs_beside_link_target(&r);
     if (status == HF_OK)
         status = hf_reference_index_finish(r.index);
     hf_reference_cache_free(own);

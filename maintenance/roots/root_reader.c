@@ -113,6 +113,39 @@ bool hf_root_is_vacant(struct hf_root_reader *r, const char *directory)
             files->ops->list(files, path, false, on_any_entry, NULL, &ignored) != HF_EXISTS);
 }
 
+struct siblings {
+    const char *parent;
+    const char *own;
+    struct hf_buf *out;
+};
+
+static enum hf_status on_sibling(void *arg, const struct hf_gc_entry *entry)
+{
+    const struct siblings *s = arg;
+
+    if (entry->kind == HF_GC_FILE || strcmp(entry->path, s->own) == 0 ||
+        !hf_gc_job_is_valid(HF_BYTES_OF_STRING(entry->path)))
+        return HF_OK;
+    hf_buf_append(s->out, s->parent, strlen(s->parent));
+    hf_buf_append(s->out, "/", 1);
+    hf_buf_append(s->out, entry->path, strlen(entry->path) + 1);
+    return s->out->failed;
+}
+
+enum hf_status hf_root_list_siblings(struct hf_root_reader *r, const char *directory,
+                                     struct hf_buf *out)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct siblings siblings = {parent, hf_location_name(directory), out};
+    struct hf_gc_files *files;
+
+    hf_location_parent(directory, parent);
+    enum hf_status status = locate(r, parent, &files, path);
+    return status == HF_OK ? files->ops->list(files, path, false, on_sibling, &siblings, &r->why)
+                           : status;
+}
+
 /* A missing mount looks like deleted files. `home` is the directory that a missing file belongs to.
  * The storage is there if that directory exists, or if its parent is not empty. */
 static bool is_mounted(struct hf_root_reader *r, const char *home)

@@ -71,6 +71,8 @@ struct hf_root {
     /* The user states that the cluster does not use the directories in question (--unrelated). The
      * root is still read, and the statement counts only if that fails. */
     bool is_unrelated;
+    /* Set by references.c: the job's ID or restore path contradicts such a statement. */
+    bool is_related;
 };
 
 /* Zeroed: no roots, and no source was read. */

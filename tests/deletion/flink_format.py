@@ -95,13 +95,13 @@ def is_claimed(completed: bytes) -> bool:
     return _checkpoint_properties(True) in completed
 
 
-def job_graph(name: str, payload_size: int = 0) -> bytes:
-    """A job graph of Flink 1.20 without a restore path. The caller appends `payload_size` bytes."""
+def job_graph(name: str, payload_size: int = 0, claims: str = "") -> bytes:
+    """A job graph of Flink 1.20, with the restore path `claims` in CLAIM mode or without a restore path. The caller appends `payload_size` bytes."""
     return b"".join((
         _STREAM, _object(_RUNTIME + "jobgraph.JobGraph", ("jobName", _STRING), ("savepointRestoreSettings", "LSettings;"),
                          *([("payload", "[B")] if payload_size else [])), _string(name),
         _object(_RUNTIME + "jobgraph.SavepointRestoreSettings", ("allowNonRestoredState", "Z"), ("recoveryClaimMode", "LMode;"), ("restorePath", _STRING)),
-        b"\0", _enum("org.apache.flink.core.execution.RecoveryClaimMode", "NO_CLAIM"), b"\x70",
+        b"\0", _enum("org.apache.flink.core.execution.RecoveryClaimMode", "CLAIM" if claims else "NO_CLAIM"), _string(claims) if claims else b"\x70",
         b"\x75" + _class("[B") + _ints(payload_size) if payload_size else b""))
 
 

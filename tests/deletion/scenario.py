@@ -118,10 +118,10 @@ class Scenario(unittest.TestCase):
         self.storage.write(path, b"a jar")
         return path
 
-    def store_job(self, store: FlinkHaStore, cluster: str, job: str, checkpoint: str) -> None:
+    def store_job(self, store: FlinkHaStore, cluster: str, job: str, checkpoint: str, claims: str = "") -> None:
         """Writes the HA data of a job that retains this checkpoint. No JobManager runs."""
         number = int(checkpoint.rsplit("-", 1)[1])
-        store.add(cluster, job, GRAPH, flink_format.job_graph(cluster), uuid.uuid4().hex[:12])
+        store.add(cluster, job, GRAPH, flink_format.job_graph(cluster, claims=claims and self.uri(claims)), uuid.uuid4().hex[:12])
         store.add(cluster, job, number, flink_format.completed_checkpoint(number, self.uri(checkpoint), self.clock.now_ms(), True), uuid.uuid4().hex[:12])
         store.set_counter(cluster, job, number + 1)
 

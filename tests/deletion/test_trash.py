@@ -27,6 +27,47 @@ class TrashScenario(Scenario):
         return garbage, run
 
 
+class NeededTrash(TrashScenario):
+    """The daemon learns of a checkpoint only after a sweep has moved one of its files to the trash."""
+
+    def test_a_purge_keeps_a_file_that_a_job_needs(self):
+        garbage, run = self.sweep()
+        checkpoint = PluginJob(self, "late", JOB_B, self.cp2).complete(9, garbage[:1])
+        for options in ((run, "--dry-run"), (run,), ("--folder", self.cp1, "--older-than", "0s")):
+            result = self.holdfast("gc", "purge", *options)
+            self.check(result.code == 5 and result.undo_ids == [run], "the purge does not name the undo")
+        self.holdfast("undo", run)
+        self.assert_intact(checkpoint)
+
+    def test_a_purge_deletes_the_other_runs(self):
+        needed, held = self.sweep()
+        self.sweep()
+        PluginJob(self, "late", JOB_B, self.cp2).complete(9, needed[:1])
+        self.wait(8 * DAY)
+        self.holdfast("gc", "purge", "--folder", self.cp1)
+        runs = {path.split("/trash/")[1].split("/")[0] for path in self.storage.snapshot() if "/trash/" in path}
+        self.check(runs == {held}, f"the trash has the runs {runs}")
+
+    def test_a_purge_deletes_a_file_whose_name_is_in_use_again(self):
+        garbage, run = self.sweep()
+        self.storage.write(garbage[0], b"another file")
+        PluginJob(self, "late", JOB_B, self.cp2).complete(9, garbage[:1])
+        self.check(self.holdfast("gc", "purge", run).code == 0, "the purge failed")
+
+    def test_the_daemon_keeps_a_file_in_its_trash_that_a_job_needs(self):
+        self.reset(policy="clean", interval="1h")
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        shared = job.shared_file()
+        job.complete_later(2)
+        self.run_daemon_for(3 * HOUR)
+        require(not os.path.exists(shared), "the daemon did not sweep")
+        checkpoint = PluginJob(self, "late", JOB_B, self.cp2).complete(9, [shared])
+        self.clock.advance(wall=30 * DAY)
+        self.run_daemon_for(3 * HOUR)
+        self.holdfast("gc", "undo", os.listdir(f"{self.cp1}/.holdfast/plans")[0], "--folder", self.cp1)
+        self.assert_intact(checkpoint)
+
+
 class Trash(TrashScenario):
     def test_control_undo_of_a_sweep(self):
         garbage, run = self.sweep()

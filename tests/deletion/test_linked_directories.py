@@ -1,0 +1,47 @@
+"""A job directory that is a symbolic link has the pins and the neighbours of its target."""
+import os
+
+from tests.deletion.clock import DAY
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+
+
+class LinkedJobDirectory(Scenario):
+    def setUp(self):
+        super().setUp()
+        self.real, self.link = f"{self.cp2}/{JOB_A}", f"{self.cp1}/{JOB_A}"
+        self.old = self.checkpoint(self.real, 1)
+        self.checkpoint(self.real, 2)
+        os.makedirs(self.cp1)
+        os.symlink(self.real, self.link)
+
+    def test_a_pin_by_the_real_path_holds_for_the_link(self):
+        self.prepare("checkpoints", "pin", self.old)
+        self.check(self.holdfast("checkpoints", "delete", f"{self.link}/chk-1").code != 0, "the deletion is not refused")
+        self.assert_intact(self.old)
+
+    def test_a_pin_by_the_link_holds_for_the_real_path(self):
+        self.prepare("checkpoints", "pin", f"{self.link}/chk-1")
+        self.holdfast("checkpoints", "delete", self.old)
+        self.assert_intact(self.old)
+
+    def test_an_unpin_by_the_link_ends_a_pin_by_the_real_path(self):
+        self.prepare("checkpoints", "pin", self.old)
+        self.prepare("checkpoints", "unpin", f"{self.link}/chk-1")
+        self.prepare("checkpoints", "delete", self.old)
+        self.assert_deleted(f"{self.old}/_metadata")
+
+    def test_the_daemon_does_not_discard_a_checkpoint_pinned_by_the_real_path(self):
+        self.prepare("checkpoints", "pin", self.old)
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        job.register(f"{self.link}/chk-1")
+        job.register(f"{self.link}/chk-2")
+        self.wait(DAY)
+        self.assert_intact(self.old)
+
+    def test_a_sweep_by_the_link_reads_the_jobs_beside_its_target(self):
+        claimed, garbage = (self.state_file(f"{self.real}/shared") for _ in range(2))
+        retained = self.checkpoint(f"{self.cp2}/{JOB_B}", 9, [claimed])
+        self.wait(2 * DAY)
+        self.holdfast("gc", "run", "--job-folder", self.link)
+        self.assert_intact(retained)
+        self.assert_deleted(garbage)
