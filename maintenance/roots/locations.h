@@ -37,11 +37,11 @@ enum { HF_LOCATION_ANCESTORS_MAX = 4 };
  * in the file system, so it finds a parent behind a link or a mount of another name. */
 size_t hf_location_ancestors(const char *spelled, uint64_t out[HF_LOCATION_ANCESTORS_MAX]);
 
-/* root_index.c must have a key for each condition of the next two functions. */
 /* Whether the last segment of a local path is a symbolic link that leads somewhere. Writes its
  * target, with all links resolved. */
 bool hf_location_link_target(const char *path, char out[HF_GC_FILES_PATH_MAX]);
 
+/* root_index.c must have a key for each condition of the next two functions. */
 /* Whether a directory may be `outer` or lie below it. It errs towards true, and makes no request to
  * a remote storage. */
 bool hf_location_may_be_in(const char *spelled, const struct hf_location *outer);

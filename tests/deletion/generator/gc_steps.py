@@ -5,6 +5,7 @@ import functools
 import glob
 import os
 import random
+import re
 from dataclasses import dataclass
 
 from tests.deletion.clock import DAY, MINUTE
@@ -265,6 +266,16 @@ def _collect_ha_directory(world: World, rng: random.Random) -> None:
             world.report("GARBAGE remains in high-availability.storageDir", remaining[:3])
 
 
+def _recreate_deleted_directory(world: World, output: str) -> bool:
+    """Follows the advice for a job whose deleted directory cannot be told from one that is not mounted. False: there is none."""
+    found = re.search(r"(\S+) is not mounted here.*create it as an empty directory", output)
+    if not found or os.path.exists(directory := world.storage.path_of(found[1])):
+        return False
+    world.log(f"the administrator creates {directory}")
+    os.makedirs(directory)
+    return True
+
+
 def collect_all(world: World, rng: random.Random) -> None:
     """The last step: all jobs end, the trash is emptied, and every directory with garbage is swept. No garbage may remain."""
     _end_all_jobs(world)
@@ -283,7 +294,9 @@ def collect_all(world: World, rng: random.Random) -> None:
             sources = _named_sources(world)
             actor = Actor("gc run --job-folder", ["holdfast", *(store.name for store in sources)], checkpoint_directory=os.path.dirname(directory))
             options = _job_directory_options(world, rng, directory, actor, other_host=False, daemon_knows_job=False)
-            commands.run(world, rng, actor, ["gc", "run", "--job-folder", world.storage.uri(directory), "--ended", "--delete", *source_options(sources), *options])
+            arguments = ["gc", "run", "--job-folder", world.storage.uri(directory), "--ended", "--delete", *source_options(sources), *options]
+            while _recreate_deleted_directory(world, commands.run(world, rng, actor, arguments).result.output):
+                pass
             swept |= {directory, world.changelog_directory(os.path.basename(directory))}
     if garbage := [path for path in _garbage(world) if job_directory(path) in swept]:
         world.report("GARBAGE remains after gc run", garbage[:3])
