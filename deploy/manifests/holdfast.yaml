@@ -117,7 +117,7 @@ data:
     store: "s3://holdfast/holdfast"
 ---
 # Source: holdfast/templates/rbac.yaml
-# The election. `create` cannot be bound to a name.
+# Leader election. RBAC cannot restrict `create` to a resource name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -183,7 +183,7 @@ spec:
       targetPort: rpc
 ---
 # Source: holdfast/templates/services.yaml
-# A name for each replica: what they tell each other and the clients.
+# Gives each replica the DNS name that it advertises to the other replicas and to clients.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
-# Alerts for Prometheus: promtool check rules rules.yaml. What to do about each is in its description.
-# They expect one job of Prometheus for each installation of Holdfast, with all its replicas.
+# Prometheus alert rules for Holdfast. The runbook is in docs/operations/README.md#alert-runbook.
+# The rules expect one Prometheus job per Holdfast installation, which scrapes all its replicas.
 groups:
   - name: holdfast
     rules:
@@ -8,28 +8,28 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No replica of {{ $labels.job }} leads"
-          description: "JobManagers can commit no checkpoint. Look for election.unavailable, election.unconnected and store errors in the logs; `holdfast status` asks every replica."
+          summary: "{{ $labels.job }} has no leading replica"
+          description: "JobManagers cannot commit checkpoints. Run `holdfast status`, and check the logs for election.unavailable, election.unconnected and store errors."
       - alert: HoldfastTwoLeaders
         expr: sum by (job) (holdfast_leader) > 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} replicas of {{ $labels.job }} believe that they lead"
-          description: "Nothing is lost: the store takes writes of one of them only. One is cut off from the store, or sleeps; restart the one with the lower holdfast_epoch."
+          summary: "{{ $value }} replicas of {{ $labels.job }} report that they are the leader"
+          description: "No data is lost: the store accepts writes from only one leader. One replica is paused or cannot reach the store. Restart the replica with the lower holdfast_epoch."
       - alert: HoldfastDown
         expr: up == 0 and on (job, instance) count by (job, instance) (count_over_time(holdfast_leader[1d]))
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Replica {{ $labels.instance }} of {{ $labels.job }} cannot be scraped"
-          description: "It is gone, or it refuses the scrape: its certificate, or the token of role read-only."
+          description: "The replica is down or rejects the scrape. Check the process, its certificate and the scraper's token (role read-only)."
       - alert: HoldfastLeadershipMoves
         expr: sum by (job) (changes(holdfast_leader[30m])) > 6
         labels: {severity: warning}
         annotations:
-          summary: "The leadership of {{ $labels.job }} has moved more than three times in half an hour"
-          description: "Too little CPU, or an election service that is slow: see docs/operations/troubleshooting.md, The leading replica changes often."
+          summary: "The leading replica of {{ $labels.job }} changed more than 3 times in 30 minutes"
+          description: "The replicas lack CPU, or the election backend is slow. See docs/operations/troubleshooting.md#the-leading-replica-changes-often."
       - alert: HoldfastStoreFails
         expr: >
           sum by (job, store) (rate(holdfast_store_calls_total{status!~"OK|NOT_FOUND|EXISTS|CANCELED"}[5m]))
@@ -38,41 +38,41 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls to the {{ $labels.store }} store of {{ $labels.job }} fail"
-          description: "Jobs run on, and their checkpoints are not acknowledged. The log says what the storage answers (docs/concepts/stores.md)."
+          description: "Jobs keep running, but their checkpoints are not acknowledged. The daemon's log shows the storage error. See docs/operations/troubleshooting.md#storage-errors."
       - alert: HoldfastStoreSlow
         expr: histogram_quantile(0.99, sum by (job, store, le) (rate(holdfast_store_call_seconds_bucket{call="create"}[5m]))) > 2
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A write to the {{ $labels.store }} store of {{ $labels.job }} takes {{ $value | humanizeDuration }} (p99)"
-          description: "Each checkpoint waits for one such write."
+          summary: "The p99 write latency of the {{ $labels.store }} store of {{ $labels.job }} is {{ $value | humanizeDuration }}"
+          description: "Each checkpoint waits for one write to the metadata store. Check for throttling, a full HDFS DataNode or a busy disk."
       - alert: HoldfastStoreFull
         expr: sum by (job) (increase(holdfast_answers_total{status="FULL"}[5m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "The storage of {{ $labels.job }} is full"
-          description: "Writes are refused and none is lost; service resumes by itself when there is room (docs/operations/README.md)."
+          summary: "The metadata store of {{ $labels.job }} is full"
+          description: "Writes are rejected, but no data is lost. The service resumes automatically when space is available. See docs/operations/README.md#disk-full."
       - alert: HoldfastCorrupt
         expr: sum by (job) (increase(holdfast_answers_total{status="CORRUPT"}[15m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has met stored data that is damaged"
-          description: "The log names the object, the byte and the remedy."
+          summary: "{{ $labels.job }} found corrupt data in its metadata store"
+          description: "The daemon's log names the object, the byte offset and the remedy. See docs/operations/README.md#data-corruption."
       - alert: HoldfastWritesUnsure
         expr: sum by (job) (increase(holdfast_answers_total{status=~"UNKNOWN|UNAVAILABLE"}[5m])) > 5
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} could not say of {{ $value | humanize }} calls in five minutes whether they were written, or refused them"
-          description: "The storage is slow or away: see HoldfastStoreFails and HoldfastStoreSlow."
+          summary: "{{ $value | humanize }} requests to {{ $labels.job }} in 5 minutes were rejected as unavailable or have an unknown outcome"
+          description: "The metadata store is slow or unreachable. See the alerts HoldfastStoreFails and HoldfastStoreSlow."
       - alert: HoldfastLimitReached
         expr: >
           sum by (job) (increase(holdfast_answers_total{status="LIMIT"}[10m]))
           + sum by (job) (increase(holdfast_connections_refused_total[10m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} refuses calls because a limit is reached"
-          description: "docs/operations/security.md, Limits, names the setting of each."
+          summary: "{{ $labels.job }} rejects requests because a limit is reached"
+          description: "Stop the offending client or raise the limit. See docs/operations/security.md#limits."
       - alert: HoldfastStrangers
         expr: >
           sum by (job) (rate(holdfast_answers_total{status=~"UNAUTHENTICATED|FORBIDDEN"}[10m]))
@@ -80,15 +80,15 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} turns away {{ $value | humanize }} calls a second"
-          description: "A token or certificate has run out, or somebody tries: access.* and tls.* in the log."
+          summary: "{{ $labels.job }} rejects {{ $value | humanize }} unauthenticated or unauthorized requests per second"
+          description: "A token or certificate has expired, or an unknown client is trying to connect. Check the log events access.* and tls.*."
       - alert: HoldfastStaleJobManager
         expr: sum by (job) (increase(holdfast_answers_total{status="FENCED"}[10m])) > 20
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A JobManager that was replaced goes on writing to {{ $labels.job }}"
-          description: "All of it is refused. `holdfast leaders` shows who leads; stop the other one."
+          summary: "A replaced JobManager keeps sending writes to {{ $labels.job }}"
+          description: "All its writes are rejected. `holdfast leaders` shows the current leader. Stop the previous leader."
       - alert: HoldfastProbesUnreachable
         expr: sum by (job) (holdfast_jobmanager_probes{state="unreachable"}) > 0
         for: 10m
@@ -101,78 +101,78 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "Files of {{ $value }} jobs of {{ $labels.job }} cannot be collected"
-          description: "`holdfast gc status` says why."
+          summary: "Garbage collection fails for {{ $value }} jobs of {{ $labels.job }}"
+          description: "Checkpoint storage keeps growing. `holdfast gc status` shows the error for each job."
       - alert: HoldfastDiscardsPile
         expr: max by (job) (holdfast_gc_discards) > 1000
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} deletions of checkpoints of {{ $labels.job }} are not finished"
-          description: "JobManagers do not get on with them, and neither does the daemon: `holdfast gc status`, gc.rate."
+          summary: "{{ $value }} checkpoint deletions are pending in {{ $labels.job }}"
+          description: "Deletions of subsumed checkpoints are falling behind. Check `holdfast gc status` and the setting gc.rate."
       - alert: HoldfastQuota
         expr: max by (job, flink_namespace, quota) (holdfast_quota_used / holdfast_quota_limit) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Namespace '{{ $labels.flink_namespace }}' uses {{ $value | humanizePercentage }} of its limit for {{ $labels.quota }}"
-          description: "At the limit new clusters and job graphs are refused: delete what is over, or raise limit.*."
+          summary: "Namespace '{{ $labels.flink_namespace }}' uses {{ $value | humanizePercentage }} of its quota for {{ $labels.quota }}"
+          description: "At the limit, new clusters and job graphs are rejected. Cancel jobs that are no longer needed, or raise the limit.* setting."
       - alert: HoldfastOrphan
         expr: max by (job, verdict) (holdfast_orphans_clusters{verdict=~"leftover-would-.*"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} clusters are {{ $labels.verdict }}"
-          description: "The next cluster of that id would run their jobs again, or not start from what it is given: `holdfast orphans list`, `explain`, `clean`."
+          summary: "{{ $value }} clusters have orphaned HA metadata with the verdict {{ $labels.verdict }}"
+          description: "The next cluster with the same ID would restart old jobs or ignore its configured restore path. Run `holdfast orphans list`, then `holdfast orphans explain` and `holdfast orphans clean`."
       - alert: HoldfastZombiePair
         expr: max by (job) (holdfast_orphans_pairs) > 0 or max by (job) (holdfast_orphans_clusters{verdict="zombie-pair"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Two clusters run at once and get in each other's way"
-          description: "`holdfast orphans list` names both: stop one of them."
+          summary: "Two running Flink clusters use the same data"
+          description: "`holdfast orphans list` shows both clusters. Stop one of them."
       - alert: HoldfastBrokenPointer
         expr: max by (job) (holdfast_orphans_clusters{verdict="broken-pointer"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "HA metadata of {{ $value }} clusters names files that are gone"
-          description: "Their next JobManager fails: `holdfast orphans explain` says which checkpoint can be read."
+          summary: "The HA metadata of {{ $value }} clusters references missing files"
+          description: "The next JobManager of each cluster will fail. `holdfast orphans explain` shows which checkpoint is readable."
       - alert: HoldfastNotLooking
         expr: max by (job) (holdfast_orphans_looked_seconds) > 0 and time() - max by (job) (holdfast_orphans_looked_seconds) > 3600
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} has not seen the other Flink clusters for {{ $value | humanizeDuration }}"
-          description: "The webhook allows everything meanwhile. GET /v1/orphans says why in `error`."
-  # What Flink's own reporter for Prometheus tells of its jobs.
+          summary: "{{ $labels.job }} has not completed an orphan scan for {{ $value | humanizeDuration }}"
+          description: "The admission webhook allows everything until a scan succeeds. The field `error` in GET /v1/orphans shows the cause."
+  # These rules use the metrics of Flink's Prometheus reporter.
   - name: flink
     rules:
       - alert: FlinkNoCheckpoint
-        # Ten minutes: a few times the usual interval.
+        # The window should be several times the checkpoint interval.
         expr: increase(flink_jobmanager_job_numberOfCompletedCheckpoints[10m]) == 0 and flink_jobmanager_job_numberOfInProgressCheckpoints offset 10m >= 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Job {{ $labels.job_name }} has completed no checkpoint for ten minutes"
-          description: "Make the window longer for jobs with a longer interval."
+          summary: "Job {{ $labels.job_name }} has not completed a checkpoint for 10 minutes"
+          description: "Check the job in Flink's web UI. For jobs with a longer checkpoint interval, widen the window of this rule."
       - alert: FlinkCheckpointSlow
         expr: flink_jobmanager_job_lastCheckpointDuration > 60000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Checkpoints of job {{ $labels.job_name }} take longer than a minute"
-          description: "Backpressure, or slow storage."
+          summary: "Checkpoints of job {{ $labels.job_name }} take longer than 1 minute"
+          description: "Check for backpressure and slow checkpoint storage."
       - alert: FlinkCheckpointsFail
         expr: >
           increase(flink_jobmanager_job_numberOfFailedCheckpoints[15m]) >= 3
           and increase(flink_jobmanager_job_numberOfCompletedCheckpoints[15m]) == 0
         labels: {severity: critical}
         annotations:
-          summary: "The last checkpoints of job {{ $labels.job_name }} have all failed"
-          description: "See the JobManager's log, and HoldfastStoreFails."
+          summary: "All checkpoints of job {{ $labels.job_name }} in the last 15 minutes failed"
+          description: "Check the JobManager's log and the alert HoldfastStoreFails."
       - alert: FlinkRestarts
         expr: increase(flink_jobmanager_job_numRestarts[15m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: "Job {{ $labels.job_name }} has restarted more than three times in a quarter of an hour"
-          description: "The exception history of the job says why."
+          summary: "Job {{ $labels.job_name }} restarted more than 3 times in 15 minutes"
+          description: "The job's exception history in Flink's web UI shows the cause."

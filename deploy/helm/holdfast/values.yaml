@@ -1,10 +1,10 @@
-# Values of the chart. What each setting of the daemon does: docs/reference/settings.md; a guide: docs/operations/kubernetes.md.
+# Default values of the Holdfast chart. See docs/operations/kubernetes.md, and docs/reference/settings.md for the daemon's settings.
 
 image:
   repository: holdfast
-  # Empty: the chart's appVersion.
+  # Defaults to the chart's appVersion.
   tag: ""
-  # sha256:…; counts more than the tag.
+  # An image digest (sha256:…). It overrides the tag.
   digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -12,76 +12,77 @@ imagePullSecrets: []
 nameOverride: ""
 fullnameOverride: ""
 
-# One serves, the others stand by. More than one needs a store that they share: s3://, oss:// or hdfs://.
+# One replica is the leader, and the others are standbys. More than one replica requires a shared store: s3://, oss:// or hdfs://.
 replicas: 3
 
 store:
   # s3://bucket/prefix, oss://bucket/prefix, hdfs://cluster/path, or file:///var/lib/holdfast (one replica, with persistence).
   uri: s3://holdfast/holdfast
-  # A Secret whose keys become files in /etc/holdfast/storage. Empty: none, as with workload identity
-  # (serviceAccount.annotations) or a HDFS without Kerberos.
+  # A Secret whose keys are mounted as files in /etc/holdfast/storage. Leave it empty for workload identity
+  # (serviceAccount.annotations) or for HDFS without Kerberos.
   existingSecret: holdfast-storage
-  # The key with a file of profiles, as ~/.aws/credentials has them: its keys are used. Empty: as `config` says.
+  # The key of that Secret that holds the access keys, in the format of ~/.aws/credentials. If empty, `config` selects the credentials.
   credentialsKey: credentials
 
-# Settings of the daemon, one line each; they count more than what the chart writes. Secrets do not belong here: name files
-# of store.existingSecret, such as hdfs.kerberos.keytab: /etc/holdfast/storage/keytab.
+# Daemon settings as a flat map. They override the settings that the chart generates. Do not put secrets here: reference files
+# from store.existingSecret, such as hdfs.kerberos.keytab: /etc/holdfast/storage/keytab.
 config: {}
   # s3.endpoint: https://minio.storage.svc:9000
   # s3.path.style.access: true
   # session.ttl-max: 120s
 
-# The certificate of the port, a Secret of type kubernetes.io/tls. It has to name holdfast.NAMESPACE.svc and
-# *.holdfast-replicas.NAMESPACE.svc. Replaced files are in force at once.
+# The server certificate, in a Secret of type kubernetes.io/tls. It must be valid for holdfast.NAMESPACE.svc and
+# *.holdfast-replicas.NAMESPACE.svc. A renewed certificate is loaded without a restart.
 tls:
   enabled: true
   existingSecret: holdfast-tls
-  # The key, usually ca.crt, of those whose certificates let clients in. Empty: clients are asked for none.
+  # The key of that Secret, usually ca.crt, with the CA that signs client certificates. If empty, no client certificate is requested.
   clientCaKey: ""
-  # Whoever shows no certificate is turned away; then the probes look at the port only.
+  # Reject clients without a certificate. The health probes then check only that the port is open.
   clientCertificateRequired: false
 
-# Who may do what (docs/operations/security.md), a Secret with this key.
+# Authentication and authorization: the Secret and the key that hold the access file (docs/operations/security.md).
 access:
   enabled: true
   existingSecret: holdfast-access
   key: access
-  # Service accounts are let in by tokens for this audience, such as holdfast; their lines are in the file. Empty: they are not.
+  # Accept service account tokens for this audience, such as holdfast. Each account needs a rule in the access file.
+  # If empty, service account tokens are not accepted.
   tokenReviewAudience: ""
 
-# A port for ZooKeeper's clients, for Flink without our jar and for its Kubernetes operator (docs/concepts/zookeeper-endpoint.md). It has the
-# certificate and the users of the other port. Flink up to 1.19 sends no token: it logs in by Kerberos (config:
-# {door.kerberos.keytab: ...}), or needs config: {door.credentials: false} and allowUnprotected.
+# The ZooKeeper-compatible endpoint, for stock Flink and the Flink Kubernetes Operator (docs/concepts/zookeeper-endpoint.md). It uses
+# the certificate and the access file of the HTTP port. Flink 1.19 and earlier cannot send a token: use Kerberos (config:
+# {door.kerberos.keytab: ...}), or set config: {door.credentials: false} and allowUnprotected.
 door:
   enabled: false
   port: 2181
 
-# Without TLS or without access the daemon does not start, unless this is true.
+# Allow the daemon to start without TLS or without an access file.
 allowUnprotected: false
 
-# Looking at Flink clusters that are not on Holdfast (docs/concepts/orphans.md).
+# Scans for orphaned HA metadata of Flink clusters that are not on Holdfast (docs/concepts/orphans.md).
 orphans:
   enabled: false
-  # Only these namespaces, by a Role in each. Empty: all of them, by a ClusterRole, which for quarantine and clean may delete
-  # ConfigMaps everywhere.
+  # The namespaces to scan. The chart creates a Role in each. If empty, all namespaces are scanned through a ClusterRole, which
+  # can delete ConfigMaps in every namespace if the policy is quarantine or clean.
   namespaces: []
-  # One more of them.
+  # A single namespace to scan, in addition to `namespaces`.
   namespace: ""
-  # report; quarantine: HA metadata that is left over is archived and removed, the files that it names stay where they are; clean:
-  # the files go as well. The last two need persistence.
+  # report: only report orphaned HA metadata. quarantine: archive and delete the metadata, but keep the files that it references.
+  # clean: also delete those files. quarantine and clean require persistence.
   policy: report
 
-# A ValidatingWebhookConfiguration; needs orphans and TLS. See docs/operations/kubernetes.md for how the API server logs in.
+# A ValidatingWebhookConfiguration. Requires orphans and TLS. docs/operations/kubernetes.md explains how the API server authenticates.
 webhook:
   enabled: false
   # warn or refuse.
   policy: warn
-  # PEM of who signed the certificate, in base64. Empty: an annotation has it injected.
+  # The base64-encoded PEM of the CA that signed the server certificate. If empty, inject it with an annotation.
   caBundle: ""
   annotations: {}
     # cert-manager.io/inject-ca-from: holdfast/holdfast-tls
   timeoutSeconds: 5
-  # Namespaces it is asked for; empty: all but this one and kube-system.
+  # The namespaces that the webhook covers. If empty, all except the release's namespace and kube-system.
   namespaceSelector: {}
 
 service:
@@ -89,7 +90,7 @@ service:
   port: 7070
   annotations: {}
 
-# A volume for each replica at /var/lib/holdfast: for a file:// store, and for archives of what was cleaned up.
+# A volume per replica at /var/lib/holdfast, for a file:// store and for the archives of deleted orphans.
 persistence:
   enabled: false
   size: 10Gi
@@ -101,9 +102,9 @@ rbac:
 
 serviceAccount:
   create: true
-  # Empty: the name of the release.
+  # Defaults to the name of the release.
   name: ""
-  # Such as eks.amazonaws.com/role-arn: workload identity in place of store.existingSecret.
+  # For example eks.amazonaws.com/role-arn, to use workload identity instead of store.existingSecret.
   annotations: {}
 
 metrics:
@@ -112,25 +113,26 @@ metrics:
     enabled: false
     interval: 30s
     labels: {}
-    # A Secret in the same namespace with a token of role read-only, when access is enabled.
+    # A Secret in the same namespace that holds a token with the role read-only. Required if access is enabled.
     tokenSecret: {name: holdfast-metrics, key: token}
-    # A Secret with the authority of the certificate, when TLS is enabled.
+    # A Secret with the CA of the server certificate. Required if TLS is enabled.
     caSecret: {name: holdfast-tls, key: ca.crt}
 
 networkPolicy:
   enabled: true
-  # Who may call the port: `from` of a rule of ingress. Null: JobManagers and TaskManagers in any namespace, known by the label
-  # `component` that Flink and its operator give them, with door.enabled the operator itself, and with metrics.serviceMonitor also
-  # Prometheus. Name other callers here, such as a pod with the command line; [{namespaceSelector: {}}] lets in all pods. A release
-  # whose policy lets in all of them keeps it with null.
+  # The clients that can connect, as the `from` list of an ingress rule. If null, the policy allows JobManagers and TaskManagers in
+  # any namespace (selected by Flink's label `component`), the Flink Kubernetes Operator if door.enabled is set, and Prometheus if
+  # metrics.serviceMonitor is enabled. List other clients here, such as a pod that runs the CLI. [{namespaceSelector: {}}] allows
+  # all pods. With null, an upgrade keeps an existing policy that allows all pods.
   clients: null
-  # Addresses of the API server, which calls the webhook from outside of the pods' network. Empty: any address may call then.
+  # The addresses of the API server, which calls the webhook from outside the pod network. If empty and the webhook is enabled,
+  # any address can connect.
   apiServerCidrs: []
   egress:
     enabled: true
-    # Ports of the API server and of storage at any address. A policy sees the API server's own port, not the 443 of its
-    # service: 6443 mostly, 8443 on minikube, 16443 on MicroK8s. Port 80 is open to the servers that hand out keys for the
-    # bucket, where these do not come from store.existingSecret.
+    # The ports of the API server and the storage, allowed at any address. A network policy matches the API server's target port,
+    # not port 443 of its Service: usually 6443, 8443 on minikube and 16443 on MicroK8s. If the bucket's credentials do not come
+    # from store.existingSecret, port 80 of the cloud's credential endpoints is also allowed.
     ports: [443, 6443, 8443, 16443]
     # The daemon connects to JobManagers: to the RPC port to confirm a crash, and to the REST port to observe jobs. The rule
     # covers the namespaces from which `clients` may connect. An empty list in either value removes the rule.
@@ -141,15 +143,15 @@ networkPolicy:
       # Ports, or ranges such as "50100-50200". A standalone cluster with ZooKeeper HA uses a random RPC port unless
       # high-availability.jobmanager.port is set.
       ports: [6123, 8081]
-    # More rules of egress, such as those to MinIO or HDFS.
+    # Additional egress rules, for example for MinIO or HDFS.
     rules: []
 
 podDisruptionBudget:
-  # Only with more than one replica.
+  # Applies only with more than one replica.
   enabled: true
   maxUnavailable: 1
 
-# soft: replicas on different nodes when that can be; hard: only so; none.
+# soft: prefer a different node for each replica. hard: require it. none: no anti-affinity.
 antiAffinity: soft
 
 pod:
@@ -158,12 +160,12 @@ pod:
   env: []
   nodeSelector: {}
   tolerations: []
-  # In place of antiAffinity.
+  # Replaces antiAffinity.
   affinity: {}
   topologySpreadConstraints: []
   priorityClassName: ""
   terminationGracePeriodSeconds: 40
-  # Memory: docs/operations/README.md. No limit of CPU: a leader that is held back loses its lease.
+  # For memory, see docs/operations/README.md#sizing-and-capacity. Do not set a CPU limit: a throttled leader can lose its lease.
   resources:
     requests: {cpu: 250m, memory: 256Mi}
     limits: {memory: 1Gi}
@@ -180,7 +182,7 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
 
-# Each replaces the chart's own; they are for unusual cases.
+# A probe that is set here replaces the chart's default probe.
 probes:
   startup: {}
   liveness: {}

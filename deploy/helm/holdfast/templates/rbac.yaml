@@ -14,7 +14,7 @@ automountServiceAccountToken: false
 {{- if .Values.rbac.create }}
 {{- if include "holdfast.elects" . }}
 ---
-# The election. `create` cannot be bound to a name.
+# Leader election. RBAC cannot restrict `create` to a resource name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -37,7 +37,7 @@ rules:
 {{- $kind := ternary "Role" "ClusterRole" (ne $space "") }}
 {{- $orphans := ternary (printf "%s-orphans" $name) (printf "%s-%s-orphans" $.Release.Namespace $name) (ne $space "") }}
 ---
-# What is looked at to judge HA metadata that was left behind.
+# The resources that an orphan scan reads.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $kind }}
 metadata:
@@ -49,9 +49,9 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [configmaps]
-    # get: the settings that an owner mounts.
+    # get: reads the Flink configuration that a workload mounts.
     {{- if ne $.Values.orphans.policy "report" }}
-    # create: what went before one that could not go comes back.
+    # create: restores the deleted ConfigMaps if a cleanup fails partway.
     verbs: [get, list, delete, create]
     {{- else }}
     verbs: [get, list]
@@ -65,7 +65,7 @@ rules:
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list, watch]
-  # OpenShift's; elsewhere the rule gives nothing.
+  # This rule has an effect only on OpenShift.
   - apiGroups: [apps.openshift.io]
     resources: [deploymentconfigs]
     verbs: [list]
@@ -79,7 +79,7 @@ rules:
 {{- if and .Values.access.enabled .Values.access.tokenReviewAudience }}
 {{- $reviews := printf "%s-%s-reviews" .Release.Namespace $name }}
 ---
-# Whose token is it?
+# Authenticates service account tokens.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

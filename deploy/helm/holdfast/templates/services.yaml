@@ -14,7 +14,7 @@ spec:
   ports:
     - {{ toYaml $port | nindent 6 | trim }}
 ---
-# A name for each replica: what they tell each other and the clients.
+# Gives each replica the DNS name that it advertises to the other replicas and to clients.
 apiVersion: v1
 kind: Service
 metadata:

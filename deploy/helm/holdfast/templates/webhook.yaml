@@ -11,7 +11,7 @@ webhooks:
   - name: orphans.holdfast.io
     admissionReviewVersions: [v1]
     sideEffects: None
-    # Flink has to start when Holdfast is away.
+    # Flink must be able to start while Holdfast is unavailable.
     failurePolicy: Ignore
     timeoutSeconds: {{ int .Values.webhook.timeoutSeconds }}
     clientConfig:
