@@ -1,6 +1,6 @@
-// The status page of Holdfast: asks the daemon that served it, every two seconds, and draws what it says.
-// Names and texts come from clusters and are hostile until shown: they only ever become text nodes and attributes of a fixed
-// list (the page's policy refuses markup from strings altogether).
+// Holdfast's status page. It polls the daemon that served it every two seconds and renders the responses.
+// Names and texts from clusters are untrusted. They become only text nodes and values of a fixed set of attributes, and the
+// page's content security policy forbids markup from strings.
 'use strict';
 
 const PERIOD_MS = 2000, PERIOD_MAX_MS = 15000, ANSWER_MAX_MS = 10000;
@@ -8,7 +8,7 @@ const PAGE = 50, AUDIT_SHOWN = 100, SEEN_MAX = 500;
 
 /* ------------------------------------------------------------------ light and dark, before anything is drawn */
 
-const THEMES = { auto: 'System colours', light: 'Light', dark: 'Dark' };
+const THEMES = { auto: 'System theme', light: 'Light', dark: 'Dark' };
 
 function themeNow() {
   try { return THEMES[localStorage.getItem('theme')] ? localStorage.getItem('theme') : 'auto'; } catch { return 'auto'; }
@@ -139,7 +139,7 @@ const token = {
 };
 
 class Refusal extends Error {
-  constructor(code, body) { super(body?.message ?? `answer ${code}`); this.code = code; this.body = body; }
+  constructor(code, body) { super(body?.message ?? `HTTP ${code}`); this.code = code; this.body = body; }
 }
 
 /** The response's JSON. Throws a Refusal for an error of the daemon; a proxy's error counts as a lost connection. */
@@ -197,7 +197,7 @@ function pager(next, count, word) {
 
 /** A link to another replica's page, when its address is one. */
 function replicaLink(address, text) {
-  if (!/^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}$/.test(address ?? '')) return address ?? 'nobody known';
+  if (!/^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}$/.test(address ?? '')) return address ?? 'unknown';
   return h('a', { href: `${location.protocol}//${address}/${location.hash}`, rel: 'noreferrer' }, text ?? address);
 }
 
@@ -233,7 +233,7 @@ function plot(name, points, show, steps) {
   const marks = single ? [from] : [0, 1, 2, 3].slice(0, width < 420 ? 2 : 4).map((i, _, all) => from + (to - from) * i / (all.length - 1));
   const dots = points.length <= 150 ? points : points.filter(p => p.savepoint || p === newest);
   return h('svg', { class: 'plot', viewBox: `0 0 ${width} ${height}`, height, role: 'img', 'aria-label':
-      `${name} of ${some(points.length, 'checkpoint')} from ${time(from)} to ${time(to)}; the newest: ${show(newest.value)}` },
+      `${name} of ${some(points.length, 'checkpoint')} from ${time(from)} to ${time(to)}; latest: ${show(newest.value)}` },
     lines.map(value => [h('line', { class: 'grid', x1: left, x2: width - right, y1: y(value).toFixed(1), y2: y(value).toFixed(1) }),
       h('text', { x: left - 10, y: (y(value) + 4).toFixed(1), 'text-anchor': 'end' }, value === 0 ? '0' : show(value).replace('.00', '').replace('.0', ''))]),
     marks.map((at, i) => h('text', { x: x(at).toFixed(1), y: height - 7,
@@ -262,22 +262,22 @@ async function askIfAllowed(path) {
   }
 }
 
-const notAllowed = note('Your role may not see this.');
-const onlyLeader = () => h('section', { class: 'card' }, note('Only the leader knows this: ',
-  replicaLink(state.status.leader, state.status.leader && `open the page of ${state.status.leader}`), '.'));
+const notAllowed = note('Your role does not have permission to view this section.');
+const onlyLeader = () => h('section', { class: 'card' }, note('This section is available only on the leading replica: ',
+  replicaLink(state.status.leader, state.status.leader && `open the status page of ${state.status.leader}`), '.'));
 
 function replicasCard() {
   const known = new Map([...state.replicas].sort());
   const leader = state.status.leader;
   if (leader && !known.has(leader)) known.set(leader, { leads: true, unseen: true });
   const rows = [...known].map(([address, r]) => ({ key: address, cells: [
-    [h('strong', null, r.name ?? address), address === state.status.address && h('span', { class: 'soft' }, ' · this one'),
+    [h('strong', null, r.name ?? address), address === state.status.address && h('span', { class: 'soft' }, ' · this replica'),
       h('div', { class: 'narrow' }, replicaLink(address))],
-    replicaLink(address), r.unseen ? pill('good', 'leads') : r.leads && address === leader ? pill('good', 'leads') : pill('', r.state),
+    replicaLink(address), r.unseen ? pill('good', 'leader') : r.leads && address === leader ? pill('good', 'leader') : pill('', r.state),
     r.unseen ? '–' : [group(r.epoch), ' / ', group(r.revision)], r.unseen || !r.leads ? '–' : age(r.leads_since_ms),
-    r.unseen ? 'not asked by this page' : when(r.at)] }));
-  return card('Replicas', 'this one, its leader, and who else answered here', table('Replicas',
-    [['Replica'], ['Address', 'wide'], ['State'], ['Epoch / revision', 'n wide'], ['Leads for', 'n'], ['Last heard', 'wide']], rows));
+    r.unseen ? 'not polled' : when(r.at)] }));
+  return card('Replicas', 'this replica, its leader and other replicas that responded', table('Replicas',
+    [['Replica'], ['Address', 'wide'], ['State'], ['Epoch / revision', 'n wide'], ['Leader for', 'n'], ['Last response', 'wide']], rows));
 }
 
 const overview = {
@@ -295,19 +295,19 @@ const overview = {
     const s = state.status, left = (data.orphans?.clusters ?? []).filter(c => c.orphan);
     const without = data.leaders && !data.leaders.next ? Math.max(0, s.clusters - data.leaders.leaders.length) : 0;
     return [
-      head(leads() ? `${s.name} leads` : s.leader ? `${s.name} stands by` : 'No leader is known',
-        leads() ? `for ${age(s.leads_since_ms)}, in epoch ${group(s.epoch)}` : s.leader && ['for ', replicaLink(s.leader), ', which leads'], { aside: alertsPill(data.alerts) }),
+      head(leads() ? `${s.name} is the leader` : s.leader ? `${s.name} is a standby` : 'No leading replica',
+        leads() ? `for ${age(s.leads_since_ms)}, in epoch ${group(s.epoch)}` : s.leader && ['The leader is ', replicaLink(s.leader)], { aside: alertsPill(data.alerts) }),
       alertsCard(data.alerts),
       h('dl', { class: 'facts', id: 'facts' },
         fact('Clusters', group(s.clusters), without > 0 && `${group(without)} without a leader`), fact('Sessions', group(s.sessions)),
-        fact('Revision', group(s.revision)), fact('Epoch', group(s.epoch)), fact('State kept', bytes(s.bytes), some(s.entries, 'entry', 'entries')),
-        fact('Waiting writes', group(s.queue)), fact('Connections', group(s.connections)), fact('Memory peak', bytes(s.memory_peak_bytes))),
+        fact('Revision', group(s.revision)), fact('Epoch', group(s.epoch)), fact('HA metadata', bytes(s.bytes), some(s.entries, 'entry', 'entries')),
+        fact('Pending writes', group(s.queue)), fact('Connections', group(s.connections)), fact('Peak memory', bytes(s.memory_peak_bytes))),
       replicasCard(),
       data.page?.clusters.length > 0 && card('Clusters', h('a', { href: '#/clusters' }, 'Search all'), clustersTable(data.page, data.leaders)),
       h('div', { class: 'cols' },
-        card('Orphans', h('a', { href: '#/orphans' }, 'Show them'), h('div', { class: 'body' }, orphansSummary(data.orphans, left))),
-        leads() && data.gc && card('Garbage', h('a', { href: '#/garbage' }, 'Show it'), h('div', { class: 'body' }, gcSummary(data.gc)))),
-      data.audit && card('Last changes by hand', h('a', { href: '#/audit' }, 'Show all'), auditTable(data.audit)),
+        card('Orphans', h('a', { href: '#/orphans' }, 'Details'), h('div', { class: 'body' }, orphansSummary(data.orphans, left))),
+        leads() && data.gc && card('Garbage collection', h('a', { href: '#/garbage' }, 'Details'), h('div', { class: 'body' }, gcSummary(data.gc)))),
+      data.audit && card('Recent administrative changes', h('a', { href: '#/audit' }, 'Show all'), auditTable(data.audit)),
     ];
   },
 };
@@ -318,17 +318,17 @@ const firing = alerts => (alerts?.alerts ?? []).filter(a => a.state === 'firing'
 
 function alertsPill(alerts) {
   const list = firing(alerts);
-  return !alerts ? null : list.length === 0 ? pill('good', 'nothing is wrong') : pill(SEVERITIES[list[0].severity], some(list.length, 'alert'));
+  return !alerts ? null : list.length === 0 ? pill('good', 'no alerts') : pill(SEVERITIES[list[0].severity], some(list.length, 'alert'));
 }
 
 function alertsCard(alerts) {
   const list = firing(alerts), shown = list.slice(0, 20);
-  return list.length > 0 && h('section', { class: 'card', id: 'alerts' }, h('div', { class: 'title' }, h('h2', null, 'Wrong now')),
-    table('What is wrong now', [['What'], ['Where', 'wide'], ['For', 'n']], shown.map(a => ({ key: `${a.rule} ${a.namespace}/${a.cluster} ${a.job}`, cells: [
+  return list.length > 0 && h('section', { class: 'card', id: 'alerts' }, h('div', { class: 'title' }, h('h2', null, 'Firing alerts')),
+    table('Firing alerts', [['Alert'], ['Scope', 'wide'], ['Duration', 'n']], shown.map(a => ({ key: `${a.rule} ${a.namespace}/${a.cluster} ${a.job}`, cells: [
       [pill(SEVERITIES[a.severity] ?? '', a.severity), ' ', h('strong', null, a.title), a.silenced && h('span', { class: 'soft' }, ' (silenced)'), h('div', { class: 'soft' }, a.text),
         a.cluster && h('div', { class: 'narrow' }, alertPlace(a))],
       a.cluster ? alertPlace(a) : 'this installation', age(a.since_ms)] }))),
-    list.length > shown.length && note(`${group(list.length - shown.length)} more: `, h('code', null, 'holdfast alerts list')));
+    list.length > shown.length && note(`${group(list.length - shown.length)} more. To see all alerts, run `, h('code', null, 'holdfast alerts list')));
 }
 
 const OF_OBSERVED = new Set(['checkpoint-slow', 'checkpoint-failing', 'job-restarting', 'job-failed', 'cluster-silent']);
@@ -338,22 +338,22 @@ const alertPlace = a => h('a', { href: OF_ORPHANS.has(a.rule) ? '#/orphans'
 
 function orphansSummary(o, left) {
   if (!o) return null;
-  if (!o.enabled) return h('p', { class: 'soft' }, 'This daemon does not look for them (', h('code', null, 'orphans.kubernetes'), ', ',
-    h('code', null, 'orphans.zookeeper.quorum'), ').');
-  if (o.error) return h('p', { class: 'wrong' }, 'The last look failed: ', o.error);
+  if (!o.enabled) return h('p', { class: 'soft' }, 'Orphan scans are disabled. To enable them, set ', h('code', null, 'orphans.kubernetes'), ' or ',
+    h('code', null, 'orphans.zookeeper.quorum'), '.');
+  if (o.error) return h('p', { class: 'wrong' }, 'The last scan failed: ', o.error);
   const open = o.clusters.filter(c => c.verdict === 'unknown').length;
-  return h('p', null, left.length ? pill('warn', `${group(left.length)} left over`) : open ? pill('', `${group(open)} undecided`) : pill('good', 'none left over'),
-    ' ', h('span', { class: 'soft' }, `of ${some(o.clusters.length, 'cluster')} on Flink’s own HA, looked at `, when(o.looked_ms)));
+  return h('p', null, left.length ? pill('warn', `${group(left.length)} orphaned`) : open ? pill('', `${group(open)} unknown`) : pill('good', 'none orphaned'),
+    ' ', h('span', { class: 'soft' }, `of ${some(o.clusters.length, 'cluster')} on Flink’s own HA, scanned `, when(o.looked_ms)));
 }
 
 function gcSummary(gc) {
-  return [gc.now ? busy(gc.now) : h('p', { class: 'soft' }, 'Nothing is under way.'),
+  return [gc.now ? busy(gc.now) : h('p', { class: 'soft' }, 'No task is running.'),
     h('p', null, gc.failing ? pill('bad', some(gc.failing, 'job') + ' failing') : pill('good', 'no failures'), ' ',
-      h('span', { class: 'soft' }, `${some(gc.discards, 'deletion')} recorded, ${some(gc.jobs, 'job')} looked after, policy ${gc.policy}`))];
+      h('span', { class: 'soft' }, `${some(gc.discards, 'deletion')} pending, ${some(gc.jobs, 'job')} tracked, policy: ${gc.policy}`))];
 }
 
 function busy(work) {
-  const what = { discards: 'Finishing deletions', plan: 'Judging the folder', sweep: 'Sweeping' }[work.what] ?? work.what;
+  const what = { discards: 'Finishing deletions', plan: 'Scanning the directory', sweep: 'Sweeping the directory' }[work.what] ?? work.what;
   return h('div', { id: 'busy' }, h('p', null, h('strong', null, what), ' of ', h('a', { href: clusterLink(work.namespace, work.cluster, work.job) },
     named(work)), ' ', short(work.job)),
     h('progress', { 'aria-label': what, max: Math.max(1, work.planned), ...(work.planned ? { value: work.done } : {}) }),
@@ -362,7 +362,7 @@ function busy(work) {
 
 function clustersTable(page, leaders) {
   const granted = new Map(leaders.leaders.map(l => [`${l.namespace}/${l.cluster}`, l.granted_ms]));
-  return table('Clusters', [['Cluster'], ['Leading JobManager', 'wide'], ['Leads for', 'n wide'], ['Waiting', 'n wide'], ['Jobs', 'n'], ['Checkpoints', 'n wide'], ['Flink', 'wide']],
+  return table('Clusters', [['Cluster'], ['Leading JobManager', 'wide'], ['Leader for', 'n wide'], ['Standbys', 'n wide'], ['Jobs', 'n'], ['Checkpoints', 'n wide'], ['Flink', 'wide']],
     page.clusters.map(c => {
       const name = `${c.namespace}/${c.cluster}`;
       return { key: name, cells: [[h('a', { href: clusterLink(c.namespace, c.cluster) }, named(c)),
@@ -387,8 +387,8 @@ const clusters = {
         h('input', { id: 'search', type: 'search', placeholder: 'Search namespace/cluster', autocomplete: 'off', spellcheck: 'false', maxlength: 200,
           oninput: event => { state.search = event.target.value.trim(); state.pages = ['']; refresh(); } })) }),
       h('section', { class: 'card', id: 'clusters' },
-        data.clusters.length === 0 ? note(state.search ? `No cluster’s name contains “${state.search}”.`
-          : 'No cluster has registered yet: start a JobManager with the Holdfast plugin.')
+        data.clusters.length === 0 ? note(state.search ? `No cluster name contains “${state.search}”.`
+          : 'No cluster has registered yet. Start a JobManager with the Holdfast plugin.')
           : clustersTable(data, data.leaders),
         pager(data.next, data.clusters.length, 'cluster')),
       data.unmodified?.length > 0 && unmodifiedTable(data.unmodified),
@@ -398,13 +398,13 @@ const clusters = {
 
 /** Clusters that take Holdfast for their ZooKeeper. Their own page is that of what is observed. */
 const unmodifiedTable = list => card('On ZooKeeper HA', 'without the plugin',
-  table('Clusters on ZooKeeper HA', [['Cluster'], ['REST interface', 'wide'], ['Leads for', 'n wide'], ['Jobs', 'n'], ['Checkpoints', 'n wide']],
+  table('Clusters on ZooKeeper HA', [['Cluster'], ['REST endpoint', 'wide'], ['Leader for', 'n wide'], ['Jobs', 'n'], ['Checkpoints', 'n wide']],
     list.map(c => ({ key: `${c.namespace}/${c.cluster}`, cells: [h('a', { href: observedLink(c.namespace, c.cluster) }, named(c)), flinkLink(c.rest),
       age(c.since_ms), group(c.jobs), group(c.checkpoints)] }))));
 
 /** What is not registered may still be observed. */
-const unregistered = ([ns, name, job]) => [head(named({ namespace: ns, cluster: name }), 'Not registered here, or not any more', { crumbs: h('a', { href: '#/clusters' }, 'Clusters') }),
-  h('section', { class: 'card' }, note('Perhaps it is ', h('a', { href: observedLink(ns, name, job) }, 'observed'), ', and runs without Holdfast.'))];
+const unregistered = ([ns, name, job]) => [head(named({ namespace: ns, cluster: name }), 'This cluster is not registered', { crumbs: h('a', { href: '#/clusters' }, 'Clusters') }),
+  h('section', { class: 'card' }, note('If the cluster runs without the plugin, it may be an ', h('a', { href: observedLink(ns, name, job) }, 'observed cluster'), '.'))];
 
 async function loadOr404(view, route) {
   try {
@@ -429,20 +429,20 @@ const cluster = {
       head(named(one), one.holder ? ['led by ', h('strong', null, one.holder), granted && ` for ${age(granted.granted_ms)}`]
         : pill('warn', 'no leader'), { crumbs: h('a', { href: '#/clusters' }, 'Clusters') }),
       h('section', { class: 'card', id: 'jobs' }, h('div', { class: 'title' }, h('h2', null, 'Jobs')),
-        jobs.length === 0 ? note('No job.') : table('Jobs',
-          [['Job'], ['State'], ['Newest checkpoint', 'n'], ['Retained', 'n wide'], ['Deletions left', 'n wide'], ['Graph', 'n wide']],
+        jobs.length === 0 ? note('No jobs.') : table('Jobs',
+          [['Job'], ['State'], ['Latest checkpoint', 'n'], ['Retained', 'n wide'], ['Pending deletions', 'n wide'], ['Job graph', 'n wide']],
           jobs.map(job => ({ key: job.id, cells: [
             h('a', { href: clusterLink(one.namespace, one.cluster, job.id), 'aria-label': 'Job ' + job.id }, h('code', null, job.id)),
             job.graph?.quarantined ? pill('bad', 'quarantined') : pill(job.state === 'running' ? 'good' : '', job.state),
             job.latest === null ? '–' : group(job.latest), group(job.checkpoints), group(job.discards), job.graph ? bytes(job.graph.size) : '–'] })))),
       card('Cluster', null, h('div', { class: 'body' }, pairs([
         ['Leader session', one.leader_session ? h('code', null, one.leader_session) : '–'],
-        granted && ['Fence', group(granted.fence)],
-        ['Waiting in line', some(one.waiting, 'JobManager')],
+        granted && ['Fencing token', group(granted.fence)],
+        ['Standbys', some(one.waiting, 'JobManager')],
         ...components.map(([component, c]) => [component, flinkLink(c.address)]),
-        ['Flink', one.flink_version || '–'], ['HA storage', h('code', null, one.storage_dir || '–')],
-        ['Checkpoints', h('code', null, one.checkpoint_dir || '–')], ['Registered', when(one.registered_ms)],
-        ['Results kept', group(one.results)]]))),
+        ['Flink', one.flink_version || '–'], ['HA storage directory', h('code', null, one.storage_dir || '–')],
+        ['Checkpoint directory', h('code', null, one.checkpoint_dir || '–')], ['Registered', when(one.registered_ms)],
+        ['Job results', group(one.results)]]))),
     ];
   },
 };
@@ -466,8 +466,8 @@ function plots(points) {
     title: `${c.savepoint ? 'Savepoint' : 'Checkpoint'} ${c.id}, ${time(c.at)}: ${bytes(c.size)}, ${took(c.took)}` });
   const last = points.at(-1), span = points.length > 1 ? `, ${some(points.length, 'checkpoint')} in ${took(last.at - points[0].at)}` : '';
   return h('div', { class: 'cols', id: 'plots' },
-    card('Size', `newest ${bytes(last.size)}${span}`, h('div', { class: 'body' }, plot('Size', points.map(point(c => c.size)), bytes, BYTE_STEPS))),
-    card('Duration', `newest ${took(last.took)}${span}`, h('div', { class: 'body' }, plot('Duration', points.map(point(c => c.took)), took, MS_STEPS))));
+    card('Size', `latest ${bytes(last.size)}${span}`, h('div', { class: 'body' }, plot('Size', points.map(point(c => c.size)), bytes, BYTE_STEPS))),
+    card('Duration', `latest ${took(last.took)}${span}`, h('div', { class: 'body' }, plot('Duration', points.map(point(c => c.took)), took, MS_STEPS))));
 }
 
 const job = {
@@ -486,32 +486,32 @@ const job = {
       head(h('code', null, id), newest ? ['checkpoint ', h('strong', null, group(newest.id)), ' completed ', when(newest.completed_ms)] : 'no checkpoint yet',
         { crumbs: [h('a', { href: '#/clusters' }, 'Clusters'), ' / ', h('a', { href: clusterLink(ns, name) }, `${ns}/${name}`)],
           aside: one.graph?.quarantined ? pill('bad', 'quarantined') : pill(one.state === 'running' ? 'good' : '', one.state) }),
-      one.graph?.quarantined && card('Why it is quarantined', null, h('div', { class: 'body' }, one.graph.quarantined)),
+      one.graph?.quarantined && card('Quarantine reason', null, h('div', { class: 'body' }, one.graph.quarantined)),
       plots(history),
       h('section', { class: 'card', id: 'checkpoints' }, h('div', { class: 'title' }, h('h2', null, 'Retained checkpoints'),
-        h('span', { class: 'soft small' }, `next id ${group(answer.next_id)}`)),
+        h('span', { class: 'soft small' }, `next ID ${group(answer.next_id)}`)),
         list.length === 0 ? note('None.') : table('Retained checkpoints',
-          [['Id', 'n'], ['Completed', ''], ['Duration', 'n'], ['Size', 'n'], ['Kind', 'wide'], ['Pointer', 'wide']],
+          [['ID', 'n'], ['Completed', ''], ['Duration', 'n'], ['Size', 'n'], ['Type', 'wide'], ['Pointer', 'wide']],
           list.slice(0, 100).map(c => ({ key: String(c.id), cells: [group(c.id), when(c.completed_ms), took(Math.max(0, c.completed_ms - c.started_ms)), bytes(c.size),
             c.quarantined ? [pill('bad', 'quarantined'), ' ', h('span', { class: 'soft' }, c.quarantined)] : h('span', { class: 'fit' }, (c.properties?.type ?? '–').toLowerCase()),
             c.pointer ? h('code', null, c.pointer) : 'inline'] }))),
-        list.length > 100 && note(`The newest 100 of ${group(list.length)}.`)),
+        list.length > 100 && note(`Showing the latest 100 of ${group(list.length)}.`)),
       h('div', { class: 'cols' },
-        card('Files of deleted checkpoints', some(answer.discards.length, 'deletion') + ' left', gc
+        card('Garbage collection', some(answer.discards.length, 'deletion') + ' pending', gc
           ? h('div', { class: 'body' }, outcome('Deletions', gc.last_discards), outcome('Last sweep', gc.last_sweep),
             h('p', { class: 'soft' }, 'Next sweep ', gc.next_sweep_in_ms > 0 ? 'in ' + took(gc.next_sweep_in_ms) : 'soon'))
-          : note('This job is not looked after (yet).')),
-        card('Job', null, h('div', { class: 'body' }, pairs([['State', one.state], ['Next checkpoint id', group(one.next_id)],
-          ['Graph', one.graph ? `${bytes(one.graph.size)}, revision ${group(one.graph.revision)}` : '–']])))),
+          : note('The garbage collector does not track this job yet.')),
+        card('Job', null, h('div', { class: 'body' }, pairs([['State', one.state], ['Next checkpoint ID', group(one.next_id)],
+          ['Job graph', one.graph ? `${bytes(one.graph.size)}, revision ${group(one.graph.revision)}` : '–']])))),
     ];
   },
 };
 
 function outcome(what, o) {
   if (!o) return h('p', null, what, ': ', h('span', { class: 'soft' }, 'none yet'));
-  const parts = [o.discards && some(o.discards, 'deletion') + ' finished', o.files && `${some(o.files, 'file')} gone (${bytes(o.bytes)})`,
-    o.to_go && `${some(o.to_go, 'file')} may go (${bytes(o.to_go_bytes)})`, o.kept && `${group(o.kept)} kept`, o.uncertain && `${group(o.uncertain)} uncertain`,
-    o.waiting && `${group(o.waiting)} too young`].filter(Boolean);
+  const parts = [o.discards && some(o.discards, 'deletion') + ' finished', o.files && `${some(o.files, 'file')} deleted (${bytes(o.bytes)})`,
+    o.to_go && `${some(o.to_go, 'file')} deletable (${bytes(o.to_go_bytes)})`, o.kept && `${group(o.kept)} kept`, o.uncertain && `${group(o.uncertain)} uncertain`,
+    o.waiting && `${group(o.waiting)} too recent`].filter(Boolean);
   const reasons = Object.entries(o.reasons ?? {});
   return h('div', null, h('p', null, what, ' ', when(o.at_ms), ': ', o.status === 'OK' ? pill('good', 'done') : pill('bad', o.status), ' ',
     h('span', { class: 'soft' }, parts.join(', ') || 'nothing to do', `, took ${took(o.took_ms)}`)),
@@ -536,10 +536,10 @@ const observed = {
   },
   draw({ page }) {
     return [
-      head('Observed', 'Clusters whose jobs are looked at through Flink’s REST interface, on Holdfast or not'),
+      head('Observed', 'Clusters that the daemon monitors through Flink’s REST API'),
       h('section', { class: 'card', id: 'observed' }, page.observed.length === 0
-        ? note('None. They are named by the settings ', h('code', null, 'observe.clusters'), ' and ', h('code', null, 'observe.known'), '.')
-        : table('Observed clusters', [['Cluster'], ['Address', 'wide'], ['Flink', 'wide'], ['Running jobs', 'n'], ['Missed', 'n wide'], ['Last look']],
+        ? note('No clusters are observed. To select clusters, set ', h('code', null, 'observe.clusters'), ' or ', h('code', null, 'observe.known'), '.')
+        : table('Observed clusters', [['Cluster'], ['Address', 'wide'], ['Flink', 'wide'], ['Running jobs', 'n'], ['Missed checkpoints', 'n wide'], ['Last poll']],
           page.observed.map(c => ({ key: `${c.namespace}/${c.cluster}`, cells: [h('a', { href: observedLink(c.namespace, c.cluster) }, named(c)), flinkLink(c.url),
             c.flink_version || '–', `${group(c.running)} of ${group(c.jobs)}`, group(c.missed), liveText(c.live)] }))),
       pager(page.next, page.observed.length, 'cluster')),
@@ -548,9 +548,9 @@ const observed = {
 };
 
 function liveText(live) {
-  if (!live) return h('span', { class: 'soft' }, 'not looked at now');
-  return live.answers ? [pill('good', 'answers'), ' ', h('span', { class: 'soft' }, when(live.looked_ms))]
-    : [pill('bad', 'silent'), ' ', h('span', { class: 'soft' }, live.error ?? '')];
+  if (!live) return h('span', { class: 'soft' }, 'no longer polled');
+  return live.answers ? [pill('good', 'reachable'), ' ', h('span', { class: 'soft' }, when(live.looked_ms))]
+    : [pill('bad', 'unreachable'), ' ', h('span', { class: 'soft' }, live.error ?? '')];
 }
 
 const observedCluster = {
@@ -559,7 +559,7 @@ const observedCluster = {
   draw({ one }) {
     return [
       head(named(one), [liveText(one.live), one.flink_version && `, Flink ${one.flink_version}`, ' at ', flinkLink(one.url)], { crumbs: h('a', { href: '#/observed' }, 'Observed') }),
-      h('section', { class: 'card', id: 'observed' }, one.jobs.length === 0 ? note('No job was seen.') : table('Jobs',
+      h('section', { class: 'card', id: 'observed' }, one.jobs.length === 0 ? note('No jobs have been observed.') : table('Jobs',
         [['Job'], ['State'], ['Recorded', 'n wide'], ['Missed', 'n wide'], ['Failed', 'n wide'], ['Restore from', 'wide']],
         one.jobs.map(j => ({ key: j.id, cells: [[h('a', { href: observedLink(one.namespace, one.cluster, j.id), 'aria-label': `Job ${j.name} ${j.id}` }, j.name || j.id),
           h('div', { class: 'soft' }, h('code', null, j.id))], jobState(j.state), group(j.recorded), group(j.missed), group(j.failures), advice(j.restore)] })))),
@@ -580,15 +580,15 @@ const observedJob = {
       plots(points),
       h('div', { class: 'cols' },
         card('Restore from', null, h('div', { class: 'body' }, h('p', null, from ? h('strong', null, `${kindOf(from)} ${group(from.id)}`) : h('strong', null, 'nothing'), ': ', one.restore.why,
-          one.restore.runs && '. It runs: do not start it a second time'), from && h('p', null, h('code', null, from.path)))),
-        card('Seen', null, h('div', { class: 'body' }, pairs([['Recorded', group(one.recorded)], ['Missed', one.maybe_missed > 0 ? `${group(one.missed)}, perhaps ${group(one.maybe_missed)} more` : group(one.missed)],
+          one.restore.runs && '. The job is running, so do not start a second instance'), from && h('p', null, h('code', null, from.path)))),
+        card('History', null, h('div', { class: 'body' }, pairs([['Recorded checkpoints', group(one.recorded)], ['Missed checkpoints', one.maybe_missed > 0 ? `${group(one.missed)}, possibly ${group(one.maybe_missed)} more` : group(one.missed)],
           ['Failed checkpoints', group(one.failures)], ['JobManagers', group(one.lives)],
           ['States', [...one.states].reverse().map((s, i) => [i > 0 && ', ', s.state.toLowerCase(), ' ', h('span', { class: 'soft' }, when(s.since_ms))])]])))),
       h('section', { class: 'card', id: 'checkpoints' }, h('div', { class: 'title' }, h('h2', null, 'Completed checkpoints')), list.length === 0 ? note('None.') : table('Completed checkpoints',
-        [['Id', 'n'], ['Completed'], ['Duration', 'n'], ['Size', 'n'], ['Kind', 'wide'], ['Path', 'wide']],
+        [['ID', 'n'], ['Completed'], ['Duration', 'n'], ['Size', 'n'], ['Type', 'wide'], ['Path', 'wide']],
         list.slice(0, 100).map(c => ({ key: `${c.run}/${c.id}`, cells: [group(c.id), when(c.completed_ms), c.completed_ms ? took(Math.max(0, c.completed_ms - c.started_ms)) : '–', bytes(c.size),
           [c.type.toLowerCase().replaceAll('_', ' ') || kindOf(c), c.discarded && h('span', { class: 'soft' }, ', discarded')], h('code', null, c.path ?? '–')] }))),
-      list.length > 100 && note(`The newest 100 of ${group(list.length)}.`)),
+      list.length > 100 && note(`Showing the latest 100 of ${group(list.length)}.`)),
     ];
   },
 };
@@ -602,14 +602,14 @@ const orphans = {
     return [
       head('Orphans', 'HA metadata of Flink clusters that are not on Holdfast'),
       h('section', { class: 'card', id: 'orphans' },
-        h('div', { class: 'title' }, orphansSummary(o, found.filter(c => c.orphan)), h('span', { class: 'soft small' }, o.looking ? 'Looking…' : `policy ${o.policy}`)),
+        h('div', { class: 'title' }, orphansSummary(o, found.filter(c => c.orphan)), h('span', { class: 'soft small' }, o.looking ? 'Scanning…' : `policy: ${o.policy}`)),
         shown.map(c => h('div', { class: 'entry', key: `${c.backend} ${c.namespace}/${c.cluster}` },
           h('h3', null, named(c), pill(verdictKind(c), c.verdict), h('span', { class: 'soft small' }, c.backend)),
           h('p', null, sentence(c.sentence), c.changed_ms > 0 && h('span', { class: 'soft' }, ' Changed ', when(c.changed_ms), '.')),
           h('ul', { class: 'list' }, c.reasons.map(r => h('li', null, r.text)), c.jobs.map(j => h('li', null, j.text))),
           c.objects.length > 0 && h('details', null, h('summary', null, some(c.objects.length, 'object')),
             h('ul', { class: 'list small' }, c.objects.map(name => h('li', null, h('code', null, name))))))),
-        found.length > shown.length && note(`The first 200 of ${group(found.length)}; all of them: `, h('code', null, 'holdfast orphans list'))),
+        found.length > shown.length && note(`Showing the first 200 of ${group(found.length)}. To see all clusters, run `, h('code', null, 'holdfast orphans list'))),
     ];
   },
 };
@@ -618,7 +618,7 @@ const verdictKind = c => c.living ? 'good' : /revive|override|zombie|broken/.tes
 const sentence = text => text ? text[0].toUpperCase() + text.slice(1) + '.' : '';
 
 const garbage = {
-  name: 'Garbage',
+  name: 'GC',
   leader: true,
   async load() {
     const after = state.pages.at(-1);
@@ -628,31 +628,31 @@ const garbage = {
   },
   draw({ gc, jobs, trash }) {
     const t = gc.totals;
-    const result = o => !o ? '–' : o.status === 'OK' ? [o.files ? `${some(o.files, 'file')} gone` : o.to_go ? `${some(o.to_go, 'file')} may go` : 'nothing to do',
+    const result = o => !o ? '–' : o.status === 'OK' ? [o.files ? `${some(o.files, 'file')} deleted` : o.to_go ? `${some(o.to_go, 'file')} deletable` : 'nothing to do',
       h('span', { class: 'soft' }, ', ', when(o.at_ms))] : [pill('bad', o.status), ' ', h('span', { class: 'soft' }, o.message)];
     return [
-      head('Garbage', `Files that no checkpoint needs; policy ${gc.policy}`),
-      h('dl', { class: 'facts five' }, fact('Deletions left', group(gc.discards)), fact('Finished', group(t.discards_finished)), fact('Files gone', group(t.files), bytes(t.bytes)),
+      head('Garbage collection', `Deletion of files that no checkpoint references. Policy: ${gc.policy}`),
+      h('dl', { class: 'facts five' }, fact('Pending deletions', group(gc.discards)), fact('Finished deletions', group(t.discards_finished)), fact('Deleted files', group(t.files), bytes(t.bytes)),
         fact('Sweeps', group(t.sweeps), t.plans > 0 && some(t.plans, 'plan')), fact('Failures', group(t.failures), gc.failing > 0 && some(gc.failing, 'job') + ' failing')),
-      card('Under way', null, h('div', { class: 'body' }, gc.now ? busy(gc.now) : h('p', { class: 'soft' }, 'Nothing.'))),
-      h('section', { class: 'card', id: 'gc-jobs' }, h('div', { class: 'title' }, h('h2', null, 'Jobs looked after')),
-        jobs.jobs.length === 0 ? note('None.') : table('Jobs looked after',
-          [['Job'], ['Deletions left', 'n'], ['Last deletions', 'wide'], ['Last sweep', 'wide'], ['Next sweep', 'n']],
+      card('Current task', null, h('div', { class: 'body' }, gc.now ? busy(gc.now) : h('p', { class: 'soft' }, 'No task is running.'))),
+      h('section', { class: 'card', id: 'gc-jobs' }, h('div', { class: 'title' }, h('h2', null, 'Tracked jobs')),
+        jobs.jobs.length === 0 ? note('None.') : table('Tracked jobs',
+          [['Job'], ['Pending deletions', 'n'], ['Last deletions', 'wide'], ['Last sweep', 'wide'], ['Next sweep', 'n']],
           jobs.jobs.map(j => ({ key: `${j.namespace}/${j.cluster}/${j.job}`, cells: [
             [h('a', { href: clusterLink(j.namespace, j.cluster, j.job) }, named(j)), ' ', short(j.job)],
             [group(j.discards), j.due && ' due'], result(j.last_discards), result(j.last_sweep), j.next_sweep_in_ms > 0 ? 'in ' + took(j.next_sweep_in_ms) : 'soon'] }))),
         pager(jobs.next, jobs.jobs.length, 'job')),
-      card('Trash', 'job data deleted without a recorded end', trash.trash.length === 0 ? note('Empty.') : table('Trash',
-        [['Cluster'], ['Job', 'wide'], ['Deleted', 'n'], ['Bring it back', 'wide']],
+      card('Trash', 'data of jobs that were deleted without a recorded result', trash.trash.length === 0 ? note('The trash is empty.') : table('Trash',
+        [['Cluster'], ['Job', 'wide'], ['Deleted', 'n'], ['Request to restore', 'wide']],
         trash.trash.map(e => ({ key: e.id, cells: [named(e), short(e.job), when(e.deleted_ms),
-          h('code', null, `POST /v1/trash/${e.id}/restore`)] }))), trash.next && note('There are more.')),
+          h('code', null, `POST /v1/trash/${e.id}/restore`)] }))), trash.next && note('The trash has more entries than are shown.')),
     ];
   },
 };
 
 function auditTable(answer) {
-  return answer.audit.length === 0 ? note('Nothing was changed by hand.') : table('What was changed by hand, newest first',
-    [['When', 'fit'], ['Who'], ['From', 'wide'], ['What'], ['Revision', 'n wide']],
+  return answer.audit.length === 0 ? note('No administrative changes.') : table('Administrative changes, newest first',
+    [['Time', 'fit'], ['User'], ['Address', 'wide'], ['Request'], ['Revision', 'n wide']],
     [...answer.audit].reverse().map(a => ({ key: String(a.id), cells: [when(a.at_ms), a.who, a.address, [h('code', null, a.method, ' ', a.path)], group(a.revision)] })));
 }
 
@@ -660,7 +660,7 @@ const audit = {
   name: 'Audit',
   leader: true,
   load: async () => ({ audit: await askIfAllowed('/v1/audit?newest=' + AUDIT_SHOWN) }),
-  draw: ({ audit: answer }) => [head('Audit', `What was changed by hand, the newest ${AUDIT_SHOWN} at most`),
+  draw: ({ audit: answer }) => [head('Audit log', `The latest ${AUDIT_SHOWN} administrative changes`),
     h('section', { class: 'card', id: 'audit' }, answer ? auditTable(answer) : notAllowed)],
 };
 
@@ -693,7 +693,7 @@ function noteStatus(status) {
   state.replicas.set(status.address, { name: status.name, state: status.state, leads: status.leads_since_ms > 0, epoch: status.epoch,
     revision: status.revision, leads_since_ms: status.leads_since_ms, at: status.now_ms });
   while (state.replicas.size > 32) state.replicas.delete(state.replicas.keys().next().value);
-  if (before && before.leader !== status.leader) say(status.leader ? `${status.leader} leads now` : 'No replica is known to lead');
+  if (before && before.leader !== status.leader) say(status.leader ? `${status.leader} is now the leader` : 'No leading replica is known');
 }
 
 function noteError(error) {
@@ -717,7 +717,7 @@ async function run() {
     noteStatus(status);
     const data = view.leader && !leads() ? {} : await loadOr404(view, route.slice(1));
     if (mine !== generation) return;
-    if (state.failures > 0) say('Connected again');
+    if (state.failures > 0) say('Reconnected');
     Object.assign(state, { data, drawn: route, orphans: data.orphans ?? state.orphans, failures: 0, lastSeen: Date.now(), needsToken: false, refused: null });
   } catch (error) {
     if (mine !== generation) return;
@@ -748,34 +748,34 @@ function banner() {
   if (state.failures > 0) {
     const wait = Math.max(0, Math.ceil((state.nextTry - Date.now()) / 1000));
     return [strip('bad', h('strong', null, 'Connection lost'),
-      h('span', null, state.lastSeen ? `Last seen ${ago(state.lastSeen + state.skew)}, at ${time(state.lastSeen)}. ` : 'This daemon has not answered yet. ',
-        wait > 0 ? `Trying again in ${wait} s.` : 'Trying again…'), h('button', { type: 'button', onclick: refresh }, 'Try now'))];
+      h('span', null, state.lastSeen ? `Last response ${ago(state.lastSeen + state.skew)}, at ${time(state.lastSeen)}. ` : 'This daemon has not responded yet. ',
+        wait > 0 ? `Retrying in ${wait} s.` : 'Retrying…'), h('button', { type: 'button', onclick: refresh }, 'Retry now'))];
   }
   if (state.refused)
-    return [strip('warn', h('strong', null, state.refused.code === 403 ? 'Not allowed' : 'The daemon answers'), h('span', null, state.refused.message))];
+    return [strip('warn', h('strong', null, state.refused.code === 403 ? 'Access denied' : 'Request failed'), h('span', null, state.refused.message))];
   if (s && !leads() && !state.needsToken)
-    return [strip('warn', h('strong', null, 'This replica stands by'), h('span', null, s.leader
-      ? ['What is below is what it knows itself. ', replicaLink(s.leader, `Open the page of ${s.leader}, which leads`)] : 'No replica is known to lead at the moment.'))];
+    return [strip('warn', h('strong', null, 'This replica is a standby'), h('span', null, s.leader
+      ? ['This page shows only its own state. ', replicaLink(s.leader, `Open the status page of the leader, ${s.leader}`)] : 'No leading replica is known.'))];
   return [];
 }
 
 function tokenForm() {
-  return h('div', { class: 'view', key: 'token' }, head('Who are you?', 'This daemon wants credentials before it says anything.'),
+  return h('div', { class: 'view', key: 'token' }, head('Sign in', 'This daemon requires authentication.'),
     h('section', { class: 'card' }, h('div', { class: 'body' }, h('form', { class: 'token', onsubmit: event => {
       event.preventDefault();
       token.set(byId('token').value.trim());
       allowed.clear();
       refresh();
-    } }, h('label', { for: 'token' }, 'Bearer token of a reader or an admin'),
+    } }, h('label', { for: 'token' }, 'Bearer token with the role read-only or admin'),
     h('input', { id: 'token', type: 'password', autocomplete: 'off', spellcheck: 'false', required: true, 'aria-describedby': 'token-help' }),
-    state.tokenWrong && h('p', { class: 'wrong', role: 'alert' }, 'This token is not known here.'),
-    h('p', { class: 'soft small', id: 'token-help' }, 'It is kept in this tab until you close it, and sent to this daemon only. With a client’s certificate in the browser none is needed.'),
-    h('div', null, h('button', { type: 'submit' }, 'Show the page'))))));
+    state.tokenWrong && h('p', { class: 'wrong', role: 'alert' }, 'The token is not valid.'),
+    h('p', { class: 'soft small', id: 'token-help' }, 'The token is kept until you close this tab, and is sent only to this daemon. No token is needed if the browser has a client certificate.'),
+    h('div', null, h('button', { type: 'submit' }, 'Sign in'))))));
 }
 
 function content() {
   if (state.needsToken) return [tokenForm()];
-  if (!state.status || !state.drawn) return state.failures || state.refused ? [] : [note('Asking the daemon…')];
+  if (!state.status || !state.drawn) return state.failures || state.refused ? [] : [note('Loading…')];
   const view = viewOf(state.drawn);
   return [h('div', { class: 'view', key: state.drawn.join('/') + (leads() ? '' : ' standby') },
     view.leader && !leads() ? [head(view.name ?? 'Cluster'), onlyLeader()]
@@ -785,8 +785,8 @@ function content() {
 function footer() {
   const s = state.status;
   return s && !state.needsToken ? [h('span', null, `Holdfast ${s.version} · store `, h('code', null, s.store), ` · election ${s.election} · up for ${age(s.started_ms)}`),
-    h('span', null, token.get() ? h('button', { type: 'button', class: 'quiet', onclick: () => { token.set(''); state.drawn = null; state.status = null; refresh(); } }, 'Forget the token')
-      : `Asked every ${PERIOD_MS / 1000} s`)] : [];
+    h('span', null, token.get() ? h('button', { type: 'button', class: 'quiet', onclick: () => { token.set(''); state.drawn = null; state.status = null; refresh(); } }, 'Sign out')
+      : `Refreshes every ${PERIOD_MS / 1000} s`)] : [];
 }
 
 function measure() {
@@ -797,11 +797,11 @@ function measure() {
 
 function draw() {
   const s = state.status, left = (state.orphans?.clusters ?? []).filter(c => c.orphan).length, section = state.route[0] ?? '';
-  patch(byId('replica'), s && !state.needsToken ? [leads() ? pill('good', 'leads') : pill(s.leader ? '' : 'bad', s.state),
+  patch(byId('replica'), s && !state.needsToken ? [leads() ? pill('good', 'leader') : pill(s.leader ? '' : 'bad', s.state),
     h('span', { class: 'name' }, s.name, h('span', { class: 'soft' }, ' · ', s.address))] : []);
   patch(byId('tabs'), TABS.map(([path, view]) => h('a', { key: path, href: '#/' + path,
     'aria-current': path === section ? 'page' : null },
-  view.name, view === orphans && left > 0 && h('span', { class: 'pill warn count', 'aria-label': `${left} left over` }, group(left)))));
+  view.name, view === orphans && left > 0 && h('span', { class: 'pill warn count', 'aria-label': `${left} orphaned` }, group(left)))));
   patch(byId('banner'), banner());
   document.body.classList.toggle('away', state.failures > 0);
   measure();
@@ -826,7 +826,7 @@ function navigated(event) {
 
 document.addEventListener('DOMContentLoaded', () => {
   const theme = byId('theme');
-  const themeShow = () => { theme.textContent = THEMES[themeNow()]; theme.setAttribute('aria-label', `Colours: ${THEMES[themeNow()]}. Change`); };
+  const themeShow = () => { theme.textContent = THEMES[themeNow()]; theme.setAttribute('aria-label', `Change theme (current: ${THEMES[themeNow()]})`); };
   theme.addEventListener('click', () => {
     const names = Object.keys(THEMES), next = names[(names.indexOf(themeNow()) + 1) % names.length];
     try { localStorage.setItem('theme', next); } catch { /* then it stays as it is */ }

@@ -154,10 +154,10 @@ class Files(unittest.TestCase):
 class Content(Case):
     def test_the_overview_says_who_leads(self):
         self.open()
-        self.heading("holdfast-0 leads")
+        self.heading("holdfast-0 is the leader")
         text = self.browser.wait_text("payments/ledger")
         status = self.scene.daemon.call("GET", "/v1/status")[1]
-        for expected in (f"127.0.0.1:{self.scene.daemon.port}", str(status["clusters"]), "jm-ledger-1:6123", "Garbage", "election standalone",
+        for expected in (f"127.0.0.1:{self.scene.daemon.port}", str(status["clusters"]), "jm-ledger-1:6123", "Garbage collection", "election standalone",
                          "/restore"):
             self.assertIn(expected, text)
         self.browser.wait_text("of 2 clusters on Flink’s own HA")
@@ -167,7 +167,7 @@ class Content(Case):
         self.addCleanup(scene.remove)
         scene.start()
         self.open(base=scene.url)
-        self.browser.wait_text("nothing is wrong")
+        self.browser.wait_text("no alerts")
         scene.forsake()
         text = self.browser.wait_text("critical", "#alerts")
         alert, = scene.daemon.call("GET", "/v1/alerts")[1]["alerts"]
@@ -175,7 +175,7 @@ class Content(Case):
             self.assertIn(expected, text)
         self.assertIn("1 without a leader", self.browser.text("#facts"))
         scene.manager("orders", "returns", "jm-returns-1:6123")
-        self.browser.wait_text("nothing is wrong")
+        self.browser.wait_text("no alerts")
         self.assertEqual(self.browser.text("#alerts"), "")
 
     def test_a_cluster_and_its_jobs(self):
@@ -190,11 +190,11 @@ class Content(Case):
         _, job, path = self.one_job("payments/settlement")
         self.open(path)
         text = self.browser.wait_text("Retained checkpoints")
-        for expected in (job, "checkpoint 30", f"s3://flink-state/checkpoints/{job}/chk-28", "27 deletions left"):
+        for expected in (job, "checkpoint 30", f"s3://flink-state/checkpoints/{job}/chk-28", "27 deletions pending"):
             self.assertIn(expected, text)
         plots = self.browser.run("return [...document.querySelectorAll('#plots svg')].map(s => [s.getAttribute('aria-label'), s.querySelectorAll('.dot').length])")
         self.assertEqual([(label.split(" of ")[0], dots) for label, dots in plots], [("Size", 30), ("Duration", 30)])
-        self.assertIn("the newest: ", plots[0][0])
+        self.assertIn("latest: ", plots[0][0])
         heights = self.browser.run("return [...document.querySelectorAll('#plots svg:first-child .dot')].map(d => +d.getAttribute('cy'))")
         self.assertGreater(len(set(heights)), 5, "the plot is flat")
 
@@ -244,7 +244,7 @@ class Content(Case):
     def test_garbage_and_audit(self):
         self.open("garbage")
         text = self.browser.wait_text("Trash")
-        for expected in ("Deletions left", "payments/ledger", "/restore"):
+        for expected in ("Pending deletions", "payments/ledger", "/restore"):
             self.assertIn(expected, text)
         self.open("audit")
         text = self.browser.wait_text("anonymous", "#audit")
@@ -253,7 +253,7 @@ class Content(Case):
     def test_what_is_under_way_has_a_bar(self):
         """Too short to be met with files of this test: the daemon's answers are replaced on the way to the page."""
         self.open("garbage")
-        self.browser.wait_text("Nothing.")
+        self.browser.wait_text("No task is running.")
         self.browser.run("""
             const ask = window.fetch;
             window.done = 250;
@@ -265,10 +265,10 @@ class Content(Case):
             };""")
         self.browser.wait_text("250 of 1,000 files", "#busy")
         bar = "return [...document.querySelectorAll('progress')].map(p => [p.value, p.max, p.getAttribute('aria-label')])"
-        self.assertEqual(self.browser.run(bar), [[250, 1000, "Sweeping"]])
+        self.assertEqual(self.browser.run(bar), [[250, 1000, "Sweeping the directory"]])
         self.browser.run("window.done = 990")
         self.browser.wait_text("990 of 1,000 files", "#busy")
-        self.assertEqual(self.browser.run(bar), [[990, 1000, "Sweeping"]])
+        self.assertEqual(self.browser.run(bar), [[990, 1000, "Sweeping the directory"]])
 
     def test_texts_from_clusters_are_text(self):
         manager, job = self.scene.attack()
@@ -303,7 +303,7 @@ class Missing(Case):
     def test_a_cluster_that_is_not_registered(self):
         for path in ("clusters/batch/reports", f"clusters/batch/reports/{1:032x}", "observed/no/such"):
             self.open(path)
-            self.browser.wait_text("Not registered here")
+            self.browser.wait_text("This cluster is not registered")
         self.open("clusters/batch/reports")
         self.browser.wait("a way on", "const a = document.querySelector('main .note a'); if (a) a.click(); return !!a")
         self.browser.wait_text("daily-aggregates", "#observed")
@@ -333,7 +333,7 @@ class Policy(Case):
 
     def test_the_browser_refuses_what_the_policy_forbids(self):
         self.open()
-        self.heading("leads")
+        self.heading("is the leader")
         refused = self.browser.run("""
             window.refused = [];
             document.addEventListener('securitypolicyviolation', e => window.refused.push(e.effectiveDirective));
@@ -392,7 +392,7 @@ class Live(Case):
         self.browser.wait("what was searched", "return [...document.querySelectorAll('#clusters tbody a')].map(a => a.textContent).join() === "
                                                "'payments/ledger,payments/settlement'")
         self.browser.keys(*"xyz")
-        self.browser.wait_text("No cluster’s name contains “Payments/xyz”.")
+        self.browser.wait_text("No cluster name contains “Payments/xyz”.")
         self.assertEqual(self.browser.run("return [document.activeElement.id, document.activeElement.value]"), ["search", "Payments/xyz"])
 
 
@@ -408,12 +408,12 @@ class Keyboard(Case):
     def test_everything_is_reached_without_a_mouse(self):
         _, job, _ = self.one_job()
         self.open()
-        self.heading("leads")
+        self.heading("is the leader")
         self.tab_to("Skip to content", 1)
         self.browser.keys("Enter")
         self.browser.wait("the content has the focus", "return document.activeElement.id === 'main'")
         self.open()
-        self.heading("leads")
+        self.heading("is the leader")
         self.tab_to("Clusters")
         self.browser.keys("Enter")
         self.heading("Clusters")
@@ -429,8 +429,8 @@ class Keyboard(Case):
         self.browser.keys("Shift+Tab")
         self.assertEqual(self.browser.focused(), "fraud/card-scoring")
         self.open()
-        self.heading("leads")
-        self.tab_to("Colours: System colours. Change")
+        self.heading("is the leader")
+        self.tab_to("Change theme (current: System theme)")
         self.browser.keys("Space")
         self.browser.wait_text("Light", "#theme")
 
@@ -473,16 +473,16 @@ class Looks(Case):
 
     def test_light_and_dark_by_the_system_or_by_hand(self):
         self.open()
-        self.heading("leads")
+        self.heading("is the leader")
         self.wait_ground("light", False)
         self.browser.screen(1280, 900, dark=True)
         self.wait_ground("dark", True)
-        for name, dark in (("Light", False), ("Dark", True), ("System colours", True), ("Light", False)):
+        for name, dark in (("Light", False), ("Dark", True), ("System theme", True), ("Light", False)):
             self.browser.run("document.querySelector('#theme').click()")
             self.browser.wait_text(name, "#theme")
             self.wait_ground(name, dark)
         self.open()
-        self.heading("leads")
+        self.heading("is the leader")
         self.wait_ground("what was chosen before", False)
 
     def test_texts_can_be_read_in_both(self):
@@ -520,13 +520,13 @@ class Away(Case):
         self.browser.run("window.marker = 1")
         scene.daemon.kill()
         text = self.browser.wait_text("Connection lost", "#banner")
-        self.assertRegex(text, r"Last seen (.* ago|just now), at \d\d:\d\d:\d\d\.")
+        self.assertRegex(text, r"Last response (.* ago|just now), at \d\d:\d\d:\d\d\.")
         self.assertEqual(self.browser.text("#live"), "Connection lost")
         self.assertIn("Connection lost", self.browser.run("return document.title"))
         self.assertIn(job, self.browser.text("main"), "what was known is gone")
         scene.daemon.start()
         self.browser.wait("live again", "return document.querySelector('#banner').innerText === ''")
-        self.assertEqual(self.browser.text("#live"), "Connected again")
+        self.assertEqual(self.browser.text("#live"), "Reconnected")
         scene.checkpoint(manager, job, 31)
         self.browser.wait_text("checkpoint 31")
         self.assertEqual(self.browser.run("return window.marker"), 1)
@@ -549,17 +549,17 @@ class Replicas(Case):
             second.start()
             base = f"http://127.0.0.1:{second.port}"
             self.open(base=base)
-            self.heading("holdfast-b stands by")
+            self.heading("holdfast-b is a standby")
             leader = f"127.0.0.1:{first.port}"
-            self.assertIn(f"Open the page of {leader}, which leads", self.browser.text("#banner"))
+            self.assertIn(f"Open the status page of the leader, {leader}", self.browser.text("#banner"))
             self.assertEqual(self.browser.run("return document.querySelector('#banner a').href"), f"http://{leader}/#/")
             self.open("clusters", base=base)
-            self.browser.wait_text("Only the leader knows this", "main")
+            self.browser.wait_text("available only on the leading replica", "main")
             self.browser.run("window.marker = 1")
             first.kill()
             self.browser.wait_text("0 clusters registered", "main")
             self.browser.wait("no banner", "return document.querySelector('#banner').innerText === ''")
-            self.assertEqual((self.browser.run("return window.marker"), self.browser.text("#replica").split()[0]), (1, "leads"))
+            self.assertEqual((self.browser.run("return window.marker"), self.browser.text("#replica").split()[0]), (1, "leader"))
             second.stop()
 
     def wait_leading(self, daemon):
@@ -599,22 +599,22 @@ class Credentials(Case):
         daemon.headers = admin
         base = f"http://127.0.0.1:{daemon.port}"
         self.open(base=base)
-        self.heading("Who are you?")
+        self.heading("Sign in")
         self.assertEqual(self.browser.text("#replica"), "")
         self.browser.run("document.querySelector('#token').focus()")
         self.browser.keys(*"wrong-token-is-wrong", "Enter")
-        self.browser.wait_text("This token is not known here.")
+        self.browser.wait_text("The token is not valid.")
         self.browser.run("const t = document.querySelector('#token'); t.value = ''; t.focus()")
         self.browser.keys(*"a-token-of-a-reader", "Enter")
-        self.heading("holdfast leads")
+        self.heading("holdfast is the leader")
         self.assertEqual(self.browser.run("return [sessionStorage.getItem('token'), localStorage.length, document.cookie, location.href]"),
                          ["a-token-of-a-reader", 0, "", base + "/#/"])
         self.browser.run("location.hash = '#/audit'")
-        self.browser.wait_text("Your role may not see this.")
+        self.browser.wait_text("Your role does not have permission")
         self.browser.run("location.reload()")
-        self.browser.wait_text("Your role may not see this.")
+        self.browser.wait_text("Your role does not have permission")
         self.browser.run("document.querySelector('#foot button').click()")
-        self.heading("Who are you?")
+        self.heading("Sign in")
         self.assertIsNone(self.browser.run("return sessionStorage.getItem('token')"))
 
 
