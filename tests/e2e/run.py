@@ -1,16 +1,16 @@
-"""The tour that ./run takes: a real Flink on Holdfast loses its leading JobManager and goes on.
+"""The demo of ./run: a Flink cluster on Holdfast loses its leading JobManager and continues.
 
-Two JobManagers, one TaskManager, a stateful job with a checkpoint every second. The leading JobManager gets kill -9;
-the standby must lead within a second, restore the newest acknowledged checkpoint and go on making new ones. With
---once the job is cancelled at the end and every file it leaves is accounted for.
+The cluster has two JobManagers, one TaskManager and a stateful job with a checkpoint every second. After kill -9 of the leading
+JobManager, the standby must lead within a second, restore the newest acknowledged checkpoint and complete new checkpoints. With
+--once, the job is then cancelled and every file that it leaves is accounted for.
 
-With --unmodified it is a Flink without our jar, on ZooKeeper servers that it reaches through holdfastd; with --without-zookeeper
-too, holdfastd takes their place.
+With --unmodified, stock Flink reaches ZooKeeper through holdfastd; with --without-zookeeper as well, holdfastd replaces ZooKeeper.
 
-With --replicas 3 Holdfast itself fails over, too: its leading replica is killed, ended in order, and put to sleep beyond its
-lease. The JobManager goes on leading, and the job goes on, without a restart.
+With --replicas 3, the leading replica is also killed, stopped, and paused for longer than its lease. The JobManager must keep its
+leadership, and the job must not restart.
+
+Started directly, this module uses the existing build and the complete plugin. ./run starts it through quick_start.py.
 """
-import argparse
 import os
 import subprocess
 import time
@@ -30,34 +30,33 @@ FAILOVER_LIMIT_MS = {"holdfast": 1000, "door": 3000, "alone": 3000}  # by --ha; 
 LEASE_MS = 4000
 
 
-def arguments():
-    parser = Parser("run", "Shows a JobManager failover of a real Flink on Holdfast.", "the figures")
-    parser.add_argument("--once", action="store_true", help="exit by itself; 0 only if everything held")
+def arguments(words=None):
+    parser = Parser("run", "Shows a JobManager failover of a real Flink cluster on Holdfast.", "the results")
+    parser.add_argument("--once", action="store_true", help="exit after the failover; exit code 0 only if all checks passed")
     parser.add_argument("--ha", choices=("holdfast", "zookeeper"), default="holdfast",
-                        help="zookeeper: the same with Flink's own HA, to compare")
+                        help="zookeeper: use Flink's own HA, for comparison")
     parser.add_argument("--unmodified", dest="ha", action="store_const", const="door",
-                        help="a Flink without our jar, on ZooKeeper behind holdfastd (docs/concepts/zookeeper-endpoint.md)")
-    parser.add_argument("--without-zookeeper", action="store_true", help="with --unmodified: holdfastd takes the place of ZooKeeper")
-    parser.add_argument("--replicas", type=int, default=1, help="of holdfastd; more than 1 elect their leader; default 1")
-    parser.add_argument("--election", choices=sorted(ELECTIONS), help="of the replicas; default zookeeper")
+                        help="run stock Flink on ZooKeeper, with holdfastd as a proxy (docs/concepts/zookeeper-endpoint.md)")
+    parser.add_argument("--without-zookeeper", action="store_true", help="with --unmodified: holdfastd replaces ZooKeeper")
+    parser.add_argument("--replicas", type=int, default=1, help="number of holdfastd replicas; default 1")
+    parser.add_argument("--election", choices=sorted(ELECTIONS), help="election backend of the replicas; default zookeeper")
     parser.add_argument("--store", choices=places.PLACES, default="file",
-                        help="where holdfastd and Flink keep their files: folders, an S3 server or an HDFS; default file")
-    parser.add_argument("--check-arguments", action="store_true", help=argparse.SUPPRESS)
-    args = parser.parse_args()
+                        help="storage for holdfastd and Flink: local directories, or a server that the demo starts; default file")
+    args = parser.parse_args(words)
     if args.without_zookeeper:
         if args.ha != "door":
-            parser.error("--without-zookeeper goes with --unmodified")
+            parser.error("--without-zookeeper requires --unmodified")
         args.ha = "alone"
     if args.replicas < 1 or args.replicas > 9:
         parser.error("--replicas is a number from 1 to 9")
     if args.election and args.replicas == 1:
         parser.error("--election needs --replicas 2 or more")
     if args.replicas > 1 and args.ha != "holdfast":
-        parser.error("--replicas go neither with --ha zookeeper nor with --unmodified")
+        parser.error("--replicas cannot be combined with --ha zookeeper or --unmodified")
     if args.json and not args.once:
-        parser.error("--json goes with --once")
+        parser.error("--json requires --once")
     if args.json and args.json != "-" and not os.path.isdir(os.path.dirname(os.path.abspath(args.json))):
-        parser.error(f"the folder of {args.json} does not exist")
+        parser.error(f"the directory of {args.json} does not exist")
     return args
 
 
@@ -187,7 +186,7 @@ def stay(rig, job):
         if "," in rig.ha.endpoints:
             print(f"  {BUILD}/cli/holdfast --endpoint {rig.ha.endpoints} drill")
     elif isinstance(rig.ha, ZooKeeperWithDoor):
-        print(f"  Holdfast  {rig.ha.doors[0].url}/metrics, the door to ZooKeeper at {rig.ha.quorum}\n")
+        print(f"  Holdfast  {rig.ha.doors[0].url}/metrics, proxy for ZooKeeper at {rig.ha.quorum}\n")
     elif isinstance(rig.ha, HoldfastAsZooKeeper):
         print(f"  Holdfast  {rig.ha.door.url}/metrics, for ZooKeeper clients 127.0.0.1:{rig.ha.port}\n")
     print(f"  kill -9 {leader.pid}      # the leading JobManager: see the other one take over")
@@ -219,7 +218,7 @@ def tour(args, result):
             history = History(rig.ha, rig.flink.cluster_id, job).start()
         rig.flink.wait_running(job)
         wait_checkpoints(leader, RETAINED + 1)
-        rig.say(f"job {job} runs and makes checkpoints")
+        rig.say(f"job {job} is running and completes checkpoints")
         fail_over(rig, job, leader, result)
         check_retention(rig, job, result)
         if args.replicas > 1:
@@ -230,16 +229,13 @@ def tour(args, result):
             stay(rig, job)
 
 
-def main():
-    args = arguments()
-    if args.check_arguments:
-        return 0
+def demo(args):
     result = {"flink_version": maven.flink_version(args.flink), "ha": args.ha}
     with reported(args.json, result):
         tour(args, result)
-    print("everything held")
+    print("all checks passed")
     return 0
 
 
 if __name__ == "__main__":
-    main_guard("run", main)
+    main_guard("run", lambda: demo(arguments()))

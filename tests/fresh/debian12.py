@@ -84,18 +84,18 @@ def prove(work, figures, is_ci):
         return
     say("./run --once --json")
     lines = machine.run(work / "run.log", "/srv/holdfast", "host", "./run", "--once", "--json", "/srv/run.json")
-    installed_at, building_at = at(lines, r"^run: configuring"), at(lines, r"^run: building")
-    running_at = at(lines, r"^\[ +0\.\d s\]")
-    cluster_at = at(lines, r"^\[.*starting holdfastd")
+    installed_at, running_at = at(lines, r"^run: preparing"), at(lines, r"^\[ +0\.\d s\]")
     figures.update({
-        "install_s": round(installed_at, 1), "build_s": round(running_at - building_at, 1),
-        "jars_s": round(cluster_at - running_at, 1), "first_run_s": round(lines[-1][0] - cluster_at, 1),
+        "install_s": round(installed_at, 1), "build_s": round(at(lines, r"^run: .* finished building") - installed_at, 1),
+        "jars_s": round(at(lines, r"^run: .* finished preparing Flink") - installed_at, 1),  # concurrent with the build
+        "first_run_s": round(lines[-1][0] - running_at, 1),
         "run_total_s": round(lines[-1][0], 1), "packages_after": installed(root),
         "run": json.loads((root / "srv/run.json").read_text("utf-8")),
     })
     say("./run --once again, with a loopback network only")
     lines = machine.run(work / "again.log", "/srv/holdfast", "loopback", "./run", "--once", "--json", "/srv/again.json")
     figures["second_run_total_s"] = round(lines[-1][0], 1)
+    machine.run(work / "install.log", "/srv/holdfast", "host", "scripts/install")
     machine.run(work / "fetch.log", "/srv/holdfast", "host", *table.script("tests/fetch.py", *table.FETCHES["fetch, plugin"]))
     say("./test quick, with a loopback network only")
     lines = machine.run(work / "quick.log", "/srv/holdfast", "loopback", "./test", "quick")

@@ -1,4 +1,4 @@
-"""Jars made by Maven: a Flink's class path, the test job, the plugin. Each is made once and kept."""
+"""Downloaded and built JARs: Flink's class path, the test job and the plugin. Each is created once and cached."""
 import os
 import shutil
 import subprocess
@@ -6,7 +6,7 @@ import threading
 from pathlib import Path
 
 from deploy.release import versions
-from tests.lib import cache
+from tests.lib import cache, javac
 from tests.lib.failure import Failure
 from tests.lib.paths import CACHE, FIXTURE, ROOT
 
@@ -106,12 +106,24 @@ def released(what, group, artifact, version):
 
 
 def job_jar():
-    """The jar with the test job and the metadata oracle."""
+    """The test job and the metadata oracle. Compiled against Flink 1.20 and run unchanged on every version, so that comparisons
+    between versions use the same program."""
+    return _jar_for_1_20("flink-test-job", [FIXTURE / "job"])
+
+
+def plugin_jar_for_1_20():
+    """The plugin's modules for Flink 1.20 only. Unlike plugin_jar(), this downloads no other Flink version."""
+    return _jar_for_1_20("holdfast-flink-for-1.20", [PLUGIN / "common", PLUGIN / "v120"])
+
+
+def _jar_for_1_20(name, modules):
+    files = sorted(path for module in modules for path in (module / "src" / "main").rglob("*") if path.is_file())
+    version = FLINK_LINES["1.20"]
+
     def make(scratch):
-        run("the test job", FIXTURE / "job" / "pom.xml", "package", f"-Dout.dir={scratch}")
-        return scratch / "flink-test-job.jar"
-    sources = sorted((FIXTURE / "job" / "src").rglob("*.java")) + [FIXTURE / "job" / "pom.xml"]
-    return cache.kept(f"flink-test-job-{cache.digest(sources)}.jar", make)
+        classes = javac.classes(name, [path for path in files if path.suffix == ".java"], f"{flink_lib(version)}/*", scratch / "classes")
+        return javac.jar(scratch / "made.jar", classes, *(module / "src" / "main" / "resources" for module in modules))
+    return cache.kept(f"{name}-{cache.digest(files, version)}.jar", make)
 
 
 def plugin_jar():

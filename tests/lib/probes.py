@@ -1,9 +1,7 @@
 """Java of the tests that runs beside the plugin: compiled once, and again when it or the plugin has changed."""
-import subprocess
 from pathlib import Path
 
-from tests.lib import cache, maven
-from tests.lib.failure import Failure
+from tests.lib import cache, javac, maven
 from tests.lib.paths import ROOT
 
 IT = ROOT / "flink" / "it"
@@ -23,11 +21,7 @@ def compiled(source: Path) -> Path:
     jars = _jars()
 
     def make(scratch: Path) -> Path:
-        done = subprocess.run(["javac", "--release", "11", "-cp", jars, "-d", scratch / "classes", source], stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, check=False)
-        if done.returncode:
-            raise Failure(f"{source} cannot be compiled: {(done.stderr.strip().splitlines() or ['no message'])[0]}")
-        return scratch / "classes"
+        return javac.classes(str(source), [source], jars, scratch / "classes")
     return cache.kept(f"{source.stem}-{cache.digest([source, maven.plugin_jar()])}", make)
 
 
