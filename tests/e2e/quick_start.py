@@ -17,7 +17,7 @@ from tests.lib.paths import BUILD, ROOT
 from tests.lib.rig import main_guard
 
 OWN_BUILD = ROOT / "build" / "run"
-#: Unoptimized and without debug information, which takes a third of the time of a release build.
+#: Unoptimized and without debug information, for the shortest build time.
 CMAKE_SETTINGS = ["-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0", "-DHF_PACKAGES=OFF"]
 PROGRESS_S = 30
 
