@@ -31,6 +31,7 @@ NEEDED = {"debian12": {"mmdebstrap": "mmdebstrap", "ip": "iproute2"}, "debian13"
           "image": {"skopeo": "skopeo", "umoci": "umoci"}, "rpm": {"rpm2archive": "rpm"}}
 #: $1: the words that start the daemon; $2: those before the CLI's path; $3: the CLI; $4: a folder.
 SERVES = """set -e
+export HOME=$4
 $1 -D listen=127.0.0.1:7070 -D store=file://$4/store >"$4/log" 2>&1 &
 until $2 $3 status >"$4/status" 2>&1 && grep -q leading "$4/status"; do
     kill -0 $! || { cat "$4/log"; exit 1; }

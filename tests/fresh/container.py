@@ -27,6 +27,7 @@ WITHOUT = ("/usr/share/man", "/usr/share/doc", "/usr/share/locale", "/usr/share/
 #: In the image, as its user: the daemon serves with its default settings.
 SERVES = """
 set -e
+export HOME=/var/lib/holdfast
 cd /tmp
 {entrypoint} >log 2>&1 &
 for try in $(seq 600); do
