@@ -107,7 +107,7 @@ static enum hf_status unknown_store(const char *url, struct hf_error *err)
 
     hf_registry_examples(false, examples);
     return hf_error_set(err, HF_INVALID,
-                        "store: '%.200s' names no store that this build knows; use %s", url,
+                        "store: '%.200s' is not a store URI that this build supports; use %s", url,
                         examples);
 }
 
@@ -143,8 +143,7 @@ static enum hf_status election_find(const char *name, size_t *out, struct hf_err
     }
     return hf_error_set(
         err, HF_INVALID,
-        "election: '%.64s' is not known to this build; use standalone, zookeeper or "
-        "kubernetes",
+        "election: '%.64s' is not supported by this build; use standalone, zookeeper or kubernetes",
         name);
 }
 

@@ -44,7 +44,7 @@ struct page {
 static bool page_is_in_order(char *last, const struct page *page, struct hf_error *err)
 {
     if (last[0] != '\0' && strcmp(last, page->key) >= 0) {
-        hf_error_set(err, HF_UNAVAILABLE, "the list is not in the order of names");
+        hf_error_set(err, HF_UNAVAILABLE, "the listing is not sorted by name");
         return false;
     }
     memcpy(last, page->key, sizeof page->last);
@@ -82,7 +82,7 @@ static bool page_add(struct page *page, struct hf_error *err)
     page->has_size = false;
     page->modified_ms = 0;
     if (!is_whole)
-        hf_error_set(err, HF_UNAVAILABLE, "the list has an entry without key or size");
+        hf_error_set(err, HF_UNAVAILABLE, "the listing has an entry without a key or size");
     return is_whole && is_added;
 }
 
@@ -186,19 +186,21 @@ static void list_parse(struct hf_object_op *op)
         hf_object_op_end(op, hf_error_set(&op->error, HF_NO_MEMORY, "%s: no memory for a list",
                                           op->store->dialect->name));
     } else if (status != HF_OK || !page.is_whole) {
-        hf_object_op_odd_answer(op, status != HF_OK ? error.text : "what came is not a list");
+        hf_object_op_odd_answer(
+            op, status != HF_OK ? error.text : "the response is not an object listing");
     } else if (!page.is_cut || op->req->entry_count > 0) {
         op->req->more = page.is_cut;
         hf_object_op_end(op, HF_OK);
     } else if (page.last[0] == '\0' && page.last_folder[0] == '\0') {
-        hf_object_op_odd_answer(op, "a page without a key to go on from");
+        hf_object_op_odd_answer(op, "a truncated listing has no continuation key");
     } else if (!list_go_on(&page)) {
         hf_object_op_no_memory(op);
     } else if (++op->rounds <= LIST_ROUNDS_MAX) {
         /* The page held nothing but foreign keys, behind which the caller could not go on. */
         hf_object_op_try(op);
     } else {
-        hf_object_op_odd_answer(op, "too many foreign keys");
+        hf_object_op_odd_answer(op,
+                                "the listing has too many keys that do not belong to the store");
     }
 }
 

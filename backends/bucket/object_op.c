@@ -362,8 +362,8 @@ static void advise_for_cause(struct hf_object_op *op, enum hf_http_cause cause,
         snprintf(advice, sizeof advice, "; check %s.ca-file and %s.endpoint", name, name);
         break;
     case HF_HTTP_CAUSE_TLS:
-        snprintf(advice, sizeof advice, "; does %s.endpoint speak TLS? check %s.ca-file", name,
-                 name);
+        snprintf(advice, sizeof advice, "; check that %s.endpoint uses TLS, and check %s.ca-file",
+                 name, name);
         break;
     case HF_HTTP_CAUSE_TIME:
         if (!op->http.is_connected)
@@ -501,8 +501,8 @@ static void store_set_unfit(struct hf_object_store *store, enum hf_status status
 {
     store->fitness = IS_UNFIT;
     hf_error_set(&store->unfit, status,
-                 "%s: bucket %s keeps versions of objects, and there put-if-absent is not "
-                 "enforced: use a bucket without versioning (a suspended one has it still)",
+                 "%s: bucket %s has versioning, so put-if-absent is not enforced: use a bucket on "
+                 "which versioning was never enabled (suspending it is not enough)",
                  store->dialect->name, store->bucket);
     hf_log_error("objects.bucket_is_versioned", "store=%s bucket=%s", store->dialect->name,
                  store->bucket);
@@ -526,8 +526,8 @@ static bool op_tell_versioned(struct hf_object_op *op)
         return false;
     store->has_told_versioned = true;
     hf_log_warn("objects.bucket_is_versioned",
-                "store=%s bucket=%s advice=\"removed objects are kept as versions and cost; switch "
-                "versioning off or add a lifecycle rule for old versions\"",
+                "store=%s bucket=%s advice=\"deleted objects are kept as versions and still incur "
+                "storage costs; disable versioning or add a lifecycle rule for old versions\"",
                 store->dialect->name, store->bucket);
     return false;
 }
@@ -562,7 +562,7 @@ static void versioning_judge(struct hf_object_op *op)
             hf_object_op_end(op, status);
         } else if (status != HF_OK) {
             hf_object_op_odd_answer(op,
-                                    "what came does not tell whether the bucket has versioning");
+                                    "the response does not show whether the bucket has versioning");
         } else {
             if (is_versioned)
                 store_set_unfit(store, HF_INVALID);
@@ -641,11 +641,12 @@ static void read_take(struct hf_object_op *op, uint64_t size)
 
     op->req->size = size;
     if (wanted > op->limit) {
-        hf_object_op_end(op, hf_error_set(&op->error, HF_TOO_LARGE,
-                                          "%s: '%s' has %" PRIu64 " bytes to read, over %zu",
-                                          op->store->dialect->name, op->name, wanted, op->limit));
+        hf_object_op_end(
+            op, hf_error_set(&op->error, HF_TOO_LARGE,
+                             "%s: '%s' has %" PRIu64 " bytes to read, more than the limit of %zu",
+                             op->store->dialect->name, op->name, wanted, op->limit));
     } else if (op->http.response.size != wanted) {
-        hf_object_op_odd_answer(op, "an answer of another length than it says");
+        hf_object_op_odd_answer(op, "the body size differs from the length in the response header");
     } else {
         op->req->data = op->http.response;
         op->req->data.limit = SIZE_MAX / 4;
@@ -665,7 +666,7 @@ static void read_judge(struct hf_object_op *op)
         if (!content_range_parse(op->content_range, &from, &to, &size) || from != op->offset ||
             to < from || to - from + 1 != op->http.response.size || to >= size ||
             (to - from + 1 != op->want && to + 1 != size))
-            hf_object_op_odd_answer(op, "a part of the object that was not asked for");
+            hf_object_op_odd_answer(op, "the response has a different byte range than requested");
         else
             read_take(op, size);
     } else if (op->http.code == 200) {
@@ -673,7 +674,8 @@ static void read_judge(struct hf_object_op *op)
          */
         if (op->offset > 0 || op->http.response.size > op->want ||
             !hf_object_number(op->content_length, &end, &size) || size != op->http.response.size)
-            hf_object_op_odd_answer(op, "ranges are not served, or the length is not told");
+            hf_object_op_odd_answer(
+                op, "the server does not support range requests, or sent no content length");
         else
             read_take(op, size);
     } else if (op->http.code == 416) {
@@ -702,7 +704,7 @@ static void size_judge(struct hf_object_op *op)
     } else if (op->http.code != 200) {
         op_refused(op);
     } else if (!hf_object_number(op->content_length, &end, &size)) {
-        hf_object_op_odd_answer(op, "no length is told");
+        hf_object_op_odd_answer(op, "the response has no content length");
     } else if (op->offset > size) {
         hf_object_op_end(op,
                          hf_error_set(&op->error, HF_INVALID, "%s: '%s' ends before byte %" PRIu64,
@@ -711,7 +713,7 @@ static void size_judge(struct hf_object_op *op)
         op->req->size = size;
         hf_object_op_end(op, HF_OK);
     } else {
-        hf_object_op_odd_answer(op, "a range within the object is refused");
+        hf_object_op_odd_answer(op, "the server rejected a valid byte range");
     }
 }
 
@@ -821,7 +823,7 @@ static void op_http_cb(struct hf_http_request *http, enum hf_status status)
     if (status == HF_OK)
         op_judge(op);
     else if (status == HF_TOO_LARGE && op->call == HF_OBJECT_READ)
-        hf_object_op_odd_answer(op, "more than was asked for");
+        hf_object_op_odd_answer(op, "the response has more bytes than requested");
     else
         op_cut(op);
 }

@@ -189,16 +189,16 @@ static enum hf_status store_take_names(struct hf_object_store *store,
     const char *prefix = options->prefix != NULL ? options->prefix : "";
 
     if (!text_is_of(options->bucket, SMALL_AND_DIGITS LARGE ".-_", 3, BUCKET_MAX))
-        return hf_error_set(err, HF_INVALID, "store: '%.100s' is not the name of a bucket",
+        return hf_error_set(err, HF_INVALID, "store: '%.100s' is not a valid bucket name",
                             options->bucket);
     if (!text_is_of(options->region, SMALL_AND_DIGITS LARGE "-_", 1, HF_OBJECT_REGION_MAX - 1))
-        return hf_error_set(err, HF_INVALID, "%s.region: '%.100s' is not the name of a region",
-                            name, options->region);
+        return hf_error_set(err, HF_INVALID, "%s.region: '%.100s' is not a valid region name", name,
+                            options->region);
     if (prefix[0] != '\0' &&
         (strlen(prefix) > HF_OBJECT_PREFIX_MAX || !hf_blob_name_is_valid(prefix)))
         return hf_error_set(err, HF_INVALID,
-                            "store: '%.100s' in %s://bucket/prefix is not of at most %d letters, "
-                            "digits and ._- in segments between /",
+                            "store: '%.100s' is not a valid prefix for %s://bucket/prefix; use at "
+                            "most %d letters, digits and ._- in segments separated by /",
                             prefix, name, HF_OBJECT_PREFIX_MAX);
     snprintf(store->bucket, sizeof store->bucket, "%s", options->bucket);
     snprintf(store->region, sizeof store->region, "%s", options->region);
@@ -293,7 +293,7 @@ enum hf_status hf_object_store_open(struct hf_blob **out_blob, uv_loop_t *loop,
     STAILQ_INIT(&store->removals);
     STAILQ_INIT(&store->unchecked);
     if (part_bytes < HF_OBJECT_PART_MIN || part_bytes > PART_BYTES_MAX)
-        return hf_error_set(err, HF_INVALID, "%s.part-size: %" PRIu64 " is not from %d to %d",
+        return hf_error_set(err, HF_INVALID, "%s.part-size: %" PRIu64 " is not between %d and %d",
                             options->dialect->name, part_bytes, HF_OBJECT_PART_MIN, PART_BYTES_MAX);
     store->part_bytes = (size_t)part_bytes;
     status = store_take_names(store, options, err);

@@ -175,7 +175,8 @@ static void writer_part_cb(struct hf_object_op *op, enum hf_status status)
     struct hf_error error = op->error;
 
     if (status == HF_OK && (op->etag[0] == '\0' || op->fields[0].is_cut))
-        status = hf_error_set(&error, HF_UNAVAILABLE, "%s: a part of '%s' got no ETag",
+        status = hf_error_set(&error, HF_UNAVAILABLE,
+                              "%s: the server returned no ETag for a part of '%s'",
                               w->base.blob->ops->scheme, w->name);
     if (status == HF_OK && ++w->parts > PARTS_MAX)
         status = hf_error_set(&error, HF_TOO_LARGE, "%s: '%s' has too many parts",
@@ -229,8 +230,9 @@ static void writer_initiated_cb(struct hf_object_op *op, enum hf_status status)
         status =
             hf_s3_xml_parse(hf_buf_bytes(&op->http.response), upload_take_cb, w->upload_id, &error);
     if (status == HF_OK && w->upload_id[0] == '\0')
-        status = hf_error_set(&error, HF_UNAVAILABLE, "%s: an upload of '%s' got no id",
-                              w->base.blob->ops->scheme, w->name);
+        status =
+            hf_error_set(&error, HF_UNAVAILABLE, "%s: the server returned no upload ID for '%s'",
+                         w->base.blob->ops->scheme, w->name);
     if (status == HF_CORRUPT)
         status = HF_UNAVAILABLE;
     hf_object_op_free(op);

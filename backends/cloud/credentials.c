@@ -116,7 +116,7 @@ static void credentials_turn_cb(uv_timer_t *turn)
     if (c->closing)
         hf_error_set(&error, HF_CANCELED, "credentials: closed");
     else if (status != HF_OK && error.text[0] == '\0')
-        hf_error_set(&error, HF_UNAVAILABLE, "credentials: those of %s have expired",
+        hf_error_set(&error, HF_UNAVAILABLE, "credentials: the credentials from %s have expired",
                      c->source.type->name);
     c->waiting = NULL;
     while (wait != NULL) {
@@ -143,8 +143,9 @@ static void refresh_end(struct hf_s3_credentials *c, enum hf_status status)
         c->got_ms = hf_clock_now_ms();
         c->error = (struct hf_error){0};
         if (keys_have_ended(&c->keys))
-            status = hf_error_set(&c->error, HF_UNAVAILABLE,
-                                  "it gives keys that have ended; is this machine's clock right?");
+            status = hf_error_set(
+                &c->error, HF_UNAVAILABLE,
+                "the returned credentials have already expired; check this host's clock");
         else
             hf_log_debug("credentials.taken", "store=%s source=%s expires=%llu", settings, name,
                          (unsigned long long)c->keys.expires_s);
@@ -152,15 +153,15 @@ static void refresh_end(struct hf_s3_credentials *c, enum hf_status status)
     c->is_away = status != HF_OK && status != HF_FORBIDDEN;
     if (status != HF_OK && !c->closing) {
         if (c->is_guess && !c->has_keys)
-            hf_error_wrap(
-                &c->error, HF_UNAVAILABLE,
-                "no keys are configured, in %s.access-key or elsewhere; credentials of %s",
-                settings, name);
+            hf_error_wrap(&c->error, HF_UNAVAILABLE,
+                          "no credentials are configured in %s.access-key or any other source; "
+                          "credentials from %s",
+                          settings, name);
         else
-            hf_error_wrap(&c->error, HF_UNAVAILABLE, "credentials of %s", name);
+            hf_error_wrap(&c->error, HF_UNAVAILABLE, "credentials from %s", name);
         hf_log_warn("credentials.failed", "store=%s source=%s keys=%s error=%s", settings, name,
                     !keys_are_usable(c)         ? "none"
-                    : keys_have_ended(&c->keys) ? "used past their end"
+                    : keys_have_ended(&c->keys) ? "expired"
                                                 : "valid",
                     hf_log_quote(c->error.text).text);
     }
@@ -356,12 +357,11 @@ static enum hf_status type_choose(struct hf_s3_credentials *c, struct hf_error *
     if (strcmp(name, "auto") == 0) {
         source->type = type_guess(source);
         c->is_guess = source->type == &hf_s3_keys_instance;
-        return source->type != NULL
-                   ? HF_OK
-                   : hf_error_set(err, HF_INVALID,
-                                  "%s.credentials: no keys are configured, and %s forbids to ask "
-                                  "the machine for some",
-                                  settings, source->words->metadata_off_variable);
+        return source->type != NULL ? HF_OK
+                                    : hf_error_set(err, HF_INVALID,
+                                                   "%s.credentials: no credentials are configured, "
+                                                   "and %s disables the instance metadata service",
+                                                   settings, source->words->metadata_off_variable);
     }
     for (size_t i = 0; i < HF_COUNT_OF(types); i++) {
         if (strcmp(types[i]->name, name) == 0) {

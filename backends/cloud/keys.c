@@ -50,7 +50,7 @@ static const struct hf_s3_words words[] = {
             .metadata_fields = {"AccessKeyId", "SecretAccessKey", "Token"},
             .metadata_ttl_header = "X-aws-ec2-metadata-token-ttl-seconds",
             .metadata_token_header = "X-aws-ec2-metadata-token",
-            .no_role = "the machine has no role: attach an instance profile",
+            .no_role = "the instance has no IAM role: attach an instance profile",
         },
     [HF_S3_ALIYUN] =
         {
@@ -78,7 +78,7 @@ static const struct hf_s3_words words[] = {
             .metadata_ttl_header = "X-aliyun-ecs-metadata-token-ttl-seconds",
             .metadata_token_header = "X-aliyun-ecs-metadata-token",
             .metadata_token_is_optional = true,
-            .no_role = "the machine has no role: attach a RAM role to the instance",
+            .no_role = "the instance has no RAM role: attach one",
         },
 };
 
@@ -130,7 +130,7 @@ enum hf_status hf_s3_file_read(const char *path, char **out_text, struct hf_erro
     if (n < 0 || size == HF_S3_FILE_MAX) {
         hf_s3_file_free(text);
         return hf_error_set(err, HF_UNAVAILABLE, "'%.200s': %s", path,
-                            n < 0 ? strerror(error) : "too long");
+                            n < 0 ? strerror(error) : "the file is too large");
     }
     *out_text = text;
     return HF_OK;
@@ -178,7 +178,8 @@ enum hf_status hf_s3_answer_check(const struct hf_s3_source *source,
     bool is_refusal = code >= 400 && code < 500 && code != 408 && code != 429 &&
                       strncmp(said.code, "Throttling", 10) != 0 &&
                       strcmp(said.code, "IDPCommunicationError") != 0;
-    return hf_error_set(err, is_refusal ? HF_FORBIDDEN : HF_UNAVAILABLE, "%s answered %d%s%s%s%s",
-                        source->endpoint, code, said.code[0] != '\0' ? " " : "", said.code,
+    return hf_error_set(err, is_refusal ? HF_FORBIDDEN : HF_UNAVAILABLE,
+                        "%s returned HTTP %d%s%s%s%s", source->endpoint, code,
+                        said.code[0] != '\0' ? " " : "", said.code,
                         said.message[0] != '\0' ? " " : "", said.message);
 }

@@ -80,14 +80,14 @@ static enum hf_status profile_parse(const struct hf_s3_words *words, char *text,
     }
     if (!fits)
         return hf_error_set(err, HF_CORRUPT,
-                            "a key of profile '%.64s' is too long, or has a carriage return in it",
+                            "a key of profile '%.64s' is too long or contains a carriage return",
                             name);
     if (out->access_key[0] != '\0' && out->secret_key[0] != '\0')
         return HF_OK;
     if (profile->way != NULL)
         return hf_error_set(err, HF_NOT_FOUND,
-                            "profile '%.64s' gets its keys by %s, which is not supported: put keys "
-                            "there, or name another source in %s.credentials",
+                            "profile '%.64s' uses %s, which is not supported: add static keys to "
+                            "the profile, or select another source with %s.credentials",
                             name, profile->way, words->settings);
     return hf_error_set(err, HF_NOT_FOUND, "no %s and %s in profile '%.64s'", fields[0], fields[1],
                         name);

@@ -49,9 +49,10 @@ enum hf_status hf_s3_keys_of_instance(enum hf_s3_vendor vendor, const void *data
     out->expires_s = expires_ms / 1000;
     enum hf_status status = HF_OK;
     if (!ok && code != NULL && strcmp(code, "Success") != 0)
-        status = hf_error_set(err, HF_FORBIDDEN, "no keys, but %.64s", code);
+        status =
+            hf_error_set(err, HF_FORBIDDEN, "the credential request failed with code %.64s", code);
     else if (!ok)
-        status = hf_error_set(err, HF_CORRUPT, "an answer without keys");
+        status = hf_error_set(err, HF_CORRUPT, "the response contains no credentials");
     return status;
 }
 
@@ -107,10 +108,11 @@ static enum hf_status container_check(struct hf_s3_source *source, struct hf_err
         address = (const struct sockaddr *)(const void *)&four;
     if (address == NULL || is_agent(address))
         return HF_OK;
-    return hf_error_set(err, HF_INVALID,
-                        "%s: '%s' may not be asked without TLS: use https, or an address of "
-                        "loopback, ECS (169.254.170.2) or EKS (169.254.170.23, [fd00:ec2::23])",
-                        source->words->container_variable, source->endpoint);
+    return hf_error_set(
+        err, HF_INVALID,
+        "%s: '%s' is not allowed without TLS: use https, a loopback address, or the address of ECS "
+        "(169.254.170.2) or EKS (169.254.170.23, [fd00:ec2::23])",
+        source->words->container_variable, source->endpoint);
 }
 
 /* Splits the URL into endpoint and path, since the path may be a secret and errors show the
@@ -126,10 +128,10 @@ static enum hf_status container_prepare(struct hf_s3_source *source, struct hf_s
     if (path != NULL) {
         source->endpoint = hf_strdup(ecs);
     } else if (url == NULL) {
-        return hf_error_set(err, HF_INVALID, "%s.credentials: container needs %s", w->settings,
+        return hf_error_set(err, HF_INVALID, "%s.credentials: container requires %s", w->settings,
                             w->container_variable);
     } else if (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) {
-        return hf_error_set(err, HF_INVALID, "%s: it does not begin with http:// or https://",
+        return hf_error_set(err, HF_INVALID, "%s: the URL must start with http:// or https://",
                             w->container_variable);
     } else {
         const char *host = strstr(url, "://") + 3;
@@ -254,7 +256,9 @@ static enum hf_status role_take(struct hf_s3_source *source, const struct hf_htt
     hf_auto_buf struct hf_buf role = HF_BUF(ROLE_MAX);
 
     enum hf_status status =
-        line_take(&role, answer) ? HF_OK : hf_error_set(err, HF_CORRUPT, "a role without a name");
+        line_take(&role, answer)
+            ? HF_OK
+            : hf_error_set(err, HF_CORRUPT, "the response contains no valid role name");
     if (status == HF_OK && (answer->code == 404 || role.size == 1))
         status = hf_error_set(err, HF_FORBIDDEN, "%s", source->words->no_role);
     if (status == HF_OK)
@@ -284,7 +288,7 @@ static enum hf_status instance_next(struct hf_s3_source *source,
         return hf_s3_keys_of_instance(source->words->vendor, answer->response.data,
                                       answer->response.size, out, err);
     if (!has_none && !line_take(&source->token, answer))
-        return hf_error_set(err, HF_CORRUPT, "metadata service: a long token");
+        return hf_error_set(err, HF_CORRUPT, "metadata service: the token is too long");
     instance_ask(source, STEP_ROLE, NULL);
     return HF_OK;
 }

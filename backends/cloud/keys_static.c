@@ -21,13 +21,13 @@ static enum hf_status static_prepare(struct hf_s3_source *source, struct hf_s3_k
 
     if (hf_sdk_setting(options->access_key, NULL) == NULL ||
         hf_sdk_setting(options->secret_key, NULL) == NULL)
-        return hf_error_set(err, HF_INVALID, "%s.access-key and %s.secret-key go together",
+        return hf_error_set(err, HF_INVALID, "%s.access-key and %s.secret-key must be set together",
                             settings, settings);
     if (!hf_s3_keys_set(keys, options->access_key, options->secret_key, options->session_token))
-        return hf_error_set(err, HF_INVALID,
-                            "%s.access-key, its secret key or its token is too long or has odd "
-                            "bytes",
-                            settings);
+        return hf_error_set(
+            err, HF_INVALID,
+            "%s.access-key, its secret key or its token is too long or contains invalid characters",
+            settings);
     return HF_OK;
 }
 
@@ -57,13 +57,14 @@ static enum hf_status environment_prepare(struct hf_s3_source *source, struct hf
             continue;
         if (!hf_s3_keys_set(keys, access_key, secret_key,
                             hf_sdk_setting(NULL, w->session_token_variables[i])))
-            return hf_error_set(err, HF_INVALID,
-                                "%s, its secret key or its token is too long or has odd bytes",
-                                w->access_key_variables[i]);
+            return hf_error_set(
+                err, HF_INVALID,
+                "%s, its secret key or its token is too long or contains invalid characters",
+                w->access_key_variables[i]);
         return HF_OK;
     }
-    return hf_error_set(err, HF_INVALID, "%s.credentials: environment needs %s and %s", w->settings,
-                        w->access_key_variables[0], w->secret_key_variables[0]);
+    return hf_error_set(err, HF_INVALID, "%s.credentials: environment requires %s and %s",
+                        w->settings, w->access_key_variables[0], w->secret_key_variables[0]);
 }
 
 const struct hf_s3_source_type hf_s3_keys_environment = {

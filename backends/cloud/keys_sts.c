@@ -46,7 +46,7 @@ static bool sts_take_cb(void *arg, const char *path, const char *text, struct hf
     if (expires_ms > 0)
         out->expires_s = expires_ms / 1000;
     if (!ok)
-        hf_error_set(err, HF_CORRUPT, "STS: an odd %.32s", path);
+        hf_error_set(err, HF_CORRUPT, "STS: invalid %.32s in the response", path);
     return ok;
 }
 
@@ -61,7 +61,7 @@ enum hf_status hf_s3_keys_of_sts(enum hf_s3_vendor vendor, const void *data, siz
     if (status != HF_OK)
         return status;
     if (out->access_key[0] == '\0' || out->secret_key[0] == '\0' || out->expires_s == 0)
-        return hf_error_set(err, HF_CORRUPT, "STS: an answer without keys");
+        return hf_error_set(err, HF_CORRUPT, "STS: the response contains no credentials");
     return HF_OK;
 }
 
@@ -85,7 +85,7 @@ static enum hf_status sts_prepare(struct hf_s3_source *source, struct hf_s3_keys
     (void)keys;
     if (!sts_is_there(source) ||
         (w->provider_variable != NULL && hf_sdk_setting(NULL, w->provider_variable) == NULL))
-        return hf_error_set(err, HF_INVALID, "%s.credentials: web-identity needs %s%s%s and %s",
+        return hf_error_set(err, HF_INVALID, "%s.credentials: web-identity requires %s%s%s and %s",
                             w->settings, w->role_variable, w->provider_variable != NULL ? ", " : "",
                             w->provider_variable != NULL ? w->provider_variable : "",
                             w->token_file_variable);

@@ -46,7 +46,7 @@ static void parse_start_cb(void *arg, const XML_Char *name, const XML_Char **att
         return;
     }
     if (p->depth == HF_S3_XML_DEPTH_MAX || at + strlen(local) + 3 > sizeof p->path) {
-        parse_fail(p, HF_CORRUPT, "XML is nested too deep");
+        parse_fail(p, HF_CORRUPT, "XML is nested too deeply");
         return;
     }
     int n = snprintf(p->path + at, sizeof p->path - at, "%s%s", at > 0 ? "/" : "", local);
@@ -61,7 +61,7 @@ static void parse_text_cb(void *arg, const XML_Char *text, int size)
 
     if (!hf_buf_append(&p->text, text, (size_t)size))
         parse_fail(p, p->text.failed == HF_NO_MEMORY ? HF_NO_MEMORY : HF_CORRUPT,
-                   "a text in XML is too long");
+                   "an XML text node is too long");
 }
 
 static void parse_end_cb(void *arg, const XML_Char *name)
@@ -99,7 +99,7 @@ static void parse_doctype_cb(void *arg, const XML_Char *name, const XML_Char *sy
     (void)system_id;
     (void)public_id;
     (void)has_subset;
-    parse_fail(arg, HF_CORRUPT, "XML with a document type is not taken");
+    parse_fail(arg, HF_CORRUPT, "XML with a document type declaration is not accepted");
 }
 
 enum hf_status hf_s3_xml_parse(struct hf_bytes document, hf_s3_xml_cb cb, void *arg,

@@ -95,9 +95,9 @@ static void kept_cb(struct hf_blob_req *req, enum hf_status status)
         hf_log_error("store.fault_not_kept", "object=%s error=%s", HF_BLOB_GUARD_FOUND_NAME,
                      hf_log_quote(req->error.text).text);
     hf_error_set(&error, HF_INVALID,
-                 "the server let a put overwrite %s, which was there: two leaders could overwrite "
-                 "each other's records. MinIO does so with several pools of drives; see 'Servers' "
-                 "in docs/concepts/stores.md",
+                 "the server allowed a conditional put to overwrite the existing object %s, so two "
+                 "leaders could overwrite each other's records. MinIO does this with multiple "
+                 "server pools; see 'Servers' in docs/concepts/stores.md",
                  HF_STORE_META_NAME);
     guard_answer(req->arg, HF_INVALID, &error);
 }
@@ -125,11 +125,12 @@ static void guard_judge(struct hf_blob_guard *g)
         hf_blob_create(g->blob, &g->found, HF_BLOB_GUARD_FOUND_NAME,
                        HF_BYTES_OF_STRING(let_through), kept_cb);
     } else if (found == HF_OK) {
-        hf_error_set(&error, HF_INVALID,
-                     "%s is there: the server has let a put overwrite another object. Copy the "
-                     "store to a server without this fault ('holdfast store copy'), or remove that "
-                     "object once this one is repaired; see 'Servers' in docs/concepts/stores.md",
-                     HF_BLOB_GUARD_FOUND_NAME);
+        hf_error_set(
+            &error, HF_INVALID,
+            "%s exists: the server allowed a conditional put to overwrite an object. Copy the "
+            "store to a server without this defect ('holdfast store copy'), or fix the server and "
+            "delete this marker object; see 'Servers' in docs/concepts/stores.md",
+            HF_BLOB_GUARD_FOUND_NAME);
         guard_answer(g, HF_INVALID, &error);
     } else if (found != HF_NOT_FOUND || !was_refused) {
         error = found != HF_NOT_FOUND ? g->found.error : *failed;

@@ -109,7 +109,7 @@ static enum hf_status object_read(const struct object *object, struct hf_blob_re
     uint64_t want = length == 0 || length > left ? left : length;
     if (want > limit)
         return hf_error_set(&req->error, HF_TOO_LARGE,
-                            "%" PRIu64 " bytes of '%s' are wanted, at most %zu are allowed", want,
+                            "cannot read %" PRIu64 " bytes of '%s': the limit is %zu", want,
                             object->name, limit);
     if (!hf_buf_append(&req->data, object->data + offset, (size_t)want))
         return hf_error_set(&req->error, HF_NO_MEMORY, "no memory to read '%s'", object->name);
@@ -223,7 +223,7 @@ static void memory_writer_commit(struct hf_blob_writer *writer, struct hf_blob_r
     enum hf_status status = w->data.failed;
 
     if (status != HF_OK) {
-        hf_error_set(&req->error, status, "a piece of '%s' could not be written", w->name);
+        hf_error_set(&req->error, status, "a part of '%s' could not be written", w->name);
     } else {
         size_t size;
         uint8_t *data = hf_buf_steal(&w->data, &size);

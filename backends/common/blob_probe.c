@@ -23,17 +23,18 @@ static const struct {
     bool is_taken;       /* the put has to be refused */
     const char *promise; /* what is told if it is broken */
 } steps[] = {
-    {ASK_PUT, false, "first", false, "a put under a fresh name is refused"},
-    {ASK_PUT, false, "second", true, "a second put of one name is not refused"},
-    {ASK_READ, false, "first", false, "a read does not give what was put before it"},
+    {ASK_PUT, false, "first", false, "a put of a new object was rejected"},
+    {ASK_PUT, false, "second", true, "a second put of the same object was not rejected"},
+    {ASK_READ, false, "first", false, "a read did not return the data of a preceding put"},
     {ASK_RACE, true, NULL, false, NULL},
-    {ASK_READ, true, "", false, "of racing puts another one is stored than was told so"},
-    {ASK_LIST, false, "", false, "a list does not show, in order, what was put before it"},
+    {ASK_READ, true, "", false,
+     "after concurrent puts, the stored object is not from the put that succeeded"},
+    {ASK_LIST, false, "", false, "a listing did not show previously written objects in order"},
     {ASK_REMOVE, false, NULL, false, NULL},
     {ASK_REMOVE, true, NULL, false, NULL},
-    {ASK_READ, false, NULL, false, "a read shows what was removed before it"},
-    {ASK_READ, true, NULL, false, "a read shows what was removed before it"},
-    {ASK_LIST, false, NULL, false, "a list shows what was removed before it"},
+    {ASK_READ, false, NULL, false, "a read returned a deleted object"},
+    {ASK_READ, true, NULL, false, "a read returned a deleted object"},
+    {ASK_LIST, false, NULL, false, "a listing showed a deleted object"},
     /* After a failure only. */
     {ASK_REMOVE, false, NULL, false, NULL},
     {ASK_REMOVE, true, NULL, false, NULL},
@@ -119,7 +120,7 @@ static void probe_note(struct probe *probe, enum hf_status status, const char *t
 static void probe_broken(struct probe *probe, const char *promise)
 {
     probe_note(probe, HF_INVALID, promise,
-               "records would be lost; Holdfast does not run on such a store");
+               "records would be lost, so Holdfast cannot use this store");
 }
 
 /* Notes a refusal that the network can cause as well: a put that was sent twice is refused because
@@ -140,7 +141,7 @@ static bool probe_answered(struct probe *probe, const struct hf_blob_req *req,
 {
     if (status == HF_OK || status == other)
         return true;
-    probe_note(probe, status, "no answer", req->error.text);
+    probe_note(probe, status, "request failed", req->error.text);
     return false;
 }
 
@@ -215,13 +216,13 @@ static void probe_racer_cb(struct hf_blob_req *req, enum hf_status status)
 
     if (probe_answered(probe, req, status, HF_EXISTS) && status == HF_OK) {
         if (probe->winner >= 0)
-            probe_broken(probe, "of racing puts of one name more than one is let through");
+            probe_broken(probe, "more than one concurrent put of the same object succeeded");
         probe->winner = (int)(racer - probe->racers);
     }
     if (--probe->racers_under_way > 0)
         return;
     if (probe->winner < 0)
-        probe_refused(probe, "of racing puts of one name none is let through");
+        probe_refused(probe, "none of the concurrent puts of the same object succeeded");
     probe_advance(probe);
 }
 

@@ -78,8 +78,8 @@ static enum hf_status way_follow(struct way *way, int link, uid_t owner, const c
 
     if (owner != 0 && owner != geteuid())
         return hf_error_set(err, HF_FORBIDDEN,
-                            "%s: a symbolic link on the way belongs to user %u, and only those of "
-                            "root and of user %u are followed: name the folder itself",
+                            "%s: a symbolic link in the path belongs to user %u, but only links "
+                            "owned by root or user %u are followed: specify the target directory",
                             way->path, (unsigned)owner, (unsigned)geteuid());
     ssize_t size = readlinkat(link, "", target, sizeof target - 1);
     if (size < 0 || ++way->links > LINKS_MAX) {
@@ -196,7 +196,7 @@ enum hf_status hf_safe_open(const char *path, int flags, mode_t mode, int *out_f
         close(fd);
         return hf_error_set(
             err, HF_FORBIDDEN,
-            "%s is not a plain file, or has another name as well: it is not touched", path);
+            "%s is not a regular file or has multiple hard links, so it is left unchanged", path);
     }
     *out_fd = fd;
     return HF_OK;

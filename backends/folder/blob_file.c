@@ -135,7 +135,7 @@ static enum hf_status read_range(struct task *task, int fd, const char *path)
     struct stat st;
 
     if (fstat(fd, &st) != 0)
-        return hf_folder_fail(&task->call, HF_UNAVAILABLE, "look at", path, errno);
+        return hf_folder_fail(&task->call, HF_UNAVAILABLE, "stat", path, errno);
     if (!S_ISREG(st.st_mode))
         return hf_error_set(&task->req->error, HF_NOT_FOUND, "'%s' is not a file", path);
     task->req->size = (uint64_t)st.st_size;
@@ -146,8 +146,8 @@ static enum hf_status read_range(struct task *task, int fd, const char *path)
     uint64_t want = task->length == 0 || task->length > left ? left : task->length;
     if (want > task->limit)
         return hf_error_set(&task->req->error, HF_TOO_LARGE,
-                            "%" PRIu64 " bytes of '%s' are wanted, at most %zu are allowed", want,
-                            path, task->limit);
+                            "cannot read %" PRIu64 " bytes of '%s': the limit is %zu", want, path,
+                            task->limit);
     if (!hf_buf_reserve(&task->req->data, (size_t)want))
         return hf_error_set(&task->req->error, HF_NO_MEMORY, "no memory to read '%s'", path);
     while (task->req->data.size < want) {
@@ -160,7 +160,7 @@ static enum hf_status read_range(struct task *task, int fd, const char *path)
             return hf_folder_fail(&task->call, HF_UNAVAILABLE, "read", path, errno);
         if (n == 0)
             return hf_error_set(&task->req->error, HF_UNAVAILABLE,
-                                "'%s' became shorter while it was read", path);
+                                "'%s' was truncated while it was being read", path);
         task->req->data.size += (size_t)n;
     }
     if (fstat(fd, &st) != 0 || (uint64_t)st.st_size != task->req->size)
@@ -330,13 +330,13 @@ static enum hf_status task_begin(struct task *task)
         strncmp(task->name, "snap/", 5) == 0 || strncmp(task->name, "probe/", 6) == 0;
     if (atomic_load(&blob->folder.poisoned))
         return hf_error_set(&task->req->error, HF_UNAVAILABLE,
-                            "an earlier flush of '%s' failed; the daemon has to start again",
+                            "an earlier flush of '%s' failed; restart the daemon",
                             blob->folder.path);
     if (atomic_load(&blob->closing))
         return hf_error_set(&task->req->error, HF_CANCELED, "the store is being closed");
     if (task->run != task_list && is_reserved(task->name))
         return hf_error_set(&task->req->error, HF_INVALID,
-                            "'%s' is not a valid name for an object in a folder", task->name);
+                            "'%s' is not a valid object name in a directory store", task->name);
     return HF_OK;
 }
 
@@ -354,8 +354,8 @@ static void remove_from(const char *parent, struct task *first, const struct tas
         if (task->status != HF_OK || error == ENOENT || error == ENOTDIR)
             continue;
         task->status = error == 0 ? remove_name(task)
-                                  : hf_folder_fail(&task->call, HF_UNAVAILABLE, "open the folder",
-                                                   parent, error);
+                                  : hf_folder_fail(&task->call, HF_UNAVAILABLE,
+                                                   "open the directory", parent, error);
         is_changed = is_changed || task->status == HF_OK;
     }
     if (!is_changed) {
@@ -367,7 +367,7 @@ static void remove_from(const char *parent, struct task *first, const struct tas
     for (struct task *task = first; task != end; task = STAILQ_NEXT(task, link)) {
         if (task->status == HF_OK && error != 0)
             task->status =
-                hf_folder_fail(&task->call, HF_UNKNOWN, "flush the folder", parent, error);
+                hf_folder_fail(&task->call, HF_UNKNOWN, "flush the directory", parent, error);
         else if (task->status == HF_OK)
             hf_folder_spare_add(folder, &task->spare);
     }
@@ -659,7 +659,7 @@ enum hf_status hf_blob_file_open(struct hf_blob **out_blob, uv_loop_t *loop, con
         blob->worker =
             hf_worker_new(loop, options->workers != 0 ? options->workers : WORKERS_DEFAULT);
         if (blob->worker == NULL)
-            status = hf_error_set(err, HF_NO_MEMORY, "store: no threads for the file workers");
+            status = hf_error_set(err, HF_NO_MEMORY, "store: cannot start the file I/O threads");
     }
     if (status != HF_OK) {
         hf_folder_release(&blob->folder);

@@ -61,7 +61,7 @@ int hf_folder_open(const char *path)
 void hf_folder_poison(struct hf_folder *folder, const char *path, int error)
 {
     if (!atomic_exchange(&folder->poisoned, true))
-        hf_log_error("blob.poisoned", "folder=%s error=%s remedy=\"start the daemon again\"",
+        hf_log_error("blob.poisoned", "folder=%s error=%s remedy=\"restart the daemon\"",
                      hf_log_quote(path).text, hf_log_quote(strerror(error)).text);
 }
 

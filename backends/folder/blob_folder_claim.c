@@ -31,13 +31,13 @@ static void alive_path(const struct hf_folder *folder, char *out)
 static enum hf_status folder_refused(const char *path, int error, struct hf_error *err)
 {
     if (error == EROFS)
-        return hf_error_set(err, HF_UNAVAILABLE,
-                            "store: '%s' is on a read-only file system; mount it for writing, or "
-                            "name another path",
-                            path);
+        return hf_error_set(
+            err, HF_UNAVAILABLE,
+            "store: '%s' is on a read-only file system; mount it read-write, or use another path",
+            path);
     return hf_error_set(err, HF_UNAVAILABLE,
-                        "store: no permission to write in '%s' (%s); give it to the user that "
-                        "runs holdfastd (uid %ld)",
+                        "store: no permission to write in '%s' (%s); change its owner to the user "
+                        "that runs holdfastd (uid %ld)",
                         path, strerror(error), (long)geteuid());
 }
 
@@ -47,11 +47,12 @@ static enum hf_status existing_check(const char *path, int error, struct hf_erro
     struct stat st;
 
     if (stat(path, &st) != 0)
-        return hf_error_set(err, HF_UNAVAILABLE,
-                            "store: make the folder '%s': %s; make it, or name another path", path,
-                            strerror(error));
+        return hf_error_set(
+            err, HF_UNAVAILABLE,
+            "store: cannot create the directory '%s': %s; create it, or use another path", path,
+            strerror(error));
     if (!S_ISDIR(st.st_mode))
-        return hf_error_set(err, HF_INVALID, "store: '%s' is not a folder; name another path",
+        return hf_error_set(err, HF_INVALID, "store: '%s' is not a directory; use another path",
                             path);
     if (access(path, R_OK | W_OK | X_OK) != 0)
         return folder_refused(path, errno, err);
@@ -69,7 +70,7 @@ static enum hf_status folder_prepare(struct hf_folder *folder, struct hf_error *
         hf_folder_parent(path, parent);
         int fd = hf_folder_open(parent[0] != '\0' ? parent : "/");
         if (fd < 0 || hf_folder_flush(folder, fd, parent) != 0)
-            return hf_error_set(err, HF_UNAVAILABLE, "store: flush '%s': %s", parent,
+            return hf_error_set(err, HF_UNAVAILABLE, "store: cannot flush '%s': %s", parent,
                                 strerror(errno));
         return HF_OK;
     }
@@ -90,12 +91,12 @@ static enum hf_status lock_refused(const struct hf_folder *folder, int fd, bool 
     text[strspn(text, "0123456789")] = '\0';
     if (shared)
         return hf_error_set(err, HF_EXISTS,
-                            "store: '%s' is in use by a holdfastd that stands alone (election: "
-                            "standalone, process %s); stop that one, or name another path",
+                            "store: '%s' is in use by a standalone holdfastd (election: "
+                            "standalone, process %s); stop that process, or use another path",
                             folder->path, text[0] != '\0' ? text : "unknown");
     return hf_error_set(err, HF_EXISTS,
-                        "store: '%s' is in use by another holdfastd (process %s); stop that one, "
-                        "or name another path",
+                        "store: '%s' is in use by another holdfastd (process %s); stop that "
+                        "process, or use another path",
                         folder->path, text[0] != '\0' ? text : "unknown");
 }
 
@@ -109,7 +110,7 @@ static enum hf_status lock_take(struct hf_folder *folder, bool shared, struct hf
     hf_folder_path(folder, "lock", path);
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0 && errno == ENOSPC) /* no inode or block left for a first start */
-        return hf_error_set(err, HF_FULL, "store: the disk of '%s' is full; make room there",
+        return hf_error_set(err, HF_FULL, "store: the disk of '%s' is full; free some space",
                             folder->path);
     if (fd < 0)
         return folder_refused(path, errno, err);
@@ -120,8 +121,8 @@ static enum hf_status lock_take(struct hf_folder *folder, bool shared, struct hf
             error == EWOULDBLOCK
                 ? lock_refused(folder, fd, shared, err)
                 : hf_error_set(err, HF_UNAVAILABLE,
-                               "store: lock '%s': %s; the file system must support flock", path,
-                               strerror(error));
+                               "store: cannot lock '%s': %s; the file system must support flock",
+                               path, strerror(error));
         close(fd);
         return status;
     }
@@ -148,7 +149,7 @@ static enum hf_status alive_take(struct hf_folder *folder, struct hf_error *err)
         int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (fd < 0)
             return hf_error_set(err, hf_folder_is_full(errno) ? HF_FULL : HF_UNAVAILABLE,
-                                "store: make the file '%s': %s", path, strerror(errno));
+                                "store: cannot create the file '%s': %s", path, strerror(errno));
         hf_file_owner_give(&folder->owner, fd, path);
         if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &st) == 0 && st.st_nlink == 1) {
             folder->alive_fd = fd;
@@ -159,7 +160,7 @@ static enum hf_status alive_take(struct hf_folder *folder, struct hf_error *err)
         close(fd);
     }
     return hf_error_set(err, HF_UNAVAILABLE,
-                        "store: lock '%s': %s; the file system must support flock", path,
+                        "store: cannot lock '%s': %s; the file system must support flock", path,
                         strerror(error));
 }
 
@@ -187,7 +188,7 @@ static enum hf_status temp_prepare(struct hf_folder *folder, bool shared, struct
         hf_file_owner_give(&folder->owner, -1, path);
     else if (errno != EEXIST)
         return hf_error_set(err, hf_folder_is_full(errno) ? HF_FULL : HF_UNAVAILABLE,
-                            "store: make the folder '%s': %s", path, strerror(errno));
+                            "store: cannot create the directory '%s': %s", path, strerror(errno));
     DIR *dir = opendir(path);
     if (dir == NULL)
         return folder_refused(path, errno, err);
@@ -246,7 +247,8 @@ enum hf_status hf_folder_claim(struct hf_folder *folder, const char *path, bool 
     if (atomic_load(&folder->ballast_is_out))
         hf_log_warn("blob.no_ballast", "folder=%s bytes=%" PRIu64 " effect=%s",
                     hf_log_quote(folder->path).text, folder->ballast_bytes,
-                    "\"only what makes room is written until there is room for it\"");
+                    "\"only writes that free space are accepted until the reserved space can be "
+                    "allocated\"");
     return HF_OK;
 }
 

@@ -84,7 +84,7 @@ static enum hf_status list_add(struct list *list, const char *name)
     hf_folder_path(list->call->folder, name, path);
     if (stat(path, &st) != 0)
         return errno == ENOENT ? HF_OK /* removed meanwhile */
-                               : hf_folder_fail(list->call, HF_UNAVAILABLE, "look at", path, errno);
+                               : hf_folder_fail(list->call, HF_UNAVAILABLE, "stat", path, errno);
     return hf_blob_req_add(
                req, name, (uint64_t)st.st_size,
                (uint64_t)st.st_mtim.tv_sec * 1000 + (uint64_t)st.st_mtim.tv_nsec / 1000000)

@@ -84,6 +84,6 @@ enum hf_status hf_folder_space_check(struct hf_folder_call *call)
     if (call->uses_reserve || !atomic_load(&folder->ballast_is_out))
         return HF_OK;
     return hf_error_set(&call->req->error, HF_FULL,
-                        "the disk of '%s' is full; writes go on when %" PRIu64 " MiB are free",
+                        "the disk of '%s' is full; writes resume when %" PRIu64 " MiB are free",
                         folder->path, 2 * folder->ballast_bytes / (1024 * 1024));
 }

@@ -81,7 +81,7 @@ enum hf_status hf_folder_publish(struct hf_folder_call *call, const char *temp, 
     if (fd < 0) {
         int error = errno;
         hf_file_calls.unlink(temp);
-        return hf_folder_fail_write(call, "make or open the folder", parent, error);
+        return hf_folder_fail_write(call, "create or open the directory", parent, error);
     }
     int linked = link_checked(temp, path);
     int error = errno;
@@ -93,6 +93,6 @@ enum hf_status hf_folder_publish(struct hf_folder_call *call, const char *temp, 
         return hf_folder_fail_write(call, "link", path, error);
     }
     if (hf_folder_flush(folder, fd, parent) != 0)
-        return hf_folder_fail(call, HF_UNKNOWN, "flush the folder", parent, errno);
+        return hf_folder_fail(call, HF_UNKNOWN, "flush the directory", parent, errno);
     return HF_OK;
 }

@@ -63,14 +63,15 @@ void hf_file_owner_refused(const char *store, const char *path, struct hf_error 
     snprintf(at, sizeof at, "%s", path);
     name_of(geteuid(), own, sizeof own);
     if (!path_look(at, &st))
-        hf_error_set(err, HF_UNAVAILABLE,
-                     "no permission for '%s': let user %s enter the folder that it is in", path,
-                     own);
+        hf_error_set(
+            err, HF_UNAVAILABLE,
+            "no permission for '%s': give user %s execute permission on its parent directory", path,
+            own);
     else if (st.st_uid == geteuid())
         hf_error_set(err, HF_UNAVAILABLE, "no permission for '%s': chmod -R u+rwX '%s'", at, store);
     else
         hf_error_set(err, HF_UNAVAILABLE,
-                     "no permission for '%s', which belongs to %s: was holdfastd run by that user "
-                     "once? Give the store to its own user: chown -R %s '%s'",
+                     "no permission for '%s', which belongs to %s; holdfastd may have been run as "
+                     "that user. Restore the store's owner: chown -R %s '%s'",
                      at, name_of(st.st_uid, owner, sizeof owner), own, store);
 }

@@ -35,7 +35,7 @@ static void read_end(struct hf_hdfs_op *op)
     bool whole = op->offset == 0 && op->length == 0;
 
     if (!whole && got->size != op->length) {
-        hf_error_set(&op->error, HF_UNAVAILABLE, "hdfs: %s: %zu bytes came instead of %" PRIu64,
+        hf_error_set(&op->error, HF_UNAVAILABLE, "hdfs: %s: received %zu bytes instead of %" PRIu64,
                      op->name, got->size, op->length);
         hf_hdfs_op_failed(op, ANSWER_ELSEWHERE, read_begin);
         return;
@@ -139,7 +139,7 @@ static void read_statused(struct hf_hdfs_op *op, enum hf_hdfs_answer answer)
     }
     op->file_size = size > 0 ? (uint64_t)size : 0;
     if (op->offset > op->file_size) {
-        hf_error_set(&op->error, HF_INVALID, "hdfs: %s has %" PRIu64 " bytes only", op->name,
+        hf_error_set(&op->error, HF_INVALID, "hdfs: %s has only %" PRIu64 " bytes", op->name,
                      op->file_size);
         hf_hdfs_op_finish(op, HF_INVALID);
         return;
@@ -286,7 +286,7 @@ static enum hf_status namenodes_parse(struct hf_hdfs *hdfs, const char *text, st
     }
     if (hdfs->namenode_count == 0)
         return hf_error_set(err, HF_INVALID,
-                            "hdfs.namenodes: name the NameNodes' HTTP addresses, for example "
+                            "hdfs.namenodes: specify the NameNodes' HTTP addresses, for example "
                             "http://nn1:9870,http://nn2:9870");
     return HF_OK;
 }
@@ -303,18 +303,18 @@ static enum hf_status settings_take(struct hf_hdfs *hdfs, const char *path,
     snprintf(hdfs->root, sizeof hdfs->root, "%.*s", (int)(size < ROOT_MAX ? size : 0), path);
     if ((hdfs->root[0] != '/' || !hf_blob_name_is_valid(hdfs->root + 1)) &&
         (!hdfs->plain || path[0] != '/' || size > 0))
-        return hf_error_set(
-            err, HF_INVALID,
-            "store: '%.200s' is not a folder of HDFS: /a/b of [A-Za-z0-9._-], up to "
-            "%d bytes",
-            path, ROOT_MAX - 1);
+        return hf_error_set(err, HF_INVALID,
+                            "store: '%.200s' is not a valid HDFS directory: expected a path like "
+                            "/a/b with the characters [A-Za-z0-9._-], up to %d bytes",
+                            path, ROOT_MAX - 1);
     if (strlen(user) >= sizeof hdfs->user || user[strcspn(user, "&?=#% /")] != '\0')
         return hf_error_set(err, HF_INVALID, "hdfs.user: '%.64s' is not a valid user name", user);
     snprintf(hdfs->user, sizeof hdfs->user, "%s", user);
     snprintf(hdfs->token_file, sizeof hdfs->token_file, "%s", config->hdfs_token_file);
     hf_hdfs_token_refresh(hdfs);
     if (hdfs->token_file[0] != '\0' && hdfs->token[0] == '\0')
-        return hf_error_set(err, HF_INVALID, "hdfs.delegation-token-file: '%.300s' has no token",
+        return hf_error_set(err, HF_INVALID,
+                            "hdfs.delegation-token-file: '%.300s' contains no token",
                             hdfs->token_file);
     hdfs->kerberos = keytab[0] != '\0' && hdfs->token[0] == '\0';
     if (hdfs->kerberos) {

@@ -96,13 +96,13 @@ static void rename_lacks(struct hf_hdfs_op *op)
     char *slash = strrchr(op->name, '/');
 
     if (op->made_parent) {
-        create_end(op, op->moves
-                           ? hf_error_set(&op->error, HF_NOT_FOUND, "hdfs: %s/%s is not there",
-                                          op->hdfs->root, op->temp)
-                           : hf_error_set(&op->error, HF_UNAVAILABLE,
-                                          "hdfs: the temporary file %s went away before it had its "
-                                          "name",
-                                          op->temp));
+        create_end(
+            op, op->moves
+                    ? hf_error_set(&op->error, HF_NOT_FOUND, "hdfs: %s/%s does not exist",
+                                   op->hdfs->root, op->temp)
+                    : hf_error_set(&op->error, HF_UNAVAILABLE,
+                                   "hdfs: the temporary file %s disappeared before it was renamed",
+                                   op->temp));
         return;
     }
     if (slash != NULL)
@@ -187,8 +187,8 @@ static bool destination_keep(struct hf_hdfs_op *op)
             hf_log_quote("an HttpFS does not ask DataNodes to flush files to their disks, so "
                          "a power failure can lose acknowledged writes")
                 .text,
-            hf_log_quote("set dfs.datanode.synconclose to true on all DataNodes, or name "
-                         "the NameNodes in hdfs.namenodes")
+            hf_log_quote("set dfs.datanode.synconclose to true on all DataNodes, or list the "
+                         "NameNodes in hdfs.namenodes")
                 .text);
     }
     return true;
@@ -341,10 +341,11 @@ static void writer_sent(struct hf_hdfs_op *op, enum hf_hdfs_answer answer)
         return;
     }
     hf_hdfs_temp_forget(op->hdfs, op->temp);
-    hf_hdfs_op_finish(op, answer != ANSWER_OK
-                              ? hf_hdfs_status_of(op, answer)
-                              : hf_error_set(&op->error, HF_UNAVAILABLE,
-                                             "hdfs: a DataNode answered before the end"));
+    hf_hdfs_op_finish(
+        op, answer != ANSWER_OK
+                ? hf_hdfs_status_of(op, answer)
+                : hf_error_set(&op->error, HF_UNAVAILABLE,
+                               "hdfs: a DataNode responded before the upload was complete"));
 }
 
 static void writer_locate(struct hf_hdfs_op *op);

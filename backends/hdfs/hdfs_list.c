@@ -165,8 +165,11 @@ static void list_go_on(struct hf_hdfs_op *op)
         bool is_folder = entry->name[strlen(entry->name) - 1] == '/';
         if (!(is_folder ? level_enter(op, entry->name)
                         : hf_blob_req_add(op->req, entry->name, entry->size, entry->modified_ms))) {
-            hf_hdfs_op_finish(op, hf_error_set(&op->error, HF_NO_MEMORY,
-                                               "hdfs: no memory for a list, or too deep"));
+            hf_hdfs_op_finish(
+                op,
+                hf_error_set(
+                    &op->error, HF_NO_MEMORY,
+                    "hdfs: out of memory for a listing, or the directories are nested too deeply"));
             return;
         }
         if (is_folder) {

@@ -113,11 +113,11 @@ static const char *advice_for(const struct hf_hdfs_op *op, const char *exception
         const char *exception;
         const char *advice;
     } table[] = {
-        {"AccessControlException", "; check hdfs.user and who owns the folder in 'store'"},
+        {"AccessControlException", "; check hdfs.user and the owner of the directory in 'store'"},
         {"SecurityException", "; check hdfs.kerberos.keytab or hdfs.delegation-token-file"},
         {"InvalidToken", "; check hdfs.delegation-token-file"},
         {"AuthenticationException", "; check hdfs.kerberos.keytab"},
-        {"InvalidPathException", "; check the folder in 'store'"},
+        {"InvalidPathException", "; check the directory in 'store'"},
     };
 
     for (size_t i = 0; i < HF_COUNT_OF(table); i++) {
@@ -126,10 +126,11 @@ static const char *advice_for(const struct hf_hdfs_op *op, const char *exception
     }
     if (op->to_datanode)
         return "";
-    return op->http.code == 401   ? "; the cluster asks who we are: check hdfs.kerberos.keytab or "
-                                    "hdfs.delegation-token-file"
-           : exception[0] == '\0' ? "; is this the HTTP address of a NameNode? check hdfs.namenodes"
-                                  : "";
+    return op->http.code == 401 ? "; the cluster requires authentication: check "
+                                  "hdfs.kerberos.keytab or hdfs.delegation-token-file"
+           : exception[0] == '\0'
+               ? "; check that hdfs.namenodes lists the HTTP addresses of NameNodes"
+               : "";
 }
 
 /* The same for a request without an answer. */
@@ -138,16 +139,18 @@ static const char *advice_for_cause(const struct hf_hdfs_op *op)
     switch (op->http.cause) {
     case HF_HTTP_CAUSE_RESOLVE:
     case HF_HTTP_CAUSE_CONNECT:
-        return op->to_datanode ? "; it is the address of a DataNode as the NameNode tells it: can "
-                                 "it be reached from here? (dfs.datanode.hostname)"
+        return op->to_datanode ? "; the NameNode returned this DataNode address: check that it is "
+                                 "reachable from this host (dfs.datanode.hostname)"
                                : "; check hdfs.namenodes";
     case HF_HTTP_CAUSE_CUT:
     case HF_HTTP_CAUSE_PROTOCOL:
     case HF_HTTP_CAUSE_URL:
-        return op->to_datanode ? "" : "; check hdfs.namenodes: the HTTP ports, not those for RPC";
+        return op->to_datanode
+                   ? ""
+                   : "; check that hdfs.namenodes lists the HTTP ports, not the RPC ports";
     case HF_HTTP_CAUSE_TRUST:
     case HF_HTTP_CAUSE_TLS:
-        return "; check hdfs.ca-file, and http or https in hdfs.namenodes";
+        return "; check hdfs.ca-file and the scheme (http or https) in hdfs.namenodes";
     case HF_HTTP_CAUSE_NONE:
     case HF_HTTP_CAUSE_TIME:
     case HF_HTTP_CAUSE_LOCAL:
@@ -164,7 +167,7 @@ static void message_keep(struct hf_hdfs_op *op, const char *exception)
     char line[256];
 
     snprintf(line, sizeof line, "%.*s", (int)strcspn(message, "\r\n"), message);
-    hf_error_set(&op->error, HF_UNAVAILABLE, "hdfs: %s answers %d%s%s%s%s%s",
+    hf_error_set(&op->error, HF_UNAVAILABLE, "hdfs: %s returned HTTP %d%s%s%s%s%s",
                  op->to_datanode ? "a DataNode" : op->hdfs->namenodes[op->node], op->http.code,
                  exception[0] != '\0' ? " " : "", exception, line[0] != '\0' ? ": " : "", line,
                  advice_for(op, exception));
@@ -257,11 +260,10 @@ static enum hf_hdfs_answer answer_of(struct hf_hdfs_op *op, enum hf_status statu
     if (op->http.code / 100 == 2) {
         if (body.size == 0 || op->answer != NULL)
             return ANSWER_OK;
-        hf_error_set(
-            &op->error, HF_UNAVAILABLE,
-            "hdfs: %s answers with something that is not JSON; hdfs.namenodes must name the HTTP "
-            "addresses of NameNodes, or an HttpFS",
-            op->hdfs->namenodes[op->node]);
+        hf_error_set(&op->error, HF_UNAVAILABLE,
+                     "hdfs: the response from %s is not JSON; hdfs.namenodes must list the HTTP "
+                     "addresses of NameNodes or of an HttpFS server",
+                     op->hdfs->namenodes[op->node]);
         return ANSWER_LOST;
     }
     const char *exception = hf_hdfs_exception_of(op->answer);
@@ -329,7 +331,8 @@ void hf_hdfs_request_send(struct hf_hdfs_op *op)
     struct hf_hdfs *hdfs = op->hdfs;
 
     if (hdfs->base.is_closing) { /* after a pause, or the next step of a call */
-        hf_hdfs_op_finish(op, hf_error_set(&op->error, HF_CANCELED, "hdfs: closing"));
+        hf_hdfs_op_finish(op,
+                          hf_error_set(&op->error, HF_CANCELED, "hdfs: the store is being closed"));
         return;
     }
     op->header_count = 0;
@@ -393,7 +396,8 @@ bool hf_hdfs_location_keep(struct hf_hdfs_op *op)
     if (location == NULL || 3 * strlen(location) >= sizeof op->url ||
         strncmp(location, "http", 4) != 0) {
         hf_error_set(&op->error, HF_UNAVAILABLE,
-                     "hdfs: %s names no DataNode (it must know noredirect, Hadoop 2.9 and later)",
+                     "hdfs: %s returned no DataNode address (the noredirect parameter requires "
+                     "Hadoop 2.9 or later)",
                      op->hdfs->namenodes[op->node]);
         return false;
     }

@@ -278,7 +278,7 @@ static void lease_seen(struct election *e, struct hf_kube_lease *lease, uint64_t
         e->deposed[0] = '\0';
     if (e->stands && e->holds && !is_ours(e)) {
         if (e->seen.holder[0] == '\0')
-            snprintf(why, sizeof why, "the lease was given up by somebody else");
+            snprintf(why, sizeof why, "the lease was released by another client");
         else
             snprintf(why, sizeof why, "the lease was taken by %s", e->seen.holder);
         grant_end(e, HF_CONFLICT, why);
@@ -374,10 +374,11 @@ static void error_of_refusal(struct hf_error *out, const char *what,
         text->size != 0 ? json_loadb((char *)text->data, text->size, 0, NULL) : NULL;
     const char *message = hf_json_text(body, "message");
 
-    hf_error_set(
-        out, HF_UNAVAILABLE, "%s: HTTP %d%s%s%.300s", what, request->code,
-        request->code == 403 ? " (its Role needs get, create, update and watch of leases)" : "",
-        message[0] != '\0' ? ": " : "", message);
+    hf_error_set(out, HF_UNAVAILABLE, "%s: HTTP %d%s%s%.300s", what, request->code,
+                 request->code == 403
+                     ? " (the Role needs get, create, update and watch permissions on leases)"
+                     : "",
+                 message[0] != '\0' ? ": " : "", message);
 }
 
 /* --------------------------------------------------------------------------------- calls */
@@ -518,7 +519,7 @@ static void call_failed(struct election *e, enum hf_status status, uint64_t now)
     retry_later(e, now);
     if (request->code == 401) {
         if (hf_kube_access_refresh(&e->access, true, now, &token_why)) {
-            hf_log_info("election.token_read", "file=%s reason=\"the last one was refused\"",
+            hf_log_info("election.token_read", "file=%s reason=\"the previous token was rejected\"",
                         hf_log_quote(hf_kube_access_source(&e->access)).text);
             e->next_ms = now;
             return;
@@ -725,7 +726,7 @@ static void watch_done(struct hf_http_request *request, enum hf_status status)
             error_of_refusal(&why, "GET with watch", request);
             hf_log_warn("election.watch_refused", "lease=%s/%s error=%s then=%s",
                         e->lease_namespace, e->lease_name, hf_log_quote(why.text).text,
-                        "\"reads it now and then instead\"");
+                        "\"polling the lease instead\"");
         }
         e->is_refused = true;
         e->watch_next_ms = now + WATCH_REFUSED_MS;
@@ -1050,16 +1051,14 @@ static enum hf_status times_take(struct election *e, const struct hf_config *con
 
     if (renew_ms >= lease_ms)
         return hf_error_set(err, HF_INVALID,
-                            "a renew deadline of %" PRIu64
-                            " ms, which has to be shorter than the lease duration of %" PRIu64
-                            " ms",
+                            "the renew deadline of %" PRIu64
+                            " ms must be shorter than the lease duration of %" PRIu64 " ms",
                             renew_ms, lease_ms);
     if (renew_ms <= retry_ms * 6 / 5)
-        return hf_error_set(
-            err, HF_INVALID,
-            "a retry period of %" PRIu64
-            " ms; 1.2 times it has to be shorter than the renew deadline of %" PRIu64 " ms",
-            retry_ms, renew_ms);
+        return hf_error_set(err, HF_INVALID,
+                            "1.2 times the retry period of %" PRIu64
+                            " ms must be shorter than the renew deadline of %" PRIu64 " ms",
+                            retry_ms, renew_ms);
     e->lease_duration_ms = lease_ms;
     e->renew_deadline_ms = renew_ms;
     e->retry_period_ms = retry_ms;

@@ -59,10 +59,10 @@ static enum hf_status token_take(struct hf_kube_access *access, struct hf_bytes 
     while (token.size > 0 && token.data[token.size - 1] <= ' ')
         token.size--;
     if (token.size == 0)
-        return hf_error_set(err, HF_INVALID, "%s: is empty", source);
+        return hf_error_set(err, HF_INVALID, "%s: the file is empty", source);
     for (size_t i = 0; i < token.size; i++) {
         if (token.data[i] <= ' ' || token.data[i] >= 0x7f)
-            return hf_error_set(err, HF_INVALID, "%s: holds no token", source);
+            return hf_error_set(err, HF_INVALID, "%s: contains no token", source);
     }
     return old != NULL && hf_bytes_equal(HF_BYTES_OF_STRING(old + strlen("Bearer ")), token)
                ? HF_OK
@@ -101,11 +101,10 @@ static enum hf_status certificate_take(struct hf_kube_access *access, const json
     /* An HTTP client keeps the certificate that it was opened with, and a client on the daemon's
      * loop stays open for good. The certificate would end there without a replacement. */
     if (access->on_loop)
-        return hf_error_set(
-            err, HF_INVALID,
-            "%s of the kubeconfig gives a certificate: the daemon takes only tokens "
-            "from a program",
-            hf_kube_exec_command(access->exec));
+        return hf_error_set(err, HF_INVALID,
+                            "the kubeconfig's exec plugin %s returned a certificate, but the "
+                            "daemon accepts only tokens from exec plugins",
+                            hf_kube_exec_command(access->exec));
     access->certificates++;
     access->changes++;
     if (!pem_take(&access->cert_pem, certificate) ||
@@ -232,14 +231,13 @@ static enum hf_status load_cluster(struct hf_kube_access *access,
     const char *path = context->cluster_path;
 
     if (strcmp(hf_json_text(cluster, "insecure-skip-tls-verify"), "true") == 0)
-        return hf_error_set(err, HF_INVALID,
-                            "%s: insecure-skip-tls-verify is not supported: give "
-                            "certificate-authority",
-                            path);
+        return hf_error_set(
+            err, HF_INVALID,
+            "%s: insecure-skip-tls-verify is not supported: set certificate-authority", path);
     if (hf_json_text(cluster, "tls-server-name")[0] != '\0')
         return hf_error_set(err, HF_INVALID,
-                            "%s: tls-server-name is not supported: give a server under its own "
-                            "name",
+                            "%s: tls-server-name is not supported: set server to a name in the "
+                            "server's certificate",
                             path);
     enum hf_status status =
         field_copy(access->server, sizeof access->server, cluster, "server", path, err);
@@ -264,8 +262,8 @@ static enum hf_status load_cluster(struct hf_kube_access *access,
 static enum hf_status check_user(const json_t *user, const char *path, struct hf_error *err)
 {
     static const char *const refused[][2] = {
-        {"auth-provider", "an auth-provider is not supported: give a tokenFile or a certificate"},
-        {"username", "username and password are not supported: give a token or a certificate"},
+        {"auth-provider", "auth-provider is not supported: use a tokenFile or a certificate"},
+        {"username", "username and password are not supported: use a token or a certificate"},
         {"as", "impersonation (as) is not supported"},
         {"as-uid", "impersonation (as-uid) is not supported"},
         {"as-groups", "impersonation (as-groups) is not supported"},
@@ -397,8 +395,8 @@ static enum hf_status from_config(struct hf_kube_access *access, const char *pat
         status = load_user(access, &context, err);
     if (status == HF_OK && access->authorization != NULL &&
         strncmp(access->server, "https://", 8) != 0)
-        status =
-            hf_error_set(err, HF_INVALID, "%s: a token is sent over https only", context.user_path);
+        status = hf_error_set(err, HF_INVALID, "%s: a token requires an https server URL",
+                              context.user_path);
     hf_kube_context_release(&context);
     if (status != HF_OK)
         hf_kube_access_release(access);
@@ -429,7 +427,9 @@ enum hf_status hf_kube_access_from_pod(struct hf_kube_access *access, const char
                             "not in a pod (KUBERNETES_SERVICE_HOST is not set), and no kubeconfig "
                             "was given");
     if (strlen(folder) + sizeof "/namespace" > sizeof path || strlen(host) + strlen(port) > 500)
-        return hf_error_set(err, HF_INVALID, "the service account's folder or host is too long");
+        return hf_error_set(
+            err, HF_INVALID,
+            "the service account's directory or the API server's host name is too long");
     snprintf(access->server, sizeof access->server,
              strchr(host, ':') != NULL ? "https://[%s]:%s" : "https://%s:%s", host, port);
     snprintf(access->ca_file, sizeof access->ca_file, "%s/ca.crt", folder);
@@ -476,10 +476,10 @@ enum hf_status hf_kube_access_find(struct hf_kube_access *access,
     if (context != NULL)
         return hf_error_set(err, HF_INVALID,
                             "no context '%.100s': no kubeconfig was given, KUBECONFIG is not set, "
-                            "and %.200s does not exist; give a kubeconfig or omit the context",
+                            "and %.200s does not exist; specify a kubeconfig or omit the context",
                             context, path);
     return hf_error_set(err, HF_INVALID,
-                        "no access to Kubernetes: give --kubeconfig FILE, or set KUBECONFIG");
+                        "no access to Kubernetes: use --kubeconfig FILE, or set KUBECONFIG");
 }
 
 /* ------------------------------------------------------------------------------ client */

@@ -107,7 +107,7 @@ enum hf_status hf_kube_client_open(struct hf_kube_client **out_client,
     client->call_ms = options->call_ms != 0 ? options->call_ms : CALL_MS;
     if (uv_loop_init(&client->loop) != 0) {
         hf_free(client);
-        return hf_error_set(err, HF_NO_MEMORY, "no loop");
+        return hf_error_set(err, HF_NO_MEMORY, "cannot create an event loop");
     }
     const struct hf_kube_lookup lookup = {.kubeconfig = options->kubeconfig,
                                           .context = options->context,
@@ -230,7 +230,7 @@ static enum hf_status call_accepted(const struct hf_kube_client *client, struct 
         return HF_OK;
     json_decref(call->answer);
     call->answer = NULL;
-    return hf_error_set(err, HF_CORRUPT, "%s %.*s: the answer is not a JSON object: %s",
+    return hf_error_set(err, HF_CORRUPT, "%s %.*s: the response is not a JSON object: %s",
                         call->method, (int)strcspn(call->path, "?"), call->path, where.text);
 }
 
@@ -248,7 +248,7 @@ static enum hf_status call_outcome(const struct hf_kube_client *client, enum hf_
     hf_error_set(err, status, "%s %.*s: %s", call->method, (int)strcspn(call->path, "?"),
                  call->path, http->error.text);
     if (!http->may_resend && http->may_have_arrived)
-        return hf_error_wrap(err, HF_UNKNOWN, "it may have been carried out");
+        return hf_error_wrap(err, HF_UNKNOWN, "the request may have been applied");
     return status;
 }
 
@@ -282,7 +282,8 @@ static enum hf_status unknown_user(const struct hf_kube_client *client, enum hf_
 
     return source[0] == '\0'
                ? status
-               : hf_error_wrap(err, status, "the API server refuses what %.200s gives", source);
+               : hf_error_wrap(err, status, "the API server rejected the credentials from %.200s",
+                               source);
 }
 
 /* Renews the credentials. True: they have changed. A program that gives them may have to talk to
@@ -383,11 +384,11 @@ static enum hf_status page_get(struct hf_kube_client *client, struct hf_kube_lis
 
     page->token[0] = '\0';
     if (!hf_percent_encode(page->token, sizeof page->token, token, HF_UNRESERVED))
-        status = hf_error_set(err, HF_CORRUPT, "%s: a continuation of %zu bytes", list->path,
-                              strlen(token));
+        status = hf_error_set(err, HF_CORRUPT, "%s: the continue token is too long (%zu bytes)",
+                              list->path, strlen(token));
     /* The API server writes a list without objects as null. */
     if (status == HF_OK && !json_is_array(items) && !json_is_null(items))
-        status = hf_error_set(err, HF_CORRUPT, "%s: the answer is not a list", list->path);
+        status = hf_error_set(err, HF_CORRUPT, "%s: the response is not a list", list->path);
     json_array_foreach(items, i, item)
     {
         if (status != HF_OK)

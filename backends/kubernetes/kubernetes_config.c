@@ -139,7 +139,7 @@ static enum hf_status config_load(struct config *c, bool is_list)
     while (next_path(&at, is_list, &path, &size))
         files++;
     if (files > HF_KUBE_CONFIG_FILES_MAX)
-        return hf_error_set(c->err, HF_INVALID, "KUBECONFIG names %zu files: %d are the most",
+        return hf_error_set(c->err, HF_INVALID, "KUBECONFIG lists %zu files; the limit is %d",
                             files, HF_KUBE_CONFIG_FILES_MAX);
     c->documents = hf_calloc(files + 1, sizeof *c->documents);
     if (c->documents == NULL)
@@ -158,7 +158,7 @@ static enum hf_status config_load(struct config *c, bool is_list)
         c->count++;
     }
     if (c->count == 0)
-        return hf_error_set(c->err, HF_INVALID, "KUBECONFIG: none of its files is there: %.300s",
+        return hf_error_set(c->err, HF_INVALID, "KUBECONFIG: none of its files exists: %.300s",
                             c->path);
     return HF_OK;
 }
@@ -207,7 +207,7 @@ static enum hf_status context_take(struct config *c, const char *name, struct hf
         name = current_context(c);
     if (name[0] == '\0')
         return hf_error_set(c->err, HF_INVALID,
-                            "%.250s: there is no current-context, and no context was asked for",
+                            "%.250s: there is no current-context, and no context was specified",
                             c->path);
     enum hf_status status = config_find(c, "context", name, &context, path);
     if (status != HF_OK)

@@ -68,7 +68,7 @@ static HF_PRINTF(3, 4) enum hf_status
     va_start(args, format);
     hf_error_vset(&why, HF_INVALID, format, args);
     va_end(args);
-    return hf_error_set(err, HF_INVALID, "%.150s: the user's program %.100s %s", exec->path,
+    return hf_error_set(err, HF_INVALID, "%.150s: the exec plugin %.100s %s", exec->path,
                         exec->command, why.text);
 }
 
@@ -162,7 +162,7 @@ static enum hf_status take_words(struct hf_kube_exec *exec,
     exec->variables = added ? vector(env) : NULL;
     return exec->arguments != NULL && exec->variables != NULL
                ? HF_OK
-               : hf_error_set(err, HF_NO_MEMORY, "no memory for a program");
+               : hf_error_set(err, HF_NO_MEMORY, "no memory for an exec plugin");
 }
 
 /* interactiveMode: Never, IfAvailable (the default) or Always. The program may read from the
@@ -171,14 +171,13 @@ static enum hf_status take_mode(struct hf_kube_exec *exec, const char *mode, str
 {
     exec->is_talking = strcmp(mode, "Never") != 0 && isatty(STDIN_FILENO) == 1;
     if (strcmp(mode, "Always") == 0 && !exec->is_talking)
-        return failed(exec, err,
-                      "wants to talk to a person (interactiveMode: Always), and standard input is "
-                      "not a terminal");
+        return failed(
+            exec, err,
+            "requires user input (interactiveMode: Always), but standard input is not a terminal");
     if (mode[0] != '\0' && strcmp(mode, "Never") != 0 && strcmp(mode, "IfAvailable") != 0 &&
         strcmp(mode, "Always") != 0)
         return failed(exec, err,
-                      "has interactiveMode '%.50s', which is none of Never, IfAvailable and Always",
-                      mode);
+                      "has interactiveMode '%.50s'; expected Never, IfAvailable or Always", mode);
     return HF_OK;
 }
 
@@ -189,7 +188,7 @@ static enum hf_status take_options(struct hf_kube_exec *exec,
     const char *version = hf_json_text(options->exec, "apiVersion");
 
     if (command[0] == '\0')
-        return hf_error_set(err, HF_INVALID, "%.300s: the user's exec names no command",
+        return hf_error_set(err, HF_INVALID, "%.300s: the user's exec section has no command",
                             options->path);
     /* A name without a slash is looked for in PATH. */
     enum hf_status status = hf_kube_config_path(strchr(command, '/') != NULL ? options->path : "",
@@ -198,11 +197,11 @@ static enum hf_status take_options(struct hf_kube_exec *exec,
         return status;
     if (strcmp(version, "client.authentication.k8s.io/v1") != 0 &&
         strcmp(version, "client.authentication.k8s.io/v1beta1") != 0)
-        return failed(exec, err,
-                      "has apiVersion '%.60s', and not client.authentication.k8s.io/v1 or v1beta1: "
-                      "have a new release of the tool "
-                      "that wrote the kubeconfig write it again",
-                      version);
+        return failed(
+            exec, err,
+            "has apiVersion '%.60s'; expected client.authentication.k8s.io/v1 or v1beta1. "
+            "Regenerate the kubeconfig with a newer release of the tool that wrote it",
+            version);
     snprintf(exec->version, sizeof exec->version, "%s", version);
     status = take_mode(exec, hf_json_text(options->exec, "interactiveMode"), err);
     if (status != HF_OK)
@@ -212,7 +211,7 @@ static enum hf_status take_options(struct hf_kube_exec *exec,
         exec->limit_ms = options->limit_ms;
     exec->hint = hf_strdup(hf_json_text(options->exec, "installHint"));
     if (exec->hint == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a program");
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for an exec plugin");
     return take_words(exec, options, err);
 }
 
@@ -223,7 +222,7 @@ enum hf_status hf_kube_exec_new(struct hf_kube_exec **out_exec,
 
     if (exec == NULL || uv_loop_init(&exec->loop) != 0) {
         hf_free(exec);
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a program");
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for an exec plugin");
     }
     snprintf(exec->path, sizeof exec->path, "%s", options->path);
     enum hf_status status = take_options(exec, options, err);
@@ -341,15 +340,17 @@ static enum hf_status answer_check(const struct hf_kube_exec *exec, const json_t
     bool has_key = hf_json_text(status, "clientKeyData")[0] != '\0';
 
     if (!json_is_object(answer) || strcmp(hf_json_text(answer, "kind"), "ExecCredential") != 0)
-        return failed(exec, err, "gave no ExecCredential in JSON");
+        return failed(exec, err, "did not return an ExecCredential in JSON");
     if (strcmp(hf_json_text(answer, "apiVersion"), exec->version) != 0)
-        return failed(exec, err, "gave an ExecCredential of %.60s, and the kubeconfig says %s",
-                      hf_json_text(answer, "apiVersion"), exec->version);
+        return failed(
+            exec, err,
+            "returned an ExecCredential of version %.60s, but the kubeconfig specifies %s",
+            hf_json_text(answer, "apiVersion"), exec->version);
     if (has_certificate != has_key)
         return failed(exec, err,
-                      "gave a certificate without its key, or a key without its certificate");
+                      "returned a certificate without its key, or a key without its certificate");
     if (!has_key && hf_json_text(status, "token")[0] == '\0')
-        return failed(exec, err, "gave neither a token nor a certificate");
+        return failed(exec, err, "returned neither a token nor a certificate");
     return HF_OK;
 }
 
@@ -358,12 +359,12 @@ static enum hf_status run_outcome(const struct hf_kube_exec *exec, json_t **out_
                                   struct hf_error *err)
 {
     if (exec->is_late)
-        return failed(exec, err, "had not ended after %llu s",
+        return failed(exec, err, "timed out after %llu s",
                       (unsigned long long)(exec->limit_ms + 999) / 1000);
     if (exec->signal != 0)
-        return failed(exec, err, "was ended by signal %d", exec->signal);
+        return failed(exec, err, "was terminated by signal %d", exec->signal);
     if (exec->code != 0)
-        return failed(exec, err, "failed with exit code %lld; what it said stands before this",
+        return failed(exec, err, "failed with exit code %lld; see its output above",
                       (long long)exec->code);
     if (exec->output.failed != HF_OK)
         return failed(exec, err, "wrote more than %d bytes", HF_KUBE_EXEC_OUTPUT_MAX);

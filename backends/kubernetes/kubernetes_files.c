@@ -152,7 +152,7 @@ static enum hf_status document_cb(void *arg, json_t *document)
     const json_t *items = json_object_get(document, "items");
     if (hf_json_text(document, "kind")[0] == '\0')
         return hf_error_set(f->err, HF_INVALID,
-                            "document %zu has no `kind`: it is cut off, or not what kubectl writes",
+                            "document %zu has no `kind`: it is truncated, or is not kubectl output",
                             f->documents);
     return json_is_array(items) ? take_list(f, items) : take_object(f, document, NULL);
 }
@@ -175,7 +175,7 @@ static enum hf_status take_file(struct hf_kube_files *f, const char *path, const
     if (status == HF_OK && f->documents == 0)
         status = hf_error_set(
             f->err, HF_INVALID,
-            "nothing is in it: kubectl writes nothing when it does not know one of the kinds");
+            "the input is empty: kubectl prints nothing if one of the requested kinds is unknown");
     return status == HF_OK ? HF_OK : hf_error_wrap(f->err, status, "%s", path);
 }
 
@@ -262,8 +262,7 @@ enum hf_status hf_kube_files_open(struct hf_kube_files **out_files, const char *
         size_t before = f->file_count;
         status = take_path(f, paths[i], 0);
         if (status == HF_OK && f->file_count == before)
-            status = hf_error_set(f->err, HF_INVALID,
-                                  "%s: no file whose name ends in .yaml, .yml or .json is in it",
+            status = hf_error_set(f->err, HF_INVALID, "%s: contains no .yaml, .yml or .json file",
                                   paths[i]);
     }
     if (f->saved_ms == UINT64_MAX)
@@ -380,7 +379,8 @@ enum hf_status hf_kube_files_prove(struct hf_kube_files *f, const char *resource
         snprintf(f->lacking + used, sizeof f->lacking - used, "%s%s", used > 0 ? "," : "",
                  resource);
     return hf_error_set(err, HF_INVALID,
-                        "the files do not show whether these are all: kubectl get %s -n %s -o yaml",
+                        "the files may not contain all objects of this kind; add the output of: "
+                        "kubectl get %s -n %s -o yaml",
                         resource, namespace_);
 }
 
@@ -410,7 +410,7 @@ enum hf_status hf_kube_files_list(struct hf_kube_files *f, struct hf_kube_list *
     json_t *objects;
 
     if (place.kind == NULL)
-        return hf_error_set(err, HF_INVALID, "%s is not looked for in files", list->path);
+        return hf_error_set(err, HF_INVALID, "%s cannot be looked up in files", list->path);
     json_object_foreach(json_object_get(f->objects, place.kind->resource), namespace_, objects)
     {
         bool is_asked = place.namespace_[0] == '\0' || strcmp(place.namespace_, namespace_) == 0;
@@ -431,9 +431,10 @@ enum hf_status hf_kube_files_call(struct hf_kube_files *f, struct hf_kube_call *
     const struct place place = place_of(call->path);
 
     if (strcmp(call->method, "GET") != 0)
-        return hf_error_set(err, HF_INVALID, "files are read, and nothing is changed by them");
+        return hf_error_set(err, HF_INVALID,
+                            "objects that were read from files cannot be modified");
     if (place.kind == NULL || place.name[0] == '\0')
-        return hf_error_set(err, HF_INVALID, "%s is not looked for in files", call->path);
+        return hf_error_set(err, HF_INVALID, "%s cannot be looked up in files", call->path);
     const json_t *all = json_object_get(f->objects, place.kind->resource);
     call->answer = json_incref(json_object_get(json_object_get(all, place.namespace_), place.name));
     if (call->answer != NULL)

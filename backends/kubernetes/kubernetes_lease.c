@@ -36,9 +36,9 @@ enum hf_status hf_kube_lease_take(struct hf_kube_lease *out_lease, json_t *objec
     if (!text_copy(lease.uid, sizeof lease.uid, json_object_get(metadata, "uid")) ||
         !text_copy(lease.version, sizeof lease.version,
                    json_object_get(metadata, "resourceVersion")))
-        return hf_error_set(err, HF_CORRUPT, "a lease without uid or resourceVersion");
+        return hf_error_set(err, HF_CORRUPT, "the Lease has no uid or resourceVersion");
     if (spec != NULL && !json_is_object(spec))
-        return hf_error_set(err, HF_CORRUPT, "a lease whose spec is not an object");
+        return hf_error_set(err, HF_CORRUPT, "the spec of the Lease is not an object");
     if (json_is_string(holder))
         snprintf(lease.holder, sizeof lease.holder, "%s", json_string_value(holder));
     if (json_integer_value(seconds) > 0 && json_integer_value(seconds) <= INT32_MAX)
@@ -59,7 +59,7 @@ enum hf_status hf_kube_lease_parse(struct hf_kube_lease *out_lease, struct hf_by
     if (object == NULL) {
         if (json_error_code(&at) == json_error_out_of_memory)
             return hf_error_set(err, HF_NO_MEMORY, "no memory to read a lease");
-        return hf_error_set(err, HF_CORRUPT, "what came is not JSON: %s", at.text);
+        return hf_error_set(err, HF_CORRUPT, "the response is not JSON: %s", at.text);
     }
     return hf_kube_lease_take(out_lease, object, err);
 }

@@ -140,7 +140,7 @@ static void feed_refused(struct feed *feed, int code)
 {
     if (!feed->is_refused)
         hf_log_info("kubernetes.watch_refused", "resource=%s code=%d then=%s", feed->kind->resource,
-                    code, code == 404 ? "there is no such kind" : "looks now and then instead");
+                    code, code == 404 ? "the resource type does not exist" : "polling instead");
     feed->is_refused = true;
     if (feed->was_open)
         /* it worked before: an API server that has just started does not know all kinds and

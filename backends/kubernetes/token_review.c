@@ -123,12 +123,13 @@ static enum hf_status answer_read(const json_t *answer, const char *audience,
     const json_t *user = json_object_get(json_object_get(status, "user"), "username");
 
     if (!json_is_true(json_object_get(status, "authenticated")))
-        return hf_error_set(err, HF_UNAUTHENTICATED, "Kubernetes does not know this token");
+        return hf_error_set(err, HF_UNAUTHENTICATED, "Kubernetes did not authenticate this token");
     if (!is_for_us(status, audience))
         return hf_error_set(err, HF_UNAUTHENTICATED, "the token is not for the audience '%s'",
                             audience);
     if (!account_read(json_string_value(user), out_account))
-        return hf_error_set(err, HF_UNAUTHENTICATED, "the token is not a service account's");
+        return hf_error_set(err, HF_UNAUTHENTICATED,
+                            "the token does not belong to a service account");
     return HF_OK;
 }
 
@@ -142,19 +143,20 @@ enum hf_status hf_token_review(struct hf_token_reviewer *reviewer, const char *t
         json_pack("{s:s, s:s, s:{s:s, s:[s]}}", "apiVersion", "authentication.k8s.io/v1", "kind",
                   "TokenReview", "spec", "token", token, "audiences", audience);
     if (body == NULL) /* jansson takes only UTF-8, and tokens are ASCII */
-        return hf_error_set(err, HF_UNAUTHENTICATED, "this is not a token");
+        return hf_error_set(err, HF_UNAUTHENTICATED, "the token is malformed");
     enum hf_status status = client_take(reviewer, &client, err);
     if (status != HF_OK)
-        return hf_error_wrap(err, HF_UNAVAILABLE, "the API server cannot be asked about tokens");
+        return hf_error_wrap(err, HF_UNAVAILABLE, "cannot send a token review to the API server");
     struct hf_kube_call call = {
         .method = "POST", .path = REVIEWS_PATH, .body = body, .may_repeat = true};
     status = hf_kube_call(client, &call, err);
     client_give_back(reviewer, client, status == HF_OK);
     if (status != HF_OK)
-        status = hf_error_wrap(err, HF_UNAVAILABLE, "the API server does not answer about tokens%s",
-                               call.code == 401 || call.code == 403
-                                   ? " (create on tokenreviews.authentication.k8s.io is missing)"
-                                   : "");
+        status = hf_error_wrap(
+            err, HF_UNAVAILABLE, "the token review request to the API server failed%s",
+            call.code == 401 || call.code == 403
+                ? " (missing permission: create on tokenreviews.authentication.k8s.io)"
+                : "");
     else
         status = answer_read(call.answer, audience, out_account, err);
     json_decref(call.answer);

@@ -80,8 +80,8 @@ static bool oss_is_taken(int code, const char *said)
     return strcmp(said, "FileAlreadyExists") == 0 || strcmp(said, "FileImmutable") == 0;
 }
 
-#define CHECK_KEYS "; check oss.access-key, or the source that oss.credentials names"
-#define CHECK_TOKEN "; check oss.security-token, or the source that oss.credentials names"
+#define CHECK_KEYS "; check oss.access-key, or the source selected by oss.credentials"
+#define CHECK_TOKEN "; check oss.security-token, or the source selected by oss.credentials"
 #define CHECK_PLACE "; check oss.region and oss.endpoint"
 
 /* Codes of OSS first, since they say more than the HTTP codes at the end. */
@@ -92,25 +92,27 @@ static const struct hf_object_advice oss_advice[] = {
     {"SecurityTokenExpired", 0, CHECK_TOKEN},
     {"InvalidSecurityToken", 0, CHECK_TOKEN},
     {"SignatureDoesNotMatch", 0, "; check oss.secret-key"},
-    {"RequestTimeTooSkewed", 0, "; the clock of this machine is wrong"},
-    {"RequestExpired", 0, "; the clock of this machine is wrong"},
-    {"SecondLevelDomainForbidden", 0, "; check oss.address-style: OSS wants virtual"},
-    {"UserDisable", 0, "; the account is locked: is a bill due?"},
+    {"RequestTimeTooSkewed", 0, "; this host's clock is wrong"},
+    {"RequestExpired", 0, "; this host's clock is wrong"},
+    {"SecondLevelDomainForbidden", 0, "; check oss.address-style: OSS requires virtual"},
+    {"UserDisable", 0, "; the account is disabled: check for overdue payments"},
     {"FileImmutable", 0,
-     "; a retention rule (WORM) of the bucket forbids it: use a bucket without"},
+     "; a retention rule (WORM) of the bucket forbids this request: use a bucket without retention "
+     "rules"},
     {"AccessDenied", 0,
-     "; is this the bucket's endpoint, and may the keys do oss:PutObject, oss:GetObject, "
-     "oss:DeleteObject, oss:AbortMultipartUpload, oss:ListObjects, oss:GetBucketVersioning?"},
+     "; check that this is the bucket's endpoint and that the credentials allow oss:PutObject, "
+     "oss:GetObject, oss:DeleteObject, oss:AbortMultipartUpload, oss:ListObjects, "
+     "oss:GetBucketVersioning"},
     /* OSS reports a wrong region in the signature with this code as well. */
     {"InvalidArgument", 400, CHECK_PLACE},
-    {"MethodNotAllowed", 0, "; the bucket, or something before it, is read-only"},
-    {"NotImplemented", 0, "; is oss.endpoint an OSS server?"},
+    {"MethodNotAllowed", 0, "; the bucket, or a proxy in front of it, is read-only"},
+    {"NotImplemented", 0, "; check that oss.endpoint is an OSS server"},
     {NULL, 301, CHECK_PLACE},
     {NULL, 307, CHECK_PLACE},
     {NULL, 401, CHECK_KEYS},
     {NULL, 403, CHECK_KEYS},
-    {"", 400, "; is oss.endpoint an OSS server?"},
-    {"", 404, "; is oss.endpoint an OSS server?"},
+    {"", 400, "; check that oss.endpoint is an OSS server"},
+    {"", 404, "; check that oss.endpoint is an OSS server"},
     {NULL, 0, NULL},
 };
 
@@ -179,7 +181,7 @@ static enum hf_status place_take(struct hf_object_options *out, char region[HF_O
     out->region = hf_sdk_setting(out->region, "OSS_REGION");
     if (out->endpoint == NULL && out->region == NULL)
         return hf_error_set(err, HF_INVALID,
-                            "oss.endpoint: needed, for example oss-cn-hangzhou.aliyuncs.com");
+                            "oss.endpoint: required, for example oss-cn-hangzhou.aliyuncs.com");
     if (out->endpoint == NULL) {
         snprintf(endpoint, ENDPOINT_MAX, "https://oss-%.*s%s.aliyuncs.com", HF_OBJECT_REGION_MAX,
                  out->region, out->is_internal ? "-internal" : "");
@@ -190,9 +192,10 @@ static enum hf_status place_take(struct hf_object_options *out, char region[HF_O
     if (out->region == NULL && out->has_old_signature)
         out->region = "cn-hangzhou"; /* version 1 does not sign the region; STS needs one */
     if (out->region == NULL)
-        return hf_error_set(err, HF_INVALID,
-                            "oss.region: needed, since oss.endpoint '%.100s' does not name one",
-                            out->endpoint);
+        return hf_error_set(
+            err, HF_INVALID,
+            "oss.region: required, because oss.endpoint '%.100s' contains no region",
+            out->endpoint);
     return HF_OK;
 }
 

@@ -56,8 +56,8 @@ static bool s3_is_taken(int code, const char *said)
     return code == 412 || strcmp(said, "PreconditionFailed") == 0;
 }
 
-#define NOT_A_STORE                                                       \
-    "; this server cannot be a store: it does not know conditional puts " \
+#define NOT_A_STORE                                                            \
+    "; this server cannot hold a store: it does not support conditional puts " \
     "(If-None-Match)"
 
 /* S3's error codes first, since they say more than the HTTP codes at the end. MinIO has one of its
@@ -65,29 +65,29 @@ static bool s3_is_taken(int code, const char *said)
 static const struct hf_object_advice s3_advice[] = {
     {"NoSuchBucket", 0, "; check the bucket in 'store'"},
     {"InvalidBucketName", 0, "; check the bucket in 'store'"},
-    {"InvalidAccessKeyId", 0, "; check s3.access-key, or the source that s3.credentials names"},
-    {"XAdminUserNotFound", 0, "; check s3.access-key, or the source that s3.credentials names"},
+    {"InvalidAccessKeyId", 0, "; check s3.access-key, or the source selected by s3.credentials"},
+    {"XAdminUserNotFound", 0, "; check s3.access-key, or the source selected by s3.credentials"},
     {"SignatureDoesNotMatch", 0, "; check s3.secret-key and s3.region"},
     {"AuthorizationHeaderMalformed", 0, "; check s3.region"},
     {"IllegalLocationConstraintException", 0, "; check s3.region and s3.endpoint"},
     {"PermanentRedirect", 0, "; check s3.region and s3.endpoint"},
     {"TemporaryRedirect", 0, "; check s3.region and s3.endpoint"},
-    {"RequestTimeTooSkewed", 0, "; the clock of this machine is wrong"},
-    {"RequestExpired", 0, "; the clock of this machine is wrong"},
-    {"ExpiredToken", 0, "; check s3.session-token, or the source that s3.credentials names"},
-    {"InvalidToken", 0, "; check s3.session-token, or the source that s3.credentials names"},
+    {"RequestTimeTooSkewed", 0, "; this host's clock is wrong"},
+    {"RequestExpired", 0, "; this host's clock is wrong"},
+    {"ExpiredToken", 0, "; check s3.session-token, or the source selected by s3.credentials"},
+    {"InvalidToken", 0, "; check s3.session-token, or the source selected by s3.credentials"},
     {"AccessDenied", 0,
-     "; the keys may not do this: allow s3:PutObject, s3:GetObject, s3:DeleteObject, "
+     "; the credentials lack a permission: allow s3:PutObject, s3:GetObject, s3:DeleteObject, "
      "s3:AbortMultipartUpload and s3:ListBucket"},
-    {"MethodNotAllowed", 0, "; the bucket, or something before it, is read-only"},
+    {"MethodNotAllowed", 0, "; the bucket, or a proxy in front of it, is read-only"},
     {"NotImplemented", 0, NOT_A_STORE},
     {NULL, 301, "; check s3.region and s3.endpoint"},
     {NULL, 307, "; check s3.region and s3.endpoint"},
     {NULL, 501, NOT_A_STORE},
     {NULL, 401, "; check s3.access-key and s3.secret-key"},
     {NULL, 403, "; check s3.access-key and s3.secret-key"},
-    {"", 400, "; is s3.endpoint an S3 server?"},
-    {"", 404, "; is s3.endpoint an S3 server?"},
+    {"", 400, "; check that s3.endpoint is an S3 server"},
+    {"", 404, "; check that s3.endpoint is an S3 server"},
     {NULL, 0, NULL},
 };
 

@@ -277,7 +277,7 @@ static void seat_changed_cb(void *arg, bool watch_fired)
             /* Each connection keeps the session alive, and with it the node that others wait
              * for, even if no call is ever answered. */
             hf_log_warn("election.mute", "hosts=%s then=%s", hf_log_quote(e->hosts).text,
-                        "\"a new session\"");
+                        "\"opening a new session\"");
             seat_leave_for_a_while(e, now);
             break;
         }
@@ -298,14 +298,14 @@ static void seat_changed_cb(void *arg, bool watch_fired)
         break;
     case HF_ZK_EXPIRED:
         hf_log_warn("election.expired", "session=%#" PRIx64, (uint64_t)view.id);
-        reason_set(e, HF_UNAVAILABLE, "ZooKeeper has ended the session");
+        reason_set(e, HF_UNAVAILABLE, "the ZooKeeper session has expired");
         e->open_at_ms = now;
         seat_leave(e);
         break;
     case HF_ZK_AUTH_FAILED:
         hf_log_error("election.auth_failed", "hosts=%s error=%s", hf_log_quote(e->hosts).text,
                      hf_log_quote(view.complaint).text);
-        reason_set(e, HF_UNAVAILABLE, "ZooKeeper refuses the credentials");
+        reason_set(e, HF_UNAVAILABLE, "ZooKeeper rejected the credentials");
         e->open_at_ms = now + OPEN_RETRY_MS_MAX;
         seat_leave(e);
         break;
@@ -350,12 +350,12 @@ static void seat_check(struct election *e, uint64_t now)
         call_is_overdue(&seat->renewal, now, limit_ms) ||
         call_is_overdue(&seat->removal, now, limit_ms)) {
         hf_log_warn("election.silent", "session=%#" PRIx64 " then=%s", (uint64_t)seat->id,
-                    "\"a new session\"");
+                    "\"opening a new session\"");
     } else if (!seat->connected && now - seat->unconnected_since_ms > unconnected_ms_max) {
         hf_zk_session_view(seat->zk, &view);
         hf_log_warn("election.unconnected", "hosts=%s for_ms=%" PRIu64 " then=%s error=%s",
                     hf_log_quote(e->hosts).text, now - seat->unconnected_since_ms,
-                    "\"a new session\"", hf_log_quote(view.complaint).text);
+                    "\"opening a new session\"", hf_log_quote(view.complaint).text);
     } else {
         return;
     }
@@ -409,10 +409,10 @@ static void renewal_done(struct hf_zk_call *call)
             seat->valid_until_ms = until_ms;
         seat->renew_at_ms = is_bound ? now : call->sent_ms + session / 6;
     } else if (call->rc == ZNOAUTH) {
-        seat_lose_node(e, "the own node may not be written");
+        seat_lose_node(e, "no permission to write this replica's znode");
     } else {
-        seat_lose_node(e, call->rc == ZOK ? "the own node belongs to another session"
-                                          : "the own node was deleted");
+        seat_lose_node(e, call->rc == ZOK ? "this replica's znode belongs to another session"
+                                          : "this replica's znode was deleted");
     }
     election_run(e);
 }
@@ -501,7 +501,7 @@ static void list_take(struct election *e)
         name_set(e->doomed, found.ghost);
     if (found.own == NULL) {
         if (seat->own[0] != '\0')
-            seat_lose_node(e, "the own node was deleted");
+            seat_lose_node(e, "this replica's znode was deleted");
         seat->create_unknown = false;
         return;
     }
@@ -516,7 +516,7 @@ static void list_take(struct election *e)
         seat->list_due = true;
     } else if (found.before != NULL && seat->first) {
         hf_log_warn("election.overtaken", "node=%s by=%s", seat->own, found.before);
-        reason_set(e, HF_UNAVAILABLE, "a node with a lower number has appeared");
+        reason_set(e, HF_UNAVAILABLE, "a znode with a lower sequence number has appeared");
         seat->first = false;
         seat->valid_until_ms = 0;
     }
@@ -1016,7 +1016,7 @@ static enum hf_status quorum_take(struct election *e, const char *quorum, struct
 
     if (end == quorum)
         return hf_error_set(err, HF_INVALID,
-                            "election.zookeeper.quorum is not set: host:port,host:port");
+                            "election.zookeeper.quorum is not set; expected host:port,host:port");
     for (const char *at = quorum; at <= end;) {
         size_t size = strcspn(at, ",/");
         if (host_add(e, at, size, err) != HF_OK)
@@ -1038,7 +1038,8 @@ static enum hf_status path_take(struct election *e, const char *chroot, const ch
     int n = snprintf(e->folder, sizeof e->folder, "%s%s/replicas", chroot, is_root ? "" : root);
     if (n < 0 || (size_t)n >= sizeof e->folder)
         return hf_error_set(err, HF_INVALID,
-                            "election.zookeeper.path.root: with the quorum's path longer than %d",
+                            "election.zookeeper.path.root: together with the quorum's chroot, the "
+                            "path is longer than %d bytes",
                             FOLDER_MAX - 10);
     bool is_valid = root[0] == '/' && strstr(e->folder, "//") == NULL &&
                     strstr(e->folder, "/./") == NULL && strstr(e->folder, "/../") == NULL;
@@ -1092,7 +1093,8 @@ enum hf_status hf_election_zookeeper_open(struct hf_lease **out_lease, uv_loop_t
     if (status == HF_OK)
         status = hf_zk_login_check(&e->login, err);
     if (status == HF_OK && !election_start(e))
-        status = hf_error_set(err, HF_NO_MEMORY, "election: no memory, threads or descriptors");
+        status =
+            hf_error_set(err, HF_NO_MEMORY, "election: out of memory, threads or file descriptors");
     if (status != HF_OK) {
         hf_free(e);
         return status;

@@ -76,7 +76,7 @@ static zhandle_t *handle_open(const struct hf_zk_login *login, struct hf_error *
     if (uv_thread_create(&thread, opening_run, &opening) == 0)
         uv_thread_join(&thread);
     else
-        hf_error_set(err, HF_NO_MEMORY, "no more threads");
+        hf_error_set(err, HF_NO_MEMORY, "cannot start a thread");
     return opening.zh;
 }
 
@@ -97,11 +97,11 @@ static enum hf_status client_connect(struct hf_zk_client *client, struct hf_erro
         if (state == ZOO_CONNECTED_STATE)
             return HF_OK;
         if (state == ZOO_AUTH_FAILED_STATE)
-            return hf_error_set(err, HF_UNAVAILABLE, "%s: ZooKeeper does not know us",
+            return hf_error_set(err, HF_UNAVAILABLE, "%s: ZooKeeper authentication failed",
                                 login->hosts);
         if ((login->stop != NULL && atomic_load_explicit(login->stop, memory_order_relaxed)) ||
             hf_clock_now_ms() >= end_ms)
-            return hf_error_set(err, HF_UNAVAILABLE, "%s: no server answers", login->hosts);
+            return hf_error_set(err, HF_UNAVAILABLE, "%s: no server responds", login->hosts);
         if (state == ZOO_EXPIRED_SESSION_STATE)
             session_close(client);
         else
@@ -467,7 +467,7 @@ static enum hf_status multi_failed(int rc, const struct hf_zk_op *ops,
         for (size_t i = 0; i < count; i++)
             bytes += strlen(ops[i].path) + ops[i].data.size + ops[i].access.size;
         if (bytes > LARGE)
-            advice = "; is the servers' jute.maxbuffer less than its default, a megabyte?";
+            advice = "; check whether the servers' jute.maxbuffer is below its default of 1 MB";
     }
     return hf_error_set(err, status, "ZooKeeper %s: %s%s", path, zerror(rc), advice);
 }
@@ -476,13 +476,13 @@ static enum hf_status multi_failed(int rc, const struct hf_zk_op *ops,
 static enum hf_status too_large(const struct hf_zk_op *ops, size_t count, struct hf_error *err)
 {
     if (hf_zk_ops_fit(ops, 1) == 0)
-        return hf_error_set(err, HF_LIMIT,
-                            "%s: %zu bytes and its access list are more than ZooKeeper takes in "
-                            "one request (jute.maxbuffer)",
-                            ops[0].path, ops[0].data.size);
+        return hf_error_set(
+            err, HF_LIMIT,
+            "%s: %zu bytes plus the ACL exceed ZooKeeper's request size limit (jute.maxbuffer)",
+            ops[0].path, ops[0].data.size);
     return hf_error_set(err, HF_LIMIT,
-                        "%zu znodes, from %s on, are more than ZooKeeper takes in one request: "
-                        "%d bytes (jute.maxbuffer)",
+                        "%zu znodes, starting at %s, exceed ZooKeeper's request size limit of %d "
+                        "bytes (jute.maxbuffer)",
                         count, ops[0].path, HF_ZK_MULTI_BYTES_MAX);
 }
 
@@ -498,7 +498,7 @@ enum hf_status hf_zk_client_multi(struct hf_zk_client *client, struct hf_zk_op *
         return status;
     if (!multi_fill(&multi, ops, count)) {
         multi_release(&multi, count);
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for znodes, or a damaged access list");
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for znodes, or an ACL is corrupt");
     }
     int rc = answer_wait(
         client, zoo_amulti(client->zh, (int)count, multi.ops, multi.results, multi_cb, client));

@@ -159,18 +159,19 @@ enum hf_status hf_zk_login_check(const struct hf_zk_login *login, struct hf_erro
     if (sasl && tls)
         return hf_error_set(err, HF_INVALID, "SASL and TLS together are not supported");
     if (!tls && (has_certificate || has_key || is_given(login->tls_key_password_file)))
-        return hf_error_set(err, HF_INVALID, "TLS needs election.zookeeper.tls.ca-file");
+        return hf_error_set(err, HF_INVALID, "TLS requires election.zookeeper.tls.ca-file");
     if (tls && (!has_certificate || !has_key))
-        return hf_error_set(err, HF_INVALID,
-                            "TLS needs election.zookeeper.tls.certificate-file and .key-file, too");
+        return hf_error_set(
+            err, HF_INVALID,
+            "TLS also requires election.zookeeper.tls.certificate-file and .key-file");
     if (login->creator_only && !is_given(login->auth_file) && !sasl && !tls)
-        return hf_error_set(err, HF_INVALID,
-                            "election.zookeeper.acl: creator needs election.zookeeper.auth-file, "
-                            "SASL or TLS");
+        return hf_error_set(
+            err, HF_INVALID,
+            "election.zookeeper.acl: creator requires election.zookeeper.auth-file, SASL or TLS");
     if (tls && (strchr(login->tls_ca_file, ',') != NULL ||
                 strchr(login->tls_certificate_file, ',') != NULL ||
                 strchr(login->tls_key_file, ',') != NULL))
-        return hf_error_set(err, HF_INVALID, "TLS: a file's name may not have a comma");
+        return hf_error_set(err, HF_INVALID, "TLS: file names must not contain a comma");
 #ifndef HF_HAVE_ZOOKEEPER_SASL
     if (sasl)
         return hf_error_set(
@@ -238,7 +239,8 @@ static enum hf_status authenticate(zhandle_t *zh, const struct hf_zk_login *logi
         return HF_INVALID;
     if (strncmp(auth, scheme, sizeof scheme - 1) != 0 ||
         strchr(auth + sizeof scheme - 1, ':') == NULL)
-        return hf_error_set(err, HF_INVALID, "%.255s: not digest:user:password", login->auth_file);
+        return hf_error_set(err, HF_INVALID, "%.255s: expected digest:user:password",
+                            login->auth_file);
     enum hf_status status = identity_add(zh, auth + sizeof scheme - 1, err);
     explicit_bzero(auth, sizeof auth);
     return status;

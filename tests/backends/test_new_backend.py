@@ -45,7 +45,7 @@ class Registry(unittest.TestCase):
 
     def test_the_released_programs_do_not_have_the_backend(self):
         for scheme in (SCHEME, ALIAS):
-            self.assertIn("names no store", self.refusal(BUILD / "daemon" / "holdfastd", "--check", "-D", f"store={scheme}://bucket/x"))
+            self.assertIn("is not a store URI", self.refusal(BUILD / "daemon" / "holdfastd", "--check", "-D", f"store={scheme}://bucket/x"))
             self.assertIn("mount other storage", self.refusal(BUILD / "cli" / "holdfast", "checkpoints", "verify", f"{scheme}://bucket/x/chk-1"))
 
     def test_messages_list_the_backend(self):

@@ -15,7 +15,7 @@ from tests.cli.world import UNUSED, normalised
 
 DEFAULT_TIMEOUT_S = 10
 # The clients of ZooKeeper and S3 report these with exit code 2 when they log in with the settings of --config.
-LOGIN_FAILED = re.compile(r"zookeeper\.auth: not digest|s3\.access-key")
+LOGIN_FAILED = re.compile(r"zookeeper\.auth: expected digest|s3\.access-key")
 
 
 def parses(load, text):

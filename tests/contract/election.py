@@ -178,7 +178,7 @@ class Holder(ZooKeeperTest):
         owner = self.client().owner(self.node_of(first))
         Client(world.ensemble.leader().port, session=owner).close()
         lost = first.wait("lost")
-        self.assertRegex(lost.text, "ended the session|deleted")
+        self.assertRegex(lost.text, "session has expired|deleted")
         self.assertIs(self.field.wait_leader(), second)
         second.kill()
         self.assertIs(self.field.wait_leader(), first)
@@ -218,7 +218,7 @@ class Holder(ZooKeeperTest):
         path = f"{self.folder}/candidate-{'a' * 24}-0000000000"
         client = self.client()
         client.create(path, "early:1", ephemeral=True)
-        self.assertIn("lower number", second.wait("lost").text)
+        self.assertIn("lower sequence number", second.wait("lost").text)
         wait_until(lambda: second.knows() == "early:1", 60, "the early one to be seen")
         client.delete(path)
         self.assertIs(self.field.wait_leader(), second)

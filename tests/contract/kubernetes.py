@@ -313,7 +313,7 @@ class Hands(KubernetesTest):
         first, second = self.field.stand(2)
         at_ms = now_ms()
         self.admin.patch_lease(self.scope, holderIdentity="")
-        self.assertRegex(first.wait("lost").text, "given up|taken")
+        self.assertRegex(first.wait("lost").text, "released|taken")
         wait_until(lambda: len(first.said("granted") + second.said("granted")) == 2, 60, "a second grant", poll=0.01)
         self.field.wait_leader()
         self.assertLess(self.field.leader().said("granted")[-1].ms - at_ms, SLACK_MS)
@@ -610,7 +610,7 @@ class Access(KubernetesTest):
     def test_without_rights_it_says_which_are_missing(self):
         path = world.kube.kubeconfig("nobody", {"token": world.kube.tokens["nobody"]})
         one = self.field.add(HF_TEST_KUBERNETES_CONFIG=str(path))
-        wait_until(lambda: "its Role needs get, create, update and watch" in self.log(), 60, "the reason to be logged")
+        wait_until(lambda: "the Role needs get, create, update and watch" in self.log(), 60, "the reason to be logged")
         self.assertIn("forbidden", self.log())
         self.assertNotIn(world.kube.tokens["nobody"], self.log())
         self.assertEqual(one.said("granted"), [])

@@ -361,7 +361,7 @@ class TheDaemon(unittest.TestCase):
         ended = time.time() + machine.life_s + 1
         wait_until(lambda: time.time() > ended, 10, "the keys to end")
         self.assertEqual(manager.commit(self.job, 2, num_retained=1000)[0], 200)
-        self.assertIn('keys="used past their end"', daemon.log_text())
+        self.assertIn('keys=expired', daemon.log_text())
         # Once the server refuses them, others are looked for.
         self.server.accounts["STS.1"].expires = time.time() - 1
         self.server.accounts["STS.2"] = Account("s", TOKEN)
@@ -381,7 +381,7 @@ class TheDaemon(unittest.TestCase):
     def test_a_bucket_with_versions_is_refused(self):
         for status in ("Enabled", "Suspended"):
             self.server.buckets["holdfast"].versioning = status
-            self.refused("keeps versions|without versioning", {})
+            self.refused("has versioning|versioning was never enabled", {})
 
     def test_a_bucket_that_gets_versions_is_not_written_to_any_more(self):
         daemon = self.daemon().start()
@@ -414,7 +414,7 @@ class TheDaemon(unittest.TestCase):
         daemon = self.daemon()
         code, log = daemon.start(expect_failure=True)
         self.assertNotEqual(code, 0)
-        self.assertIn("a second put of one name is not refused", log)
+        self.assertIn("a second put of the same object was not rejected", log)
 
     def test_a_wrong_setting_is_named(self):
         with socket.create_server(("127.0.0.1", 0)) as free:
@@ -436,7 +436,7 @@ class TheDaemon(unittest.TestCase):
             with self.subTest(settings=settings):
                 self.refused(words, settings)
         self.server.clock_ahead_s = 3600
-        self.refused("clock of this machine", {})
+        self.refused("clock is wrong", {})
         self.server.clock_ahead_s = 0
         self.server.accounts[self.server.access_key].denied = {"PutObject"}
         self.refused("oss:PutObject|AccessDenied", {})

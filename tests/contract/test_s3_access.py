@@ -157,7 +157,7 @@ class AccessTest(unittest.TestCase):
         self.served(self.settings(), environment, source="container")
         self.assertEqual(set(self.identities.seen), {"GET " + AGENT_PATH})
         self.identities.agent_token = "another"
-        self.refused(["credentials of container", "answered 401 Unauthorized", "token of the pod"], self.settings(), environment)
+        self.refused(["credentials from container", "returned HTTP 401 Unauthorized", "token of the pod"], self.settings(), environment)
 
     def test_a_file_without_the_profile_leaves_it_to_the_machine(self):
         file = self.file("credentials", "[somebody]\naws_access_key_id = a\naws_secret_access_key = b\n")
@@ -168,7 +168,7 @@ class AccessTest(unittest.TestCase):
 
     def test_the_machine_is_asked_once_when_nobody_answers(self):
         with Silence() as machine:
-            self.refused(["no keys are configured"], self.settings(**{"s3.metadata-endpoint": machine.url, "s3.retry-time": "10s"}))
+            self.refused(["no credentials are configured"], self.settings(**{"s3.metadata-endpoint": machine.url, "s3.retry-time": "10s"}))
             self.assertEqual(machine.calls, 1)
 
     def test_who_was_given_no_bucket_asks_nobody_for_keys(self):

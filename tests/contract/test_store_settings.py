@@ -175,19 +175,19 @@ class BrokenPromises(FakeTest):
             self.check_metrics("s3", self.metrics(self.settings(server)))
 
     def test_a_server_that_ignores_the_condition(self):
-        self.refused_with("ignores_the_condition", "a second put of one name is not refused", "does not run on such a store")
+        self.refused_with("ignores_the_condition", "a second put of the same object was not rejected", "cannot use this store")
 
     def test_a_server_that_lets_racers_through(self):
-        self.refused_with("checks_before_it_waits", "more than one is let through", "does not run on such a store")
+        self.refused_with("checks_before_it_waits", "more than one concurrent put", "cannot use this store")
 
     def test_a_server_that_knows_no_conditions(self):
-        self.refused_with("knows_no_conditions", "does not know conditional puts")
+        self.refused_with("knows_no_conditions", "does not support conditional puts")
 
     def test_a_server_whose_lists_are_late(self):
-        self.refused_with("lists_late", "a list does not show")
+        self.refused_with("lists_late", "a listing did not show")
 
     def test_a_wrong_clock(self):
-        self.refused_with("thinks_our_clock_is_wrong", "the clock of this machine is wrong")
+        self.refused_with("thinks_our_clock_is_wrong", "this host's clock is wrong")
 
     def test_a_bucket_of_another_region(self):
         self.refused_with("is_another_region", "check s3.region and s3.endpoint", "region: eu-west-9")
@@ -257,10 +257,10 @@ class Expanded(FakeTest):
         self.assertEqual(self.register(first, "kept"), 200)
         first.stop()
         self.server.expand()
-        self.refused(self.settings(self.server), "overwrite meta/store", "several pools")
-        self.refused(self.settings(self.server), "meta/overwritten is there", "holdfast store copy")
+        self.refused(self.settings(self.server), "overwrite the existing object meta/store", "multiple server pools")
+        self.refused(self.settings(self.server), "meta/overwritten exists", "holdfast store copy")
         self.server.repair()
-        self.refused(self.settings(self.server), "meta/overwritten is there", "once this one is repaired")
+        self.refused(self.settings(self.server), "meta/overwritten exists", "fix the server and delete this marker")
         del self.server.objects[self.FOUND]
         clusters = http.call("GET", f"{self.daemon().url}/v1/clusters")[1]["clusters"]
         self.assertEqual([entry["cluster"] for entry in clusters], ["kept"])
@@ -322,7 +322,7 @@ class HdfsTest(StoreTest):
         self.assertNotIn("synconclose", self.log_of(self.settings(hdfs_user="holdfast")))
 
     def test_no_namenodes(self):
-        self.refused(self.settings(hdfs_namenodes=""), "hdfs.namenodes: name the NameNodes' HTTP addresses")
+        self.refused(self.settings(hdfs_namenodes=""), "hdfs.namenodes: specify the NameNodes' HTTP addresses")
 
     def test_a_namenode_that_is_not_there(self):
         self.refused(self.settings(hdfs_namenodes=f"http://127.0.0.1:{free_port()}"), "hdfs.namenodes")

@@ -289,7 +289,7 @@ static void check_outcome(const char *name, const char *body, enum hf_status sta
     armed = false;
     if (poisoned) {
         cr_assert_eq(create("log/9/9", "x"), HF_UNAVAILABLE);
-        cr_assert_not_null(strstr(req.error.text, "start again"), "%s", req.error.text);
+        cr_assert_not_null(strstr(req.error.text, "restart the daemon"), "%s", req.error.text);
         cr_assert_eq(read_whole("log/9/9"), HF_UNAVAILABLE);
     }
     close_store();
@@ -662,12 +662,12 @@ HF_TEST(blob_file, says_what_to_change_when_the_folder_will_not_do)
     check_refused("relative/path", HF_INVALID, "absolute");
     check_refused("", HF_INVALID, "absolute");
     snprintf(path, sizeof path, "%s/a/b", folder);
-    check_refused(path, HF_UNAVAILABLE, "make it, or name another path");
+    check_refused(path, HF_UNAVAILABLE, "create it, or use another path");
     snprintf(path, sizeof path, "%s/file", folder);
     close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-    check_refused(path, HF_INVALID, "is not a folder");
+    check_refused(path, HF_INVALID, "is not a directory");
     snprintf(path, sizeof path, "%s/file/below", folder);
-    check_refused(path, HF_UNAVAILABLE, "make it, or name another path");
+    check_refused(path, HF_UNAVAILABLE, "create it, or use another path");
     memset(longest, 'x', sizeof longest);
     longest[0] = '/';
     longest[sizeof longest - 1] = '\0';
@@ -688,7 +688,7 @@ HF_TEST(blob_file, says_who_needs_the_permission)
         check_refused(path, HF_UNAVAILABLE, "uid 65534");
         cr_assert_eq(setresuid(0, 0, 0), 0);
     } else {
-        check_refused(path, HF_UNAVAILABLE, "give it to the user");
+        check_refused(path, HF_UNAVAILABLE, "change its owner to the user");
     }
     fixture_end();
 }

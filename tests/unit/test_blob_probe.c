@@ -85,7 +85,7 @@ HF_TEST(blob_probe, finds_a_store_that_ignores_the_condition)
 {
     probe_begin();
     lying.create = create_unconditional;
-    check_found("a second put of one name is not refused");
+    check_found("a second put of the same object was not rejected");
 }
 
 /* As a daemon does that is told to stop while it starts. */
@@ -112,7 +112,7 @@ HF_TEST(blob_probe, finds_a_store_that_lets_two_racers_win)
 {
     probe_begin();
     lying.create = create_racy;
-    check_found("more than one is let through");
+    check_found("more than one concurrent put");
 }
 
 static void list_nothing(struct hf_blob *b, struct hf_blob_req *req, const char *prefix,
@@ -126,7 +126,7 @@ HF_TEST(blob_probe, finds_a_store_whose_lists_come_late)
 {
     probe_begin();
     lying.list = list_nothing;
-    check_found("a list does not show");
+    check_found("a listing did not show");
 }
 
 static void remove_nothing(struct hf_blob *b, struct hf_blob_req *req, const char *name)
@@ -139,7 +139,7 @@ HF_TEST(blob_probe, finds_a_store_that_does_not_remove)
 {
     probe_begin();
     lying.remove = remove_nothing;
-    check_found("what was removed");
+    check_found("a deleted object");
 }
 
 HF_TEST(blob_probe, reports_a_failing_store_as_failing_and_not_as_lying)
@@ -207,7 +207,7 @@ HF_TEST(blob_probe, takes_a_put_that_was_sent_twice_for_bad_luck_a_few_times)
     probe_begin();
     lying.create = create_sent_twice;
     twice_left = 1000;
-    check_found("a put under a fresh name is refused");
+    check_found("a put of a new object was rejected");
 }
 
 static void lost_cb(struct hf_blob_req *req, enum hf_status status)
@@ -230,7 +230,7 @@ HF_TEST(blob_probe, gives_up_when_answers_are_lost_again_and_again)
     lying.list = list_lost;
     probe_run();
     cr_assert_eq(answer, HF_UNKNOWN);
-    cr_assert_not_null(strstr(answer_error.text, "no answer"), "%s", answer_error.text);
+    cr_assert_not_null(strstr(answer_error.text, "request failed"), "%s", answer_error.text);
     probe_end();
 }
 

@@ -30,5 +30,6 @@ HF_TEST(file_owner, the_nearest_folder_that_can_be_looked_at_is_named)
 HF_TEST(file_owner, of_a_path_without_any_such_folder_no_owner_is_told)
 {
     cr_assert_null(strstr(refused("gone"), "belongs to"), "%s", refused("gone"));
-    cr_assert_not_null(strstr(refused("gone"), "enter the folder"), "%s", refused("gone"));
+    cr_assert_not_null(strstr(refused("gone"), "execute permission on its parent"), "%s",
+                       refused("gone"));
 }

@@ -165,7 +165,7 @@ HF_TEST(kubernetes_access, says_what_is_wrong_with_a_file)
         "current-context: a\ncontexts: [{name: a, context: {cluster: c, user: u}}]\n"
         "clusters: [{name: c, cluster: {server: 'http://h'}}]\n"
         "users: [{name: u, user: {token: secret}}]\n",
-        NULL, "a token is sent over https only");
+        NULL, "a token requires an https server URL");
     cr_assert_null(strstr(err.text, "secret"));
     clean();
 }
@@ -195,7 +195,7 @@ HF_TEST(kubernetes_access, says_which_file_cannot_be_read)
     cr_assert_not_null(strstr(err.text, "is empty"), "%s", err.text);
     file_write("words", "two words\n");
     cr_assert_eq(load(CONFIG("    tokenFile: words\n"), NULL), HF_INVALID);
-    cr_assert_not_null(strstr(err.text, "holds no token"), "%s", err.text);
+    cr_assert_not_null(strstr(err.text, "contains no token"), "%s", err.text);
     clean();
 }
 
@@ -261,7 +261,7 @@ HF_TEST(kubernetes_access, says_which_file_of_kubeconfig_is_wrong)
     cr_assert_eq(find("one:two", NULL), HF_INVALID);
     cr_assert_not_null(strstr(err.text, "/two:"), "%s", err.text);
     cr_assert_eq(find("three:four", NULL), HF_INVALID);
-    cr_assert_not_null(strstr(err.text, "none of its files is there"), "%s", err.text);
+    cr_assert_not_null(strstr(err.text, "none of its files exists"), "%s", err.text);
     cr_assert_eq(find("one", "five"), HF_INVALID);
     cr_assert_not_null(strstr(err.text, "no context 'five'"), "%s", err.text);
     char list[2 * HF_KUBE_CONFIG_FILES_MAX + 3];
@@ -269,7 +269,7 @@ HF_TEST(kubernetes_access, says_which_file_of_kubeconfig_is_wrong)
         list[i] = i % 2 == 0 ? 'f' : ':';
     list[sizeof list - 1] = '\0';
     cr_assert_eq(find(list, NULL), HF_INVALID);
-    cr_assert_not_null(strstr(err.text, "are the most"), "%s", err.text);
+    cr_assert_not_null(strstr(err.text, "files; the limit is"), "%s", err.text);
     clean();
 }
 

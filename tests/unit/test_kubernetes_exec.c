@@ -112,7 +112,7 @@ HF_TEST(kubernetes_exec, gives_a_certificate)
     kube.on_loop = true;
     cr_assert_eq(load(ANSWER("{\"clientCertificateData\":\"cert\",\"clientKeyData\":\"key\"}"), ""),
                  HF_INVALID);
-    cr_assert_not_null(strstr(err.text, "the daemon takes only tokens"), "%s", err.text);
+    cr_assert_not_null(strstr(err.text, "the daemon accepts only tokens"), "%s", err.text);
     clean();
 }
 
@@ -148,15 +148,16 @@ HF_TEST(kubernetes_exec, is_told_what_the_kubeconfig_says)
 HF_TEST(kubernetes_exec, says_why_it_gives_nothing)
 {
     assert_refused("exit 3\n", "", "failed with exit code 3");
-    assert_refused("kill -9 $$\n", "", "was ended by signal 9");
-    assert_refused("echo secret\n", "", "gave no ExecCredential in JSON");
-    assert_refused("echo '{\"token\": \"secret\"}'\n", "", "gave no ExecCredential in JSON");
-    assert_refused("true\n", "", "gave no ExecCredential in JSON");
+    assert_refused("kill -9 $$\n", "", "was terminated by signal 9");
+    assert_refused("echo secret\n", "", "did not return an ExecCredential in JSON");
+    assert_refused("echo '{\"token\": \"secret\"}'\n", "",
+                   "did not return an ExecCredential in JSON");
+    assert_refused("true\n", "", "did not return an ExecCredential in JSON");
     assert_refused(
         "echo '{\"kind\":\"ExecCredential\",\"apiVersion\":\"client.authentication.k8s.io/"
         "v1beta1\",\"status\":{\"token\":\"secret\"}}'\n",
-        "", "gave an ExecCredential of client.authentication.k8s.io/v1beta1");
-    assert_refused(ANSWER("null"), "", "gave neither a token nor a certificate");
+        "", "returned an ExecCredential of version client.authentication.k8s.io/v1beta1");
+    assert_refused(ANSWER("null"), "", "returned neither a token nor a certificate");
     assert_refused(ANSWER("{\"clientKeyData\":\"secret\"}"), "", "a key without its certificate");
     assert_refused("head -c 300000 /dev/zero\n", "", "wrote more than 262144 bytes");
     assert_refused(ANSWER("{\"token\":\"t\"}"), ", interactiveMode: Sometimes", "'Sometimes'");
@@ -174,10 +175,10 @@ HF_TEST(kubernetes_exec, says_how_to_get_a_program_that_is_missing)
     cr_assert_not_null(strstr(err.text, "install it"), "%s", err.text);
     config_write("client.authentication.k8s.io/v1alpha1", "aws", "");
     cr_assert_eq(hf_kube_access_from_file(&kube, path_of("config"), NULL, &err), HF_INVALID);
-    cr_assert_not_null(strstr(err.text, "write it again"), "%s", err.text);
+    cr_assert_not_null(strstr(err.text, "Regenerate the kubeconfig"), "%s", err.text);
     config_write(V1, "''", "");
     cr_assert_eq(hf_kube_access_from_file(&kube, path_of("config"), NULL, &err), HF_INVALID);
-    cr_assert_not_null(strstr(err.text, "names no command"), "%s", err.text);
+    cr_assert_not_null(strstr(err.text, "has no command"), "%s", err.text);
     clean();
 }
 
@@ -194,7 +195,7 @@ HF_TEST(kubernetes_exec, is_ended_when_it_hangs)
     cr_assert_eq(hf_kube_exec_new(&exec, &options, &err), HF_OK, "%s", err.text);
     uint64_t began_ms = hf_clock_now_ms();
     cr_assert_eq(hf_kube_exec_run(exec, true, &given, &err), HF_INVALID);
-    cr_assert_not_null(strstr(err.text, "had not ended after 1 s"), "%s", err.text);
+    cr_assert_not_null(strstr(err.text, "timed out after 1 s"), "%s", err.text);
     cr_assert_lt(hf_clock_now_ms() - began_ms, 10 * 1000);
     /* One that still runs ends with its owner. */
     cr_assert_eq(hf_kube_exec_run(exec, false, &given, &err), HF_OK);

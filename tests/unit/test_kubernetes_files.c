@@ -238,11 +238,11 @@ HF_TEST(kubernetes_files, what_is_cut_off_or_empty_is_refused_by_name)
         const char *text;
         const char *said;
     } rows[] = {
-        {"", "nothing is in it"},
-        {"apiVersion: v1\nitems:\n" MAP("m", "x"), "cut off"}, /* at the end of a line */
+        {"", "the input is empty"},
+        {"apiVersion: v1\nitems:\n" MAP("m", "x"), "truncated"}, /* at the end of a line */
         {"apiVersion: v1\nitems:\n- apiVersion: v1\n  data: {a: \"", "line 4"},
         {"{\"apiVersion\": \"v1\", \"items\": [", "line 1"},
-        {"No resources found\n", "cut off"},
+        {"No resources found\n", "truncated"},
     };
     struct hf_kube_files *files = NULL;
 
@@ -270,7 +270,7 @@ HF_TEST(kubernetes_files, a_folder_stands_for_the_manifests_in_it)
     snprintf(below, sizeof below, "%s/below", folder);
     cr_assert_eq(mkdir(below, 0700), 0);
     cr_assert_eq(hf_kube_files_open(&files, &path, 1, false, &err), HF_INVALID);
-    cr_assert_not_null(strstr(err.text, "no file whose name ends in .yaml"), "%s", err.text);
+    cr_assert_not_null(strstr(err.text, "contains no .yaml"), "%s", err.text);
     put("below/c.yaml", LIST(MAP("m", "x")));
     put("d.yaml", LIST(MAP("n", "y") MAP("m", "x")));
     put("e.txt", "a log");

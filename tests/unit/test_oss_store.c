@@ -146,7 +146,7 @@ HF_TEST(oss_store, refuses_a_bucket_that_keeps_versions_or_did)
         rig_open(&rig, i == 0 ? enabled : suspended, 1, NULL);
         struct call call = do_read(&rig, "store");
         cr_assert_eq(call.status, HF_INVALID);
-        cr_assert(says(&call, "bucket keeps versions") && says(&call, "without versioning"), "%s",
+        cr_assert(says(&call, "bucket has versioning") && says(&call, "never enabled"), "%s",
                   call.req.error.text);
         call = do_create(&rig, "store");
         cr_assert_eq(call.status, HF_INVALID);
@@ -254,8 +254,8 @@ HF_TEST(oss_store, judges_each_answer_to_a_put)
         {{ERROR("403", "AccessDenied")}, 1, HF_UNAVAILABLE, "oss:PutObject"},
         {{ERROR("403", "InvalidAccessKeyId")}, 1, HF_UNAVAILABLE, "check oss.access-key"},
         {{ERROR("403", "SecurityTokenExpired")}, 1, HF_UNAVAILABLE, "check oss.security-token"},
-        {{ERROR("403", "RequestTimeTooSkewed")}, 1, HF_UNAVAILABLE, "the clock of this machine"},
-        {{ERROR("403", "UserDisable")}, 1, HF_UNAVAILABLE, "a bill"},
+        {{ERROR("403", "RequestTimeTooSkewed")}, 1, HF_UNAVAILABLE, "clock is wrong"},
+        {{ERROR("403", "UserDisable")}, 1, HF_UNAVAILABLE, "overdue payments"},
         {{ERROR("403", "SecondLevelDomainForbidden")}, 1, HF_UNAVAILABLE, "oss.address-style"},
         {{ERROR("404", "NoSuchBucket")}, 1, HF_UNAVAILABLE, "check the bucket in 'store'"},
         {{ERROR("400", "InvalidArgument")}, 1, HF_UNAVAILABLE, "check oss.region"},
@@ -509,9 +509,9 @@ HF_TEST(oss_store, names_the_setting_that_is_wrong)
 
     unsetenv("OSS_REGION");
     unsetenv("OSS_ENDPOINT");
-    check_refused("no place", (o = good, o.endpoint = "", o), "oss.endpoint: needed");
+    check_refused("no place", (o = good, o.endpoint = "", o), "oss.endpoint: required");
     check_refused("no region", (o = good, o.endpoint = "https://oss.example.com", o),
-                  "oss.region: needed");
+                  "oss.region: required");
     check_refused("region", (o = good, o.region = "cn hangzhou", o), "oss.region");
     check_refused("endpoint", (o = good, o.endpoint = "ftp://x", o.region = "r", o),
                   "oss.endpoint");

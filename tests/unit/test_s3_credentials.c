@@ -105,7 +105,7 @@ HF_TEST(s3_credentials, serve_past_their_end_while_their_source_is_away)
     cr_assert_null(hf_s3_credentials_now(credentials));
     waiter = wait_for_keys(&script, credentials);
     cr_assert_eq(waiter.status, HF_UNAVAILABLE);
-    cr_assert_not_null(strstr(waiter.error.text, "answered 503"), "%s", waiter.error.text);
+    cr_assert_not_null(strstr(waiter.error.text, "returned HTTP 503"), "%s", waiter.error.text);
     end(&script, credentials);
     hf_test_folder_remove(folder);
 }
@@ -120,7 +120,7 @@ HF_TEST(s3_credentials, end_when_their_source_refuses)
 
     struct waiter waiter = wait_for_keys(&script, credentials);
     cr_assert_eq(waiter.status, HF_UNAVAILABLE);
-    cr_assert_not_null(strstr(waiter.error.text, "answered 403"), "%s", waiter.error.text);
+    cr_assert_not_null(strstr(waiter.error.text, "returned HTTP 403"), "%s", waiter.error.text);
     cr_assert_null(hf_s3_credentials_now(credentials));
     end(&script, credentials);
     hf_test_folder_remove(folder);
@@ -296,7 +296,7 @@ HF_TEST(s3_credentials, say_what_is_wrong_with_a_named_profile)
     } table[] = {
         {"[default]\naws_access_key_id=a\naws_secret_access_key=b\n",
          "no aws_access_key_id and aws_secret_access_key in profile 'mine'"},
-        {"[mine]\ncredential_process=/bin/keys\n", "gets its keys by credential_process"},
+        {"[mine]\ncredential_process=/bin/keys\n", "uses credential_process"},
     };
 
     for (size_t i = 0; i < HF_COUNT_OF(table); i++) {
