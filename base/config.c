@@ -241,9 +241,9 @@ static enum hf_status text_check(const struct row *row, const char *value, struc
     size_t size = strlen(value);
 
     if (size < row->low || size > row->high)
-        return hf_error_set(err, HF_INVALID, "%s: '%.64s' has not %" PRIu64 " to %" PRIu64 " bytes",
-                            row->key, row->kind == KIND_SECRET ? "***" : value, row->low,
-                            row->high);
+        return hf_error_set(err, HF_INVALID,
+                            "%s: '%.64s' must be %" PRIu64 " to %" PRIu64 " bytes long", row->key,
+                            row->kind == KIND_SECRET ? "***" : value, row->low, row->high);
     while (printable_size(at) > 0)
         at += printable_size(at);
     if (*at != '\0')
@@ -270,7 +270,7 @@ static enum hf_status text_set(char *out, const struct row *row, const char *val
     hf_config_tidy(row->form, row->synonyms, tidy);
     if (row->form == HF_FORM_CHOICE && !row->is_checked_by_backend &&
         !hf_config_is_one_of(row->values, tidy))
-        return hf_error_set(err, HF_INVALID, "%s: '%.64s' is none of %s", row->key, value,
+        return hf_error_set(err, HF_INVALID, "%s: '%.64s' is not one of %s", row->key, value,
                             row->values);
     memcpy(out, tidy, sizeof tidy);
     return HF_OK;
@@ -456,7 +456,7 @@ static enum hf_status load_scalar(struct load *load, const yaml_event_t *event,
 
     /* A value with a NUL inside would be cut there without a word. */
     if (strlen(text) != event->data.scalar.length)
-        return load_error(load, &event->start_mark, "a zero byte in a text", err);
+        return load_error(load, &event->start_mark, "a value contains a NUL byte", err);
     if (load->depth == 0)
         return load_error(load, &event->start_mark,
                           load->hidden != NULL
@@ -491,19 +491,22 @@ static enum hf_status load_event(struct load *load, const yaml_event_t *event, s
     switch (event->type) {
     case YAML_DOCUMENT_START_EVENT:
         if (load->documents++ > 0)
-            return load_error(load, &event->start_mark,
-                              "a second document; a file is one mapping of settings", err);
+            return load_error(
+                load, &event->start_mark,
+                "found a second YAML document; the file must contain a single mapping of settings",
+                err);
         return HF_OK;
     case YAML_MAPPING_START_EVENT:
         if (load->depth++ > 0)
-            return load_error(load, &event->start_mark, "settings are not nested; write a.b: value",
-                              err);
+            return load_error(load, &event->start_mark,
+                              "settings cannot be nested; write a.b: value", err);
         return HF_OK;
     case YAML_MAPPING_END_EVENT:
         load->depth--;
         return HF_OK;
     case YAML_SEQUENCE_START_EVENT:
-        return load_error(load, &event->start_mark, "no setting takes a list", err);
+        return load_error(load, &event->start_mark,
+                          "YAML lists are not supported; separate the entries with commas", err);
     case YAML_ALIAS_EVENT:
         return load_error(load, &event->start_mark, "aliases are not supported", err);
     case YAML_SCALAR_EVENT:
@@ -532,7 +535,7 @@ static enum hf_status load_problem(const struct load *load, const yaml_parser_t 
     if (load->hidden != NULL)
         problem = load->hidden;
     else if (strncmp(problem, "mapping values are not allowed", 30) == 0)
-        problem = "a value with a colon in it: put it in quotes";
+        problem = "a value that contains a colon must be put in quotes";
     return load_error(load, &parser->problem_mark, problem, err);
 }
 
@@ -630,22 +633,23 @@ static enum hf_status alerts_check(const struct hf_config *config, struct hf_err
         return HF_OK;
     if (strncmp(server, "smtp://", 7) != 0 && strncmp(server, "smtps://", 8) != 0)
         return hf_error_set(err, HF_INVALID,
-                            "alerts.email.server: '%.64s' begins with neither smtp:// nor smtps://",
+                            "alerts.email.server: '%.64s' must start with smtp:// or smtps://",
                             server);
     if (strchr(server, '@') != NULL)
         return hf_error_set(err, HF_INVALID,
-                            "alerts.email.server: who logs in belongs into alerts.email.user and "
-                            "alerts.email.password-file");
+                            "alerts.email.server: the URL must not contain credentials; use "
+                            "alerts.email.user and alerts.email.password-file");
     if (config->alerts_email_from[0] == '\0' || config->alerts_email_to[0] == '\0')
         return hf_error_set(err, HF_INVALID,
                             "alerts.email.server needs alerts.email.from and alerts.email.to");
     if ((config->alerts_email_user[0] == '\0') != (config->alerts_email_password[0] == '\0'))
-        return hf_error_set(err, HF_INVALID,
-                            "alerts.email.user and alerts.email.password-file go together");
+        return hf_error_set(
+            err, HF_INVALID,
+            "alerts.email.user and alerts.email.password-file must be set together");
     if (config->alerts_email_user[0] != '\0' && config->alerts_email_plain)
         return hf_error_set(err, HF_INVALID,
-                            "alerts.email.user: a password is not sent where "
-                            "alerts.email.allow-plaintext is true");
+                            "alerts.email.user cannot be combined with "
+                            "alerts.email.allow-plaintext: the password is never sent unencrypted");
     return HF_OK;
 }
 
@@ -675,19 +679,21 @@ static enum hf_status door_check(const struct hf_config *config, struct hf_error
         return hf_error_set(err, HF_INVALID,
                             "door.upstream needs door.listen, for example 0.0.0.0:2181");
     if (config->door_tls && config->door_upstream[0] != '\0')
-        return hf_error_set(err, HF_INVALID, "door.tls is for a port without door.upstream");
+        return hf_error_set(
+            err, HF_INVALID,
+            "door.tls applies only to server mode and cannot be combined with door.upstream");
     if (config->door_tls && config->tls_certificate[0] == '\0')
         return hf_error_set(err, HF_INVALID, "door.tls needs listen.tls.certificate-file");
     if (config->door_credentials && config->door_upstream[0] != '\0')
         return hf_error_set(err, HF_INVALID,
-                            "door.credentials is for a port without door.upstream: the servers "
-                            "there know their own users");
+                            "door.credentials cannot be combined with door.upstream: in proxy "
+                            "mode, the ZooKeeper servers authenticate clients");
     if (config->door_credentials && config->access_file[0] == '\0')
         return hf_error_set(err, HF_INVALID, "door.credentials needs security.access-file");
     if (config->door_keytab[0] != '\0' &&
         (config->door_listen[0] == '\0' || config->door_upstream[0] != '\0'))
         return hf_error_set(err, HF_INVALID,
-                            "door.kerberos.keytab is for door.listen without door.upstream: "
+                            "door.kerberos.keytab requires door.listen without door.upstream: "
                             "ZooKeeper servers have their own keytabs");
     if (config->door_principal[0] != '\0' && config->door_keytab[0] == '\0')
         return hf_error_set(err, HF_INVALID, "door.kerberos.principal needs door.kerberos.keytab");
@@ -695,8 +701,8 @@ static enum hf_status door_check(const struct hf_config *config, struct hf_error
     if (config->door_path_root[0] != '/' ||
         (root_size > 1 && config->door_path_root[root_size - 1] == '/'))
         return hf_error_set(err, HF_INVALID,
-                            "door.path.root: '%s' does not begin with a slash, or ends with one; "
-                            "the usual one is /flink",
+                            "door.path.root: '%s' must start with a slash and must not end with "
+                            "one, for example /flink",
                             config->door_path_root);
     return HF_OK;
 }
@@ -729,8 +735,9 @@ enum hf_status hf_config_check(const struct hf_config *config, struct hf_error *
     if (status != HF_OK)
         return status;
     if ((config->tls_certificate[0] == '\0') != (config->tls_key[0] == '\0'))
-        return hf_error_set(err, HF_INVALID,
-                            "listen.tls.certificate-file and listen.tls.key-file go together");
+        return hf_error_set(
+            err, HF_INVALID,
+            "listen.tls.certificate-file and listen.tls.key-file must be set together");
     if (config->tls_client_ca[0] != '\0' && config->tls_certificate[0] == '\0')
         return hf_error_set(err, HF_INVALID,
                             "listen.tls.client-ca-file needs listen.tls.certificate-file");

@@ -54,9 +54,8 @@ bool hf_encoding_utf8(struct hf_buf *out, struct hf_bytes in, struct hf_bytes *o
 const char *hf_encoding_hidden(struct hf_bytes text)
 {
     return text.size > 0 && memmem(text.data, text.size, "\xc2\xa0", 2) != NULL
-               ? "not YAML, and there is a no-break space in the file, as web pages have them: "
-                 "type "
-                 "a blank in its place"
+               ? "not YAML: the file contains a no-break space, probably copied from a web page; "
+                 "replace it with a normal space"
                : NULL;
 }
 

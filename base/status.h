@@ -15,28 +15,29 @@
 #define HF_STATUS_TABLE(X)                                                         \
     X(OK, 200, 0, false, "ok")                                                     \
     X(INVALID, 400, 2, false, "the request is not valid")                          \
-    X(UNAUTHENTICATED, 401, 3, false, "it is not known who asks")                  \
-    X(FORBIDDEN, 403, 3, false, "who asks may not do this")                        \
+    X(UNAUTHENTICATED, 401, 3, false, "authentication is required")                \
+    X(FORBIDDEN, 403, 3, false, "permission denied")                               \
     X(NOT_FOUND, 404, 4, false, "no such entry")                                   \
-    X(METHOD, 405, 2, false, "the path exists, but not with this method")          \
+    X(METHOD, 405, 2, false, "the path does not support this method")              \
     X(TIMEOUT, 408, 8, true, "the request did not arrive in time")                 \
-    X(EXISTS, 409, 5, false, "other content is there")                             \
-    X(CONFLICT, 409, 5, false, "the revision is another one")                      \
+    X(EXISTS, 409, 5, false, "the entry exists with different content")            \
+    X(CONFLICT, 409, 5, false, "the revision does not match")                      \
     X(FENCED, 409, 6, false, "a newer leader has taken over; nothing was written") \
     X(GONE, 410, 4, false, "the session has ended")                                \
     X(TOO_LARGE, 413, 2, false, "the body is too large")                           \
-    X(WRONG_TYPE, 415, 2, false, "the content type is not the one expected")       \
-    X(NOT_LEADER, 421, 7, true, "this replica does not lead")                      \
+    X(WRONG_TYPE, 415, 2, false, "the content type is not supported")              \
+    X(NOT_LEADER, 421, 7, true, "this replica is not the leader")                  \
     X(UNFENCED, 428, 2, false, "the fencing headers are missing")                  \
-    X(LIMIT, 429, 8, true, "a limit is reached")                                   \
+    X(LIMIT, 429, 8, true, "a limit has been reached")                             \
     X(HEADERS, 431, 2, false, "the header section is too large")                   \
-    X(CORRUPT, 500, 10, false, "stored data is damaged")                           \
-    X(FOREIGN, 500, 10, false, "stored data belongs to somebody else")             \
-    X(INTERNAL, 500, 70, false, "an internal error")                               \
+    X(CORRUPT, 500, 10, false, "stored data is corrupt")                           \
+    X(FOREIGN, 500, 10, false,                                                     \
+      "stored data belongs to another store or has an unsupported format")         \
+    X(INTERNAL, 500, 70, false, "internal error")                                  \
     X(NO_MEMORY, 503, 8, true, "out of memory; nothing was written")               \
-    X(UNAVAILABLE, 503, 8, true, "not available now; nothing was written")         \
+    X(UNAVAILABLE, 503, 8, true, "temporarily unavailable; nothing was written")   \
     X(CANCELED, 503, 8, true, "canceled; nothing was written")                     \
-    X(UNKNOWN, 504, 9, true, "it is not known whether the write took place")       \
+    X(UNKNOWN, 504, 9, true, "the outcome of the write is unknown")                \
     X(FULL, 507, 8, true, "the storage is full; nothing was written")
 /* clang-format on */
 

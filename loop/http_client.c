@@ -186,10 +186,10 @@ static uint64_t list_expire(struct request_list *list, uint64_t now_ms)
             continue;
         }
         hf_error_set(&request->error, HF_TIMEOUT, "%s %s: %s %" PRIu64 " ms", t->method, t->host,
-                     request->state == STATE_QUEUED ? "waited for a connection for"
+                     request->state == STATE_QUEUED ? "no free connection after"
                      : t->sendings == 0             ? "no connection after"
-                     : request->code == 0           ? "no answer after"
-                                                    : "the answer had no end after",
+                     : request->code == 0           ? "no response after"
+                                                    : "response incomplete after",
                      now_ms - request->started_ms);
         request_end(request, HF_TIMEOUT, HF_HTTP_CAUSE_TIME);
     }
@@ -457,7 +457,7 @@ void hf_http_start(struct hf_http_client *client, struct hf_http_request *reques
     const struct hf_transfer *t = request->impl;
     if (status == HF_OK && client->queue_count >= client->queue_max)
         status = hf_error_set(&request->error, HF_LIMIT,
-                              "%s %s: %u requests wait for a connection already", t->method,
+                              "%s %s: %u requests are already waiting for a connection", t->method,
                               t->host, client->queue_count);
     if (status != HF_OK) {
         request_end(request, status,

@@ -149,8 +149,8 @@ static enum hf_status transfer_headers(struct hf_transfer *t)
     for (size_t i = 0; i < request->header_count; i++) {
         const struct hf_http_header *header = &request->headers[i];
         if (!token_is_valid(header->name, 256) || strpbrk(header->value, "\r\n") != NULL)
-            return hf_error_set(err, HF_INVALID, "%s %s: header %.100s has odd bytes", t->method,
-                                t->host, header->name);
+            return hf_error_set(err, HF_INVALID, "%s %s: header %.100s contains invalid characters",
+                                t->method, t->host, header->name);
         hf_buf_clear(&line);
         /* "Name;" is how curl is told to send a header without a value. */
         if (header->value[0] == '\0')
@@ -177,8 +177,8 @@ enum hf_status hf_transfer_new(struct hf_http_request *request,
 
     fields_clear(request);
     if (!token_is_valid(request->method, HF_TRANSFER_METHOD_MAX) || !url_is_valid(request->url))
-        return hf_error_set(err, HF_INVALID, "not a method, or not a URL: %.16s %.100s",
-                            request->method, request->url);
+        return hf_error_set(err, HF_INVALID, "invalid method or URL: %.16s %.100s", request->method,
+                            request->url);
     struct hf_transfer *t = hf_calloc(1, sizeof *t);
     if (t == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "no memory for a request");
@@ -280,7 +280,7 @@ static size_t transfer_read_cb(char *out, size_t one, size_t size, void *arg)
     }
     if (n == HF_HTTP_PULL_ABORT) {
         hf_transfer_fail(t, HF_CANCELED, HF_HTTP_CAUSE_LOCAL,
-                         "the body was given up by its source");
+                         "the source of the request body aborted the transfer");
         return CURL_READFUNC_ABORT;
     }
     hf_assert(n <= size);
@@ -382,7 +382,7 @@ static bool transfer_take_lines(struct hf_transfer *t, const uint8_t *data, size
             break;
         }
         if (!request->on_line(request, line))
-            hf_transfer_fail(t, HF_CANCELED, HF_HTTP_CAUSE_LOCAL, "ended by the reader");
+            hf_transfer_fail(t, HF_CANCELED, HF_HTTP_CAUSE_LOCAL, "canceled by the reader");
         if (request->error.status != HF_OK) /* on_line may have canceled the request */
             return false;
         hf_buf_clear(&t->line);
@@ -408,9 +408,9 @@ static bool transfer_take(struct hf_transfer *t, const uint8_t *data, size_t siz
     if (is_good) {
         if (hf_buf_append(buf, data, size))
             return true;
-        hf_transfer_fail(
-            t, buf->failed, HF_HTTP_CAUSE_PROTOCOL,
-            buf->failed == HF_NO_MEMORY ? "no memory for the answer" : "the answer is too long");
+        hf_transfer_fail(t, buf->failed, HF_HTTP_CAUSE_PROTOCOL,
+                         buf->failed == HF_NO_MEMORY ? "no memory for the response"
+                                                     : "the response is too long");
         return false;
     }
     /* The body of an error is kept as far as it fits: the code matters more than the text. */
@@ -613,20 +613,20 @@ void hf_transfer_judge(struct hf_transfer *t, CURLcode code)
 
     if (code == CURLE_OK && t->head_is_whole && t->line.size > 0 &&
         request->error.status == HF_OK && !request->on_line(request, hf_buf_bytes(&t->line)))
-        hf_transfer_fail(t, HF_CANCELED, HF_HTTP_CAUSE_LOCAL, "ended by the reader");
+        hf_transfer_fail(t, HF_CANCELED, HF_HTTP_CAUSE_LOCAL, "canceled by the reader");
     if (request->error.status != HF_OK) /* a callback has set the text as well */
         return;
     if (code == CURLE_OK && !t->head_is_whole) {
         /* curl accepts a header that breaks off in the middle of a line as a whole answer. */
         verdict = (struct verdict){HF_UNAVAILABLE, HF_HTTP_CAUSE_CUT};
-        text = "the connection was closed within the header of the answer";
+        text = "the connection was closed in the middle of the response header";
     }
     if (t->resend_refused) {
         verdict = (struct verdict){HF_UNAVAILABLE, HF_HTTP_CAUSE_CUT};
-        text = "the connection was closed before an answer came; not sent again";
+        text = "the connection was closed before a response arrived; the request was not resent";
     }
     if (verdict.cause == HF_HTTP_CAUSE_CONNECT && t->is_barred) {
-        text = "its address may not be called";
+        text = "connections to this address are not allowed";
     } else if (verdict.cause == HF_HTTP_CAUSE_CONNECT) {
         curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &os_error);
         if (os_error != 0)

@@ -18,8 +18,8 @@ enum hf_status hf_listen_address(const char *setting, const char *address,
 
     if (colon == NULL || (size_t)(colon - address) >= sizeof host)
         return hf_error_set(err, HF_INVALID,
-                            "%s: '%s' is not host:port; use for example 127.0.0.1:%d for "
-                            "this machine alone, 0.0.0.0:%d for all",
+                            "%s: '%s' is not host:port; use for example 127.0.0.1:%d for local "
+                            "clients only, or 0.0.0.0:%d for all interfaces",
                             setting, address, example, example);
     memcpy(host, address, (size_t)(colon - address));
     host[colon - address] = '\0';
@@ -36,8 +36,8 @@ enum hf_status hf_listen_address(const char *setting, const char *address,
         return HF_OK;
     }
     return hf_error_set(err, HF_INVALID,
-                        "%s: '%s' is not an IPv4 address, and no IPv6 address in brackets; use "
-                        "for example 127.0.0.1, 0.0.0.0 or [::1]",
+                        "%s: '%s' is not an IPv4 address or an IPv6 address in brackets; use for "
+                        "example 127.0.0.1, 0.0.0.0 or [::1]",
                         setting, host);
 }
 
@@ -70,7 +70,8 @@ enum hf_status hf_listen(uv_tcp_t *listener, const char *setting, const char *ad
     if (result != 0)
         return hf_error_set(
             err, HF_UNAVAILABLE, "%s on %s: %s%s%s%s", setting, address, uv_strerror(result),
-            result == UV_EADDRINUSE ? "; another program has this port: stop it, or set `" : "",
+            result == UV_EADDRINUSE ? "; another program is using this port: stop it, or set `"
+                                    : "",
             result == UV_EADDRINUSE ? setting : "", result == UV_EADDRINUSE ? "`" : "");
     uv_tcp_getsockname(listener, (struct sockaddr *)&to, &size);
     *out_port = ntohs(to.ss_family == AF_INET6 ? ((struct sockaddr_in6 *)(void *)&to)->sin6_port

@@ -146,7 +146,8 @@ static enum hf_status recipients_take(const char *to, struct curl_slist **out, s
     for (;;) {
         size_t size = strcspn(to, ",");
         if (!address_take(to, size, address) || count == HF_SMTP_RECIPIENTS_MAX)
-            return hf_error_set(err, HF_INVALID, "'%.*s' is not an address, or one too many",
+            return hf_error_set(err, HF_INVALID,
+                                "'%.*s' is not a valid address, or there are too many recipients",
                                 (int)(size < 80 ? size : 80), to);
         struct curl_slist *longer = curl_slist_append(*out, address);
         if (longer == NULL)
@@ -206,12 +207,13 @@ static enum hf_status mail_send(CURL *easy, const struct sending *s, struct hf_e
     if (result == CURLE_OK)
         return HF_OK;
     if (result == CURLE_ABORTED_BY_CALLBACK)
-        return hf_error_set(err, HF_CANCELED, "given up");
+        return hf_error_set(err, HF_CANCELED, "canceled");
     if (result == CURLE_URL_MALFORMAT || result == CURLE_UNSUPPORTED_PROTOCOL)
-        return hf_error_set(err, HF_INVALID, "the server's URL is wrong");
+        return hf_error_set(err, HF_INVALID, "the server's URL is invalid");
     if (s->refused[0] != '\0' && !s->has_recipient)
-        return hf_error_set(err, HF_UNAVAILABLE, "the server refuses every recipient, %s with: %s",
-                            s->refused, s->refusal);
+        return hf_error_set(err, HF_UNAVAILABLE,
+                            "the server rejected every recipient, for example %s: %s", s->refused,
+                            s->refusal);
     return hf_error_set(err, HF_UNAVAILABLE, "%s (SMTP code %ld)",
                         text[0] != '\0' ? text : curl_easy_strerror(result), code);
 }
@@ -228,7 +230,7 @@ enum hf_status hf_smtp_send(const struct hf_config *config, const char *password
     CURL *easy = NULL;
 
     if (!address_take(config->alerts_email_from, strlen(config->alerts_email_from), from))
-        return hf_error_set(err, HF_INVALID, "'%.80s' is not an address",
+        return hf_error_set(err, HF_INVALID, "'%.80s' is not a valid address",
                             config->alerts_email_from);
     enum hf_status status = recipients_take(config->alerts_email_to, &to, err);
     if (status == HF_OK) {

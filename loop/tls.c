@@ -210,11 +210,11 @@ static enum hf_status key_load(const struct hf_tls_context *context, SSL_CTX *ss
     if (asked)
         return file_error(context, 1, "the key is encrypted; store it without a password", err);
     if (read != 1 && ERR_GET_LIB(code) == ERR_LIB_X509)
-        return file_error(context, 1, "the key is not that of listen.tls.certificate-file", err);
+        return file_error(context, 1, "the key does not match listen.tls.certificate-file", err);
     if (read != 1)
-        return file_error(context, 1, "holds no private key in PEM", err);
+        return file_error(context, 1, "contains no private key in PEM format", err);
     if (SSL_CTX_check_private_key(ssl) != 1)
-        return file_error(context, 1, "the key is not that of listen.tls.certificate-file", err);
+        return file_error(context, 1, "the key does not match listen.tls.certificate-file", err);
     return HF_OK;
 }
 
@@ -232,7 +232,7 @@ static enum hf_status clients_load(const struct hf_tls_context *context, SSL_CTX
     STACK_OF(X509_NAME) *names = SSL_load_client_CA_file(context->paths[2]);
     if (names == NULL || SSL_CTX_load_verify_file(ssl, context->paths[2]) != 1) {
         sk_X509_NAME_pop_free(names, X509_NAME_free);
-        return file_error(context, 2, "holds no certificate in PEM", err);
+        return file_error(context, 2, "contains no certificate in PEM format", err);
     }
     SSL_CTX_set_client_CA_list(ssl, names);
     SSL_CTX_set_verify(
@@ -262,14 +262,15 @@ static enum hf_status files_load(struct hf_tls_context *context, SSL_CTX *ssl, s
     SSL_CTX_set_alpn_select_cb(ssl, alpn_cb, NULL);
     if (SSL_CTX_set_cipher_list(ssl, "ECDHE+AESGCM:ECDHE+CHACHA20") != 1 ||
         SSL_CTX_set1_groups_list(ssl, groups) != 1)
-        return hf_error_set(err, HF_INTERNAL, "listen.tls: this OpenSSL knows none of our ciphers");
+        return hf_error_set(err, HF_INTERNAL,
+                            "listen.tls: this OpenSSL build supports none of the required ciphers");
     for (int which = 0; which < 2; which++) {
         enum hf_status status = file_check(context, which, err);
         if (status != HF_OK)
             return status;
     }
     if (SSL_CTX_use_certificate_chain_file(ssl, context->paths[0]) != 1)
-        return file_error(context, 0, "holds no certificate in PEM", err);
+        return file_error(context, 0, "contains no certificate in PEM format", err);
     enum hf_status status = key_load(context, ssl, err);
     if (status == HF_OK)
         status = clients_load(context, ssl, err);
@@ -472,8 +473,8 @@ static void why_set(struct hf_tls *tls, int result)
     else
         snprintf(tls->why, sizeof tls->why, "%s",
                  reason != NULL                  ? reason
-                 : result == SSL_ERROR_WANT_READ ? "more than a record is left over"
-                                                 : "the connection broke");
+                 : result == SSL_ERROR_WANT_READ ? "the unprocessed input exceeds one TLS record"
+                                                 : "the connection was lost");
 }
 
 enum hf_tls_state hf_tls_read(struct hf_tls *tls, struct hf_bytes in, uint8_t *plain,

@@ -114,7 +114,7 @@ void hf_backup_reader_release(struct hf_backup_reader *reader)
 static enum hf_status reader_damaged(const struct hf_backup_reader *reader, const char *what,
                                      struct hf_error *err)
 {
-    return hf_error_set(err, HF_CORRUPT, "the backup is damaged at byte %" PRIu64 ": %s",
+    return hf_error_set(err, HF_CORRUPT, "the backup is corrupt at byte %" PRIu64 ": %s",
                         reader->offset, what);
 }
 
@@ -124,14 +124,15 @@ static enum hf_status head_read(struct hf_backup_reader *reader, struct hf_error
 
     hf_reader_init(&field, (struct hf_bytes){reader->field, HEAD_SIZE});
     if (memcmp(hf_reader_take(&field, sizeof magic).data, magic, sizeof magic) != 0)
-        return hf_error_set(err, HF_FOREIGN, "this is not a backup of `holdfast backup`");
+        return hf_error_set(err, HF_FOREIGN,
+                            "this file is not a backup written by `holdfast backup`");
     uint32_t version = hf_reader_u32(&field);
     if (version != HF_BACKUP_VERSION)
-        return hf_error_set(err, HF_FOREIGN,
-                            "a backup of format %" PRIu32
-                            ": this version reads format %d; take "
-                            "the version that wrote it, or a later one",
-                            version, HF_BACKUP_VERSION);
+        return hf_error_set(
+            err, HF_FOREIGN,
+            "the backup has format %" PRIu32
+            ", but this version reads format %d; use the version that wrote it, or a later one",
+            version, HF_BACKUP_VERSION);
     reader->taken_ms = hf_reader_u64(&field);
     reader_expect(reader, STAGE_BY_SIZE, 4);
     return HF_OK;
@@ -144,7 +145,7 @@ static enum hf_status name_read(struct hf_backup_reader *reader, struct hf_error
     reader->field[reader->have] = '\0';
     if (strlen((const char *)reader->field) != reader->have ||
         !hf_blob_name_is_valid((const char *)reader->field))
-        return reader_damaged(reader, "not the name of an object", err);
+        return reader_damaged(reader, "invalid object name", err);
     reader_expect(reader, STAGE_PIECE_SIZE, 4);
     return visitor != NULL ? visitor->name(visitor->arg, (const char *)reader->field, err) : HF_OK;
 }
@@ -168,7 +169,7 @@ static enum hf_status size_read(struct hf_backup_reader *reader, struct hf_error
     }
     bool is_name = reader->stage == STAGE_NAME_SIZE;
     if (size == 0 || size > (is_name ? HF_BLOB_NAME_MAX : HF_BACKUP_BY_MAX - 1))
-        return reader_damaged(reader, "not the size of a text", err);
+        return reader_damaged(reader, "invalid text length", err);
     reader_expect(reader, is_name ? STAGE_NAME : STAGE_BY, size);
     return HF_OK;
 }
@@ -197,7 +198,7 @@ static enum hf_status field_read(struct hf_backup_reader *reader, struct hf_erro
         hash = hf_hash_finish(reader->hash);
         if (memcmp(hash.bytes, reader->field, HF_HASH_SIZE) != 0)
             return hf_error_set(err, HF_CORRUPT,
-                                "the backup is damaged: its checksum does not match its content");
+                                "the backup is corrupt: its checksum does not match its content");
         reader_expect(reader, STAGE_DONE, 0);
         return HF_OK;
     default:
@@ -226,7 +227,7 @@ enum hf_status hf_backup_read(struct hf_backup_reader *reader, struct hf_bytes b
 
     while (status == HF_OK && bytes.size > 0) {
         if (reader->stage == STAGE_DONE)
-            return reader_damaged(reader, "more bytes follow its end", err);
+            return reader_damaged(reader, "unexpected data after the end of the backup", err);
         if (reader->stage == STAGE_PIECE) {
             struct hf_bytes piece = reader_take(reader, &bytes, reader->left);
             reader->left -= piece.size;
@@ -252,6 +253,6 @@ enum hf_status hf_backup_read_end(const struct hf_backup_reader *reader, struct 
     if (reader->offset == 0)
         return hf_error_set(err, HF_FOREIGN, "this is an empty file, not a backup");
     return hf_error_set(err, HF_CORRUPT,
-                        "the backup was cut short after %" PRIu64 " bytes: take another one",
+                        "the backup is truncated after %" PRIu64 " bytes: use another backup",
                         reader->offset);
 }

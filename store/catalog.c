@@ -29,8 +29,9 @@ enum hf_status hf_catalog_session_open(struct hf_edit e, struct hf_session_id si
         if (strcmp(there.cluster, e.ref->path) == 0 && there.ttl_ms == session->ttl_ms &&
             strcmp(there.holder, session->holder) == 0)
             return HF_OK;
-        return hf_error_set(e.err, HF_EXISTS,
-                            "this session id is in use with other content; draw a new random one");
+        return hf_error_set(
+            e.err, HF_EXISTS,
+            "this session id is in use with different parameters; generate a new random id");
     }
     /* A JobManager that leaves a field out does not erase what an earlier one has said. */
     bool registered = hf_cluster_get(e.ks, e.ref, &known);
@@ -105,10 +106,11 @@ static enum hf_status component_find(struct hf_edit e, const char *component, st
     if (!hf_name_encode(component, part, sizeof part))
         return hf_error_set(
             e.err, HF_INVALID,
-            "the component's name must be visible text of 1 to %d bytes, without '/'", HF_NAME_MAX);
+            "the component name must be 1 to %d bytes of printable text, without '/'", HF_NAME_MAX);
     if (strlen(e.ref->path) + strlen(folder) + strlen(part) > HF_KEY_SIZE_MAX)
-        return hf_error_set(e.err, HF_INVALID,
-                            "the names of namespace, cluster and component are too long together");
+        return hf_error_set(
+            e.err, HF_INVALID,
+            "the combined length of the namespace, cluster and component names is too long");
     *out = hf_key_of(e.ref->path, "%s%s", folder, part);
     return hf_catalog_fence(e) ? HF_OK : HF_FENCED;
 }
@@ -125,8 +127,9 @@ enum hf_status hf_catalog_publish(struct hf_edit e, const char *component,
         return status;
     if (!hf_leader_get(e.ks, e.ref->path, &leader) ||
         strcmp(leader.leader_session, address->leader_session) != 0)
-        return hf_error_set(e.err, HF_FENCED,
-                            "leader_session is not the one of the grant; nothing was written");
+        return hf_error_set(
+            e.err, HF_FENCED,
+            "leader_session does not match the current leadership grant; nothing was written");
     if (hf_value_get(e.ks, key.text, hf_address_fields, &there) &&
         strcmp(there.leader_session, address->leader_session) == 0 &&
         strcmp(there.address, address->address) == 0)
@@ -187,7 +190,7 @@ enum hf_status hf_catalog_payload_put(struct hf_edit e, const char *kind, const 
         return HF_OK;
     if (is_there && condition == HF_IF_ABSENT)
         return hf_error_set(e.err, HF_EXISTS,
-                            "%s/%s exists with other content (revision %" PRIu64 ")", kind, id,
+                            "%s/%s exists with different content (revision %" PRIu64 ")", kind, id,
                             there.revision);
     if (is_there && condition == HF_IF_REVISION && there.revision != revision)
         return hf_error_set(e.err, HF_CONFLICT, "%s/%s has revision %" PRIu64 ", not %" PRIu64,
@@ -245,11 +248,11 @@ enum hf_status hf_catalog_result_put(struct hf_edit e, const char *kind, const c
     if (!hf_catalog_fence(e))
         return HF_FENCED;
     if (json.size > JSON_MAX)
-        return hf_error_set(e.err, HF_TOO_LARGE, "a result can have %d bytes at most", JSON_MAX);
+        return hf_error_set(e.err, HF_TOO_LARGE, "a result must not exceed %d bytes", JSON_MAX);
     if (hf_result_get(e.ks, e.ref, kind, id, &there) && there.state != HF_RESULT_TOMBSTONE) {
         if (there.state == HF_RESULT_DIRTY && hf_bytes_equal(there.json, json))
             return HF_OK;
-        return hf_error_set(e.err, HF_EXISTS, "%s/%s exists (%s) with other content", kind, id,
+        return hf_error_set(e.err, HF_EXISTS, "%s/%s exists (%s) with different content", kind, id,
                             there.state == HF_RESULT_DIRTY ? "dirty" : "clean");
     }
     struct hf_result_info next = {.state = HF_RESULT_DIRTY, .json = json};

@@ -121,7 +121,8 @@ static enum hf_status retention_apply(struct hf_edit e, const char *job,
     while (hf_walk_step(&walk) && count < HF_CHECKPOINTS_MAX) {
         struct hf_checkpoint_info info;
         if (!hf_checkpoint_decode(walk.entry.value, &info))
-            return hf_error_set(e.err, HF_CORRUPT, "the stored entry of checkpoint %s", walk.rest);
+            return hf_error_set(e.err, HF_CORRUPT, "the stored entry of checkpoint %s is corrupt",
+                                walk.rest);
         if (!placed && info.id > commit->checkpoint.id) {
             entries[count++] = commit->checkpoint;
             placed = true;
@@ -129,7 +130,7 @@ static enum hf_status retention_apply(struct hf_edit e, const char *job,
         entries[count++] = info;
     }
     if (count >= HF_CHECKPOINTS_MAX)
-        return hf_error_set(e.err, HF_LIMIT, "a job can retain %d checkpoints at most",
+        return hf_error_set(e.err, HF_LIMIT, "a job can retain at most %d checkpoints",
                             HF_CHECKPOINTS_MAX - 1);
     if (!placed)
         entries[count++] = commit->checkpoint;
@@ -158,7 +159,7 @@ static enum hf_status ids_reserve(struct hf_edit e, const char *job, uint64_t at
     if (HF_MUTANT(counter_lowered) && count == 0)
         from = at_least;
     if (from > (uint64_t)INT64_MAX - count - 1)
-        return hf_error_set(e.err, HF_LIMIT, "the checkpoint ids of this job are used up");
+        return hf_error_set(e.err, HF_LIMIT, "the checkpoint ids of this job are exhausted");
     if (from + count != next)
         hf_counter_put(e.txn, e.ref, job,
                        HF_MUTANT(last_id_reused) && count > 0 ? from + count - 1 : from + count);
@@ -194,11 +195,10 @@ static enum hf_status discards_hand_over(struct hf_edit e, const char *job, size
         return HF_OK;
     hf_handed_path(e.ref->path, job, handed);
     if (count_below(e.ks, handed) + HF_HANDED_BLOCK > HF_HANDED_MAX)
-        return hf_error_set(
-            e.err, HF_LIMIT,
-            "%d checkpoints of this job are to be deleted, and neither its JobManager nor Holdfast "
-            "can delete them: see `holdfast gc status`",
-            HF_DISCARDS_MAX + HF_HANDED_MAX);
+        return hf_error_set(e.err, HF_LIMIT,
+                            "%d checkpoints of this job are waiting for deletion, and neither its "
+                            "JobManager nor Holdfast can delete them: see `holdfast gc status`",
+                            HF_DISCARDS_MAX + HF_HANDED_MAX);
     hf_walk_init(&walk, e.ks, below.text, "");
     for (int i = 0; i < HF_HANDED_BLOCK && hf_walk_step(&walk); i++) {
         struct hf_key to = hf_key_of(handed, "%s", walk.rest);
@@ -250,16 +250,16 @@ enum hf_status hf_catalog_commit(struct hf_edit e, const char *job, const struct
     if (hf_key_get(e.ks, discard_key(e.ref, job, id).text, &entry)) {
         if (!hf_checkpoint_decode(entry.value, &there) ||
             !checkpoint_same(&there, &commit->checkpoint))
-            return hf_error_set(e.err, HF_EXISTS,
-                                "checkpoint %" PRIu64 " was committed before with other content",
-                                id);
+            return hf_error_set(
+                e.err, HF_EXISTS,
+                "checkpoint %" PRIu64 " was already committed with different content", id);
         /* Committed and subsumed already: the answer was lost, the work is done. */
     } else {
         bool is_there = hf_key_get(e.ks, key.text, &entry);
         if (is_there && (!hf_checkpoint_decode(entry.value, &there) ||
                          !checkpoint_same(&there, &commit->checkpoint)))
             return hf_error_set(e.err, HF_EXISTS,
-                                "checkpoint %" PRIu64 " exists with other content", id);
+                                "checkpoint %" PRIu64 " exists with different content", id);
         if (!is_there) {
             hf_value_put(e.txn, key.text, hf_checkpoint_fields, &commit->checkpoint, hf_nobody);
             hf_borrowed_note(e.ks, job, commit->checkpoint.pointer, e.txn);
@@ -377,7 +377,7 @@ enum hf_status hf_catalog_counter_reserve(struct hf_edit e, const char *job, uin
     if (!hf_catalog_fence(e))
         return HF_FENCED;
     if (count == 0)
-        return hf_error_set(e.err, HF_INVALID, "count: 0 ids cannot be reserved");
+        return hf_error_set(e.err, HF_INVALID, "count must be at least 1");
     enum hf_status status = ids_reserve(e, job, 1, count, out_from, out_to);
     return status == HF_OK ? hf_catalog_finish(e) : status;
 }

@@ -72,7 +72,7 @@ static bool former_get(struct hf_edit e, const char *id)
 
     if (hf_job_id_is_valid(id) && hf_key_get(e.ks, former_key(e.ref, id).text, &entry))
         return true;
-    hf_error_set(e.err, HF_NOT_FOUND, "nothing of this cluster is quarantined as '%s'", id);
+    hf_error_set(e.err, HF_NOT_FOUND, "this cluster has no quarantine '%s'", id);
     return false;
 }
 
@@ -182,9 +182,9 @@ enum hf_status hf_catalog_owner_comes(struct hf_edit e, const struct hf_cluster_
     if (known && !adopts && living != NULL && hf_session_get(e.ks, *living, &session))
         return hf_error_set(
             e.err, HF_CONFLICT,
-            "the cluster is owned by %s (%s), whose JobManager %s lives; this one is "
-            "of %s (%s). Two that share a cluster-id would take each other's jobs: end one "
-            "of them, or give it a high-availability.cluster-id of its own",
+            "the cluster is owned by %s (%s), whose JobManager %s is running; this JobManager "
+            "belongs to %s (%s). Deployments that share a cluster-id would recover each other's "
+            "jobs: stop one, or give it its own high-availability.cluster-id",
             out->before.name, out->before.id, session.holder, owner->name, owner->id);
     hf_value_put(e.txn, hf_key_of(e.ref->path, "/owner").text, owner_fields, owner, hf_nobody);
     out->change = known ? HF_OWNER_REPLACED : HF_OWNER_FIRST;
@@ -215,12 +215,12 @@ static enum hf_status adopt_one(struct hf_edit e, const char *kind, const char *
         (has_result && result.state == HF_RESULT_DIRTY)) {
         bool has_ended =
             has_result && (!has_payload || hf_payload_is_ended(e.ks, e.ref, kind, id, &payload));
-        return hf_error_set(
-            e.err, HF_EXISTS, "%s %s of this cluster is the present owner's as well, and %s",
-            is_job ? "job" : "application", id,
-            has_ended ? "has ended, but is not cleaned up yet: try again when the JobManager that "
-                        "leads has done that"
-                      : "has not ended: cancel it first");
+        return hf_error_set(e.err, HF_EXISTS,
+                            "%s %s also exists under the cluster's current owner, and %s",
+                            is_job ? "job" : "application", id,
+                            has_ended ? "has ended but is not cleaned up yet: retry after the "
+                                        "leading JobManager has cleaned it up"
+                                      : "has not ended: cancel it first");
     }
     /* The result of a run that has ended could keep the adopted job from being recovered. */
     if (has_result)

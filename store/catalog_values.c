@@ -337,8 +337,8 @@ bool hf_catalog_fence(struct hf_edit e)
         memcmp(entry.owner.bytes, e.fence->session.bytes, sizeof e.fence->session.bytes) == 0)
         return true;
     hf_error_set(e.err, HF_FENCED,
-                 "session and fence are not the current leadership of this cluster; a newer "
-                 "leader has taken over, or this one has ended. Nothing was written");
+                 "the session and fencing token do not match the cluster's current leadership; a "
+                 "newer leader has taken over, or this leadership has ended. Nothing was written");
     return false;
 }
 

@@ -425,7 +425,7 @@ static void write_created(struct hf_journal *j)
 {
     if (HF_MUTANT(exists_means_lost) && j->ev->status == HF_EXISTS) {
         finish_all(j, &j->sent, HF_NOT_LEADER);
-        step_down(j, "the slot is taken");
+        step_down(j, "the log slot is already taken");
         return;
     }
     if ((HF_MUTANT(exists_means_written) && j->ev->status == HF_EXISTS) ||
@@ -472,7 +472,7 @@ static void write_resolved(struct hf_journal *j)
         else
             step_down(j, "another replica has sealed this epoch");
     } else if (j->ev->status == HF_TOO_LARGE) {
-        step_down(j, "the next slot holds something that is not a record");
+        step_down(j, "the next log slot contains an object that is not a record");
     } else {
         write_wait(j, true);
     }

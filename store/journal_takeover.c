@@ -16,9 +16,10 @@
 #include <string.h>
 
 #define EPOCH_KEY "/meta/epoch"
-#define REMEDY                                                                                    \
-    "; nothing was changed. Restore this object from a backup of the store, or, if all after it " \
-    "may be lost, see docs/operations/README.md, 'A damaged store'"
+#define REMEDY                                                                                     \
+    "; nothing was changed. Restore this object from a backup of the store. If you can afford to " \
+    "lose "                                                                                        \
+    "all later changes, see docs/operations/README.md, 'A damaged store'"
 
 static void replay_go_on(struct hf_journal *j);
 static void epoch_open(struct hf_journal *j);
@@ -117,7 +118,7 @@ static void snapshots_listed(struct hf_journal *j)
         struct hf_position at;
         struct hf_error error;
         if (!hf_snapshot_name_parse(j->ev->entries[i].name, &at)) {
-            hf_error_set(&error, HF_FOREIGN, "this is not the name of a snapshot of Holdfast");
+            hf_error_set(&error, HF_FOREIGN, "this is not a valid Holdfast snapshot name");
             takeover_halt(j, HF_FOREIGN, j->ev->entries[i].name, &error);
             return;
         }
@@ -182,7 +183,7 @@ static void snapshot_loaded(struct hf_journal *j)
          hf_position_compare(head->at, j->base) != 0) &&
         !HF_MUTANT(snapshot_place_not_checked)) {
         hf_error_set(&error, HF_FOREIGN,
-                     "byte 12: the snapshot belongs to another store or another place");
+                     "byte 12: the snapshot belongs to another store or another log position");
         takeover_halt(j, HF_FOREIGN, name, &error);
         return;
     }
@@ -229,7 +230,7 @@ static enum hf_status replay_batch(struct hf_journal *j, const struct hf_record 
         return status;
     if (batch.first_revision != j->confirmed_revision + 1 && !HF_MUTANT(revision_not_checked))
         return hf_error_set(err, HF_CORRUPT,
-                            "body byte 0: revision %" PRIu64 " where %" PRIu64 " should follow",
+                            "body byte 0: found revision %" PRIu64 ", expected %" PRIu64,
                             batch.first_revision, j->confirmed_revision + 1);
     struct hf_keyspace next = hf_keyspace_ref(j->confirmed);
     hf_reader_init(&reader, batch.txns);
@@ -262,7 +263,8 @@ static enum hf_status replay_check(const struct hf_journal *j, const struct hf_r
     if (!hf_id_equal(&record->store_id, &j->options.store_id) && !HF_MUTANT(store_not_checked))
         return hf_error_set(err, HF_FOREIGN, "byte 16: the record belongs to another store");
     if (hf_position_compare(record->at, j->at) != 0 && !HF_MUTANT(place_not_checked))
-        return hf_error_set(err, HF_CORRUPT, "byte 32: the record was written for another place");
+        return hf_error_set(err, HF_CORRUPT,
+                            "byte 32: the record was written for another log position");
     /* The chain is not required of a seal. A candidate with an old list of snapshots may have
      * replayed up to a slot that was truncated, found another such candidate's seal there, and
      * sealed the first slot of a later epoch. Such a seal leads nowhere: its epoch stays empty,
@@ -273,8 +275,7 @@ static enum hf_status replay_check(const struct hf_journal *j, const struct hf_r
                             "byte 64: the record does not follow the one before it");
     if (record->kind == HF_RECORD_DATA && !hf_id_equal(&record->nonce, &j->owner) &&
         !HF_MUTANT(owner_not_checked))
-        return hf_error_set(err, HF_CORRUPT,
-                            "byte 48: written by somebody who did not own this epoch");
+        return hf_error_set(err, HF_CORRUPT, "byte 48: the record's writer did not own this epoch");
     return HF_OK;
 }
 
@@ -401,8 +402,8 @@ static void replay_found_hole(struct hf_journal *j)
 
     hf_log_name(j->at, missing);
     hf_log_name(j->behind, behind);
-    hf_error_set(&error, HF_CORRUPT, "missing, and %s behind it is there: the store has lost it",
-                 behind);
+    hf_error_set(&error, HF_CORRUPT,
+                 "missing, although the later object %s exists: the store has lost data", behind);
     takeover_suspect(j, missing, &error);
 }
 
@@ -461,7 +462,8 @@ static void replay_go_on(struct hf_journal *j)
         if (status == HF_OK)
             status = replay_slot(j, read, &is_seal, &error);
         else if (status == HF_TOO_LARGE)
-            status = hf_error_set(&error, HF_CORRUPT, "byte %d: larger than any record",
+            status = hf_error_set(&error, HF_CORRUPT,
+                                  "byte %d: the object exceeds the maximum record size",
                                   HF_RECORD_SIZE_MAX);
         if (HF_MUTANT(damage_is_the_end) && status == HF_CORRUPT) {
             hf_journal_reads_drop(j);

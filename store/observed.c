@@ -250,7 +250,8 @@ enum hf_status hf_observed_cluster_put(struct hf_keyspace ks, const struct hf_cl
     while (!known && hf_observed_next(ks, &other)) {
         if (++count == HF_OBSERVED_CLUSTERS_MAX)
             return hf_error_set(err, HF_LIMIT,
-                                "%d clusters are recorded already; have some forgotten first",
+                                "the limit of %d observed clusters is reached; remove some with "
+                                "`holdfast observed forget`",
                                 HF_OBSERVED_CLUSTERS_MAX);
     }
     value_put_new(ks, txn, key.text, cluster_fields, cluster);
@@ -637,7 +638,7 @@ enum hf_status hf_observed_prune(struct hf_keyspace ks, const struct hf_cluster_
         checkpoints_max < HF_OBSERVED_JOBS_MAX ? checkpoints_max : HF_OBSERVED_JOBS_MAX;
 
     if (shares == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory to look over what was seen");
+        return hf_error_set(err, HF_NO_MEMORY, "no memory to trim the checkpoint history");
     shares_count(shares, ks, ref);
     if (shares->all + more > checkpoints_max) {
         uint64_t level = level_of(shares, checkpoints_max > more ? checkpoints_max - more : 1);
@@ -668,11 +669,11 @@ const char *hf_observed_why_text(enum hf_observed_why why)
     case HF_OBSERVED_STOPPED_WITH:
         return "the job was stopped with this savepoint: nothing was processed after it";
     case HF_OBSERVED_NEWEST:
-        return "the newest that was completed";
+        return "the latest completed checkpoint or savepoint";
     case HF_OBSERVED_CHECKPOINTS_GONE:
-        return "the newest savepoint: when the job ended, Flink deleted its checkpoints";
+        return "the latest savepoint: Flink deleted the job's checkpoints when the job ended";
     case HF_OBSERVED_NOTHING:
-        return "nothing is known that could be restored";
+        return "no restorable checkpoint or savepoint is known";
     }
     return "";
 }

@@ -89,11 +89,12 @@ static bool is_far(struct hf_keyspace ks, const struct hf_quotas *q, const struc
 static enum hf_status quota_refuse(const struct hf_quota_use *use, const char *cluster_path,
                                    bool is_new, struct hf_error *err)
 {
-    return hf_error_set(err, HF_LIMIT,
-                        "%s: limit.%s%s is %" PRIu64 ", and %" PRIu64
-                        " are in use. Delete what is not needed, or raise the limit",
-                        is_new ? "no new cluster or job graph is taken" : "nothing more is taken",
-                        cluster_path != NULL ? "namespace." : "", use->what, use->limit, use->used);
+    return hf_error_set(
+        err, HF_LIMIT,
+        "%s: limit.%s%s is %" PRIu64 ", and %" PRIu64
+        " are in use. Delete unneeded data, or raise the limit",
+        is_new ? "new clusters and job graphs are rejected" : "additional data is rejected",
+        cluster_path != NULL ? "namespace." : "", use->what, use->limit, use->used);
 }
 
 /* A new cluster or job graph must fit into every limit, since its job will need state and

@@ -143,7 +143,7 @@ enum hf_status hf_record_decode(struct hf_bytes bytes, struct hf_record *out_rec
     /* Nothing may follow the body: the hash would not cover it. */
     if (body_size != hf_reader_left(&reader))
         return hf_error_set(err, HF_CORRUPT,
-                            "byte %d: the body should hold %" PRIu32 " bytes and holds %zu",
+                            "byte %d: the body should have %" PRIu32 " bytes but has %zu",
                             RECORD_HEAD_SIZE - 4, body_size, hf_reader_left(&reader));
     record.body = hf_reader_take(&reader, body_size);
     if (!record_hash((struct hf_bytes){bytes.data, RECORD_HEAD_SIZE}, record.body, &hash))
@@ -190,7 +190,7 @@ enum hf_status hf_batch_decode(struct hf_bytes body, struct hf_batch *out_batch,
     for (uint32_t i = 0; i < batch.txn_count && !reader.failed; i++)
         hf_reader_sized(&reader);
     if (reader.failed)
-        return hf_error_set(err, HF_CORRUPT, "body byte %zu: a transaction is cut off",
+        return hf_error_set(err, HF_CORRUPT, "body byte %zu: a transaction is truncated",
                             reader.failed_at);
     if (hf_reader_left(&reader) > 0)
         return hf_error_set(err, HF_CORRUPT, "body byte %zu: bytes after the last transaction",
@@ -228,7 +228,7 @@ enum hf_status hf_store_meta_decode(struct hf_bytes bytes, struct hf_id *out_sto
     hf_reader_init(&reader, bytes);
     struct hf_bytes magic = hf_reader_take(&reader, sizeof meta_magic);
     if (reader.failed || memcmp(magic.data, meta_magic, sizeof meta_magic) != 0)
-        return hf_error_set(err, HF_FOREIGN, "byte 0: this is not the mark of a Holdfast store");
+        return hf_error_set(err, HF_FOREIGN, "byte 0: this is not a Holdfast store marker");
     uint32_t version = hf_reader_u32(&reader);
     if (!reader.failed && version != HF_STORE_VERSION)
         return hf_error_set(err, HF_FOREIGN,
@@ -240,8 +240,8 @@ enum hf_status hf_store_meta_decode(struct hf_bytes bytes, struct hf_id *out_sto
     size_t hashed = reader.at;
     struct hf_bytes stored = hf_reader_take(&reader, HF_HASH_SIZE);
     if (reader.failed || hf_reader_left(&reader) > 0)
-        return hf_error_set(err, HF_CORRUPT,
-                            "byte %zu: the mark of the store is cut off or too long", reader.at);
+        return hf_error_set(err, HF_CORRUPT, "byte %zu: the store marker is truncated or too long",
+                            reader.at);
     struct hf_hash hash = hf_hash_of((struct hf_bytes){bytes.data, hashed});
     if (memcmp(hash.bytes, stored.data, HF_HASH_SIZE) != 0)
         return hf_error_set(err, HF_CORRUPT, "byte %zu: the checksum does not match", hashed);

@@ -145,12 +145,14 @@ static enum hf_status decode_entry(struct hf_snapshot_decoder *decoder, struct h
 
     uint32_t key_size = hf_reader_u32(&ahead);
     if (!ahead.failed && (key_size == 0 || key_size > HF_KEY_SIZE_MAX))
-        return hf_error_set(err, HF_CORRUPT, "byte %" PRIu64 ": a key of %" PRIu32 " bytes", at,
+        return hf_error_set(err, HF_CORRUPT,
+                            "byte %" PRIu64 ": invalid key size of %" PRIu32 " bytes", at,
                             key_size);
     entry.key = hf_reader_take(&ahead, key_size);
     uint32_t value_size = hf_reader_u32(&ahead);
     if (!ahead.failed && value_size > HF_VALUE_SIZE_MAX)
-        return hf_error_set(err, HF_CORRUPT, "byte %" PRIu64 ": a value of %" PRIu32 " bytes", at,
+        return hf_error_set(err, HF_CORRUPT,
+                            "byte %" PRIu64 ": invalid value size of %" PRIu32 " bytes", at,
                             value_size);
     entry.value = hf_reader_take(&ahead, value_size);
     entry.create_revision = hf_reader_u64(&ahead);
@@ -163,7 +165,7 @@ static enum hf_status decode_entry(struct hf_snapshot_decoder *decoder, struct h
     /* Entries are written in order. Another order means that the writer and this program
      * disagree about the format. */
     if (hf_bytes_compare(hf_buf_bytes(&decoder->last_key), entry.key) >= 0)
-        return hf_error_set(err, HF_CORRUPT, "byte %" PRIu64 ": a key out of order", at);
+        return hf_error_set(err, HF_CORRUPT, "byte %" PRIu64 ": a key is out of order", at);
     hf_buf_clear(&decoder->last_key);
     if (!hf_buf_append(&decoder->last_key, entry.key.data, entry.key.size) ||
         !hf_keyspace_restore(&decoder->ks, &entry))
@@ -217,7 +219,7 @@ static enum hf_status decode_some(struct hf_snapshot_decoder *decoder, struct hf
         default:
             if (hf_reader_left(reader) == 0)
                 return HF_OK;
-            return hf_error_set(err, HF_CORRUPT, "byte %" PRIu64 ": bytes after the end",
+            return hf_error_set(err, HF_CORRUPT, "byte %" PRIu64 ": unexpected data after the end",
                                 decoder->offset + reader->at);
         }
         if (status != HF_OK)
@@ -252,7 +254,7 @@ enum hf_status hf_snapshot_decode(struct hf_snapshot_decoder *decoder, struct hf
 enum hf_status hf_snapshot_decode_end(struct hf_snapshot_decoder *decoder, struct hf_error *err)
 {
     if (decoder->stage != STAGE_DONE)
-        return hf_error_set(err, HF_CORRUPT, "byte %" PRIu64 ": the snapshot is cut off here",
+        return hf_error_set(err, HF_CORRUPT, "byte %" PRIu64 ": the snapshot is truncated",
                             decoder->offset + decoder->rest.size);
     return HF_OK;
 }

@@ -217,7 +217,7 @@ class Whole(Case):
         connection.request("POST", "/v1/backup")
         answer = connection.getresponse()
         first = answer.read(1000)
-        self.assertIn("another backup is under way", self.backup(daemon, code=8))
+        self.assertIn("another backup is in progress", self.backup(daemon, code=8))
         self.assertFalse(self.file.exists())
         for job in JOBS[:2]:
             must(manager.call("DELETE", f"/graphs/{job}"))
@@ -320,7 +320,7 @@ class Cut(Case):
             at = rng.randrange(8, len(whole))
             bad.write_bytes(whole[:at] if number % 2 else whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1:])
             error = holdfast("restore", bad, "--to", f"file://{place}", code=10)
-            self.assertRegex(error, r"cut short|damaged|corrupt|byte")
+            self.assertRegex(error, r"truncated|corrupt|byte")
         for content in (b"", b"PK\x03\x04 something else", whole + b"\0"):
             bad.write_bytes(content)
             done = subprocess.run([CLI, "restore", bad, "--to", f"file://{place}"], capture_output=True, text=True, timeout=BOUND_S, check=False)

@@ -162,7 +162,7 @@ class StoreCopy(unittest.TestCase):
             try:
                 code, log = daemon.start(expect_failure=True)
                 self.assertNotEqual(code, 0)
-                self.assertIn("its mark was lost", log)
+                self.assertIn("its marker was lost", log)
             finally:
                 daemon.remove()
         self.copy(*command[3:])
@@ -274,7 +274,7 @@ class StoreCopy(unittest.TestCase):
         try:
             code, log = daemon.start(expect_failure=True)
             self.assertNotEqual(code, 0)
-            self.assertIn("its mark was lost", log)
+            self.assertIn("its marker was lost", log)
         finally:
             daemon.remove()
         done = self.copy("--yes", "--from", f"file://{self.first}", "--to-config", config)

@@ -110,7 +110,8 @@ def write(name, commit):
 def lost(old, new, where=""):
     """What an answer of then says and one of now does not. More may be said now."""
     if isinstance(old, dict) and isinstance(new, dict):
-        return [each for key, value in old.items() if key not in CHANGES
+        ignored = CHANGES | {"message"} if "retry" in old else CHANGES  # the wording of an error response is not stored data
+        return [each for key, value in old.items() if key not in ignored
                 for each in (lost(value, new[key], f"{where}/{key}") if key in new else [f"{where}/{key} is gone"])]
     if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
         return [each for at, (one, other) in enumerate(zip(old, new)) for each in lost(one, other, f"{where}/{at}")]

@@ -65,7 +65,7 @@ class Settings(DoctorTest):
             access.write_text(text + "\n", "utf-8")
             found = self.doctor("--only", "config", "--config", config, env=path)
             self.assertEqual(found.states("config.start"), {state}, found.checks)
-        self.bad(found, "config.start", f"{access}:1: the role is", "FAIL")
+        self.bad(found, "config.start", f"{access}:1: the role must be", "FAIL")
         config.write_text("# nothing\n", "utf-8")
         self.bad(self.doctor("--only", "config.file", "--config", config), "config.file", "no setting", "WARN")
 
@@ -73,9 +73,9 @@ class Settings(DoctorTest):
     def test_settings_that_do_not_fit(self):
         for settings, check, words, state in (
                 ({"session_ttl__min": "10min", "session_ttl__max": "1min"}, "config.relations", "session.ttl-min", "FAIL"),
-                ({"listen_tls_key__file": "/k"}, "config.relations", "go together", "FAIL"),
+                ({"listen_tls_key__file": "/k"}, "config.relations", "must be set together", "FAIL"),
                 ({"election": "zookeeper"}, "config.election", "quorum is not set", "FAIL"),
-                ({"election": "raft"}, "config.election", "is not known", "FAIL"),
+                ({"election": "raft"}, "config.election", "is not supported", "FAIL"),
                 ({"listen": "0.0.0.0:7070"}, "config.exposure", "not a loopback address", "FAIL"),
                 ({"listen": "0.0.0.0:7070", "security_allow__unprotected": "true"}, "config.exposure", "not a loopback address", "WARN"),
                 ({"store": "memory:"}, "config.store", "loses all data", "FAIL"),
@@ -282,7 +282,7 @@ class Storage(DoctorTest):
             config = self.bucket(server.endpoint)
             self.fine(self.doctor("--only", "store", "--config", config), "store.probe")
             server.expand()
-            for words in ("overwrite meta/store", "meta/overwritten is there"):
+            for words in ("overwrite the existing object meta/store", "meta/overwritten exists"):
                 self.bad(self.doctor("--only", "store", "--config", config), "store.probe", words, "FAIL")
 
 
@@ -329,7 +329,7 @@ class Zookeeper(DoctorTest):
     def test_nobody_there(self):
         found = self.doctor("--only", "election", "--timeout", 2, "--config", self.config(
             election="zookeeper", election_zookeeper_quorum=f"127.0.0.1:{free_port()}"))
-        self.bad(found, "election.session", "no server answers", "FAIL")
+        self.bad(found, "election.session", "no server responds", "FAIL")
 
 
 class Kubernetes(DoctorTest):

@@ -370,7 +370,7 @@ def require_refusal(replicas):
     """The daemon does not lead without records that have others behind them. It ends, and names the first that is missing."""
     daemon = replicas.all[0]
     wait_until(lambda: not daemon.process.alive(), SETTLE_S, "the daemon to refuse to start")
-    told = replicas.logged(r'event=store\.damaged .*log/[0-9a-f]{16}/[0-9a-f]{16}: missing, and log/')
+    told = replicas.logged(r'event=store\.damaged .*log/[0-9a-f]{16}/[0-9a-f]{16}: missing, although the later object log/')
     if not told:
         raise Failure(f"records were thrown away; exit code {daemon.process.child.returncode}, and no word of them in {daemon.log}")
     print(f"found: {told[-1]}")

@@ -141,10 +141,10 @@ HF_TEST(catalog, addresses_are_published_by_the_leader_of_the_grant)
     snprintf(address.leader_session, sizeof address.leader_session, "%s", leader.leader_session);
     refused(hf_catalog_publish(EDIT, "a/b", &address), HF_INVALID);
     refused(hf_catalog_publish(EDIT_BY(&old_fence), "rest", &address), HF_FENCED);
-    cr_assert_str_eq(err.text,
-                     "session and fence are not the current leadership of this cluster; a "
-                     "newer leader has taken over, or this one has ended. Nothing was "
-                     "written");
+    cr_assert_str_eq(
+        err.text,
+        "the session and fencing token do not match the cluster's current leadership; a newer "
+        "leader has taken over, or this leadership has ended. Nothing was written");
     other = address;
     other.leader_session[0] ^= 1;
     refused(hf_catalog_publish(EDIT, "rest", &other), HF_FENCED);

@@ -208,8 +208,8 @@ HF_TEST(config, a_setting_that_has_words_to_choose_from_takes_no_other)
     hf_config_init(&config);
     hf_config_init(&fresh);
     for (size_t i = 0; i < HF_COUNT_OF(keys); i++) {
-        ASSERT_REFUSED(keys[i], "mayb", "'mayb' is none of ");
-        ASSERT_REFUSED(keys[i], ",", "is none of ");
+        ASSERT_REFUSED(keys[i], "mayb", "'mayb' is not one of ");
+        ASSERT_REFUSED(keys[i], ",", "is not one of ");
     }
     hf_config_difference(&config, &fresh, other, sizeof other);
     cr_assert_str_eq(other, "");
@@ -392,27 +392,27 @@ HF_TEST(config, a_file_sets_what_it_names_and_nothing_else)
 HF_TEST(config, what_is_no_flat_mapping_is_refused_with_its_line)
 {
     ASSERT_FILE_REFUSED("listen: a\n\nlisten: b\n", ":3: the setting is given twice: listen");
-    ASSERT_FILE_REFUSED("store.workers: 4\nlisten:\n  port: 1\n", ":3: settings are not nested");
-    ASSERT_FILE_REFUSED("? {a: b}\n: c\n", ":1: settings are not nested");
-    ASSERT_FILE_REFUSED("listen: [1]\n", ":1: no setting takes a list");
-    ASSERT_FILE_REFUSED("? [1]\n: c\n", ":1: no setting takes a list");
-    ASSERT_FILE_REFUSED("- listen\n", ":1: no setting takes a list");
+    ASSERT_FILE_REFUSED("store.workers: 4\nlisten:\n  port: 1\n", ":3: settings cannot be nested");
+    ASSERT_FILE_REFUSED("? {a: b}\n: c\n", ":1: settings cannot be nested");
+    ASSERT_FILE_REFUSED("listen: [1]\n", ":1: YAML lists are not supported");
+    ASSERT_FILE_REFUSED("? [1]\n: c\n", ":1: YAML lists are not supported");
+    ASSERT_FILE_REFUSED("- listen\n", ":1: YAML lists are not supported");
     ASSERT_FILE_REFUSED("listen: &a x\nstore: *a\n", ":2: aliases are not supported");
     ASSERT_FILE_REFUSED("listen\n", ":1: the file must be a mapping");
-    ASSERT_FILE_REFUSED("listen: x\n---\nstore.workers: 3\n", ":2: a second document");
-    ASSERT_FILE_REFUSED("listen: \"a\\0b\"\n", ":1: a zero byte");
+    ASSERT_FILE_REFUSED("listen: x\n---\nstore.workers: 3\n", ":2: found a second YAML document");
+    ASSERT_FILE_REFUSED("listen: \"a\\0b\"\n", ":1: a value contains a NUL byte");
     ASSERT_FILE_REFUSED("listen: a\nstore.workers: 4 5\n", ":2: store.workers: '4 5' is not");
     ASSERT_FILE_REFUSED("listen: \"a\n", ":2: ");
     ASSERT_FILE_REFUSED(
         "listen:\xc2\xa0"
         "a\n",
-        ":1: not YAML, and there is a no-break space");
+        ":1: not YAML: the file contains a no-break space");
     ASSERT_FILE_REFUSED(
         "store: a\nlisten:\xc2\xa0"
         "a\nlog.level: info\n",
         "a no-break space");
     ASSERT_FILE_REFUSED("listen: a\nlog.level: loud\n",
-                        ":2: log.level: 'loud' is none of debug, info, warn, error");
+                        ":2: log.level: 'loud' is not one of debug, info, warn, error");
     ASSERT_FILE_REFUSED("\tlisten: a\n", ":1: ");
     ASSERT_FILE_REFUSED("listen: \xff\xfe\n", ": byte 8: ");
     ASSERT_FILE_REFUSED(
@@ -508,7 +508,7 @@ HF_TEST(config, a_secret_is_never_shown)
     cr_assert(strstr(text, "hunter2") == NULL);
     cr_assert(strstr(text, "test.secret: \"***\"\n") != NULL);
     free(text);
-    ASSERT_REFUSED("test.secret", "hunter2hunter2hunter2hunter2hunter2hunter2", "'***' has not");
+    ASSERT_REFUSED("test.secret", "hunter2hunter2hunter2hunter2hunter2hunter2", "'***' must be");
     cr_assert(strstr(err.text, "hunter2") == NULL);
 }
 

@@ -119,7 +119,7 @@ HF_TEST(http_client, calls_nobody_at_an_address_that_is_barred)
     server_begin(&server, acts, HF_COUNT_OF(acts), &options);
     cr_assert_eq(call_do(&server, &call, "GET"), HF_UNAVAILABLE);
     cr_assert(!call.request.may_have_arrived);
-    cr_assert_not_null(strstr(call.request.error.text, "may not be called"));
+    cr_assert_not_null(strstr(call.request.error.text, "address are not allowed"));
     cr_assert_eq(server.script.accepted, 0);
     hf_http_request_release(&call.request);
     server_end(&server);
@@ -244,8 +244,8 @@ HF_TEST(http_client, says_what_was_certainly_not_sent)
          "PUT 127.0.0.1:1: connect: connection refused"},
         {"http://no.such.host.invalid/secret", HF_UNAVAILABLE, HF_HTTP_CAUSE_RESOLVE,
          "PUT no.such.host.invalid: Could not resolve host: no.such.host.invalid"},
-        {"ftp://127.0.0.1/", HF_INVALID, HF_HTTP_CAUSE_URL, "not a URL"},
-        {"http://127.0.0.1/a b", HF_INVALID, HF_HTTP_CAUSE_URL, "not a URL"},
+        {"ftp://127.0.0.1/", HF_INVALID, HF_HTTP_CAUSE_URL, "invalid method or URL"},
+        {"http://127.0.0.1/a b", HF_INVALID, HF_HTTP_CAUSE_URL, "invalid method or URL"},
     };
 
     server_begin(&server, acts, HF_COUNT_OF(acts), NULL);
@@ -374,7 +374,7 @@ HF_TEST(http_client, keeps_its_deadlines)
     cr_assert_eq(call_wait(&first), HF_TIMEOUT);
     cr_assert(first.request.may_have_arrived);
     cr_assert(hf_clock_now_ms() - began_ms >= 1999);
-    cr_assert_not_null(strstr(first.request.error.text, "no answer after"));
+    cr_assert_not_null(strstr(first.request.error.text, "no response after"));
     script_set(&server.script, half, 1);
     cr_assert_eq(call_do(&server, &stalls, "GET"), HF_TIMEOUT);
     cr_assert_eq(stalls.request.code, 200);

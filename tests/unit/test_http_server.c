@@ -646,7 +646,8 @@ HF_TEST(http_server, says_why_it_cannot_listen)
     snprintf(taken, sizeof taken, "127.0.0.1:%d", world.port);
     for (size_t i = 0; i <= HF_COUNT_OF(cases); i++) {
         const char *address = i < HF_COUNT_OF(cases) ? cases[i].address : taken;
-        const char *why = i < HF_COUNT_OF(cases) ? cases[i].why : "another program has this port";
+        const char *why =
+            i < HF_COUNT_OF(cases) ? cases[i].why : "another program is using this port";
         struct hf_http_server *server = hf_http_server_new(&world.loop, &world.options, &handler);
         cr_assert_neq(hf_http_listen(server, address, &port, &err), HF_OK, "%s", address);
         cr_assert_not_null(strstr(err.text, why), "%s: %s", address, err.text);

@@ -816,7 +816,7 @@ HF_TEST(journal, an_object_that_is_missing_in_the_middle_stops_the_start)
         cr_assert(world->halted, "without %s it leads", taken.name);
         cr_assert_eq(world->why.status, HF_CORRUPT);
         cr_assert_not_null(strstr(world->why.text, taken.name));
-        cr_assert_not_null(strstr(world->why.text, "behind it"));
+        cr_assert_not_null(strstr(world->why.text, "the later object"));
         cr_assert_not_null(strstr(world->why.text, "backup"));
         cr_assert_eq(world->object_count, count - 1, "something was written");
         world->objects[world->object_count++] = world->objects[i];

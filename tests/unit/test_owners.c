@@ -307,10 +307,10 @@ HF_TEST(owners, adopted_it_is_what_it_was)
     refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, "cancel it first");
     cr_assert_eq(own("graphs/"), 1);
     result_put(ENDED, false);
-    refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, "has ended, but");
+    refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, "has ended but");
     bool removed;
     apply(hf_catalog_payload_delete(EDIT, "graphs", ENDED, &removed));
-    refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, "has ended, but");
+    refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, "has ended but");
     apply(hf_catalog_result_clean(EDIT, "results", ENDED, true));
     apply(hf_catalog_former_adopt(EDIT, ID));
     cr_assert_eq(own("former/"), 0);
