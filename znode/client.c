@@ -159,7 +159,7 @@ void hf_znode_client_flush(struct hf_znode_client *client)
 
     client_untouch(client);
     if (client->out.failed != HF_OK) {
-        hf_znode_client_close(client, "there was no room for an answer");
+        hf_znode_client_close(client, "no buffer space for a response");
         client_untouch(client);
         hf_buf_clear(&client->out);
     }
@@ -230,10 +230,10 @@ static void auth_answer(struct hf_znode_client *client, const struct hf_znode_re
         error = HF_ZNODE_AUTH_FAILED;
     hf_znode_answer(&client->out, request->xid, client->core->zxid, error);
     if (error != HF_ZNODE_OK)
-        hf_znode_client_close(client, client->login.users != NULL
-                                          ? "its name and token are in no line of "
-                                            "security.access-file"
-                                          : "it could not prove who it is");
+        hf_znode_client_close(
+            client, client->login.users != NULL
+                        ? "the client's name and token match no rule in security.access-file"
+                        : "authentication failed");
 }
 
 /* --------------------------------------------------------------- SASL, which is Kerberos here */
@@ -263,7 +263,7 @@ static void sasl_step(struct hf_znode_client *client, const struct hf_znode_requ
     client->proving_xid = request->xid;
     if (shell->prove == NULL) {
         sasl_refuse(client,
-                    "it wants to log in by SASL: set door.kerberos.keytab, or "
+                    "the client attempted SASL authentication: set door.kerberos.keytab, or set "
                     "zookeeper.sasl.disable to true in Flink's configuration");
         return;
     }
@@ -275,7 +275,7 @@ static void sasl_step(struct hf_znode_client *client, const struct hf_znode_requ
 static bool principal_take(struct hf_znode_client *client, struct hf_bytes principal)
 {
     if (!hf_znode_auth_add_principal(&client->auth, principal))
-        hf_znode_client_close(client, "it has proven to be too many");
+        hf_znode_client_close(client, "the client authenticated with too many identities");
     return hf_znode_login_principal(&client->login, principal);
 }
 
@@ -329,7 +329,7 @@ static void watch_again(struct hf_znode_client *client, const struct hf_znode_re
     if (event.type != 0 && !HF_MUTANT(missed_changes_not_told))
         hf_znode_client_tell(client, &event, HF_ZNODE_NO_ZXID);
     else if (!hf_watches_add(core->watches, &client->watcher, path, kinds))
-        hf_znode_client_close(client, "there are too many watches");
+        hf_znode_client_close(client, "too many watches");
 }
 
 static enum hf_znode_error watches_change(struct hf_znode_client *client,
@@ -407,7 +407,7 @@ static struct hf_znode_call *call_for(struct hf_znode_client *client, enum hf_zn
     struct hf_znode_call *call = hf_znode_call_new(client, kind, frame);
 
     if (call == NULL)
-        hf_znode_client_close(client, "there is no memory for its request");
+        hf_znode_client_close(client, "no memory for the request");
     else
         call->came_ms = client->came_ms;
     return call;
@@ -497,7 +497,7 @@ static void again_answer(struct hf_znode_client *client, const struct hf_znode_c
 
     if (!has_written(client, client->core->shown, call->number, &last) ||
         last.number > call->number || last.answer.size == 0)
-        hf_znode_client_close(client, "the answer to one of its writes is lost");
+        hf_znode_client_close(client, "the response to one of the client's writes was lost");
     else
         hf_znode_last_answer(&last, client->core->zxid, &client->out);
 }
@@ -545,7 +545,7 @@ static void sasl_end(struct hf_znode_client *client, struct hf_bytes principal)
         return;
     }
     if (!hf_znode_session_get(hf_znode_core_pending(core), client->session, &session)) {
-        hf_znode_client_close(client, "its session has ended");
+        hf_znode_client_close(client, "the session has ended");
         return;
     }
     struct hf_znode_call *call = call_for(client, HF_ZNODE_CALL_PROVEN, (struct hf_bytes){0});
@@ -626,11 +626,11 @@ static bool session_take(struct hf_znode_client *client)
 
     if (hf_sessions_attach(core->sessions, hf_znode_session_id(client->session), client, false,
                            &replaced) != HF_OK) {
-        hf_znode_client_close(client, "its session has ended");
+        hf_znode_client_close(client, "the session has ended");
         return false;
     }
     if (replaced != NULL && replaced != client)
-        hf_znode_client_close(replaced, "its session goes on in another connection");
+        hf_znode_client_close(replaced, "the session has moved to another connection");
     return true;
 }
 
@@ -652,11 +652,11 @@ static void client_expired(struct hf_znode_client *client, uint64_t session)
     struct hf_znode_session stored;
 
     if (hf_znode_session_get(client->core->shown, session, &stored)) {
-        hf_znode_client_part(client, "the end of its session is not durable yet");
+        hf_znode_client_part(client, "the end of the session is not durable yet");
         return;
     }
     hf_znode_encode_connected(&client->out, 0, 0, nothing, client->has_read_only);
-    hf_znode_client_close(client, "its session has ended");
+    hf_znode_client_close(client, "the session has ended");
 }
 
 static void session_open(struct hf_znode_client *client, int32_t wanted_ms)
@@ -683,8 +683,8 @@ static void session_open(struct hf_znode_client *client, int32_t wanted_ms)
     if (status != HF_OK) {
         hf_znode_call_free(call);
         hf_znode_client_close(client, status == HF_LIMIT
-                                          ? "there are as many sessions as limit.sessions allows"
-                                          : "there is no memory for a session");
+                                          ? "the session limit is reached (limit.sessions)"
+                                          : "no memory for a session");
         return;
     }
     struct hf_znode_session session = {.id = client->session,
@@ -745,7 +745,7 @@ static void session_resume(struct hf_znode_client *client, const struct hf_znode
         call->session = is_its_own ? hello->session : 0;
         client_submit(client, call);
     } else {
-        hf_znode_client_part(client, "this replica cannot prove at present that it leads");
+        hf_znode_client_part(client, "this replica cannot confirm its leadership at the moment");
     }
 }
 
@@ -758,14 +758,14 @@ static void client_connect(struct hf_znode_client *client, struct hf_bytes frame
     if (hf_znode_take_relayed(&frame, &client->relayed))
         client->number = client->relayed.answered;
     if (!hf_znode_decode_connect(frame, &hello)) {
-        hf_znode_client_close(client, "it does not speak ZooKeeper's protocol");
+        hf_znode_client_close(client, "the client does not use the ZooKeeper protocol");
         return;
     }
     client->has_read_only = hello.has_read_only;
     if (hello.last_zxid > client->core->zxid && !HF_MUTANT(older_state_served))
         hf_znode_client_close(client,
-                              "it knows later states than this store has, as after a move "
-                              "from another ZooKeeper: restart its process");
+                              "the client has seen a later zxid than this store has, for example "
+                              "after a migration from ZooKeeper: restart the client process");
     else if (hello.session != 0)
         session_resume(client, &hello);
     else
@@ -784,16 +784,16 @@ static void back_answer(struct hf_znode_client *client, struct hf_znode_call *ca
     if (call->kind == HF_ZNODE_CALL_OPEN && status != HF_OK)
         hf_sessions_close(core->sessions, hf_znode_session_id(call->session));
     if ((status == HF_UNKNOWN && !HF_MUTANT(unknown_means_timeout)) || status == HF_NOT_LEADER) {
-        hf_znode_client_part(client, "this replica does not lead any more");
+        hf_znode_client_part(client, "this replica is no longer the leader");
     } else if (call->kind == HF_ZNODE_CALL_RESUME && status != HF_OK && core->orphans > 0) {
-        hf_znode_client_part(client, "what it wrote before may still be with the store");
+        hf_znode_client_part(client, "the client's earlier writes may still be pending");
     } else if (call->kind == HF_ZNODE_CALL_RESUME) {
         client_go_on(client);
     } else if (call->kind == HF_ZNODE_CALL_AGAIN) {
         again_answer(client, call); /* also if the store is full now: the write was before */
     } else if (call->kind == HF_ZNODE_CALL_OPEN || call->kind == HF_ZNODE_CALL_EXPIRED) {
         if (status != HF_OK)
-            hf_znode_client_close(client, "the store has no room for a session");
+            hf_znode_client_close(client, "the store has no capacity for a session");
         else if (call->kind == HF_ZNODE_CALL_OPEN)
             client_greet(client);
         else
@@ -877,7 +877,7 @@ bool hf_znode_client_proven(struct hf_znode_client *client, const struct hf_znod
     hf_znode_core_show_confirmed(core);
     client->is_proving = false;
     if (proof->is_refused) {
-        sasl_refuse(client, "it could not prove by Kerberos who it is");
+        sasl_refuse(client, "Kerberos authentication failed");
     } else if (proof->principal.size > 0) {
         is_known = principal_take(client, proof->principal);
         if (!client->is_closed)
@@ -895,7 +895,7 @@ void hf_znode_client_ended(struct hf_znode_client *client, struct hf_bytes answe
 {
     if (client->leaves)
         hf_buf_append(&client->out, answer.data, answer.size);
-    hf_znode_client_close(client, client->leaves ? NULL : "its session has ended");
+    hf_znode_client_close(client, client->leaves ? NULL : "the session has ended");
 }
 
 /* Pings and `auth` are answered past all that waits, but not before the client has its session. */
@@ -906,7 +906,7 @@ static void frame_dispatch_or_hold(struct hf_znode_client *client, struct hf_byt
     uint64_t remaining;
 
     if (!hf_znode_decode(frame, &request)) {
-        hf_znode_client_close(client, "it sent a frame that is too short for a request");
+        hf_znode_client_close(client, "the client sent a frame that is too short for a request");
         return;
     }
     /* An ended session gets no answers any more; its connection closes when the end is durable. */

@@ -314,7 +314,7 @@ void hf_znode_core_lost(struct hf_znode_core *core)
     core->serves = false;
     core->begin_at_ms = 0;
     LIST_FOREACH(client, &core->clients, entry)
-        hf_znode_client_part(client, "this replica does not lead any more");
+        hf_znode_client_part(client, "this replica is no longer the leader");
     hf_sessions_reset(core->sessions);
     state_show(core, (struct hf_keyspace){0}, 0);
     hf_znode_core_leave(core);

@@ -102,7 +102,8 @@ static bool over(struct hf_znode_relay *relay, const char *why)
 
 static bool appended(struct hf_znode_relay *relay, const struct hf_buf *out)
 {
-    return out->failed == HF_OK || over(relay, "there is no room for what it sends or is sent");
+    return out->failed == HF_OK ||
+           over(relay, "no buffer space for the client's requests or responses");
 }
 
 /* -------------------------------------------------------------------- a new connection */
@@ -213,11 +214,12 @@ bool hf_znode_relay_begin(struct hf_znode_relay *relay, uint64_t silent_ms, stru
     /* Clients go after two thirds of the time-out. Their session goes on elsewhere then, and their
      * requests must not be carried out so late. */
     if (relay->session != 0 && silent_ms >= relay->timeout_ms / 3 * 2)
-        return over(relay, "it was left without a word for so long that it has gone");
+        return over(relay,
+                    "the client received no response for so long that it must have timed out");
     if (relay->has_persistent)
-        return over(relay, "it has a persistent watch, and may have missed a change");
+        return over(relay, "the client has a persistent watch and may have missed a change");
     if (relay->is_proving)
-        return over(relay, "another replica leads than the one to which it was proving who it is");
+        return over(relay, "the leading replica changed during authentication");
     hello_say(relay, out);
     hf_buf_append(out, relay->proofs.data, relay->proofs.size);
     relay->proven_again = relay->proven;
@@ -239,7 +241,7 @@ static bool call_keep(struct hf_znode_relay *relay, struct hf_bytes frame)
     struct call *call = hf_calloc(1, sizeof *call + frame.size);
 
     if (call == NULL)
-        return over(relay, "there is no memory for its request");
+        return over(relay, "no memory for the request");
     call->size = frame.size;
     memcpy(call->frame, frame.data, frame.size);
     STAILQ_INSERT_TAIL(&relay->calls, call, entry);
@@ -253,7 +255,7 @@ static bool hello_take(struct hf_znode_relay *relay, struct hf_bytes frame)
     struct hf_znode_connect hello;
 
     if (!hf_znode_decode_connect(frame, &hello))
-        return over(relay, "it does not speak ZooKeeper's protocol");
+        return over(relay, "the client does not use the ZooKeeper protocol");
     relay->has_read_only = hello.has_read_only;
     hf_buf_append(&relay->hello, frame.data, frame.size);
     return appended(relay, &relay->hello);
@@ -267,7 +269,7 @@ bool hf_znode_relay_request(struct hf_znode_relay *relay, struct hf_bytes frame,
     if (!hf_znode_relay_is_greeted(relay))
         return hello_take(relay, frame);
     if (!hf_znode_decode(frame, &request))
-        return over(relay, "it sent a frame that is too short for a request");
+        return over(relay, "the client sent a frame that is too short for a request");
     if (request.kind == HF_ZNODE_KIND_PING) {
         relay->pings++;
     } else if (request.kind == HF_ZNODE_KIND_AUTH) {
@@ -303,17 +305,17 @@ static bool greeting_take(struct hf_znode_relay *relay, struct hf_bytes frame, s
 
     hf_reader_init(&reader, frame);
     if (hf_reader_u32(&reader) == HF_ZNODE_XID_RELAY_OVER) /* in place of the protocol */
-        return over(relay, "the leading replica has closed its connection");
+        return over(relay, "the leading replica closed the connection");
     uint32_t timeout = hf_reader_u32(&reader);
     uint64_t session = hf_reader_u64(&reader);
     struct hf_bytes password = hf_reader_sized(&reader);
     if (reader.failed || password.size != sizeof relay->password)
-        return over(relay, "the leading replica's first answer is none");
+        return over(relay, "the leading replica's connect response is malformed");
     relay->is_served = true;
     if (relay->session == 0 && !pass(relay, frame, out))
         return false;
     if (session == 0)
-        return over(relay, "its session has ended");
+        return over(relay, "the session has ended");
     relay->session = session;
     relay->timeout_ms = timeout;
     memcpy(relay->password, password.data, password.size);
@@ -339,7 +341,7 @@ static bool watch_note(struct hf_znode_relay *relay, struct hf_watcher *watcher,
     if ((kinds & HF_WATCH_DATA) != 0)
         hf_watches_remove(relay->all, other, path, HF_WATCH_DATA);
     return hf_watches_add(relay->all, watcher, path, kinds) ||
-           over(relay, "there is no memory for its watches");
+           over(relay, "no memory for the client's watches");
 }
 
 static bool lists_note(struct hf_znode_relay *relay, const struct hf_znode_request *request)
@@ -413,7 +415,7 @@ static bool answer_take(struct hf_znode_relay *relay, int32_t xid, int32_t error
 
     if (call == NULL || !hf_znode_decode((struct hf_bytes){call->frame, call->size}, &request) ||
         request.xid != xid)
-        return over(relay, "the leading replica answers what was not asked");
+        return over(relay, "the leading replica sent a response that matches no request");
     bool leaves = request.kind == HF_ZNODE_KIND_CLOSE;
     bool ok = watches_note(relay, &request, error);
     if (request.kind == HF_ZNODE_KIND_SASL)
@@ -448,7 +450,7 @@ bool hf_znode_relay_answer(struct hf_znode_relay *relay, struct hf_bytes frame, 
     uint64_t zxid = hf_reader_u64(&reader);
     int32_t error = (int32_t)hf_reader_u32(&reader);
     if (reader.failed)
-        return over(relay, "the leading replica's answer is none");
+        return over(relay, "the leading replica's response is malformed");
     if (xid == HF_ZNODE_XID_EVENT) {
         event_note(relay, &reader);
         return pass(relay, frame, out);
@@ -457,9 +459,9 @@ bool hf_znode_relay_answer(struct hf_znode_relay *relay, struct hf_bytes frame, 
     if (zxid > relay->zxid && relay->lists == 0)
         relay->zxid = zxid;
     if (xid == HF_ZNODE_XID_RELAY_OVER)
-        return over(relay, "the leading replica has closed its connection");
+        return over(relay, "the leading replica closed the connection");
     if (xid == HF_ZNODE_XID_RELAY)
-        return error == HF_ZNODE_OK || over(relay, "its watches could not be set again");
+        return error == HF_ZNODE_OK || over(relay, "the client's watches could not be restored");
     if (xid == HF_ZNODE_XID_PING) {
         relay->pings -= relay->pings > 0;
         return pass(relay, frame, out);
@@ -468,11 +470,12 @@ bool hf_znode_relay_answer(struct hf_znode_relay *relay, struct hf_bytes frame, 
         return answer_take(relay, xid, error, frame, out);
     if (relay->proven_again > 0) {
         relay->proven_again--;
-        return error == HF_ZNODE_OK || over(relay, "its credentials are not taken any more");
+        return error == HF_ZNODE_OK ||
+               over(relay, "the client's credentials are no longer accepted");
     }
     relay->proven++;
     return pass(relay, frame, out) &&
-           (error == HF_ZNODE_OK || over(relay, "it could not prove who it is"));
+           (error == HF_ZNODE_OK || over(relay, "authentication failed"));
 }
 
 /* ------------------------------------------------------------------------------- figures */

@@ -48,7 +48,8 @@ enum hf_status hf_door_proxy_check(const struct hf_config *config, struct hf_err
         char server[HF_UPSTREAM_HOST_MAX + 8];
         snprintf(server, sizeof server, "%s:%s", servers.at[i].host, servers.at[i].port);
         if (strcmp(server, config->door_listen) == 0)
-            return hf_error_set(err, HF_INVALID, "door.upstream: %s is door.listen itself", server);
+            return hf_error_set(err, HF_INVALID, "door.upstream: %s is the address of door.listen",
+                                server);
     }
     return status;
 }

@@ -269,11 +269,11 @@ static void hello_read(struct hf_proxy_conn *conn, enum hf_frames_found found,
             say(conn, &conn->server, (struct hf_bytes){taken.data + taken.size - more, more});
     } else if (hf_frame_is_tls(frame->size)) {
         refuse(conn,
-               "it speaks TLS, which door.listen does not: set zookeeper.client.secure to "
-               "false, or connect to ZooKeeper itself");
+               "the client uses TLS, which proxy mode does not support: set "
+               "zookeeper.client.secure to false, or connect to ZooKeeper directly");
     } else if (found == HF_FRAMES_BAD || frame->size < HF_FRAME_CONNECT_MIN ||
                frame->size > HF_FRAME_CONNECT_MAX) {
-        refuse(conn, "it does not speak ZooKeeper's protocol");
+        refuse(conn, "the client does not use the ZooKeeper protocol");
     } else if (found == HF_FRAMES_WHOLE) {
         hf_buf_append_u32(&hello, frame->size);
         hf_buf_append(&hello, frame->head, frame->size);
@@ -292,7 +292,7 @@ static void request_read(struct hf_proxy_conn *conn)
     hf_door_process_heard(&conn->process);
     conn->in_pieces = false;
     if (request->size < HF_FRAME_REQUEST_MIN) {
-        refuse(conn, "it sent a frame that is too short for a request");
+        refuse(conn, "the client sent a frame that is too short for a request");
         return;
     }
     if (hf_frame_is_close(request))
@@ -325,7 +325,7 @@ static void client_read(struct hf_proxy_conn *conn, struct hf_bytes bytes)
             continue;
         }
         if (found == HF_FRAMES_BAD) {
-            refuse(conn, "it sent a frame of a negative size");
+            refuse(conn, "the client sent a frame with a negative size");
             return;
         }
         if (!hf_buf_append(&conn->server.next, taken.data, taken.size)) {
@@ -539,7 +539,7 @@ static void session_log(const struct hf_proxy_conn *conn, enum hf_log_level leve
 static void ended(struct hf_proxy_conn *conn)
 {
     conn->door->clients.ended++;
-    session_log(conn, HF_LOG_INFO, "door.session_ended", "its client was killed");
+    session_log(conn, HF_LOG_INFO, "door.session_ended", "the client process is dead");
     conn_close(conn);
 }
 
@@ -547,7 +547,7 @@ static void resumed(struct hf_proxy_conn *conn)
 {
     conn->door->resumed++;
     session_log(conn, HF_LOG_INFO, "door.session_kept",
-                "it was resumed elsewhere, or its server has gone");
+                "the session was resumed elsewhere, or its server is unreachable");
     conn_close(conn);
 }
 
@@ -621,8 +621,8 @@ static void server_gone(struct hf_proxy_conn *conn, const char *why)
     switch (conn->state) {
     case GREETING:
         attempt_failed(conn,
-                       "it closed the connection before it answered: it does not serve, or "
-                       "maxClientCnxns of its zoo.cfg is too low for all clients of a door");
+                       "the server closed the connection without a response: it is not serving, or "
+                       "maxClientCnxns in its zoo.cfg is too low for all proxied clients");
         break;
     case OPEN:
         hf_log_debug("door.server_closed", "client=%s session=0x%" PRIx64 " reason=%s",
@@ -674,27 +674,28 @@ static void timer_cb(uv_timer_t *timer)
 
     switch (conn->state) {
     case HELLO:
-        refuse(conn, "it did not begin to speak ZooKeeper's protocol for 10 s");
+        refuse(conn, "the client sent no ZooKeeper handshake within 10 s");
         break;
     case REACHING:
         if (conn->server.is_open) {
-            attempt_failed(conn, "no connection for 3 s");
+            attempt_failed(conn, "no connection within 3 s");
         } else { /* its name is still looked up */
-            server_log(conn, "its name was not resolved for 3 s");
+            server_log(conn, "the server's name was not resolved within 3 s");
             conn->door->unserved++;
             conn_close(conn);
         }
         break;
     case GREETING:
-        server_log(conn, "no answer for 10 s");
+        server_log(conn, "no response within 10 s");
         conn->door->unserved++;
         conn_close(conn);
         break;
     case ASKING:
     case ENDING:
         conn->door->unended++;
-        session_log(conn, HF_LOG_WARN, "door.session_not_ended",
-                    "the server did not answer for 5 s; the session ends by its time-out");
+        session_log(
+            conn, HF_LOG_WARN, "door.session_not_ended",
+            "the server did not respond within 5 s; the session will expire at its timeout");
         conn_close(conn);
         break;
     default:
@@ -741,7 +742,7 @@ bool hf_proxy_conn_accept(struct hf_door_proxy *door)
                                              .connection = &conn->client.tcp,
                                              .address = conn->address};
     if (door->clients.connections > door->config->door_connections) {
-        refuse(conn, "door.connections is reached");
+        refuse(conn, "the connection limit is reached (door.connections)");
         return true;
     }
     uv_tcp_nodelay(&conn->client.tcp, 1);

@@ -42,7 +42,7 @@ enum hf_status hf_upstream_parse(const char *text, struct hf_upstream *out, stru
     out->count = 0;
     if (strchr(text, '/') != NULL)
         return hf_error_set(err, HF_INVALID,
-                            "door.upstream: '%s' has a path; it belongs into Flink's "
+                            "door.upstream: '%s' has a path; put the path in Flink's "
                             "high-availability.zookeeper.path.root",
                             text);
     while (true) {

@@ -84,5 +84,5 @@ void hf_words_answer(uint32_t word, const struct hf_words_facts *facts, struct h
     else if (word_is(word, "envi"))
         hf_buf_append_string(out, "Environment:\nzookeeper.version=" VERSION "\n");
     else
-        hf_buf_append_string(out, "Holdfast answers ruok, srvr, stat, isro, mntr and envi.\n");
+        hf_buf_append_string(out, "Holdfast supports ruok, srvr, stat, isro, mntr and envi.\n");
 }

@@ -76,7 +76,7 @@ static void status_text(char *out, size_t size, OM_uint32 major, OM_uint32 minor
     if (minor != 0)
         status_append(out, size, minor, GSS_C_MECH_CODE);
     if (out[0] == '\0')
-        snprintf(out, size, "the Kerberos library gives no reason");
+        snprintf(out, size, "the Kerberos library reported no cause");
 }
 
 static enum hf_status keys_open(gss_cred_id_t *out_keys, const char *keytab, const char *principal,
@@ -106,7 +106,7 @@ static enum hf_status keys_open(gss_cred_id_t *out_keys, const char *keytab, con
         return HF_OK;
     status_text(why, sizeof why, major, minor);
     return hf_error_set(err, HF_INVALID, "door.kerberos.keytab: %s%s%s: %s", keytab,
-                        principal[0] != '\0' ? " has no key of " : "", principal, why);
+                        principal[0] != '\0' ? " has no key for " : "", principal, why);
 }
 
 enum hf_status hf_kerberos_check(const char *keytab, const char *principal, struct hf_error *err)
@@ -146,7 +146,7 @@ enum hf_status hf_kerberos_new(struct hf_kerberos **out_kerberos, uv_loop_t *loo
             return HF_OK;
         }
         gss_release_cred(&minor, &kerberos->keys);
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory or no threads");
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory or threads");
     }
     hf_free(kerberos);
     return status;
@@ -182,7 +182,7 @@ static bool take(struct hf_proof *proof, OM_uint32 major, OM_uint32 minor, gss_b
     if (GSS_ERROR(major))
         status_text(proof->why, sizeof proof->why, major, minor);
     else if (!hf_buf_append(&proof->out, made->value, made->length))
-        refuse(proof, "there is no memory for it");
+        refuse(proof, "out of memory");
     gss_release_buffer(&ignored, made);
     return proof->why[0] == '\0';
 }
@@ -206,7 +206,9 @@ static void context_step(struct hf_proof *proof)
     OM_uint32 minor = 0;
 
     if (in.length == 0) {
-        refuse(proof, "it has sent no ticket, as a client does that wants DIGEST-MD5");
+        refuse(proof,
+               "the client sent no Kerberos ticket; it may be using DIGEST-MD5, which is not "
+               "supported");
         return;
     }
     OM_uint32 major =
@@ -256,11 +258,11 @@ static void choice_step(struct hf_proof *proof)
     hf_reader_take(&said, 3);
     struct hf_bytes wanted = hf_reader_take(&said, hf_reader_left(&said));
     if (said.failed || !is_plain)
-        refuse(proof, "it wants to encrypt by Kerberos, which is not offered");
+        refuse(proof, "the client requested Kerberos encryption, which is not supported");
     else if (!principal_get(proof))
-        refuse(proof, "its principal is too long");
+        refuse(proof, "the client's principal is too long");
     else if (wanted.size > 0 && !hf_bytes_equal(wanted, HF_BYTES_OF_STRING(proof->principal)))
-        refuse(proof, "it wants to act as somebody else than its ticket says");
+        refuse(proof, "the client's authorization ID differs from the principal of its ticket");
     hf_buf_clear(&proof->out);
 }
 
@@ -269,9 +271,9 @@ static void proof_run(struct hf_job *job)
     struct hf_proof *proof = HF_CONTAINER_OF(job, struct hf_proof, job);
 
     if (proof->in.failed != HF_OK)
-        refuse(proof, "its token is too large, or there is no memory for it");
+        refuse(proof, "the client's token is too large, or there is no memory for it");
     else if (++proof->steps > HF_KERBEROS_STEPS_MAX)
-        refuse(proof, "it goes on for too many steps");
+        refuse(proof, "the SASL exchange has too many steps");
     else if (proof->stage == STAGE_CONTEXT)
         context_step(proof);
     else if (proof->stage == STAGE_OFFER)

@@ -175,9 +175,9 @@ static void distrust(struct hf_link *link)
 
     if (server->distrusted != server->leader.version)
         hf_log_warn("door.leader_distrusted", "leader=%s note=%s", server->leader.address,
-                    hf_log_quote("clients are not passed on to it: its certificate is not this "
-                                 "replica's own, and none for its host that "
-                                 "listen.tls.client-ca-file vouches for")
+                    hf_log_quote("clients are not forwarded to the leader: its certificate is "
+                                 "neither this replica's own nor one for its host that is signed "
+                                 "by a CA in listen.tls.client-ca-file")
                         .text);
     server->distrusted = server->leader.version;
     link_lost(link, UV_ECONNABORTED);

@@ -121,7 +121,7 @@ void hf_relay_tick(struct hf_relay *relay, uint64_t now_ms)
     }
     if (relay->alone_ms != 0 && now_ms >= relay->alone_ms + patience) {
         hf_log_warn("door.client_closed", "client=%s reason=%s", conn->address,
-                    hf_log_quote("no leading replica has answered it in time").text);
+                    hf_log_quote("no leading replica responded in time").text);
         hf_server_conn_finish(conn);
     } else if (relay->link == NULL) {
         link_begin(relay);

@@ -74,11 +74,11 @@ static void shell_fenced(void *connection, uint64_t leader)
 {
     const struct hf_server_conn *conn = connection;
 
-    hf_log_warn(
-        "door.fenced", "client=%s session=0x%" PRIx64 " leader=0x%" PRIx64 " note=%s",
-        conn->address, hf_znode_client_view(conn->client).session, leader,
-        hf_log_quote("it may add no checkpoints and delete no HA data, as another JobManager leads")
-            .text);
+    hf_log_warn("door.fenced", "client=%s session=0x%" PRIx64 " leader=0x%" PRIx64 " note=%s",
+                conn->address, hf_znode_client_view(conn->client).session, leader,
+                hf_log_quote("the client cannot add checkpoints or delete HA data, because another "
+                             "JobManager is the leader")
+                    .text);
 }
 
 static void shell_prove(void *connection, struct hf_bytes token)

@@ -152,7 +152,7 @@ void hf_server_conn_send(struct hf_server_conn *conn, struct hf_bytes bytes)
                           : hf_buf_append(&conn->next_out, bytes.data, bytes.size))
         conn_push(conn);
     else
-        conn_refuse(conn, "it does not take its answers");
+        conn_refuse(conn, "the client does not read its responses");
 }
 
 /* When all was sent. */
@@ -201,7 +201,7 @@ static void proof_stepped(void *arg, const struct hf_znode_proof *step, const ch
                  (const char *)step->principal.data);
         hf_log(is_known ? HF_LOG_INFO : HF_LOG_WARN, "door.client_proven",
                "client=%s principal=%s known=%s", conn->address, hf_log_quote(text).text,
-               is_known ? "yes" : "\"no: it is in no line of security.access-file\"");
+               is_known ? "yes" : "\"no: the principal matches no rule in security.access-file\"");
     }
     hf_proof_free(done);
 }
@@ -215,7 +215,7 @@ void hf_server_conn_prove(struct hf_server_conn *conn, struct hf_bytes token)
     if (conn->proof != NULL)
         hf_proof_step(conn->proof, token);
     else
-        conn_refuse(conn, "there is no memory for it");
+        conn_refuse(conn, "no memory for the connection");
 }
 
 /* ------------------------------------------------------------------------------ frames */
@@ -274,10 +274,10 @@ static bool hello_read(struct hf_server_conn *conn, uint32_t size)
         word_answer(conn, size);
     else if (hf_frame_is_tls(size))
         conn_refuse(conn,
-                    "it speaks TLS, which this port does not: set door.tls to true, or the "
+                    "the client uses TLS, but this port does not: set door.tls to true, or the "
                     "client's zookeeper.client.secure to false");
     else if (size < HF_FRAME_CONNECT_MIN || size > HF_FRAME_CONNECT_MAX + HF_ZNODE_RELAYED_SIZE)
-        conn_refuse(conn, "it does not speak ZooKeeper's protocol");
+        conn_refuse(conn, "the client does not use the ZooKeeper protocol");
     else
         return true;
     return false;
@@ -302,7 +302,7 @@ static bool client_begin(struct hf_server_conn *conn, struct hf_bytes hello)
     else
         conn->relay = hf_relay_new(conn);
     if (conn->client == NULL && conn->relay == NULL)
-        conn_refuse(conn, "there is no memory for it");
+        conn_refuse(conn, "no memory for the connection");
     return !conn->is_closing;
 }
 
@@ -337,7 +337,9 @@ static size_t frames_split(struct hf_server_conn *conn, struct hf_bytes bytes)
         if (conn->client == NULL && conn->relay == NULL && !hello_read(conn, size))
             break;
         if (size > FRAME_MAX) {
-            conn_refuse(conn, "it sent a frame of more than 1 MiB, as for a node of that size");
+            conn_refuse(
+                conn,
+                "the client sent a frame of more than 1 MiB, probably for a znode of that size");
             break;
         }
         if (bytes.size - at - 4 < size)
@@ -357,7 +359,7 @@ static void client_read(struct hf_server_conn *conn, struct hf_bytes bytes)
             return;
     }
     if (bytes.size > 0 && !hf_buf_append(&conn->in, bytes.data, bytes.size)) {
-        conn_refuse(conn, "there is no memory for it");
+        conn_refuse(conn, "no memory for the connection");
         return;
     }
     hf_buf_consume(&conn->in, frames_split(conn, hf_buf_bytes(&conn->in)));
@@ -376,13 +378,13 @@ static bool secure_begin(struct hf_server_conn *conn, uint8_t first)
         return true;
     if (first != HANDSHAKE) {
         conn_refuse(conn,
-                    "it does not speak TLS, which door.tls asks for: set the client's "
+                    "the client does not use TLS, which door.tls requires: set the client's "
                     "zookeeper.client.secure to true");
         return false;
     }
     conn->tls = hf_tls_new(conn->server->tls);
     if (conn->tls == NULL)
-        conn_refuse(conn, "there is no memory for it");
+        conn_refuse(conn, "no memory for the connection");
     return conn->tls != NULL;
 }
 
@@ -396,7 +398,7 @@ static void sealed_read(struct hf_server_conn *conn, struct hf_bytes bytes)
         hf_tls_read(conn->tls, bytes, server->plain, sizeof server->plain, &size);
 
     if (!sealed_take(conn)) {
-        conn_refuse(conn, "there is no memory for it");
+        conn_refuse(conn, "no memory for the connection");
         return;
     }
     conn_push(conn);
@@ -513,7 +515,7 @@ bool hf_server_conn_accept(struct hf_door_server *server)
                                              .address = conn->address};
     conn->end_ms = hf_clock_now_ms() + HELLO_MS;
     if (server->clients.connections > server->config->door_connections) {
-        conn_refuse(conn, "door.connections is reached");
+        conn_refuse(conn, "the connection limit is reached (door.connections)");
         return true;
     }
     uv_tcp_nodelay(&conn->tcp, 1);
@@ -526,13 +528,13 @@ void hf_server_conn_tick(struct hf_server_conn *conn, uint64_t now_ms)
     if (conn->relay != NULL)
         hf_relay_tick(conn->relay, now_ms);
     if (conn->proof != NULL && now_ms >= conn->proof_end_ms && !conn->is_closing)
-        conn_refuse(conn, "it began to prove by Kerberos who it is, and did not end for 30 s");
+        conn_refuse(conn, "the client did not complete Kerberos authentication within 30 s");
     if (conn->end_ms == 0 || now_ms < conn->end_ms || conn->is_closing)
         return;
     if (conn->is_last)
         hf_server_conn_close(conn);
     else
-        conn_refuse(conn, "it did not begin to speak ZooKeeper's protocol for 10 s");
+        conn_refuse(conn, "the client sent no ZooKeeper handshake within 10 s");
 }
 
 static void due_cb(uv_timer_t *timer)

@@ -122,7 +122,7 @@ class Alone(Bare):
                          r"^Zookeeper version: 3\.9\.\d+\S*, built on \d\d/\d\d/20\d\d \d\d:\d\d GMT\n"
                          r"Latency min/avg/max: \d+/\d+\.\d/\d+\n(.*\n)+Mode: standalone\nNode count: [1-9]")
         self.assertRegex(four_letters(self.door.door_port, "mntr"), r"(?m)^zk_avg_latency\t\d+\.\d\n(.*\n)+zk_global_sessions\t[1-9]")
-        self.assertIn("Holdfast answers ruok", four_letters(self.door.door_port, "kill"))
+        self.assertIn("Holdfast supports ruok", four_letters(self.door.door_port, "kill"))
         connection = self.bare(b"ru", b"ok")
         connection.shutdown(socket.SHUT_WR)  # as `echo ruok | nc -N` does
         self.assertEqual(connection.recv(100), b"imok")

@@ -323,7 +323,7 @@ class Passed(Case, Bare):
     def test_tls_is_refused_by_name(self):
         def refused():
             self.assert_closed(self.bare(b"\x16\x03\x01\x02\0\x01\0\x01\xfc"))
-            return "it speaks TLS" in self.door.log_text()
+            return "the client uses TLS" in self.door.log_text()
         wait_until(refused, 20, "the line in the log, of which there is one a second")
 
     def test_half_a_request_of_a_killed_client_is_not_carried_out(self):
@@ -380,7 +380,7 @@ class Settings(unittest.TestCase):
                                ((listen, "door.upstream=zk1:none"), "'none' is not a port"),
                                ((listen, "door.upstream=zk1:2181,"), "a host is empty"),
                                ((listen, "door.upstream=" + ",".join(["zk"] * 17)), "more than 16 servers"),
-                               ((listen, "door.upstream=127.0.0.1:2181"), "is door.listen itself")):
+                               ((listen, "door.upstream=127.0.0.1:2181"), "is the address of door.listen")):
             with self.subTest(settings=settings):
                 code, output = self.check(*settings)
                 self.assertEqual(code, 2, output)

@@ -169,7 +169,7 @@ class Kerberos(unittest.TestCase):
                 caller = self.caller(user)
                 self.assertEqual((caller.ask("read", "/flink/orders"), caller.ask("read", "/flink/billing")), (orders, billing), caller.log.read_text())
                 self.assertEqual("SaslAuthenticated" in caller.events, user is not None)
-        self.assertIn(f"principal=\"stranger@{REALM}\" known=\"no: it is in no line of security.access-file\"", self.door.log_text())
+        self.assertIn(f"principal=\"stranger@{REALM}\" known=\"no: the principal matches no rule in security.access-file\"", self.door.log_text())
 
     def test_a_changed_access_file_holds_for_open_connections(self):
         self.addCleanup(self.world.access)
@@ -202,8 +202,8 @@ class Kerberos(unittest.TestCase):
     def test_what_is_no_token_ends_its_connection_only(self):
         orders = self.caller("orders/localhost")
         self.assertEqual(orders.ask("read", "/flink/orders"), "0")
-        for token, reason in ((b"", "as a client does that wants DIGEST-MD5"), (b"x" * 70, "Kerberos: "), (b"\x60\x82\xff\xff" + bytes(60), "Kerberos: "),
-                              (os.urandom(200000), "its token is too large")):
+        for token, reason in ((b"", "it may be using DIGEST-MD5"), (b"x" * 70, "Kerberos: "), (b"\x60\x82\xff\xff" + bytes(60), "Kerberos: "),
+                              (os.urandom(200000), "token is too large")):
             with self.subTest(len(token)):
                 self.refused(self.door, _text(token), reason)
         self.assertEqual(orders.ask("read", "/flink/orders"), "0")
@@ -228,9 +228,9 @@ class Kerberos(unittest.TestCase):
         for settings, reason in (
                 ({"door.kerberos.keytab": "/none.keytab"}, "door.kerberos.keytab: /none.keytab: No such file"),
                 ({"door.kerberos.keytab": str(empty)}, f"door.kerberos.keytab: {empty}"),
-                ({"door.kerberos.keytab": keytab, "door.kerberos.principal": f"kafka/localhost@{REALM}"}, f"{keytab} has no key of kafka/localhost@{REALM}"),
+                ({"door.kerberos.keytab": keytab, "door.kerberos.principal": f"kafka/localhost@{REALM}"}, f"{keytab} has no key for kafka/localhost@{REALM}"),
                 ({"door.kerberos.principal": "zookeeper/localhost"}, "door.kerberos.principal needs door.kerberos.keytab"),
-                ({"door.kerberos.keytab": keytab, "door.upstream": "127.0.0.1:1"}, "door.kerberos.keytab is for door.listen without door.upstream")):
+                ({"door.kerberos.keytab": keytab, "door.upstream": "127.0.0.1:1"}, "door.kerberos.keytab requires door.listen without door.upstream")):
             with self.subTest(reason):
                 options = [f"-D{key}={value}" for key, value in {"store": f"file://{self.world.work}/none", "door.listen": "127.0.0.1:0", **settings}.items()]
                 done = subprocess.run([BUILD / "daemon" / "holdfastd", "--check", *options], capture_output=True, text=True)

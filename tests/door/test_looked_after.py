@@ -77,7 +77,7 @@ class LookedAfter(unittest.TestCase):
             for wrong in (["clusters", "show", "orders"], ["jobs", "orders"], ["checkpoints", "orders", job.id]):
                 done = subprocess.run([*door.cli(), "-n", "default", *wrong], capture_output=True, text=True, timeout=60, check=False)
                 self.assertEqual((done.returncode, done.stdout), (4, ""), wrong)
-                self.assertIn("`holdfast observed` has its jobs", done.stderr)
+                self.assertIn("list its jobs with `holdfast observed`", done.stderr)
         self.assertEqual(door.get("/v1/clusters")["unmodified"], [], "its session has ended")
 
     def test_a_cluster_id_may_have_slashes(self):

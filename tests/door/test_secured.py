@@ -80,7 +80,7 @@ class Credentials(unittest.TestCase):
                 self.assertEqual(self.code(client.prove, proof), AUTH_FAILED)
                 self.assertEqual(client._socket.recv(1), b"")
             client._socket.close()
-        self.assertIn("its name and token are in no line of security.access-file", self.door.log_text())
+        self.assertIn("name and token match no rule in security.access-file", self.door.log_text())
 
     def test_events_are_for_who_may_read(self):
         orders, ops, nobody = self.client("orders"), self.client("ops"), self.client()
@@ -145,7 +145,7 @@ class Tls(unittest.TestCase):
     def test_who_speaks_no_tls_is_told_so_in_the_log(self):
         def is_told():  # one line a second is written of whoever is refused
             self.assertEqual(self.stranger(b"\0\0\0\x2d" + bytes(45)), b"")
-            return "it does not speak TLS, which door.tls asks for" in self.door.log_text()
+            return "does not use TLS, which door.tls requires" in self.door.log_text()
         wait_until(is_told, 20, "the line")
         with Client(self.door.door_port) as client:  # from this machine
             client.prove("ops:ops-token-0123456789")
@@ -164,7 +164,7 @@ class Tls(unittest.TestCase):
         door.wait_serves()
         with self.assertRaises(OSError):
             Client(door.door_port, tls=self.context)
-        wait_until(lambda: "it speaks TLS, which this port does not: set door.tls to true" in door.log_text(), 20, "the line")
+        wait_until(lambda: "the client uses TLS, but this port does not: set door.tls to true" in door.log_text(), 20, "the line")
 
     def test_a_port_that_others_reach_needs_both(self):
         def check(**changes):

@@ -85,7 +85,7 @@ HF_TEST(znode_standby, a_standbys_client_is_closed_when_one_of_several_answers_i
     attach(0);
     settle();
     HEARS(0, "over; ");
-    cr_assert_str_eq(why, "the answer to one of its writes is lost");
+    cr_assert_str_eq(why, "the response to one of the client's writes was lost");
     world_close();
 }
 
