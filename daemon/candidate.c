@@ -227,7 +227,7 @@ static void lost_cb(void *arg, const struct hf_error *reason)
 
     if (c->stands && candidate_leads(c))
         hf_log_warn("election.lost", "reason=%s then=%s", hf_log_quote(reason->text).text,
-                    "\"goes on while the storage shows no other leader\"");
+                    "\"continues to lead while the metadata store shows no other leader\"");
     else
         hf_log_info("election.lost", "reason=%s", hf_log_quote(reason->text).text);
     c->holds = false;

@@ -56,9 +56,9 @@ enum hf_status hf_port_check(const char *listen_on, struct hf_error *err)
                  errno == EADDRINUSE;
     if (fd >= 0)
         close(fd);
-    return taken ? hf_error_set(err, HF_UNAVAILABLE,
-                                "listen on %s: another program has this port: stop it, or set "
-                                "`listen`",
-                                listen_on)
+    return taken ? hf_error_set(
+                       err, HF_UNAVAILABLE,
+                       "listen on %s: another program is using this port: stop it, or set `listen`",
+                       listen_on)
                  : HF_OK;
 }

@@ -36,9 +36,8 @@ static void housekeeping_cb(uv_timer_t *timer)
      * tell what is durable. */
     if (d->blob->ops->is_poisoned != NULL && d->blob->ops->is_poisoned(d->blob)) {
         hf_log_error("store.poisoned",
-                     "error=\"a folder of the store could not be flushed; what is "
-                     "on disk is not known any more, so this process ends and its "
-                     "successor reads again\"");
+                     "error=\"a directory of the store could not be flushed, so its state on disk "
+                     "is unknown; the daemon exits and reloads the store at its next start\"");
         hf_daemon_stop(d, hf_status_exit(HF_UNKNOWN));
         return;
     }
@@ -194,7 +193,7 @@ static void start_serving(struct hf_daemon *d)
     hf_alerts_start(d->alerts, alerts_check, d->alert_sources);
     /* Replicas serve by naming the leader. A daemon that is alone serves when it leads. */
     if (strcmp(d->config->election, "standalone") != 0)
-        hf_systemd_notify("READY=1\nSTATUS=waits, as a standby");
+        hf_systemd_notify("READY=1\nSTATUS=standby");
 }
 
 /* The answer of store_start.h. While the daemon stops it may be that the store was closed. */
@@ -326,7 +325,8 @@ int hf_daemon_run(const struct hf_config *config, void (*reload)(void))
                 hf_log_quote(config->store).text);
     if (config->http2 != 0)
         hf_log_warn("setting.without_effect", "setting=rpc.http2 reason=%s",
-                    "clients that offer HTTP/2 fall back to HTTP/1.1; leave the setting out");
+                    "this setting has no effect and can be removed; clients that offer HTTP/2 fall "
+                    "back to HTTP/1.1");
     enum hf_status status = start_store(d, &err);
     if (status != HF_OK)
         hf_daemon_start_failed(d, status, "start", err.text);

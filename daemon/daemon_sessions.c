@@ -162,8 +162,8 @@ void hf_daemon_sessions_load(struct hf_daemon *d)
         if (hf_sessions_load(d->service.sessions, sid, info.cluster, info.ttl_ms,
                              hf_clock_now_ms()) != HF_OK) {
             hf_log_error("sessions.no_memory",
-                         "error=\"there is no memory for all sessions, and one "
-                         "that is left out would never end\"");
+                         "error=\"not enough memory to load all sessions; a session that is not "
+                         "loaded would never expire\"");
             hf_daemon_stop(d, hf_status_exit(HF_NO_MEMORY));
             return;
         }

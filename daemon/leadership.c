@@ -31,7 +31,7 @@ static void on_became_leader(void *arg)
     hf_daemon_sessions_load(d);
     hf_log_info("daemon.serving", "replica=%s address=%s epoch=%" PRIu64, d->config->replica_name,
                 d->address, at.epoch);
-    hf_systemd_notify("READY=1\nSTATUS=leads");
+    hf_systemd_notify("READY=1\nSTATUS=leader");
     hf_daemon_sessions_kick(d);
     hf_purger_kick(d->purger);
     hf_zookeeper_port_lead(d->door);
@@ -50,10 +50,12 @@ static void on_stepped_down(void *arg, const struct hf_error *why)
 
     d->leads = false;
     hf_scanner_lead(d->scanner, false);
-    const char *reason = d->stopping ? "shutting down" : d->steps_down ? "was asked to" : why->text;
+    const char *reason = d->stopping     ? "shutting down"
+                         : d->steps_down ? "step-down requested"
+                                         : why->text;
     hf_log(d->stopping || d->steps_down ? HF_LOG_INFO : HF_LOG_WARN, "daemon.stepped_down",
            "reason=%s", hf_log_quote(reason).text);
-    hf_systemd_notify("STATUS=waits, as a standby");
+    hf_systemd_notify("STATUS=standby");
     hf_collector_lost_lead(d->collector);
     hf_alerts_lost_lead(d->alerts);
     hf_observer_lost_lead(d->observer);
@@ -124,7 +126,7 @@ static void step_down_now(uv_timer_t *timer)
 
 void hf_daemon_step_down(struct hf_daemon *d)
 {
-    hf_log_info("daemon.steps_down", "reason=\"was asked to\"");
+    hf_log_info("daemon.steps_down", "reason=\"step-down requested\"");
     d->steps_down = true;
     hf_daemon_drain(d, step_down_now);
 }

@@ -28,17 +28,16 @@ static void print_usage(FILE *out)
         out,
         "holdfastd: high availability and state storage for Apache Flink\n\n"
         "  holdfastd [--config FILE] [-D key=value]...\n\n"
-        "  -c, --config FILE    settings, YAML (docs/reference/settings.md); without this and -D,\n"
-        "                       " HF_SETTINGS_FILE
-        ", or else the same path below\n"
-        "                       the installation prefix, if it exists\n"
-        "  -D key=value         one setting; wins over the file and the environment\n"
-        "  --check              refuse what a start would refuse in the settings and in the\n"
-        "                       files that they name, and end\n"
-        "  --print-config       show the settings in force, and end\n"
-        "  --config-reference   the reference page of all settings, and end\n"
-        "  --config-manual      the same as a manual page, holdfastd.yaml(5)\n"
-        "  --routes             every route and what it takes to call it, and end\n"
+        "  -c, --config FILE    Read settings from a YAML file (docs/reference/settings.md).\n"
+        "                       Without --config and -D, " HF_SETTINGS_FILE
+        " is read\n"
+        "                       if it exists, or else that path below the installation prefix.\n"
+        "  -D key=value         Set one setting. Overrides the file and the environment.\n"
+        "  --check              Validate the settings and the files they refer to, and exit.\n"
+        "  --print-config       Print the effective settings and exit.\n"
+        "  --config-reference   Print the settings reference in Markdown and exit.\n"
+        "  --config-manual      Print the manual page holdfastd.yaml(5) and exit.\n"
+        "  --routes             Print every HTTP route with its required access, and exit.\n"
         "  -v, --version; -h, --help\n\n" HF_MANUAL_NOTE,
         hf_manual_index("holdfastd", manual));
 }
@@ -150,10 +149,10 @@ static void warn_of_open_election(const struct hf_config *config)
 {
     if (strcmp(config->election, "zookeeper") == 0 && strcmp(config->zookeeper_acl, "open") == 0 &&
         config->tls_certificate[0] == '\0')
-        hf_log_warn("election.unprotected",
-                    "missing=\"election.zookeeper.acl: creator, or listen.tls.certificate-file\" "
-                    "meanwhile=\"whoever writes to ZooKeeper can lead clients and their tokens "
-                    "elsewhere\"");
+        hf_log_warn(
+            "election.unprotected",
+            "missing=\"election.zookeeper.acl: creator, or listen.tls.certificate-file\" "
+            "meanwhile=\"any ZooKeeper client can redirect Holdfast's clients and their tokens\"");
 }
 
 static struct hf_config config;
@@ -205,10 +204,12 @@ int main(int argc, char **argv)
         hf_log_set_level(HF_LOG_ERROR);
         if (hf_settings_check(&config, &err) != HF_OK)
             return print_error(&err);
-        puts("The settings are fine. `holdfast doctor --config FILE` tries storage and election.");
+        puts(
+            "The settings are valid. Run `holdfast doctor --config FILE` to test the metadata "
+            "store and the election.");
         hf_config_implied(&config, implied, sizeof implied);
         if (implied[0] != '\0')
-            printf("As door.listen is set, so are %s.\n", implied);
+            printf("Because door.listen is set, these settings are implied: %s.\n", implied);
         return 0;
     }
     if (config.core_dumps)

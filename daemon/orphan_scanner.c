@@ -199,7 +199,7 @@ static void scan_run(struct hf_job *job)
     hf_json_begin();
     scan->at_ms = hf_clock_wall_ms();
     scan->status = orphans == NULL
-                       ? hf_error_set(&scan->err, HF_NO_MEMORY, "no memory for a look at clusters")
+                       ? hf_error_set(&scan->err, HF_NO_MEMORY, "no memory for an orphan scan")
                        : hf_orphans_open(orphans, &settings, &scan->err);
     if (scan->status == HF_OK)
         scan->status = hf_orphans_scan(orphans, &scan->err);
@@ -213,7 +213,7 @@ static void scan_run(struct hf_job *job)
         for (size_t i = 0; i < orphans->pair_count; i++)
             json_array_append_new(scan->pairs, json_string(orphans->pairs[i].text));
         if (json_array_size(scan->clusters) != orphans->count || hf_json_out_of_memory())
-            scan->status = hf_error_set(&scan->err, HF_NO_MEMORY, "no memory for what was seen");
+            scan->status = hf_error_set(&scan->err, HF_NO_MEMORY, "no memory for the scan results");
         else if (scan->cleans)
             scan->status = clean_all(scan, orphans);
     }
@@ -399,7 +399,9 @@ static void timer_cb(uv_timer_t *timer)
     struct scan *scan = hf_calloc(1, sizeof *scan);
     if (scan == NULL ||
         !hf_state_dir_make(&scanner->state_dir, scanner->config->orphans_state_dir, "orphans")) {
-        hf_log_warn("orphans.not_seen", "error=\"no memory, or no folder for what was seen\"");
+        hf_log_warn("orphans.not_seen",
+                    "error=\"cannot save the scan results: out of memory, or the state directory "
+                    "is unavailable\"");
         scanner->failures++;
         hf_free(scan);
         return;
@@ -441,7 +443,7 @@ static void watch_open(uv_loop_t *loop, struct hf_scanner *scanner, const char *
             : hf_kube_watch_open(&scanner->watches[scanner->watch_count], loop, &options, &err);
     scanner->watch_count += status == HF_OK;
     if (status != HF_OK)
-        hf_log_warn("orphans.not_watched", "error=%s then=\"looks now and then\"", err.text);
+        hf_log_warn("orphans.not_watched", "error=%s then=\"polling instead\"", err.text);
 }
 
 static void watch_all(uv_loop_t *loop, struct hf_scanner *scanner)

@@ -182,7 +182,8 @@ static void purge_clusters(struct hf_purger *p)
         snprintf(below, sizeof below, "%s/", p->cluster.path);
         hf_txn_delete(&txn, p->cluster.path);
         hf_txn_delete_prefix(&txn, below);
-        hf_log_info("cluster.forgotten", "cluster=%s reason=\"it kept nothing and has no session\"",
+        hf_log_info("cluster.forgotten",
+                    "cluster=%s reason=\"the cluster has no data and no session\"",
                     hf_cluster_label(p->cluster.path).text);
     }
     purge_submit(p, &txn);

@@ -179,7 +179,7 @@ static void snapshot_next(struct call *call)
     enum hf_status status =
         hf_snapshot_encode(&call->job.snapshot, PIECE_SIZE, &call->piece, &call->encoded);
     if (status != HF_OK) {
-        hf_error_set(&call->error, status, "encode the snapshot");
+        hf_error_set(&call->error, status, "cannot encode the snapshot");
         hf_blob_writer_abort(call->writer, &call->req, snapshot_aborted_cb);
         return;
     }
@@ -363,7 +363,7 @@ static bool flag_take(bool *flag)
 /* Gives the journal the answer NO_MEMORY for a call that could not be made. */
 static void step_failed(struct hf_replica *r)
 {
-    struct hf_error error = {HF_NO_MEMORY, "no memory for a call of the storage"};
+    struct hf_error error = {HF_NO_MEMORY, "no memory for a request to the metadata store"};
     struct hf_buf nothing = {0};
     struct hf_journal_event ev = {.kind = HF_JOURNAL_CALL_DONE,
                                   .call = r->failed[--r->failed_count],

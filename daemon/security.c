@@ -46,7 +46,7 @@ static void tls_refresh(struct hf_security *security)
     if (security->tls == NULL)
         return;
     if (hf_tls_context_refresh(security->tls, &changed, &err) != HF_OK)
-        hf_log_error("tls.reload_failed", "error=%s in_force=\"what was read before\"",
+        hf_log_error("tls.reload_failed", "error=%s in_force=\"the last valid version\"",
                      hf_log_quote(err.text).text);
     else if (changed)
         tls_tell(security);
@@ -83,10 +83,10 @@ static enum hf_status access_read(struct hf_security *security, struct hf_error 
         return status;
     if (hf_access_has_service_accounts(access) && security->config->token_audience[0] == '\0') {
         hf_access_free(access);
-        return hf_error_set(err, HF_INVALID,
-                            "security.access-file: %s: its serviceaccount lines need "
-                            "security.kubernetes.audience",
-                            security->config->access_file);
+        return hf_error_set(
+            err, HF_INVALID,
+            "security.access-file: %s: serviceaccount rules require security.kubernetes.audience",
+            security->config->access_file);
     }
     hf_access_free(security->access);
     security->access = access;
@@ -101,7 +101,7 @@ static void access_refresh(struct hf_security *security)
 
     if (security->access != NULL && access_changed(security) &&
         access_read(security, &err) != HF_OK)
-        hf_log_error("access.reload_failed", "error=%s in_force=\"what was read before\"",
+        hf_log_error("access.reload_failed", "error=%s in_force=\"the last valid version\"",
                      hf_log_quote(err.text).text);
 }
 
@@ -119,8 +119,8 @@ static enum hf_status exposure_check(const struct hf_config *config, struct hf_e
     if (!config->allow_unprotected)
         return hf_error_set(
             err, HF_INVALID,
-            "listen: others reach %s, and %s (docs/operations/security.md). To serve whoever "
-            "gets there all the same, set security.allow-unprotected: true",
+            "listen: %s is not a loopback address, and %s (docs/operations/security.md). To serve "
+            "clients without this protection, set security.allow-unprotected: true",
             config->listen, what);
     hf_log_warn("access.unprotected", "listen=%s missing=%s", config->listen,
                 hf_log_quote(what).text);
@@ -154,7 +154,7 @@ static enum hf_status access_open(struct hf_security *security, uv_loop_t *loop,
         return status;
     security->reviews = hf_reviews_new(loop, config);
     return security->reviews != NULL ? HF_OK
-                                     : hf_error_set(err, HF_NO_MEMORY, "no memory or no threads");
+                                     : hf_error_set(err, HF_NO_MEMORY, "out of memory or threads");
 }
 
 void hf_security_free(struct hf_security *security)

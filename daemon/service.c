@@ -84,8 +84,8 @@ static enum hf_status service_step_down(struct hf_service *service, struct hf_er
 
     if (strcmp(d->config->election, "standalone") == 0)
         return hf_error_set(err, HF_CONFLICT,
-                            "this daemon is alone (election: standalone), so that nobody could "
-                            "take over; nothing was done");
+                            "cannot step down: a standalone daemon (election: standalone) has no "
+                            "standby to take over; nothing was done");
     if (d->leads && !d->stopping)
         hf_daemon_step_down(d);
     return HF_OK;

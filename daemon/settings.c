@@ -43,7 +43,7 @@ void hf_settings_tell(const struct hf_config *config, const struct hf_settings_g
 
     if (given->file_count > 0 && config->from_files == 0)
         hf_log_warn("settings.empty", "file=%s note=%s", file,
-                    "no setting is in it, so the defaults are in force");
+                    "the file contains no settings, so the defaults apply");
     else
         hf_log_info("settings.read", "file=%s", file);
     if (given->unknown != NULL)
@@ -62,7 +62,7 @@ void hf_settings_reload(const struct hf_config *config, struct hf_settings_given
     enum hf_status status = again == NULL ? hf_error_set(&err, HF_NO_MEMORY, "no memory")
                                           : hf_settings_read(again, given, &err);
     if (status != HF_OK) {
-        hf_log_error("settings.reload_failed", "error=%s in_force=\"what was read before\"",
+        hf_log_error("settings.reload_failed", "error=%s in_force=\"the previous settings\"",
                      hf_log_quote(err.text).text);
     } else {
         memcpy(level, again->log_level, sizeof level);

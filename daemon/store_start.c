@@ -85,8 +85,8 @@ static void mark_created(struct hf_blob_req *req, enum hf_status status)
     if (status == HF_OK)
         hf_log_warn(
             "store.created",
-            "store=%s note=\"nothing was there, so this store is new and empty. If clusters "
-            "should be in it, `store` names another place, or a disk is not mounted\"",
+            "store=%s note=\"no store existed, so an empty one was created. If you expected "
+            "existing clusters, check the `store` setting and that its disk is mounted\"",
             hf_log_quote(s->url).text);
     if (status == HF_OK || status == HF_EXISTS || status == HF_UNKNOWN)
         start_read(s);
@@ -108,16 +108,17 @@ static void all_listed(struct hf_blob_req *req, enum hf_status status)
         s->looked_again = true;
         start_read(s);
     } else if (req->entry_count > 0) {
-        start_failed(s, HF_FOREIGN,
-                     "%s is not empty (for example '%.200s') and has no %s: it is not a Holdfast "
-                     "store, or its mark was lost; name an empty folder, or restore the mark from "
-                     "a backup",
-                     s->url, req->entries[0].name, HF_STORE_META_NAME);
+        start_failed(
+            s, HF_FOREIGN,
+            "%s is not empty (for example '%.200s') and has no %s: it is not a Holdfast store, or "
+            "its marker was lost; use an empty directory, or restore the marker from a backup",
+            s->url, req->entries[0].name, HF_STORE_META_NAME);
     } else if (!s->may_create) {
-        start_failed(s, HF_NOT_FOUND,
-                     "there is no store at %s, and store.create is false: check the path and that "
-                     "its disk is mounted; for a new store set store.create: true once",
-                     s->url);
+        start_failed(
+            s, HF_NOT_FOUND,
+            "there is no store at %s, and store.create is false: check the path and that its disk "
+            "is mounted; to create a new store, start once with store.create: true",
+            s->url);
     } else {
         hf_random_bytes(s->id.bytes, sizeof s->id.bytes);
         hf_buf_clear(&s->mark);
@@ -146,8 +147,8 @@ static void mark_read(struct hf_blob_req *req, enum hf_status status)
     status = hf_store_meta_decode(hf_buf_bytes(&req->data), &s->id, &s->made_ms, &err);
     if (status != HF_OK) {
         start_failed(s, status,
-                     "%s in %s: %s; nothing was changed. Name another folder, restore this object "
-                     "from a backup, or run the version that wrote it",
+                     "%s in %s: %s; nothing was changed. Use another directory, restore this "
+                     "object from a backup, or run the version that wrote it",
                      HF_STORE_META_NAME, s->url, err.text);
         return;
     }

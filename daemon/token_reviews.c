@@ -183,7 +183,7 @@ static void away_log(struct hf_reviews *reviews, const struct hf_asking *asking)
     bool away = asking->status == HF_UNAVAILABLE;
 
     if (away && !reviews->was_away)
-        hf_log_warn("access.reviews_away", "error=%s in_force=\"what was said last\"",
+        hf_log_warn("access.reviews_away", "error=%s in_force=\"cached token reviews\"",
                     hf_log_quote(asking->error.text).text);
     else if (!away && reviews->was_away)
         hf_log_info("access.reviews_back", "api=answers");
@@ -237,7 +237,7 @@ static void ask_done(struct hf_job *job)
         verdict_extend(token, now);
     token->asking = NULL;
     if (reviews->closing)
-        tell_waiting(reviews, token, HF_CANCELED, "this replica is being stopped");
+        tell_waiting(reviews, token, HF_CANCELED, "this replica is shutting down");
     else if (answered || token_holds(token, now))
         tell_waiting(reviews, token, HF_OK, "");
     else
@@ -290,7 +290,8 @@ static void wait_for_answer(struct hf_reviews *reviews, struct hf_token *token,
     } else if (token_holds(token, now)) {
         tell_verdict(reviews, token, review);
     } else {
-        review_answer(reviews, review, status, "too many new tokens at a time; try again");
+        review_answer(reviews, review, status,
+                      "too many token reviews are in progress; retry the request");
         if (token->status == HF_UNKNOWN)
             hf_token_cache_forget(&reviews->tokens, token);
     }
@@ -302,7 +303,7 @@ void hf_review_start(struct hf_reviews *reviews, struct hf_review *review)
     uint64_t now = hf_clock_now_ms();
 
     if (reviews->closing) {
-        review_answer(reviews, review, HF_CANCELED, "this replica is being stopped");
+        review_answer(reviews, review, HF_CANCELED, "this replica is shutting down");
         return;
     }
     struct hf_token *token = hf_token_cache_find(&reviews->tokens, &digest);

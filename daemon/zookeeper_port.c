@@ -45,16 +45,15 @@ enum hf_status hf_zookeeper_port_check(const struct hf_config *config, struct hf
         return status;
     if (is_forwarded(config))
         return hf_error_set(err, HF_INVALID,
-                            "door.listen: others reach %s, which has neither TLS nor an access "
-                            "file, and ZooKeeper behind it. To serve whoever gets there all the "
-                            "same, set security.allow-unprotected: true",
+                            "door.listen: %s is not a loopback address, and proxy mode exposes "
+                            "ZooKeeper without TLS or an access file. To serve clients without "
+                            "this protection, set security.allow-unprotected: true",
                             config->door_listen);
-    return hf_error_set(
-        err, HF_INVALID,
-        "door.listen: others reach %s: set door.tls and door.credentials to true "
-        "(docs/concepts/zookeeper-endpoint.md). To serve whoever gets there all the same, set "
-        "security.allow-unprotected: true",
-        config->door_listen);
+    return hf_error_set(err, HF_INVALID,
+                        "door.listen: %s is not a loopback address: set door.tls and "
+                        "door.credentials to true (docs/concepts/zookeeper-endpoint.md). To serve "
+                        "clients without this protection, set security.allow-unprotected: true",
+                        config->door_listen);
 }
 
 /* ------------------------------------------------------------------------- the journal */
@@ -196,10 +195,10 @@ enum hf_status hf_zookeeper_port_open(struct hf_zookeeper_port **out_door, uv_lo
         return status;
     if (hf_config_door_is_open(config))
         hf_log_warn("door.unprotected", "listen=%s note=%s", config->door_listen,
-                    is_forwarded(config) ? "whoever reaches it reaches ZooKeeper"
+                    is_forwarded(config) ? "any client that reaches this port can reach ZooKeeper"
                     : !config->door_credentials
-                        ? "whoever reaches it can change what Flink keeps there"
-                        : "credentials and what Flink keeps there can be read on the way");
+                        ? "any client that reaches this port can modify Flink's HA metadata"
+                        : "credentials and Flink's HA metadata are sent unencrypted");
     struct hf_zookeeper_port *door = hf_calloc(1, sizeof *door);
     if (door == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "door.listen: no memory");

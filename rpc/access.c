@@ -186,14 +186,14 @@ static const char *clusters_check(const char *text, bool is_account)
     if (strcmp(text, "*") == 0)
         return NULL;
     if (strstr(text, "{namespace}") != NULL && !is_account)
-        return "{namespace} is for service accounts";
+        return "{namespace} is allowed only in serviceaccount rules";
     while (*at != '\0') {
         size_t size = strcspn(at, ",");
         const char *slash = memchr(at, '/', size);
         if (slash == NULL || slash == at || slash + 1 == at + size ||
             memchr(slash + 1, '/', (size_t)(at + size - slash - 1)) != NULL)
-            return "the clusters are '*', or NAMESPACE/CLUSTER separated by commas, each of which "
-                   "may end in '*'";
+            return "the clusters must be '*' or a comma-separated list of NAMESPACE/CLUSTER, each "
+                   "of which may end in '*'";
         at += size;
         at += *at == ',';
     }
@@ -216,13 +216,14 @@ static const char *proof_read(struct rule *rule, const char *kind, const char *t
         rule->proof = PROOF_TOKEN;
         rule->token = hf_hash_of(HF_BYTES_OF_STRING(text));
         rule->text[0] = '\0';
-        return strlen(text) < HF_ACCESS_TOKEN_MIN ? "a token has at least 16 characters" : NULL;
+        return strlen(text) < HF_ACCESS_TOKEN_MIN ? "a token must have at least 16 characters"
+                                                  : NULL;
     }
     if (strcasecmp(kind, "token-sha256") == 0) {
         rule->proof = PROOF_TOKEN;
         return hf_hex_decode(text, strlen(text), rule->token.bytes, sizeof rule->token.bytes)
                    ? NULL
-                   : "token-sha256 is followed by 64 hex digits";
+                   : "token-sha256 must be followed by 64 hex digits";
     }
     if (strcasecmp(kind, "certificate") == 0) {
         rule->proof = PROOF_CERTIFICATE;
@@ -232,23 +233,24 @@ static const char *proof_read(struct rule *rule, const char *kind, const char *t
         return starts_with(text, "cn:") || starts_with(text, "dns:") || starts_with(text, "uri:") ||
                        starts_with(text, "email:")
                    ? NULL
-                   : "certificate is followed by cn:NAME, dns:NAME, uri:NAME or email:NAME";
+                   : "certificate must be followed by cn:NAME, dns:NAME, uri:NAME or email:NAME";
     }
     if (strcasecmp(kind, "serviceaccount") == 0) {
         const char *slash = strchr(text, '/');
         rule->proof = PROOF_SERVICE_ACCOUNT;
         return slash != NULL && slash != text && slash[1] != '\0' && strchr(slash + 1, '/') == NULL
                    ? NULL
-                   : "serviceaccount is followed by NAMESPACE/NAME, each of which may end in '*'";
+                   : "serviceaccount must be followed by NAMESPACE/NAME, each of which may end in "
+                     "'*'";
     }
     if (strcasecmp(kind, "kerberos") == 0) {
         const char *realm = strchr(text, '@');
         rule->proof = PROOF_PRINCIPAL;
         return realm != NULL && realm != text && realm[1] != '\0' && strchr(realm + 1, '@') == NULL
                    ? NULL
-                   : "kerberos is followed by NAME@REALM, whose name may end in '*'";
+                   : "kerberos must be followed by NAME@REALM, where NAME may end in '*'";
     }
-    return "the fourth column is token, token-sha256, certificate, serviceaccount or kerberos";
+    return "the fourth column must be token, token-sha256, certificate, serviceaccount or kerberos";
 }
 
 /* Fills a rule from its five columns. Returns what is wrong, or NULL. */
@@ -260,7 +262,7 @@ static const char *rule_read(struct rule *rule, char *fields[FIELDS])
         return "the name is too long";
     for (const char *c = fields[0]; *c != '\0'; c++) {
         if (*c < '!' || *c > '~')
-            return "the name is of printable ASCII characters";
+            return "the name must consist of printable ASCII characters";
     }
     snprintf(identity->name, sizeof identity->name, "%s", fields[0]);
     for (size_t i = HF_ROLE_JOBMANAGER; i < HF_COUNT_OF(role_names); i++) {
@@ -270,9 +272,9 @@ static const char *rule_read(struct rule *rule, char *fields[FIELDS])
     if (strcasecmp(fields[1], "readonly") == 0)
         identity->role = HF_ROLE_READ_ONLY;
     if (identity->role == HF_ROLE_NONE)
-        return "the role is jobmanager, read-only or admin";
+        return "the role must be jobmanager, read-only or admin";
     if (strlen(fields[2]) > HF_ACCESS_CLUSTERS_MAX)
-        return "the clusters are too long; give the name another line";
+        return "the cluster list is too long; split it across several lines with the same name";
     snprintf(identity->clusters, sizeof identity->clusters, "%s", fields[2]);
     const char *wrong = proof_read(rule, fields[3], fields[4]);
     return wrong != NULL ? wrong : clusters_check(fields[2], rule->proof == PROOF_SERVICE_ACCOUNT);
@@ -327,7 +329,7 @@ static const char *line_read(struct hf_access *access, char *line)
         return wrong != NULL ? wrong : hf_folders_add(&access->folders, fields[1], fields[2]);
     }
     if (count != FIELDS)
-        return "the columns are NAME ROLE CLUSTERS KIND PROOF, or: folder CLUSTERS FOLDER";
+        return "expected the columns NAME ROLE CLUSTERS KIND PROOF, or: folder CLUSTERS FOLDER";
     if (access->count == HF_ACCESS_RULES_MAX)
         return "there are more than 10,000 lines";
     struct rule *grown = hf_realloc(access->rules, (access->count + 1) * sizeof *grown);
@@ -363,10 +365,10 @@ static enum hf_status text_read(struct hf_access *access, char *text, const char
         line = end != NULL ? end + 1 : NULL;
     }
     if (access->count == 0)
-        return hf_error_set(err, HF_INVALID,
-                            "security.access-file: %s: names nobody, so that nobody would be let "
-                            "in",
-                            path);
+        return hf_error_set(
+            err, HF_INVALID,
+            "security.access-file: %s: contains no access rules, so every client would be rejected",
+            path);
     return HF_OK;
 }
 
@@ -384,11 +386,11 @@ enum hf_status hf_access_load(struct hf_access **out_access, const char *path, s
     } else {
         size_t size = fread(text, 1, HF_ACCESS_FILE_MAX + 1, file);
         const char *wrong = ferror(file)                ? strerror(errno)
-                            : size > HF_ACCESS_FILE_MAX ? "it is larger than 1 MiB"
+                            : size > HF_ACCESS_FILE_MAX ? "the file is larger than 1 MiB"
                                                         : NULL;
         if (wrong == NULL) {
             size = hf_encoding_mend(text, size, HF_ACCESS_FILE_MAX + 1);
-            wrong = memchr(text, '\0', size) != NULL ? "it is no text" : NULL;
+            wrong = memchr(text, '\0', size) != NULL ? "the file is not a text file" : NULL;
         }
         status = wrong == NULL
                      ? text_read(access, text, path, err)

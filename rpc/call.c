@@ -40,7 +40,7 @@ void hf_call_free(struct hf_call *call)
 }
 
 /* The reason is in the log, under json.not_built. */
-#define UNBUILT "no JSON can be made of the answer; the daemon's log says why"
+#define UNBUILT "cannot encode the response as JSON; see the daemon's log for the cause"
 
 /* Takes over the reference to `object` and sends it; `req` NULL only counts the answer.
  *
@@ -55,8 +55,8 @@ static void answer_json(struct hf_rpc *rpc, struct hf_http_exchange *req, enum h
         "{\"status\":\"NO_MEMORY\",\"message\":\"out of memory; nothing was "
         "written\",\"retry\":true}";
     static const char doubt[] =
-        "{\"status\":\"UNKNOWN\",\"message\":\"out of memory; it is not known "
-        "whether the write took place\",\"retry\":true}";
+        "{\"status\":\"UNKNOWN\",\"message\":\"out of memory; the outcome of the write is "
+        "unknown\",\"retry\":true}";
     static const char unbuilt[] =
         "{\"status\":\"INTERNAL\",\"message\":\"" UNBUILT "\",\"retry\":false}";
     bool failed = hf_json_failed() && !hf_json_out_of_memory();
@@ -154,7 +154,7 @@ static void submission_done(struct hf_service_done *done, struct hf_submission *
     call->submitted = false;
     if (status != HF_OK) {
         if (call->error.text[0] == '\0' && status == HF_NOT_LEADER)
-            hf_error_set(&call->error, status, "this replica does not lead (any more)");
+            hf_error_set(&call->error, status, "this replica is not, or is no longer, the leader");
         hf_call_fail(call, status);
         return;
     }
@@ -182,7 +182,7 @@ static void call_submit(struct hf_call *call, struct hf_txn *txn, enum hf_status
     struct hf_rpc *rpc = call->rpc;
 
     if (rpc->stats.calls_waiting >= call->service->config->requests_max) {
-        hf_call_refuse(call, HF_LIMIT, "%" PRIu64 " requests wait for the store already",
+        hf_call_refuse(call, HF_LIMIT, "%" PRIu64 " requests are already waiting for the store",
                        rpc->stats.calls_waiting);
         return;
     }
@@ -325,10 +325,10 @@ static void call_timed_out(struct hf_call *call)
         return;
     hf_json_begin();
     hf_http_set_arg(req, NULL);
-    answer_json(
-        call->rpc, req, status,
-        error_object(call->service, status, "the storage has not answered in time; ask again"),
-        status == HF_UNKNOWN);
+    answer_json(call->rpc, req, status,
+                error_object(call->service, status,
+                             "the metadata store did not respond in time; retry the request"),
+                status == HF_UNKNOWN);
 }
 
 void hf_calls_expire(struct hf_rpc *rpc)
@@ -404,7 +404,8 @@ bool hf_call_reason(struct hf_call *call, const char **out_reason)
     if (!hf_call_unpack(call, "{s:s}", "reason", out_reason))
         return false;
     bool fits = (*out_reason)[0] != '\0' && strlen(*out_reason) < HF_REASON_MAX;
-    return fits || hf_call_refuse(call, HF_INVALID, "reason: 1 to %d bytes", HF_REASON_MAX - 1);
+    return fits ||
+           hf_call_refuse(call, HF_INVALID, "reason must be 1 to %d bytes long", HF_REASON_MAX - 1);
 }
 
 void hf_digest_text(const struct hf_hash *hash, char out[80])
@@ -448,13 +449,14 @@ static bool fence_parse(struct hf_call *call)
 
     if (session == NULL || fence == NULL)
         return hf_call_refuse(call, HF_UNFENCED,
-                              "this call writes HA data and needs the headers Holdfast-Session and "
-                              "Holdfast-Fence, from the grant of the leadership");
+                              "this request writes HA data and requires the headers "
+                              "Holdfast-Session and Holdfast-Fence from the leadership grant");
     if (!hf_sid_parse(session, &call->fence.session))
-        return hf_call_refuse(call, HF_INVALID, "Holdfast-Session: 32 lower-case hex digits");
+        return hf_call_refuse(call, HF_INVALID,
+                              "Holdfast-Session must be 32 lower-case hex digits");
     call->fence.revision = strtoull(fence, &end, 10);
     if (fence[0] < '0' || fence[0] > '9' || *end != '\0')
-        return hf_call_refuse(call, HF_INVALID, "Holdfast-Fence: a number");
+        return hf_call_refuse(call, HF_INVALID, "Holdfast-Fence must be a number");
     return true;
 }
 
@@ -472,8 +474,8 @@ static bool params_check(struct hf_call *call, const struct hf_route *route)
     if (!is_valid)
         return hf_call_refuse(
             call, HF_INVALID,
-            "namespace and cluster are UTF-8 of 1 to %d bytes without '/', control "
-            "characters and others that cannot be seen, and not '.' or '..'",
+            "namespace and cluster must be 1 to %d bytes of UTF-8 without '/', control characters "
+            "or invisible characters, and must not be '.' or '..'",
             HF_NAME_MAX);
     bool job = strstr(route->pattern, "{job}") != NULL;
     bool id = route->kind != NULL && strstr(route->pattern, "{id}") != NULL;
@@ -574,10 +576,10 @@ static bool call_check(struct hf_call *call)
     if (route == NULL)
         return hf_call_refuse(call, call->path_known ? HF_METHOD : HF_NOT_FOUND,
                               "%s: see docs/reference/http-api.md",
-                              call->path_known ? "not with this method" : "no such path");
+                              call->path_known ? "method not allowed" : "no such path");
     call->audited = is_by_hand(call);
     if ((route->flags & HF_ROUTE_LEADER) != 0 && !call->service->ops->leads(call->service))
-        return hf_call_refuse(call, HF_NOT_LEADER, "this replica does not lead");
+        return hf_call_refuse(call, HF_NOT_LEADER, "this replica is not the leader");
     if (!params_check(call, route) || ((route->flags & HF_ROUTE_FENCED) != 0 && !fence_parse(call)))
         return false;
     if ((route->flags & HF_ROUTE_BODY) != 0 && !content_type_is(type, "application/json"))

@@ -86,9 +86,9 @@ static bool is_own_page(const struct hf_call *call)
 const char *hf_cross_site_refuses(const struct hf_call *call)
 {
     if (!is_known_host(call))
-        return "without security.access-file this daemon answers browsers under localhost, an "
-               "address, or the host of its setting `advertise`, not under other names";
+        return "without security.access-file, browsers must use localhost, an IP address or the "
+               "host in the `advertise` setting to reach this daemon";
     if (!is_own_page(call))
-        return "a web page of another site has sent this request";
+        return "cross-site requests from a browser are not allowed";
     return NULL;
 }

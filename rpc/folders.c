@@ -28,11 +28,12 @@ const char *hf_folders_add(struct hf_folders *folders, const char *clusters, con
     char normal[HF_FOLDER_SIZE];
 
     if (folders->count == HF_FOLDERS_MAX)
-        return "there are more than 10,000 folders";
+        return "there are more than 10,000 folder rules";
     if (strlen(clusters) > HF_ACCESS_CLUSTERS_MAX)
-        return "the clusters are too long; give them another line";
+        return "the cluster list is too long; split it across several lines";
     if ((strchr(folder, ':') == NULL && folder[0] != '/') || !normal_form(folder, normal))
-        return "a folder is a URI or an absolute path, of at most 1,023 bytes and without '..'";
+        return "the directory must be a URI or an absolute path of at most 1,023 bytes, without "
+               "'..'";
     struct hf_folder_rule *rules =
         hf_realloc(folders->rules, (folders->count + 1) * sizeof *folders->rules);
     if (rules == NULL)

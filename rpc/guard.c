@@ -57,11 +57,12 @@ static void call_authorize(struct hf_call *call)
     }
     denied_log(call, HF_FORBIDDEN);
     if (ns != NULL && !hf_clusters_fit(call->who.clusters, ns, call->params[1]))
-        hf_call_refuse(call, HF_FORBIDDEN, "%s may not touch cluster %s/%s", call->who.name, ns,
-                       call->params[1]);
+        hf_call_refuse(call, HF_FORBIDDEN, "%s is not allowed to access cluster %s/%s",
+                       call->who.name, ns, call->params[1]);
     else
-        hf_call_refuse(call, HF_FORBIDDEN, "%s has the role %s%s%s, which may not do this",
-                       call->who.name, hf_role_name(call->who.role),
+        hf_call_refuse(call, HF_FORBIDDEN,
+                       "%s has the role %s%s%s, which does not allow this request", call->who.name,
+                       hf_role_name(call->who.role),
                        strcmp(call->who.clusters, "*") == 0 ? "" : " for ",
                        strcmp(call->who.clusters, "*") == 0 ? "" : call->who.clusters);
 }
@@ -98,11 +99,12 @@ static void token_reviewed(struct hf_review *review)
     if (review->status == HF_OK &&
         (access == NULL ||
          !hf_access_by_service_account(access, review->ns, review->name, &call->who)))
-        call_unknown(call, "this service account is not among those of the access file");
+        call_unknown(call, "this service account matches no rule in the access file");
     else if (review->status == HF_OK)
         call_authorize(call);
     else if (review->status == HF_UNAUTHENTICATED)
-        call_unknown(call, "Kubernetes does not know this token, or it is for another audience");
+        call_unknown(call,
+                     "Kubernetes did not authenticate this token, or it is for another audience");
     else
         hf_call_refuse(call, review->status, "%s", review->error.text);
     /* A body is read only after the decision: by then its handler has asked for it, or it is
@@ -133,7 +135,7 @@ static void by_token(struct hf_call *call, const char *header)
     const struct hf_access *access = call->service->access;
 
     if (strncasecmp(header, "Bearer ", 7) != 0) {
-        call_unknown(call, "Authorization: only Bearer is known here");
+        call_unknown(call, "Authorization: only the Bearer scheme is supported");
         return;
     }
     const char *token = header + 7;
@@ -146,7 +148,7 @@ static void by_token(struct hf_call *call, const char *header)
              call->service->ops->review != NULL)
         review_start(call, token);
     else
-        call_unknown(call, "this token is not known here");
+        call_unknown(call, "this token matches no rule in the access file");
 }
 
 /* The handshake has verified the certificate. A connection can outlive it, so its end is checked
@@ -160,13 +162,14 @@ static void by_certificate(struct hf_call *call)
         names != NULL ? hf_access_by_certificate(call->service->access, names) : NULL;
 
     if (names == NULL)
-        call_unknown(call, "credentials are needed: a bearer token or a certificate");
+        call_unknown(call,
+                     "authentication is required: send a bearer token or a client certificate");
     else if (hf_tls_client_ends_s(tls) < now_s)
-        call_unknown(call, "the certificate has expired since this connection was made");
+        call_unknown(call, "the client certificate expired after this connection was opened");
     else if (found != NULL)
         call_known(call, found);
     else
-        call_unknown(call, "this certificate is not among those of the access file");
+        call_unknown(call, "this certificate matches no rule in the access file");
 }
 
 void hf_guard(struct hf_call *call, enum hf_access_need need, bool of_cluster)
@@ -202,9 +205,8 @@ bool hf_guard_folder(struct hf_call *call, const char *folder)
         hf_access_allows_folder(access, call->params[0], call->params[1], folder))
         return true;
     denied_log(call, HF_FORBIDDEN);
-    return hf_call_refuse(
-        call, HF_FORBIDDEN,
-        "cluster %s/%s may not keep state in %.300s: no `folder` line of the daemon's "
-        "security.access-file gives it that folder",
-        call->params[0], call->params[1], folder);
+    return hf_call_refuse(call, HF_FORBIDDEN,
+                          "cluster %s/%s is not allowed to store state in %.300s: no `folder` rule "
+                          "in the daemon's security.access-file grants it that directory",
+                          call->params[0], call->params[1], folder);
 }

@@ -112,7 +112,7 @@ json_t *hf_json_load(struct hf_bytes bytes, struct hf_error *err)
 
     /* Counted before parsing: "{}" in memory is 79 times as large as its text. */
     if (values_in(bytes) > JSON_VALUES_MAX) {
-        hf_error_set(err, HF_INVALID, "the JSON holds more than %d values", JSON_VALUES_MAX);
+        hf_error_set(err, HF_INVALID, "the JSON contains more than %d values", JSON_VALUES_MAX);
         return NULL;
     }
     json_t *object = value_load(bytes, JSON_REJECT_DUPLICATES, &where);

@@ -119,9 +119,10 @@ bool hf_liveness_renewal(struct hf_call *call)
     char text[40];
 
     if (hf_call_query(call, "peer", text, sizeof text) && !hf_sid_parse(text, &peer))
-        return hf_call_refuse(call, HF_INVALID, "peer: the session id of the latest peer event");
+        return hf_call_refuse(call, HF_INVALID,
+                              "peer must be the session id of the latest peer event");
     if (lost_node_ms != 0 && lost_node_ms < LOST_NODE_MIN_MS)
-        return hf_call_refuse(call, HF_INVALID, "lost_node_ms: 0, or at least %d",
+        return hf_call_refuse(call, HF_INVALID, "lost_node_ms must be 0 or at least %d",
                               LOST_NODE_MIN_MS);
     /* The kernel can deliver a renewal that its client has given up after a later one. */
     if (jm == NULL || report < jm->report)
@@ -209,7 +210,7 @@ static enum hf_status address_of(struct hf_call *call, char out[ADDRESS_SIZE])
     if (!hf_call_query(call, "rpc", host_and_port, sizeof host_and_port) ||
         !hf_text_is_visible(host_and_port) || !hf_probe_target_of_replica(host_and_port, &target))
         return hf_error_set(&call->error, HF_INVALID,
-                            "rpc: host:port of the JobManager's RPC service");
+                            "rpc must be the host:port of the JobManager's RPC service");
     snprintf(out, ADDRESS_SIZE, "pekko%s.tcp://flink@%s",
              hf_call_query_true(call, "rpc_tls") ? ".ssl" : "", host_and_port);
     return HF_OK;

@@ -74,8 +74,9 @@ static enum hf_status file_read(const char *key, const char *path, char *out, si
         n = hf_encoding_mend(out, n, size);
     if (failed || n >= size || memchr(out, '\0', n) != NULL) {
         explicit_bzero(out, size);
-        return hf_error_set(err, HF_INVALID, "%s: %.300s: %s", key, path,
-                            failed ? "it cannot be read" : "it is too long, or no text");
+        return hf_error_set(
+            err, HF_INVALID, "%s: %.300s: %s", key, path,
+            failed ? "the file cannot be read" : "the file is too large or is not a text file");
     }
     return HF_OK;
 }
@@ -105,9 +106,9 @@ static enum hf_status line_read(const char *key, const char *path, bool is_url, 
             n = 0;
     }
     if (n == 0)
-        wrong = "does not hold one line without blanks";
+        wrong = "must contain one line without spaces";
     else if (is_url && strncmp(out, "https://", 8) != 0 && strncmp(out, "http://", 7) != 0)
-        wrong = "does not hold an http(s):// URL";
+        wrong = "must contain an http(s):// URL";
     else if (!is_url && n > HF_ALERT_SECRET_MAX)
         wrong = "is too long";
     if (wrong == NULL)
@@ -206,14 +207,14 @@ static bool robot_is_glad(struct hf_bytes answer, char *out, size_t size)
     json_auto_t *json = json_loadb((const char *)answer.data, answer.size, JSON_DECODE_ANY, NULL);
     bool good = false;
 
-    snprintf(out, size, "the answer is not what the service answers");
+    snprintf(out, size, "the response does not have the format of this service");
     for (size_t i = 0; i < HF_COUNT_OF(codes); i++) {
         const json_t *code = json_object_get(json, codes[i]);
         const char *text = json_string_value(json_object_get(json, texts[i]));
         if (!json_is_integer(code))
             continue;
         good = json_integer_value(code) == 0;
-        snprintf(out, size, "refused: %s %" JSON_INTEGER_FORMAT ": %.150s", codes[i],
+        snprintf(out, size, "rejected: %s %" JSON_INTEGER_FORMAT ": %.150s", codes[i],
                  json_integer_value(code), text != NULL ? text : "");
         break;
     }
@@ -423,7 +424,7 @@ enum hf_status hf_alert_sender_new(struct hf_alert_sender **out_sender, uv_loop_
     sender->worker = hf_worker_new(loop, MAILERS);
     if (sender->worker == NULL) {
         hf_free(sender);
-        return hf_error_set(err, HF_NO_MEMORY, "no memory or no threads");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory or threads");
     }
     status = hf_http_client_new(&sender->client, loop, &options, err);
     if (status != HF_OK) {

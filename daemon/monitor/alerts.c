@@ -184,7 +184,8 @@ static void record_read(struct hf_alerts *alerts)
     if (!hf_alert_record_restore(alerts->engine, entry.value, &alerts->leads, now_of())) {
         alerts->leads.count = 0;
         hf_log_warn("alerts.record_unreadable",
-                    "error=\"what has been told is told again, and written anew\"");
+                    "error=\"the record of sent notifications is unreadable; notifications are "
+                    "sent again and the record is rewritten\"");
     }
 }
 
@@ -239,7 +240,7 @@ static void message_sent(void *arg, enum hf_alert_channel channel,
         hf_log_info("alerts.sent", "channel=%s", hf_alert_channel_name(channel));
     } else if (!alerts->stopped) {
         told->failed++;
-        hf_log_warn("alerts.not_sent", "channel=%s error=%s next=\"it is tried again\"",
+        hf_log_warn("alerts.not_sent", "channel=%s error=%s next=\"the notification is retried\"",
                     hf_alert_channel_name(channel), hf_log_quote(outcome->error).text);
     }
 }
@@ -317,19 +318,20 @@ static enum hf_status test_choose(const struct hf_alerts *alerts, struct hf_aler
 
     *out_channels = hf_alert_channels(alerts->config);
     if (alerts->stopped || alerts->test != NULL)
-        return hf_error_set(&test->error, HF_LIMIT, "another test is under way");
+        return hf_error_set(&test->error, HF_LIMIT, "another test is in progress");
     if (test->channel[0] != '\0') {
         if (!hf_alert_channel_parse(test->channel, &one))
-            return hf_error_set(&test->error, HF_INVALID,
-                                "channel '%s' is none of webhook, dingtalk, wecom, feishu, slack, "
-                                "email",
-                                test->channel);
+            return hf_error_set(
+                &test->error, HF_INVALID,
+                "channel '%s' is not one of webhook, dingtalk, wecom, feishu, slack, email",
+                test->channel);
         *out_channels &= 1u << one;
     }
     if (*out_channels == 0)
-        return hf_error_set(&test->error, HF_NOT_FOUND,
-                            "%s is set in the daemon's alerts.* (docs/operations/alerts.md)",
-                            test->channel[0] != '\0' ? "not this channel" : "no channel");
+        return hf_error_set(
+            &test->error, HF_NOT_FOUND,
+            "%s configured in the daemon's alerts.* settings (docs/operations/alerts.md)",
+            test->channel[0] != '\0' ? "this channel is not" : "no channel is");
     return HF_OK;
 }
 

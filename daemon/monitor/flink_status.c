@@ -36,7 +36,8 @@ static uint64_t number_of(const json_t *object, const char *key)
 /* HF_FOREIGN: something else than a JobManager answers at this address. */
 static enum hf_status error_foreign(struct hf_error *err, const char *what)
 {
-    return hf_error_set(err, HF_FOREIGN, "this is not how a JobManager tells of its %s", what);
+    return hf_error_set(err, HF_FOREIGN, "the response is not a JobManager's description of its %s",
+                        what);
 }
 
 /* ---------------------------------------------------------------------------- jobs */
@@ -165,7 +166,7 @@ enum hf_status hf_flink_checkpoints_parse(struct hf_bytes body, struct hf_flink_
     size_t room = out->history < HF_OBSERVED_ENTRIES_MAX ? out->history : HF_OBSERVED_ENTRIES_MAX;
     out->entries = hf_calloc(room + 2, sizeof *out->entries);
     if (out->entries == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for checkpoints that were seen");
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for observed checkpoints");
     out->owner = json_incref(answer);
     out->completed = number_of(counts, "completed");
     out->failed = number_of(counts, "failed");

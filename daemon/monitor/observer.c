@@ -669,7 +669,7 @@ static void request_cb(struct hf_http_request *http, enum hf_status status)
     if (status != HF_OK)
         snprintf(why, sizeof why, "%s", http->error.text);
     else
-        snprintf(why, sizeof why, "it answers %d", http->code);
+        snprintf(why, sizeof why, "the server returned HTTP %d", http->code);
     if (is_stopped(c)) {
         chain_end(c);
     } else if (c->step == HF_OBSERVER_LIST) {
@@ -847,7 +847,7 @@ enum hf_status hf_observer_new(struct hf_observer **out_observer, uv_loop_t *loo
         return status;
     struct hf_observer *o = hf_calloc(1, sizeof *o);
     if (o == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory to look at clusters");
+        return hf_error_set(err, HF_NO_MEMORY, "no memory to observe clusters");
     o->config = config;
     o->service = service;
     o->alerts = alerts;

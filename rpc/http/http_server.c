@@ -655,7 +655,7 @@ static const char *target_wrong(const char *target)
         return "the request target must be a path, or http://host/path";
     for (const char *c = target; *c != '\0'; c++) {
         if (*c == '#' || (unsigned char)*c <= 0x20 || (unsigned char)*c >= 0x7f)
-            return "the request target holds a character that must be percent-encoded";
+            return "the request target contains a character that must be percent-encoded";
     }
     return NULL;
 }
@@ -692,7 +692,7 @@ static const char *head_wrong(const llhttp_t *parser, struct hf_http_exchange *r
     unsigned hosts = 0;
 
     if (parser->http_major != 1 || parser->http_minor > 1)
-        return "only HTTP/1.1 and HTTP/1.0 are spoken here";
+        return "only HTTP/1.1 and HTTP/1.0 are supported";
     target_take_host(req);
     const char *wrong = target_wrong(hf_http_path(req));
     if (wrong != NULL)
@@ -703,10 +703,10 @@ static const char *head_wrong(const llhttp_t *parser, struct hf_http_exchange *r
         hosts += strcmp(name, "host") == 0;
         if (strcmp(name, "transfer-encoding") == 0 &&
             (strcasecmp(value, "chunked") != 0 || parser->http_minor == 0))
-            return "the only transfer coding spoken here is chunked, in HTTP/1.1";
+            return "the only supported transfer coding is chunked, in HTTP/1.1";
     }
     if (hosts > 1 || (hosts == 0 && parser->http_minor == 1))
-        return "one Host header is needed";
+        return "exactly one Host header is required";
     return NULL;
 }
 
@@ -754,13 +754,13 @@ static int body_take(struct hf_http_conn *conn, const char *data, size_t size)
 
     req->body_size += size;
     if (req->body_size > req->body_limit)
-        return parser_refuse(conn, 413, "the body is larger than this call takes");
+        return parser_refuse(conn, 413, "the body exceeds the size limit of this route");
     if (req->mode == HF_BODY_STREAM) {
         req->on_piece(req, (struct hf_bytes){(const uint8_t *)data, size});
         return 0;
     }
     if (server->bodies_bytes + size > server->options.config->bodies_max)
-        return parser_refuse(conn, 429, "there are too many bodies at a time");
+        return parser_refuse(conn, 429, "too many request bodies are being received at once");
     if (!hf_buf_append(&req->body, data, size))
         return parser_refuse(conn, 503, "out of memory");
     server->bodies_bytes += size;
@@ -829,7 +829,7 @@ static void body_ask(struct hf_http_exchange *req, enum hf_body_mode mode, uint6
     if ((conn->parser.flags & F_CONTENT_LENGTH) != 0 &&
         conn->parser.content_length > req->body_limit) {
         conn->refuse_code = 413;
-        conn->refuse_why = "the body is larger than this call takes";
+        conn->refuse_why = "the body exceeds the size limit of this route";
         return;
     }
     if (req->expects_continue && hf_http_has_body(req)) {
@@ -974,7 +974,7 @@ static size_t conn_parse(struct hf_http_conn *conn, const char *data, size_t siz
     }
     if (conn->refuse_code == 0) {
         conn->refuse_code = 400;
-        conn->refuse_why = "this is not HTTP/1.1 as RFC 9112 has it";
+        conn->refuse_why = "the request is not valid HTTP/1.1 (RFC 9112)";
     }
     return size;
 }
@@ -1210,7 +1210,7 @@ static bool conn_greet(struct hf_http_conn *conn, const char *data)
         return true;
     hf_tls_free(conn->tls);
     conn->tls = NULL;
-    conn_refuse(conn, 400, "this port speaks TLS: use https://");
+    conn_refuse(conn, 400, "this port requires TLS: use https://");
     return false;
 }
 

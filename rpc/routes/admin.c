@@ -40,7 +40,7 @@ void hf_handler_readyz(struct hf_call *call)
     else if (call->service->ops->leader(call->service) != NULL)
         hf_call_answer(call, json_pack("{s:s, s:b}", "status", "OK", "leads", 0));
     else
-        hf_call_refuse(call, HF_UNAVAILABLE, "no replica is known to lead");
+        hf_call_refuse(call, HF_UNAVAILABLE, "no leading replica is known");
 }
 
 /* Runs once the entry in the audit trail is durable: a replica without the lead could not write
@@ -280,7 +280,7 @@ static const char *advice_of(struct hf_call *call)
     {
         if (strcmp(json_string_value(json_object_get(one, "namespace")), call->params[0]) == 0 &&
             strcmp(json_string_value(json_object_get(one, "cluster")), call->params[1]) == 0)
-            advice = ": the cluster is on ZooKeeper HA, and `holdfast observed` has its jobs";
+            advice = ": the cluster uses ZooKeeper HA; list its jobs with `holdfast observed`";
     }
     return advice;
 }
@@ -379,7 +379,7 @@ void hf_handler_job(struct hf_call *call)
     json_t *job = json_incref(json_object_get(seen, call->params[2]));
 
     if (job == NULL)
-        hf_call_refuse(call, HF_NOT_FOUND, "nothing is known of job %s%s", call->params[2],
+        hf_call_refuse(call, HF_NOT_FOUND, "job %s was not found%s", call->params[2],
                        advice_of(call));
     else
         hf_call_answer(call, job);
@@ -429,14 +429,15 @@ void hf_handler_trash_restore(struct hf_call *call)
     struct hf_trash_info info = {0};
 
     if (!hf_job_id_is_valid(call->params[0])) {
-        hf_call_refuse(call, HF_INVALID, "a trash id is 32 lower-case hex digits");
+        hf_call_refuse(call, HF_INVALID, "a trash id must be 32 lower-case hex digits");
         return;
     }
     /* The path names no cluster, so the caller's rights are checked here. An id that does not exist
      * passes: the catalog answers NOT_FOUND. */
     if (hf_catalog_trash_get(hf_call_pending(call), call->params[0], &info) &&
         !hf_clusters_fit_path(call->who.clusters, info.cluster)) {
-        hf_call_refuse(call, HF_FORBIDDEN, "%s may not touch the cluster that '%s' was of",
+        hf_call_refuse(call, HF_FORBIDDEN,
+                       "%s is not allowed to access the cluster that '%s' belongs to",
                        call->who.name, call->params[0]);
         return;
     }

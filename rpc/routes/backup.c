@@ -110,7 +110,7 @@ static void backup_drained(struct hf_http_exchange *req)
 static void backup_send(struct backup *b)
 {
     if (b->out.failed != HF_OK) {
-        backup_fail(b, "no memory for a piece");
+        backup_fail(b, "no memory for a part of the backup");
         return;
     }
     b->sent += b->out.size;
@@ -129,7 +129,7 @@ static void backup_end(struct backup *b)
 {
     hf_backup_write_end(&b->writer, b->lost, &b->out);
     if (b->out.failed != HF_OK) {
-        backup_fail(b, "no memory for the end");
+        backup_fail(b, "no memory for the end of the backup");
         return;
     }
     struct hf_http_exchange *req = b->req;
@@ -150,7 +150,7 @@ static void state_next(struct backup *b)
 {
     hf_buf_clear(&b->piece);
     if (hf_snapshot_encode(&b->state, PIECE_SIZE, &b->piece, &b->state_done) != HF_OK) {
-        backup_fail(b, "no memory for a piece of the state");
+        backup_fail(b, "no memory for a part of the state");
         return;
     }
     hf_backup_write_piece(&b->writer, hf_buf_bytes(&b->piece), &b->out);
@@ -169,9 +169,9 @@ static void barrier_done(struct hf_service_done *done, struct hf_submission *sub
     if (b->req == NULL) {
         backup_free(b);
     } else if (submission->status != HF_OK) {
-        backup_fail(b, "another replica leads");
+        backup_fail(b, "another replica has become the leader");
     } else {
-        hf_log_error("backup.lost", "object=%s note=\"the store no longer has it\"",
+        hf_log_error("backup.lost", "object=%s note=\"the object no longer exists in the store\"",
                      b->payload.blob);
         b->lost++;
         b->payload.blob[0] = '\0';
@@ -294,7 +294,7 @@ static bool is_refused(struct hf_call *call)
 {
     if (call->service->backups == 0)
         return false;
-    hf_call_refuse(call, HF_LIMIT, "another backup is under way: try again when it has ended");
+    hf_call_refuse(call, HF_LIMIT, "another backup is in progress: retry when it has finished");
     return true;
 }
 
@@ -310,7 +310,8 @@ static void backup_begin(struct hf_call *call)
         return;
     struct backup *b = backup_new(call);
     if (b == NULL) { /* NO_MEMORY would say that nothing was written */
-        hf_call_refuse(call, HF_UNKNOWN, "no memory for a backup; only the audit trail has it");
+        hf_call_refuse(call, HF_UNKNOWN,
+                       "no memory for a backup; only the audit entry was written");
         return;
     }
     b->req = req;

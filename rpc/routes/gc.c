@@ -36,7 +36,8 @@ static bool is_known(struct hf_call *call, json_t **out_job)
 
     if (ops->gc_job(call->service, call->ref.path, call->params[2], out_job))
         return true;
-    return hf_call_refuse(call, HF_NOT_FOUND, "job %s is not looked after (yet)", call->params[2]);
+    return hf_call_refuse(call, HF_NOT_FOUND, "job %s is not tracked by garbage collection (yet)",
+                          call->params[2]);
 }
 
 void hf_handler_gc_job(struct hf_call *call)

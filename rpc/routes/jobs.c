@@ -85,13 +85,14 @@ static bool commit_parse(struct hf_call *call, struct commit_texts *t)
     if (!json_is_object(t->properties) ||
         (t->discarded != NULL && !json_is_array(t->discarded) && !json_is_null(t->discarded)))
         return hf_call_refuse(call, HF_INVALID,
-                              "properties is an object, discarded an array of ids");
+                              "properties must be an object, and discarded an array of ids");
     if (!commit_numbers_fit(t))
-        return hf_call_refuse(call, HF_INVALID, "id is at least 1, and no number is negative");
+        return hf_call_refuse(call, HF_INVALID,
+                              "id must be at least 1, and no number may be negative");
     if (t->pointer == NULL && t->inline_ == NULL)
-        return hf_call_refuse(call, HF_INVALID, "either pointer or inline must be there");
+        return hf_call_refuse(call, HF_INVALID, "either pointer or inline is required");
     if (t->inline_ != NULL && strlen(t->inline_) > HF_INLINE_MAX * 4 / 3 + 4)
-        return hf_call_refuse(call, HF_TOO_LARGE, "inline holds more than %d bytes", HF_INLINE_MAX);
+        return hf_call_refuse(call, HF_TOO_LARGE, "inline is larger than %d bytes", HF_INLINE_MAX);
     return true;
 }
 
@@ -321,7 +322,7 @@ void hf_handler_discards_done(struct hf_call *call)
     if (!hf_call_unpack(call, "{s:o}", "ids", &array))
         return;
     if (!json_is_array(array)) {
-        hf_call_refuse(call, HF_INVALID, "ids: an array of numbers");
+        hf_call_refuse(call, HF_INVALID, "ids must be an array of numbers");
         return;
     }
     if (!ids_of(call, array, &ids, &count))
@@ -336,7 +337,7 @@ static bool number_of_body(struct hf_call *call, const char *key, json_int_t *ou
 {
     if (!hf_call_unpack(call, "{s:I}", key, out))
         return false;
-    return *out >= 1 || hf_call_refuse(call, HF_INVALID, "%s: at least 1", key);
+    return *out >= 1 || hf_call_refuse(call, HF_INVALID, "%s must be at least 1", key);
 }
 
 /* Ids for the next checkpoints. A range is never handed out twice: two checkpoints with one id

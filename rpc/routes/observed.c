@@ -119,7 +119,7 @@ void hf_handler_observed_list(struct hf_call *call)
 
 static void refuse_unknown(struct hf_call *call)
 {
-    hf_call_refuse(call, HF_NOT_FOUND, "nobody has looked at %s/%s: see observe.clusters",
+    hf_call_refuse(call, HF_NOT_FOUND, "cluster %s/%s has not been observed: see observe.clusters",
                    call->params[0], call->params[1]);
 }
 
@@ -173,7 +173,7 @@ void hf_handler_observed_job(struct hf_call *call)
     struct hf_keyspace ks = hf_call_confirmed(call);
 
     if (!hf_observed_job_get(ks, &call->ref, call->params[2], &job)) {
-        hf_call_refuse(call, HF_NOT_FOUND, "nobody has seen job %s of %s/%s", call->params[2],
+        hf_call_refuse(call, HF_NOT_FOUND, "job %s of %s/%s has not been observed", call->params[2],
                        call->params[0], call->params[1]);
         return;
     }

@@ -136,8 +136,8 @@ static void text_of(const json_t *cluster, char *out, size_t size)
             more++;
     }
     snprintf(out, size,
-             "HA metadata of an earlier cluster %s is left over: %s%s. See: holdfast orphans "
-             "explain %s/%s",
+             "An earlier cluster %s left orphaned HA metadata: %s%s. See: holdfast orphans explain "
+             "%s/%s",
              id, text != NULL ? text : json_string_value(json_object_get(cluster, "sentence")),
              more > 0 ? ", and others" : "", ns, id);
 }
@@ -173,8 +173,8 @@ void hf_handler_admission(struct hf_call *call)
                 cluster_of(request, id);
     /* The answer shows leftovers of that cluster, so the caller must be allowed to see it. */
     if (asks && !hf_clusters_fit(call->who.clusters, ns, id)) {
-        hf_call_refuse(call, HF_FORBIDDEN, "%s may not ask about cluster %s/%s", call->who.name, ns,
-                       id);
+        hf_call_refuse(call, HF_FORBIDDEN, "%s is not allowed to query cluster %s/%s",
+                       call->who.name, ns, id);
         return;
     }
     json_t *response = json_pack("{s:s}", "uid", uid);

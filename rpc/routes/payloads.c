@@ -316,7 +316,7 @@ void hf_handler_payload_put(struct hf_call *call)
     if (!upload_headers(call, t)) {
         transfer_free(t);
         hf_call_refuse(call, HF_INVALID,
-                       "Holdfast-If is absent, any or revision=<n>; Holdfast-Digest is "
+                       "Holdfast-If must be absent, any or revision=<n>; Holdfast-Digest must be "
                        "sha256=<64 hex digits>");
         return;
     }
@@ -472,7 +472,7 @@ static void download_piece(struct hf_blob_req *blob_req, enum hf_status status)
     }
     struct hf_bytes piece = hf_buf_bytes(&blob_req->data);
     if (blob_req->size != t->payload.size) {
-        download_fail(t, HF_CORRUPT, "has another size than recorded");
+        download_fail(t, HF_CORRUPT, "does not have the recorded size");
         return;
     }
     t->offset += piece.size;

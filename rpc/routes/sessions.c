@@ -114,8 +114,9 @@ static void session_opened(struct hf_call *call)
                           service->ops->proof_ms(service), &remaining);
     if (status != HF_OK) {
         hf_call_refuse(call, status == HF_GONE ? HF_GONE : HF_UNKNOWN,
-                       status == HF_GONE ? "the session has ended; open a new one with a new id"
-                                         : "leadership is not proven at the moment; ask again");
+                       status == HF_GONE
+                           ? "the session has ended; open a new one with a new id"
+                           : "leadership cannot be confirmed at the moment; retry the request");
         return;
     }
     json_object_set_new(call->answer, "remaining_ms", json_integer((json_int_t)remaining));
@@ -173,8 +174,7 @@ static enum hf_status session_to_table(struct hf_call *call, uint64_t ttl_ms)
     call->undo = status == HF_OK && !there;
     if (status == HF_LIMIT)
         hf_error_set(&call->error, status,
-                     "there are as many sessions as limit.sessions, or limit.namespace.sessions, "
-                     "allows");
+                     "the session limit is reached (limit.sessions or limit.namespace.sessions)");
     return status;
 }
 
@@ -200,7 +200,7 @@ void hf_handler_session_open(struct hf_call *call)
                         &owner_name))
         return;
     if (!hf_sid_parse(sid, &call->fence.session)) {
-        hf_call_refuse(call, HF_INVALID, "session: 32 lower-case hex digits, drawn at random");
+        hf_call_refuse(call, HF_INVALID, "session must be 32 random lower-case hex digits");
         return;
     }
     if (ttl < (json_int_t)config->session_ttl_min || ttl > (json_int_t)config->session_ttl_max) {
@@ -261,7 +261,7 @@ static bool session_of_path(struct hf_call *call)
     struct hf_session_view view;
 
     if (!hf_sid_parse(call->params[2], &call->fence.session))
-        return hf_call_refuse(call, HF_INVALID, "a session id is 32 lower-case hex digits");
+        return hf_call_refuse(call, HF_INVALID, "a session id must be 32 lower-case hex digits");
     if (hf_sessions_view(call->service->sessions, call->fence.session, &view) &&
         strcmp(view.cluster, call->ref.path) != 0)
         return hf_call_refuse(call, HF_NOT_FOUND, "this session belongs to another cluster");
@@ -286,7 +286,7 @@ void hf_handler_session_renew(struct hf_call *call)
         return;
     }
     if (status != HF_OK) {
-        hf_call_refuse(call, status, "leadership is not proven at the moment");
+        hf_call_refuse(call, status, "leadership cannot be confirmed at the moment");
         return;
     }
     hf_call_answer(call, json_pack("{s:I}", "remaining_ms", (json_int_t)remaining));
@@ -305,7 +305,8 @@ static void session_close_written(struct hf_call *call)
     struct hf_session_info session;
 
     if (hf_session_get(hf_call_confirmed(call), call->fence.session, &session))
-        hf_call_refuse(call, HF_UNKNOWN, "the session's end could not be written yet; ask again");
+        hf_call_refuse(call, HF_UNKNOWN,
+                       "the end of the session could not be written yet; retry the request");
     else
         hf_call_answer(call, json_pack("{s:b}", "ended", 1));
 }
@@ -378,7 +379,7 @@ void hf_handler_leader_put(struct hf_call *call)
     if (!copy_text(address.leader_session, sizeof address.leader_session, leader_session) ||
         !copy_text(address.address, sizeof address.address, text)) {
         hf_call_refuse(call, HF_INVALID,
-                       "leader_session is a UUID, address has at most 2047 bytes");
+                       "leader_session must be a UUID, and address at most 2047 bytes");
         return;
     }
     call->then = address_written;

@@ -159,7 +159,7 @@ class Channels(Case):
                 self.assertEqual(mail.wait(lambda mails: mails and mails[0], "a mail")["to"], others)
             else:
                 self.assertEqual(code, 8, text)
-                self.assertIn("refuses every recipient", text)
+                self.assertIn("rejected every recipient", text)
             daemon.stop()
         self.assertEqual(len(mail.mails), 1)
 
@@ -297,7 +297,7 @@ class Trouble(Case):
         daemon = self.daemon(**self.channels("webhook"), alerts_timeout="500ms")
         self.close(self.lead(daemon))
         self.assertEqual(self.told("webhook", 1)[0].status, "firing")
-        self.assertRegex(daemon.log_text(), r"alerts.not_sent .*no answer after \d+ ms")
+        self.assertRegex(daemon.log_text(), r"alerts.not_sent .*no response after \d+ ms")
 
     def test_killed_between_firing_and_sending(self):
         free = threading.Event()
@@ -387,14 +387,14 @@ class Settings(Case):
         template = self.file("template", '{"x": "{{nothing}}"}')
         for settings, error in (
                 ({"alerts_silence": "no-such-rule"}, "matches no alert rule"), ({"alerts_silence": "orphans-found@default"}, "NAMESPACE/CLUSTER"),
-                ({"alerts_severity": "loud"}, "none of info, warning, critical"),
+                ({"alerts_severity": "loud"}, "not one of info, warning, critical"),
                 ({"alerts_slack_url__file": "/nowhere/at/all"}, "alerts.slack.url-file: /nowhere/at/all: No such file"),
-                ({"alerts_slack_url__file": empty}, "does not hold one line"),
-                ({"alerts_slack_url__file": self.file("no-url", "slack.example.com")}, "does not hold an http"),
+                ({"alerts_slack_url__file": empty}, "must contain one line"),
+                ({"alerts_slack_url__file": self.file("no-url", "slack.example.com")}, "must contain an http"),
                 ({"alerts_webhook_url__file": url, "alerts_webhook_template__file": template}, r"""'\{\{nothing\}\}"\}' is not a placeholder"""),
                 ({"alerts_webhook_template__file": template}, "need alerts.webhook.url-file"),
                 ({"alerts_dingtalk_secret__file": url}, "needs alerts.dingtalk.url-file"),
-                ({"alerts_email_server": "mail.example.com:25"}, "begins with neither smtp:// nor smtps://"),
+                ({"alerts_email_server": "mail.example.com:25"}, "must start with smtp:// or smtps://"),
                 ({"alerts_email_server": "smtp://u:p@mail.example.com:25"}, "alerts.email.user"),
                 ({"alerts_email_server": "smtp://mail.example.com"}, "needs alerts.email.from and alerts.email.to"),
                 ({"alerts_ca__file": "/nowhere/ca.pem"}, "alerts.ca-file")):

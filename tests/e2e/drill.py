@@ -41,7 +41,7 @@ def refusals(rig, leader):
     require(unknown.returncode == 4 and "default/nobody" in unknown.stderr, f"a drill of nobody: {unknown}")
     alone = subprocess.run([BUILD / "cli" / "holdfast", "drill", "--yes", "--endpoint", rig.ha.url],
                            capture_output=True, text=True, timeout=60)
-    require(alone.returncode == 5 and "alone" in alone.stderr, f"a drill of one replica: {alone}")
+    require(alone.returncode == 5 and "standalone" in alone.stderr, f"a drill of one replica: {alone}")
     require(leader.leads(), "a drill that was refused took the leadership")
 
 

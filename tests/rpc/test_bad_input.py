@@ -113,8 +113,8 @@ class Settings(unittest.TestCase):
         self.refused("'soon' is not a time from 50ms to 1min", "-D", "session.heartbeat=soon")
         self.refused("'1x' is not a size", "-D", "limit.body=1x")
         self.refused("session.ttl-min is greater", "-D", "session.ttl-min=20s", "-D", "session.ttl-max=10s")
-        self.refused("names no store that this build knows", "-D", "store=ftp://x")
-        self.refused("is not known to this build", "-D", "election=raft")
+        self.refused("is not a store URI that this build supports", "-D", "store=ftp://x")
+        self.refused("is not supported by this build", "-D", "election=raft")
         self.refused("none of debug, info, warn, error", "-D", "log.level=loud")
         self.refused("is not key=value", "-D", "listen")
         self.refused("unknown option", "--nonsense")
@@ -130,7 +130,7 @@ class Settings(unittest.TestCase):
     def test_files_are_checked_line_by_line(self):
         cases = {"listen: 127.0.0.1:1\nstore-workers: 4\n": ":2: unknown setting",
                  "listen: a\nlisten: b\n": ":2: the setting is given twice",
-                 "listen:\n  port: 1\n": "not nested", "listen: [1]\n": "no setting takes a list",
+                 "listen:\n  port: 1\n": "cannot be nested", "listen: [1]\n": "lists are not supported",
                  "a: b: c\n": ":1:", "just text\n": "must be a mapping"}
         for content, expected in cases.items():
             with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
@@ -171,7 +171,7 @@ class Stores(unittest.TestCase):
     def test_a_file_is_no_folder(self):
         path = os.path.join(self.folder, "file")
         open(path, "w").close()
-        self.refused("is not a folder", path)
+        self.refused("is not a directory", path)
 
     def test_a_store_of_another_format_or_damaged_or_with_a_hole_is_named(self):
         with Daemon(store=os.path.join(self.folder, "s")) as daemon:
@@ -194,7 +194,7 @@ class Stores(unittest.TestCase):
         self.refused("see docs/operations/README.md", os.path.join(self.folder, "s"), 10)
         record.unlink()
         left = sorted(record.parent.parent.glob("*/*"))
-        self.refused("log/0000000000000001/0000000000000002: missing, and log/", os.path.join(self.folder, "s"), 10)
+        self.refused("log/0000000000000001/0000000000000002: missing, although the later object log/", os.path.join(self.folder, "s"), 10)
         self.assertEqual(sorted(record.parent.parent.glob("*/*")), left, "the hole was filled")
         record.write_bytes(good)
         Daemon(store=os.path.join(self.folder, "s")).start().remove()
@@ -209,7 +209,7 @@ class Stores(unittest.TestCase):
             code, text = other.start(expect_failure=True)
             shutil.rmtree(other.folder, ignore_errors=True)
             self.assertNotEqual(code, 0)
-            self.assertIn("another program has this port", text)
+            self.assertIn("another program is using this port", text)
 
     @unittest.skipIf(os.geteuid() != 0, "needs root to mount")
     def test_a_full_disk_refuses_writes_loses_nothing_and_recovers(self):

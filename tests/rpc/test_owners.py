@@ -508,7 +508,7 @@ class Policy(unittest.TestCase):
         self.addCleanup(daemon.remove)
         code, log = daemon.start(expect_failure=True)
         self.assertEqual(code, 2)
-        self.assertIn("orphans.on-new-owner: 'ask' is none of quarantine, adopt", log)
+        self.assertIn("orphans.on-new-owner: 'ask' is not one of quarantine, adopt", log)
 
 
 if __name__ == "__main__":

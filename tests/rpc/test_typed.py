@@ -197,7 +197,7 @@ class Typed(unittest.TestCase):
         for arguments in (("jobs", "nosuch"), ("jobs", "IDLE"), ("jobs", "idle", "-n", "nosuch"), ("checkpoints", "nosuch", JOB)):
             with self.subTest(arguments=arguments):
                 self.assertIn("NOT_FOUND", self.cli(*arguments, code=4))
-        self.assertIn("nothing is known of job", self.cli("checkpoints", "idle", "e" * 32, code=4))
+        self.assertIn(f"job {'e' * 32} was not found", self.cli("checkpoints", "idle", "e" * 32, code=4))
 
     def test_an_empty_list_says_where_was_looked(self):
         with Daemon() as daemon:
@@ -453,7 +453,7 @@ class Service(unittest.TestCase):
                 heard.bind(f"\0{name}" if abstract else name)
                 heard.settimeout(BOUND_S)
                 daemon = self.daemon({"NOTIFY_SOCKET": f"@{name}" if abstract else name}).start()
-                self.assertEqual(heard.recv(999), b"READY=1\nSTATUS=leads")
+                self.assertEqual(heard.recv(999), b"READY=1\nSTATUS=leader")
                 daemon.process.send_signal(signal.SIGHUP)
                 self.assertRegex(heard.recv(999), rb"^RELOADING=1\nMONOTONIC_USEC=\d+$")
                 self.assertEqual(heard.recv(999), b"READY=1")
@@ -476,16 +476,16 @@ class Service(unittest.TestCase):
 
     def test_a_start_that_fails_says_so_once(self):
         code, text = self.daemon(store="/dev/null").start(expect_failure=True)
-        self.assertEqual((code, text.count("is not a folder")), (2, 1), text)
+        self.assertEqual((code, text.count("is not a directory")), (2, 1), text)
         self.assertRegex(text, "(?m)^holdfastd: start: ")
         code, text = self.daemon(store="/dev/null", log_format="json").start(expect_failure=True)
         failed, = [entry for entry in map(json.loads, text.splitlines()) if entry["level"] == "error"]
-        self.assertIn("is not a folder", failed["error"])
+        self.assertIn("is not a directory", failed["error"])
 
     def test_a_busy_port_leaves_no_store_behind(self):
         with Daemon() as first:
             second = self.daemon(listen=f"127.0.0.1:{first.port}")
-            self.assertIn("another program has this port", second.start(expect_failure=True)[1])
+            self.assertIn("another program is using this port", second.start(expect_failure=True)[1])
             self.assertFalse(Path(second.store).exists())
 
     def test_a_reload_takes_the_log_s_level_and_names_the_rest(self):
@@ -675,7 +675,7 @@ class Settings(unittest.TestCase):
                     self.assertEqual((done.returncode, done.stderr), (0, ""))
             access.write_bytes(b"ops admin * token " + b"t" * 32 + b"\n\0\n")
             done = subprocess.run([DAEMON, "--check", "-D", f"security.access-file={access}"], capture_output=True, text=True, timeout=BOUND_S, check=False)
-            self.assertIn(f"{access}: it is no text", done.stderr)
+            self.assertIn(f"{access}: the file is not a text file", done.stderr)
 
     def test_a_check_and_a_start_refuse_the_same(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -684,12 +684,12 @@ class Settings(unittest.TestCase):
             access.chmod(0o600)
             for setting, word in (("listen=7070", "for example 127.0.0.1"), ("listen=::1:7070", "for example 127.0.0.1"),
                                   ("listen=127.0.0.1", "for example 127.0.0.1"), ("listen=127.0.0.1:70700", "is not a port"),
-                                  ("listen=hf-0:7070", "for example 127.0.0.1"), ("listen=0.0.0.0:0", "others reach"),
-                                  ("listen=:7070", "others reach 0.0.0.0:7070"),
-                                  ("store=ftp://x", "names no store"), ("election=raft", "is not known"),
+                                  ("listen=hf-0:7070", "for example 127.0.0.1"), ("listen=0.0.0.0:0", "is not a loopback address"),
+                                  ("listen=:7070", "0.0.0.0:7070 is not a loopback address"),
+                                  ("store=ftp://x", "is not a store URI"), ("election=raft", "is not supported"),
                                   ("store=s3:/bucket", "is not s3://bucket/prefix"), ("store=hdfs://cluster/path", "hdfs.namenodes"),
                                   ("election=zookeeper", "election.zookeeper.quorum"),
-                                  (f"security.access-file={access}", f"{access}:1"), ("listen.tls.certificate-file=/none", "go together")):
+                                  (f"security.access-file={access}", f"{access}:1"), ("listen.tls.certificate-file=/none", "must be set together")):
                 with self.subTest(setting=setting):
                     command = [DAEMON, "-D", f"store=file://{folder}/s", "-D", "listen=127.0.0.1:0", "-D", setting]
                     for more in ([], ["--check"]):

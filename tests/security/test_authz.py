@@ -217,7 +217,7 @@ class File(Case):
         self.assertEqual(daemon.call("GET", "/v1/status")[0], 200)
         self.file.write_text("ops admin *\n")
         self.wait("it says what is wrong", lambda: "access.reload_failed" in daemon.log_text())
-        self.assertIn(f"{self.file}:1: the columns are", daemon.log_text())
+        self.assertIn(f"{self.file}:1: expected the columns", daemon.log_text())
         self.assertEqual(daemon.call("GET", "/v1/status")[0], 200)
         self.file.unlink()
         self.wait("it says that it is gone", lambda: "No such file" in daemon.log_text())
@@ -226,20 +226,20 @@ class File(Case):
         self.wait("the admin is back", lambda: daemon.call("GET", "/v1/status", headers=self.headers("admin"))[0] == 200)
 
     def test_wrong_lines_are_named_and_their_secrets_are_not(self):
-        cases = {"ops admin * token 0123456789abcde\n": ":1: a token has at least 16",
-                 "\n# x\nops root * token 0123456789abcdef\n": ":3: the role is",
-                 "ops admin default token 0123456789abcdef\n": ":1: the clusters are",
-                 "ops admin a/b/c token 0123456789abcdef\n": ":1: the clusters are",
-                 "ops admin a/b,, token 0123456789abcdef\n": ":1: the clusters are",
+        cases = {"ops admin * token 0123456789abcde\n": ":1: a token must have at least 16",
+                 "\n# x\nops root * token 0123456789abcdef\n": ":3: the role must be",
+                 "ops admin default token 0123456789abcdef\n": ":1: the clusters must be",
+                 "ops admin a/b/c token 0123456789abcdef\n": ":1: the clusters must be",
+                 "ops admin a/b,, token 0123456789abcdef\n": ":1: the clusters must be",
                  "ops admin * password 0123456789abcdef\n": ":1: the fourth column",
                  "ops admin * token-sha256 0123\n": ":1: token-sha256",
-                 "ops admin * certificate ops\n": ":1: certificate is followed by",
-                 "ops admin * serviceaccount x\n": ":1: serviceaccount is followed by",
-                 "ops admin * kerberos ops\n": ":1: kerberos is followed by",
-                 "ops admin {namespace}/* token 0123456789abcdef\n": ":1: {namespace} is for",
+                 "ops admin * certificate ops\n": ":1: certificate must be followed by",
+                 "ops admin * serviceaccount x\n": ":1: serviceaccount must be followed by",
+                 "ops admin * kerberos ops\n": ":1: kerberos must be followed by",
+                 "ops admin {namespace}/* token 0123456789abcdef\n": ":1: {namespace} is allowed only",
                  "ops admin * token 0123456789abcdef more\n": ":1: there are more",
-                 "ops jobmanager * serviceaccount a/b\n": "need security.kubernetes.audience",
-                 "": "names nobody", "# nobody\n": "names nobody"}
+                 "ops jobmanager * serviceaccount a/b\n": "require security.kubernetes.audience",
+                 "": "contains no access rules", "# nobody\n": "contains no access rules"}
         for text, expected in cases.items():
             with self.subTest(text):
                 self.file.write_text(text)

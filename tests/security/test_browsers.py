@@ -41,7 +41,7 @@ class Pages(unittest.TestCase):
                 with self.subTest(head=head, path=path):
                     code, answer, _ = daemon.call("POST", path, "x", {"Content-Type": "text/plain", **head})
                     self.assertEqual(code, 403, answer)
-                    self.assertIn("web page", answer["message"])
+                    self.assertIn("cross-site", answer["message"])
         self.assertEqual(daemon.call("GET", "/v1/audit")[1]["audit"], [])
 
     def test_people_and_programs_get_in(self):

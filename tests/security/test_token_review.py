@@ -93,9 +93,9 @@ class TokenReview(unittest.TestCase):
         self.assertEqual(self.get(daemon, OWN + "/leader", good)[0], 200)
         self.assertEqual(self.get(daemon, OTHER + "/leader", good)[0], 403)
         self.assertEqual(self.get(daemon, "/v1/status", good)[0], 403)
-        for token, why in ((stranger, "not among those of the access file"), (self.token(audiences=("else",)), "audience"),
-                           (self.token(audiences=()), "audience"), (good + "x", "does not know"), ("garbage", "does not know"),
-                           (self.kube.tokens["nobody"], "does not know")):
+        for token, why in ((stranger, "matches no rule in the access file"), (self.token(audiences=("else",)), "audience"),
+                           (self.token(audiences=()), "audience"), (good + "x", "did not authenticate"), ("garbage", "did not authenticate"),
+                           (self.kube.tokens["nobody"], "did not authenticate")):
             code, message = self.get(daemon, OWN + "/leader", token)
             self.assertEqual(code, 401, message)
             self.assertIn(why, message)
