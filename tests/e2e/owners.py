@@ -43,7 +43,7 @@ def restart(rig, cluster, jobs):
         successor.lines.wait_for(rf"Restoring job {job} from Checkpoint (\d+) @", flink.JOB_TIMEOUT, f"the restore of job {job}", 0,
                                  successor)
         cluster.wait_running(job)
-    require(not successor.lines.find("are of another owner"), "the same owner was taken for another one")
+    require(not successor.lines.find("belong to another owner"), "the same owner was taken for another one")
     rig.say(f"killed and started again: {len(jobs)} job(s) restored")
     return successor
 
@@ -74,7 +74,7 @@ def second_deployment(rig, job, result):
     rig.on_exit.append(cluster.stop)
     manager = cluster.start_jobmanager()
     cluster.start_taskmanager()
-    said = manager.lines.wait_for(r"Holdfast: 1 job graph\(s\) and the checkpoints of 1 job\(s\) under this cluster-id are of another "
+    said = manager.lines.wait_for(r"Holdfast: 1 job graph\(s\) and the checkpoints of 1 job\(s\) under this cluster-id belong to another "
                                   r"owner, first \(first\)", flink.START_TIMEOUT, "the word that a job is not revived", 0, manager)
     rig.say(said[0].text.strip()[:160])
     recovered = manager.lines.wait_for(RECOVERED, flink.START_TIMEOUT, "the dispatcher to have recovered what there is", 0, manager)

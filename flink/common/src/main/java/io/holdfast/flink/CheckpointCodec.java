@@ -55,9 +55,9 @@ final class CheckpointCodec {
             byte[] metadata = checkpoint.getMetadataHandle().asBytesIfInMemory().orElse(null);
             if (metadata == null || metadata.length > INLINE_MAX) {
                 throw new IOException(
-                        "checkpoint " + checkpoint.getCheckpointID() + " has no folder, and its metadata "
+                        "checkpoint " + checkpoint.getCheckpointID() + " has no directory, and its metadata "
                                 + (metadata == null ? "is not in memory" : "of " + metadata.length + " bytes is too large")
-                                + " to be kept by Holdfast: set execution.checkpointing.dir");
+                                + ", so Holdfast cannot store it: set execution.checkpointing.dir");
             }
             body.put("inline", Base64.getEncoder().encodeToString(metadata));
         }
@@ -143,7 +143,7 @@ final class CheckpointCodec {
             found.setAccessible(true);
             return found;
         } catch (NoSuchMethodException e) {
-            throw new IllegalStateException("this Flink makes the properties of checkpoints in another way", e);
+            throw new IllegalStateException("this Flink version has an unsupported constructor for checkpoint properties", e);
         }
     }
 
@@ -187,7 +187,7 @@ final class CheckpointCodec {
         try {
             return parse(job, entry, pointer, location, bytes, tracker, discards);
         } catch (IOException | RuntimeException e) {
-            throw new Unreadable("its _metadata of " + bytes.length + " bytes is damaged: " + e, e);
+            throw new Unreadable("its _metadata of " + bytes.length + " bytes is corrupt: " + e, e);
         }
     }
 

@@ -78,7 +78,7 @@ final class CheckpointHandles implements StateHandleStore<CompletedCheckpoint, S
                         "It is not known whether checkpoint " + id + " of job " + job.job + " was stored", e);
             }
             if (e.is("EXISTS")) {
-                throw new AlreadyExistException("checkpoint " + id + " of job " + job.job + " exists with other content", e);
+                throw new AlreadyExistException("checkpoint " + id + " of job " + job.job + " exists with different content", e);
             }
             throw e;
         }

@@ -235,7 +235,7 @@ final class Client {
         for (Endpoint each : endpoints) {
             if (!each.equals(silent) && leads(each, System.nanoTime() + share)) {
                 current = each;
-                throw new SocketTimeoutException("no answer from " + silent + ", and " + each + " leads");
+                throw new SocketTimeoutException("no response from " + silent + ", and " + each + " is the leader");
             }
         }
     }
@@ -250,7 +250,7 @@ final class Client {
     }
 
     private static String describe(Call call, Endpoint endpoint, String status, String message) {
-        return "holdfastd at " + endpoint + " answered " + status + " to " + call.method + " " + call.path + ": " + message;
+        return "holdfastd at " + endpoint + " returned " + status + " to " + call.method + " " + call.path + ": " + message;
     }
 
     /** An endless answer. One try at one endpoint, which succeeds when the first event has arrived within the request timeout. */

@@ -77,13 +77,13 @@ public final class Cluster {
         List<String> endpoints = Stream.of(told.split("[,\\s]+")).filter(each -> !each.isEmpty()).collect(Collectors.toList());
         if (endpoints.isEmpty()) {
             throw new IllegalConfigurationException(
-                    "holdfast.endpoints is not set: name at least one http://host:port where holdfastd answers");
+                    "holdfast.endpoints is not set: specify at least one holdfastd address as http://host:port");
         }
         String id = configuration.get(HighAvailabilityOptions.HA_CLUSTER_ID);
         String name = id.startsWith("/") ? id.substring(1) : id;
         if (name.isEmpty() || name.contains("/")) {
             throw new IllegalConfigurationException(
-                    "high-availability.cluster-id: '" + id + "' must be one name without '/' (one leading '/' is fine)");
+                    "high-availability.cluster-id: '" + id + "' must be a single name without '/' (one leading '/' is allowed)");
         }
         Security security = new Security(configuration);
         try {
@@ -103,7 +103,7 @@ public final class Cluster {
         if (commitTimeout.compareTo(COMMIT_MAX) > 0 || commitTimeout.isNegative() || commitTimeout.isZero()) {
             throw new IllegalConfigurationException(
                     "holdfast.commit.timeout: " + commitTimeout.toMillis() + " ms must be more than 0 and at most "
-                            + COMMIT_MAX.toMillis() + " ms, because a checkpoint holds up the job's coordinator meanwhile");
+                            + COMMIT_MAX.toMillis() + " ms, because a commit blocks the job's checkpoint coordinator");
         }
         this.allowOlder = configuration.get(HoldfastOptions.ALLOW_OLDER);
         this.watch = new LeaderWatch(this);

@@ -80,7 +80,7 @@ final class ComponentElections implements ElectionDriver.Candidate {
                     contender.grantLeadership(now);
                 }
             } catch (RuntimeException e) {
-                LOG.error("Holdfast: {} failed when it was told of its leadership", name, e);
+                LOG.error("Holdfast: {} failed to handle a leadership change", name, e);
                 contender.handleError(e);
             }
         }
@@ -93,7 +93,7 @@ final class ComponentElections implements ElectionDriver.Candidate {
                     all.driver = all.cluster.elect(all);
                 }
                 if (all.standing.put(name, this) != null) {
-                    throw new IllegalStateException(name + " stands for the leadership already");
+                    throw new IllegalStateException(name + " is already registered for leader election");
                 }
                 all.driver.inTurn(this::tell);
             }

@@ -119,7 +119,7 @@ final class Connection implements Closeable {
         wire.getOutputStream().write(("CONNECT " + target + " HTTP/1.1\r\nHost: " + target + "\r\n\r\n").getBytes(StandardCharsets.US_ASCII));
         int code = new Http.Input(wire.getInputStream()).head().code;
         if (code / 100 != 2) {
-            throw new IOException("the proxy of the JVM's settings answered " + code + " to CONNECT " + target);
+            throw new IOException("the proxy in the JVM's settings returned " + code + " to CONNECT " + target);
         }
     }
 
@@ -136,7 +136,7 @@ final class Connection implements Closeable {
             unknown.initCause(e.getCause());
             throw unknown;
         } catch (TimeoutException e) {
-            throw new SocketTimeoutException("no answer from the name service for " + host);
+            throw new SocketTimeoutException("DNS lookup timed out for " + host);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted");

@@ -129,7 +129,7 @@ final class ElectionDriver implements AutoCloseable {
             boolean jumped = offset - wallOffset > cluster.sessionTimeout.toMillis() / 4;
             wallOffset = offset;
             if (held != null && (jumped || nano - endNanos >= 0)) {
-                ended(session, jumped ? "the clock jumped: the machine may have slept" : "the session's time-to-live is over");
+                ended(session, jumped ? "the clock jumped: the host may have been suspended" : "the session's time-to-live has expired");
             }
         }
     }
@@ -147,7 +147,7 @@ final class ElectionDriver implements AutoCloseable {
             try {
                 renew.execute(this::renewOnce);
             } catch (RejectedExecutionException e) {
-                LOG.debug("Holdfast: no renewal, the session is closed");
+                LOG.debug("Holdfast: renewal skipped, the session is closed");
             }
         }
     }
@@ -184,7 +184,7 @@ final class ElectionDriver implements AutoCloseable {
     void fenced(Leadership lost) {
         synchronized (lock) {
             if (held != null && held.same(lost)) {
-                ended(session, "a newer leader has taken over, a write was refused");
+                ended(session, "a write was rejected because a newer leader has taken over");
             }
         }
     }
@@ -195,7 +195,7 @@ final class ElectionDriver implements AutoCloseable {
      */
     private void cutOff() {
         if (leads()) {
-            cluster.exit("as the leader it has reached neither holdfastd nor its standby for " + cluster.lostNodeTimeout.toMillis()
+            cluster.exit("this leader has reached neither holdfastd nor its standby for " + cluster.lostNodeTimeout.toMillis()
                     + " ms (holdfast.lost-node.timeout), and the standby is about to take over");
         }
     }
@@ -240,9 +240,9 @@ final class ElectionDriver implements AutoCloseable {
         long now = System.nanoTime();
         if (!closed && !attached && (complained == 0 || now - complained > 30_000_000_000L)) {
             complained = now;
-            LOG.warn("Holdfast: no session with holdfastd, trying on: {}", e.toString());
+            LOG.warn("Holdfast: cannot open a session with holdfastd, retrying: {}", e.toString());
         } else {
-            LOG.debug("Holdfast: the event stream broke: {}", e.toString());
+            LOG.debug("Holdfast: the event stream was interrupted: {}", e.toString());
         }
     }
 
@@ -311,15 +311,16 @@ final class ElectionDriver implements AutoCloseable {
             if (!e.is("INVALID") || owner == Owner.NONE) {
                 throw e;
             }
-            LOG.warn("Holdfast: this holdfastd is older than the plugin and knows no owners: {}", e.getMessage());
+            LOG.warn("Holdfast: this holdfastd is older than the plugin and does not support owners: {}", e.getMessage());
             body.remove(List.of("owner", "owner_name"));
             return cluster.client.call(new Client.Call("POST", cluster.path + "/sessions").json(body), SESSION_TIME).json();
         }
         JsonNode left = answer.path("quarantine");
         if (left.isObject()) {
             LOG.error(
-                    "Holdfast: {} job graph(s) and the checkpoints of {} job(s) under this cluster-id are of another owner, {} ({}). They "
-                            + "are quarantined and not recovered here: `holdfast clusters adopt` gives them to this cluster, quarantine {}",
+                    "Holdfast: {} job graph(s) and the checkpoints of {} job(s) under this cluster-id belong to another owner, {} ({}). "
+                            + "They are quarantined and not recovered. To recover them in this cluster, run `holdfast clusters adopt` with "
+                            + "quarantine {}",
                     left.path("graphs").asLong(), left.path("jobs").asLong(), left.path("owner_name").asText(),
                     left.path("owner").asText(), left.path("id").asText());
         }
@@ -400,7 +401,7 @@ final class ElectionDriver implements AutoCloseable {
             if (closed || !grant.session.equals(session) || grant.same(held)) {
                 return;
             }
-            revokeLocked("another grant has taken its place");
+            revokeLocked("replaced by a newer leadership grant");
             held = grant;
             cluster.leadership(grant);
             LOG.info("Holdfast: leadership granted, leader session {}, fence {}", grant.leaderSession, grant.fence);
@@ -485,7 +486,7 @@ final class ElectionDriver implements AutoCloseable {
                     return;
                 }
                 if (!released) {
-                    LOG.warn("Holdfast: the address of {} could not be published, trying again: {}", component, e.getMessage());
+                    LOG.warn("Holdfast: the address of {} could not be published, retrying: {}", component, e.getMessage());
                 }
                 Client.sleep(200);
             } catch (IOException e) {
@@ -542,7 +543,7 @@ final class ElectionDriver implements AutoCloseable {
                 cluster.client.call(
                         new Client.Call("DELETE", cluster.path + "/sessions/" + of), Duration.ofSeconds(2));
             } catch (HoldfastException e) {
-                LOG.info("Holdfast: the session was not closed and ends by itself: {}", e.getMessage());
+                LOG.info("Holdfast: the session could not be closed and will expire: {}", e.getMessage());
             }
         }
         breakStream();

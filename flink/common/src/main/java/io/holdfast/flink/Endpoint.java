@@ -41,7 +41,7 @@ final class Endpoint {
                 return found;
             }
         }
-        throw new IllegalArgumentException("'" + text + "' is no http://host:port and no https://host:port");
+        throw new IllegalArgumentException("'" + text + "' is not http://host:port or https://host:port");
     }
 
     /** The same server under another address, spoken to in the same way. */

@@ -50,7 +50,7 @@ final class EventStream implements Closeable {
                 return true;
             }
             if (line.size() >= LINE_MAX) {
-                throw new IOException("an event of more than " + LINE_MAX + " bytes");
+                throw new IOException("an event is larger than " + LINE_MAX + " bytes");
             }
             line.write(next);
         }

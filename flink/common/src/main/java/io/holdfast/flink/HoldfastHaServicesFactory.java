@@ -26,7 +26,7 @@ public final class HoldfastHaServicesFactory implements HighAvailabilityServices
         }
         if (!exists("org.apache.flink.runtime.highavailability.JobResultStore")) {
             throw new IllegalConfigurationException(
-                    "Holdfast's plugin is for Flink 1.15 and newer, and this is " + EnvironmentInformation.getVersion());
+                    "The Holdfast plugin requires Flink 1.15 or later, but this is Flink " + EnvironmentInformation.getVersion());
         }
         if (!exists("org.apache.flink.runtime.leaderelection.LeaderElection")) {
             return "io.holdfast.flink.HaServicesV117";

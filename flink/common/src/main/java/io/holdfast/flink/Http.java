@@ -94,7 +94,7 @@ final class Http {
             String[] all = value.split(",");
             for (String each : all) {
                 if (!each.trim().equals(all[0].trim()) || !LENGTH.matcher(each.trim()).matches()) {
-                    throw new IOException("the answer has no sound length: " + shown(value));
+                    throw new IOException("the response has an invalid Content-Length: " + shown(value));
                 }
             }
             return Long.parseLong(all[0].trim());
@@ -125,14 +125,14 @@ final class Http {
             for (;;) {
                 int next = in.read();
                 if (next < 0) {
-                    throw new EOFException(total == 0 ? "the connection was closed without an answer" : "the answer was cut off");
+                    throw new EOFException(total == 0 ? "the connection was closed without a response" : "the response was truncated");
                 }
                 total++;
                 if (next == '\n') {
                     break;
                 }
                 if (--left[0] < 0) {
-                    throw new IOException("the answer's head has more than " + HEAD_MAX + " bytes");
+                    throw new IOException("the response header is larger than " + HEAD_MAX + " bytes");
                 }
                 line.append((char) next);
             }
@@ -151,20 +151,20 @@ final class Http {
                     return head;
                 }
             }
-            throw new IOException("more than " + INTERIM_MAX + " interim answers");
+            throw new IOException("more than " + INTERIM_MAX + " interim responses");
         }
 
         private Answer anyHead() throws IOException {
             int[] left = {HEAD_MAX};
             String status = line(left);
             if (!STATUS.matcher(status).matches()) {
-                throw new IOException("this is no answer of HTTP/1.1: " + shown(status));
+                throw new IOException("not an HTTP/1.1 response: " + shown(status));
             }
             Answer head = new Answer(Integer.parseInt(status.substring(9, 12)), status.charAt(7) != '0');
             for (String line = line(left); !line.isEmpty(); line = line(left)) {
                 int colon = line.indexOf(':');
                 if (colon < 1 || line.charAt(0) <= ' ' || line.charAt(colon - 1) <= ' ') {
-                    throw new IOException("this is no header: " + shown(line));
+                    throw new IOException("invalid response header: " + shown(line));
                 }
                 head.headers.merge(
                         line.substring(0, colon).toLowerCase(Locale.ROOT), line.substring(colon + 1).trim(), (one, more) -> one + ", " + more);
@@ -176,11 +176,11 @@ final class Http {
         Answer answer(Answer head) throws IOException {
             Body body = new Body(this, head);
             if (body.left > BODY_MAX) {
-                throw new IOException("an answer of " + body.left + " bytes, and at most " + BODY_MAX + " are taken");
+                throw new IOException("the response has " + body.left + " bytes, but at most " + BODY_MAX + " are accepted");
             }
             head.body = body.readNBytes(body.left >= 0 && !body.chunked ? (int) body.left : BODY_MAX + 1);
             if (head.body.length > BODY_MAX) {
-                throw new IOException("an answer of more than " + BODY_MAX + " bytes");
+                throw new IOException("the response is larger than " + BODY_MAX + " bytes");
             }
             return head;
         }
@@ -199,7 +199,7 @@ final class Http {
             this.in = in;
             String coding = head.headers.get("transfer-encoding");
             if (coding != null && !coding.equalsIgnoreCase("chunked")) {
-                throw new IOException("an answer with the transfer coding " + shown(coding) + ", which was not asked for");
+                throw new IOException("the response has the transfer coding " + shown(coding) + ", which was not requested");
             }
             this.chunked = coding != null && head.hasBody();
             this.left = chunked || !head.hasBody() ? 0 : head.length();
@@ -210,11 +210,11 @@ final class Http {
         private void nextChunk() throws IOException {
             int[] room = {HEAD_MAX};
             if (inChunk && !in.line(room).isEmpty()) {
-                throw new IOException("a chunk of the answer is longer than it says");
+                throw new IOException("a response chunk is longer than its declared size");
             }
             String size = in.line(room).split(";", 2)[0].trim();
             if (!CHUNK.matcher(size).matches()) {
-                throw new IOException("a chunk of the answer has no sound length: " + shown(size));
+                throw new IOException("a response chunk has an invalid size: " + shown(size));
             }
             left = Long.parseLong(size, 16);
             inChunk = true;
@@ -244,7 +244,7 @@ final class Http {
             }
             int n = in.in.read(to, offset, toTheEnd ? length : (int) Math.min(length, left));
             if (n < 0 && !toTheEnd) {
-                throw new EOFException("the answer was cut off");
+                throw new EOFException("the response was truncated");
             }
             left -= toTheEnd ? 0 : n;
             ended = n < 0 || left == 0 && !chunked;

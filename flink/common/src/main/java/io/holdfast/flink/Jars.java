@@ -45,14 +45,15 @@ final class Jars {
     private static boolean staysUntouched(Cluster cluster, Method method, Object[] arguments) {
         boolean all = method.getName().equals("cleanupAllData") || method.getName().equals(CLOSE_AND_CLEAN_UP);
         if (all && cluster.jarsAreNeeded()) {
-            LOG.warn("Holdfast: the job jars in high-availability.storageDir stay: jobs that can be brought back need them");
+            LOG.warn("Holdfast: the job JARs in high-availability.storageDir are kept, because jobs that can still be restored need them");
             return true;
         }
         if (!method.getName().startsWith("delete")) {
             return false;
         }
         if (cluster.leadership() == null) {
-            LOG.warn("Holdfast: the jars of job {} stay: this process does not lead any more, and the next leader may run it", arguments[0]);
+            LOG.warn("Holdfast: the JARs of job {} are kept: this process is no longer the "
+                    + "leader, and the next leader may run the job", arguments[0]);
             return true;
         }
         String id = String.valueOf(arguments[0]);

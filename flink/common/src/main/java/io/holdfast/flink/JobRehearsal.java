@@ -119,7 +119,7 @@ final class JobRehearsal {
     private static Object named(Object job, String setter) throws ReflectiveOperationException {
         JobID id = new JobID();
         job.getClass().getMethod(setter, JobID.class).invoke(job, id);
-        LOG.info("Holdfast: this standby rehearses the start of a job; {} does not exist and never runs", id);
+        LOG.info("Holdfast: this standby rehearses the start of a job; {} is a placeholder and never runs", id);
         return job;
     }
 

@@ -89,7 +89,7 @@ final class LeaderWatch {
                 if (pause == PAUSE_MAX_MS && !closed) {
                     cluster.client.warn("cannot watch the leader of " + cluster.path + ": " + e);
                 } else {
-                    LOG.debug("Holdfast: the watch of the leader map broke: {}", e.toString());
+                    LOG.debug("Holdfast: the watch of the leader map was interrupted: {}", e.toString());
                 }
             } finally {
                 open = null;

@@ -146,7 +146,7 @@ final class OwnedCheckpoint extends CompletedCheckpoint {
         }
 
         private void failed(Throwable failure, CompletableFuture<Void> last) {
-            LOG.warn("Holdfast: checkpoint {} of job {} at {} is not wholly deleted; it is tried again later",
+            LOG.warn("Holdfast: checkpoint {} of job {} at {} was not completely deleted; the deletion is retried later",
                     getCheckpointID(), getJobId(), getExternalPointer(), failure);
             discards.failed(getCheckpointID());
             last.completeExceptionally(failure);
@@ -156,7 +156,7 @@ final class OwnedCheckpoint extends CompletedCheckpoint {
             try {
                 location.disposeStorageLocation();
             } catch (IOException e) {
-                LOG.warn("Holdfast: the folder {} is left, something in it is not checkpoint {}'s: {}",
+                LOG.warn("Holdfast: the directory {} is kept, because it contains files that do not belong to checkpoint {}: {}",
                         getExternalPointer(), getCheckpointID(), e.toString());
             }
         }

@@ -63,7 +63,7 @@ final class Owner {
         }
         String host = environment.get("KUBERNETES_SERVICE_HOST");
         if (host == null || !Files.exists(ACCOUNT.resolve("token"))) {
-            LOG.info("Holdfast: whose JobManager this is is not told (holdfast.owner), so jobs left under its cluster-id are recovered");
+            LOG.info("Holdfast: this JobManager has no owner (holdfast.owner), so all jobs stored under its cluster-id are recovered");
             return NONE;
         }
         String server =
@@ -75,7 +75,7 @@ final class Owner {
 
     private static Owner checked(Owner owner) {
         if (Client.utf8(owner.id) > ID_MAX) {
-            throw new IllegalArgumentException("holdfast.owner has more than " + ID_MAX + " bytes");
+            throw new IllegalArgumentException("holdfast.owner is longer than " + ID_MAX + " bytes");
         }
         String shown = owner.name;
         while (Client.utf8(shown) > NAME_MAX) {
@@ -91,14 +91,14 @@ final class Owner {
         do {
             try (Search search = new Search(server, account)) {
                 Owner found = search.top(pod);
-                LOG.info("Holdfast: this JobManager is of {}", found);
+                LOG.info("Holdfast: this JobManager is owned by {}", found);
                 return checked(found);
             } catch (Refused e) {
                 why = e.getMessage();
                 break;
             } catch (IOException | RuntimeException e) {
                 why = e.toString();
-                LOG.debug("Holdfast: looking for the owner of pod {}", pod, e);
+                LOG.debug("Holdfast: looking up the owner of pod {}", pod, e);
             }
             if (Thread.currentThread().isInterrupted()) {
                 return NONE;
@@ -106,9 +106,9 @@ final class Owner {
             Client.sleep(500);
         } while (System.nanoTime() - end < 0);
         LOG.warn(
-                "Holdfast: it could not be found out whose JobManager this is, so jobs left under its cluster-id are recovered, whoever "
-                        + "left them: {}. Its service account has to be allowed to get pods and deployments (and replicasets) of its "
-                        + "namespace; or set holdfast.owner", why);
+                "Holdfast: cannot determine the owner of this JobManager, so all jobs stored under its cluster-id are recovered, including "
+                        + "those of other owners: {}. Allow its service account to get pods, deployments and replicasets in its namespace, "
+                        + "or set holdfast.owner", why);
         return NONE;
     }
 
@@ -205,7 +205,7 @@ final class Owner {
                 }
                 ref = above;
             }
-            throw new Refused("pod " + namespace + "/" + podName + " has more than " + STEPS_MAX + " owners one above the other");
+            throw new Refused("pod " + namespace + "/" + podName + " has more than " + STEPS_MAX + " levels of owners");
         }
 
         private Owner owner(String kind, String name, String uid) throws Refused {

@@ -107,7 +107,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
                         "It is not known whether " + kind + "/" + name + " was stored", e);
             }
             if (e.is("EXISTS")) {
-                throw new AlreadyExistException(kind + "/" + name + " exists with other content", e);
+                throw new AlreadyExistException(kind + "/" + name + " exists with different content", e);
             }
             if (e.is("NOT_FOUND") || e.is("CONFLICT")) {
                 throw new NotExistException(kind + "/" + name + ": " + e.getMessage(), e);
@@ -160,7 +160,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
 
     @Override
     public List<Tuple2<RetrievableStateHandle<T>, String>> getAllAndLock() {
-        throw new UnsupportedOperationException("Flink asks for the names, and then for each");
+        throw new UnsupportedOperationException("Flink lists the names and then reads each entry");
     }
 
     /** Graphs and checkpoints of all jobs while they are read side by side. */
@@ -301,14 +301,14 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
                     continue;
                 }
                 if (isApplicationStored(each.getValue())) {
-                    LOG.warn("Holdfast: {} {} can be read again. It is recovered together with its application {} when the "
-                            + "JobManager is started again", kind, name, each.getValue());
+                    LOG.warn("Holdfast: {} {} can be read again. It is recovered together with its application {} when the JobManager "
+                            + "restarts", kind, name, each.getValue());
                 } else if (endQuarantine(name)) {
                     recoverable.accept(JobID.fromHexString(name));
                 }
                 setAside.remove(name);
             } catch (Exception e) {
-                LOG.warn("Holdfast: {} {} is still set aside: {}", kind, name, e.toString());
+                LOG.warn("Holdfast: {} {} is still quarantined: {}", kind, name, e.toString());
             }
         }
     }
@@ -327,7 +327,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
 
     private void quarantine(String name, String reason) throws Exception {
         LOG.error(
-                "Holdfast: {} {} cannot be recovered and is quarantined; the other jobs go on. Its data are kept, and it is "
+                "Holdfast: {} {} cannot be recovered and is quarantined; other jobs are not affected. Its data is kept, and it is "
                         + "recovered when it can be read again. Reason: {}",
                 kind, name, reason);
         cluster.write(

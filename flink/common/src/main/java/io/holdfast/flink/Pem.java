@@ -39,25 +39,25 @@ final class Pem {
                     CertificateFactory.getInstance("X.509")
                             .generateCertificates(new ByteArrayInputStream(Files.readAllBytes(Path.of(file))));
             if (found.isEmpty()) {
-                throw new IOException(file + ": holds no certificate in PEM");
+                throw new IOException(file + ": contains no certificate in PEM format");
             }
             return found;
         } catch (GeneralSecurityException e) {
-            throw new IOException(file + ": holds no certificate in PEM: " + e.getMessage(), e);
+            throw new IOException(file + ": contains no certificate in PEM format: " + e.getMessage(), e);
         }
     }
 
     static PrivateKey key(String file) throws IOException {
         Matcher block = BLOCK.matcher(new String(Files.readAllBytes(Path.of(file)), StandardCharsets.ISO_8859_1));
         if (!block.find()) {
-            throw new IOException(file + ": holds no private key in PEM, or one with a password");
+            throw new IOException(file + ": contains no private key in PEM format, or the key is encrypted");
         }
         PKCS8EncodedKeySpec spec;
         try {
             byte[] der = Base64.getMimeDecoder().decode(block.group(2));
             spec = new PKCS8EncodedKeySpec(pkcs8(block.group(1), der));
         } catch (IllegalArgumentException | ArrayIndexOutOfBoundsException e) {
-            throw new IOException(file + ": the private key is damaged", e);
+            throw new IOException(file + ": the private key is corrupt", e);
         }
         for (String algorithm : ALGORITHMS) {
             try {
@@ -66,7 +66,7 @@ final class Pem {
                 /* of another kind, or one that this JDK does not know */
             }
         }
-        throw new IOException(file + ": the private key is neither RSA nor EC nor Ed25519");
+        throw new IOException(file + ": the private key is not an RSA, EC or Ed25519 key");
     }
 
     /** The JDK reads PKCS#8 only; the older forms go into it as they are. */
@@ -105,7 +105,7 @@ final class Pem {
             size = size << 8 | der[i] & 0xff;
         }
         if (size < 0 || size > der.length - start) {
-            throw new IllegalArgumentException("cut short");
+            throw new IllegalArgumentException("truncated");
         }
         return start + size;
     }

@@ -125,7 +125,7 @@ public final class Recovery {
             if (leftovers.isEmpty()) {
                 throw e;
             }
-            LOG.warn("Holdfast: {} half deleted checkpoint(s) of job {} do not fit the recovered ones and are left alone",
+            LOG.warn("Holdfast: {} partially deleted checkpoint(s) of job {} conflict with the recovered checkpoints and are kept",
                     leftovers.size(), id, e);
             leftovers = List.of();
             shared = registry.create(tracker, recovered);
@@ -157,7 +157,7 @@ public final class Recovery {
                 if (System.nanoTime() > deadline || Thread.currentThread().isInterrupted()) {
                     throw e;
                 }
-                LOG.warn("Holdfast: checkpoint {} of job {} could not be read, trying again: {}",
+                LOG.warn("Holdfast: checkpoint {} of job {} could not be read, retrying: {}",
                         entry.path("id"), job.job, e.toString());
                 Client.sleep(pause);
             }
@@ -218,11 +218,11 @@ public final class Recovery {
                 LOG.error("Holdfast: {}", message);
                 if (cluster.isApplication()) {
                     /* A redeployed job gets here. If it failed, the application would end; its next start recovers the graph. */
-                    cluster.exit("its next start tries the checkpoint again");
+                    cluster.exit("the checkpoint is retried at the next start");
                 }
                 throw new IOException(message, why);
             }
-            LOG.error("Holdfast: the job has ended, and files that only this checkpoint names are left: {}", message);
+            LOG.error("Holdfast: the job has ended, and files that only this checkpoint references are not deleted: {}", message);
         }
         for (Map.Entry<JsonNode, Unreadable> each : unreadable.entrySet()) {
             if (!each.getKey().hasNonNull("quarantined")) {
@@ -235,20 +235,20 @@ public final class Recovery {
     private String newestUnreadable(JobID job, JsonNode entry, Exception why) {
         return "the newest checkpoint " + entry.path("id") + " of job " + job + " at " + entry.path("pointer").asText("?")
                 + " cannot be read (" + (why != null ? why.getMessage() : entry.path("quarantined").asText())
-                + "). The job does not start without it: bring its files back"
+                + "). The job cannot start without it: restore its files"
                 + (cluster.allowOlder
-                        ? "; there is no older one that can be read"
-                        : ", or set " + HoldfastOptions.ALLOW_OLDER.key() + ": true to go on from the next older one");
+                        ? "; no older checkpoint is readable"
+                        : ", or set " + HoldfastOptions.ALLOW_OLDER.key() + ": true to resume from the next older checkpoint");
     }
 
     private void quarantine(JobState job, JsonNode entry, Exception why, boolean newest) throws IOException {
         LOG.error(
-                "Holdfast: checkpoint {} of job {} cannot be read and is quarantined; {}. Its entry and what is left of its "
-                        + "files at {} stay for people to look at. Reason: {}",
+                "Holdfast: checkpoint {} of job {} cannot be read and is quarantined; {}. Its entry and its remaining files at {} are kept "
+                        + "for inspection. Reason: {}",
                 entry.path("id"), job.job,
                 newest
-                        ? "an older one is taken, as " + HoldfastOptions.ALLOW_OLDER.key() + " says"
-                        : "the job goes on from a newer one",
+                        ? "an older checkpoint is used, because " + HoldfastOptions.ALLOW_OLDER.key() + " is true"
+                        : "the job resumes from a newer checkpoint",
                 entry.path("pointer").asText("?"), why.getMessage());
         try {
             job.call("POST", "/checkpoints/" + entry.path("id").asLong() + "/quarantine",
@@ -280,12 +280,12 @@ public final class Recovery {
                         job.discards.finished(id);
                     });
                 } else {
-                    LOG.warn("Holdfast: subsumed checkpoint {} of job {} cannot be read, its files are left: {}",
+                    LOG.warn("Holdfast: subsumed checkpoint {} of job {} cannot be read, so its files are kept: {}",
                             id, job.job, e.getMessage());
                 }
             } catch (IOException e) {
-                LOG.warn("Holdfast: subsumed checkpoint {} of job {} cannot be read now, its files are left until the next "
-                        + "recovery: {}", id, job.job, e.toString());
+                LOG.warn("Holdfast: subsumed checkpoint {} of job {} cannot be read now, so its "
+                        + "files are kept until the next recovery: {}", id, job.job, e.toString());
             }
         }
         return leftovers;
@@ -300,7 +300,7 @@ public final class Recovery {
                 files.delete(folder, false);
             }
         } catch (IOException | RuntimeException e) {
-            LOG.warn("Holdfast: the folder {} of a deleted checkpoint is left: {}",
+            LOG.warn("Holdfast: the directory {} of a deleted checkpoint could not be removed: {}",
                     entry.path("pointer").asText(), e.toString());
         }
     }
@@ -346,7 +346,7 @@ public final class Recovery {
             try {
                 why = Readers.outcome(each.getValue(), Math.max(0, deadline - System.nanoTime()));
             } catch (TimeoutException e) {
-                why = "the storage of its checkpoints has not answered within " + seconds + " s";
+                why = "the checkpoint storage did not respond within " + seconds + " s";
             }
             if (why != null) {
                 reasons.put(each.getKey(), why);
@@ -365,14 +365,14 @@ public final class Recovery {
         JobState job;
         synchronized (this) {
             if (kept.contains(id.toHexString())) {
-                LOG.error("Holdfast: the data of job {} are kept although Flink gave the job up: it could not be resumed "
-                        + "from its newest checkpoint, and its pointers may still be needed", id);
+                LOG.error("Holdfast: the HA data of job {} is kept although Flink abandoned the job: it could not be resumed from its "
+                        + "newest checkpoint, and its checkpoint pointers may still be needed", id);
                 return;
             }
             job = jobs.get(id);
         }
         if (job != null && !job.discards.await(LAST_DELETIONS)) {
-            LOG.warn("Holdfast: files of job {} are still being deleted after {} s; holdfastd deletes what will be left",
+            LOG.warn("Holdfast: files of job {} are still being deleted after {} s; holdfastd deletes any that remain",
                     id, LAST_DELETIONS.toSeconds());
         }
         if (job != null) {
@@ -393,8 +393,8 @@ public final class Recovery {
         for (String id : ids) {
             JsonNode answer = cluster.cleanUp("/jobs/" + id + "?trash=true").json();
             if (answer.hasNonNull("trash")) {
-                LOG.warn("Holdfast: the data of job {}, which could not be resumed from its newest checkpoint, are in the trash; to "
-                        + "bring them back: holdfast clusters undo {}", id, answer.get("trash").asText());
+                LOG.warn("Holdfast: the HA data of job {}, which could not be resumed from its newest checkpoint, is in the trash; to "
+                        + "restore it, run: holdfast clusters undo {}", id, answer.get("trash").asText());
             }
         }
         return !ids.isEmpty();

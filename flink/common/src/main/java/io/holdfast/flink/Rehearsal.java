@@ -95,6 +95,6 @@ final class Rehearsal {
     @Override
     public String toString() {
         return plans + " graphs and applications and " + checkpoints + " checkpoints read"
-                + (unreadable == null ? "" : ", others passed over, such as " + unreadable);
+                + (unreadable == null ? "" : ", others skipped, such as " + unreadable);
     }
 }

@@ -139,7 +139,7 @@ public final class ResultRecords<T> {
             return false;
         }
         if (state.equals("clean") && isOfAnotherDeployment(record.path("result"))) {
-            LOG.info("Holdfast: {} {} is of an earlier deployment, and is deleted", kind, id);
+            LOG.info("Holdfast: {} {} belongs to an earlier deployment and is deleted", kind, id);
             markClean(id, false);
             return false;
         }
@@ -162,7 +162,7 @@ public final class ResultRecords<T> {
         for (JsonNode each : cluster.read(cluster.path + "/" + kind + "?state=dirty").path(kind)) {
             String id = each.path("id").asText();
             if (each.hasNonNull("quarantined")) {
-                LOG.error("Holdfast: {} {} is quarantined, its clean-up does not go on: {}",
+                LOG.error("Holdfast: {} {} is quarantined, so its cleanup is not resumed: {}",
                         kind, id, each.path("quarantined").asText());
                 continue;
             }
@@ -170,8 +170,8 @@ public final class ResultRecords<T> {
                 results.add(mapper.treeToValue(each.path("result"), type));
             } catch (IOException | RuntimeException e) {
                 LOG.error(
-                        "Holdfast: {} {} cannot be read and is quarantined; the job is over and not started again, but its "
-                                + "clean-up does not go on by itself. The other jobs go on",
+                        "Holdfast: {} {} cannot be read and is quarantined; the job has ended and is not restarted, but its cleanup is not "
+                                + "resumed automatically. Other jobs are not affected",
                         kind, id, e);
                 ObjectNode body = Cluster.reason("cannot be read by this Flink: " + e.getMessage());
                 write(new Client.Call("POST", path(id) + "/quarantine").json(body), "quarantine of result " + id);

@@ -48,7 +48,7 @@ final class Security {
         tokenFile = file(configuration, HoldfastOptions.TOKEN_FILE);
         if ((certificateFile == null) != (keyFile == null)) {
             throw new IllegalConfigurationException(
-                    HoldfastOptions.CERTIFICATE_FILE.key() + " and " + HoldfastOptions.KEY_FILE.key() + " go together");
+                    HoldfastOptions.CERTIFICATE_FILE.key() + " and " + HoldfastOptions.KEY_FILE.key() + " must be set together");
         }
         try {
             filesSeen = stamps(caFile, certificateFile, keyFile);
@@ -125,7 +125,7 @@ final class Security {
         }
         String token = text(Files.readAllBytes(Path.of(tokenFile))).trim();
         if (!token.matches("[\\x21-\\x7e]+")) {
-            throw new IOException(tokenFile + ": holds no token, or more than one");
+            throw new IOException(tokenFile + ": must contain exactly one token");
         }
         authorization = "Bearer " + token;
     }
@@ -148,7 +148,7 @@ final class Security {
             if (!files.equals(filesSeen)) {
                 filesSeen = files;
                 load();
-                LOG.info("Holdfast: certificates were replaced and are in use from now on");
+                LOG.info("Holdfast: the changed certificates were reloaded");
             }
             String token = stamps(tokenFile);
             if (!token.equals(tokenSeen)) {
@@ -156,7 +156,7 @@ final class Security {
                 loadToken();
             }
         } catch (IOException e) {
-            LOG.warn("Holdfast: what was read before stays in use: {}", e.getMessage());
+            LOG.warn("Holdfast: the last valid credentials stay in use: {}", e.getMessage());
         }
         return authorization != null && !authorization.equals(before);
     }

@@ -106,7 +106,7 @@ final class Warmup {
             }
         } catch (Throwable e) { /* An error that nobody catches may end the JobManager: cluster.uncaught-exception-handling */
             if (!isOver) {
-                LOG.debug("Holdfast: this standby does not warm up any further", e);
+                LOG.debug("Holdfast: the warm-up of this standby has stopped", e);
             }
         }
     }
@@ -119,7 +119,7 @@ final class Warmup {
         try {
             rehearsal.run();
         } catch (Exception e) {
-            failure = ", until " + e;
+            failure = ", stopped by " + e;
         }
         if (!isOver) {
             LOG.debug("Holdfast: rehearsed a takeover in {} ms: {}{}", (System.nanoTime() - begin) / 1_000_000, rehearsal, failure);
@@ -143,7 +143,7 @@ final class Warmup {
         classes = new TakeoverClasses();
         if (classes.load(() -> isOver)) {
             isWarm = true;
-            LOG.info("Holdfast: {} loaded ahead in {} ms", classes, (System.nanoTime() - begin) / 1_000_000);
+            LOG.info("Holdfast: {} preloaded in {} ms", classes, (System.nanoTime() - begin) / 1_000_000);
         }
     }
 }

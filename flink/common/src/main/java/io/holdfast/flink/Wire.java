@@ -87,7 +87,7 @@ final class Wire extends Socket {
     private void await(int what) throws IOException {
         long now = System.nanoTime();
         if (deadline - now <= 0) {
-            throw new SocketTimeoutException("no answer in time");
+            throw new SocketTimeoutException("the response timed out");
         }
         try {
             if (key.interestOps() != what) {

@@ -63,7 +63,7 @@ class HttpTest {
     void interim_answers_are_passed_over() throws Exception {
         String interim = "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n";
         assertEquals("abc0123456789", body(next(input(interim + CHUNKED))));
-        refused("interim answers", interim.repeat(10) + CHUNKED);
+        refused("interim responses", interim.repeat(10) + CHUNKED);
     }
 
     @Test
@@ -97,13 +97,13 @@ class HttpTest {
     @Test
     void wrong_lengths_are_refused() {
         for (String length : List.of("-1", "+5", "abc", "", "5, 6", "5;5", "0x5", "99999999999999999999")) {
-            refused("no sound length", OK + "Content-Length: " + length + "\r\n\r\nhello");
+            refused("invalid Content-Length", OK + "Content-Length: " + length + "\r\n\r\nhello");
         }
         refused("at most", OK + "Content-Length: 999999999999\r\n\r\nhello");
         for (String size : List.of("", "x", "-3", "+3", "3 3", "fffffffffffffffff")) {
-            refused("no sound length", OK + "Transfer-Encoding: chunked\r\n\r\n" + size + "\r\nabc\r\n0\r\n\r\n");
+            refused("invalid size", OK + "Transfer-Encoding: chunked\r\n\r\n" + size + "\r\nabc\r\n0\r\n\r\n");
         }
-        refused("longer than it says", OK + "Transfer-Encoding: chunked\r\n\r\n2\r\nabc\r\n0\r\n\r\n");
+        refused("longer than its declared size", OK + "Transfer-Encoding: chunked\r\n\r\n2\r\nabc\r\n0\r\n\r\n");
         refused("transfer coding", OK + "Transfer-Encoding: gzip, chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n");
     }
 
@@ -113,9 +113,9 @@ class HttpTest {
         refused("'???'", "\u0015\u0003\u0001\r\n"); /* TLS */
         refused("HTTP/2", "HTTP/2 200\r\n\r\n");
         refused("HTTP/1.1 20", "HTTP/1.1 20\r\n\r\n");
-        refused("no header: 'x'", OK + "x\r\n\r\n");
-        refused("no header", OK + "Content-Length : 1\r\n\r\n1");
-        refused("no header", OK + "A: b\r\n Content-Length: 1\r\n\r\n1");
+        refused("invalid response header: 'x'", OK + "x\r\n\r\n");
+        refused("invalid response header", OK + "Content-Length : 1\r\n\r\n1");
+        refused("invalid response header", OK + "A: b\r\n Content-Length: 1\r\n\r\n1");
     }
 
     @Test

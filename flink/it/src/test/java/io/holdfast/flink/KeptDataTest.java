@@ -106,7 +106,7 @@ class KeptDataTest extends Leading {
             assertEquals(0, new ProcessBuilder("mkfifo", metadata.toString()).start().waitFor()); /* who opens it waits */
         }
         assertEquals(List.of(), List.copyOf(plans().getAllHandles()));
-        assertTrue(daemon.quarantined("graphs", new JobID(7, 0).toHexString()).contains("has not answered"));
+        assertTrue(daemon.quarantined("graphs", new JobID(7, 0).toHexString()).contains("did not respond"));
     }
 
     @Test
@@ -155,7 +155,7 @@ class KeptDataTest extends Leading {
         hide(1);
         leadAgain(HoldfastOptions.ALLOW_OLDER.key(), "true");
         IOException e = assertThrows(IOException.class, this::store);
-        assertTrue(e.getMessage().contains("no older one"), e.getMessage());
+        assertTrue(e.getMessage().contains("no older checkpoint"), e.getMessage());
         assertFalse(daemon.quarantinedCheckpoint(job(), 1));
         bringBack(1);
         assertEquals(1, store().getLatestCheckpoint().getCheckpointID());
