@@ -3,12 +3,12 @@ openapi: 3.0.3
 info:
   title: Holdfast
   version: '1'
-  description: What docs/reference/http-api.md explains, for machines. tests/rpc/test_openapi.py holds it against a running daemon.
+  description: Machine-readable description of the HTTP API. See docs/reference/http-api.md for the semantics.
   license: {name: Apache-2.0}
 paths:
   /v1/clusters/{ns}/{cluster}/sessions:
     post:
-      summary: Open a session; registers the cluster
+      summary: Open a session and register the cluster
       parameters:
       - name: ns
         in: path
@@ -20,7 +20,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -33,7 +33,7 @@ paths:
                   revision: {type: integer}
                   quarantine:
                     type: object
-                    description: what a former owner of the cluster left, set aside by this call
+                    description: The data of the cluster's previous owner, which this request quarantined.
                     required: [graphs, id, jobs, owner, owner_name]
                     properties:
                       id: {type: string}
@@ -44,7 +44,7 @@ paths:
                     additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -83,23 +83,23 @@ paths:
         schema: {type: string}
       - name: report
         in: query
-        description: increases with each renewal; a report that arrives after a later one is ignored
+        description: Increases with each renewal. A report that arrives after a later one is ignored.
         schema: {type: integer}
       - name: peer
         in: query
-        description: the session of the latest peer event
+        description: The session ID of the latest peer event.
         schema: {type: string}
       - name: probe
         in: query
-        description: the result of the latest probe of that peer
+        description: The result of the latest probe of that peer.
         schema: {type: string, enum: [none, replied, accepted, closed, refused, unreachable]}
       - name: lost_node_ms
         in: query
-        description: the leader steps down when it reaches neither the daemon nor that peer for this long
+        description: The leader steps down if it reaches neither the daemon nor that peer for this long.
         schema: {type: integer}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -109,13 +109,13 @@ paths:
                   remaining_ms: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/sessions/{sid}/events:
     get:
-      summary: Event stream of a session
+      summary: Stream the events of a session
       parameters:
       - name: ns
         in: path
@@ -131,15 +131,15 @@ paths:
         schema: {type: string}
       - name: rpc
         in: query
-        description: host:port of the JobManager's RPC service, for failure detection
+        description: The host:port of the JobManager's RPC service, for failure detection.
         schema: {type: string}
       - name: rpc_tls
         in: query
-        description: whether that service uses TLS
+        description: Whether the RPC service uses TLS.
         schema: {type: boolean}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/x-ndjson:
               schema:
@@ -149,7 +149,7 @@ paths:
                   event: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -171,7 +171,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -181,13 +181,13 @@ paths:
                   ended: {type: boolean}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/leader:
     get:
-      summary: The leader map
+      summary: Get the leader map
       parameters:
       - name: ns
         in: path
@@ -199,7 +199,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -221,13 +221,13 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/leader/watch:
     get:
-      summary: Stream of leader maps
+      summary: Stream changes of the leader map
       parameters:
       - name: ns
         in: path
@@ -239,7 +239,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/x-ndjson:
               schema:
@@ -261,7 +261,7 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -285,7 +285,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -295,7 +295,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -329,7 +329,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -339,13 +339,13 @@ paths:
                   removed: {type: boolean}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/graphs:
     get:
-      summary: graphs that can be recovered
+      summary: List recoverable job graphs
       parameters:
       - name: ns
         in: path
@@ -357,7 +357,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -378,7 +378,7 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -402,7 +402,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -414,7 +414,7 @@ paths:
                   digest: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -440,12 +440,12 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -468,7 +468,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -478,13 +478,13 @@ paths:
                   removed: {type: boolean}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/graphs/{id}/info:
     get:
-      summary: Size, digest and revision
+      summary: Get the size, digest and revision of a payload
       parameters:
       - name: ns
         in: path
@@ -500,7 +500,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -514,13 +514,13 @@ paths:
                   quarantined: {type: string, nullable: true}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/graphs/{id}/quarantine:
     post:
-      summary: Set a payload aside
+      summary: Quarantine a payload
       parameters:
       - name: ns
         in: path
@@ -538,7 +538,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -548,7 +548,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -564,7 +564,7 @@ paths:
               additionalProperties: true
   /v1/clusters/{ns}/{cluster}/applications:
     get:
-      summary: applications that can be recovered
+      summary: List recoverable applications
       parameters:
       - name: ns
         in: path
@@ -576,7 +576,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -597,7 +597,7 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -621,7 +621,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -633,7 +633,7 @@ paths:
                   digest: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -659,12 +659,12 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -687,7 +687,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -697,13 +697,13 @@ paths:
                   removed: {type: boolean}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/applications/{id}/info:
     get:
-      summary: Size, digest and revision
+      summary: Get the size, digest and revision of a payload
       parameters:
       - name: ns
         in: path
@@ -719,7 +719,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -733,13 +733,13 @@ paths:
                   quarantined: {type: string, nullable: true}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/applications/{id}/quarantine:
     post:
-      summary: Set a payload aside
+      summary: Quarantine a payload
       parameters:
       - name: ns
         in: path
@@ -757,7 +757,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -767,7 +767,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -801,7 +801,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -816,7 +816,7 @@ paths:
                   to: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -850,7 +850,7 @@ paths:
                 reserve: {type: integer}
               additionalProperties: true
     get:
-      summary: Checkpoints, discards and next id
+      summary: List checkpoints, discards and the next checkpoint ID
       parameters:
       - name: ns
         in: path
@@ -864,11 +864,11 @@ paths:
         in: path
         required: true
         schema: {type: string}
-      - {name: recent, in: query, schema: {type: boolean}, description: also what was committed since this replica leads}
-      - {name: others, in: query, schema: {type: boolean}, description: also the folders of jobs of the same id that other clusters have; not for JobManagers}
+      - {name: recent, in: query, schema: {type: boolean}, description: Also return the checkpoints committed since this replica became the leader.}
+      - {name: others, in: query, schema: {type: boolean}, description: Also return the directories of jobs with the same ID in other clusters. Not available to JobManagers.}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -942,12 +942,12 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
     delete:
-      summary: Clear the list
+      summary: Remove all checkpoints of a job
       parameters:
       - name: ns
         in: path
@@ -965,7 +965,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -975,13 +975,13 @@ paths:
                   removed: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/jobs/{job}/checkpoints/{id}:
     delete:
-      summary: Remove an entry; it becomes a discard
+      summary: Remove a checkpoint and record it as a discard
       parameters:
       - name: ns
         in: path
@@ -1003,7 +1003,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1013,13 +1013,13 @@ paths:
                   removed: {type: boolean}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/jobs/{job}/checkpoints/{id}/quarantine:
     post:
-      summary: Set an entry aside
+      summary: Quarantine a checkpoint
       parameters:
       - name: ns
         in: path
@@ -1041,7 +1041,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1051,7 +1051,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1067,7 +1067,7 @@ paths:
               additionalProperties: true
   /v1/clusters/{ns}/{cluster}/jobs/{job}/discards/done:
     post:
-      summary: Strike off finished discards
+      summary: Remove finished discards
       parameters:
       - name: ns
         in: path
@@ -1085,7 +1085,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1095,7 +1095,7 @@ paths:
                   struck: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1113,7 +1113,7 @@ paths:
               additionalProperties: true
   /v1/clusters/{ns}/{cluster}/jobs/{job}/counter/reserve:
     post:
-      summary: Reserve checkpoint ids
+      summary: Reserve checkpoint IDs
       parameters:
       - name: ns
         in: path
@@ -1131,7 +1131,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1142,7 +1142,7 @@ paths:
                   to: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1158,7 +1158,7 @@ paths:
               additionalProperties: true
   /v1/clusters/{ns}/{cluster}/jobs/{job}/counter/raise:
     post:
-      summary: Raise the next id
+      summary: Raise the next checkpoint ID
       parameters:
       - name: ns
         in: path
@@ -1176,7 +1176,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1186,7 +1186,7 @@ paths:
                   next_id: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1202,7 +1202,7 @@ paths:
               additionalProperties: true
   /v1/clusters/{ns}/{cluster}/results:
     get:
-      summary: Recorded results
+      summary: List results
       parameters:
       - name: ns
         in: path
@@ -1214,7 +1214,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1236,7 +1236,7 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1260,7 +1260,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1270,7 +1270,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1285,7 +1285,7 @@ paths:
                 result: {}
               additionalProperties: true
     get:
-      summary: One result
+      summary: Get a result
       parameters:
       - name: ns
         in: path
@@ -1301,7 +1301,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1316,13 +1316,13 @@ paths:
                   quarantined: {type: string, nullable: true}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/results/{id}/clean:
     post:
-      summary: Mark it clean
+      summary: Mark a result as clean
       parameters:
       - name: ns
         in: path
@@ -1340,7 +1340,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1350,7 +1350,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1366,7 +1366,7 @@ paths:
               additionalProperties: true
   /v1/clusters/{ns}/{cluster}/results/{id}/quarantine:
     post:
-      summary: Set a result aside
+      summary: Quarantine a result
       parameters:
       - name: ns
         in: path
@@ -1384,7 +1384,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1394,7 +1394,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1410,7 +1410,7 @@ paths:
               additionalProperties: true
   /v1/clusters/{ns}/{cluster}/application-results:
     get:
-      summary: Recorded results
+      summary: List results
       parameters:
       - name: ns
         in: path
@@ -1422,7 +1422,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1444,7 +1444,7 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1468,7 +1468,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1478,7 +1478,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1493,7 +1493,7 @@ paths:
                 result: {}
               additionalProperties: true
     get:
-      summary: One result
+      summary: Get a result
       parameters:
       - name: ns
         in: path
@@ -1509,7 +1509,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1524,13 +1524,13 @@ paths:
                   quarantined: {type: string, nullable: true}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/application-results/{id}/clean:
     post:
-      summary: Mark it clean
+      summary: Mark a result as clean
       parameters:
       - name: ns
         in: path
@@ -1548,7 +1548,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1558,7 +1558,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1574,7 +1574,7 @@ paths:
               additionalProperties: true
   /v1/clusters/{ns}/{cluster}/application-results/{id}/quarantine:
     post:
-      summary: Set a result aside
+      summary: Quarantine a result
       parameters:
       - name: ns
         in: path
@@ -1592,7 +1592,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1602,7 +1602,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1618,7 +1618,7 @@ paths:
               additionalProperties: true
   /v1/clusters/{ns}/{cluster}/jobs:
     get:
-      summary: Jobs of the cluster
+      summary: List the jobs of a cluster
       parameters:
       - name: ns
         in: path
@@ -1630,7 +1630,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1653,13 +1653,13 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/jobs/{job}:
     get:
-      summary: One job
+      summary: Get a job
       parameters:
       - name: ns
         in: path
@@ -1675,7 +1675,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1691,7 +1691,7 @@ paths:
                   discards: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1710,12 +1710,12 @@ paths:
         in: path
         required: true
         schema: {type: string}
-      - {name: trash, in: query, schema: {type: boolean}, description: "true: into the trash, also when the job's end is recorded"}
+      - {name: trash, in: query, schema: {type: boolean}, description: "If true, move the data to the trash even if the job's end is recorded."}
       - {$ref: '#/components/parameters/Session'}
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1726,13 +1726,13 @@ paths:
                   trash: {type: string, nullable: true}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}:
     get:
-      summary: One cluster
+      summary: Get a cluster
       parameters:
       - name: ns
         in: path
@@ -1744,7 +1744,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1769,7 +1769,7 @@ paths:
                   quarantines: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -1788,7 +1788,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1799,20 +1799,20 @@ paths:
                   trashed: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters:
     get:
-      summary: Registered clusters
+      summary: List registered clusters
       parameters:
-      - {name: limit, in: query, schema: {type: integer}, description: at most so many; 500 by default}
-      - {name: after, in: query, schema: {type: string}, description: "what the page before gave as next"}
-      - {name: match, in: query, schema: {type: string}, description: those whose namespace and name contain this; a blank stands for the slash between them}
+      - {name: limit, in: query, schema: {type: integer}, description: Maximum number of entries. The default is 500.}
+      - {name: after, in: query, schema: {type: string}, description: The value of next from the previous page.}
+      - {name: match, in: query, schema: {type: string}, description: Return only clusters whose namespace and name contain this text. A space matches the slash between them.}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1860,20 +1860,20 @@ paths:
                   next: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/leaders:
     get:
-      summary: Who leads which cluster
+      summary: List the leader of each cluster
       parameters:
-      - {name: limit, in: query, schema: {type: integer}, description: at most so many; 500 by default}
-      - {name: after, in: query, schema: {type: string}, description: "what the page before gave as next"}
-      - {name: match, in: query, schema: {type: string}, description: those whose namespace and name contain this; a blank stands for the slash between them}
+      - {name: limit, in: query, schema: {type: integer}, description: Maximum number of entries. The default is 500.}
+      - {name: after, in: query, schema: {type: string}, description: The value of next from the previous page.}
+      - {name: match, in: query, schema: {type: string}, description: Return only clusters whose namespace and name contain this text. A space matches the slash between them.}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -1894,18 +1894,18 @@ paths:
                         fence: {type: integer}
                         granted_ms: {type: integer}
                         waiting: {type: integer}
-                        rest: {type: string, nullable: true, description: "Flink's REST interface and web page, once the leader has published it"}
+                        rest: {type: string, nullable: true, description: "The address of Flink's REST API and web UI, once the leader has published it."}
                       additionalProperties: true
                   next: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/observed:
     get:
-      summary: One of them, with its jobs
+      summary: Get an observed cluster and its jobs
       parameters:
       - name: ns
         in: path
@@ -1917,7 +1917,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: what was seen of it
+          description: The recorded observations.
           content:
             application/json:
               schema:
@@ -1965,12 +1965,12 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
     delete:
-      summary: Forgets what was seen of it; no file is touched
+      summary: Delete the history of an observed cluster, but no files
       parameters:
       - name: ns
         in: path
@@ -1982,7 +1982,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable
+          description: Success. The write is durable.
           content:
             application/json:
               schema:
@@ -1993,13 +1993,13 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/jobs/{job}/observed:
     get:
-      summary: One of its jobs, with its newest checkpoints
+      summary: Get an observed job and its latest checkpoints
       parameters:
       - name: ns
         in: path
@@ -2015,7 +2015,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: what was seen of it
+          description: The recorded observations.
           content:
             application/json:
               schema:
@@ -2068,17 +2068,17 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/observed:
     get:
-      summary: Clusters whose jobs are looked at through their REST interface
+      summary: List the clusters that are observed through Flink's REST API
       parameters: []
       responses:
         '200':
-          description: a page of them
+          description: One page of clusters.
           content:
             application/json:
               schema:
@@ -2104,17 +2104,17 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/gc:
     get:
-      summary: What the daemon does about garbage
+      summary: Get the status of garbage collection
       parameters: []
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2145,13 +2145,13 @@ paths:
                     additionalProperties: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/roots:
     get:
-      summary: Everything that a job could be restored from
+      summary: List everything that a job could be restored from
       parameters:
       - name: limit
         in: query
@@ -2200,7 +2200,7 @@ paths:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/gc/jobs:
     get:
-      summary: The jobs whose checkpoints it looks after
+      summary: List the jobs that garbage collection tracks
       parameters:
       - name: limit
         in: query
@@ -2212,7 +2212,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2277,13 +2277,13 @@ paths:
                   next: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/jobs/{job}/gc:
     get:
-      summary: One of them
+      summary: Get the garbage collection status of a job
       parameters:
       - name: ns
         in: path
@@ -2299,7 +2299,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2356,13 +2356,13 @@ paths:
                     additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/jobs/{job}/gc/plan:
     post:
-      summary: Have a job's checkpoint folder judged
+      summary: Request a GC plan for a job's checkpoint directory
       parameters:
       - name: ns
         in: path
@@ -2378,7 +2378,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2388,13 +2388,13 @@ paths:
                   accepted: {type: boolean}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/jobs/{job}/gc/run:
     post:
-      summary: Have a job's checkpoint folder swept
+      summary: Request a sweep of a job's checkpoint directory
       parameters:
       - name: ns
         in: path
@@ -2410,7 +2410,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2420,7 +2420,7 @@ paths:
                   accepted: {type: boolean}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -2440,7 +2440,7 @@ paths:
       - {$ref: '#/components/parameters/Fence'}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2451,7 +2451,7 @@ paths:
                   revision: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -2467,7 +2467,7 @@ paths:
               additionalProperties: false
   /v1/clusters/{ns}/{cluster}/quarantines:
     get:
-      summary: What former owners of the cluster left
+      summary: List the quarantined data of a cluster's previous owners
       parameters:
       - name: ns
         in: path
@@ -2479,7 +2479,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2520,13 +2520,13 @@ paths:
                       additionalProperties: true
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/quarantines/{id}/adopt:
     post:
-      summary: Give it back to the cluster
+      summary: Adopt quarantined data into the cluster
       parameters:
       - name: ns
         in: path
@@ -2542,7 +2542,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2553,13 +2553,13 @@ paths:
                   application: {type: boolean}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/clusters/{ns}/{cluster}/quarantines/{id}/discard:
     post:
-      summary: Move it to the trash
+      summary: Move quarantined data to the trash
       parameters:
       - name: ns
         in: path
@@ -2575,7 +2575,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2585,17 +2585,17 @@ paths:
                   trash: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/trash:
     get:
-      summary: Soft-deleted job data
+      summary: List soft-deleted job data
       parameters: []
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2617,13 +2617,13 @@ paths:
                   next: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/trash/{id}/restore:
     post:
-      summary: Bring soft-deleted job data back
+      summary: Restore soft-deleted job data
       parameters:
       - name: id
         in: path
@@ -2631,7 +2631,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2642,20 +2642,20 @@ paths:
                   job: {type: string, nullable: true}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/audit:
     get:
-      summary: What was done by hand, when and by whom
+      summary: Get the audit trail of administrative actions
       parameters:
-      - {name: limit, in: query, schema: {type: integer}, description: at most so many; 500 by default}
-      - {name: after, in: query, schema: {type: string}, description: "what the page before gave as next"}
-      - {name: newest, in: query, schema: {type: integer}, description: begins so many entries before the end}
+      - {name: limit, in: query, schema: {type: integer}, description: Maximum number of entries. The default is 500.}
+      - {name: after, in: query, schema: {type: string}, description: The value of next from the previous page.}
+      - {name: newest, in: query, schema: {type: integer}, description: Start this many entries before the end.}
       responses:
         '200':
-          description: the newest 10,000, oldest first
+          description: The latest 10,000 entries, oldest first.
           content:
             application/json:
               schema:
@@ -2679,17 +2679,17 @@ paths:
                   next: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/orphans:
     get:
-      summary: Flink clusters that are not on Holdfast, as this replica's last look found them
+      summary: Get this replica's latest orphan scan of Flink clusters that do not use Holdfast
       parameters: []
       responses:
         '200':
-          description: all that were seen, with their verdicts
+          description: All clusters that the scan found, with their verdicts.
           content:
             application/json:
               schema:
@@ -2725,17 +2725,17 @@ paths:
                   pairs: {type: array, items: {type: string}}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/alerts:
     get:
-      summary: What this replica knows to be wrong now, and how its messages about it fare
+      summary: List this replica's current alerts and the status of its notifications
       parameters: []
       responses:
         '200':
-          description: all alerts, those that nobody has been told of included
+          description: All alerts, including those for which no notification was sent.
           content:
             application/json:
               schema:
@@ -2743,7 +2743,7 @@ paths:
                 required: [alerts, channels, dropped, enabled, leads, noted, replica]
                 properties:
                   enabled: {type: boolean}
-                  noted: {type: boolean, description: what was told is in the store}
+                  noted: {type: boolean, description: Whether the record of sent notifications is saved in the metadata store.}
                   leads: {type: boolean}
                   replica: {type: string}
                   dropped: {type: integer}
@@ -2780,18 +2780,18 @@ paths:
                       additionalProperties: false
                 additionalProperties: false
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/alerts/test:
     post:
-      summary: Sends a message that says it is a test
+      summary: Send a test notification
       parameters:
         - {name: channel, in: query, required: false, schema: {type: string}}
       responses:
         '200':
-          description: the outcome for each channel
+          description: The outcome for each channel.
           content:
             application/json:
               schema:
@@ -2813,22 +2813,22 @@ paths:
                       additionalProperties: false
                 additionalProperties: false
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /admission:
     post:
-      summary: The admission webhook of Kubernetes
+      summary: Handle a Kubernetes admission review
       parameters: []
       requestBody:
         required: true
         content:
           application/json:
-            schema: {type: object, description: an AdmissionReview of admission.k8s.io/v1, additionalProperties: true}
+            schema: {type: object, description: An AdmissionReview of admission.k8s.io/v1., additionalProperties: true}
       responses:
         '200':
-          description: an AdmissionReview with the answer
+          description: An AdmissionReview with the response.
           content:
             application/json:
               schema:
@@ -2840,17 +2840,17 @@ paths:
                   response: {type: object, additionalProperties: true}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /:
     get:
-      summary: The page of the status page
+      summary: Get the HTML of the status page
       parameters: []
       responses:
         '200':
-          description: the file
+          description: The file.
           headers:
             ETag: {schema: {type: string}}
             Content-Security-Policy: {schema: {type: string}}
@@ -2858,19 +2858,19 @@ paths:
             text/html:
               schema: {type: string}
         '304':
-          description: If-None-Match has named its ETag
+          description: The ETag matches If-None-Match.
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /ui/app.js:
     get:
-      summary: The script of the status page
+      summary: Get the script of the status page
       parameters: []
       responses:
         '200':
-          description: the file
+          description: The file.
           headers:
             ETag: {schema: {type: string}}
             Content-Security-Policy: {schema: {type: string}}
@@ -2878,19 +2878,19 @@ paths:
             text/javascript:
               schema: {type: string}
         '304':
-          description: If-None-Match has named its ETag
+          description: The ETag matches If-None-Match.
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /ui/style.css:
     get:
-      summary: The style sheet of the status page
+      summary: Get the style sheet of the status page
       parameters: []
       responses:
         '200':
-          description: the file
+          description: The file.
           headers:
             ETag: {schema: {type: string}}
             Content-Security-Policy: {schema: {type: string}}
@@ -2898,19 +2898,19 @@ paths:
             text/css:
               schema: {type: string}
         '304':
-          description: If-None-Match has named its ETag
+          description: The ETag matches If-None-Match.
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /ui/icon.svg:
     get:
-      summary: The icon of the status page
+      summary: Get the icon of the status page
       parameters: []
       responses:
         '200':
-          description: the file
+          description: The file.
           headers:
             ETag: {schema: {type: string}}
             Content-Security-Policy: {schema: {type: string}}
@@ -2918,19 +2918,19 @@ paths:
             image/svg+xml:
               schema: {type: string}
         '304':
-          description: If-None-Match has named its ETag
+          description: The ETag matches If-None-Match.
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/status:
     get:
-      summary: The replica
+      summary: Get the status of this replica
       parameters: []
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -2939,7 +2939,7 @@ paths:
                 properties:
                   name: {type: string}
                   address: {type: string}
-                  leads_since_ms: {type: integer, description: 0 when it does not lead}
+                  leads_since_ms: {type: integer, description: 0 if this replica is not the leader.}
                   now_ms: {type: integer}
                   version: {type: string}
                   commit: {type: string, description: 'the commit of the build: 12 hex digits, with "-dirty" if files were modified, or "unknown"'}
@@ -2950,8 +2950,8 @@ paths:
                   started_ms: {type: integer}
                   store: {type: string}
                   store_id: {type: string}
-                  store_made_ms: {type: integer, description: when the store was new and empty}
-                  store_error: {type: string, nullable: true, description: why the last call to the store failed}
+                  store_made_ms: {type: integer, description: When the metadata store was created.}
+                  store_error: {type: string, nullable: true, description: The error of the last failed request to the metadata store.}
                   election: {type: string}
                   sessions: {type: integer}
                   streams: {type: integer}
@@ -2961,29 +2961,29 @@ paths:
                   bytes: {type: integer}
                   probes:
                     type: object
-                    description: connected JobManagers, by whether this replica can probe their port; absent if session.proof-of-death is false
+                    description: Connected JobManagers, by whether this replica can probe their port. Absent if session.proof-of-death is false.
                     properties:
                       reachable: {type: integer}
                       unreachable: {type: integer}
                   door:
                     type: object
-                    description: where door.listen is set, the ZooKeeper clients there and the sessions of killed ones that were ended
+                    description: The number of ZooKeeper clients, and of sessions that were ended because their client crashed. Present if door.listen is set.
                     properties:
                       clients: {type: integer}
                       sessions_ended: {type: integer}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/step-down:
     post:
-      summary: The leading replica hands over to a standby
+      summary: Hand over the leadership to a standby
       parameters: []
       responses:
         '200':
-          description: it takes no more requests, and hands over when those it has are durable
+          description: The replica accepts no more requests, and hands over when its pending writes are durable.
           content:
             application/json:
               schema:
@@ -2993,28 +2993,28 @@ paths:
                   stepping_down: {type: boolean}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /v1/backup:
     post:
-      summary: All that is stored at one moment, as a file
+      summary: Download a consistent backup of the metadata store
       parameters: []
       responses:
         '200':
-          description: a backup (docs/internals/storage-format.md), whole only with the hash at its end
+          description: A backup (docs/internals/storage-format.md). It is complete only if it ends with its hash.
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
         default:
-          description: no backup; the status says what to do
+          description: An error. No backup is sent, and the status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /healthz:
     get:
-      summary: Alive; with ready, whether it serves
+      summary: Check liveness, and report readiness in the ready field
       parameters:
       - name: ready
         in: query
@@ -3022,7 +3022,7 @@ paths:
         schema: {type: string}
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -3032,17 +3032,17 @@ paths:
                   status: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /readyz:
     get:
-      summary: Serving
+      summary: Check readiness
       parameters: []
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             application/json:
               schema:
@@ -3052,22 +3052,22 @@ paths:
                   status: {type: string}
                 additionalProperties: true
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
   /metrics:
     get:
-      summary: Prometheus text
+      summary: Get metrics in the Prometheus text format
       parameters: []
       responses:
         '200':
-          description: done, and durable where it writes
+          description: Success. Any write is durable.
           content:
             text/plain:
               schema: {type: string}
         default:
-          description: not done; the status says what to do
+          description: An error. The status field identifies the cause.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}

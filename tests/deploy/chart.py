@@ -76,7 +76,7 @@ REFUSED = [
     ({"tls": {"enabled": False}}, "allowUnprotected"),
     ({"access": {"enabled": False}}, "allowUnprotected"),
     ({"orphans": {"enabled": True, "policy": "clean"}}, "persistence.enabled: orphans.policy clean"),
-    ({"webhook": {"enabled": True}}, "webhook.enabled: it needs orphans.enabled"),
+    ({"webhook": {"enabled": True}}, "webhook.enabled: requires orphans.enabled"),
     ({"tls": {"clientCertificateRequired": True}}, "tls.clientCaKey"),
     ({"serviceAccount": {"create": False}}, "serviceAccount.name"),
     ({"config": {"s3.secret-key": "x"}}, "s3.secret-key"),

@@ -29,7 +29,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- if .Values.serviceAccount.create -}}
 {{- default (include "holdfast.fullname" .) .Values.serviceAccount.name -}}
 {{- else -}}
-{{- required "serviceAccount.name: which one, when the chart creates none?" .Values.serviceAccount.name -}}
+{{- required "serviceAccount.name: required if serviceAccount.create is false" .Values.serviceAccount.name -}}
 {{- end -}}
 {{- end -}}
 
@@ -182,22 +182,22 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- /* What no schema can say. */ -}}
 {{- define "holdfast.check" -}}
 {{- if and (gt (int .Values.replicas) 1) (hasPrefix "file:" .Values.store.uri) -}}
-{{- fail "replicas: a file:// store serves one replica; give several of them an s3://, oss:// or hdfs:// store" -}}
+{{- fail "replicas: a file:// store supports only one replica; for more, use an s3://, oss:// or hdfs:// store" -}}
 {{- end -}}
 {{- if and (hasPrefix "file:" .Values.store.uri) (not .Values.persistence.enabled) -}}
 {{- fail "persistence.enabled: a file:// store without a volume is lost with its pod" -}}
 {{- end -}}
 {{- if and (not (and .Values.tls.enabled .Values.access.enabled)) (not .Values.allowUnprotected) -}}
-{{- fail "allowUnprotected: without tls.enabled and access.enabled whoever reaches the port is served; the daemon starts only when this is true" -}}
+{{- fail "allowUnprotected: must be true if tls.enabled or access.enabled is false, because the port is then unprotected" -}}
 {{- end -}}
 {{- if and .Values.orphans.enabled (ne .Values.orphans.policy "report") (not .Values.persistence.enabled) -}}
 {{- fail (printf "persistence.enabled: orphans.policy %s keeps its archives in a volume" .Values.orphans.policy) -}}
 {{- end -}}
 {{- if and .Values.webhook.enabled (not (and .Values.orphans.enabled .Values.tls.enabled)) -}}
-{{- fail "webhook.enabled: it needs orphans.enabled and tls.enabled" -}}
+{{- fail "webhook.enabled: requires orphans.enabled and tls.enabled" -}}
 {{- end -}}
 {{- if and .Values.tls.clientCertificateRequired (not .Values.tls.clientCaKey) -}}
-{{- fail "tls.clientCaKey: whose certificates are required?" -}}
+{{- fail "tls.clientCaKey: required if tls.clientCertificateRequired is true" -}}
 {{- end -}}
 {{- end -}}
 
