@@ -476,10 +476,10 @@ void hf_catalog_roots_restrict(struct hf_roots *roots, const char *patterns)
     /* The original messages name clusters. */
     if (roots->incomplete.status != HF_OK)
         hf_roots_fail(&shown, roots->incomplete.status,
-                      "the daemon cannot list all needed checkpoints; a user who may see all "
-                      "clusters gets the cause from GET /v1/roots");
+                      "the daemon cannot list all needed checkpoints; a user with access to all "
+                      "clusters can get the cause from GET /v1/roots");
     if (has_hidden)
-        hf_roots_not_checked(&shown, "the daemon's clusters that you may not see");
+        hf_roots_not_checked(&shown, "the daemon's clusters that you cannot access");
     if (roots->not_checked[0] != '\0')
         hf_roots_not_checked(&shown, "restore paths in job graphs that the daemon cannot parse");
     for (size_t i = 0; i < count; i++)

@@ -136,7 +136,7 @@ static bool directory_take(struct hf_keyspace ks, struct hf_collect_task *task)
     if (hf_collect_registered(ks, task->cluster, task->id, text))
         return hf_collect_task_root(task, HF_BYTES_OF_STRING(text));
     task->status = hf_error_set(&task->err, HF_NOT_FOUND,
-                                "the cluster has not told where its checkpoints are");
+                                "the cluster has not reported its checkpoint directory");
     return true;
 }
 
@@ -152,11 +152,11 @@ bool hf_collect_borrowers(struct hf_collect_task *task, struct hf_keyspace ks, c
     hf_borrowers_walk(&walk, ks, lender);
     while (hf_borrowers_next(&walk, &borrower)) {
         if (borrower.is_unreadable)
-            task->status = hf_error_set(
-                &task->err, HF_CORRUPT,
-                "job %s was started from a checkpoint of this one, and the entry of where its own "
-                "are cannot be read: all files stay until it completes its next one",
-                borrower.job);
+            task->status = hf_error_set(&task->err, HF_CORRUPT,
+                                        "job %s was restored from a checkpoint of this job, and "
+                                        "the entry with its checkpoint directory cannot be read: "
+                                        "all files are kept until it completes its next checkpoint",
+                                        borrower.job);
         if (borrower.root.size > 0 && !hf_collect_task_borrower(task, &borrower))
             return false;
     }
@@ -237,8 +237,8 @@ static bool discards_take(struct hf_keyspace ks, const char *prefix, uint64_t no
         bool has_files = info.pointer.size > 0;
         if (has_files && !directory_of(&info, &directory)) {
             hf_error_set(&task->err, HF_INVALID,
-                         "'%.*s' is in no folder of the job: it is not known whose files those "
-                         "are, and they stay",
+                         "'%.*s' is outside the job's directories: the owner of these files is "
+                         "unknown, so they are kept",
                          (int)(info.pointer.size < 300 ? info.pointer.size : 300),
                          (const char *)info.pointer.data);
             continue;

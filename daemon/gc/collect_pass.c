@@ -82,7 +82,7 @@ static bool mark_beside(struct hf_collect_pass *pass, bool only_anew)
         beside.arg = STAILQ_FIRST(&pass->tasks);
         status = hf_gc_beside_mark(&beside, &err);
         if (status != HF_OK && err.status == HF_OK)
-            hf_error_set(&err, status, "no memory for the jobs in the folder of %.300s",
+            hf_error_set(&err, status, "no memory for the jobs in the directory of %.300s",
                          first->root);
     }
     STAILQ_FOREACH(task, &pass->tasks, next) {

@@ -213,11 +213,11 @@ static enum hf_status need_fail(struct hf_collect_task *task, const struct hf_ne
     if (is_other)
         snprintf(task->shared_with, sizeof task->shared_with, "%s", root->cluster);
     if (need->kind == HF_NEEDED)
-        return hf_error_set(&task->err, HF_CONFLICT,
-                            "checkpoint %" PRIu64
-                            " is retained elsewhere as well: its files stay "
-                            "until it is given up there",
-                            discard);
+        return hf_error_set(
+            &task->err, HF_CONFLICT,
+            "checkpoint %" PRIu64
+            " is also retained elsewhere: its files are kept until it is released there",
+            discard);
     hf_need_text(need, why, sizeof why);
     if (!is_other || !task->hides_names)
         return hf_error_set(&task->err, HF_UNAVAILABLE, "not checked: a file is kept because %s",

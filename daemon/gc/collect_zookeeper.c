@@ -141,10 +141,10 @@ static enum hf_status directory_read(struct hf_collect_task *task, const struct 
     if (status != HF_OK || row.external == NULL || row.external[0] == '\0')
         status = hf_error_set(err, HF_UNAVAILABLE,
                               "checkpoint %" PRIu64
-                              " is retained, and %.300s %s: what it names is "
-                              "not known, so everything stays",
+                              " is retained, but %.300s %s: the files that it references are "
+                              "unknown, so all files are kept",
                               handle->checkpoint, handle->uri,
-                              row.file == HF_EV_MISSING ? "is gone" : "could not be read");
+                              row.file == HF_EV_MISSING ? "is missing" : "could not be read");
     else if (hf_collect_root(HF_BYTES_OF_STRING(row.external), task->id, &directory))
         snprintf(out, HF_GC_FILES_PATH_MAX, "%.*s", (int)directory.size,
                  (const char *)directory.data);
@@ -199,5 +199,5 @@ void hf_collect_zookeeper_roots_complete(struct hf_collect_task *task, struct hf
     }
     if (task->status == HF_OK && task->root == NULL)
         task->status = hf_error_set(&task->err, HF_NOT_FOUND,
-                                    "no retained checkpoint tells where the job's files are");
+                                    "no retained checkpoint shows the job's checkpoint directory");
 }

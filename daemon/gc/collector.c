@@ -347,10 +347,10 @@ static void heed_move(struct hf_collector *c, struct hf_collect_task *task)
     const struct hf_watched *w = hf_collector_find(c, task->cluster, task->id);
 
     if (task->what != HF_COLLECT_DISCARDS && w != NULL && hf_collector_met_on_door(c, w))
-        task->status = hf_error_set(
-            &task->err, HF_CONFLICT,
-            "a JobManager leads this job on Holdfast, and the port for ZooKeeper clients "
-            "(door.listen) has it as well: its folder is not swept as long as that is so");
+        task->status = hf_error_set(&task->err, HF_CONFLICT,
+                                    "this job has a leading JobManager that uses the plugin, and "
+                                    "also exists on the ZooKeeper-compatible endpoint "
+                                    "(door.listen): its directory is not swept while both exist");
 }
 
 /* Copies the facts of a task from the durable state. */
@@ -369,7 +369,7 @@ static void task_fill(struct hf_collector *c, struct hf_collect_task *task)
     else if (task->status == HF_OK && (task->root != NULL || task->is_on_door) &&
              !hf_state_dir_make(&c->state_dir, c->config->gc_state_dir, "gc"))
         task->status = hf_error_set(&task->err, HF_UNAVAILABLE,
-                                    "no temporary folder can be made; see gc.state-dir");
+                                    "cannot create a temporary directory; check gc.state-dir");
     task->state_dir = c->state_dir.path;
 }
 
@@ -604,12 +604,13 @@ enum hf_status hf_collector_ask(struct hf_collector *c, const char *cluster_path
 
     if (run && strcmp(c->config->gc_policy, "clean") != 0)
         return hf_error_set(err, HF_CONFLICT,
-                            "gc.policy is '%s': the daemon sweeps nothing; ask for a plan, or use "
-                            "`holdfast gc run`",
+                            "gc.policy is '%s', so the daemon does not sweep; request a plan, or "
+                            "use `holdfast gc run`",
                             c->config->gc_policy);
     if (w == NULL)
         return hf_error_set(err, HF_NOT_FOUND,
-                            "job %s is not looked after (yet): ask again in a moment", job);
+                            "job %s is not tracked by garbage collection (yet): retry in a moment",
+                            job);
     w->asked = true;
     w->asked_what = run ? HF_COLLECT_SWEEP : HF_COLLECT_PLAN;
     collector_kick(c);

@@ -203,7 +203,7 @@ class OnTheDoor(Scene):
         self.begin("clean")
         old, kept = self.scene()
         text = self.newest.read_bytes()
-        for change, words in ((self.newest.unlink, "is gone"), (lambda: self.newest.write_bytes(text[:-20]), "could not be read"),
+        for change, words in ((self.newest.unlink, "is missing"), (lambda: self.newest.write_bytes(text[:-20]), "could not be read"),
                               (lambda: self.znodes.node(f"{self.znodes.base}/jobs/{JOB}/checkpoints/{8:019}", b"what is this?"), "is not understood")):
             change()
             seen = self.ask("run")
@@ -223,7 +223,7 @@ class OnTheDoor(Scene):
         plugin = JobManager(daemon, "c1").wait_granted()
         self.assertEqual(plugin.commit(JOB, 5, pointer=f"file:{self.job}/chk-5")[0], 200)
         seen = wait_until(lambda: (now := self.ask("run"))["status"] != "OK" and now, 60, "the daemon to know of both")
-        self.assertIn("as long as that is so", seen["message"])
+        self.assertIn("not swept while both exist", seen["message"])
         self.assertEqual(plugin.daemon.call("DELETE", f"{plugin.base}/sessions/{plugin.sid}")[0], 200)
         done = wait_until(lambda: (now := self.ask("run"))["status"] == "OK" and now, 60, "the daemon to know that it has gone")
         self.assertLessEqual(done["files"], 1)
@@ -243,7 +243,7 @@ class OnTheDoor(Scene):
         self.assertEqual(plugin.daemon.call("DELETE", f"{plugin.base}/sessions/{plugin.sid}")[0], 200)
         (self.job / "chk-7" / "_metadata").unlink()
         there = self.there()
-        seen = wait_until(lambda: "a JobManager leads" not in str((now := self.ask("run"))["message"]) and now, 60, "the daemon to know of its end")
+        seen = wait_until(lambda: "has a leading JobManager" not in str((now := self.ask("run"))["message"]) and now, 60, "the daemon to know of its end")
         self.assertIn("is not there", str(seen["message"]))
         self.assertEqual(self.there(), there)
 

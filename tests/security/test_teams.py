@@ -79,7 +79,7 @@ class Checkpoints(Teams):
         self.assertEqual(ours.call("DELETE", f"/jobs/{JOB}/checkpoints/17")[0], 200)
         outcome = self.collected("a")
         self.assertEqual(outcome["status"], "CONFLICT")
-        self.assertIn("checkpoint 17 is retained elsewhere as well", outcome["message"])
+        self.assertIn("checkpoint 17 is also retained elsewhere", outcome["message"])
         self.assertNotIn("b/orders", str(outcome))
         self.assertIn('shared_with="b/orders"', self.daemon.log_text())
 
@@ -141,7 +141,7 @@ class Lists(Teams):
         for view in (reader, self.seen_by("ours")):
             page = view.call("GET", "/v1/roots")[1]
             self.assertNotIn("hidden", str(page))
-            self.assertIn("you may not see", page["not_checked"])
+            self.assertIn("you cannot access", page["not_checked"])
             self.assertEqual(sorted((root["checkpoint"], root["cluster"]) for root in page["roots"] if root["kind"] == "checkpoint"),
                              [(3, ""), (7, "a/orders")])
         complete = self.daemon.call("GET", "/v1/roots?limit=1")[1]
