@@ -80,7 +80,7 @@ class InTheDaemon(unittest.TestCase):
         self.server.expand()
         code, log = self.daemon().start(expect_failure=True)
         self.assertNotEqual(code, 0)
-        self.assertIn("overwrite meta/store", log)
+        self.assertIn("overwrite the existing object meta/store", log)
         self.assertEqual(self.server.overwritten, ["store/meta/store"])
         self.assertIn("store/meta/overwritten", self.server.objects)
 
@@ -127,7 +127,7 @@ class Doctor(DoctorTest):
             server.expand()
             finding, = self.check(server).of("store.probe")
         self.assertEqual(finding["state"], "FAIL")
-        self.assertIn("overwrite meta/store", finding["seen"])
+        self.assertIn("overwrite the existing object meta/store", finding["seen"])
 
 
 class GarbageCollection(InBucket):

@@ -77,7 +77,7 @@ class ExitCodes(unittest.TestCase):
                 with self.subTest(code=code):
                     told = run("-D", "listen=127.0.0.1:0", "-D", f"store=file://{folder}/new", *[word for each in settings for word in ("-D", each)])
                     self.assertEqual(told[0], code, told[1])
-                    self.assertRegex(manual, rf"(?m)(^|; ){code} ")
+                    self.assertRegex(manual, rf"(?m)^\.B {code}$")
 
 
 class NewStore(unittest.TestCase):
@@ -115,7 +115,7 @@ class Settings(unittest.TestCase):
         self.refused("session.ttl-min is greater", "-D", "session.ttl-min=20s", "-D", "session.ttl-max=10s")
         self.refused("is not a store URI that this build supports", "-D", "store=ftp://x")
         self.refused("is not supported by this build", "-D", "election=raft")
-        self.refused("none of debug, info, warn, error", "-D", "log.level=loud")
+        self.refused("not one of debug, info, warn, error", "-D", "log.level=loud")
         self.refused("is not key=value", "-D", "listen")
         self.refused("unknown option", "--nonsense")
 

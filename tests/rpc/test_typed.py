@@ -197,7 +197,7 @@ class Typed(unittest.TestCase):
         for arguments in (("jobs", "nosuch"), ("jobs", "IDLE"), ("jobs", "idle", "-n", "nosuch"), ("checkpoints", "nosuch", JOB)):
             with self.subTest(arguments=arguments):
                 self.assertIn("NOT_FOUND", self.cli(*arguments, code=4))
-        self.assertIn(f"job {'e' * 32} was not found", self.cli("checkpoints", "idle", "e" * 32, code=4))
+        self.assertIn("nothing is known of job", self.cli("checkpoints", "idle", "e" * 32, code=4))
 
     def test_an_empty_list_says_where_was_looked(self):
         with Daemon() as daemon:
@@ -569,7 +569,7 @@ class Settings(unittest.TestCase):
                 self.assertEqual(daemon.call("GET", "/v1/status")[1]["leader"], told.format(daemon.port))
 
     def test_a_colon_wants_quotes(self):
-        self.assertIn("put it in quotes", self.printed("store: memory:", code=2))
+        self.assertIn("must be put in quotes", self.printed("store: memory:", code=2))
         self.assertIn('store: "memory:"', self.printed('store: "memory:"'))
 
     def test_the_environment_stands_between_file_and_command_line(self):

@@ -298,7 +298,8 @@ HF_TEST(blob_guard, keeps_in_mind_that_an_old_name_was_overwritten)
     let_through = 1; /* the copy hides it from then on */
     cr_assert(hf_blob_guard_is_due(guard));
     cr_assert_eq(guard_ask(), HF_INVALID);
-    cr_assert_not_null(strstr(answer_error.text, "overwrite meta/store"), "%s", answer_error.text);
+    cr_assert_not_null(strstr(answer_error.text, "overwrite the existing object meta/store"), "%s",
+                       answer_error.text);
     cr_assert(hf_blob_guard_is_due(guard));
     cr_assert_eq(guard_ask(), HF_INVALID);
     cr_assert_not_null(strstr(answer_error.text, HF_BLOB_GUARD_FOUND_NAME), "%s",

@@ -259,7 +259,7 @@ HF_TEST(oss_store, judges_each_answer_to_a_put)
         {{ERROR("403", "SecondLevelDomainForbidden")}, 1, HF_UNAVAILABLE, "oss.address-style"},
         {{ERROR("404", "NoSuchBucket")}, 1, HF_UNAVAILABLE, "check the bucket in 'store'"},
         {{ERROR("400", "InvalidArgument")}, 1, HF_UNAVAILABLE, "check oss.region"},
-        {{ANSWER("404", "<html>not found</html>")}, 1, HF_UNAVAILABLE, "an OSS server?"},
+        {{ANSWER("404", "<html>not found</html>")}, 1, HF_UNAVAILABLE, "is an OSS server"},
         {{ANSWER("403",
                  "<Error><Code>AccessDenied</Code><Message>use it</Message>"
                  "<Endpoint>oss-cn-beijing.aliyuncs.com</Endpoint></Error>")},

@@ -227,7 +227,7 @@ HF_TEST(owners, the_first_that_names_itself_is_recorded_and_keeps_what_is_there)
 HF_TEST(owners, another_one_is_not_let_in_while_a_job_manager_lives)
 {
     first_owners_cluster();
-    refused(come(&second, false, ID), HF_CONFLICT, "whose JobManager jm-1 lives");
+    refused(come(&second, false, ID), HF_CONFLICT, "whose JobManager jm-1 is running");
     cr_assert_eq(own("graphs/"), 2);
     leave();
     comes(&second, ID, HF_OWNER_QUARANTINED);
