@@ -48,6 +48,8 @@ static int restore(struct hf_cli *cli, struct hf_ha_place *place, const char *na
         return code;
     if (hf_orphans_undo(orphans, name, &done, &err) != HF_OK)
         return hf_cli_fail(&err);
+    if (done.not_checked.status != HF_OK)
+        hf_cli_warn("not checked: %s", done.not_checked.text);
     return hf_cli_orphans_done(cli, &done, dry ? "would restore" : "restored");
 }
 
@@ -113,5 +115,5 @@ const struct hf_cli_command hf_command_orphans_undo = {
     .exits = {{4, "the archive does not exist"},
               {5,
                "the archive is of another server or was already undone, or a name is in use again"},
-              {10, "the archive is corrupt, or a restored job's checkpoint is missing"}},
+              {10, "the archive is corrupt, or a restored job cannot be recovered"}},
 };

@@ -21,7 +21,7 @@
 #include "cli/common/synthetic_client.h"
 #include "cli/ha/ha_migration.h"
 #include "cli/ha/undo.h"
-#include "maintenance/migrate/checkpoint_files.h"
+#include "maintenance/storage/checkpoint_files.h"
 #include "maintenance/migrate/repair.h"
 
 #include <inttypes.h>

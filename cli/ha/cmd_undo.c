@@ -216,6 +216,19 @@ static json_t *find_archive(const struct hf_cli *cli, const char *id,
     return manifest;
 }
 
+/* "<ID>.part" is an archive or a note that was not completed, even if it has a manifest. */
+static bool is_incomplete(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    const char *name = slash != NULL ? slash + 1 : path;
+    const char *suffix = strrchr(name, '.');
+    char id[HF_GC_ID_SIZE];
+
+    return suffix != NULL && strcmp(suffix, ".part") == 0 &&
+           snprintf(id, sizeof id, "%.*s", (int)(suffix - name), name) < (int)sizeof id &&
+           hf_gc_store_id_is_valid(id);
+}
+
 static int undo_run(struct hf_cli *cli)
 {
     char archive[HF_GC_FILES_PATH_MAX];
@@ -224,6 +237,12 @@ static int undo_run(struct hf_cli *cli)
     bool is_ours;
     json_auto_t *manifest = find_archive(cli, id, archive, &is_ours);
 
+    if (is_incomplete(id))
+        return hf_cli_refuse(
+            HF_NOT_FOUND,
+            "there is nothing to undo: the command that wrote %.500s was "
+            "interrupted before it changed anything. You can delete that directory",
+            id);
     if (manifest != NULL)
         return undo_archive(cli, archive, manifest, is_ours);
     if (strchr(id, '/') != NULL)
@@ -269,6 +288,8 @@ const struct hf_cli_command hf_command_undo = {
     .examples = {{"undo 20261223T171500Z-04d2 --dry-run", "Show what would be restored"},
                  {"undo 20261223T171500Z-04d2", "Undo the operation"}},
     .exits = {{4, "the ID is unknown"},
-              {5, "a name is in use again, or the cluster has run since"},
-              {10, "the archive is corrupt"}},
+              {5,
+               "a name is in use again, the cluster has run since, or the source of an import "
+               "cannot recover a job"},
+              {10, "the archive is corrupt, or a restored job cannot be recovered"}},
 };

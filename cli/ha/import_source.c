@@ -2,7 +2,6 @@
 
 #include "cli/common/client.h"
 #include "cli/common/output.h"
-#include "maintenance/migrate/checkpoint_files.h"
 #include "maintenance/migrate/job_start.h"
 
 #include <string.h>
@@ -55,9 +54,11 @@ enum hf_status hf_import_source_describe(const struct hf_import_source *source,
             !hf_import_moved(m, start.directory, moved) || strcmp(moved, start.directory) != 0;
         bool was_read = json_array_size(json_object_get(job, "checkpoints")) > 0 ||
                         json_object_get(job, "restore_metadata") != NULL;
-        if (strchr(start.directory, '/') != NULL && (was_read || is_moved))
-            json_array_append_new(checkpoints, json_pack("{s:s, s:b}", "directory", start.directory,
-                                                         "moved", is_moved));
+        if (strchr(start.directory, '/') != NULL && (was_read || is_moved) &&
+            !hf_export_has_ended(m->archive.manifest, job, false))
+            json_array_append_new(checkpoints,
+                                  json_pack("{s:s, s:s, s:b}", "job", hf_cli_text(job, "id", ""),
+                                            "directory", start.directory, "moved", is_moved));
     }
     *out = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*, s:O}", "backend", source->home.backend,
                      "store", source->home.store, "cluster", source->home.cluster, "namespace",
@@ -224,27 +225,6 @@ enum hf_status hf_import_source_finish(struct hf_import_source *source, const ch
 
 /* ----------------------------------------------------------------------------- restoring */
 
-/* The undo moves the copies of moved checkpoints to the trash, so their originals must be known to
- * be intact. */
-static enum hf_status check_checkpoints(struct hf_import_source *source, const json_t *described,
-                                        struct hf_error *err)
-{
-    const json_t *checkpoint;
-    size_t i;
-
-    json_array_foreach(json_object_get(described, "checkpoints"), i, checkpoint)
-    {
-        const char *directory = hf_cli_text(checkpoint, "directory", "");
-        enum hf_status status =
-            hf_checkpoint_is_whole(&source->place.sources->orphans.places, directory, err);
-        if (status == HF_NOT_FOUND || status == HF_CORRUPT ||
-            (status != HF_OK && json_is_true(json_object_get(checkpoint, "moved"))))
-            return hf_error_wrap(err, HF_CONFLICT, "checkpoint %.300s is not known to be intact",
-                                 directory);
-    }
-    return HF_OK;
-}
-
 static enum hf_status restore_objects(struct hf_import_source *source, const char *note,
                                       bool look_only, struct hf_error *err)
 {
@@ -303,8 +283,6 @@ enum hf_status hf_import_source_restore(struct hf_import_source *source,
     if (!hf_import_note_is_of(described, &source->home))
         status = hf_error_set(err, HF_CONFLICT, "the options lead to %.300s instead",
                               source->home.store);
-    if (status == HF_OK && look_only)
-        status = check_checkpoints(source, described, err);
     if (status == HF_OK)
         status = source->place.kind == HF_HA_HOLDFAST
                      ? restore_to_daemon(source, note, look_only, err)

@@ -43,8 +43,8 @@ bool hf_import_source_is_partial(const struct hf_import_source *source, const ch
 HF_MUST_USE enum hf_status hf_import_source_finish(struct hf_import_source *source,
                                                    const char *note, struct hf_error *err);
 
-/* Restores what hf_import_source_remove has deleted. HF_CONFLICT: the jobs could not be recovered
- * at the source afterwards. */
+/* Restores what hf_import_source_remove has deleted. HF_CONFLICT: the source has other state, or
+ * its archive is missing. */
 HF_MUST_USE enum hf_status hf_import_source_restore(struct hf_import_source *source,
                                                     const struct hf_archive *note, bool look_only,
                                                     struct hf_error *err);

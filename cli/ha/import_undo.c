@@ -9,6 +9,7 @@
 #include "cli/common/contexts.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
+#include "cli/ha/import_recovery.h"
 #include "cli/ha/import_source.h"
 #include "cli/ha/import_target.h"
 #include "cli/ha/undo.h"
@@ -92,8 +93,10 @@ static void open_source_of_copy(struct undo *u)
     if (status == HF_OK)
         return;
     hf_ha_place_close(&u->source.place);
-    hf_cli_warn("not checked: whether a job at the import's source needs the imported files: %s",
-                why.text);
+    hf_cli_warn(
+        "not checked: whether the import's source still has the jobs, or needs the imported files: "
+        "%s",
+        why.text);
 }
 
 static bool has_files(const struct hf_import *m)
@@ -109,6 +112,11 @@ static bool has_files(const struct hf_import *m)
     return false;
 }
 
+static bool has_source(const struct undo *u)
+{
+    return u->is_note && json_object_get(u->target.import.archive.manifest, "source") != NULL;
+}
+
 static enum hf_status take_source(struct undo *u, struct hf_error *err)
 {
     if (HF_MUTANT(migrate_undo_forgets_source))
@@ -117,9 +125,20 @@ static enum hf_status take_source(struct undo *u, struct hf_error *err)
         u->restores_source = !hf_import_note_has(u->path, "returned");
         return open_source(u, err);
     }
-    if (has_files(&u->target.import))
+    if (has_files(&u->target.import) || has_source(u))
         open_source_of_copy(u);
     return HF_OK;
+}
+
+/* If the source remains as it is and the target has no HA metadata, the undo deletes no job. */
+static enum hf_status check_source(struct undo *u, struct hf_error *err)
+{
+    bool is_present = !u->restores_source && u->source.place.sources != NULL;
+
+    if (!has_source(u) || (!u->restores_source && u->target.import.created == 0) ||
+        HF_MUTANT(migrate_undo_trusts_source))
+        return HF_OK;
+    return hf_import_check_source(&u->target, is_present ? &u->source : NULL, err);
 }
 
 /* The named sources, and the HA stores that the note names. */
@@ -163,8 +182,12 @@ static enum hf_status check_objects(struct undo *u, struct hf_error *err)
 {
     const struct hf_import_target *t = &u->target;
     enum hf_status status = remove_objects(u, true, err);
+    /* An import of ended jobs alone writes no znode. */
+    bool is_empty = t->place.kind == HF_HA_ZOOKEEPER &&
+                    json_array_size(json_object_get(t->import.plan, "jobs")) == 0 &&
+                    json_array_size(json_object_get(t->import.plan, "applications")) == 0;
 
-    if (status != HF_OK || t->import.created > 0 || u->step == HF_IMPORT_BEGUN ||
+    if (status != HF_OK || t->import.created > 0 || is_empty || u->step == HF_IMPORT_BEGUN ||
         u->step == HF_IMPORT_UNDOING || HF_MUTANT(undo_of_nothing_removes))
         return status;
     return hf_error_set(
@@ -258,6 +281,7 @@ static int undo_run(struct undo *u)
     char warning[HF_HA_SCOPE_SIZE + 64];
     char scope[HF_HA_SCOPE_SIZE];
     struct hf_error err = {0};
+    bool lacks_source = false;
     int code = 0;
     enum hf_status status = hf_import_step_last(m, &u->step, &err);
 
@@ -271,6 +295,10 @@ static int undo_run(struct undo *u)
         status = check_objects(u, &err);
     if (status == HF_OK)
         status = take_source(u, &err);
+    if (status == HF_OK) {
+        status = check_source(u, &err);
+        lacks_source = status == HF_CONFLICT;
+    }
     if (status == HF_OK && u->restores_source) {
         status = hf_import_source_restore(&u->source, &m->archive, true, &err);
         snprintf(warning, sizeof warning, "the undo first restores the HA metadata of %s",
@@ -293,7 +321,10 @@ static int undo_run(struct undo *u)
     hf_import_files_release(&m->files);
     if (code != 0)
         return code;
-    return status == HF_OK ? hf_import_target_report(t, result) : hf_cli_fail(&err);
+    code = status == HF_OK ? hf_import_target_report(t, result) : hf_cli_fail(&err);
+    if (lacks_source)
+        hf_import_print_remedy(t);
+    return code;
 }
 
 int hf_cli_import_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *path)

@@ -103,14 +103,21 @@ static void connection_init(struct connection *c, struct hf_cli *cli, const char
 
 /* ------------------------------------------------------------------------ the operations */
 
+enum hf_status hf_cli_daemon_read(struct hf_cli *cli, const char *path, struct hf_export *x,
+                                  json_t **out_head, struct hf_error *err)
+{
+    struct connection c;
+
+    connection_init(&c, cli, path);
+    return hf_export_daemon(&c.daemon, x, out_head, err);
+}
+
 enum hf_status hf_cli_daemon_export(struct hf_cli *cli, const char *path, struct hf_export *x,
                                     json_t **out_head, struct hf_error *err)
 {
-    struct connection c;
     enum hf_status status = hf_ha_daemon_rests(cli, path, NULL, err);
 
-    connection_init(&c, cli, path);
-    return status == HF_OK ? hf_export_daemon(&c.daemon, x, out_head, err) : status;
+    return status == HF_OK ? hf_cli_daemon_read(cli, path, x, out_head, err) : status;
 }
 
 enum hf_status hf_cli_daemon_import_check(struct hf_cli *cli, const char *path, struct hf_import *m,

@@ -16,6 +16,10 @@ HF_MUST_USE enum hf_status hf_export_make(struct hf_cli *cli, struct hf_ha_place
 HF_MUST_USE enum hf_status hf_cli_daemon_export(struct hf_cli *cli, const char *path,
                                                 struct hf_export *x, json_t **out_head,
                                                 struct hf_error *err);
+/* As hf_cli_daemon_export, but also while a JobManager runs. */
+HF_MUST_USE enum hf_status hf_cli_daemon_read(struct hf_cli *cli, const char *path,
+                                              struct hf_export *x, json_t **out_head,
+                                              struct hf_error *err);
 HF_MUST_USE enum hf_status hf_cli_daemon_import_check(struct hf_cli *cli, const char *path,
                                                       struct hf_import *m, struct hf_error *err);
 /* Writes the state and reads it back, as the leader of the cluster. */

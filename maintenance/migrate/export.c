@@ -10,7 +10,8 @@
 #include "maintenance/migrate/export.h"
 
 #include "backends/common/json_buf.h"
-#include "maintenance/migrate/checkpoint_files.h"
+#include "base/mutant.h"
+#include "maintenance/storage/checkpoint_files.h"
 #include "maintenance/migrate/flink_version.h"
 #include "maintenance/migrate/job_start.h"
 #include "gc/formats/java.h"
@@ -63,6 +64,21 @@ const json_t *hf_json_find_id(const json_t *list, const json_t *entry)
             return item;
     }
     return NULL;
+}
+
+bool hf_export_has_ended(const json_t *manifest, const json_t *item, bool is_application)
+{
+    const json_t *result;
+    size_t i;
+
+    json_array_foreach(json_object_get(manifest, "results"), i, result)
+    {
+        if (json_equal(json_object_get(result, "id"), json_object_get(item, "id")) &&
+            json_is_true(json_object_get(result, "application")) == is_application &&
+            json_is_object(json_object_get(result, "result")))
+            return !HF_MUTANT(migrate_revives_ended_job);
+    }
+    return false;
 }
 
 /* The index that the next file of the archive gets. */

@@ -71,6 +71,10 @@ HF_MUST_USE enum hf_status hf_export_end(struct hf_export *x, json_t *head, bool
  * is not compared, because an import may have rewritten it. */
 bool hf_export_is_same(const json_t *a, const json_t *b);
 
+/* Whether the "results" of a manifest or a plan have the result of this job or application. Flink
+ * does not run it again, even if its job graph still exists. */
+bool hf_export_has_ended(const json_t *manifest, const json_t *item, bool is_application);
+
 /* The item of a list that has the same "id" as `entry`, or NULL. */
 const json_t *hf_json_find_id(const json_t *list, const json_t *entry);
 

@@ -260,10 +260,26 @@ static enum hf_status refuse_legacy(struct hf_error *err)
                         "write; start each job at the target from its newest checkpoint instead");
 }
 
+/* The job graph of an ended job or application is never imported, because only its result keeps
+ * Flink from running it. */
+static bool has_ended(struct hf_import *m, const json_t *from, bool is_application)
+{
+    if (!hf_export_has_ended(m->archive.manifest, from, is_application))
+        return false;
+    hf_import_warn(m, "%s %s has ended, and is not recovered at the target",
+                   is_application ? "application" : "job", hf_json_text(from, "id"));
+    return true;
+}
+
 /* Plans a job. Copies are used only if every checkpoint has one: a job with some of its
- * checkpoints would begin from an old one. */
+ * checkpoints would begin from an old one. Holdfast receives the checkpoints of an ended job with its
+ * result, so that the next JobManager can finish the job's cleanup. */
 static enum hf_status plan_job(struct hf_import *m, const json_t *from, struct hf_error *err)
 {
+    bool is_ended = has_ended(m, from, false);
+
+    if (is_ended && !is_ours(m))
+        return HF_OK;
     const json_t *checkpoints = json_object_get(from, "checkpoints");
     json_t *job = json_pack("{s:O, s:O, s:O, s:n, s:n, s:[]}", "id", json_object_get(from, "id"),
                             "name", json_object_get(from, "name"), "counter",
@@ -286,7 +302,8 @@ static enum hf_status plan_job(struct hf_import *m, const json_t *from, struct h
         status = refuse_legacy(err);
     if (status == HF_OK && sets_restore_path)
         status = plan_restore(m, from, job, &start, err);
-    else if (status == HF_OK && json_array_size(checkpoints) == 0 && start.directory[0] != '\0')
+    else if (status == HF_OK && !is_ended && json_array_size(checkpoints) == 0 &&
+             start.directory[0] != '\0')
         status = plan_restore_path(m, from, job, start.directory, err);
     json_array_foreach(checkpoints, i, checkpoint)
     {
@@ -294,7 +311,7 @@ static enum hf_status plan_job(struct hf_import *m, const json_t *from, struct h
             status =
                 plan_checkpoint(m, checkpoint, copies, json_object_get(job, "checkpoints"), err);
     }
-    if (status == HF_OK)
+    if (status == HF_OK && !is_ended)
         status = plan_payload(m, json_object_get(from, "plan"),
                               m->is_flink_1 ? "submittedJobGraph" : "submittedExecutionPlan",
                               sets_restore_path ? &start : NULL, job, err);
@@ -366,6 +383,8 @@ static enum hf_status plan_state(struct hf_import *m, struct hf_error *err)
 static enum hf_status plan_application(struct hf_import *m, const json_t *from,
                                        struct hf_error *err)
 {
+    if (has_ended(m, from, true))
+        return HF_OK;
     json_t *application = json_pack("{s:O}", "id", json_object_get(from, "id"));
 
     if (json_array_append_new(json_object_get(m->plan, "applications"), application) != 0)
@@ -383,8 +402,8 @@ static enum hf_status plan_results(struct hf_import *m, struct hf_error *err)
     if (json_array_size(results) > 0 && !is_ours(m))
         hf_import_warn(
             m,
-            "results of jobs that have ended are not written to Flink's result store: such a "
-            "job has no plan, and is not started again");
+            "the results of ended jobs are not written to Flink's job result store, so an "
+            "application that submits such a job again may run it again");
     return json_object_set(m->plan, "results", results) == 0 ? HF_OK : no_memory(err);
 }
 

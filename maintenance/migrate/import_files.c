@@ -3,7 +3,7 @@
 #include "maintenance/migrate/import.h"
 
 #include "backends/common/json_buf.h"
-#include "maintenance/migrate/checkpoint_files.h"
+#include "maintenance/storage/checkpoint_files.h"
 #include "maintenance/migrate/import_record.h"
 #include "maintenance/roots/locations.h"
 #include "gc/sweep/plan.h"

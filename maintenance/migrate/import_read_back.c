@@ -54,6 +54,8 @@ static enum hf_status compare_job(const struct hf_import *m, const json_t *sourc
     struct hf_job_start before;
     struct hf_job_start after;
 
+    if (hf_export_has_ended(m->archive.manifest, source, false))
+        return has_plan(target) ? differs("the end of job", id, err) : HF_OK;
     if (!has_plan(source) && json_array_size(checkpoints) == 0)
         return HF_OK; /* only a counter, which an export from Holdfast omits */
     if (target == NULL || has_plan(source) != has_plan(target))
@@ -103,13 +105,14 @@ enum hf_status hf_import_read_back(const struct hf_import *m, const struct hf_ex
 
     json_array_foreach(json_object_get(source, "jobs"), i, item)
     {
-        has_graph = has_graph || has_plan(item);
+        has_graph = has_graph || (has_plan(item) && !hf_export_has_ended(source, item, false));
         if (status == HF_OK)
             status = compare_job(m, item, x, err);
     }
     json_array_foreach(json_object_get(source, "applications"), i, item)
     {
-        if (status == HF_OK && hf_json_find_id(x->applications, item) == NULL)
+        if (status == HF_OK && hf_json_find_id(x->applications, item) == NULL &&
+            !hf_export_has_ended(source, item, true))
             status = differs("the application", hf_json_text(item, "id"), err);
     }
     json_array_foreach(json_object_get(source, "results"), i, item)

@@ -15,7 +15,7 @@
 
 #include "backends/common/json_buf.h"
 #include "maintenance/orphans/change_set.h"
-#include "maintenance/migrate/checkpoint_files.h"
+#include "maintenance/storage/checkpoint_files.h"
 #include "gc/paths.h"
 
 #include <inttypes.h>

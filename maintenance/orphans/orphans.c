@@ -24,6 +24,7 @@
 #include "backends/kubernetes/kubernetes_names.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "maintenance/orphans/recovery.h"
 #include "maintenance/sources/flink_files.h"
 
 #include <errno.h>
@@ -753,10 +754,12 @@ enum hf_status hf_orphans_clean(struct hf_orphans *o, size_t index, struct hf_or
                             hf_verdict_sentence(verdict->kind));
     if (check_more_roots(&o->settings, err) != HF_OK)
         return err->status;
-    return clean(o, evidence, &index,
-                 manifest_head(evidence, hf_verdict_name(verdict->kind), o->settings.keeps_files,
-                               reasons_of(verdict)),
-                 done, err);
+    json_t *head = manifest_head(evidence, hf_verdict_name(verdict->kind), o->settings.keeps_files,
+                                 reasons_of(verdict));
+    json_t *jars = hf_recovery_list_jars(&o->places, evidence);
+    if (jars != NULL)
+        json_object_set_new(head, "jars", jars);
+    return clean(o, evidence, &index, head, done, err);
 }
 
 enum hf_status hf_orphans_remove_moved(struct hf_orphans *o, const struct hf_evidence *evidence,
@@ -898,40 +901,42 @@ static enum hf_status check_unused(struct hf_orphans *o, const struct hf_cleanup
     return status;
 }
 
-/* The archive contains no checkpoint, so one may have been deleted since the clean-up. Only these
- * verdicts prove that no file was missing before. */
+/* The archive contains neither checkpoints nor user JARs, so they may have been deleted since the
+ * clean-up. Only with these verdicts was no pointer broken before. */
 static enum hf_status check_restored(struct hf_orphans *o, const struct hf_cleanup *c,
-                                     struct hf_error *err)
+                                     struct hf_error *not_checked, struct hf_error *err)
 {
     struct hf_observation seen = {0};
     const struct hf_evidence *evidence = NULL;
+    json_auto_t *needs = json_array();
+    struct hf_error why = {0};
     enum hf_status status = HF_OK;
 
-    if (strncmp(hf_json_text(c->archive.manifest, "verdict"), "leftover-would-", 15) != 0 ||
-        observe_archived(o, c, &seen, &evidence, NULL) != HF_OK)
-        evidence = NULL;
-    for (size_t i = 0; status == HF_OK && evidence != NULL && i < evidence->count_pointer; i++) {
-        const struct hf_ev_pointer *pointer = &evidence->rows_pointer[i];
-        if (hf_ev_pointer_is_broken(pointer))
-            status = hf_error_set(
-                err, HF_CORRUPT,
-                "the HA metadata was restored, but job %s cannot be recovered: "
-                "%.200s is missing or incomplete. Undo its deletion too, or run "
-                "'holdfast repair'",
-                pointer->job,
-                pointer->metadata == HF_EV_MISSING ? pointer->external : pointer->path);
-    }
+    if (strncmp(hf_json_text(c->archive.manifest, "verdict"), "leftover-would-", 15) != 0)
+        return HF_OK;
+    if (observe_archived(o, c, &seen, &evidence, &why) != HF_OK ||
+        (evidence != NULL && hf_recovery_add_observed(&o->places, evidence, needs, &why) != HF_OK))
+        hf_error_set(not_checked, why.status, "whether the jobs can be recovered: %.400s",
+                     why.text);
+    json_array_extend(needs, json_object_get(c->archive.manifest, "jars"));
+    if (evidence != NULL && hf_recovery_check(&o->places, needs, not_checked, &why) != HF_OK)
+        status = hf_error_set(err, HF_CORRUPT,
+                              "the HA metadata was restored, but %.350s. Undo the file's deletion "
+                              "too, or run 'holdfast repair' if the job has an older checkpoint",
+                              why.text);
     hf_observation_release(&seen);
     return status;
 }
 
-static enum hf_status undo(struct hf_orphans *o, struct hf_cleanup *c, struct hf_error *err)
+static enum hf_status undo(struct hf_orphans *o, struct hf_cleanup *c, struct hf_orphans_done *done,
+                           struct hf_error *err)
 {
     enum hf_status status = hf_archive_has(&c->archive, "undone") ? HF_OK : check_unused(o, c, err);
 
     if (status == HF_OK)
         status = hf_cleanup_undo(c, err);
-    return status == HF_OK && !c->look_only ? check_restored(o, c, err) : status;
+    return status == HF_OK && !c->look_only ? check_restored(o, c, &done->not_checked, err)
+                                            : status;
 }
 
 /* Finishes the clean-up of a cluster that was cut short; with cluster NULL, brings back what the
@@ -955,7 +960,7 @@ static enum hf_status from_archive(struct hf_orphans *o, const char *cluster, co
         if (status == HF_OK)
             status = check_root(o, &c, err);
         if (status == HF_OK)
-            status = cluster != NULL ? hf_cleanup_run(&c, true, err) : undo(o, &c, err);
+            status = cluster != NULL ? hf_cleanup_run(&c, true, err) : undo(o, &c, done, err);
         tell(done, &c);
         hf_archive_release(&c.archive);
     }

@@ -146,6 +146,8 @@ struct hf_orphans_done {
     /* Files that stay because another cluster may need them, and why; "": none do. */
     uint64_t left;
     char left_why[384];
+    /* Why an undo could not check that a job can be recovered. HF_OK: it could. */
+    struct hf_error not_checked;
     /* It finished a clean-up that was cut short. */
     bool resumed;
     /* The archive's folder; "" if nothing was touched. */

@@ -274,7 +274,145 @@ class Kills(ImportScenario):
             self.assert_recoverable(self.kubernetes)
 
 
+class EndedJobs(ImportScenario):
+    """JOB_B was cancelled, and the JobManager stopped before it had deleted the job graph."""
+
+    def end_on(self, store):
+        if store is self.daemon:
+            job = PluginJob(self, "orders", JOB_B, self.cp1)
+            job.complete(1)
+            job.session.call("PUT", f"/results/{JOB_B}", {"result": {"id": JOB_B}})
+            job.suspend()
+        else:
+            self.store_job(store, "orders", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+            self.storage.write(f"{self.storage.ha_directory}/job-result-store/orders/{JOB_B}_DIRTY.json", json.dumps({"result": {"id": JOB_B}}).encode())
+
+    def check_move(self, source, target):
+        self.suspended_on(source)
+        self.end_on(source)
+        moved = self.succeed(*self.import_(source, target, "--move", "--storage-dir", self.uri(f"{self.storage.root}/ha2")))
+        self.check(f"job {JOB_B} has ended" in moved.output, "the ended job was not reported")
+        self.assert_recoverable(target)
+        self.check(JOB_B not in [job_id for job_id, job in target.jobs("orders").items() if job.has_graph], "the cancelled job would be recovered")
+        self.check(not source.jobs("orders"), "the source was not deleted")
+        self.succeed("undo", self.undo_id(moved))
+        self.assert_recoverable(source)
+
+    def test_move_of_an_ended_job_to_another_storage_directory(self):
+        self.check_move(self.kubernetes, self.zookeeper)
+
+    def test_move_of_an_ended_job_to_holdfast(self):
+        self.check_move(self.kubernetes, self.daemon)
+
+    def test_move_of_an_ended_job_from_holdfast(self):
+        self.check_move(self.daemon, self.zookeeper)
+
+    def test_move_of_a_cluster_with_only_an_ended_job(self):
+        for target in (self.zookeeper, self.daemon):
+            self.reset()
+            self.end_on(self.kubernetes)
+            moved = self.succeed(*self.import_(self.kubernetes, target, "--move"))
+            self.check(not any(job.has_graph for job in target.jobs("orders").values()), "the cancelled job would be recovered")
+            self.succeed("undo", self.undo_id(moved))
+            self.check(self.kubernetes.jobs("orders"), "the source was not restored")
+
+
+class Recovery(ImportScenario):
+    """An undo checks that the job can be recovered from what it restores or leaves."""
+
+    def clean(self, *options):
+        self.prepare("orphans", "list", "--no-rest", *options)
+        self.clock.advance(wall=HOUR)
+        return self.undo_id(self.prepare("orphans", "clean", "orders", "--no-rest", *options))
+
+    def assert_refused(self, note, target):
+        result = self.holdfast("undo", note)
+        self.check(result.code == 5 and JOB_A in result.output and "To delete" in result.output, "the undo was not refused with the job and a remedy")
+        self.assert_recoverable(target)
+        return result
+
+    def test_undo_of_a_copy_whose_source_was_cleaned(self):
+        self.suspended_on_kubernetes_ha()
+        note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, *self.copy_to_cp2())))
+        cleanup = self.clean()
+        self.assert_refused(note, self.daemon)
+        self.prepare("undo", cleanup)
+        self.succeed("undo", note)
+        self.assert_recoverable(self.kubernetes)
+
+    def test_undo_of_a_copy_whose_original_files_are_gone(self):
+        for source, target in ((self.kubernetes, self.daemon), (self.daemon, self.zookeeper)):
+            self.reset()
+            self.suspended_on(source)
+            note = self.undo_id(self.prepare(*self.import_(source, target, *self.copy_to_cp2())))
+            shutil.rmtree(self.cp1)
+            self.assert_refused(note, target)
+
+    def test_undo_of_a_copy_whose_source_has_run_since(self):
+        checkpoint, shared = self.suspended_on_kubernetes_ha()
+        note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, *self.copy_to_cp2())))
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2, [shared]))
+        self.kubernetes.put("orders", JOB_A, 1, None)
+        shutil.rmtree(checkpoint)
+        self.succeed("undo", note)
+        self.check(not self.daemon.jobs("orders") and not self.copies(), "the undo is incomplete")
+
+    def test_the_commands_of_a_refused_undo_delete_the_target(self):
+        for target in (self.daemon, self.zookeeper):
+            self.reset()
+            self.suspended_on_kubernetes_ha()
+            note = self.undo_id(self.prepare(*self.import_(self.kubernetes, target)))
+            self.kubernetes.drop("orders")
+            remedy = self.assert_refused(note, target).output
+            if target is self.daemon:
+                self.check("`holdfast import ARCHIVE --undo" in remedy, "the command was not named")
+                self.succeed("import", self.export(target), "--undo", "--to", "holdfast", "--cluster-id", "orders")
+            else:
+                self.check("`holdfast orphans clean" in remedy, "the command was not named")
+                self.clean(*target.options, "--standalone")
+            self.check(not target.jobs("orders"), "the job is still at the target")
+
+    def test_undo_of_a_move_whose_old_jar_is_gone(self):
+        self.suspended_on_kubernetes_ha()
+        jar, other = self.jar("orders", f"job_{JOB_A}"), f"{self.storage.root}/ha2"
+        note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.zookeeper, "--move", "--storage-dir", self.uri(other))))
+        shutil.rmtree(f"{self.storage.ha_directory}/orders")
+        self.assert_refused(note, self.zookeeper)
+        self.succeed(*self.import_(self.zookeeper, self.kubernetes, "--move", "--storage-dir", self.uri(self.storage.ha_directory)))
+        self.assert_exist(jar)
+
+    def check_undo_of_a_cleanup(self, lost):
+        cleanup = self.clean()
+        os.remove(lost)
+        result = self.holdfast("undo", cleanup)
+        self.check(result.code == 10 and f"job {JOB_A}" in result.output, "the undo does not report that the job cannot be recovered")
+        self.check(self.kubernetes.jobs("orders"), "the HA metadata was not restored")
+
+    def test_undo_of_a_cleanup_without_a_claimed_file(self):
+        claimed = self.state_file(f"{self.cp1}/{JOB_B}/shared")
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp2}/{JOB_A}", 9, [claimed]))
+        self.check_undo_of_a_cleanup(claimed)
+
+    def test_undo_of_a_cleanup_without_the_restore_path(self):
+        self.suspended_on_holdfast()
+        self.prepare(*self.import_(self.daemon, self.kubernetes, "--move"))
+        self.check_undo_of_a_cleanup(f"{self.cp1}/{JOB_A}/chk-1/_metadata")
+
+    def test_undo_of_a_cleanup_without_the_jar(self):
+        self.suspended_on_kubernetes_ha()
+        self.check_undo_of_a_cleanup(self.jar("orders", f"job_{JOB_A}"))
+
+
 class Undo(ImportScenario):
+    def test_undo_of_a_note_that_was_not_completed(self):
+        """The import was killed after it had written the manifest, and before it renamed the directory."""
+        self.suspended_on_kubernetes_ha()
+        note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.zookeeper)))
+        self.zookeeper.drop("orders")
+        os.rename(note, f"{note}.part")
+        result = self.attempt("undo", f"{note}.part")
+        self.check(result.code == 4 and "nothing to undo" in result.output, "the undo does not report that the import changed nothing")
+
     def test_undo_of_an_import_after_the_job_has_run(self):
         checkpoint, shared = self.suspended_on_kubernetes_ha()
         imported = self.prepare(*self.import_(self.kubernetes, self.daemon, *self.copy_to_cp2()))

@@ -1,7 +1,7 @@
 /* Goes through the files that a `_metadata` names and looks for each. A relative path
  * is below the checkpoint's folder; inline state is no file; a part of a merged file
  * needs that file up to the end of the part. */
-#include "maintenance/migrate/checkpoint_files.h"
+#include "maintenance/storage/checkpoint_files.h"
 
 #include "maintenance/storage/file_source.h"
 

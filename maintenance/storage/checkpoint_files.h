@@ -1,7 +1,7 @@
-/* maintenance/migrate/checkpoint_files.h: the files that a checkpoint's `_metadata` names, and
+/* maintenance/storage/checkpoint_files.h: the files that a checkpoint's `_metadata` names, and
  * whether they are all there. */
-#ifndef HF_MAINTENANCE_MIGRATE_CHECKPOINT_FILES_H
-#define HF_MAINTENANCE_MIGRATE_CHECKPOINT_FILES_H
+#ifndef HF_MAINTENANCE_STORAGE_CHECKPOINT_FILES_H
+#define HF_MAINTENANCE_STORAGE_CHECKPOINT_FILES_H
 
 #include "maintenance/storage/files_by_uri.h"
 

@@ -1,0 +1,180 @@
+#include "maintenance/orphans/recovery.h"
+
+#include "backends/common/json_buf.h"
+#include "base/mutant.h"
+#include "maintenance/storage/checkpoint_files.h"
+#include "maintenance/sources/job_graph.h"
+
+#include <string.h>
+
+enum hf_status hf_recovery_add(json_t *needs, json_t *need, struct hf_error *err)
+{
+    return json_array_append_new(needs, need) == 0
+               ? HF_OK
+               : hf_error_set(err, HF_NO_MEMORY, "no memory for the files of a job");
+}
+
+enum hf_status hf_recovery_add_directory(json_t *needs, const char *job, const char *directory,
+                                         struct hf_error *err)
+{
+    return strchr(directory, '/') != NULL
+               ? hf_recovery_add(needs, json_pack("{s:s, s:s}", "job", job, "directory", directory),
+                                 err)
+               : HF_OK;
+}
+
+/* ------------------------------------------------------------------------- HA metadata */
+
+/* NULL: the job has no checkpoint. */
+static const struct hf_ev_pointer *newest_of(const struct hf_evidence *evidence, const char *job)
+{
+    const struct hf_ev_pointer *newest = NULL;
+
+    for (size_t i = 0; i < evidence->count_pointer; i++) {
+        const struct hf_ev_pointer *row = &evidence->rows_pointer[i];
+        if (row->kind == HF_EV_CHECKPOINT && !row->marked && strcmp(row->job, job) == 0 &&
+            (newest == NULL || row->checkpoint > newest->checkpoint))
+            newest = row;
+    }
+    return newest;
+}
+
+/* A job graph that cannot be read is reported by the check of its own file. */
+static enum hf_status add_restore_path(struct hf_files_by_uri *places,
+                                       const struct hf_ev_pointer *row, json_t *needs,
+                                       struct hf_error *err)
+{
+    hf_auto_buf struct hf_buf graph = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    struct hf_job_start start = {0};
+
+    if (row->file == HF_EV_THERE && !HF_MUTANT(recovery_skips_restore_path) &&
+        hf_files_by_uri_read(places, row->path, &graph, NULL) == HF_OK)
+        hf_job_start_of_graph(hf_buf_bytes(&graph), &start);
+    return hf_recovery_add_directory(needs, row->job, start.directory, err);
+}
+
+enum hf_status hf_recovery_add_observed(struct hf_files_by_uri *places,
+                                        const struct hf_evidence *evidence, json_t *needs,
+                                        struct hf_error *err)
+{
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < evidence->count_pointer; i++) {
+        const struct hf_ev_pointer *row = &evidence->rows_pointer[i];
+        if (row->marked)
+            continue;
+        const struct hf_ev_pointer *newest = newest_of(evidence, row->job);
+        /* The observation has replaced the size of a truncated file by its present size. */
+        uint64_t size = row->file == HF_EV_SHORT ? row->file_size + 1 : 0;
+        status = hf_recovery_add(
+            needs,
+            json_pack("{s:s, s:s, s:I, s:b}", "job", row->job, "uri", row->path, "size",
+                      (json_int_t)size, "graph", row->kind != HF_EV_CHECKPOINT),
+            err);
+        if (status == HF_OK && (row == newest || row->metadata == HF_EV_MISSING))
+            status = hf_recovery_add_directory(needs, row->job, row->external, err);
+        else if (status == HF_OK && newest == NULL && row->kind != HF_EV_POINTER_APPLICATION)
+            status = add_restore_path(places, row, needs, err);
+    }
+    return status;
+}
+
+/* --------------------------------------------------------------------------- user JARs */
+
+bool hf_recovery_is_jar_of(const char *name, const char *id)
+{
+    const char *separator = strchr(name, '_');
+    size_t size = strlen(id);
+
+    return separator != NULL && strncmp(separator + 1, id, size) == 0 &&
+           separator[size + 1] == '/' && !HF_MUTANT(recovery_skips_jars);
+}
+
+struct listing {
+    const struct hf_evidence *evidence;
+    json_t *jars;
+    char directory[HF_GC_FILES_PATH_MAX];
+};
+
+static enum hf_status on_blob(void *arg, const struct hf_gc_entry *entry)
+{
+    const struct listing *l = arg;
+
+    for (size_t i = 0; entry->kind == HF_GC_FILE && i < l->evidence->count_pointer; i++) {
+        const struct hf_ev_pointer *row = &l->evidence->rows_pointer[i];
+        if (row->kind != HF_EV_CHECKPOINT && !row->marked &&
+            hf_recovery_is_jar_of(entry->path, row->job))
+            return hf_recovery_add(l->jars,
+                                   json_pack("{s:s, s:o, s:I, s:b}", "job", row->job, "uri",
+                                             json_sprintf("%s/%s", l->directory, entry->path),
+                                             "size", (json_int_t)entry->size, "required", 1),
+                                   NULL);
+    }
+    return HF_OK;
+}
+
+json_t *hf_recovery_list_jars(struct hf_files_by_uri *places, const struct hf_evidence *evidence)
+{
+    const struct hf_ev_cluster *cluster = &evidence->cluster;
+    json_auto_t *jars = json_array();
+    struct listing l = {.evidence = evidence, .jars = jars};
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error ignored;
+
+    if (cluster->storage[0] == '\0' ||
+        hf_gc_path(l.directory, &ignored, "%s/%s/blob", cluster->storage,
+                   cluster->id + (cluster->id[0] == '/')) != HF_OK ||
+        hf_files_by_uri_find(places, l.directory, &files, path, &ignored) != HF_OK ||
+        files->ops->list(files, path, true, on_blob, &l, &ignored) != HF_OK)
+        return NULL;
+    return json_array_size(jars) > 0 ? json_incref(jars) : NULL;
+}
+
+/* --------------------------------------------------------------------------- the check */
+
+static enum hf_status check_need(struct hf_files_by_uri *places, const json_t *need,
+                                 struct hf_error *err)
+{
+    const char *directory = hf_json_text(need, "directory");
+    const char *uri = hf_json_text(need, "uri");
+    struct hf_gc_entry entry;
+
+    if (directory[0] != '\0' && !HF_MUTANT(recovery_skips_checkpoints))
+        return hf_checkpoint_is_whole(places, directory, err);
+    if (uri[0] == '\0')
+        return HF_OK;
+    enum hf_status status = hf_files_by_uri_look(places, uri, &entry, err);
+    if (status == HF_NOT_FOUND)
+        return hf_error_set(err, status, "%.1000s is missing", uri);
+    if (status == HF_OK && entry.size < (uint64_t)hf_json_int(need, "size"))
+        return hf_error_set(err, HF_CORRUPT, "%.1000s is truncated", uri);
+    return status;
+}
+
+enum hf_status hf_recovery_check(struct hf_files_by_uri *places, const json_t *needs,
+                                 struct hf_error *not_checked, struct hf_error *err)
+{
+    const json_t *need;
+    size_t i;
+
+    json_array_foreach(needs, i, need)
+    {
+        const char *id = hf_json_text(need, "job");
+        const char *job = id[0] != '\0' ? "job " : "a job";
+        struct hf_error why = {0};
+        enum hf_status status = check_need(places, need, &why);
+        if (status == HF_NOT_FOUND || status == HF_CORRUPT)
+            return hf_error_set(err, HF_CORRUPT, "%s%.32s cannot be recovered: %.400s", job, id,
+                                why.text);
+        if (status != HF_OK && json_is_true(json_object_get(need, "required")) &&
+            !HF_MUTANT(recovery_accepts_unreadable))
+            return hf_error_set(err, HF_CORRUPT,
+                                "a file of %s%.32s is missing or cannot be read: %.400s", job, id,
+                                why.text);
+        if (status != HF_OK)
+            hf_error_set(not_checked, status, "whether %s%.32s can be recovered: %.400s", job, id,
+                         why.text);
+    }
+    return HF_OK;
+}

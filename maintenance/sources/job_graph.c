@@ -1,0 +1,49 @@
+#include "maintenance/sources/job_graph.h"
+
+#include "base/mutant.h"
+#include "gc/formats/java.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Flink accepts a checkpoint's directory, with or without a final slash, or its _metadata. */
+static void set_directory(struct hf_job_start *start, struct hf_bytes path)
+{
+    static const char name[] = "/_metadata";
+    size_t size = path.size;
+
+    if (size >= sizeof name - 1 &&
+        memcmp(path.data + size - (sizeof name - 1), name, sizeof name - 1) == 0)
+        size -= sizeof name - 1;
+    while (size > 0 && path.data[size - 1] == '/')
+        size--;
+    if (size >= sizeof start->directory - sizeof name)
+        hf_error_set(&start->not_checked, HF_TOO_LARGE, "the path is too long");
+    else
+        snprintf(start->directory, sizeof start->directory, "%.*s", (int)size,
+                 (const char *)path.data);
+}
+
+void hf_job_start_of_graph(struct hf_bytes graph, struct hf_job_start *start)
+{
+    struct hf_java_stream *stream = NULL;
+
+    if (hf_java_read(graph, &stream, &start->not_checked) != HF_OK)
+        return;
+    const struct hf_java *settings = hf_java_child(
+        hf_java_count(stream) == 1 ? hf_java_at(stream, 0) : NULL, "savepointRestoreSettings");
+    const struct hf_java *path = hf_java_child(settings, "restorePath");
+    const char *field =
+        hf_java_field(settings, "restoreMode") != NULL ? "restoreMode" : "recoveryClaimMode";
+    const struct hf_java *mode = hf_java_child(settings, field);
+
+    if (hf_java_field(settings, "restorePath") == NULL)
+        hf_error_set(&start->not_checked, HF_INVALID,
+                     "the job graph has no known restore settings");
+    else
+        start->predates_claim_mode = hf_java_field(settings, field) == NULL;
+    if (path != NULL && path->kind == HF_JAVA_STRING && !HF_MUTANT(migrate_no_restore_path))
+        set_directory(start, path->text);
+    start->is_claimed = mode != NULL && hf_bytes_equal(mode->text, HF_BYTES_OF_STRING("CLAIM"));
+    hf_java_stream_free(stream);
+}
