@@ -35,17 +35,6 @@ static void external_refresh(struct hf_root_loader *loader)
     loader->external_until = hf_clock_now_ms() + EXTERNAL_MS;
 }
 
-static void external_add(const struct hf_roots *external, struct hf_roots *out)
-{
-    for (size_t i = 0; i < external->count; i++)
-        hf_roots_add(out, &external->at[i]);
-    out->source_count += external->source_count;
-    if (external->incomplete.status != HF_OK)
-        hf_roots_fail(out, external->incomplete.status, "%s", external->incomplete.text);
-    if (external->not_checked[0] != '\0')
-        hf_roots_not_checked(out, "%s", external->not_checked);
-}
-
 /* On the worker. The daemon's roots are read last, because an import writes them before it deletes
  * its source. */
 static enum hf_status load(void *arg, struct hf_roots *out, struct hf_error *err)
@@ -60,7 +49,7 @@ static enum hf_status load(void *arg, struct hf_roots *out, struct hf_error *err
                             "cannot confirm which checkpoints are retained: %s",
                             hf_status_text(loader->status));
     *out = loader->request.roots;
-    external_add(&loader->external, out);
+    hf_roots_append(out, &loader->external);
     if (out->incomplete.status == HF_OK)
         return HF_OK;
     hf_log_warn("gc.roots_incomplete", "error=%s", out->incomplete.text);

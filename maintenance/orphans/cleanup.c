@@ -105,6 +105,9 @@ static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_erro
         cause == HF_TOO_LARGE)
         snprintf(r->unknown_why, sizeof r->unknown_why, "another cluster may need them: %.300s",
                  out->incomplete.text);
+    else if (status == HF_CANCELED) /* the daemon is no longer the leader */
+        snprintf(r->unknown_why, sizeof r->unknown_why, "another cluster may need them: %.300s",
+                 err->text);
     return status;
 }
 

@@ -602,7 +602,10 @@ static enum hf_status load_ha_files(void *arg, struct hf_roots *out, struct hf_e
                       "cannot list the ConfigMaps of all namespaces");
     if (out->not_checked[0] != '\0')
         hf_roots_fail(out, HF_FORBIDDEN, "not checked: %s", out->not_checked);
-    enum hf_status status = more->load != NULL ? more->load(more->arg, out, err) : HF_OK;
+    struct hf_roots further = {0};
+    enum hf_status status = more->load != NULL ? more->load(more->arg, &further, err) : HF_OK;
+    hf_roots_append(out, &further);
+    hf_roots_release(&further);
     hf_roots_reduce_to_ha_files(out);
     return status;
 }

@@ -40,6 +40,17 @@ void hf_roots_add(struct hf_roots *roots, const struct hf_root *root)
     roots->at[roots->count++] = copy;
 }
 
+void hf_roots_append(struct hf_roots *roots, const struct hf_roots *more)
+{
+    for (size_t i = 0; i < more->count; i++)
+        hf_roots_add(roots, &more->at[i]);
+    roots->source_count += more->source_count;
+    if (more->incomplete.status != HF_OK)
+        hf_roots_fail(roots, more->incomplete.status, "%s", more->incomplete.text);
+    if (more->not_checked[0] != '\0')
+        hf_roots_not_checked(roots, "%s", more->not_checked);
+}
+
 void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *format, ...)
 {
     va_list args;

@@ -99,6 +99,8 @@ struct hf_roots_loader {
 /* Copies the root and its texts, which may be NULL. Without memory the roots become incomplete, so
  * a source does not have to check each call. */
 void hf_roots_add(struct hf_roots *roots, const struct hf_root *root);
+/* Copies all of `more`, including what it lacks. */
+void hf_roots_append(struct hf_roots *roots, const struct hf_roots *more);
 /* Records the first reason why the roots are incomplete. */
 void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *format, ...)
     HF_PRINTF(3, 4);

@@ -31,3 +31,11 @@ class OrphanPolicy(Scenario):
                 self.zookeeper.put("orders", job, number, value)
         self.let_the_daemon_clean()
         self.assert_exist(*self.files)
+
+    def test_the_daemon_keeps_the_files_of_an_orphan_that_a_scanned_cluster_references(self):
+        for (job, number), value in self.kubernetes.entries("orders").items():
+            if number != COUNTER:
+                self.kubernetes.put("copy", job, number, value)
+        self.kubernetes.scale("copy", 0)
+        self.let_the_daemon_clean()
+        self.assert_exist(*self.files)
