@@ -112,7 +112,7 @@ class UndoOfCopy(ImportScenario):
         archive = self.export(self.kubernetes, "--with-files")
         imported = self.prepare("import", archive, "--to", "holdfast", "--cluster-id", "orders", *self.copy_to_cp2()[1:])
         result = self.succeed("undo", self.undo_id(imported))
-        self.check("not checked: whether a job at the import's source" in result.output, "the unread source is not reported")
+        self.check("not checked: whether the import's source" in result.output, "the unread source is not reported")
 
 
 class Rewrite(ImportScenario):
