@@ -22,7 +22,7 @@ static enum hf_status open_one(struct hf_cli *cli, struct hf_cli_checkpoint *out
     snprintf(out->uri, sizeof out->uri, "%s", uri);
     out->target = hf_gc_target_new();
     if (out->target == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     enum hf_status status = hf_gc_add_checkpoint(cli, out->target, uri, out->folder, err);
     if (status != HF_OK)
         return status;
@@ -48,7 +48,9 @@ static enum hf_status take_only_job(struct hf_cli *cli, struct hf_gc_scope *scop
     if (status == HF_OK)
         status = hf_cli_get_at(cli, &answer, err, "%s/jobs", path);
     if (status != HF_OK)
-        return hf_error_wrap(err, status, "'%s' is not a path here; as a cluster", scope->cluster);
+        return hf_error_wrap(err, status,
+                             "'%s' is not an existing path, and the lookup as a cluster failed",
+                             scope->cluster);
     const json_t *jobs = json_object_get(answer, "jobs");
     if (json_array_size(jobs) == 0)
         return hf_error_set(err, HF_NOT_FOUND, "%s has no jobs", scope->cluster);
@@ -75,7 +77,8 @@ static enum hf_status uri_from_daemon(struct hf_cli *cli, char out[HF_GC_FILES_P
     size_t i;
 
     if (!hf_cli_cluster_path(cli, cli->args[0], path, sizeof path))
-        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster",
+        return hf_error_set(err, HF_INVALID,
+                            "'%s' is not a valid cluster name; use CLUSTER or NAMESPACE/CLUSTER",
                             cli->args[0]);
     enum hf_status status = hf_gc_scope_take(cli, cli->arg_count, &scope, err);
     if (status == HF_OK && scope.cluster == NULL)
@@ -202,7 +205,7 @@ static enum hf_status verify_handle(void *arg, const struct hf_metadata_handle *
     else if (!fits ||
              (hf_gc_target_path(v->target, uri, path) == NULL && !path_here(v, uri, path))) {
         verify_unchecked(v, uri,
-                         fits ? "it is not mounted here, or in another bucket"
+                         fits ? "its storage is not mounted here, or it is in another bucket"
                               : "its path is too long (limit HF_GC_FILES_PATH_MAX)");
         return HF_OK;
     }

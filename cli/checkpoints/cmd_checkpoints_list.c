@@ -168,8 +168,8 @@ static int tell_list(struct hf_cli *cli, const char *uri, json_t *list)
 
     sort_list(list);
     return hf_cli_list_print(cli, &checkpoints, json_pack("{s:O}", "checkpoints", list),
-                             "checkpoints", "no complete checkpoints in %.300s (%zu looked at)",
-                             uri, json_array_size(list));
+                             "checkpoints", "no completed checkpoints in %.300s (%zu checked)", uri,
+                             json_array_size(list));
 }
 
 /* Complete checkpoints of one job's folder (one_job), or of all jobs in a
@@ -220,7 +220,9 @@ static int list_daemon(struct hf_cli *cli, const char *cluster, const char *job)
     json_auto_t *found = NULL;
 
     if (!hf_cli_cluster_path(cli, cluster, path, sizeof path))
-        return hf_cli_refuse(HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
+        return hf_cli_refuse(HF_INVALID,
+                             "'%s' is not a valid cluster name; use CLUSTER or NAMESPACE/CLUSTER",
+                             cluster);
     if (hf_cli_get_at(cli, &answer, &err, "%s/jobs/%s/checkpoints", path, job) != HF_OK)
         return hf_cli_fail(&err);
     json_t *list = json_object_get(answer, "checkpoints");
@@ -233,7 +235,7 @@ static int list_daemon(struct hf_cli *cli, const char *cluster, const char *job)
     for (size_t i = 0; i < json_array_size(list); i++)
         json_array_insert(newest_first, 0, json_array_get(list, i));
     struct hf_cli_table *table = hf_cli_list_table(cli, &checkpoints, newest_first);
-    hf_cli_list_empty(table, "no checkpoints of job %s of %s", job, cluster);
+    hf_cli_list_empty(table, "no checkpoints of job %s in cluster %s", job, cluster);
     return hf_cli_list_end(cli, table, json_incref(answer));
 }
 

@@ -32,7 +32,7 @@ static int change_pin(struct hf_cli *cli, struct hf_cli_checkpoint *c, bool set)
         return hf_cli_end(status, &err);
     if (cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE)
         hf_cli_print(cli->out, "chk-%" PRIu64 " is %s\n", c->id,
-                     set ? "kept until it is unpinned" : "no longer pinned");
+                     set ? "pinned; Holdfast keeps it until it is unpinned" : "no longer pinned");
     return 0;
 }
 

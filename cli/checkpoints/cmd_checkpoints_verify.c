@@ -25,8 +25,8 @@ static int checkpoint_verify(struct hf_cli *cli, struct hf_cli_checkpoint *c)
             cli->out, "%s %s\n", hf_cli_text(one, "path", "-"), hf_cli_text(one, "problem", "-"));
         hf_cli_print(cli->out, "%s %" PRIu64 ": %" PRIu64 " reference(s), %s: %s\n", v.type,
                      v.checkpoint_id, v.references, hf_cli_bytes((json_int_t)v.bytes, bytes),
-                     count == 0            ? "every file is there with the right size"
-                     : count > v.unchecked ? "NOT WHOLE"
+                     count == 0            ? "all files exist and have the expected size"
+                     : count > v.unchecked ? "NOT INTACT"
                                            : "NOT CHECKED");
     }
     json_decref(v.wrong);

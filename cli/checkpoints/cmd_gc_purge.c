@@ -79,7 +79,8 @@ static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs,
                                          .scope = scope};
     if (!hf_cli_confirm(cli, &change, &code)) {
         if (code == 0)
-            hf_cli_print(cli->out, "%" PRIu64 " file(s) of %" PRIu64 " plan(s) would go\n",
+            hf_cli_print(cli->out,
+                         "would permanently delete %" PRIu64 " file(s) of %" PRIu64 " run(s)\n",
                          found.files, found.plans);
         return code != 0 ? code : report_held(&found);
     }
@@ -89,8 +90,8 @@ static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs,
     if (is_due && status == HF_OK)
         status = hf_gc_history_purge(store, &purge, &err);
     if (status == HF_OK)
-        hf_cli_print(cli->out, "%" PRIu64 " file(s) of %" PRIu64 " plan(s) are gone\n", purge.files,
-                     purge.plans);
+        hf_cli_print(cli->out, "permanently deleted %" PRIu64 " file(s) of %" PRIu64 " run(s)\n",
+                     purge.files, purge.plans);
     return status != HF_OK ? hf_cli_end(status, &err) : report_held(is_due ? &purge : &found);
 }
 

@@ -23,7 +23,7 @@ static void forget_plan(struct hf_gc_cli_plan *p, const char *id)
     struct hf_error err;
 
     if (hf_gc_planning_forget(&p->plan, id, &err) != HF_OK)
-        hf_cli_print(stderr, "holdfast: the plan %s is left: %s\n", id, err.text);
+        hf_cli_print(stderr, "holdfast: cannot delete the unused plan %s: %s\n", id, err.text);
     hf_gc_store_abandon(&p->plan.target->store);
 }
 
@@ -57,15 +57,17 @@ static int tell_run(struct hf_gc_cli_plan *p, const char *id, const struct hf_gc
                  hf_cli_bytes((json_int_t)done->bytes, bytes),
                  trash ? "moved to the trash" : "deleted");
     if (unreadable[0] != '\0' && done->files > 0 && p->plan.discarded)
-        hf_cli_print(out, "the rest is left to `holdfast gc run`: %s\n", unreadable);
+        hf_cli_print(out, "the remaining files were kept for a later `holdfast gc run`: %s\n",
+                     unreadable);
     if (done->large > 0)
         hf_cli_print(out, "%" PRIu64 " file(s) are too large to copy to the trash: use --delete\n",
                      done->large);
     if (done->changed > 0)
-        hf_cli_print(out, "%" PRIu64 " file(s) had changed since the plan and were left alone\n",
+        hf_cli_print(out,
+                     "%" PRIu64 " file(s) were kept because they changed after the plan was made\n",
                      done->changed);
     if (trash && done->files > 0 && hf_cli_shell_word(p->plan.target->uri, folder, sizeof folder))
-        hf_cli_print(out, "bring them back with: holdfast gc undo %s --%s %s\n", id,
+        hf_cli_print(out, "to undo, run: holdfast gc undo %s --%s %s\n", id,
                      p->plan.leftovers != NULL ? "ha-folder" : "job-folder", folder);
     return 0;
 }

@@ -25,7 +25,8 @@ static const char *note_cell(const json_t *job, char *out)
             return out;
         }
         if (hf_json_int(last, "waiting") > 0) {
-            snprintf(out, HF_CLI_CELL_SIZE, "waits for %lld shared file(s) that are too young",
+            snprintf(out, HF_CLI_CELL_SIZE,
+                     "waiting for %lld shared file(s) to reach the minimum age",
                      (long long)hf_json_int(last, "waiting"));
             return out;
         }
@@ -45,16 +46,16 @@ static void show_head(struct hf_cli *cli, const json_t *status)
     hf_cli_print(
         cli->out,
         "policy %s: %lld job(s), %lld discard(s) to finish, %lld failing; %lld discard(s) "
-        "finished, %lld file(s) gone, %s\n",
+        "finished, %lld file(s) removed, %s\n",
         hf_cli_text(status, "policy", "-"), (long long)hf_json_int(status, "jobs"),
         (long long)hf_json_int(status, "discards"), (long long)hf_json_int(status, "failing"),
         (long long)hf_json_int(totals, "discards_finished"),
         (long long)hf_json_int(totals, "files"), hf_cli_bytes(hf_json_int(totals, "bytes"), bytes));
     if (hf_json_int(status, "requests_expected") > 0)
-        hf_cli_print(cli->out, "each gc.interval takes some %lld request(s) to the storage\n",
+        hf_cli_print(cli->out, "about %lld storage request(s) per gc.interval\n",
                      (long long)hf_json_int(status, "requests_expected"));
     if (json_is_object(now))
-        hf_cli_print(cli->out, "at work: %s of %s/%s %s, %lld of %lld file(s), %lld s\n",
+        hf_cli_print(cli->out, "in progress: %s of %s/%s %s, %lld of %lld file(s), %lld s\n",
                      hf_cli_text(now, "what", "-"), hf_cli_text(now, "namespace", "-"),
                      hf_cli_text(now, "cluster", "-"), hf_cli_text(now, "job", "-"),
                      (long long)hf_json_int(now, "done"), (long long)hf_json_int(now, "planned"),
@@ -134,8 +135,7 @@ static int daemon_status(struct hf_cli *cli, const struct hf_gc_scope *scope)
     if (cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE)
         show_head(cli, status);
     json_object_set(answer, "status", status);
-    return hf_cli_list_print(cli, &jobs, answer, "jobs",
-                             "the daemon looks after the files of no job");
+    return hf_cli_list_print(cli, &jobs, answer, "jobs", "the daemon collects garbage for no job");
 }
 
 struct listing {

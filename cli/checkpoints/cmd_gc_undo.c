@@ -47,8 +47,8 @@ int hf_gc_undo(struct hf_cli *cli, const char *id)
     hf_gc_target_free(runs.target);
     if (status != HF_OK)
         return hf_cli_end(status, &err);
-    hf_cli_print(cli->out, "%" PRIu64 " file(s) %s back\n", undone.files,
-                 cli->opt.dry_run ? "would come" : "are");
+    hf_cli_print(cli->out, "%" PRIu64 " file(s) %s\n", undone.files,
+                 cli->opt.dry_run ? "would be restored" : "restored");
     status = hf_gc_undone_check(&undone, &err);
     if (status == HF_OK && undone.was_undone)
         hf_cli_warn("run %s was already undone", id);

@@ -291,8 +291,8 @@ static enum hf_status end_operator(struct show *show)
         if (show->rows == 0)
             hf_cli_print(out, "%sno state\n", show->cli->output == HF_CLI_TREE ? "    " : "  ");
         json_array_foreach(show->folders, i, folder)
-            hf_cli_print(out, "  keeps the folder %s (%s)\n", hf_cli_text(folder, "path", "-"),
-                         hf_cli_text(folder, "owner", "-"));
+            hf_cli_print(out, "  references the directory %s (%s)\n",
+                         hf_cli_text(folder, "path", "-"), hf_cli_text(folder, "owner", "-"));
     }
     json_decref(show->folders);
     show->folders = NULL;
@@ -356,7 +356,9 @@ static const char *whole_path(const char *name, char out[PATH_MAX], struct hf_er
         name += hf_uri_scheme_size(name) + 1;
     struct stat st;
     if (stat(name, &st) == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode)) {
-        hf_error_set(err, HF_INVALID, "%s cannot be read twice: copy it into a file", name);
+        hf_error_set(err, HF_INVALID,
+                     "%s is read twice, so it must be a regular file; copy it to a file first",
+                     name);
         return NULL;
     }
     if (realpath(name, out) != NULL)
@@ -436,7 +438,7 @@ static int show_metadata(struct hf_cli *cli, const char *name)
 
     struct hf_gc_target *target = hf_gc_target_new();
     enum hf_status status = target != NULL ? file_find(cli, name, target, path, &err)
-                                           : hf_error_set(&err, HF_NO_MEMORY, "no memory");
+                                           : hf_error_set(&err, HF_NO_MEMORY, "out of memory");
     if (status == HF_OK)
         status = hf_gc_source_open(&file, target->sweep.files, path, &err);
     if (status == HF_OK) {
@@ -463,7 +465,7 @@ static int show_metadata(struct hf_cli *cli, const char *name)
         return 0;
     if (err.status == HF_OK)
         return hf_cli_refuse(status, "%s: %s", name,
-                             ferror(cli->out) ? "the output cannot be written" : "no memory");
+                             ferror(cli->out) ? "cannot write the output" : "out of memory");
     return hf_cli_fail(&err);
 }
 

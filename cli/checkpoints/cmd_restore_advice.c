@@ -48,11 +48,11 @@ static bool checkpoint_look(struct hf_cli *cli, const char *uri, char *out, size
     }
     bool gone = status == HF_NOT_FOUND;
     if (strchr(uri, '/') == NULL)
-        snprintf(out, size, "no: it is not a folder");
+        snprintf(out, size, "no: it is not a directory");
     else if (status == HF_OK)
-        snprintf(out, size, "yes: its _metadata is there");
+        snprintf(out, size, "yes: its _metadata exists");
     else if (gone)
-        snprintf(out, size, "no: its _metadata is not there, or not mounted here");
+        snprintf(out, size, "no: its _metadata does not exist, or its storage is not mounted here");
     else
         snprintf(out, size, "not seen: %.200s", err.text);
     hf_gc_target_free(target);
@@ -89,22 +89,20 @@ static void tell_job(struct hf_cli *cli, const json_t *job)
         hf_cli_print(cli->out, "readable  %s\n", hf_cli_text(job, "readable", "-"));
         hf_cli_print(cli->out, "command   %s\n", hf_cli_text(job, "command", "-"));
     } else {
-        hf_cli_print(cli->out, "from      nothing: %s\n", hf_cli_text(restore, "why", "-"));
+        hf_cli_print(cli->out, "from      none: %s\n", hf_cli_text(restore, "why", "-"));
     }
     if (runs)
-        hf_cli_print(
-            cli->out,
-            "note      as far as is known it runs: stop it first (flink stop JOB), which makes a "
-            "newer savepoint\n");
+        hf_cli_print(cli->out,
+                     "note      the job appears to be running; stop it first (flink stop JOB), "
+                     "which takes a newer savepoint\n");
     if (json_is_true(json_object_get(restore, "savepoint_under_way")))
-        hf_cli_print(
-            cli->out,
-            "note      a savepoint was under way at the last look: look for a newer one in the "
-            "folder that it was to go to\n");
+        hf_cli_print(cli->out,
+                     "note      a savepoint was in progress at the last poll; check its target "
+                     "directory for a newer savepoint\n");
     if (json_is_object(from) && !json_is_true(json_object_get(from, "savepoint")) && !runs)
         hf_cli_print(cli->out,
-                     "note      with NO_CLAIM Flink leaves its files alone, so that they stay "
-                     "until somebody removes them\n");
+                     "note      with NO_CLAIM, Flink never deletes the checkpoint's files; delete "
+                     "them when they are no longer needed\n");
 }
 
 /* Without high availability Flink deletes a job's checkpoints when the
@@ -121,9 +119,10 @@ static void restore_choose(struct hf_cli *cli, json_t *restore)
         return;
     json_object_set(restore, "from", or_else);
     json_object_set_new(restore, "or_else", json_null());
-    json_object_set_new(restore, "why",
-                        json_string("the newest savepoint: the newer checkpoints are gone. Without "
-                                    "high availability Flink deletes them when it is stopped"));
+    json_object_set_new(
+        restore, "why",
+        json_string("it is the newest savepoint, and the newer checkpoints no longer exist. "
+                    "Without high availability, Flink deletes them when it stops"));
 }
 
 /* Adds "command" and "readable" to the daemon's answer. False: there is nothing
@@ -275,11 +274,11 @@ static int run_restore_advice(struct hf_cli *cli)
         hf_cli_end_json(cli, json_pack("{s:O}", "jobs", advice.jobs));
     json_decref(advice.jobs);
     if (status == HF_OK && !found)
-        status = cluster != NULL
-                     ? hf_error_set(&err, HF_NOT_FOUND, "no such job is known of %s", cluster)
-                     : hf_error_set(&err, HF_NOT_FOUND, "no job is known%s%s",
-                                    is_everywhere ? "" : " in namespace ",
-                                    is_everywhere ? "" : cli->namespace_);
+        status = cluster != NULL ? hf_error_set(&err, HF_NOT_FOUND,
+                                                "no such job is known in cluster %s", cluster)
+                                 : hf_error_set(&err, HF_NOT_FOUND, "no job is known%s%s",
+                                                is_everywhere ? "" : " in namespace ",
+                                                is_everywhere ? "" : cli->namespace_);
     if (status != HF_OK)
         return hf_cli_fail(&err);
     if (advice.has_unchecked)

@@ -72,8 +72,8 @@ static enum hf_status check_newest(struct hf_cli *cli, struct hf_gc_evidence *ev
             return HF_OK;
         return hf_error_set(err, HF_CONFLICT,
                             "chk-%" PRIu64
-                            " is the newest checkpoint in the directory, and %.300s may "
-                            "be about to retain it; try again after the job's next checkpoint",
+                            " is the newest checkpoint in the directory, and %.300s may be about "
+                            "to retain it; retry after the job's next checkpoint",
                             c->id, target->writer);
     }
     if (cli->opt.ended || hf_ha_sources_given(cli) || has_ended_on_daemon(cli, evidence, c) ||
@@ -136,7 +136,7 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
     if (status != HF_OK)
         return status;
     if (discard.result == HF_GC_DISCARD_ELSEWHERE)
-        return hf_error_set(err, HF_INVALID, "'%.400s' is not a plain path of a checkpoint",
+        return hf_error_set(err, HF_INVALID, "'%.400s' is not a normalized checkpoint path",
                             c->uri);
     if (discard.result == HF_GC_DISCARD_HELD)
         return hf_error_set(err, discard.need.kind == HF_NEEDED ? HF_CONFLICT : HF_UNAVAILABLE,

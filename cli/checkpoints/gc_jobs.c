@@ -68,7 +68,7 @@ static enum hf_status find_jobs(struct jobs *jobs, struct hf_error *err)
     struct hf_gc_target *target = hf_gc_target_new();
 
     if (target == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     enum hf_status status = hf_gc_add_root(jobs->cli, target, jobs->uri, err);
     if (status == HF_OK)
         status = target->sweep.files->ops->list(target->sweep.files, target->roots[0], false,

@@ -172,7 +172,7 @@ static void show_summary(struct hf_gc_cli_plan *p)
     if (p->plan.leftovers == NULL)
         hf_cli_print(out,
                      "checkpoints read: %" PRIu64 " kept, %" PRIu64 " discarded, %" PRIu64
-                     " elsewhere; they name %" PRIu64 " file(s) here\n",
+                     " elsewhere; they reference %" PRIu64 " file(s) here\n",
                      marks->kept, marks->discarded, marks->elsewhere, marks->names);
     for (int r = 0; r < HF_GC_REASON_COUNT; r++) {
         if (p->plan.count[r] > 0)
@@ -185,9 +185,8 @@ static void show_summary(struct hf_gc_cli_plan *p)
     going = hf_gc_planning_sum(p->plan.count, HF_GC_DELETE) - going;
     if (going > 0 && p->plan.target->sweep.files->ops->flat)
         hf_cli_print(out,
-                     "requests: %" PRIu64 " to delete; to move to the trash %" PRIu64
-                     " copies within the bucket as well, and what it holds is paid for until it is "
-                     "purged\n",
+                     "requests: %" PRIu64 " to delete; moving to the trash also takes %" PRIu64
+                     " copies within the bucket, and the trash is billed until it is purged\n",
                      (going + HF_GC_BATCH_MAX - 1) / HF_GC_BATCH_MAX, going);
     /* A command that deletes prints the warning with its confirmation. */
     if (!p->cli->command->changes && hf_gc_cli_plan_warning(p) != NULL)

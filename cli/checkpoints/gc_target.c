@@ -100,7 +100,7 @@ enum hf_status hf_gc_evidence_open(struct hf_cli *cli, const char *directory,
         /* As for the directory itself, the defaults take credentials from the environment. */
         evidence->config = hf_calloc(1, sizeof *evidence->config);
         if (evidence->config == NULL)
-            return hf_error_set(err, HF_NO_MEMORY, "no memory");
+            return hf_error_set(err, HF_NO_MEMORY, "out of memory");
         hf_config_init(evidence->config);
     }
     evidence->storages.config = evidence->config;
@@ -165,7 +165,9 @@ static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target
     size_t i;
 
     if (!hf_cli_cluster_path(cli, cluster, path, sizeof path))
-        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
+        return hf_error_set(err, HF_INVALID,
+                            "'%s' is not a valid cluster name; use CLUSTER or NAMESPACE/CLUSTER",
+                            cluster);
     enum hf_status status = hf_cli_get(cli, path, &about, err);
     if (status != HF_OK)
         return status;
@@ -241,11 +243,11 @@ static enum hf_status take_directory(struct hf_cli *cli, struct hf_gc_target *ta
         if (strcmp(row->job, job) != 0 || row->kind != HF_EV_CHECKPOINT)
             continue;
         if (row->external[0] == '\0')
-            return hf_error_set(err, HF_UNAVAILABLE,
-                                "checkpoint %" PRIu64
-                                " is retained, and %s could not be read: what "
-                                "it names is not known",
-                                row->checkpoint, row->path);
+            return hf_error_set(
+                err, HF_UNAVAILABLE,
+                "checkpoint %" PRIu64
+                " is retained, but %s cannot be read, so the files that it references are unknown",
+                row->checkpoint, row->path);
         const char *own = hf_gc_job_in(row->external);
         if (own == NULL || memcmp(own, job, HF_GC_JOB_SIZE) != 0 || row->checkpoint < newest)
             continue;
@@ -298,9 +300,10 @@ static enum hf_status ask_sources(struct hf_cli *cli, struct hf_gc_target *targe
     enum hf_status status = hf_ha_sources_observe(cli, cluster, &sources, &e, err);
     if (status == HF_OK && (e->incomplete != HF_OK || !hf_evidence_knows(e, HF_EV_DOMAIN_OBJECTS) ||
                             !hf_evidence_knows(e, HF_EV_DOMAIN_ENTRIES)))
-        status = hf_error_set(
-            err, HF_UNAVAILABLE, "the HA metadata of %s was not understood whole%s%s", cluster,
-            e->count_failure > 0 ? ": " : "", e->count_failure > 0 ? e->rows_failure[0].why : "");
+        status = hf_error_set(err, HF_UNAVAILABLE,
+                              "part of the HA metadata of %s cannot be read or parsed%s%s", cluster,
+                              e->count_failure > 0 ? ": " : "",
+                              e->count_failure > 0 ? e->rows_failure[0].why : "");
     if (status == HF_OK) {
         take_owner(owner, e);
         take_state(&target->sweep.settings, e, job);
@@ -390,7 +393,7 @@ static enum hf_status take_unlisted(struct hf_gc_target *target, struct hf_error
     if (!target->managed || target->sweep.settings.state != HF_GC_RUNNING ||
         target->newest_listed == 0)
         return hf_error_set(err, HF_INVALID,
-                            "--unlisted is for running jobs whose checkpoints the daemon lists");
+                            "--unlisted requires a running job whose checkpoints the daemon lists");
     return target->sweep.files->ops->list(target->sweep.files, target->roots[0], false, on_unlisted,
                                           &unlisted, err);
 }
@@ -527,7 +530,7 @@ struct hf_gc_target *hf_gc_find(struct hf_cli *cli, const struct hf_gc_scope *sc
     struct owner owner = {.source = NULL};
 
     if (target == NULL) {
-        hf_error_set(err, HF_NO_MEMORY, "no memory");
+        hf_error_set(err, HF_NO_MEMORY, "out of memory");
         return NULL;
     }
     enum hf_status status = find_directories(cli, scope, target, &owner, err);

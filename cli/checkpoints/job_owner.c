@@ -50,8 +50,8 @@ static enum hf_status explain_unknown_job(struct hf_cli *cli, const char *cluste
         return status;
     const char *directory = hf_cli_text(about, "checkpoint_dir", "");
     return hf_error_set(err, HF_NOT_FOUND,
-                        "nothing is known of job %s in %.200s. If the job has ended, specify its "
-                        "directory instead of CLUSTER JOB: %.400s/%s",
+                        "job %s is unknown in %.200s. If the job has ended, specify its directory "
+                        "instead of CLUSTER JOB: %.400s/%s",
                         job, name, directory[0] != '\0' ? directory : "DIR", job);
 }
 
@@ -61,7 +61,9 @@ enum hf_status hf_gc_get_job(struct hf_cli *cli, const char *cluster, const char
     char path[HF_CLI_PATH_MAX];
 
     if (!hf_cli_cluster_path(cli, cluster, path, sizeof path))
-        return hf_error_set(err, HF_INVALID, "'%s' is not a cluster or namespace/cluster", cluster);
+        return hf_error_set(err, HF_INVALID,
+                            "'%s' is not a valid cluster name; use CLUSTER or NAMESPACE/CLUSTER",
+                            cluster);
     enum hf_status status = hf_cli_get_at(cli, out_job, err, "%s/jobs/%s", path, job);
     return status == HF_NOT_FOUND ? explain_unknown_job(cli, cluster, job, err) : status;
 }

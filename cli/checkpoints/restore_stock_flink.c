@@ -38,14 +38,15 @@ static const struct hf_ev_pointer *newest_usable(const struct hf_evidence *e, co
             found = p;
     }
     if (found != NULL)
-        *out_why = found->checkpoint == last ? "it is the newest one that the HA metadata names"
-                                             : "the files of newer ones are gone or cannot be read";
+        *out_why = found->checkpoint == last
+                       ? "it is the newest checkpoint that the HA metadata references"
+                       : "the files of newer checkpoints are missing or unreadable";
     else
-        *out_why = !any     ? "the HA metadata names no checkpoint of it"
-                   : unread ? "the HA metadata names files that cannot be read here: give --config "
-                              "FILE with the settings of their storage"
-                   : gone   ? "the files of its checkpoints are gone"
-                            : "none of its checkpoints can be restored by a path";
+        *out_why = !any     ? "the HA metadata references no checkpoint of the job"
+                   : unread ? "the HA metadata references files that cannot be read here; use "
+                              "--config FILE with the settings of their storage"
+                   : gone   ? "the files of its checkpoints are missing"
+                            : "none of its checkpoints has a path to restore from";
     return found;
 }
 

@@ -29,14 +29,14 @@ static json_t *restore_of(const json_t *checkpoints, bool runs)
     if (entry == NULL)
         return json_pack("{s:n, s:b, s:s}", "from", "runs", runs, "why",
                          json_array_size(checkpoints) == 0
-                             ? "it has completed no checkpoint"
-                             : "none of its checkpoints can be restored by a path");
+                             ? "the job has no completed checkpoint"
+                             : "none of its checkpoints has a path to restore from");
     const char *type = hf_cli_text(json_object_get(entry, "properties"), "type", "");
     return json_pack("{s:{s:s, s:I, s:I, s:I, s:b}, s:b, s:s}", "from", "path",
                      hf_cli_text(entry, "pointer", ""), "id", hf_json_int(entry, "id"),
                      "completed_ms", hf_json_int(entry, "completed_ms"), "size",
                      hf_json_int(entry, "size"), "savepoint", strcmp(type, "SAVEPOINT") == 0,
-                     "runs", runs, "why", "it is the newest one that Holdfast keeps of the job");
+                     "runs", runs, "why", "it is the job's newest checkpoint in Holdfast");
 }
 
 static enum hf_status add_job(struct hf_cli *cli, const char *cluster, const json_t *job, bool led,

@@ -26,8 +26,8 @@ static enum hf_status state_take(struct hf_cli *cli, struct hf_ha_place *place, 
         return hf_cli_daemon_export(cli, place->path, x, out_head, err);
     enum hf_status status = hf_ha_place_look(cli, place, &evidence, err);
     if (status == HF_OK && evidence == NULL)
-        status =
-            hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'", place->cluster);
+        status = hf_error_set(err, HF_NOT_FOUND, "no HA metadata was found for cluster '%s'",
+                              place->cluster);
     return status == HF_OK ? hf_export_observed(x, evidence, out_head, err) : status;
 }
 
@@ -84,7 +84,7 @@ enum hf_status hf_export_make(struct hf_cli *cli, struct hf_ha_place *place, con
     if (status == HF_OK && json_array_size(x->jobs) == 0 && json_array_size(x->results) == 0)
         status = hf_error_set(err, HF_NOT_FOUND, "the cluster '%s' has no jobs", place->cluster);
     if (status == HF_OK && json_object_update(head, told) != 0)
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory for an export");
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory during the export");
     return status == HF_OK ? hf_export_end(x, json_incref(head), cli->opt.with_files, err) : status;
 }
 

@@ -42,11 +42,12 @@ static void show_job(FILE *out, const json_t *job)
 
     hf_cli_print(out, "  job %s%s%s: %s, %zu checkpoint(s)", hf_cli_text(job, "id", "?"),
                  name[0] != '\0' ? " " : "", name,
-                 json_is_integer(json_object_get(job, "plan")) ? "its plan" : "no plan", count);
+                 json_is_integer(json_object_get(job, "plan")) ? "job graph" : "no job graph",
+                 count);
     if (newest != NULL)
         hf_cli_print(out, ", the newest %" JSON_INTEGER_FORMAT " at %s", hf_json_int(newest, "id"),
                      hf_cli_text(newest, "pointer", "(inline)"));
-    hf_cli_print(out, ", next id %" JSON_INTEGER_FORMAT "\n", hf_json_int(job, "counter"));
+    hf_cli_print(out, ", next ID %" JSON_INTEGER_FORMAT "\n", hf_json_int(job, "counter"));
     const char *restore = hf_cli_text(job, "restore", "");
     if (restore[0] != '\0')
         hf_cli_print(
@@ -234,11 +235,10 @@ static enum hf_status check_source(const struct hf_import_target *t, struct hf_e
         (t->place.kind != HF_HA_ZOOKEEPER &&
          strcmp(hf_cli_text(from, "namespace", ""), t->import.namespace_) != 0))
         return HF_OK;
-    return hf_error_set(
-        err, HF_INVALID,
-        "--from and --to are the same place, %.300s; use --from zookeeper:HOSTS --to "
-        "zookeeper:HOSTS, or kubernetes:CONTEXT",
-        t->home.store);
+    return hf_error_set(err, HF_INVALID,
+                        "--from and --to are the same location, %.300s; use --from zookeeper:HOSTS "
+                        "--to zookeeper:HOSTS, or kubernetes:CONTEXT",
+                        t->home.store);
 }
 
 static int report_source(const struct command *c, enum hf_status status, struct hf_error *err)

@@ -133,7 +133,8 @@ static enum hf_status clusters_look(struct command *c, struct hf_error *err)
 
     while (status == HF_OK && waits && again_ms(c) > hf_clock_wall_ms()) {
         uint64_t left_s = (again_ms(c) - hf_clock_wall_ms() + 999) / 1000;
-        hf_cli_print(stderr, "holdfast: seen once; looks again in %" PRIu64 " s\n", left_s);
+        hf_cli_print(stderr, "holdfast: first scan complete; scanning again in %" PRIu64 " s\n",
+                     left_s);
         sleep_until(again_ms(c));
         status = hf_orphans_scan(c->orphans, err);
     }
@@ -225,19 +226,19 @@ static void tell_empty(const struct command *c)
     const char *more = "";
 
     if (count == 0 && in_one)
-        more = "; -A looks at all namespaces";
+        more = "; -A scans all namespaces";
     else if (count > 0 && !c->cli->opt.all && c->cli->opt.selector == NULL)
-        more = "; --all lists those that live or rest as well";
+        more = "; --all also lists running and suspended clusters";
     hf_cli_print(stderr, "holdfast: ");
     if (count == 0)
         hf_cli_print(stderr, "no HA metadata");
     else
-        hf_cli_print(stderr, "nothing to list of %zu cluster(s)", count);
+        hf_cli_print(stderr, "nothing to list among %zu cluster(s)", count);
     if (s->kubernetes)
         hf_cli_print(stderr, " in %s%s", in_one ? "namespace " : "all namespaces",
                      in_one ? s->namespace_ : "");
     if (s->zookeeper != NULL)
-        hf_cli_print(stderr, "%s below %s of ZooKeeper", s->kubernetes ? " and" : "",
+        hf_cli_print(stderr, "%s under the ZooKeeper root %s", s->kubernetes ? " and" : "",
                      s->zookeeper_root);
     hf_cli_print(stderr, "%s\n", more);
 }
@@ -390,8 +391,8 @@ static enum hf_status cluster_find(struct command *c, const char *name, size_t *
         return status;
     (void)name_split(c, name, namespace_);
     const char *skipped = c->orphans->found.skipped;
-    return hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'%s%s%s%s", name,
-                        may_be_on_kubernetes(c) ? " in namespace " : "",
+    return hf_error_set(err, HF_NOT_FOUND, "no HA metadata was found for cluster '%s'%s%s%s%s",
+                        name, may_be_on_kubernetes(c) ? " in namespace " : "",
                         may_be_on_kubernetes(c) ? namespace_ : "",
                         skipped[0] != '\0' ? "; not checked: " : "", skipped);
 }
@@ -520,11 +521,13 @@ static int orphans_clean(struct command *c)
     if (clusters_look(c, &err) != HF_OK || cluster_find(c, name, &index, &err) != HF_OK)
         return hf_cli_fail(&err);
     if (!is_old_enough(c, c->orphans->evidences[index]))
-        return hf_cli_refuse(HF_CONFLICT, "it was changed less than --older-than ago");
+        return hf_cli_refuse(
+            HF_CONFLICT,
+            "the HA metadata changed more recently than --older-than allows. Nothing was changed");
     if (c->cli->output != HF_CLI_JSON)
         hf_cli_explain(c->cli->out, c->orphans, index);
     if (!c->orphans->verdicts[index].orphan)
-        return hf_cli_refuse(HF_CONFLICT, "it is not left over (%s): nothing was touched",
+        return hf_cli_refuse(HF_CONFLICT, "the cluster is not orphaned (%s). Nothing was changed",
                              hf_verdict_name(c->orphans->verdicts[index].kind));
     if (!clean_confirm(c, c->orphans->evidences[index], &code))
         return code;

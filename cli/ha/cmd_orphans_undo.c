@@ -18,7 +18,7 @@ static bool show_places(const json_t *manifest)
 
     json_object_foreach(folders, folder, count)
     {
-        hf_cli_print(stderr, "%" JSON_INTEGER_FORMAT " file(s) go to %s\n",
+        hf_cli_print(stderr, "%" JSON_INTEGER_FORMAT " file(s) will be restored to %s\n",
                      json_integer_value(count), folder);
     }
     return folders != NULL;

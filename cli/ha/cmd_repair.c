@@ -44,16 +44,18 @@ static void tell_job(struct hf_cli *cli, const json_t *repair)
     size_t i;
 
     if (json_is_true(json_object_get(repair, "plan_gone"))) {
-        hf_cli_print(cli->out, "the cluster starts without job %s, whose plan is gone: %s\n", job,
+        hf_cli_print(cli->out,
+                     "the cluster starts without job %s, whose job graph is missing: %s\n", job,
                      hf_cli_text(json_array_get(json_object_get(repair, "broken"), 0), "why", "?"));
         if (newest[0] != '\0')
             hf_cli_print(cli->out,
-                         "  an application goes on from its newest checkpoint by itself; in a "
-                         "session submit the job with -s %s\n",
+                         "  an application resumes from its newest checkpoint automatically; on a "
+                         "session cluster, submit the job with -s %s\n",
                          newest);
         return;
     }
-    hf_cli_print(cli->out, "job %s goes on from checkpoint %" JSON_INTEGER_FORMAT "; without:\n",
+    hf_cli_print(cli->out,
+                 "job %s resumes from checkpoint %" JSON_INTEGER_FORMAT "; broken checkpoints:\n",
                  job, hf_json_int(repair, "keep"));
     json_array_foreach(json_object_get(repair, "broken"), i, broken)
     {
@@ -79,7 +81,7 @@ static int print_repairs(struct hf_cli *cli, const char *what, uint64_t objects,
         tell_job(cli, repair);
     }
     if (strcmp(what, "planned") == 0 && json_array_size(repairs) == 0)
-        hf_cli_print(cli->out, "nothing to repair: every file is there\n");
+        hf_cli_print(cli->out, "nothing to repair: all files exist\n");
     if (strcmp(what, "planned") != 0)
         hf_cli_print(cli->out, "%s: %" PRIu64 " object(s)\n", what, objects);
     if (archive[0] != '\0')
@@ -123,8 +125,8 @@ static enum hf_status plan_daemon_job(struct hf_ha_place *place, const char *job
     }
     if (status == HF_OK && json_array_size(broken) > 0) {
         if (hf_json_int(repair, "keep") == 0)
-            status = hf_error_set(err, HF_CONFLICT, "job %s has no checkpoint that is whole: %s",
-                                  job, hf_cli_text(json_array_get(broken, 0), "why", "?"));
+            status = hf_error_set(err, HF_CONFLICT, "job %s has no intact checkpoint: %s", job,
+                                  hf_cli_text(json_array_get(broken, 0), "why", "?"));
         else
             json_array_append(repairs, repair);
     }
@@ -211,8 +213,8 @@ static enum hf_status repair_plan(struct command *c, struct hf_error *err)
     }
     enum hf_status status = hf_ha_place_look(c->cli, &c->place, &c->evidence, err);
     if (status == HF_OK && c->evidence == NULL)
-        status =
-            hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%s'", c->place.cluster);
+        status = hf_error_set(err, HF_NOT_FOUND, "no HA metadata was found for cluster '%s'",
+                              c->place.cluster);
     return status == HF_OK ? hf_repair_plan(&c->repair, c->evidence, err) : status;
 }
 

@@ -105,7 +105,7 @@ static int list_all(struct hf_cli *cli)
         .name = {.key = "id"},
         .columns = {{"ID", .key = "id"},
                     {"WHAT", .key = "what"},
-                    {"CLUSTER OR FOLDER", .cell = place_cell},
+                    {"CLUSTER OR DIRECTORY", .cell = place_cell},
                     {"JOB", .key = "job", .none = ""},
                     {"SINCE", .key = "at_ms", HF_CLI_WHEN}},
     };

@@ -103,8 +103,9 @@ enum hf_status hf_ha_addresses_make(const struct hf_cli *cli, const struct hf_ha
         has_namespaces = has_namespaces || services[i].kind != HF_HA_ZOOKEEPER;
     if (!hf_cli_cluster_parse(cli, has_namespaces ? name : "/-", &cluster) ||
         strlen(name) >= sizeof out->cluster || (has_namespaces && strchr(cluster.id, '/') != NULL))
-        return hf_error_set(err, HF_INVALID, "'%.200s' is not a cluster-id or namespace/cluster-id",
-                            name);
+        return hf_error_set(
+            err, HF_INVALID,
+            "'%.200s' is not a valid cluster name; use CLUSTER or NAMESPACE/CLUSTER", name);
     for (size_t i = 0; i < count; i++) {
         out[i] =
             (struct hf_ha_address){.service = services[i],

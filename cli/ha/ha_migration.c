@@ -147,7 +147,7 @@ static enum hf_status cluster_rests(const struct hf_cli *cli, const struct hf_ev
 
     enum hf_status status = hf_verdict_of(evidence, NULL, &settings, &verdict);
     if (status != HF_OK)
-        return hf_error_set(err, status, "no memory for a verdict");
+        return hf_error_set(err, status, "out of memory while evaluating the cluster");
     bool busy = verdict.living || verdict.kind == HF_VERDICT_LIVE ||
                 verdict.kind == HF_VERDICT_STARTING || verdict.kind == HF_VERDICT_ZOMBIE_PAIR;
     const char *why = verdict.reason_count > 0 ? verdict.reasons[0].text : "";
@@ -158,7 +158,7 @@ static enum hf_status cluster_rests(const struct hf_cli *cli, const struct hf_ev
         }
     }
     if (busy)
-        status = hf_error_set(err, HF_CONFLICT, "the cluster is not known to rest (%s): %.400s",
+        status = hf_error_set(err, HF_CONFLICT, "the cluster may still be running (%s): %.400s",
                               hf_verdict_name(verdict.kind), why);
     hf_verdict_free(&verdict);
     return status;
@@ -190,7 +190,7 @@ enum hf_status hf_ha_place_look(struct hf_cli *cli, struct hf_ha_place *p,
 
     while (status == HF_CONFLICT && cli->opt.wait && hf_clock_wall_ms() < end) {
         if (!told)
-            hf_cli_print(stderr, "holdfast: %s; looks again\n", err->text);
+            hf_cli_print(stderr, "holdfast: %s; checking again\n", err->text);
         told = true;
         nanosleep(&(struct timespec){0, HF_HA_WAIT_STEP_MS * 1000000L}, NULL);
         status = look_once(cli, p, out_evidence, err);

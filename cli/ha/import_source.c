@@ -65,7 +65,8 @@ enum hf_status hf_import_source_describe(const struct hf_import_source *source,
                      source->place.sources->orphans.settings.namespace_, "cluster_id",
                      source->place.cluster, "context", source->address.service.context,
                      "checkpoints", checkpoints);
-    return *out != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "no memory for an import");
+    return *out != NULL ? HF_OK
+                        : hf_error_set(err, HF_NO_MEMORY, "out of memory during the import");
 }
 
 /* ------------------------------------------------------------------------------ removing */
@@ -88,7 +89,7 @@ static enum hf_status check_exported(const struct hf_evidence *evidence, const c
     for (i = 0; status == HF_OK && i < evidence->count_pointer; i++) {
         if (json_object_get(known, evidence->rows_pointer[i].path) == NULL)
             status = hf_error_set(err, HF_CONFLICT,
-                                  "the cluster has run there since the export: %s is new",
+                                  "the cluster has run at the source since the export: %s is new",
                                   evidence->rows_pointer[i].key);
     }
     return status;
@@ -104,7 +105,7 @@ static enum hf_status check_other(const struct hf_evidence *source,
             const struct hf_ev_object *other = &target->rows_object[j];
             if (one->uid[0] != '\0' && strcmp(one->uid, other->uid) == 0 &&
                 strcmp(one->name, other->name) == 0 && one->created_ms == other->created_ms)
-                return hf_error_set(err, HF_CONFLICT, "--from and --to are the same place: %s",
+                return hf_error_set(err, HF_CONFLICT, "--from and --to are the same location: %s",
                                     one->name);
         }
     }
@@ -242,8 +243,9 @@ static enum hf_status restore_objects(struct hf_import_source *source, const cha
         source->place.kind == HF_HA_KUBERNETES ? orphans->settings.namespace_ : "";
     if (status == HF_OK &&
         hf_observation_find(&orphans->found, namespace_, source->place.cluster) == NULL)
-        return hf_error_set(err, HF_CONFLICT,
-                            "its HA metadata is neither there nor in an archive in --state-dir");
+        return hf_error_set(
+            err, HF_CONFLICT,
+            "its HA metadata is neither at the source nor in an archive in --state-dir");
     return status;
 }
 
@@ -281,8 +283,8 @@ enum hf_status hf_import_source_restore(struct hf_import_source *source,
     enum hf_status status = HF_OK;
 
     if (!hf_import_note_is_of(described, &source->home))
-        status = hf_error_set(err, HF_CONFLICT, "the options lead to %.300s instead",
-                              source->home.store);
+        status =
+            hf_error_set(err, HF_CONFLICT, "the options select %.300s instead", source->home.store);
     if (status == HF_OK)
         status = source->place.kind == HF_HA_HOLDFAST
                      ? restore_to_daemon(source, note, look_only, err)

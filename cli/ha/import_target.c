@@ -92,7 +92,7 @@ int hf_import_target_report(struct hf_import_target *t, const char *result)
     print_undo_command(t);
     hf_cli_print(t->cli->out, "%s: %" PRIu64 " object(s) and file(s)", result, m->created);
     if (m->there > 0)
-        hf_cli_print(t->cli->out, ", %" PRIu64 " more were there", m->there);
+        hf_cli_print(t->cli->out, ", %" PRIu64 " more already existed", m->there);
     hf_cli_print(t->cli->out, "\n");
     return 0;
 }

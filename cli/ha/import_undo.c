@@ -42,7 +42,8 @@ static enum hf_status open_note(struct undo *u, struct hf_error *err)
     json_array_clear(json_object_get(t->import.plan, "warnings"));
     if (hf_import_note_is_of(note, &t->home))
         return HF_OK;
-    return hf_error_set(err, HF_CONFLICT, "the import was to %s in %s, and this is %s in %s",
+    return hf_error_set(err, HF_CONFLICT,
+                        "the import's target was %s in %s, but the options select %s in %s",
                         hf_cli_text(note, "cluster", "?"), hf_cli_text(note, "store", "?"),
                         t->home.cluster, t->home.store);
 }
@@ -84,7 +85,7 @@ static void open_source_of_copy(struct undo *u)
                                            : hf_error_set(&why, HF_NOT_FOUND, "it is not recorded");
 
     if (status == HF_OK && !hf_import_note_is_of(source, &u->source.home))
-        status = hf_error_set(&why, HF_CONFLICT, "the options lead to %.300s instead",
+        status = hf_error_set(&why, HF_CONFLICT, "the options select %.300s instead",
                               u->source.home.store);
     if (status == HF_OK)
         status = u->source.place.kind == HF_HA_HOLDFAST
@@ -192,12 +193,10 @@ static enum hf_status check_objects(struct undo *u, struct hf_error *err)
         return status;
     return hf_error_set(
         err, HF_NOT_FOUND,
-        "nothing of this import is there: %.300s has no HA metadata in %.300s. No file was "
-        "deleted, "
+        "this import was not found: %.300s has no HA metadata in %.300s. No file was deleted, "
         "because the files may be needed elsewhere. If the import had another target, name it "
-        "(--to, "
-        "--cluster-id, %s); `holdfast undo` lists the imports. If the HA metadata was deleted by "
-        "other means, repeat the import and undo that",
+        "(--to, --cluster-id, %s); `holdfast undo` lists the imports. If the HA metadata was "
+        "deleted by other means, repeat the import and undo that",
         t->home.cluster, t->home.store,
         t->place.kind == HF_HA_HOLDFAST     ? "-n, --endpoint"
         : t->place.kind == HF_HA_KUBERNETES ? "-n, --kubeconfig, --context"

@@ -23,9 +23,10 @@ static enum hf_status rests_now(struct hf_cli *cli, const char *path, json_t **o
         return status;
     const char *leader = hf_cli_text(cluster, "holder", "");
     if (leader[0] != '\0' && strcmp(leader, holder) != 0)
-        status = hf_error_set(err, HF_CONFLICT, "the cluster runs: %s leads it", leader);
+        status = hf_error_set(err, HF_CONFLICT, "the cluster is running: %s is its leader", leader);
     else if (hf_json_int(cluster, "waiting") > 0)
-        status = hf_error_set(err, HF_CONFLICT, "the cluster runs: a JobManager waits to lead it");
+        status = hf_error_set(err, HF_CONFLICT,
+                              "the cluster is running: a JobManager is waiting for the leadership");
     if (status == HF_OK && out_cluster != NULL)
         *out_cluster = json_incref(cluster);
     return status;

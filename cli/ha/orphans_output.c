@@ -100,11 +100,13 @@ void hf_cli_explain(FILE *out, const struct hf_orphans *orphans, size_t index)
         hf_cli_print(out, "  %-20s %s\n", hf_verdict_code_name(verdict->reasons[i].code),
                      verdict->reasons[i].text);
     if (verdict->again_ms != 0)
-        hf_cli_print(
-            out, "  another look says more, %s\n",
-            orphans->files != NULL ? "at files that are saved later" : "with --wait or later");
+        hf_cli_print(out, "  a second scan is required: %s\n",
+                     orphans->files != NULL ? "save the files again later and repeat the command"
+                                            : "use --wait, or repeat the command later");
     if (verdict->job_count > 0)
-        hf_cli_print(out, "\nat the next start under this name:\n");
+        hf_cli_print(out,
+                     "\n"
+                     "at the next start with this cluster ID:\n");
     for (size_t i = 0; i < verdict->job_count; i++)
         hf_cli_print(out, "  %s\n", verdict->jobs[i].text);
     hf_cli_print(out, "\nHA metadata, last changed %s ago:\n",
@@ -144,11 +146,12 @@ uint64_t hf_cli_plan_bytes(const struct hf_evidence *evidence)
 void hf_cli_plan(FILE *out, const struct hf_orphans_done *plan, bool keeps_files)
 {
     hf_cli_print(out,
-                 "\nplan: %" PRIu64 " object(s) and %" PRIu64
-                 " file(s) that they point to go into an archive, and %s then.\n"
-                 "Checkpoints and savepoints stay where they are.\n",
+                 "\n"
+                 "plan: archive %" PRIu64 " object(s) and %" PRIu64
+                 " file(s) that they reference, then %s.\n"
+                 "Checkpoints and savepoints are not deleted.\n",
                  plan->objects, plan->files,
-                 keeps_files ? "the objects are removed, the files stay as well" : "are removed");
+                 keeps_files ? "delete the objects and keep the files" : "delete them");
 }
 
 int hf_cli_orphans_done(struct hf_cli *cli, const struct hf_orphans_done *done, const char *what)
@@ -164,15 +167,15 @@ int hf_cli_orphans_done(struct hf_cli *cli, const struct hf_orphans_done *done, 
                            "completed", done->resumed, "archive", done->archive));
     hf_cli_print(out, "%s %" PRIu64 " object(s) and %" PRIu64 " file(s)%s\narchive: %s\n", what,
                  done->objects, done->files,
-                 done->resumed ? ", the rest of a clean-up that was cut short" : "", done->archive);
+                 done->resumed ? ", completing an interrupted clean-up" : "", done->archive);
     if (done->left > 0)
         hf_cli_print(out,
                      "%" PRIu64
-                     " file(s) stay: %s\n"
-                     "with the right to read all HA metadata, remove those that no cluster needs: "
+                     " file(s) were kept: %s\n"
+                     "a user who can read all HA metadata can delete those that no cluster needs: "
                      "holdfast gc run --ha-folder DIR --kubernetes -A --ended-cluster ID\n",
                      done->left, done->left_why);
     if (strcmp(what, "removed") == 0 && hf_cli_shell_word(done->archive, word, sizeof word))
-        hf_cli_print(out, "bring them back with: holdfast undo %s\n", word);
+        hf_cli_print(out, "to undo, run: holdfast undo %s\n", word);
     return 0;
 }

@@ -26,11 +26,13 @@ static enum hf_status stream_handle(const struct hf_java *stream, struct hf_hand
         return HF_OK;
     }
     if (text == NULL || text->kind != HF_JAVA_STRING || size == NULL || size->type != 'J')
-        return hf_error_set(err, HF_INVALID, "a state handle that is neither a file nor bytes");
+        return hf_error_set(err, HF_INVALID,
+                            "the state handle is neither a file handle nor a byte handle");
     out->kind = HF_HANDLE_FILE;
     out->size = size->number;
     if (text->text.size == 0 || !hf_bytes_text(text->text, out->path, sizeof out->path))
-        return hf_error_set(err, HF_INVALID, "a state handle with a path of %zu bytes",
+        return hf_error_set(err, HF_INVALID,
+                            "the state handle's path has an invalid length of %zu bytes",
                             text->text.size);
     return HF_OK;
 }
@@ -51,7 +53,7 @@ enum hf_status hf_handle_read(struct hf_bytes bytes, struct hf_handle *out_handl
     handle.is_marked = marked != NULL && marked->number != 0;
     status = wrapped != NULL
                  ? stream_handle(wrapped, &handle, err)
-                 : hf_error_set(err, HF_INVALID, "a Java object that is not a state handle");
+                 : hf_error_set(err, HF_INVALID, "the Java object is not a state handle");
     hf_java_stream_free(stream);
     if (status == HF_OK)
         *out_handle = handle;
@@ -78,5 +80,6 @@ enum hf_status hf_handle_leader_read(struct hf_bytes bytes, char out_address[HF_
             status = HF_OK;
     }
     hf_java_stream_free(stream);
-    return status == HF_OK ? HF_OK : hf_error_set(err, status, "a leader without an address");
+    return status == HF_OK ? HF_OK
+                           : hf_error_set(err, status, "the leader information has no address");
 }

@@ -126,7 +126,7 @@ static void *arena_take(struct parse *p, size_t count, size_t size)
         size_t room = bytes > ARENA_CHUNK ? bytes : ARENA_CHUNK;
         chunk = hf_malloc(sizeof *chunk + room);
         if (chunk == NULL)
-            return parse_fail(p, HF_NO_MEMORY, "no memory");
+            return parse_fail(p, HF_NO_MEMORY, "out of memory");
         chunk->next = p->stream->chunks;
         chunk->used = 0;
         chunk->size = room;
@@ -143,7 +143,7 @@ static bool list_add(struct parse *p, struct hf_java_list *list, const struct hf
     const struct hf_java **items = hf_grow(list->items, list->count, sizeof *items);
 
     if (items == NULL)
-        return parse_fail(p, HF_NO_MEMORY, "no memory");
+        return parse_fail(p, HF_NO_MEMORY, "out of memory");
     list->items = items;
     list->items[list->count++] = item;
     return true;
@@ -156,7 +156,7 @@ static bool offset_add(struct parse *p, struct hf_java_offsets *offsets, size_t 
     size_t *items = hf_grow(offsets->items, offsets->count, sizeof *items);
 
     if (items == NULL)
-        return parse_fail(p, HF_NO_MEMORY, "no memory");
+        return parse_fail(p, HF_NO_MEMORY, "out of memory");
     offsets->items = items;
     offsets->items[offsets->count++] = at;
     return true;
@@ -173,7 +173,7 @@ static bool handle_add(struct parse *p, const struct hf_java *object,
     struct handle *handles = hf_grow(p->handles, p->handle_count, sizeof *handles);
 
     if (handles == NULL)
-        return parse_fail(p, HF_NO_MEMORY, "no memory");
+        return parse_fail(p, HF_NO_MEMORY, "out of memory");
     p->handles = handles;
     if (!offset_add(p, &p->stream->places.handles, p->in.at))
         return false;
@@ -208,7 +208,7 @@ static struct hf_java *object_new(struct parse *p, enum hf_java_kind kind)
 static bool parse_is_good(struct parse *p)
 {
     if (p->in.failed)
-        parse_fail(p, HF_INVALID, "ends here");
+        parse_fail(p, HF_INVALID, "unexpected end of stream");
     return p->status == HF_OK;
 }
 
@@ -341,7 +341,7 @@ static bool read_class_fields(struct parse *p, struct hf_java_class *type)
         if (!parse_is_good(p))
             return false;
         if (fields[i].type == '\0' || strchr(types, fields[i].type) == NULL)
-            return parse_fail(p, HF_INVALID, "no type of a field");
+            return parse_fail(p, HF_INVALID, "invalid field type");
         if (fields[i].type == 'L' || fields[i].type == '[') {
             const struct hf_java *signature = read_content(p, read_u8(p));
             if (signature == NULL)
@@ -364,7 +364,7 @@ static bool read_super(struct parse *p, struct hf_java_class *type)
     type->super = read_class(p);
     for (const struct hf_java_class *super = type->super; super != NULL; super = super->super) {
         if (super == type)
-            return parse_fail(p, HF_INVALID, "a class above itself");
+            return parse_fail(p, HF_INVALID, "a class is its own superclass");
         if (++above > CLASSES_MAX)
             return parse_fail(p, HF_TOO_LARGE, "too many superclasses (limit CLASSES_MAX)");
     }
@@ -421,7 +421,7 @@ static const struct handle *read_reference(struct parse *p)
     if (!parse_is_good(p) || !offset_add(p, &p->stream->places.references, at))
         return NULL;
     if (number < HANDLE_FIRST || number - HANDLE_FIRST >= p->numbers)
-        return parse_fail(p, HF_INVALID, "a reference to what is not there");
+        return parse_fail(p, HF_INVALID, "reference to an unknown object");
     size_t wanted = number - HANDLE_FIRST;
     if (wanted < p->handle_count && p->handles[wanted].number == wanted)
         return &p->handles[wanted];
@@ -449,7 +449,7 @@ static const struct hf_java_class *read_class_tagged(struct parse *p, uint8_t ta
     } else if (tag == TC_PROXYCLASSDESC) {
         type = read_proxy_new(p);
     } else {
-        parse_fail(p, HF_INVALID, "a class is expected");
+        parse_fail(p, HF_INVALID, "expected a class");
     }
     p->depth--;
     return type;
@@ -521,12 +521,14 @@ static bool read_class_data(struct parse *p, const struct hf_java_class *type,
 {
     if ((type->flags & SC_EXTERNALIZABLE) != 0) {
         if ((type->flags & SC_BLOCK_DATA) == 0)
-            return parse_fail(p, HF_INVALID, "an externalizable object of the first protocol");
+            return parse_fail(
+                p, HF_INVALID,
+                "externalizable objects of stream protocol version 1 are not supported");
         return skip_annotation(p);
     }
     if ((type->flags & SC_SERIALIZABLE) == 0)
         return type->field_count == 0 ||
-               parse_fail(p, HF_INVALID, "fields of a class without data");
+               parse_fail(p, HF_INVALID, "a class that is not serializable has fields");
     for (uint16_t i = 0; fields != NULL && i < type->field_count; i++) {
         fields[i].type = type->fields[i].type;
         fields[i].name = type->fields[i].name;
@@ -582,7 +584,7 @@ static struct hf_java *object_of_class(struct parse *p, enum hf_java_kind kind)
         return NULL;
     object->type = read_class(p);
     if (object->type == NULL)
-        return parse_fail(p, HF_INVALID, "an object without a class");
+        return parse_fail(p, HF_INVALID, "an object has no class");
     return handle_add(p, object, NULL) ? object : NULL;
 }
 
@@ -601,7 +603,7 @@ static const struct hf_java *read_array(struct parse *p)
     if (object == NULL)
         return NULL;
     if (object->type->name.size < 2 || object->type->name.data[0] != '[')
-        return parse_fail(p, HF_INVALID, "an array of no array class");
+        return parse_fail(p, HF_INVALID, "an array's class is not an array class");
     object->element_type = (char)object->type->name.data[1];
     object->count = read_u32(p);
     size_t size = primitive_size(object->element_type);
@@ -611,7 +613,7 @@ static const struct hf_java *read_array(struct parse *p)
     }
     /* Every element takes at least a byte, so a larger count than the bytes left is damage. */
     if (!parse_is_good(p) || (p->source == NULL && object->count > hf_reader_left(&p->in)))
-        return parse_fail(p, HF_INVALID, "an array longer than the stream");
+        return parse_fail(p, HF_INVALID, "an array is longer than the stream");
     if (p->source == NULL && !things_add(p, object->count))
         return NULL;
     for (size_t i = 0; i < object->count; i++) {
@@ -719,7 +721,7 @@ static const struct hf_java *read_tagged(struct parse *p, uint8_t tag)
     case TC_PROXYCLASSDESC:
         return read_class_object(p, tag);
     default: /* also TC_RESET and TC_EXCEPTION, which Flink does not write */
-        return parse_fail(p, HF_INVALID, "no tag of an object");
+        return parse_fail(p, HF_INVALID, "unknown object tag");
     }
 }
 
@@ -765,7 +767,8 @@ static enum hf_status read_stream(struct parse *p, struct hf_java_stream **out_s
 {
     p->stream = hf_calloc(1, sizeof *p->stream);
     if (p->stream == NULL)
-        return hf_error_set(p->err, HF_NO_MEMORY, "no memory for a Java object stream");
+        return hf_error_set(p->err, HF_NO_MEMORY,
+                            "out of memory while reading a Java object stream");
     if (read_u32(p) != MAGIC)
         parse_fail(p, HF_INVALID, "it does not begin with ac ed 00 05");
     while (p->status == HF_OK && input_has(p, 1)) {
@@ -799,7 +802,7 @@ enum hf_status hf_java_read_outline(const struct hf_metadata_source *source,
     struct parse p = {.source = source, .window = window, .scratch = scratch, .err = err};
 
     if (window == NULL || scratch == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a Java object stream");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while reading a Java object stream");
     hf_reader_init(&p.in, (struct hf_bytes){window, 0});
     return read_stream(&p, out_stream);
 }

@@ -155,7 +155,7 @@ static bool bytes_take(struct reader *r, void *out, uint64_t size)
             window_fill(r);
             if (r->next == r->filled) {
                 r->damaged = r->damaged || reader_is_good(r);
-                reader_fail(r, HF_INVALID, "it ends here, in the middle");
+                reader_fail(r, HF_INVALID, "unexpected end of file");
             }
             continue;
         }
@@ -206,7 +206,7 @@ static uint32_t read_count(struct reader *r)
     int32_t count = read_i32(r);
 
     if (count < 0)
-        reader_fail(r, HF_INVALID, "a negative count");
+        reader_fail(r, HF_INVALID, "negative count");
     return reader_is_good(r) ? (uint32_t)count : 0;
 }
 
@@ -215,7 +215,7 @@ static uint64_t read_size(struct reader *r)
     uint64_t size = read_number(r, 8);
 
     if (size > INT64_MAX)
-        reader_fail(r, HF_INVALID, "a negative size");
+        reader_fail(r, HF_INVALID, "negative size");
     return reader_is_good(r) ? size : 0;
 }
 
@@ -280,7 +280,7 @@ static struct hf_bytes read_utf(struct reader *r, struct utf *utf)
     if (!bytes_take(r, utf->text, utf->size)) {
         utf->size = 0;
     } else if (!utf_convert(utf)) {
-        reader_fail(r, HF_INVALID, "a text that is not modified UTF-8");
+        reader_fail(r, HF_INVALID, "a string is not valid modified UTF-8");
         utf->size = 0;
     }
     return (struct hf_bytes){utf->text, utf->size};
@@ -321,7 +321,7 @@ static bool handle_tell(struct reader *r, enum hf_metadata_kind kind, enum hf_me
     };
 
     if (reader_is_good(r) && r->path.size == 0 && kind != HF_METADATA_INLINE)
-        return reader_fail(r, HF_INVALID, "a file without a path");
+        return reader_fail(r, HF_INVALID, "a file handle has no path");
     if (!reader_is_good(r) || r->visitor->handle == NULL)
         return reader_is_good(r);
     return reader_visited(r, r->visitor->handle(r->visitor->arg, &handle));
@@ -336,7 +336,7 @@ static bool read_segment(struct reader *r, struct hf_bytes local_name)
     int32_t scope = read_i32(r);
 
     if (scope != 0 && scope != 1)
-        return reader_fail(r, HF_INVALID, "a scope that is neither exclusive nor shared");
+        return reader_fail(r, HF_INVALID, "the scope is neither exclusive nor shared");
     read_path(r, &r->path);
     skip_utf(r); /* the logical file */
     return handle_tell(r, HF_METADATA_SEGMENT, HF_METADATA_TASK_OWNED, local_name, offset, size);
@@ -378,7 +378,7 @@ static bool read_stream_named(struct reader *r, enum hf_metadata_role role,
     default:
         break;
     }
-    return reader_fail(r, HF_INVALID, "a kind of stream handle that is not known");
+    return reader_fail(r, HF_INVALID, "unknown stream handle type");
 }
 
 static bool read_stream(struct reader *r, enum hf_metadata_role role)
@@ -404,11 +404,11 @@ static bool read_operator_state(struct reader *r)
     if (!reader_is_good(r) || tag == OPERATOR_NONE)
         return reader_is_good(r);
     if (tag != OPERATOR_PARTITIONED && tag != OPERATOR_MERGED)
-        return reader_fail(r, HF_INVALID, "a kind of operator state that is not known");
+        return reader_fail(r, HF_INVALID, "unknown operator state type");
     for (uint32_t states = read_count(r); states > 0 && reader_is_good(r); states--) {
         skip_utf(r);
         if (read_u8(r) > 2)
-            return reader_fail(r, HF_INVALID, "a way of distribution that is not known");
+            return reader_fail(r, HF_INVALID, "unknown distribution mode");
         bytes_skip(r, 8ull * read_count(r));
     }
     if (tag == OPERATOR_MERGED) {
@@ -511,7 +511,7 @@ static bool read_keyed_tagged(struct reader *r, uint8_t tag, enum hf_metadata_ro
     case KEYED_CHANGELOG_FILES_V2:
         return read_changelog_files(r, tag);
     default:
-        return reader_fail(r, HF_INVALID, "a kind of keyed state that is not known");
+        return reader_fail(r, HF_INVALID, "unknown keyed state type");
     }
 }
 
@@ -524,8 +524,7 @@ static bool read_keyed(struct reader *r, bool in_changelog)
     if (!reader_is_good(r))
         return false;
     if (r->depth >= DEPTH_MAX)
-        return reader_fail(r, HF_TOO_LARGE,
-                           "keyed state within keyed state, too deep (limit DEPTH_MAX)");
+        return reader_fail(r, HF_TOO_LARGE, "keyed state is nested too deeply (limit DEPTH_MAX)");
     r->depth++;
     read_keyed_tagged(r, tag, in_changelog ? HF_METADATA_SHARED : HF_METADATA_EXCLUSIVE);
     r->depth--;
@@ -555,7 +554,7 @@ static bool read_channel(struct reader *r, bool output)
         read_stream(r, HF_METADATA_EXCLUSIVE);
         return bytes_skip(r, read_count(r));
     }
-    return reader_fail(r, HF_INVALID, "a kind of channel state that is not known");
+    return reader_fail(r, HF_INVALID, "unknown channel state type");
 }
 
 /* ----------------------------------------------------------------------------- operators */
@@ -565,7 +564,7 @@ static bool read_optional_operator_state(struct reader *r)
     int32_t has = read_i32(r);
 
     if (has != 0 && has != 1)
-        return reader_fail(r, HF_INVALID, "a flag that is neither 0 nor 1");
+        return reader_fail(r, HF_INVALID, "a flag is neither 0 nor 1");
     return has == 0 ? reader_is_good(r) : read_operator_state(r);
 }
 
@@ -621,7 +620,7 @@ static bool read_operator(struct reader *r)
         read_coordinator(r);
     int32_t subtasks = read_i32(r);
     if (subtasks < -1)
-        return reader_fail(r, HF_INVALID, "a negative count of subtasks");
+        return reader_fail(r, HF_INVALID, "negative subtask count");
     for (; subtasks > 0 && reader_is_good(r); subtasks--) {
         int32_t index = read_i32(r);
         r->subtask = index;
@@ -635,7 +634,7 @@ static bool read_masters(struct reader *r)
 {
     for (uint32_t count = read_count(r); count > 0 && reader_is_good(r); count--) {
         if ((uint32_t)read_i32(r) != MASTER_MAGIC)
-            return reader_fail(r, HF_INVALID, "no state of a master hook");
+            return reader_fail(r, HF_INVALID, "invalid master hook state");
         bytes_skip(r, read_count(r));
     }
     return reader_is_good(r);
@@ -699,8 +698,8 @@ static bool read_properties(struct reader *r, struct hf_metadata_properties *out
         /* There is no object that Java could read. */
         r->damaged = status == HF_INVALID || (status == HF_OK && hf_java_count(stream) == 0);
         if (status != HF_OK)
-            r->status = hf_error_set(r->err, status, "properties from byte %" PRIu64 " on: %s",
-                                     begin, err.text);
+            r->status =
+                hf_error_set(r->err, status, "properties at byte %" PRIu64 ": %s", begin, err.text);
     }
     if (reader_is_good(r))
         properties_of(r, stream, out);
@@ -720,12 +719,13 @@ static bool read_head(struct reader *r)
             return false;
         r->status = HF_OK;
         r->damaged = true;
-        return reader_fail(r, HF_INVALID, "this is not a _metadata file of Flink");
+        return reader_fail(r, HF_INVALID, "this is not a Flink _metadata file");
     }
     r->version = (uint32_t)read_i32(r);
     if (reader_is_good(r) &&
         (r->version < HF_METADATA_VERSION_MIN || r->version > HF_METADATA_VERSION_MAX)) {
-        snprintf(text, sizeof text, "version %" PRIu32 " is not known; %d to %d are", r->version,
+        snprintf(text, sizeof text,
+                 "unsupported version %" PRIu32 "; versions %d to %d are supported", r->version,
                  HF_METADATA_VERSION_MIN, HF_METADATA_VERSION_MAX);
         return reader_fail(r, HF_FOREIGN, text);
     }
@@ -753,7 +753,7 @@ static void read_all(struct reader *r)
     if (r->version >= 4 && !read_properties(r, &properties))
         return;
     if (!at_end(r) && reader_is_good(r))
-        reader_fail(r, HF_INVALID, "more follows the end");
+        reader_fail(r, HF_INVALID, "unexpected data after the end");
     if (reader_is_good(r) && r->visitor->properties != NULL)
         reader_visited(r, r->visitor->properties(r->visitor->arg, &properties));
 }
@@ -767,7 +767,7 @@ static enum hf_status read_from(const struct hf_metadata_source *source,
 
     *out_damaged = false;
     if (r == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory to read _metadata");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while reading _metadata");
     memset(r, 0, offsetof(struct reader, path));
     r->source = source;
     r->visitor = visitor;

@@ -274,14 +274,13 @@ static enum hf_status restore_find(struct restore *r, const struct hf_java_strea
     if (path == NULL || path->object == NULL || mode == NULL || mode->object == NULL ||
         mode->object->kind != HF_JAVA_ENUM)
         return hf_error_set(err, HF_INVALID,
-                            "no job graph or execution plan with settings for a restore that are "
-                            "known here");
+                            "not a job graph or execution plan with supported restore settings");
     r->path_at = path->at;
     r->path = path->object;
     uint8_t tag = r->input.data[path->at];
     r->added = tag == TC_NULL || tag == TC_REFERENCE ? 1 : 0;
     if (r->added == 0 && tag != TC_STRING)
-        return hf_error_set(err, HF_INVALID, "a restore path of a form that is not known");
+        return hf_error_set(err, HF_INVALID, "the restore path has an unsupported format");
     while (r->first < places->handles.count && places->handles.items[r->first] <= path->at)
         r->first++;
     if (hf_bytes_equal(mode->object->text, HF_BYTES_OF_STRING("CLAIM")) == r->claims)
@@ -294,7 +293,7 @@ static enum hf_status restore_find(struct restore *r, const struct hf_java_strea
     }
     return r->mode != NULL
                ? HF_OK
-               : hf_error_set(err, HF_INVALID, "a claim mode of a form that is not known");
+               : hf_error_set(err, HF_INVALID, "the claim mode has an unsupported format");
 }
 
 enum hf_status hf_rewrite_restore(struct hf_bytes graph, const char *pointer, bool claims,
@@ -396,10 +395,13 @@ enum hf_status hf_write_handle(const char *path, uint64_t size, bool marker, str
      * as the same path. */
     for (size_t i = 0; i < text.size; i++) {
         if (text.data[i] <= 0x20 || text.data[i] >= 0x7f)
-            return hf_error_set(err, HF_INVALID, "%.300s: no URI of plain ASCII", path);
+            return hf_error_set(
+                err, HF_INVALID,
+                "%.300s: the URI must consist of printable ASCII characters without spaces", path);
     }
     if (text.size == 0 || text.size > UTF_MAX)
-        return hf_error_set(err, HF_INVALID, "a path of %zu bytes", text.size);
+        return hf_error_set(err, HF_INVALID, "the path has an invalid length of %zu bytes",
+                            text.size);
     hf_buf_append(out, "\xac\xed\x00\x05", 4);
     if (marker)
         put_marker(out);
@@ -409,7 +411,7 @@ enum hf_status hf_write_handle(const char *path, uint64_t size, bool marker, str
               "Lorg/apache/flink/runtime/state/StreamStateHandle;");
     put_class_end(out);
     put_file(out, text, size);
-    return out->failed == HF_OK
-               ? HF_OK
-               : hf_error_set(err, out->failed, "a handle: %s", hf_status_text(out->failed));
+    return out->failed == HF_OK ? HF_OK
+                                : hf_error_set(err, out->failed, "cannot write a state handle: %s",
+                                               hf_status_text(out->failed));
 }

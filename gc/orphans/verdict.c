@@ -54,7 +54,7 @@ static void look_at_leaders(struct hf_verdict_judge *judge)
             continue;
         else if (leader->renewed_ms == 0)
             hf_verdict_show(judge, HF_VERDICT_FOR_NOT_UNDERSTOOD,
-                            "it is not known when leader %s renewed", leader->holder);
+                            "the last lease renewal of leader %s is unknown", leader->holder);
         else if (hf_verdict_add(hf_verdict_add(leader->renewed_ms, lease_ms),
                                 HF_MUTANT(verdict_no_skew) ? 0 : judge->skew_ms) >= judge->now_ms)
             hf_verdict_show(judge, HF_VERDICT_FOR_LEASE, "leader %s renewed its lease on %s",
@@ -79,27 +79,29 @@ static void look_at_workload(struct hf_verdict_judge *judge, const struct hf_ev_
         return;
     }
     if (workload->kept_for[0] != '\0')
-        hf_verdict_show(judge, HF_VERDICT_FOR_KEPT, "%s %s says to keep it: %s", kind,
+        hf_verdict_show(judge, HF_VERDICT_FOR_KEPT, "%s %s is marked to be kept: %s", kind,
                         workload->name, workload->kept_for);
     if (workload->component == HF_EV_TASK_MANAGER && workload->wanted > 0)
-        hf_verdict_show(judge, HF_VERDICT_FOR_TASK_MANAGERS, "%s %s of TaskManagers is there", kind,
+        hf_verdict_show(judge, HF_VERDICT_FOR_TASK_MANAGERS, "TaskManager %s %s exists", kind,
                         workload->name);
     else if (workload->ready > 0)
-        hf_verdict_show(judge, HF_VERDICT_FOR_READY, "%s %s/%s has %llu ready", kind,
+        hf_verdict_show(judge, HF_VERDICT_FOR_READY, "%s %s/%s has %llu ready replica(s)", kind,
                         workload->namespace_, workload->name, (unsigned long long)workload->ready);
     else if (workload->deleted_ms != 0)
         hf_verdict_show(judge, HF_VERDICT_FOR_BEING_DELETED, "%s %s/%s is being deleted", kind,
                         workload->namespace_, workload->name);
     else if (workload->ended)
-        hf_verdict_show(judge, HF_VERDICT_FOR_OWNER_ENDED, "%s %s/%s has ended and is still there",
-                        kind, workload->namespace_, workload->name);
+        hf_verdict_show(judge, HF_VERDICT_FOR_OWNER_ENDED,
+                        "%s %s/%s has terminated but still exists", kind, workload->namespace_,
+                        workload->name);
     else if (workload->wanted == 0 && HF_MUTANT(verdict_zero_is_gone))
         return;
     else if (workload->wanted == 0)
         hf_verdict_show(judge, HF_VERDICT_FOR_SCALED_TO_ZERO, "%s %s/%s is scaled to zero", kind,
                         workload->namespace_, workload->name);
     else
-        hf_verdict_show(judge, HF_VERDICT_FOR_WANTED, "%s %s/%s wants %llu, none is ready", kind,
+        hf_verdict_show(judge, HF_VERDICT_FOR_WANTED,
+                        "%s %s/%s has %llu desired replica(s), but none is ready", kind,
                         workload->namespace_, workload->name, (unsigned long long)workload->wanted);
 }
 
@@ -114,21 +116,21 @@ static void look_at_pod(struct hf_verdict_judge *judge, const struct hf_ev_pod *
     if (over && !pod->started)
         return;
     if (pod->component == HF_EV_TASK_MANAGER)
-        hf_verdict_show(judge, HF_VERDICT_FOR_TASK_MANAGERS, "pod %s of a TaskManager is there",
+        hf_verdict_show(judge, HF_VERDICT_FOR_TASK_MANAGERS, "TaskManager pod %s exists",
                         pod->name);
     else if (pod->started && !(HF_MUTANT(verdict_deleted_is_gone) && pod->deleted_ms != 0))
-        hf_verdict_show(judge, HF_VERDICT_FOR_POD_RUNS, "pod %s/%s runs%s", pod->namespace_,
+        hf_verdict_show(judge, HF_VERDICT_FOR_POD_RUNS, "pod %s/%s is running%s", pod->namespace_,
                         pod->name, pod->deleted_ms != 0 ? ", though it is being deleted" : "");
     else if (!known)
         hf_verdict_show(judge, HF_VERDICT_FOR_POD_LOST,
-                        "pod %s/%s: its node does not tell whether it runs", pod->namespace_,
-                        pod->name);
+                        "pod %s/%s: its node does not report whether it is running",
+                        pod->namespace_, pod->name);
     else if (pod->deleted_ms != 0)
         hf_verdict_show(judge, HF_VERDICT_FOR_BEING_DELETED, "pod %s/%s is being deleted",
                         pod->namespace_, pod->name);
     else
-        hf_verdict_show(judge, HF_VERDICT_FOR_POD_STARTS, "pod %s/%s is being started",
-                        pod->namespace_, pod->name);
+        hf_verdict_show(judge, HF_VERDICT_FOR_POD_STARTS, "pod %s/%s is starting", pod->namespace_,
+                        pod->name);
 }
 
 /* A FlinkDeployment or FlinkSessionJob. Its presence alone keeps the metadata: the
@@ -139,19 +141,19 @@ static void look_at_resource(struct hf_verdict_judge *judge, const struct hf_ev_
 {
     const char *kind = kind_word(HF_EV_LIST_resource, resource);
     enum hf_verdict_code code = HF_VERDICT_FOR_OWNED;
-    const char *state = "is there";
+    const char *state = "exists";
 
     if (HF_MUTANT(verdict_no_suspended) && resource->suspended)
         return;
     if (resource->kept_for[0] != '\0')
-        hf_verdict_show(judge, HF_VERDICT_FOR_KEPT, "%s %s says to keep it: %s", kind,
+        hf_verdict_show(judge, HF_VERDICT_FOR_KEPT, "%s %s is marked to be kept: %s", kind,
                         resource->name, resource->kept_for);
     if (resource->deleted_ms != 0) {
         code = HF_VERDICT_FOR_BEING_DELETED;
         state = "is being deleted";
     } else if (strcmp(resource->desired, "suspended") == 0) {
         code = HF_VERDICT_FOR_SUSPENDED;
-        state = "is to be suspended";
+        state = "is being suspended";
     } else if (resource->upgrading) {
         code = HF_VERDICT_FOR_UPGRADING;
         state = "is being upgraded";
@@ -172,11 +174,11 @@ static void look_at_rests(struct hf_verdict_judge *judge)
         const struct hf_ev_rest *rest = &judge->evidence->rows_rest[i];
 
         if (rest->outcome == HF_EV_REST_ANSWERED)
-            hf_verdict_show(judge, HF_VERDICT_FOR_REST, "a JobManager answers at %s", rest->url);
+            hf_verdict_show(judge, HF_VERDICT_FOR_REST, "a JobManager responds at %s", rest->url);
         else if (rest->outcome == HF_EV_REST_SILENT &&
                  judge->evidence->cluster.place != HF_EV_ON_KUBERNETES)
-            hf_verdict_show(judge, HF_VERDICT_FOR_REST_SILENT, "something may be at %s: %s",
-                            rest->url, rest->why);
+            hf_verdict_show(judge, HF_VERDICT_FOR_REST_SILENT,
+                            "a JobManager may be running at %s: %s", rest->url, rest->why);
     }
 }
 
@@ -236,14 +238,14 @@ static enum hf_status look_at_objects(struct hf_verdict_judge *judge)
         if (uid[0] != '\0' &&
             bsearch(&uid, uids, uid_count, sizeof *uids, hf_verdict_text_compare) == NULL)
             hf_verdict_show(judge, HF_VERDICT_FOR_FOREIGN_OWNER,
-                            "%s is owned by a %s that was not seen", object->name,
+                            "%s is owned by a %s that the scan did not find", object->name,
                             object->owner_kind);
         if (!HF_MUTANT(verdict_not_kept) && object->kept_for[0] != '\0')
-            hf_verdict_show(judge, HF_VERDICT_FOR_KEPT, "%s says to keep it: %s", object->name,
+            hf_verdict_show(judge, HF_VERDICT_FOR_KEPT, "%s is marked to be kept: %s", object->name,
                             object->kept_for);
         if (object->foreign)
             hf_verdict_show(judge, HF_VERDICT_FOR_NOT_UNDERSTOOD,
-                            "%s holds something that is not Flink's", object->name);
+                            "%s contains data that is not Flink's", object->name);
     }
     return HF_OK;
 }
@@ -258,7 +260,7 @@ static void look_at_what_is_not_known(struct hf_verdict_judge *judge)
         1u << HF_EV_DOMAIN_OBJECTS | 1u << HF_EV_DOMAIN_LEADERS | 1u << HF_EV_DOMAIN_ENTRIES;
 
     if (evidence->incomplete != HF_OK)
-        hf_verdict_show(judge, HF_VERDICT_FOR_INCOMPLETE, "not all of it could be taken in: %s",
+        hf_verdict_show(judge, HF_VERDICT_FOR_INCOMPLETE, "the scan is incomplete: %s",
                         hf_status_text(evidence->incomplete));
     for (size_t i = 0; i < evidence->count_failure && !HF_MUTANT(verdict_failures_pass); i++) {
         const struct hf_ev_failure *failure = &evidence->rows_failure[i];
@@ -266,20 +268,20 @@ static void look_at_what_is_not_known(struct hf_verdict_judge *judge)
                         hf_evidence_domain_name(failure->domain), failure->what, failure->why);
     }
     if (evidence->cluster.place == HF_EV_PLACE_UNKNOWN)
-        hf_verdict_show(judge, HF_VERDICT_FOR_PLACE,
-                        "it is not known where its JobManagers would run, so who could own it");
+        hf_verdict_show(
+            judge, HF_VERDICT_FOR_PLACE,
+            "it is unknown where its JobManagers would run, so its owner cannot be determined");
     if (evidence->cluster.place == HF_EV_ON_KUBERNETES)
         needed |=
             1u << HF_EV_DOMAIN_WORKLOADS | 1u << HF_EV_DOMAIN_PODS | 1u << HF_EV_DOMAIN_RESOURCES;
     for (enum hf_ev_domain domain = 0; domain < HF_EV_DOMAIN_COUNT; domain++) {
         if (!HF_MUTANT(verdict_unlooked_is_empty) && (needed & 1u << domain) != 0 &&
             (evidence->looked & 1u << domain) == 0)
-            hf_verdict_show(judge, HF_VERDICT_FOR_NOT_LOOKED, "nobody has looked at its %s",
+            hf_verdict_show(judge, HF_VERDICT_FOR_NOT_LOOKED, "not checked: its %s",
                             hf_evidence_domain_name(domain));
     }
     if (evidence->cluster.observed_ms == 0)
-        hf_verdict_show(judge, HF_VERDICT_FOR_NOT_UNDERSTOOD,
-                        "it is not known when it was observed");
+        hf_verdict_show(judge, HF_VERDICT_FOR_NOT_UNDERSTOOD, "the time of the scan is unknown");
 }
 
 /* Runs JobManagers, and has existed for the minimum age: during a rolling upgrade two
@@ -308,8 +310,8 @@ static void look_for_two_owners(struct hf_verdict_judge *judge)
         const struct hf_ev_workload *workload = &evidence->rows_workload[i];
         if (is_settled(judge, workload) && strcmp(workload->uid, first->uid) != 0)
             hf_verdict_show(judge, HF_VERDICT_FOR_TWO_OWNERS,
-                            "%s/%s and %s/%s both run JobManagers of it", first->namespace_,
-                            first->name, workload->namespace_, workload->name);
+                            "%s/%s and %s/%s both run JobManagers of this cluster",
+                            first->namespace_, first->name, workload->namespace_, workload->name);
     }
 }
 
@@ -350,8 +352,8 @@ static enum hf_status look_for_job_twice(struct hf_verdict_judge *judge)
         if (strcmp(jobs[i - 1]->name, jobs[i]->name) == 0 &&
             strcmp(jobs[i - 1]->job, jobs[i]->job) != 0)
             hf_verdict_show(judge, sole ? HF_VERDICT_FOR_JOB_TWICE : HF_VERDICT_FOR_NAME_TWICE,
-                            "jobs %s and %s run beside each other with the name %s",
-                            jobs[i - 1]->job, jobs[i]->job, jobs[i]->name);
+                            "jobs %s and %s run concurrently with the name %s", jobs[i - 1]->job,
+                            jobs[i]->job, jobs[i]->name);
     }
     return HF_OK;
 }
@@ -505,19 +507,20 @@ static void tell_leftover(struct hf_verdict_judge *judge)
     char text[SHORT_TEXT];
 
     if (out->orphan)
-        hf_verdict_show(judge, HF_VERDICT_FOR_NO_OWNER, "%s, and nothing of it has changed for %s",
+        hf_verdict_show(judge, HF_VERDICT_FOR_NO_OWNER,
+                        "%s, and its HA metadata has not changed for %s",
                         judge->evidence->cluster.place == HF_EV_ON_KUBERNETES
                             ? "no workload, pod or resource owns it"
-                            : "no JobManager leads it",
+                            : "it has no leading JobManager",
                         hf_verdict_span(judge->now_ms - sighting->still_ms, text));
     if (out->again_ms == 0 || out->kind != HF_VERDICT_UNKNOWN)
         return;
     if (sighting->still_ms != 0)
         hf_verdict_show(
-            judge, HF_VERDICT_FOR_SEEN_ONCE, "unchanged since %s; it can be judged at %s",
+            judge, HF_VERDICT_FOR_SEEN_ONCE, "unchanged since %s; a verdict is possible at %s",
             hf_verdict_when(sighting->still_ms, since), hf_verdict_when(out->again_ms, text));
     if (hf_verdict_add(hf_evidence_changed_ms(judge->evidence), judge->min_age_ms) > judge->now_ms)
-        hf_verdict_show(judge, HF_VERDICT_FOR_YOUNG, "something of it is younger than %s",
+        hf_verdict_show(judge, HF_VERDICT_FOR_YOUNG, "part of its HA metadata is younger than %s",
                         hf_verdict_span(judge->min_age_ms, text));
 }
 

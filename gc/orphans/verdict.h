@@ -28,16 +28,16 @@
  * people. The order matters: verdict_text.c takes all kinds from LEFTOVER_HARMLESS on
  * for those that explain a leftover. */
 #define HF_VERDICTS(X)                                                                               \
-    X(UNKNOWN, "unknown", "not enough is known: keep it")                                            \
-    X(NOTHING, "nothing", "nothing is there")                                                        \
-    X(LIVE, "live", "it runs")                                                                       \
-    X(STARTING, "starting", "somebody is about to run it")                                           \
-    X(SUSPENDED, "suspended", "put to rest on purpose: its owner is there")                          \
-    X(LEFTOVER_HARMLESS, "leftover-harmless", "left over; the next cluster of this id would not use it") \
-    X(LEFTOVER_WOULD_REVIVE, "leftover-would-revive", "left over; the next cluster of this id would run its jobs again") \
-    X(LEFTOVER_WOULD_OVERRIDE, "leftover-would-override", "left over; it would take the place of what the next cluster of this id is to start from") \
-    X(BROKEN_POINTER, "broken-pointer", "HA metadata names a file that is gone: no JobManager can recover it") \
-    X(ZOMBIE_PAIR, "zombie-pair", "two of it run at once")
+    X(UNKNOWN, "unknown", "there is not enough evidence, so the cluster is kept")                                            \
+    X(NOTHING, "nothing", "the cluster has no HA metadata")                                                        \
+    X(LIVE, "live", "the cluster is running")                                                                       \
+    X(STARTING, "starting", "the cluster is starting")                                           \
+    X(SUSPENDED, "suspended", "the cluster is suspended, and its owner exists")                          \
+    X(LEFTOVER_HARMLESS, "leftover-harmless", "orphaned; the next cluster with this ID would not use the HA metadata") \
+    X(LEFTOVER_WOULD_REVIVE, "leftover-would-revive", "orphaned; the next cluster with this ID would restart its jobs") \
+    X(LEFTOVER_WOULD_OVERRIDE, "leftover-would-override", "orphaned; the HA metadata would override the start state of the next cluster with this ID") \
+    X(BROKEN_POINTER, "broken-pointer", "the HA metadata references a missing file, so no JobManager can recover the cluster") \
+    X(ZOMBIE_PAIR, "zombie-pair", "two instances are running at the same time")
 
 /* Why a verdict was reached. `code` is stable and documented in docs/concepts/orphans.md. The
  * last column is the kind that the reason supports; hf_verdict_show collects these

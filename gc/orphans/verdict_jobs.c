@@ -259,7 +259,7 @@ void hf_verdict_tell_ended(struct hf_verdict_judge *judge)
             object->layout == HF_EV_LAYOUT_2_3 || old_ms > judge->now_ms)
             continue;
         hf_verdict_show(judge, HF_VERDICT_FOR_ENDED_JOB,
-                        "%s is of a job that has ended, and the cluster does not need it",
+                        "%s belongs to a terminated job, and the cluster does not need it",
                         object->name);
     }
 }
@@ -317,7 +317,7 @@ static void tell_revived(struct hf_verdict_job *job, const struct hf_verdict_fac
         return;
     }
     if (facts->newest == NULL)
-        snprintf(checkpoint, sizeof checkpoint, "its beginning, as it has no checkpoint");
+        snprintf(checkpoint, sizeof checkpoint, "the beginning, because it has no checkpoint");
     else
         tell_checkpoint(facts->newest, checkpoint, sizeof checkpoint);
     snprintf(job->text, sizeof job->text, "job %s would be %s from %s%s%s%s", job->id,
@@ -330,27 +330,27 @@ static void tell_revived(struct hf_verdict_job *job, const struct hf_verdict_fac
 static void tell_failing(struct hf_verdict_job *job, const struct hf_verdict_facts *facts)
 {
     const struct hf_ev_pointer *missing = facts->missing;
-    char checkpoint[2 * SHORT_TEXT] = "no other";
+    char checkpoint[2 * SHORT_TEXT] = "no other checkpoint";
 
     if (missing == NULL) {
         snprintf(job->text, sizeof job->text,
-                 "JobManagers would stop at the damaged result of job %s", job->id);
+                 "JobManagers would fail on the corrupt result of job %s", job->id);
         return;
     }
     if (missing->kind != HF_EV_CHECKPOINT) {
         snprintf(job->text, sizeof job->text,
-                 "JobManagers would fail on job %s: its plan is %s, %s", job->id,
-                 missing->file == HF_EV_SHORT ? "cut off" : "gone", missing->path);
+                 "JobManagers would fail on job %s: its job graph is %s, %s", job->id,
+                 missing->file == HF_EV_SHORT ? "truncated" : "missing", missing->path);
         return;
     }
     if (facts->readable != NULL)
         tell_checkpoint(facts->readable, checkpoint, sizeof checkpoint);
     snprintf(job->text, sizeof job->text,
-             "JobManagers would fail on job %s: of checkpoint %llu %s; %s can be read", job->id,
+             "JobManagers would fail on job %s: for checkpoint %llu, %s; %s can be read", job->id,
              (unsigned long long)missing->checkpoint,
-             missing->file == HF_EV_MISSING ? "the copy in HA storage is gone"
-             : missing->file == HF_EV_SHORT ? "the copy in HA storage is cut off"
-                                            : "_metadata is gone",
+             missing->file == HF_EV_MISSING ? "the copy in HA storage is missing"
+             : missing->file == HF_EV_SHORT ? "the copy in HA storage is truncated"
+                                            : "_metadata is missing",
              checkpoint);
 }
 
@@ -362,15 +362,15 @@ static void tell_overriding(struct hf_verdict_job *job, const struct hf_verdict_
 
     if (facts->result != NULL) {
         snprintf(job->text, sizeof job->text,
-                 "the next application of this cluster-id would end without running: a result says "
-                 "that job %s has ended%s%s",
+                 "the next application with this cluster-id would exit without running: a job "
+                 "result records that job %s has ended%s%s",
                  job->id, facts->result->status[0] == '\0' ? "" : ", ", facts->result->status);
         return;
     }
     tell_checkpoint(facts->newest, checkpoint, sizeof checkpoint);
     snprintf(job->text, sizeof job->text,
-             "the next application of this cluster-id would start from %s of job %s, whatever "
-             "savepoint it is given",
+             "the next application with this cluster-id would start from %s of job %s, ignoring "
+             "any savepoint that it is given",
              checkpoint, job->id);
 }
 
@@ -381,12 +381,12 @@ static void tell_idle(struct hf_verdict_job *job, const struct hf_verdict_facts 
     char checkpoint[2 * SHORT_TEXT];
 
     if (facts->newest == NULL || facts->result != NULL || facts->done) {
-        snprintf(job->text, sizeof job->text, "nothing of job %s would be run", job->id);
+        snprintf(job->text, sizeof job->text, "job %s would not be run", job->id);
         return;
     }
     tell_checkpoint(facts->newest, checkpoint, sizeof checkpoint);
     snprintf(job->text, sizeof job->text,
-             "%s of job %s would be used only by a job that is given this id", checkpoint, job->id);
+             "%s of job %s would be used only by a job with the same ID", checkpoint, job->id);
 }
 
 void hf_verdict_judge_job(struct hf_verdict_job *job, const struct hf_verdict_facts *facts)

@@ -164,7 +164,7 @@ static void tell_pair(struct pairing *pairing, const struct claim *first,
     } else {
         pair->code = HF_VERDICT_FOR_SHARED_STORAGE;
         snprintf(pair->text, sizeof pair->text,
-                 "%.50s/%.50s and %.50s/%.50s both keep files in %.90s", a->namespace_, a->id,
+                 "%.50s/%.50s and %.50s/%.50s both store files in %.90s", a->namespace_, a->id,
                  b->namespace_, b->id, first->what);
     }
     hf_evidence_scrub(pair->text);

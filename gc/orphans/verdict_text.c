@@ -170,5 +170,5 @@ void hf_verdict_show_more(struct hf_verdict_judge *judge)
         return;
     struct hf_verdict_reason *reason = &out->reasons[out->reason_count++];
     reason->code = HF_VERDICT_FOR_MORE;
-    snprintf(reason->text, sizeof reason->text, "and more of the same");
+    snprintf(reason->text, sizeof reason->text, "further reasons are omitted");
 }

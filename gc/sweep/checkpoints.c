@@ -276,5 +276,5 @@ enum hf_status hf_gc_reading_finish(struct hf_gc_reading *reading, struct hf_gc_
     if (status != HF_OK || reading->is_done)
         return status;
     return hf_error_set(err, HF_CONFLICT,
-                        "%s: checkpoints come and go faster than they can be read", root);
+                        "%s: checkpoints are replaced faster than they can be read", root);
 }

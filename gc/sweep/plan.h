@@ -77,35 +77,35 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
 /* clang-format off: a table is read by its columns. */
 /* Why a file stays or goes, and for people in words. The HA_… reasons are those of
  * gc/sweep/storage_dir.h. Names are stored in plans and audits, so they do not change. */
-#define HF_GC_REASONS(X)                                                                         \
-    X(NAMED, KEEP, "a checkpoint that is kept names it")                                         \
-    X(METADATA, KEEP, "of a complete checkpoint that is kept")                                   \
-    X(PENDING, KEEP, "no newer checkpoint is complete: this one may be under way")               \
-    X(YOUNG, KEEP, "a checkpoint under way may name it: too young")                              \
-    X(RELEASED_YOUNG, KEEP,                                                                      \
-      "only discarded checkpoints name it, and one under way may: too young")                    \
-    X(FOLDER_IN_USE, KEEP, "in a folder of merged files that a kept checkpoint uses")            \
-    X(FOLDER, KEEP, "a folder of the job")                                                       \
-    X(UNREADABLE, UNCERTAIN, "a checkpoint could not be read, and may name it")                  \
-    X(FOREIGN, UNCERTAIN, "not a file that Flink writes")                                        \
-    X(HA_NAMED, KEEP, "HA metadata names it")                                                    \
-    X(HA_JOB, KEEP, "of a job that HA metadata knows")                                           \
-    X(HA_RESULT, KEEP, "tells that a job has ended: without it the job would run again")         \
-    X(HA_YOUNG, KEEP, "HA metadata may be about to name it: too young")                          \
-    X(HA_NOT_READ, UNCERTAIN, "what HA metadata names was not read")                             \
-    X(HA_UNREADABLE, UNCERTAIN, "HA metadata of its cluster was not read or not understood")     \
-    X(HA_PARTIAL, UNCERTAIN, "a namespace or znode that was not read may have this cluster")     \
-    X(HA_UNPROVEN, UNCERTAIN, "nothing in its folder is named by the HA metadata that was read") \
-    X(HA_NO_JOB, UNCERTAIN, "of no job, and its cluster may run")                                \
-    X(HA_LEFT, DELETE, "no HA metadata names it")                                                \
-    X(HA_ENDED, DELETE, "of a cluster that has ended, and no HA metadata names it")              \
-    X(NO_TIME, UNCERTAIN, "its age is not known")                                                \
-    X(NO_CHECKPOINT, UNCERTAIN, "no complete checkpoint to compare with, and the job may run")   \
-    X(DISCARDED, DELETE, "its checkpoint is discarded")                                          \
-    X(RELEASED, DELETE, "shared, and only discarded checkpoints name it")                        \
-    X(ABORTED, DELETE, "of a checkpoint that was never completed")                               \
-    X(UNNAMED, DELETE, "no checkpoint names it")                                                 \
-    X(EMPTY, DELETE, "an empty folder")
+#define HF_GC_REASONS(X)                                                                           \
+    X(NAMED, KEEP, "referenced by a retained checkpoint")                                          \
+    X(METADATA, KEEP, "belongs to a retained checkpoint")                                          \
+    X(PENDING, KEEP, "its checkpoint may be in progress: no newer one has completed")              \
+    X(YOUNG, KEEP, "too young: a checkpoint in progress may reference it")                         \
+    X(RELEASED_YOUNG, KEEP, "too young: discarded, but a checkpoint in progress may reference it") \
+    X(FOLDER_IN_USE, KEEP, "in a file-merging directory that a retained checkpoint uses")          \
+    X(FOLDER, KEEP, "a directory of the job")                                                      \
+    X(UNREADABLE, UNCERTAIN, "an unreadable checkpoint may reference it")                          \
+    X(FOREIGN, UNCERTAIN, "not a file that Flink writes")                                          \
+    X(HA_NAMED, KEEP, "referenced by HA metadata")                                                 \
+    X(HA_JOB, KEEP, "belongs to a job in the HA metadata")                                         \
+    X(HA_RESULT, KEEP, "a job result: without it the job would run again")                         \
+    X(HA_YOUNG, KEEP, "too young: HA metadata may be about to reference it")                       \
+    X(HA_NOT_READ, UNCERTAIN, "the HA metadata was not read")                                      \
+    X(HA_UNREADABLE, UNCERTAIN, "its cluster's HA metadata could not be read or parsed")           \
+    X(HA_PARTIAL, UNCERTAIN, "its cluster may be in a namespace or znode that was not read")       \
+    X(HA_UNPROVEN, UNCERTAIN, "the HA metadata that was read references nothing in its directory") \
+    X(HA_NO_JOB, UNCERTAIN, "belongs to no job, but its cluster may be running")                   \
+    X(HA_LEFT, DELETE, "not referenced by HA metadata")                                            \
+    X(HA_ENDED, DELETE, "its cluster has ended, and no HA metadata references it")                 \
+    X(NO_TIME, UNCERTAIN, "its age is unknown")                                                    \
+    X(NO_CHECKPOINT, UNCERTAIN,                                                                    \
+      "no completed checkpoint to compare with, and the job may be running")                       \
+    X(DISCARDED, DELETE, "its checkpoint is discarded")                                            \
+    X(RELEASED, DELETE, "shared, but referenced only by discarded checkpoints")                    \
+    X(ABORTED, DELETE, "belongs to a checkpoint that never completed")                             \
+    X(UNNAMED, DELETE, "not referenced by any checkpoint")                                         \
+    X(EMPTY, DELETE, "an empty directory")
 /* clang-format on */
 
 enum hf_gc_reason {

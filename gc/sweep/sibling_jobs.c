@@ -43,7 +43,7 @@ static enum hf_status go_on(struct pass *pass)
 {
     if (pass->beside->go_on == NULL || pass->beside->go_on(pass->beside->arg))
         return HF_OK;
-    return hf_error_set(pass->err, HF_CANCELED, "asked to stop");
+    return hf_error_set(pass->err, HF_CANCELED, "cancelled on request");
 }
 
 /* ---------------------------------------------------------------------------- plans */
@@ -80,10 +80,10 @@ static enum hf_status on_link(void *arg, const struct hf_gc_link *link)
         if (status != HF_OK) {
             hf_gc_plan_beside(beside->plans[i], status);
             if (beside->unreadable.text[0] == '\0')
-                hf_error_set(&beside->unreadable, status,
-                             "%s/%s: a checkpoint names %s of job %.32s", pass->folder, pass->now,
-                             status == HF_INVALID ? "an unclear file" : "too many files",
-                             link->job);
+                hf_error_set(
+                    &beside->unreadable, status, "%s/%s: a checkpoint references %s of job %.32s",
+                    pass->folder, pass->now,
+                    status == HF_INVALID ? "an ambiguous path" : "too many files", link->job);
         }
     }
     return HF_OK;
@@ -117,8 +117,9 @@ static enum hf_status read_file(struct pass *pass, const char *folder,
     if (status == HF_OK || status == HF_INVALID || status == HF_FOREIGN) {
         plans_count(pass, status);
         if (status != HF_OK && beside->unreadable.text[0] == '\0')
-            hf_error_set(&beside->unreadable, status, "%s: %s", identity->path,
-                         why.text[0] != '\0' ? why.text : "a name in it climbs out of its folder");
+            hf_error_set(
+                &beside->unreadable, status, "%s: %s", identity->path,
+                why.text[0] != '\0' ? why.text : "a path in it leads outside its directory");
         return HF_OK;
     }
     return hf_error_set(pass->err, status, "%s: %s", identity->path,
@@ -222,7 +223,7 @@ static enum hf_status folder_take(struct pass *pass, const char *root)
     while (size > 1 && root[size - 1] == '/')
         size--;
     if (size == 0 || size >= sizeof pass->folder)
-        return hf_error_set(pass->err, HF_INVALID, "%.200s: give the whole path", root);
+        return hf_error_set(pass->err, HF_INVALID, "%.200s: specify an absolute path", root);
     memcpy(pass->folder, root, size);
     pass->folder[size] = '\0';
     return HF_OK;

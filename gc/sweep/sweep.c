@@ -43,7 +43,7 @@ static enum hf_status go_on(const struct hf_gc_sweep *sweep, struct hf_error *er
 {
     if (sweep->go_on == NULL || sweep->go_on(sweep->arg))
         return HF_OK;
-    return hf_error_set(err, HF_CANCELED, "asked to stop");
+    return hf_error_set(err, HF_CANCELED, "cancelled on request");
 }
 
 /* Has the plan see a checkpoint. Its links to other jobs are noted on the way: the pass over the
@@ -91,9 +91,9 @@ static enum hf_status checkpoint_mark(struct marking *m, const char *folder, boo
     if (status == HF_INVALID || status == HF_FOREIGN) {
         if (m->sweep->unreadable.text[0] == '\0')
             hf_error_set(&m->sweep->unreadable, status, "%s: %s", path,
-                         why.text[0] != '\0' ? why.text
-                                             : "its path, or a name in it, is too long or has "
-                                               "\"..\"; a path without that is understood");
+                         why.text[0] != '\0'
+                             ? why.text
+                             : "its path, or a path in it, is too long or contains \"..\"");
         return HF_OK;
     }
     if (status != HF_OK)
@@ -138,8 +138,8 @@ static enum hf_status mark_listed(struct marking *m)
         status =
             hf_gc_checkpoints_read(sweep->roots[0], &listed, &done, read_one, m, &gone, m->err);
     if (status == HF_OK && gone && !HF_MUTANT(gc_passes_over_gone))
-        status = hf_error_set(m->err, HF_CONFLICT,
-                              "%s: a listed checkpoint is not there (any more)", sweep->roots[0]);
+        status = hf_error_set(m->err, HF_CONFLICT, "%s: a listed checkpoint no longer exists",
+                              sweep->roots[0]);
     if (status == HF_OK)
         status = hf_gc_checkpoints_read(sweep->roots[0], &there, &done, read_one, m, &gone, m->err);
     hf_free(there.list);
@@ -184,8 +184,7 @@ static enum hf_status mark_also(struct marking *m, const char *folder)
     /* The user named this folder to protect what is in it. Nothing is in it, so the path is
      * probably mistyped, and going on would delete what was to be kept. */
     if (status == HF_NOT_FOUND || (status == HF_OK && also.found == 0))
-        return hf_error_set(m->err, HF_NOT_FOUND, "%s: no checkpoint or savepoint is there",
-                            folder);
+        return hf_error_set(m->err, HF_NOT_FOUND, "%s contains no checkpoint or savepoint", folder);
     return status;
 }
 
@@ -200,15 +199,13 @@ static enum hf_status check_roots(struct hf_gc_sweep *sweep, struct hf_error *er
     for (size_t i = 0; i < sweep->root_count; i++) {
         struct hf_bytes name = last_segment(sweep->roots[i]);
         if (!hf_gc_job_is_valid(name))
-            return hf_error_set(
-                err, HF_INVALID,
-                "%s is not a job's folder: its name is not a job id. Where several jobs share a "
-                "folder "
-                "(execution.checkpointing.create-subdir: false) it is not known whose file is "
-                "whose, and nothing is deleted",
-                sweep->roots[i]);
+            return hf_error_set(err, HF_INVALID,
+                                "%s is not a job's directory: its name is not a job ID. If several "
+                                "jobs share a directory (execution.checkpointing.create-subdir: "
+                                "false), the owner of a file is unknown, so nothing is deleted",
+                                sweep->roots[i]);
         if (!hf_bytes_equal(name, job))
-            return hf_error_set(err, HF_INVALID, "%s and %s are folders of two jobs",
+            return hf_error_set(err, HF_INVALID, "%s and %s belong to different jobs",
                                 sweep->roots[0], sweep->roots[i]);
     }
     memcpy(sweep->settings.job, job.data, job.size);
@@ -246,7 +243,8 @@ static enum hf_status failure_tell(const struct hf_gc_sweep *sweep, enum hf_stat
                                    struct hf_error *err)
 {
     if (status == HF_NO_MEMORY || status == HF_TOO_LARGE)
-        hf_error_set(err, status, "the checkpoints of %s name too many files", sweep->roots[0]);
+        hf_error_set(err, status, "the checkpoints of %s reference too many files",
+                     sweep->roots[0]);
     return status;
 }
 
@@ -262,7 +260,7 @@ enum hf_status hf_gc_sweep_mark_own(struct hf_gc_sweep *sweep, struct hf_gc_plan
     sweep->unreadable.text[0] = '\0';
     m.plan = hf_gc_plan_new(&sweep->settings);
     if (m.plan == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a plan");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while building the plan");
     if (sweep->found != NULL) {
         sweep->found->discards = sweep->discards;
         sweep->found->discard_count = sweep->discard_count;

@@ -171,7 +171,7 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
     if (pass_of(entry) != a->pass)
         return HF_OK;
     if (a->apply->go_on != NULL && !a->apply->go_on(a->apply->arg, a->done))
-        return hf_error_set(a->err, HF_CANCELED, "asked to stop");
+        return hf_error_set(a->err, HF_CANCELED, "cancelled on request");
     enum hf_status status = hf_gc_path(path, a->err, "%s%s%s", a->head.roots[entry->root],
                                        entry->path[0] != '\0' ? "/" : "", entry->path);
     if (status != HF_OK)
@@ -215,7 +215,7 @@ static enum hf_status run_passes(struct applying *a)
     /* A request has no more files than the rate allows in one second. */
     a->batch = hf_gc_batch_new(a->files, a->head.trash, true, apply->rate, on_gone, a);
     if (a->batch == NULL)
-        return hf_error_set(a->err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(a->err, HF_NO_MEMORY, "out of memory");
     clock_gettime(CLOCK_MONOTONIC, &a->begin);
     for (a->pass = PASS_FILES; status == HF_OK && a->pass < PASS_COUNT; a->pass++) {
         status = hf_gc_plan_read(apply->store, apply->id, &a->head, on_entry, a, a->err);

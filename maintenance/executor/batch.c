@@ -76,7 +76,7 @@ enum hf_status hf_gc_batch_add(struct hf_gc_batch *batch, const struct hf_gc_bat
     if (copy->from == NULL || (copy->to == NULL && item->to != NULL)) {
         hf_free(copy->from);
         hf_free(copy->to);
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     }
     batch->count++;
     return batch->count == batch->most ? hf_gc_batch_flush(batch, err) : HF_OK;

@@ -125,7 +125,7 @@ static enum hf_status each_group(const struct hf_executor_run *run,
     struct location at;
 
     if (is_taken == NULL || members == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     for (size_t first = 0; first < count; first++) {
         group.count = 0;
         for (size_t i = first; !is_taken[first] && i < count; i++) {
@@ -258,8 +258,7 @@ static enum hf_status write_plan(struct trashing *t)
     }
     if (!is_written)
         return hf_error_set(t->err, HF_INVALID,
-                            "cannot write plan %s: a name is not UTF-8, or there is no memory",
-                            run->id);
+                            "cannot write plan %s: a name is not UTF-8, or out of memory", run->id);
     return status == HF_OK && lines.size > 0
                ? hf_gc_plan_append(&group->store, run->id, hf_buf_bytes(&lines), t->err)
                : status;
@@ -329,7 +328,7 @@ static enum hf_status trash_pending(struct trashing *t)
     enum hf_status status = HF_OK;
 
     if (batch == NULL)
-        return hf_error_set(t->err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(t->err, HF_NO_MEMORY, "out of memory");
     for (int pass = 0; status == HF_OK && pass < 2; pass++) {
         for (size_t k = 0; status == HF_OK && k < group->count; k++) {
             const struct hf_executor_file *file = &t->files[group->members[k]];
@@ -387,7 +386,7 @@ enum hf_status hf_executor_trash(const struct hf_executor_run *run, struct hf_ex
     for (size_t i = 0; i < count; i++)
         files[i].outcome = HF_EXECUTOR_PENDING;
     if (entries == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     return each_group(run, files, count, trash_group, &t, err);
 }
 

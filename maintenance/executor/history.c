@@ -178,7 +178,7 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
     /* The daemon acts only on the trash of the directory that contains the plan (decision 18). */
     if (w->store->guarded && entry->root > 0)
         return hf_error_set(w->err, HF_CORRUPT,
-                            "the plan names '%s', which is not in the trash of %s", entry->path,
+                            "the plan lists '%s', which is not in the trash of %s", entry->path,
                             w->store->home);
     if (entry->root > 0 && root[0] == '\0') {
         w->unreachable++;
@@ -206,7 +206,7 @@ static enum hf_status walk_pass(struct walk *w)
         return HF_OK;
     w->batch = hf_gc_batch_new(w->store->files, !w->is_purge, false, 0, on_result, w);
     if (w->batch == NULL)
-        return hf_error_set(w->err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(w->err, HF_NO_MEMORY, "out of memory");
     enum hf_status status = hf_gc_plan_read(w->store, w->run.id, &w->run.head, on_entry, w, w->err);
     if (status == HF_OK)
         status = hf_gc_batch_flush(w->batch, w->err);
@@ -236,8 +236,8 @@ static enum hf_status read_for_undo(struct hf_gc_store *store, const char *id,
                             id, run->marks.purged ? "" : "partly ");
     if (status == HF_OK && !run->head.trash && run->files > 0)
         return hf_error_set(err, HF_CONFLICT,
-                            "%s deleted its files for good, without a trash (--delete): they can "
-                            "be restored only from backups or object versions of the storage",
+                            "%s deleted its files permanently (--delete): they can be restored "
+                            "only from backups or object versions of the storage",
                             id);
     return status;
 }
@@ -342,10 +342,11 @@ enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
 enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone, struct hf_error *err)
 {
     if (undone->taken > 0)
-        return hf_error_set(err, HF_EXISTS,
-                            "%" PRIu64
-                            " file(s) stay in the trash because other files have their names",
-                            undone->taken);
+        return hf_error_set(
+            err, HF_EXISTS,
+            "%" PRIu64
+            " file(s) remain in the trash because other files exist at their original paths",
+            undone->taken);
     if (undone->lost > 0 && undone->was_undone)
         return hf_error_set(err, HF_CONFLICT,
                             "the run was already undone, and %" PRIu64

@@ -181,7 +181,7 @@ static enum hf_status on_line(void *arg, struct hf_bytes text)
     };
     if (entry.root >= r->head->root_count || strstr(entry.path, "..") != NULL)
         return hf_error_set(r->err, HF_CORRUPT,
-                            "the plan names '%s', which is not a file of the job", entry.path);
+                            "the plan lists '%s', which is not a file of the job", entry.path);
     return r->visit(r->arg, &entry);
 }
 
@@ -254,7 +254,7 @@ static enum hf_status upload_line(void *arg, struct hf_bytes line)
     struct upload *u = arg;
 
     if (!hf_buf_append(&u->lines, line.data, line.size) || !hf_buf_append_u8(&u->lines, '\n'))
-        return hf_error_set(u->err, HF_NO_MEMORY, "no memory for plan %s", u->id);
+        return hf_error_set(u->err, HF_NO_MEMORY, "out of memory while reading plan %s", u->id);
     return u->lines.size >= PART_SIZE ? upload_flush(u) : HF_OK;
 }
 

@@ -91,10 +91,11 @@ static enum hf_status make_own(const char *path, struct hf_error *err)
     else if (st.st_uid != own)
         status = own_number(folder, path, &own, err);
     if (status == HF_OK && st.st_uid != own)
-        status = hf_error_set(err, HF_FORBIDDEN,
-                              "%s belongs to user %u, who could tell holdfastd what to delete: "
-                              "remove that folder, or give it to user %u with `chown -R`",
-                              path, (unsigned)st.st_uid, (unsigned)own);
+        status =
+            hf_error_set(err, HF_FORBIDDEN,
+                         "%s belongs to user %u, who could control what holdfastd deletes; remove "
+                         "that directory, or change its owner to user %u with `chown -R`",
+                         path, (unsigned)st.st_uid, (unsigned)own);
     /* A descriptor opened with O_PATH cannot be used with fchmod. */
     if (status == HF_OK && (st.st_mode & 022) != 0 &&
         fchmodat(folder, ".", st.st_mode & 0755, 0) != 0)
@@ -128,7 +129,7 @@ enum hf_status hf_gc_store_file(const char *path, int flags, const char *mode, F
     if (*out != NULL)
         return HF_OK;
     close(fd);
-    return hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
+    return hf_error_set(err, HF_NO_MEMORY, "out of memory while accessing %s", path);
 }
 
 enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err)
@@ -145,13 +146,17 @@ enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err)
     if (status != HF_OK)
         return status;
     if (flock(store->lock, LOCK_EX | LOCK_NB) != 0)
-        return errno == EWOULDBLOCK
-                   ? hf_error_set(err, HF_CONFLICT, "another holdfast is at work in %s",
-                                  store->folder)
-                   : hf_safe_errno(err, path);
+        return errno == EWOULDBLOCK ? hf_error_set(err, HF_CONFLICT,
+                                                   "another Holdfast process holds the lock on %s; "
+                                                   "retry when it has finished",
+                                                   store->folder)
+                                    : hf_safe_errno(err, path);
     /* hf_gc_store_abandon of another process may have removed the file since it was opened. */
     if (fstat(store->lock, &st) == 0 && st.st_nlink == 0)
-        return hf_error_set(err, HF_CONFLICT, "another holdfast is at work in %s", store->folder);
+        return hf_error_set(
+            err, HF_CONFLICT,
+            "another Holdfast process holds the lock on %s; retry when it has finished",
+            store->folder);
     snprintf(path, sizeof path, "%s/audit", store->folder);
     return hf_gc_store_file(path, O_WRONLY | O_CREAT | O_APPEND, "a", &store->audit, err);
 }
@@ -198,8 +203,8 @@ enum hf_status hf_gc_store_audit(struct hf_gc_store *store, json_t *fields, stru
     json_decref(object);
     json_decref(fields);
     return written ? HF_OK
-                   : hf_error_set(err, HF_UNAVAILABLE, "%s/audit cannot be written: %s",
-                                  store->folder, strerror(errno));
+                   : hf_error_set(err, HF_UNAVAILABLE, "cannot write %s/audit: %s", store->folder,
+                                  strerror(errno));
 }
 
 void hf_gc_store_id(char out[HF_GC_ID_SIZE])

@@ -34,7 +34,7 @@ enum hf_status hf_export_begin(struct hf_export *x, const char *path,
         json_unpack(x->lists, "{s:o, s:o, s:o, s:o, s:o, s:o}", "jobs", &x->jobs, "applications",
                     &x->applications, "results", &x->results, "blobs", &x->blobs, "state",
                     &x->state, "not_checked", &x->not_checked) != 0)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for an export");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory during the export");
     return dry ? hf_archive_begin_dry(&x->archive, path, places, err)
                : hf_archive_begin_at(&x->archive, path, err);
 }
@@ -50,7 +50,7 @@ void hf_export_release(struct hf_export *x)
 
 static enum hf_status no_memory(struct hf_error *err)
 {
-    return hf_error_set(err, HF_NO_MEMORY, "no memory for an export");
+    return hf_error_set(err, HF_NO_MEMORY, "out of memory during the export");
 }
 
 const json_t *hf_json_find_id(const json_t *list, const json_t *entry)
@@ -111,10 +111,10 @@ static enum hf_status add_file(struct hf_export *x, const char *uri, json_int_t 
     const json_t *ref =
         json_array_get(json_object_get(x->archive.manifest, "files"), (size_t)*out_file);
     if (json_object_get(ref, "missing") != NULL)
-        return hf_error_set(err, HF_CONFLICT, "%.1000s is gone", uri);
+        return hf_error_set(err, HF_CONFLICT, "%.1000s is missing", uri);
     if (!hf_archive_is_kept(ref))
         return hf_error_set(err, HF_INVALID,
-                            "%.1000s: its storage is not set up or not mounted here", uri);
+                            "%.1000s: its storage is not configured or not mounted here", uri);
     return json_object_set_new(x->known, uri, json_integer(*out_file)) == 0 ? HF_OK
                                                                             : no_memory(err);
 }
@@ -204,7 +204,7 @@ static enum hf_status add_checkpoint(struct hf_export *x, json_t *job, const cha
     if (status != HF_OK)
         status = hf_error_wrap(err, status == HF_INVALID ? HF_CONFLICT : status, "%.1000s", uri);
     else if (checkpoint == NULL)
-        status = hf_error_set(err, HF_CONFLICT, "%.1000s is not understood as a checkpoint", uri);
+        status = hf_error_set(err, HF_CONFLICT, "%.1000s cannot be parsed as a checkpoint", uri);
     else
         status = insert_checkpoint(json_object_get(job, "checkpoints"), checkpoint, err);
     hf_java_stream_free(stream);
@@ -238,7 +238,7 @@ static enum hf_status add_pointer(struct hf_export *x, const struct hf_ev_pointe
     if (row->marked)
         return HF_OK; /* Flink passes over it as well */
     if (row->file == HF_EV_INLINE)
-        return hf_error_set(err, HF_CONFLICT, "%s is kept inline, which is not understood here",
+        return hf_error_set(err, HF_CONFLICT, "%s is stored inline, which is not supported",
                             row->key);
     enum hf_status status = add_file(x, row->path, &file, err);
     if (status != HF_OK)
@@ -276,7 +276,7 @@ static enum hf_status add_result(struct hf_export *x, const struct hf_evidence *
     if (status == HF_OK)
         text = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
     if (status == HF_OK && !json_is_object(json_object_get(text, "result")))
-        status = hf_error_set(err, HF_CONFLICT, "%.1000s is damaged", uri);
+        status = hf_error_set(err, HF_CONFLICT, "%.1000s is corrupt", uri);
     if (status == HF_OK &&
         json_array_append_new(
             x->results,
@@ -296,7 +296,7 @@ enum hf_status hf_export_observed(struct hf_export *x, const struct hf_evidence 
 
     if (evidence->incomplete != HF_OK)
         return hf_error_set(err, HF_CONFLICT,
-                            "the cluster has more HA metadata than the limit of one observation");
+                            "the cluster's HA metadata exceeds the size limit of a scan");
     for (size_t i = 0; i < evidence->count_failure; i++) {
         const struct hf_ev_failure *f = &evidence->rows_failure[i];
         if (f->domain == HF_EV_DOMAIN_ENTRIES || f->domain == HF_EV_DOMAIN_OBJECTS ||

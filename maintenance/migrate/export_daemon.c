@@ -10,7 +10,7 @@
 
 static enum hf_status no_memory(struct hf_error *err)
 {
-    return hf_error_set(err, HF_NO_MEMORY, "no memory for an export");
+    return hf_error_set(err, HF_NO_MEMORY, "out of memory during the export");
 }
 
 enum hf_status hf_daemon_checkpoints(const struct hf_daemon_cluster *daemon, const char *job,

@@ -27,7 +27,7 @@
 
 static enum hf_status no_memory(struct hf_error *err)
 {
-    return hf_error_set(err, HF_NO_MEMORY, "no memory for an import");
+    return hf_error_set(err, HF_NO_MEMORY, "out of memory during the import");
 }
 
 const json_t *hf_import_archived(const struct hf_import *m, json_int_t file)
@@ -197,8 +197,8 @@ static enum hf_status plan_checkpoint(struct hf_import *m, const json_t *from, b
         if (strcmp(pointer, uri) != 0 && !json_is_integer(metadata))
             return hf_error_set(
                 err, HF_CONFLICT,
-                "%.1000s: its _metadata is not in the archive, so its paths cannot be "
-                "rewritten: export where its storage can be read",
+                "%.1000s: its _metadata is not in the archive, so its paths cannot be rewritten; "
+                "repeat the export on a host that can read its storage",
                 pointer);
         json_object_set_new(checkpoint, "pointer", json_string(uri));
     }
@@ -334,8 +334,8 @@ static enum hf_status plan_ids(const struct hf_import *m, struct hf_error *err)
     {
         if (strcmp(hf_json_text(job, "id"), derived) == 0)
             return hf_error_set(err, HF_CONFLICT,
-                                "job %s has its id from the cluster-id '%s', as the job of an "
-                                "application has: import it under that cluster-id",
+                                "the ID of job %s is derived from the cluster-id '%s', as in "
+                                "application mode; import it with that cluster-id",
                                 derived, source);
     }
     return HF_OK;
@@ -365,10 +365,9 @@ static enum hf_status plan_state(struct hf_import *m, struct hf_error *err)
         if (status != HF_OK)
             break;
         if (m->storage == NULL) {
-            hf_import_warn(
-                m,
-                "user jars are in the archive, and it is not known where to put them: say "
-                "--storage-dir");
+            hf_import_warn(m,
+                           "the archive contains user JARs, but their destination is unknown; use "
+                           "--storage-dir");
             break;
         }
         if (snprintf(uri, sizeof uri, "%s/%s/blob/%s", m->storage, m->cluster_id,
@@ -437,8 +436,9 @@ static enum hf_status plan_storage(struct hf_import *m, struct hf_error *err)
         m->storage = hf_json_text(m->plan, "storage");
     }
     if (m->storage == NULL && !is_ours(m))
-        return hf_error_set(err, HF_INVALID,
-                            "say --storage-dir: high-availability.storageDir of the target");
+        return hf_error_set(
+            err, HF_INVALID,
+            "the target's high-availability.storageDir is unknown; use --storage-dir");
     return HF_OK;
 }
 

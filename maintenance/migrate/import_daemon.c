@@ -13,7 +13,8 @@
 
 static enum hf_status other_state(const char *what, const char *id, struct hf_error *err)
 {
-    return hf_error_set(err, HF_CONFLICT, "the cluster holds other state: %s of %s", what, id);
+    return hf_error_set(err, HF_CONFLICT, "the cluster already has other state: %s of %s", what,
+                        id);
 }
 
 /* Compares graphs or applications that are there with those to come, by their
@@ -90,7 +91,7 @@ static enum hf_status check_job(const struct hf_daemon_cluster *daemon, const ch
             status = other_state("checkpoints", id, err);
     }
     if (status == HF_OK && hf_json_int(answer, "next_id") > hf_json_int(wanted, "counter"))
-        status = other_state("checkpoint ids", id, err);
+        status = other_state("checkpoint IDs", id, err);
     if (json_array_size(there) != json_array_size(ours) ||
         hf_json_int(answer, "next_id") != hf_json_int(wanted, "counter"))
         *missing = true;

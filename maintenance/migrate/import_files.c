@@ -57,8 +57,8 @@ static enum hf_status check_place(const struct hf_import *m, const json_t *file,
         return HF_OK;
     return hf_error_set(
         err, HF_INVALID,
-        "the archive has a file for %.300s, which is not a folder of a job: name the "
-        "folder with --rewrite OLD=NEW, or leave out --yes to be asked",
+        "the archive has a file for %.300s, which is not a job's directory; name the directory "
+        "with --rewrite OLD=NEW, or omit --yes to confirm interactively",
         uri);
 }
 
@@ -90,7 +90,7 @@ static enum hf_status check_file(struct hf_import *m, const json_t *file, enum t
 
     if (status == HF_OK && (*out == OTHER || (*out == AS_IN_ARCHIVE &&
                                               strcmp(hf_json_text(file, "how"), "metadata") != 0)))
-        return hf_error_set(err, HF_CONFLICT, "%.1000s: another file is there",
+        return hf_error_set(err, HF_CONFLICT, "%.1000s already exists with different content",
                             hf_json_text(file, "uri"));
     return status;
 }
@@ -200,7 +200,7 @@ static enum hf_status check_checkpoint(void *arg, const json_t *job, const char 
 
     (void)job;
     if (status == HF_NOT_FOUND || status == HF_CORRUPT)
-        return hf_error_wrap(err, HF_CONFLICT, "checkpoint %.200s is not whole", directory);
+        return hf_error_wrap(err, HF_CONFLICT, "checkpoint %.200s is not intact", directory);
     if (status != HF_OK)
         hf_import_warn(m, "not checked: the files of checkpoint %s: %s", directory, err->text);
     return HF_OK;

@@ -28,7 +28,7 @@ enum { PATH_SIZE = 2048, NAME_SIZE = 320, HANDLE_BYTES_MAX = 64 * 1024 };
 
 static enum hf_status no_memory(struct hf_error *err)
 {
-    return hf_error_set(err, HF_NO_MEMORY, "no memory for an import");
+    return hf_error_set(err, HF_NO_MEMORY, "out of memory during the import");
 }
 
 /* ------------------------------------------------------------------------------ entries */
@@ -225,7 +225,7 @@ static enum hf_status map_compare(const json_t *map, const json_t *now, bool *ou
         if (ours != NULL && json_equal(ours, value))
             same++;
         else if (is_state(key))
-            return hf_error_set(err, HF_CONFLICT, "ConfigMap %s holds other state: %s",
+            return hf_error_set(err, HF_CONFLICT, "ConfigMap %s already has other state: %s",
                                 hf_json_text(json_object_get(map, "metadata"), "name"), key);
     }
     *out_whole = same == json_object_size(wanted);
@@ -266,7 +266,7 @@ static enum hf_status next_removed(void *arg, const json_t *map, json_t *now, js
     (void)arg;
     *out_next = NULL;
     if (status == HF_OK && !whole)
-        status = hf_error_set(err, HF_CONFLICT, "ConfigMap %s is not as it was made any more",
+        status = hf_error_set(err, HF_CONFLICT, "ConfigMap %s has changed since the import",
                               hf_json_text(json_object_get(map, "metadata"), "name"));
     return status;
 }
@@ -360,10 +360,10 @@ static enum hf_status counter_put(struct nodes *nodes, const struct entry *count
     char below[NAME_SIZE];
 
     if (counter->number > INT32_MAX)
-        return hf_error_set(
-            err, HF_CONFLICT,
-            "job %s: ZooKeeper's counter ends before checkpoint %" JSON_INTEGER_FORMAT, counter->id,
-            counter->number);
+        return hf_error_set(err, HF_CONFLICT,
+                            "job %s: ZooKeeper's 32-bit counter cannot hold the checkpoint ID "
+                            "%" JSON_INTEGER_FORMAT,
+                            counter->id, counter->number);
     snprintf(below, sizeof below, "jobs/%s/checkpoint_id_counter", counter->id);
     struct node *node = node_below(nodes, below);
     if (node == NULL || !hf_buf_append_u32(&node->data, (uint32_t)counter->number))
@@ -448,7 +448,7 @@ static enum hf_status nodes_do(const struct hf_import *m, struct hf_change_set *
     if (status == HF_OK)
         status = hf_change_znodes(
             set, m->zookeeper, items, count, remove,
-            remove ? "it is not as it was made any more" : "other state is there", err);
+            remove ? "it has changed since the import" : "it already has other state", err);
     hf_free(items);
     nodes_free(&nodes);
     return status;
@@ -523,7 +523,7 @@ enum hf_status hf_import_verify(const struct hf_import *m, const struct hf_evide
         const json_t *file = wanted_find(m, row).file;
         if (file == NULL || strcmp(hf_json_text(file, "uri"), row->path) != 0)
             return hf_error_set(err, HF_CONFLICT,
-                                "other state of the cluster is there: %s of job %s", row->key,
+                                "the cluster already has other state: %s of job %s", row->key,
                                 row->job);
         if (whole && (hf_ev_pointer_is_broken(row) || row->file == HF_EV_DAMAGED))
             return hf_error_set(err, HF_CORRUPT, "%s of job %s cannot be read: %.1000s", row->key,
@@ -532,8 +532,7 @@ enum hf_status hf_import_verify(const struct hf_import *m, const struct hf_evide
     }
     size_t count = wanted_find(m, NULL).count;
     if (whole && seen != count)
-        return hf_error_set(err, HF_CORRUPT, "%zu pointers are there, and %zu should be", seen,
-                            count);
+        return hf_error_set(err, HF_CORRUPT, "found %zu pointers, expected %zu", seen, count);
     return HF_OK;
 }
 

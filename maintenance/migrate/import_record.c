@@ -71,7 +71,7 @@ static enum hf_status lines_read(const char *path, struct hf_buf *out, struct hf
     if (status == HF_NOT_FOUND)
         status = HF_OK;
     if (status == HF_OK && !hf_buf_append_u8(out, 0))
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory for an import");
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory during the import");
     return status;
 }
 
@@ -133,7 +133,7 @@ static enum hf_status changes_read(char *lines, json_t *changes, struct hf_error
             json_object_clear(changes);
         else if (json_object_set_new_nocheck(changes, at + strlen(change_prefixes[change]),
                                              json_integer((json_int_t)change)) != 0)
-            return hf_error_set(err, HF_NO_MEMORY, "no memory for an import");
+            return hf_error_set(err, HF_NO_MEMORY, "out of memory during the import");
     }
     return HF_OK;
 }

@@ -199,7 +199,7 @@ enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_l
     size_t i;
 
     if (files == NULL || directories == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for the undo of an import");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while undoing the import");
     enum hf_status status = hf_import_record_mark(m, err);
     hf_gc_store_id(id);
     m->left = 0;
@@ -223,7 +223,7 @@ enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_l
         }
         json_auto_t *directory = storage_of_jar(m, uri);
         if (directory != NULL && json_array_append(directories, directory) != 0)
-            status = hf_error_set(err, HF_NO_MEMORY, "no memory for the undo of an import");
+            status = hf_error_set(err, HF_NO_MEMORY, "out of memory while undoing the import");
         files[count++] = (struct hf_executor_file){.uri = uri,
                                                    .directory = json_string_value(directory),
                                                    .digest = hf_json_text(file, "sha256")};

@@ -26,7 +26,7 @@ enum { PATH_SIZE = 2048 };
 
 static enum hf_status no_memory(struct hf_error *err)
 {
-    return hf_error_set(err, HF_NO_MEMORY, "no memory for a repair");
+    return hf_error_set(err, HF_NO_MEMORY, "out of memory during the repair");
 }
 
 void hf_repair_release(struct hf_repair *r)
@@ -43,12 +43,12 @@ static enum hf_status look_at(struct hf_repair *r, const struct hf_ev_pointer *r
                               struct hf_error *err)
 {
     if (row->file == HF_EV_MISSING)
-        return hf_error_set(err, HF_NOT_FOUND, "%.1000s is gone", row->path);
+        return hf_error_set(err, HF_NOT_FOUND, "%.1000s is missing", row->path);
     if (row->file == HF_EV_SHORT)
-        return hf_error_set(err, HF_CORRUPT, "%.1000s is cut off: it has %" PRIu64 " bytes",
+        return hf_error_set(err, HF_CORRUPT, "%.1000s is truncated: it has %" PRIu64 " bytes",
                             row->path, row->file_size);
     if (row->file == HF_EV_DAMAGED)
-        return hf_error_set(err, HF_CORRUPT, "%.1000s is damaged", row->path);
+        return hf_error_set(err, HF_CORRUPT, "%.1000s is corrupt", row->path);
     if (row->file == HF_EV_NOT_LOOKED)
         return hf_error_set(err, HF_INVALID, "%.1000s was not checked", row->path);
     if (row->external == NULL || strchr(row->external, ':') == NULL)
@@ -104,11 +104,10 @@ static enum hf_status plan_job(struct hf_repair *r, const struct hf_evidence *ev
     const json_t *broken = json_object_get(repair, "broken");
     if (status == HF_OK && json_array_size(broken) > 0) {
         if (hf_json_int(repair, "keep") == 0)
-            status =
-                hf_error_set(err, HF_CONFLICT,
-                             "job %s has no checkpoint that is whole: %.1000s; bring its files "
-                             "back, or start the job from a savepoint",
-                             job, hf_json_text(json_array_get(broken, 0), "why"));
+            status = hf_error_set(err, HF_CONFLICT,
+                                  "job %s has no intact checkpoint: %.1000s; restore its files, or "
+                                  "start the job from a savepoint",
+                                  job, hf_json_text(json_array_get(broken, 0), "why"));
         else if (json_array_append(r->repairs, repair) != 0)
             status = no_memory(err);
     }
@@ -190,8 +189,8 @@ enum hf_status hf_repair_plan(struct hf_repair *r, const struct hf_evidence *evi
             continue;
         if (row->kind == HF_EV_POINTER_APPLICATION)
             status = hf_error_set(err, HF_CONFLICT,
-                                  "application %s is gone (%.1000s): bring the file back, or start "
-                                  "the application under another cluster-id from a checkpoint",
+                                  "application %s is missing (%.1000s); restore the file, or start "
+                                  "the application from a checkpoint with another cluster-id",
                                   row->job, row->path);
         else
             status = plan_without_plan(r, evidence, i, err);
@@ -314,7 +313,7 @@ static enum hf_status next_repaired(void *arg, const json_t *ref, json_t *now, j
                                     struct hf_error *err)
 {
     if (now == NULL || !hf_map_is(now, ref))
-        return hf_error_set(err, HF_CONFLICT, "ConfigMap %s has changed since it was looked at",
+        return hf_error_set(err, HF_CONFLICT, "ConfigMap %s has changed since the scan",
                             hf_json_text(ref, "name"));
     *out_next = repaired(arg, ref, now);
     return *out_next != NULL ? HF_OK : no_memory(err);
@@ -329,7 +328,8 @@ static enum hf_status next_broken(void *arg, const json_t *ref, json_t *now, jso
     json_auto_t *kept = NULL;
 
     if (now == NULL)
-        return hf_error_set(err, HF_NOT_FOUND, "ConfigMap %s is gone", hf_json_text(ref, "name"));
+        return hf_error_set(err, HF_NOT_FOUND, "ConfigMap %s no longer exists",
+                            hf_json_text(ref, "name"));
     enum hf_status status = hf_archive_object(&r->cleanup.archive, ref, &kept, err);
     if (status != HF_OK)
         return status;
@@ -339,7 +339,7 @@ static enum hf_status next_broken(void *arg, const json_t *ref, json_t *now, jso
     bool is_done = json_equal(json_object_get(kept, "data"), data);
     if (!is_done && (data != NULL ? !json_equal(left_data, data) : json_object_size(left_data) > 0))
         status = hf_error_set(err, HF_CONFLICT,
-                              "ConfigMap %s has changed since the repair: its job has gone on",
+                              "ConfigMap %s has changed: its job has run since the repair",
                               hf_json_text(ref, "name"));
     if (status == HF_OK)
         *out_next = json_incref(is_done ? now : kept);
@@ -438,7 +438,7 @@ static enum hf_status nodes_unchanged(struct hf_repair *r, const json_t *repair,
     }
     return same && count == expected
                ? HF_OK
-               : hf_error_set(err, HF_CONFLICT, "job %s has gone on since the repair",
+               : hf_error_set(err, HF_CONFLICT, "job %s has run since the repair",
                               hf_json_text(repair, "job"));
 }
 
@@ -464,7 +464,7 @@ enum hf_status hf_repair_undo(struct hf_repair *r, const char *archive, struct h
     const json_t *manifest = r->cleanup.archive.manifest;
     if ((strcmp(hf_json_text(manifest, "backend"), "zookeeper") == 0) !=
         (r->cleanup.zookeeper != NULL))
-        return hf_error_set(err, HF_INVALID, "the archive is of %s",
+        return hf_error_set(err, HF_INVALID, "the archive belongs to another HA service: %s",
                             hf_json_text(manifest, "backend"));
     r->repairs = json_incref(json_object_get(manifest, "repairs"));
     json_array_foreach(r->repairs, i, item)
@@ -479,8 +479,8 @@ enum hf_status hf_repair_undo(struct hf_repair *r, const char *archive, struct h
                                               : maps_change(r, true, err);
     if (status == HF_NOT_FOUND)
         return hf_error_wrap(err, status,
-                             "nothing was changed, since the cluster is not as the repair left it. "
-                             "The repair was of %.200s in %.200s: is this another place?",
+                             "nothing was changed, because the cluster differs from its state "
+                             "after the repair. Check that the options select %.200s in %.200s",
                              hf_json_text(manifest, "cluster"), hf_json_text(manifest, "store"));
     if (r->cleanup.zookeeper != NULL || r->cleanup.look_only)
         return status;

@@ -130,8 +130,9 @@ static enum hf_status begin(struct hf_archive *archive, struct hf_error *err)
     *archive = (struct hf_archive){0};
     hf_gc_store_id(archive->id);
     archive->manifest = json_pack("{s:[], s:[]}", "objects", "files");
-    return archive->manifest != NULL ? HF_OK
-                                     : hf_error_set(err, HF_NO_MEMORY, "no memory for an archive");
+    return archive->manifest != NULL
+               ? HF_OK
+               : hf_error_set(err, HF_NO_MEMORY, "out of memory while building the archive");
 }
 
 /* Locks the folder of an export. A lock that another process holds is HF_CONFLICT; a file system
@@ -143,10 +144,10 @@ static enum hf_status lock_part(struct hf_archive *archive, struct hf_error *err
         return hf_safe_errno(err, archive->path);
     if (flock(dirfd(archive->lock), LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
         return HF_OK;
-    return hf_error_set(err, HF_CONFLICT,
-                        "another export is writing to %s: wait until it is done, or take another "
-                        "path",
-                        archive->path);
+    return hf_error_set(
+        err, HF_CONFLICT,
+        "another export is writing to %s; wait until it finishes or choose another path",
+        archive->path);
 }
 
 /* Makes the folder of an export. The kernel releases a lock however its process ends, so a folder
@@ -174,7 +175,7 @@ static enum hf_status check_free(const char *path, struct hf_error *err)
 
     return stat(path, &st) != 0
                ? HF_OK
-               : hf_error_set(err, HF_EXISTS, "%s: something is there already", path);
+               : hf_error_set(err, HF_EXISTS, "%s already exists; choose another path", path);
 }
 
 enum hf_status hf_archive_begin_dry(struct hf_archive *archive, const char *path,
@@ -230,14 +231,14 @@ enum hf_status hf_archive_add_object(struct hf_archive *archive, json_t *ref, co
     char digest[HF_DIGEST_SIZE];
 
     if (entry == NULL || !hf_json_append(&text, object, JSON_INDENT(2) | JSON_SORT_KEYS))
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for an object");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while building the archive");
     snprintf(name, sizeof name, "objects/%04zu.json", json_array_size(objects) + 1);
     hf_digest_of(hf_buf_bytes(&text), digest);
     enum hf_status status = write_kept(archive, name, hf_buf_bytes(&text), err);
     if (json_object_set_new(entry, "kept_as", json_string(name)) != 0 ||
         json_object_set_new(entry, "sha256", json_string(digest)) != 0 ||
         json_array_append(objects, entry) != 0)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for an object");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while building the archive");
     return status;
 }
 
@@ -258,7 +259,7 @@ static enum hf_status add_content(struct hf_archive *archive, const char *uri,
                   (json_int_t)bytes.size, "modified_ms", (json_int_t)modified_ms, "sha256", digest);
     return json_array_append_new(files, ref) == 0
                ? HF_OK
-               : hf_error_set(err, HF_NO_MEMORY, "no memory for a file");
+               : hf_error_set(err, HF_NO_MEMORY, "out of memory while building the archive");
 }
 
 enum hf_status hf_archive_add_bytes(struct hf_archive *archive, const char *uri,
@@ -269,7 +270,7 @@ enum hf_status hf_archive_add_bytes(struct hf_archive *archive, const char *uri,
 
     if (archive->source != NULL &&
         json_object_set_new(archive->payloads, uri, json_stringn_nocheck(data, bytes.size)) != 0)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a file");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while building the archive");
     return add_content(archive, uri, bytes, modified_ms, err);
 }
 
@@ -286,7 +287,7 @@ enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_files_b
         ref = json_pack("{s:s, s:b}", "uri", uri, status == HF_INVALID ? "left" : "missing", 1);
         return json_array_append_new(files, ref) == 0
                    ? HF_OK
-                   : hf_error_set(err, HF_NO_MEMORY, "no memory for a file");
+                   : hf_error_set(err, HF_NO_MEMORY, "out of memory while building the archive");
     }
     if (status == HF_OK && entry.size > HF_ARCHIVE_FILE_BYTES_MAX)
         return hf_error_set(err, HF_TOO_LARGE,
@@ -311,7 +312,7 @@ enum hf_status hf_archive_seal(struct hf_archive *archive, json_t *head, struct 
              0) ||
         json_object_set_new(archive->manifest, "id", json_string(archive->id)) != 0) {
         json_decref(head);
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for the manifest");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while building the archive");
     }
     json_decref(head);
     if (archive->source != NULL)
@@ -405,7 +406,8 @@ enum hf_status hf_archive_file(const struct hf_archive *archive, const json_t *r
     char digest[HF_DIGEST_SIZE];
 
     if (name == NULL || said == NULL || !is_own_name(name))
-        return hf_error_set(err, HF_CORRUPT, "%s/manifest.json: an entry without a file",
+        return hf_error_set(err, HF_CORRUPT,
+                            "%s/manifest.json: an entry has no valid file name or digest",
                             archive->path);
     enum hf_status status = within(archive, name, path, err);
     if (status == HF_OK)
@@ -415,8 +417,8 @@ enum hf_status hf_archive_file(const struct hf_archive *archive, const json_t *r
         return status;
     hf_digest_of(hf_buf_bytes(out), digest);
     if (strcmp(digest, said) != 0)
-        return hf_error_set(err, HF_CORRUPT, "%s: its SHA-256 is %s, and was %.64s", path, digest,
-                            said);
+        return hf_error_set(err, HF_CORRUPT, "%s: SHA-256 mismatch: got %s, expected %.64s", path,
+                            digest, said);
     return HF_OK;
 }
 
@@ -489,7 +491,8 @@ enum hf_status hf_archive_open(struct hf_archive *archive, const char *path,
         const char *id = json_string_value(json_object_get(archive->manifest, "id"));
         if (id == NULL || !hf_gc_store_id_is_valid(id) ||
             hf_json_int(archive->manifest, "version") != (int)kind)
-            status = hf_error_set(err, HF_CORRUPT, "%s: no manifest of %s", manifest, kinds[kind]);
+            status = hf_error_set(err, HF_CORRUPT, "%s is not the manifest of %s", manifest,
+                                  kinds[kind]);
         else
             snprintf(archive->id, sizeof archive->id, "%s", id);
     }
@@ -553,7 +556,7 @@ enum hf_status hf_archive_resume(struct hf_archive *archive, const struct hf_gc_
     if (status != HF_OK)
         return status;
     DIR *archives = opendir(folder);
-    status = hf_error_set(err, HF_NOT_FOUND, "%s: nothing was cut short", folder);
+    status = hf_error_set(err, HF_NOT_FOUND, "%s: there is no interrupted clean-up", folder);
     while (archives != NULL && status == HF_NOT_FOUND && (entry = readdir(archives)) != NULL) {
         size_t size = strlen(entry->d_name);
         if (snprintf(path, sizeof path, "%s/%s", folder, entry->d_name) >= (int)sizeof path)

@@ -132,8 +132,9 @@ static enum hf_status map_write(struct hf_kube_client *kube, const struct step *
     char path[HF_KUBE_MAP_PATH_SIZE];
     char full[HF_KUBE_MAP_PATH_SIZE + 16];
     json_auto_t *body = body_of(step->now, step->next, dry);
-    enum hf_status status = body != NULL ? path_of(step->map, step->now == NULL, path, err)
-                                         : hf_error_set(err, HF_NO_MEMORY, "no memory for a call");
+    enum hf_status status =
+        body != NULL ? path_of(step->map, step->now == NULL, path, err)
+                     : hf_error_set(err, HF_NO_MEMORY, "out of memory while building a request");
 
     *out_after = NULL;
     if (status == HF_OK) {
@@ -155,7 +156,7 @@ static enum hf_status map_write(struct hf_kube_client *kube, const struct step *
         (status == HF_NOT_FOUND && step->now != NULL))
         status = !dry && was_done(kube, step->map, step->next, body, out_after)
                      ? HF_OK
-                     : hf_error_wrap(err, HF_CONFLICT, "ConfigMap %s has changed since",
+                     : hf_error_wrap(err, HF_CONFLICT, "ConfigMap %s has changed since it was read",
                                      hf_json_text(named_by(step->map), "name"));
     return status;
 }
@@ -188,7 +189,8 @@ static enum hf_status roll_back(struct hf_change_set *set, struct hf_kube_client
         if (status == HF_OK)
             status = tell(set, &back, &why);
         if (status != HF_OK)
-            return hf_error_wrap(err, HF_UNKNOWN, "what had changed cannot be put back (%.200s)",
+            return hf_error_wrap(err, HF_UNKNOWN,
+                                 "the changes made so far cannot be rolled back (%.200s)",
                                  why.text);
     }
     set->changed = 0;
@@ -251,7 +253,9 @@ enum hf_status hf_change_maps(struct hf_change_set *set, struct hf_kube_client *
     size_t count = json_array_size(maps);
     struct step *steps = hf_calloc(count + 1, sizeof *steps);
     enum hf_status status =
-        steps != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "no memory for %zu changes", count);
+        steps != NULL
+            ? HF_OK
+            : hf_error_set(err, HF_NO_MEMORY, "out of memory while preparing %zu changes", count);
 
     for (size_t i = 0; status == HF_OK && i < count; i++) {
         steps[i].map = json_array_get(maps, backwards ? count - 1 - i : i);

@@ -119,7 +119,8 @@ static enum hf_status write_all(struct hf_change_set *set, struct hf_zk_client *
         status = hf_zk_client_steps(client, ops, count, &done, err);
     }
     if (status != HF_OK && done > 0)
-        hf_error_wrap(err, status, "%zu of %zu znodes are done, repeat it for the others", done,
+        hf_error_wrap(err, status,
+                      "%zu of %zu znodes were processed; repeat the command for the rest", done,
                       count);
     set->changed = done;
     for (size_t i = 0; i < done; i++) {
@@ -139,7 +140,9 @@ enum hf_status hf_change_znodes(struct hf_change_set *set, struct hf_zk_client *
     struct hf_zk_op *ops = hf_calloc(count + 1, sizeof *ops);
     size_t to_do = 0;
     enum hf_status status =
-        ops != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "no memory for %zu znodes", count);
+        ops != NULL
+            ? HF_OK
+            : hf_error_set(err, HF_NO_MEMORY, "out of memory while preparing %zu znodes", count);
 
     for (size_t i = 0; status == HF_OK && i < count; i++) {
         struct hf_zk_node now = {0};

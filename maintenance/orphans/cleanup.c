@@ -49,7 +49,7 @@ static enum hf_status keep_file_of(struct hf_cleanup *c, struct hf_bytes bytes,
 
     enum hf_status status = hf_handle_read(bytes, &handle, NULL);
     if (status == HF_NO_MEMORY)
-        return hf_error_set(err, status, "no memory for a handle");
+        return hf_error_set(err, status, "out of memory while reading a state handle");
     if (status != HF_OK || handle.kind != HF_HANDLE_FILE || !hf_manifest_is_ha_file(handle.path))
         return HF_OK;
     json_array_foreach(json_object_get(c->archive.manifest, "files"), i, ref)
@@ -69,9 +69,9 @@ static const char *why_it_stays(const struct hf_cleanup *c, const json_t *ref,
 
     if (!hf_observation_storage_of(uri, hf_manifest_cluster_id(c->archive.manifest), storage,
                                    sizeof storage))
-        return "they are not in the folder of this cluster below high-availability.storageDir";
+        return "they are outside this cluster's directory in high-availability.storageDir";
     if (c->needed == NULL && hf_manifest_is_imported_file(ref))
-        return "an import has made them, and one to another server may need them";
+        return "an import created them, and an import to another server may need them";
     if (hf_json_text(imported, uri)[0] == '\0' || HF_MUTANT(cleanup_ignores_imports))
         return NULL;
     snprintf(text, size, "an import needs them: %s", hf_json_text(imported, uri));
@@ -132,7 +132,8 @@ static enum hf_status delete_unneeded(struct hf_cleanup *c, struct hf_executor_f
         if (files[i].outcome == HF_EXECUTOR_DONE)
             status = tell(c, "removed file", files[i].uri, err);
         else if (files[i].outcome == HF_EXECUTOR_NEEDED)
-            status = leave_file(c, files[i].uri, "HA metadata of another cluster names them", err);
+            status = leave_file(c, files[i].uri,
+                                "the HA metadata of another cluster references them", err);
         else if (files[i].outcome == HF_EXECUTOR_PENDING && is_unknown)
             status = leave_file(c, files[i].uri, removal.unknown_why, err);
     }
@@ -201,7 +202,7 @@ static enum hf_status restore_file(struct hf_cleanup *c, const json_t *ref, bool
     if (status == HF_NOT_FOUND)
         return create_file(c, ref, err);
     if (status == HF_OK && strcmp(digest, hf_json_text(ref, "sha256")) != 0)
-        status = hf_error_set(err, HF_CONFLICT, "%s: another file is there now", uri);
+        status = hf_error_set(err, HF_CONFLICT, "%s already exists with different content", uri);
     return status;
 }
 
@@ -248,9 +249,8 @@ static enum hf_status keep_map(struct hf_cleanup *c, const char *namespace_,
     enum hf_status status = hf_map_read(c->kube, ref, &now, err);
 
     if (status == HF_NOT_FOUND || (status == HF_OK && !hf_map_is(now, ref)))
-        status =
-            hf_error_set(err, HF_CONFLICT, "ConfigMap %s/%s has changed since it was looked at",
-                         namespace_, object->name);
+        status = hf_error_set(err, HF_CONFLICT, "ConfigMap %s/%s has changed since the scan",
+                              namespace_, object->name);
     if (status == HF_OK)
         status = keep_files_of_map(c, now, err);
     if (status == HF_OK) {
@@ -295,13 +295,14 @@ static enum hf_status next_restored(void *arg, const json_t *ref, json_t *now, j
     if (status != HF_OK)
         return status;
     if (!is_map_of(kept, ref))
-        status =
-            hf_error_set(err, HF_CORRUPT, "%.200s: what was kept is not a ConfigMap of that name",
-                         hf_json_text(ref, "name"));
+        status = hf_error_set(err, HF_CORRUPT,
+                              "%.200s: the archived object is not a ConfigMap of that name",
+                              hf_json_text(ref, "name"));
     json_auto_t *there = now != NULL ? hf_map_essence(now) : NULL;
     if (status == HF_OK && now != NULL && !json_equal(there, kept))
-        status = hf_error_set(err, HF_CONFLICT, "ConfigMap %s/%s: another one has that name now",
-                              hf_json_text(ref, "namespace"), hf_json_text(ref, "name"));
+        status =
+            hf_error_set(err, HF_CONFLICT, "ConfigMap %s/%s already exists with different content",
+                         hf_json_text(ref, "namespace"), hf_json_text(ref, "name"));
     if (status == HF_OK)
         *out_next = json_incref(now != NULL ? now : kept);
     return status;
@@ -348,8 +349,8 @@ static enum hf_status check_size(const char *path, size_t size, struct hf_bytes 
     if (hf_zk_ops_fit(&op, 1) == 1)
         return HF_OK;
     return hf_error_set(err, HF_LIMIT,
-                        "%s: %zu bytes and its access list are more than ZooKeeper takes in one "
-                        "request (jute.maxbuffer): it could not be brought back, so all is kept",
+                        "%s: %zu bytes and the ACL exceed ZooKeeper's request limit "
+                        "(jute.maxbuffer). The znode could not be restored, so nothing is deleted",
                         path, size);
 }
 
@@ -367,8 +368,7 @@ static enum hf_status keep_znode(struct hf_cleanup *c, const struct hf_ev_object
          (now.version != strtol(object->version, NULL, 10) ||
           now.created_zxid != strtoll(object->uid, NULL, 10) ||
           now.changed_zxid != strtoll(object->mzxid, NULL, 10) || now.owner != 0)))
-        return hf_error_set(err, HF_CONFLICT, "%s has changed since it was looked at",
-                            object->name);
+        return hf_error_set(err, HF_CONFLICT, "%s has changed since the scan", object->name);
     if (status == HF_OK) {
         data = hex_of(now.data);
         status = keep_file_of(c, now.data, err);
@@ -416,7 +416,8 @@ static enum hf_status znode_of(const struct hf_cleanup *c, const json_t *ref, st
 
     if (status == HF_OK &&
         (!unhex(kept, "data", &node->data) || !unhex(kept, "access", &node->access)))
-        status = hf_error_set(err, HF_CORRUPT, "%s: not as it was kept", hf_json_text(ref, "path"));
+        status = hf_error_set(err, HF_CORRUPT, "%s: the archived znode is corrupt",
+                              hf_json_text(ref, "path"));
     return status;
 }
 
@@ -429,7 +430,8 @@ static enum hf_status znodes_change(struct hf_cleanup *c, struct hf_change_set *
     size_t count = json_array_size(objects);
     struct hf_znode *nodes = hf_calloc(count + 1, sizeof *nodes);
     enum hf_status status =
-        nodes != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "no memory for the znodes");
+        nodes != NULL ? HF_OK
+                      : hf_error_set(err, HF_NO_MEMORY, "out of memory while reading the znodes");
 
     for (size_t i = 0; status == HF_OK && i < count; i++) {
         const json_t *ref = json_array_get(objects, i);
@@ -440,9 +442,10 @@ static enum hf_status znodes_change(struct hf_cleanup *c, struct hf_change_set *
             status = znode_of(c, ref, &nodes[i], err);
     }
     if (status == HF_OK)
-        status = hf_change_znodes(
-            set, c->zookeeper, nodes, count, !restores,
-            restores ? "another node is there now" : "it has changed since the plan", err);
+        status = hf_change_znodes(set, c->zookeeper, nodes, count, !restores,
+                                  restores ? "the znode already exists with different content"
+                                           : "it has changed since the plan",
+                                  err);
     znodes_free(nodes, count);
     return status;
 }
@@ -508,12 +511,12 @@ static enum hf_status check_found(const struct hf_cleanup *c, struct hf_error *e
     if (c->objects > 0 || hf_archive_has(&c->archive, last_mark) ||
         json_array_size(json_object_get(c->archive.manifest, "objects")) == 0)
         return HF_OK;
-    return hf_error_set(err, HF_CONFLICT,
-                        "a clean-up of %.150s was cut short before all of its HA metadata was "
-                        "removed, and none is here: is this another server at the same address? No "
-                        "file was touched. Finish it at the right one, or take it back: holdfast "
-                        "undo %s",
-                        hf_json_text(c->archive.manifest, "cluster"), c->archive.id);
+    return hf_error_set(
+        err, HF_CONFLICT,
+        "a clean-up of %.150s was interrupted before all of its HA metadata was removed, but none "
+        "was found. This may be another server at the same address. No file was changed. Finish "
+        "the clean-up on the original server, or run: holdfast undo %s",
+        hf_json_text(c->archive.manifest, "cluster"), c->archive.id);
 }
 
 enum hf_status hf_cleanup_run(struct hf_cleanup *c, bool resumed, struct hf_error *err)
@@ -561,15 +564,16 @@ static enum hf_status check_places(struct hf_cleanup *c, struct hf_error *err)
         return HF_OK;
     folders = hf_manifest_folders(c->archive.manifest);
     if (folders == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for the places of files");
+        return hf_error_set(err, HF_NO_MEMORY,
+                            "out of memory while listing the archive's directories");
     json_object_foreach(folders, folder, count)
     {
         if (status == HF_OK &&
             (c->storage == NULL || !hf_files_by_uri_is_below(c->places, c->storage, folder)))
             status = hf_error_set(err, HF_INVALID,
-                                  "the archive is not one of this --state-dir, and has files for "
-                                  "%.250s: say with --storage-dir below which folder files may be "
-                                  "written, or leave out --yes to be asked",
+                                  "the archive is not from this --state-dir and has files for "
+                                  "%.250s; use --storage-dir to allow writes below a directory, or "
+                                  "omit --yes to confirm interactively",
                                   folder);
     }
     return status;

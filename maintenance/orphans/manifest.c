@@ -110,16 +110,15 @@ struct rule {
     bool (*is_valid)(const char *text);
     const char *what;
 };
-static const struct rule files_rule = {"files", "uri", hf_manifest_is_ha_file,
-                                       "file of HA metadata"};
+static const struct rule files_rule = {"files", "uri", hf_manifest_is_ha_file, "HA metadata file"};
 /* Of an export, and of the plan of an import as hf_import_open has made it (maintenance/migrate/import.h),
  * whose files are those that an undo removes. */
 static const struct rule state_rules[] = {
-    {"jobs", "id", is_job, "id of a job"},
-    {"applications", "id", is_job, "id of a job"},
-    {"results", "id", is_job, "id of a job"},
-    {"blobs", "name", is_jar, "name of a user jar"},
-    {"files", "uri", hf_gc_path_is_plain, "path of a file"},
+    {"jobs", "id", is_job, "job ID"},
+    {"applications", "id", is_job, "job ID"},
+    {"results", "id", is_job, "job ID"},
+    {"blobs", "name", is_jar, "user JAR name"},
+    {"files", "uri", hf_gc_path_is_plain, "file path"},
 };
 
 static enum hf_status check_rule(const json_t *of, const struct rule *rule, struct hf_error *err)
@@ -145,14 +144,14 @@ enum hf_status hf_manifest_check(const json_t *manifest, enum hf_archive_kind ki
 
     for (size_t i = 0; i < HF_COUNT_OF(shown); i++) {
         if (!hf_text_is_harmless(hf_json_text(manifest, shown[i])))
-            return refuse(err, "text to show", shown[i]);
+            return refuse(err, "printable text", shown[i]);
     }
     if (kind == HF_ARCHIVE_CLEAN_UP || kind == HF_ARCHIVE_REPAIR) {
         status = check_objects(manifest, err);
         return status == HF_OK ? check_rule(manifest, &files_rule, err) : status;
     }
     if (kind == HF_ARCHIVE_EXPORT && !hf_gc_path_is_plain(hf_json_text(manifest, "storage")))
-        return refuse(err, "storage folder", hf_json_text(manifest, "storage"));
+        return refuse(err, "storage directory", hf_json_text(manifest, "storage"));
     for (size_t i = 0; status == HF_OK && i < HF_COUNT_OF(state_rules); i++)
         status = check_rule(state, &state_rules[i], err);
     return status;

@@ -51,7 +51,7 @@ enum hf_status hf_orphans_place(struct hf_gc_store *store, const char *state_dir
     store->lock = -1;
     store->audit = NULL;
     if (n < 0 || (size_t)n >= sizeof store->folder || state_dir[0] != '/')
-        return hf_error_set(err, HF_INVALID, "'%.200s' is not an absolute path for the state",
+        return hf_error_set(err, HF_INVALID, "the state directory '%.200s' is not an absolute path",
                             state_dir);
     return HF_OK;
 }
@@ -187,7 +187,7 @@ static enum hf_status sightings_load(struct hf_orphans *o, struct hf_error *err)
         json_decref(o->sightings);
         o->sightings = json_object();
     }
-    return o->sightings != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "no memory");
+    return o->sightings != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "out of memory");
 }
 
 static void sightings_forget_old(json_t *sightings, uint64_t now_ms)
@@ -218,7 +218,7 @@ static enum hf_status sightings_save(struct hf_orphans *o, struct hf_error *err)
     if (status == HF_OK)
         status = hf_gc_store_path(&o->store, name, "", "", fresh, err);
     if (status == HF_OK && !hf_json_append(&text, o->sightings, JSON_INDENT(1)))
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory for the sightings");
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory while saving the scan results");
     if (status == HF_OK && unlink(fresh) != 0 && errno != ENOENT)
         status = hf_error_set(err, HF_UNAVAILABLE, "%s: %s", fresh, strerror(errno));
     if (status == HF_OK)
@@ -282,9 +282,8 @@ static enum hf_status observe_kubernetes(const struct hf_orphans *o, const struc
             hf_flink_operator_add_roots(o->kube, options.namespace_, NULL, pass->roots);
     }
     if (status == HF_OK && at != NULL)
-        status =
-            hf_error_set(err, HF_INVALID,
-                         "'%.64s' is not a list of namespaces, or has one that is too long", at);
+        status = hf_error_set(
+            err, HF_INVALID, "'%.64s' is not a list of namespaces, or a namespace is too long", at);
     /* The loop has covered only the namespaces that have a ConfigMap in the files. */
     if (status == HF_OK && pass->roots != NULL && is_all_files)
         hf_flink_operator_add_roots(o->kube, NULL, NULL, pass->roots);
@@ -452,7 +451,7 @@ static enum hf_status judge_one(struct hf_orphans *o, struct hf_evidence *eviden
     o->evidences[o->count++] = evidence;
     if (hf_verdict_of(evidence, seen ? &before : NULL, &settings, verdict) != HF_OK ||
         !sighting_write(o->sightings, &evidence->cluster, &verdict->sighting))
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a verdict");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while evaluating the clusters");
     return HF_OK;
 }
 
@@ -467,7 +466,7 @@ static enum hf_status judge(struct hf_orphans *o, struct hf_error *err)
     o->evidences = hf_calloc(count + 1, sizeof(void *));
     o->verdicts = hf_calloc(count + 1, sizeof *o->verdicts);
     if (o->evidences == NULL || o->verdicts == NULL)
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory for the verdicts");
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory while evaluating the clusters");
     for (size_t i = 0; status == HF_OK && i < count; i++)
         status = judge_one(o, o->found.clusters[i], err);
     if (status == HF_OK)
@@ -489,7 +488,7 @@ enum hf_status hf_orphans_scan(struct hf_orphans *o, struct hf_error *err)
     if (o->files == NULL)
         status = sightings_load(o, err);
     else if (o->sightings == NULL && (o->sightings = json_object()) == NULL)
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory");
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
     if (status == HF_OK)
         status = observe(o, err);
     if (status == HF_OK)
@@ -675,9 +674,9 @@ static enum hf_status look_again(struct hf_orphans *o, size_t index, struct hf_e
     if (status == HF_OK &&
         (!hf_orphans_find(&again, cluster->namespace_, cluster->id, &now) ||
          !again.verdicts[now].orphan || again.verdicts[now].sighting.still_ms != still_ms))
-        status =
-            hf_error_set(err, HF_CONFLICT,
-                         "%s has changed since it was planned: nothing was touched", cluster->id);
+        status = hf_error_set(err, HF_CONFLICT,
+                              "%s has changed since the plan was made. Nothing was changed",
+                              cluster->id);
     scan_forget(&again);
     o->places = again.places;
     o->sightings = again.sightings;
@@ -714,8 +713,9 @@ static enum hf_status check_planned(struct hf_orphans *o, size_t index, const st
     enum hf_status status = look_again(o, index, err);
 
     if (status == HF_OK && o->settings.go_on != NULL && !o->settings.go_on(o->settings.go_on_arg))
-        status = hf_error_set(err, HF_CANCELED, "%s: the clean-up was stopped: nothing was touched",
-                              o->evidences[index]->cluster.id);
+        status =
+            hf_error_set(err, HF_CANCELED, "%s: the clean-up was cancelled. Nothing was changed",
+                         o->evidences[index]->cluster.id);
     if (status != HF_OK && hf_archive_mark(&c->archive, "undone", &more) != HF_OK)
         hf_error_set(err, more.status, "%s", more.text);
     return status;
@@ -753,7 +753,7 @@ enum hf_status hf_orphans_clean(struct hf_orphans *o, size_t index, struct hf_or
 
     *done = (struct hf_orphans_done){0};
     if (!verdict->orphan)
-        return hf_error_set(err, HF_CONFLICT, "%s is not left over: %s", evidence->cluster.id,
+        return hf_error_set(err, HF_CONFLICT, "%s is not orphaned: %s", evidence->cluster.id,
                             hf_verdict_sentence(verdict->kind));
     if (check_more_roots(&o->settings, err) != HF_OK)
         return err->status;
@@ -783,14 +783,16 @@ static enum hf_status check_store(const struct hf_orphans *o, const struct hf_cl
     char here[KEY_SIZE] = "";
 
     if (c->kube == NULL && c->zookeeper == NULL)
-        return hf_error_set(err, HF_INVALID, "the archive is of %s: give access to it",
+        return hf_error_set(err, HF_INVALID,
+                            "the archive belongs to %s; select that HA service with --from",
                             store != NULL ? store : "?");
     if (c->kube != NULL)
         snprintf(here, sizeof here, "%s", hf_kube_client_server(c->kube));
     else
         zookeeper_store(&o->settings, here);
     if (store == NULL || strcmp(store, here) != 0)
-        return hf_error_set(err, HF_CONFLICT, "the archive is of %s, and this is %s",
+        return hf_error_set(err, HF_CONFLICT,
+                            "the archive belongs to %s, but the options select %s",
                             store != NULL ? store : "?", here);
     return HF_OK;
 }

@@ -237,7 +237,8 @@ static void select_key(struct selection *s, enum key_kind kind, const void *data
         if (strcmp(job, s->own_job) == 0 || hf_gc_refs_has(&s->copied, HF_BYTES_OF_STRING(job)))
             continue;
         if (hf_gc_refs_add(&s->copied, HF_BYTES_OF_STRING(job)) != HF_OK)
-            hf_roots_fail(s->out, HF_NO_MEMORY, "no memory for the list of needed checkpoints");
+            hf_roots_fail(s->out, HF_NO_MEMORY,
+                          "out of memory while listing the retained checkpoints");
         group_copy(index, index->keys[i].first, job, s->out);
     }
 }

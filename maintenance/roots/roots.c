@@ -29,7 +29,7 @@ void hf_roots_add(struct hf_roots *roots, const struct hf_root *root)
         roots->at = at;
     char *next = at != NULL ? hf_malloc(size) : NULL;
     if (next == NULL) {
-        hf_roots_fail(roots, HF_NO_MEMORY, "no memory for the list of needed checkpoints");
+        hf_roots_fail(roots, HF_NO_MEMORY, "out of memory while listing the retained checkpoints");
         return;
     }
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {

@@ -185,7 +185,7 @@ static enum hf_status read_again(void *arg, const char *key, struct hf_error *er
     enum hf_status status = hf_kube_call(m->o->client, &call, err);
     if (status == HF_OK && strcmp(hf_json_text(json_object_get(call.answer, "data"), key),
                                   hf_json_text(m->data, key)) != 0)
-        status = hf_error_set(err, HF_CONFLICT, "it changed while it was looked at");
+        status = hf_error_set(err, HF_CONFLICT, "it changed during the scan");
     json_decref(call.answer);
     return status;
 }

@@ -219,7 +219,7 @@ enum hf_status hf_flink_map_list(struct hf_kube_client *client, struct hf_flink_
     if (status != HF_OK)
         return status;
     if (paths == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for the names of ConfigMaps");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while listing ConfigMaps");
     status = hf_kube_list(client, &names, err);
     list->code = names.code;
     return status == HF_OK ? read_unlabelled(client, list, paths, err) : status;

@@ -90,7 +90,7 @@ static const json_t *map_data(struct reading *r, const json_t *reference)
     if (why != NULL && why[0] != '\0')
         note_unread(r, "ConfigMap %.100s: %s", name, why);
     else if (!json_is_true(json_object_get(reference, "optional")))
-        note_unread(r, "ConfigMap %.100s is not there", name);
+        note_unread(r, "ConfigMap %.100s does not exist", name);
     return NULL;
 }
 
@@ -156,7 +156,7 @@ static bool variables_expand(struct reading *r, const char *text, size_t size, c
         const json_t *value = json_object_get(r->variables, name);
         const char *by = value != NULL ? json_string_value(value) : (const char *)instead.data;
         if (by == NULL) {
-            note_unread(r, "its cluster-id has the variable %.100s, which is not known", name);
+            note_unread(r, "its cluster-id contains the unknown variable %.100s", name);
             return false;
         }
         if (!variables_expand(r, by, value != NULL ? strlen(by) : instead.size, out, used, left))
@@ -177,7 +177,7 @@ static void take_id(struct reading *r, const char *text, size_t size, bool is_fl
     int left = EXPANSIONS_MAX;
 
     if (!variables_expand(r, text, size, id, &used, &left)) {
-        note_unread(r, "its cluster-id '%.*s' is not understood", size < 100 ? (int)size : 100,
+        note_unread(r, "its cluster-id '%.*s' cannot be parsed", size < 100 ? (int)size : 100,
                     text);
         return;
     }
@@ -318,7 +318,7 @@ static void take_environment(struct reading *r, const json_t *container)
     {
         const json_t *secret = json_object_get(item, "secretRef");
         if (secret != NULL)
-            note_unread(r, "its environment is in Secret %.100s as well, which is not read",
+            note_unread(r, "part of its environment is in Secret %.100s, which is not read",
                         hf_json_text(secret, "name"));
         const json_t *data = map_data(r, json_object_get(item, "configMapRef"));
         json_object_foreach((json_t *)(uintptr_t)data, key, value)
@@ -432,7 +432,7 @@ static void read_maps(struct reading *r)
     if (r->out->is_known || r->has_file)
         return;
     note_unread(r, "%s",
-                r->beside[0] != '\0' ? r->beside : "its configuration file is in no ConfigMap");
+                r->beside[0] != '\0' ? r->beside : "its configuration file is not in a ConfigMap");
 }
 
 bool hf_flink_settings_read(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,

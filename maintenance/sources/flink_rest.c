@@ -73,7 +73,7 @@ static void call_cb(struct hf_http_request *http, enum hf_status status)
     if (json_is_array(jobs)) {
         row.outcome = HF_EV_REST_ANSWERED;
     } else if (status == HF_OK) {
-        snprintf(why, sizeof why, "it answers %d, and not as a JobManager does", http->code);
+        snprintf(why, sizeof why, "the response (HTTP %d) is not from a JobManager", http->code);
         row.why = why;
     } else {
         row.why = http->error.text;
@@ -156,7 +156,7 @@ static void start_all(struct round *round, struct hf_observation *o)
             const char *address = evidence->rows_address[k].address;
             if (is_asked(evidence, k) && !call_start(round, evidence, address))
                 hf_evidence_fail(evidence, HF_EV_DOMAIN_REST, address,
-                                 "more addresses than are asked, or no memory");
+                                 "too many addresses to query, or out of memory");
         }
         hf_evidence_looked(evidence, HF_EV_DOMAIN_REST);
     }
@@ -179,7 +179,8 @@ enum hf_status hf_flink_rest_observe(bool keeps_away, struct hf_observation *o,
     struct round round = {.left = 0};
 
     if (uv_loop_init(&round.loop) != 0)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory to ask JobManagers");
+        return hf_error_set(err, HF_NO_MEMORY,
+                            "cannot create an event loop to query the JobManagers");
     enum hf_status status = hf_http_client_new(&round.http, &round.loop, &http, err);
     if (status == HF_OK) {
         start_all(&round, o);

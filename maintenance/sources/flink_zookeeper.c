@@ -204,7 +204,7 @@ static enum hf_status node_read(struct tree *t, struct hf_error *err)
 
     hf_buf_clear(&t->data);
     if (status == HF_OK && !hf_buf_append(&t->data, t->node.data.data, t->node.data.size))
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory for a node");
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory while reading a znode");
     return status;
 }
 
@@ -280,7 +280,7 @@ static enum hf_status read_again(void *arg, const char *key, struct hf_error *er
     (void)key;
     enum hf_status status = hf_zk_client_read(t->o->client, t->path, &now, err);
     if (status == HF_OK && !hf_bytes_equal(now.data, hf_buf_bytes(&t->data)))
-        status = hf_error_set(err, HF_CONFLICT, "it changed while it was looked at");
+        status = hf_error_set(err, HF_CONFLICT, "it changed during the scan");
     return status;
 }
 
@@ -321,8 +321,8 @@ static void add_counter(struct tree *t, uint64_t object)
     hf_reader_init(&reader, hf_buf_bytes(&t->data));
     struct hf_ev_counter row = {object, t->known.job, hf_reader_u32(&reader)};
     if (reader.failed)
-        hf_evidence_fail(t->evidence, HF_EV_DOMAIN_ENTRIES, t->path, "a counter of %zu bytes",
-                         t->data.size);
+        hf_evidence_fail(t->evidence, HF_EV_DOMAIN_ENTRIES, t->path,
+                         "the counter has an invalid size of %zu bytes", t->data.size);
     else
         (void)hf_evidence_add_counter(t->evidence, &row);
 }
@@ -396,7 +396,7 @@ static char *children_of(struct observer *o, const char *path, size_t *out_size,
         copy = hf_memdup(names.data, names.size);
         *out_size = names.size;
         if (copy == NULL)
-            *status = hf_error_set(o->err, HF_NO_MEMORY, "no memory for a list");
+            *status = hf_error_set(o->err, HF_NO_MEMORY, "out of memory while listing znodes");
     }
     return copy;
 }
@@ -451,7 +451,7 @@ static enum hf_status tree_walk(struct tree *t, uint64_t parent, bool newest, in
     const char *best = greatest_name(names, names_size);
     for (size_t at = 0; status == HF_OK && at < names_size; at += strlen(names + at) + 1) {
         if (!path_push(t->path, names + at))
-            hf_evidence_fail(t->evidence, HF_EV_DOMAIN_OBJECTS, t->path, "a path that is too long");
+            hf_evidence_fail(t->evidence, HF_EV_DOMAIN_OBJECTS, t->path, "a path is too long");
         else
             status = tree_walk(t, object, strcmp(names + at, best) == 0, depth + 1);
         t->path[size] = '\0';

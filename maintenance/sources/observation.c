@@ -220,7 +220,7 @@ void hf_observation_add_pointer(struct hf_evidence *evidence,
     struct hf_error err = {0};
 
     if (handle == NULL) {
-        hf_evidence_fail(evidence, HF_EV_DOMAIN_ENTRIES, row->key, "no memory");
+        hf_evidence_fail(evidence, HF_EV_DOMAIN_ENTRIES, row->key, "out of memory");
         return;
     }
     enum hf_status status = hf_handle_read(pointer->bytes, handle, &err);

@@ -72,11 +72,10 @@ static enum hf_status look_for(void *arg, const char *uri, uint64_t size, struct
     enum hf_status status = hf_files_by_uri_look(arg, uri, &entry, err);
 
     if (status == HF_NOT_FOUND)
-        return hf_error_set(err, HF_NOT_FOUND, "%.1000s is gone", uri);
+        return hf_error_set(err, HF_NOT_FOUND, "%.1000s is missing", uri);
     if (status == HF_OK && entry.size < size)
-        return hf_error_set(err, HF_CORRUPT,
-                            "%.1000s has %" PRIu64 " bytes and should have %" PRIu64, uri,
-                            entry.size, size);
+        return hf_error_set(err, HF_CORRUPT, "%.1000s has %" PRIu64 " bytes, expected %" PRIu64,
+                            uri, entry.size, size);
     return status;
 }
 
@@ -92,7 +91,7 @@ enum hf_status hf_checkpoint_is_whole(struct hf_files_by_uri *places, const char
     if (status == HF_OK)
         status = hf_files_by_uri_look(places, uri, &entry, err);
     if (status == HF_NOT_FOUND)
-        return hf_error_set(err, HF_NOT_FOUND, "%.1000s is gone", uri);
+        return hf_error_set(err, HF_NOT_FOUND, "%.1000s is missing", uri);
     if (status == HF_OK)
         status = hf_file_source_open(&file, places, uri, entry.size, err);
     if (status != HF_OK)
@@ -104,7 +103,7 @@ enum hf_status hf_checkpoint_is_whole(struct hf_files_by_uri *places, const char
     if (status == HF_INVALID &&
         hf_file_source_open(&file, places, uri, entry.size, &why) == HF_OK) {
         if (hf_metadata_is_damaged(&file.source, &why))
-            status = hf_error_set(err, HF_CORRUPT, "%.1000s is damaged: %s", uri, why.text);
+            status = hf_error_set(err, HF_CORRUPT, "%.1000s is corrupt: %s", uri, why.text);
         hf_file_source_close(&file);
     }
     return status;

@@ -36,7 +36,7 @@ enum hf_status hf_files_by_uri_find(struct hf_files_by_uri *places, const char *
     }
     if (places->config == NULL)
         return hf_error_set(err, HF_INVALID,
-                            "%.300s: its storage is not set up here: give --config", uri);
+                            "%.300s: its storage is not configured; use --config FILE", uri);
     struct hf_gc_files *files;
     enum hf_status status = hf_files_object_open(&files, uri, places->config, out_path, err);
     if (status != HF_OK)
@@ -44,7 +44,7 @@ enum hf_status hf_files_by_uri_find(struct hf_files_by_uri *places, const char *
     struct hf_gc_files **open = hf_grow((void *)places->open, places->count, sizeof *open);
     if (open == NULL) {
         hf_files_object_close(files);
-        return hf_error_set(err, HF_NO_MEMORY, "no memory to open %.300s", uri);
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while opening %.300s", uri);
     }
     places->open = open;
     places->open[places->count++] = files;
@@ -102,9 +102,9 @@ enum hf_status hf_files_by_uri_look(struct hf_files_by_uri *places, const char *
     if (status == HF_OK)
         status = files->ops->stat(files, path, &entry, err);
     if (status == HF_NOT_FOUND && files == hf_files_folder() && !is_mounted(path))
-        return hf_error_set(err, HF_INVALID, "%s: its folder is not mounted here", path);
+        return hf_error_set(err, HF_INVALID, "%s: its directory is not mounted here", path);
     if (status == HF_OK && entry.kind != HF_GC_FILE)
-        status = hf_error_set(err, HF_NOT_FOUND, "%s: no file", path);
+        status = hf_error_set(err, HF_NOT_FOUND, "%s is not a regular file", path);
     if (status == HF_OK)
         status = files->ops->open(files, path, &stream, err);
     if (status != HF_OK)
@@ -156,7 +156,7 @@ enum hf_status hf_files_digest(struct hf_gc_files *files, const char *path,
         return status;
     struct hf_hash_state *state = hf_hash_new();
     if (state == NULL)
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory while accessing %s", path);
     while (status == HF_OK && got > 0) {
         uint8_t piece[PIECE_SIZE];
         status = files->ops->read(stream, piece, sizeof piece, &got, err);

@@ -158,7 +158,7 @@ static enum hf_status folder_list(struct hf_gc_files *files, const char *folder,
 
     (void)files;
     if (walk == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for a listing");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while listing a directory");
     walk->deep = deep;
     walk->visit = visit;
     walk->arg = arg;
@@ -244,7 +244,7 @@ static enum hf_status folder_open(struct hf_gc_files *files, const char *path,
         return status;
     struct hf_gc_stream *stream = hf_calloc(1, sizeof *stream);
     if (stream == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while accessing %s", path);
     stream->fd = openat(place.folder, place.name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (stream->fd < 0)
         status = hf_safe_errno(err, path);
@@ -408,7 +408,7 @@ static enum hf_status move_to(const struct hf_safe_place *place, const char *fro
     if (renameat2(place->folder, place->name, there.folder, there.name, RENAME_NOREPLACE) == 0)
         return HF_OK;
     return errno == EXDEV
-               ? hf_error_set(err, HF_INVALID, "%s and %s are on two file systems", from, to)
+               ? hf_error_set(err, HF_INVALID, "%s and %s are on different file systems", from, to)
                : hf_safe_errno(err, errno == EEXIST ? to : from);
 }
 

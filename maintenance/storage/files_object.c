@@ -168,7 +168,7 @@ static enum hf_status list_go_on(struct listing *l, struct hf_error *err)
     }
     if (strcmp(l->after, before) <= 0)
         return hf_error_set(err, HF_UNAVAILABLE,
-                            "%s%s: the server's list does not go on behind '%s'", l->of->bucket,
+                            "%s%s: the server's listing does not advance past '%s'", l->of->bucket,
                             l->prefix, before);
     return HF_OK;
 }
@@ -186,7 +186,8 @@ static enum hf_status object_list(struct hf_gc_files *files, const char *folder,
 
     enum hf_status status = list_all(&l, folder, "", err);
     return status == HF_OK && !l.found
-               ? hf_error_set(err, HF_NOT_FOUND, "nothing is below %s%s", l.of->bucket, l.prefix)
+               ? hf_error_set(err, HF_NOT_FOUND, "no objects exist under %s%s", l.of->bucket,
+                              l.prefix)
                : status;
 }
 
@@ -260,7 +261,7 @@ static enum hf_status object_stat(struct hf_gc_files *files, const char *path,
         status = hf_blob_wait(&of->loop, &call, err);
         *entry = (struct hf_gc_entry){path, HF_GC_DIRECTORY, 0, 0};
         if (status == HF_OK && call.req.entry_count == 0)
-            status = hf_error_set(err, HF_NOT_FOUND, "%s%s: not there", of->bucket, name);
+            status = hf_error_set(err, HF_NOT_FOUND, "%s%s does not exist", of->bucket, name);
     }
     hf_blob_req_release(&call.req);
     return status;
@@ -291,7 +292,7 @@ static enum hf_status object_open(struct hf_gc_files *files, const char *path,
     struct hf_gc_stream *stream = hf_calloc(1, sizeof *stream);
 
     if (stream == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while accessing %s", path);
     stream->of = HF_CONTAINER_OF(files, struct object_files, files);
     enum hf_status status =
         name_of(stream->of, path, stream->name) ? piece_read(stream, err) : name_refuse(path, err);
@@ -333,8 +334,9 @@ static enum hf_status create_resolve(struct object_files *of, struct hf_blob_wai
     if (status == HF_OK && hf_bytes_equal(hf_buf_bytes(&call->req.data), body))
         return HF_OK;
     if (status == HF_OK || status == HF_TOO_LARGE)
-        return hf_error_set(err, HF_EXISTS, "%s%s: other bytes are there", of->bucket, name);
-    return hf_error_set(err, HF_UNKNOWN, "%s%s: it is not known whether it was written", of->bucket,
+        return hf_error_set(err, HF_EXISTS, "%s%s already exists with different content",
+                            of->bucket, name);
+    return hf_error_set(err, HF_UNKNOWN, "%s%s: the outcome of the write is unknown", of->bucket,
                         name);
 }
 
@@ -346,7 +348,7 @@ static enum hf_status object_create(struct hf_gc_files *files, const char *path,
     struct hf_blob_waited call = {0};
 
     if (!name_of(of, path, name))
-        return hf_error_set(err, HF_INVALID, "%s: a key that is never written", path);
+        return hf_error_set(err, HF_INVALID, "%s: the object key is invalid or too long", path);
     hf_blob_create(of->blob, &call.req, name, body, hf_blob_waited_cb);
     enum hf_status status = hf_blob_wait(&of->loop, &call, err);
     if (status == HF_UNKNOWN)
@@ -379,7 +381,8 @@ static enum hf_status many_call(
     m->calls = hf_calloc(count, sizeof *m->calls);
     for (size_t i = 0; i < count; i++) {
         if (m->calls == NULL)
-            m->each[i] = hf_error_set(err, HF_NO_MEMORY, "no memory for so many files");
+            m->each[i] =
+                hf_error_set(err, HF_NO_MEMORY, "out of memory while processing a batch of files");
         else if (m->each[i] == HF_OK)
             start(m, i);
     }
@@ -459,7 +462,7 @@ static enum hf_status move_compare(struct hf_gc_files *files, const struct hf_gc
     if (other != NULL)
         object_close(other);
     if (status == HF_OK && !same)
-        return hf_error_set(err, HF_EXISTS, "%s: is there, with other content", move->to);
+        return hf_error_set(err, HF_EXISTS, "%s already exists with different content", move->to);
     return status;
 }
 
@@ -479,13 +482,13 @@ static void copy_start(struct many *m, size_t i)
     if (!m->fresh)
         status = object_stat(&m->of->files, move->to, &entry, why);
     if (status == HF_OK)
-        status = hf_error_set(why, HF_EXISTS, "%s: is there", move->to);
+        status = hf_error_set(why, HF_EXISTS, "%s already exists", move->to);
     if (status == HF_NOT_FOUND &&
         (!name_of(m->of, move->from, from) || !name_of(m->of, move->to, to)))
-        status =
-            hf_error_set(why, HF_INVALID, "%s: too long a key for the trash, or odd", move->from);
+        status = hf_error_set(why, HF_INVALID, "%s: the key is invalid, or too long for the trash",
+                              move->from);
     if (status == HF_NOT_FOUND && move->size > m->of->backend->bucket->copy_max(m->of->blob))
-        status = hf_error_set(why, HF_TOO_LARGE, "%s: too large to be moved", move->from);
+        status = hf_error_set(why, HF_TOO_LARGE, "%s is too large to move", move->from);
     if (status == HF_NOT_FOUND)
         m->of->backend->bucket->copy(m->of->blob, &copy->req, from, to, move->size, false,
                                      hf_blob_waited_cb);
@@ -560,7 +563,7 @@ static void rename_start(struct many *m, size_t i)
     else
         call_answer(&m->calls[i],
                     hf_error_set(&m->calls[i].req.error, HF_INVALID,
-                                 "%s: too long a name for the trash, or odd", move->from));
+                                 "%s: the name is invalid, or too long for the trash", move->from));
 }
 
 static enum hf_status rename_end(struct many *m, size_t i, struct hf_error *err)
@@ -692,14 +695,14 @@ enum hf_status hf_files_object_open(struct hf_gc_files **out_files, const char *
     hf_auto_free struct object_files *of = hf_calloc(1, sizeof *of);
 
     if (of == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     of->backend = hf_registry_find(uri);
     of->files.ops = ops_of(of->backend);
     if (of->files.ops == NULL || !hf_uri_storage(uri, of->bucket, sizeof of->bucket) ||
         !path_take(hf_uri_parse(uri).path, out_path))
         return unsupported(uri, err);
     if (uv_loop_init(&of->loop) != 0)
-        return hf_error_set(err, HF_NO_MEMORY, "no loop");
+        return hf_error_set(err, HF_NO_MEMORY, "cannot create an event loop");
     enum hf_status status = hf_registry_blob_open(&of->blob, &of->loop, of->bucket, &options, err);
     if (status != HF_OK) {
         hf_blob_loop_close(&of->loop, NULL);

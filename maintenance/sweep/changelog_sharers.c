@@ -43,7 +43,7 @@ static void on_registration(void *arg, const char *directory, bool has_had_job)
         hf_gc_refs_has(&a->added, HF_BYTES_OF_STRING(uri)) || !(has_had_job || may_exist(a, uri)))
         return;
     if (hf_gc_refs_add(&a->added, HF_BYTES_OF_STRING(uri)) != HF_OK)
-        hf_roots_fail(a->roots, HF_NO_MEMORY, "no memory for the list of checkpoint directories");
+        hf_roots_fail(a->roots, HF_NO_MEMORY, "out of memory while listing checkpoint directories");
     hf_roots_add(a->roots,
                  &(struct hf_root){
                      .kind = HF_ROOT_BORROWER, .uri = uri, .source = "holdfast", .job = a->job});

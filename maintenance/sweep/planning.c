@@ -191,7 +191,7 @@ enum hf_status hf_gc_planning_store(struct hf_gc_planning *p, const char *id, bo
         return status;
     status = write_head(p->file, p->target, id, trash, p->leftovers != NULL);
     if (status != HF_OK)
-        hf_error_set(err, status, "%s cannot be written, or a folder's name is not UTF-8", path);
+        hf_error_set(err, status, "cannot write %s, or a directory name is not UTF-8", path);
     else
         status = hf_gc_planning_make(p, err);
     if (status == HF_OK)

@@ -63,7 +63,7 @@ static enum hf_status open_bucket(struct hf_gc_target *target, const char *uri,
     char path[HF_GC_FILES_PATH_MAX];
 
     if (defaults == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "no memory");
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     hf_config_init(defaults);
     enum hf_status status =
         hf_files_object_open(&target->opened, uri, config != NULL ? config : defaults, path, err);
@@ -78,7 +78,7 @@ enum hf_status hf_gc_target_place(const char *uri, const char *state_dir, char *
 {
     if (!hf_uri_is_remote(uri)) {
         if (hf_files_folder_path(uri, out) == NULL)
-            return hf_error_set(err, HF_INVALID, "'%s' is not a folder here", uri);
+            return hf_error_set(err, HF_INVALID, "'%s' is not a local or mounted directory", uri);
         return HF_OK;
     }
     const struct hf_uri parts = hf_uri_parse(uri);
@@ -88,7 +88,7 @@ enum hf_status hf_gc_target_place(const char *uri, const char *state_dir, char *
     int n = snprintf(out, HF_GC_FILES_PATH_MAX, "%s/%s/%.*s%s", state_dir, directory,
                      (int)parts.authority_size, parts.authority, parts.path);
     if (n < 0 || n >= HF_GC_FILES_PATH_MAX || state_dir[0] != '/')
-        return hf_error_set(err, HF_INVALID, "'%s' is not an absolute path for the plans",
+        return hf_error_set(err, HF_INVALID, "the state directory '%s' is not an absolute path",
                             state_dir);
     while (n > 1 && out[n - 1] == '/')
         out[--n] = '\0';
@@ -110,16 +110,18 @@ enum hf_status hf_gc_target_root(struct hf_gc_target *target, const char *uri,
     size_t count = target->sweep.root_count;
 
     if (count == HF_GC_ROOTS_MAX)
-        return hf_error_set(err, HF_INVALID, "more than %d folders of one job", HF_GC_ROOTS_MAX);
+        return hf_error_set(err, HF_INVALID, "a job can have at most %d directories",
+                            HF_GC_ROOTS_MAX);
     if (count == 0 && hf_uri_is_remote(uri) && target->opened == NULL) {
         enum hf_status status = open_bucket(target, uri, config, err);
         if (status != HF_OK)
             return status;
     }
     if (hf_gc_target_path(target, uri, target->roots[count]) == NULL)
-        return hf_error_set(err, HF_INVALID,
-                            "'%s' is not where the job's other files are, or not mounted here",
-                            uri);
+        return hf_error_set(
+            err, HF_INVALID,
+            "'%s' is not in the same storage as the job's other files, or is not mounted here",
+            uri);
     if (count == 0) {
         snprintf(target->uri, sizeof target->uri, "%s", uri);
         enum hf_status status = hf_gc_target_place(uri, state_dir, target->store_place, err);
@@ -137,10 +139,13 @@ enum hf_status hf_gc_target_also(struct hf_gc_target *target, const char *uri, s
     size_t count = target->sweep.also_count;
 
     if (count == HF_GC_ALSO_MAX)
-        return hf_error_set(err, HF_INVALID, "more than %d places to be kept", HF_GC_ALSO_MAX);
+        return hf_error_set(err, HF_INVALID,
+                            "at most %d checkpoints or savepoints can be specified to keep",
+                            HF_GC_ALSO_MAX);
     if (hf_gc_target_path(target, uri, path) == NULL)
         return hf_error_set(err, HF_INVALID,
-                            "'%s' is kept and cannot be read from here: what it names is not known",
+                            "'%s' must be kept but cannot be read from here, so the files that it "
+                            "references are unknown",
                             uri);
     target->also[count] = hf_strdup(path);
     if (target->also[count] == NULL)
@@ -185,8 +190,8 @@ enum hf_status hf_gc_target_look(const struct hf_gc_target *target, const char *
     if (found)
         return HF_OK;
     return hf_error_set(err, HF_UNAVAILABLE,
-                        "%.300s cannot be seen from here, nor a folder of another job beside it: "
-                        "it is kept as it is",
+                        "neither %.300s nor another job's directory next to it is visible here; "
+                        "the storage may not be mounted, so nothing is deleted",
                         root);
 }
 

@@ -127,7 +127,7 @@ class Recheck(TrashScenario):
         older = self.two_checkpoints_in_a_bucket()
         result = self.during_bucket_request(self.is_plan_upload, lambda: self.checkpoint(f"{self.cp1}/{JOB_A}", 1), "checkpoints", "delete", self.uri(older))
         self.assert_intact(older)
-        self.check(result.code == 5 and "1 file(s) had changed" in result.output, "the kept file was not reported")
+        self.check(result.code == 5 and "1 file(s) were kept because they changed" in result.output, "the kept file was not reported")
 
 
 class Pins(TrashScenario):

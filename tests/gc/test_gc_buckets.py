@@ -151,7 +151,7 @@ class Tests:
         self.assertEqual(self.has(named, *garbage), [True] + [False] * 30)
         self.assertEqual(len(self.trash()), 30)
         self.assertEqual(self.run_gc()["planned"], 0)  # the trash is not swept
-        self.assertIn("30 file(s) are back", self.gc("undo", run["plan"]))
+        self.assertIn("30 file(s) restored", self.gc("undo", run["plan"]))
         self.assertEqual(self.tree(), before)
         self.assertEqual(self.trash(), [])
         state, = json.loads(self.gc("status", "-o", "json"))["plans"]
@@ -163,7 +163,7 @@ class Tests:
         plan = self.run_gc()["plan"]
         self.file("shared", name=garbage.name, size=11)
         other = self.tree()
-        self.assertIn("other files have their names", self.gc("undo", plan, code=5))
+        self.assertIn("other files exist at their original paths", self.gc("undo", plan, code=5))
         self.assertEqual(self.tree(), other)
         self.assertEqual(len(self.trash()), 1)
 
@@ -181,7 +181,7 @@ class Tests:
         self.assertEqual(run["files"], 2)
         self.assertEqual(self.has(young, *left), [True, False, False])
         self.assertEqual(len(self.trash()), 2)
-        self.assertIn("2 file(s) are back", ha("undo", run["plan"]))
+        self.assertIn("2 file(s) restored", ha("undo", run["plan"]))
         self.assertEqual(self.tree(), before)
         self.assertEqual(self.trash(), [])
 
@@ -191,7 +191,7 @@ class Tests:
         run = self.run_gc()
         folder = "--folder", self.uri(self.dir), *self.options()
         self.assertIn("0 file(s)", self.cli("gc", "purge", "--yes", *folder))
-        self.assertIn("1 file(s) of 1 plan(s)", self.cli("gc", "purge", "--yes", "--older-than", "0s", *folder))
+        self.assertIn("1 file(s) of 1 run(s)", self.cli("gc", "purge", "--yes", "--older-than", "0s", *folder))
         self.assertEqual(self.trash(), [])
         self.gc("undo", run["plan"], code=5)
 
@@ -233,7 +233,7 @@ class Tests:
         finally:
             undo.send_signal(signal.SIGKILL)
             undo.wait()
-        self.assertIn("are back", self.gc("undo", state["id"]))
+        self.assertIn("file(s) restored", self.gc("undo", state["id"]))
         self.assertEqual(self.tree(), before)
         self.assertEqual(self.trash(), [])
         # A copy is as young as it is, so what is back would stay for a day.
@@ -246,7 +246,7 @@ class Tests:
         listed = json.loads(self.cli("checkpoints", "list", "--folder", self.uri(self.dir), "-o", "json", *self.options()))
         self.assertEqual({entry["folder"]: entry["state"] for entry in listed["checkpoints"]},
                          {uri: "whole", self.uri(new): "whole"})
-        self.assertIn("every file is there", self.cli("checkpoints", "verify", uri, *self.options()))
+        self.assertIn("all files exist", self.cli("checkpoints", "verify", uri, *self.options()))
         self.assertIn("checkpoint", self.cli("checkpoints", "show", uri, *self.options()))
         self.cli("checkpoints", "pin", uri, *self.options())
         self.assertIn("pinned", self.cli("checkpoints", "delete", uri, "--yes", *self.options(), code=5))
@@ -292,7 +292,7 @@ class OnS3(Tests, InBucket):
     def test_all_of_flinks_schemes_name_one_bucket(self):
         folder = self.checkpoint(7, shared=[self.file("shared")])
         for scheme in ("s3", "s3a", "s3n", "s3p"):
-            self.assertIn("every file is there", self.cli("checkpoints", "verify", self.uri(folder, scheme), *self.options()))
+            self.assertIn("all files exist", self.cli("checkpoints", "verify", self.uri(folder, scheme), *self.options()))
 
     def test_a_plan_of_all_jobs_reads_each_job_once(self):
         plan = fault_proxy.Counting()
@@ -386,7 +386,7 @@ class OnOss(Tests, InBucket):
         before = self.tree()
         run = self.run_gc()
         self.assertEqual(self.has(named, *garbage), [True] + [False] * 3)
-        self.assertIn("3 file(s) are back", self.gc("undo", run["plan"]))
+        self.assertIn("3 file(s) restored", self.gc("undo", run["plan"]))
         self.assertEqual(self.tree(), before)
         self.run_gc("--delete", "--min-age", "0s")
         self.assertEqual(self.has(named, *garbage), [True] + [False] * 3)
@@ -460,7 +460,7 @@ class OnHdfs(Tests, InBucket):
         self.file("chk-7"), self.file("chk-7"), self.file("chk-8")
         run = self.run_gc()
         self.assertEqual({name for name in self.listed() if name.startswith(JOB) and name.endswith("/")}, {f"{JOB}/", f"{JOB}/chk-9/"})
-        self.assertIn("3 file(s) are back", self.gc("undo", run["plan"]))
+        self.assertIn("3 file(s) restored", self.gc("undo", run["plan"]))
         self.assertIn(f"{JOB}/chk-7/", self.listed())
 
 

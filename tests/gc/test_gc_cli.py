@@ -165,7 +165,7 @@ class Folders(Base):
         self.file("shared")
         self.checkpoint(7)
         before = self.tree()
-        self.assertIn("no checkpoint names it", self.gc("run", "--dry-run", "--yes"))
+        self.assertIn("not referenced by any checkpoint", self.gc("run", "--dry-run", "--yes"))
         self.assertIn("_metadata", self.cli("checkpoints", "delete", self.job / "chk-7", "--ended", "--dry-run"))
         self.assertFalse((self.dir / ".holdfast").exists() or Path(os.environ["XDG_STATE_HOME"]).exists())
         self.assertIn(f"Move to the trash: 1 file (10 B) in {self.job}", self.gc("run", code=2))
@@ -248,7 +248,7 @@ class Folders(Base):
             (plans / f"20260101T000000Z-{number:04x}").mkdir()
             (plans / f"20260102T000000Z-{number:04x}").mkdir()
             (plans / f"20260102T000000Z-{number:04x}" / "plan").write_bytes(whole[:-9])
-        self.assertIn("1 file(s) of 1 plan(s)", self.gc("purge", "--yes", "--older-than", "0s"))
+        self.assertIn("1 file(s) of 1 run(s)", self.gc("purge", "--yes", "--older-than", "0s"))
 
     def test_a_no_has_one_exit_code(self):
         self.assertIn("Use --yes", self.gc("purge", code=2))
@@ -292,7 +292,7 @@ class Folders(Base):
         for _ in range(20):
             self.file("shared")
         self.stop_run(self.start_run(), signal.SIGSTOP, 1)
-        self.assertIn("another holdfast", self.gc("run", "--yes", code=5))
+        self.assertIn("holds the lock", self.gc("run", "--yes", code=5))
 
     def test_one_damaged_metadata_keeps_everything_and_is_named(self):
         self.checkpoint(7)
@@ -314,8 +314,8 @@ class Folders(Base):
         garbage = self.file("shared")
         for path in empty:
             path.write_bytes(b"")
-        self.assertIn("this is not a _metadata", self.cli("checkpoints", "verify", empty[0].parent, code=10))
-        self.assertIn("every file is there", self.cli("checkpoints", "verify", self.job / "chk-7" / "_metadata"))
+        self.assertIn("this is not a Flink _metadata", self.cli("checkpoints", "verify", empty[0].parent, code=10))
+        self.assertIn("all files exist", self.cli("checkpoints", "verify", self.job / "chk-7" / "_metadata"))
         said = self.gc("run", "--ended", "--yes", code=10)
         self.assertIn("NOTHING IS DELETED", said)
         self.assertIn("checkpoints delete", said)
@@ -336,7 +336,7 @@ class Folders(Base):
                 self.assertIn("mount other storage", said)
                 handle = (f"{scheme}/{self.job.name}/shared/{named.name}", named.stat().st_size)
                 (folder / "_metadata").write_bytes(metadata(7, shared=[handle]))
-                self.assertIn("every file is there", self.cli("checkpoints", "verify", folder))
+                self.assertIn("all files exist", self.cli("checkpoints", "verify", folder))
                 reasons, _ = self.plan()
                 self.assertEqual((reasons[self.relative(named)], reasons[self.relative(garbage)]), ("NAMED", "UNNAMED"))
 
@@ -401,8 +401,8 @@ class Folders(Base):
         self.assertEqual([(entry["job"], entry["id"], entry["state"]) for entry in listed],
                          [(OTHER, 7, "files missing or of another size"), (JOB, 6, "files missing or of another size"),
                           (JOB, 5, "whole")])
-        self.assertIn("every file is there", self.cli("checkpoints", "verify", self.job / "chk-5"))
-        self.assertIn("every file is there", self.cli("checkpoints", "verify", self.checkpoint(
+        self.assertIn("all files exist", self.cli("checkpoints", "verify", self.job / "chk-5"))
+        self.assertIn("all files exist", self.cli("checkpoints", "verify", self.checkpoint(
             1, job=Path(self.scratch.name) / "my savepoints", shared=[self.file("of 1 May", job=self.dir / OTHER)])))
         self.cli("checkpoints", "verify", self.job / "chk-6", code=10)
         done = subprocess.run([CLI, "checkpoints", "verify", "-o", "json", self.dir / OTHER / "chk-7"], capture_output=True)
@@ -468,10 +468,10 @@ class Scopes(Base):
             self.cli("gc", "purge", unknown, "--folder", self.dir, "--older-than", "0s", "--yes", code=4)
             self.cli("gc", "status", unknown, "--folder", self.dir, code=4)
         self.assertIn("0 file(s)", self.cli("gc", "purge", first, "--older-than", "1d", "--yes"))
-        self.assertIn("1 file(s) of 1 plan(s)", self.cli("gc", "purge", first, "--yes"))
+        self.assertIn("1 file(s) of 1 run(s)", self.cli("gc", "purge", first, "--yes"))
         self.assertEqual(self.states(self.dir), {first: "purged", second: "done"})
         self.assertEqual(self.states(second), {second: "done"})
-        self.assertIn("1 file(s) are back", self.cli("gc", "undo", second))
+        self.assertIn("1 file(s) restored", self.cli("gc", "undo", second))
 
     def test_a_job_folder_covers_only_that_job(self):
         own, other = self.trash(self.job), self.trash(self.dir / OTHER)
@@ -667,7 +667,7 @@ class WithDaemon(Base):
         self.commit(7, age=10)
         self.file("shared")
         self.managed("run", "--yes")
-        self.assertIn("1 file(s) of 1 plan(s)", self.managed("purge", "--older-than", "0s", "--yes"))
+        self.assertIn("1 file(s) of 1 run(s)", self.managed("purge", "--older-than", "0s", "--yes"))
 
 
 if __name__ == "__main__":

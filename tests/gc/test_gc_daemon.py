@@ -144,7 +144,7 @@ class Tests:
         self.assertEqual(self.discards(), [])
         self.assertEqual(self.job_gc()["last_discards"]["files"], 3)
         told = self.cli("gc", "status", "--endpoint", f"http://127.0.0.1:{self.daemon.port}")
-        self.assertIn("1 discard(s) finished, 3 file(s) gone", told)
+        self.assertIn("1 discard(s) finished, 3 file(s) removed", told)
         self.assertIn(JOB, told)
 
     def test_shared_files_that_are_too_young_are_waited_for(self):
@@ -281,7 +281,7 @@ class Tests:
         self.begin()
         self.commit(6, age=3 * HOUR)
         self.commit(7, age=2 * HOUR)
-        self.assertIn("cannot be seen from here", self.outcome("last_discards")["message"])
+        self.assertIn("the storage may not be mounted", self.outcome("last_discards")["message"])
         self.assertEqual(self.daemon.call("GET", "/v1/gc")[1]["failing"], 1)
         away.rename(self.dir)
         self.wait_finished(1)
@@ -370,7 +370,7 @@ class Folder(Tests, OnFolder, unittest.TestCase):
         self.daemon.settings.update(gc_policy="report", gc_interval="1h")  # or the next sweep would take it again
         self.daemon.start()
         # The daemon knows in which folder that was.
-        self.assertIn("1 file(s) are back", self.cli("undo", plan, "--endpoint", f"http://127.0.0.1:{self.daemon.port}"))
+        self.assertIn("1 file(s) restored", self.cli("undo", plan, "--endpoint", f"http://127.0.0.1:{self.daemon.port}"))
         self.assertTrue(garbage.exists())
 
 

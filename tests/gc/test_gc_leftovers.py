@@ -92,7 +92,7 @@ class WithHoldfast(Leftovers):
         self.assertEqual((run["files"], run["trash"]), (2, True))
         self.assertEqual(self.files(), {str(path) for path in (mine, young, result, elsewhere)})
         self.assertTrue((self.dir / ".holdfast" / "trash" / run["plan"] / state.relative_to(self.dir)).is_file())
-        self.assertIn("2 file(s) are back", self.ha("undo", run["plan"]))
+        self.assertIn("2 file(s) restored", self.ha("undo", run["plan"]))
         self.assertEqual(self.tree(), before)
         self.assertEqual(self.run_ha("--delete")["files"], 2)
         states = [plan["state"] for plan in json.loads(self.ha("status", "-o", "json"))["plans"]]

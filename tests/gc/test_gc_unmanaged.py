@@ -91,7 +91,7 @@ class WithZooKeeper(Scene):
         self.znodes.checkpoint(JOB, 7, f"file:{named}")
         self.znodes.node(f"{self.znodes.base}/jobs/{JOB}/checkpoints/{8:019}", b"what is this?")
         self.assertEqual(self.reasons(), {named: "HA_NAMED", left: "HA_UNREADABLE"})
-        self.assertIn("not understood", self.observed("plan", code=8))
+        self.assertIn("cannot be read or parsed", self.observed("plan", code=8))
 
     def test_what_a_job_retains_is_told_by_its_znodes(self):
         savepoint = Path(self.scratch.name) / "savepoint-012345-0123456789ab"
@@ -116,7 +116,7 @@ class WithZooKeeper(Scene):
         self.assertEqual(json.loads(self.observed("run", "--yes", "--apply", "-o", "json"))["files"], 1)
         self.assertFalse(old.exists())
         newest.unlink()
-        self.assertIn("what it names is not known", self.observed("plan", code=8))
+        self.assertIn("the files that it references are unknown", self.observed("plan", code=8))
 
     def test_everything_that_can_be_restored_is_listed_across_jobs(self):
         lost, savepoint = self.file("shared"), self.checkpoints / "savepoint-012345-0123456789ab"
@@ -244,7 +244,7 @@ class OnTheDoor(Scene):
         (self.job / "chk-7" / "_metadata").unlink()
         there = self.there()
         seen = wait_until(lambda: "has a leading JobManager" not in str((now := self.ask("run"))["message"]) and now, 60, "the daemon to know of its end")
-        self.assertIn("is not there", str(seen["message"]))
+        self.assertIn("no longer exists", str(seen["message"]))
         self.assertEqual(self.there(), there)
 
     def test_a_folder_of_two_clusters_is_not_swept(self):

@@ -86,7 +86,7 @@ class Show(unittest.TestCase):
     def test_what_cannot_be_read_twice_is_refused(self):
         done = subprocess.run([CLI, "metadata", "show", "/dev/stdin"], input=self.path.read_bytes(), capture_output=True, check=False)
         self.assertEqual(done.returncode, 2)
-        self.assertIn(b"cannot be read twice", done.stderr)
+        self.assertIn(b"must be a regular file", done.stderr)
 
     def test_another_verb_has_no_tree(self):
         done = subprocess.run([CLI, "version", "-o", "tree"], capture_output=True, text=True, check=False)

@@ -124,7 +124,7 @@ class Observed(unittest.TestCase):
         # It is not there: the advice says so, and its code.
         said = self.cli(daemon, "checkpoints", "restore-advice", "orders", job.id)
         self.assertEqual(said.returncode, 4, said.stderr)
-        self.assertIn("_metadata is not there", said.stdout)
+        self.assertIn("_metadata does not exist", said.stdout)
         os.makedirs(place)
         with open(os.path.join(place, "_metadata"), "wb") as file:
             file.write(b"x")
@@ -172,7 +172,7 @@ class Observed(unittest.TestCase):
         said = self.cli(daemon, "checkpoints", "restore-advice", "orders", job.id)
         self.assertEqual(said.returncode, 0, said.stdout + said.stderr)
         self.assertIn(place, said.stdout)
-        self.assertIn("newer checkpoints are gone", said.stdout)
+        self.assertIn("newer checkpoints no longer exist", said.stdout)
 
     def test_bad_answers_are_told_and_disturb_nobody_else(self):
         good = FakeJobManager()

@@ -101,9 +101,9 @@ class Access(OnKubernetes):
         empty = self.space()
         config = self.server.kubeconfig("config-empty", {"token": "admin-token"}, context={"namespace": empty})
         self.options = ["--kubeconfig", str(config)]
-        self.assertIn(f"no HA metadata in namespace {empty}; -A looks at all", self.said("list"))
+        self.assertIn(f"no HA metadata in namespace {empty}; -A scans all", self.said("list"))
         self.options += ["-n", self.namespace, "--older-than", "1h"]
-        self.assertIn(f"nothing to list of 1 cluster(s) in namespace {self.namespace}", self.said("list"))
+        self.assertIn(f"nothing to list among 1 cluster(s) in namespace {self.namespace}", self.said("list"))
 
     def test_several_kubeconfigs_count_together(self) -> None:
         """The clusters are in one file and the users in another, as tools that write one for each cluster leave them."""

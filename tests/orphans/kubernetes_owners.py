@@ -53,7 +53,7 @@ class Resting(Manifests):
             self.leftovers(cluster)
         self.assertEqual(self.verdicts("--all"), dict.fromkeys(clusters, "suspended"))
         for cluster in clusters:
-            self.assertIn("nothing was touched", self.run_cli("clean", cluster, "--yes", code=CONFLICT))
+            self.assertIn("Nothing was changed", self.run_cli("clean", cluster, "--yes", code=CONFLICT))
 
     def test_settings_that_cannot_be_read_keep_what_may_be_theirs(self) -> None:
         flink_conf = {"volumes": [{"name": "conf", "configMap": {"name": "conf"}}]}
@@ -61,9 +61,9 @@ class Resting(Manifests):
                 ("Secret hidden", {}, {"envFrom": [{"secretRef": {"name": "hidden"}}]}),
                 ("Secret hidden", {}, {"env": [{"name": "FLINK_PROPERTIES", "valueFrom": {"secretKeyRef": {"name": "hidden", "key": "a"}}}]}),
                 ("variable NAME", {}, {"args": ["jobmanager", "-Dkubernetes.cluster-id=$(NAME)"]}),
-                ("ConfigMap gone is not there", {}, {"envFrom": [{"configMapRef": {"name": "gone"}}]}),
+                ("ConfigMap gone does not exist", {}, {"envFrom": [{"configMapRef": {"name": "gone"}}]}),
                 ("volume conf is not read", {"volumes": [{"name": "conf", "secret": {"secretName": "hidden"}}]}, {}),
-                ("in no ConfigMap", {}, {"args": []}),
+                ("not in a ConfigMap", {}, {"args": []}),
                 (None, flink_conf, {}),  # all of it was read, and says nothing of high availability
                 (None, {}, {"args": ["jobmanager", "-Dkubernetes.cluster-id=another"], "envFrom": [{"secretRef": {"name": "hidden"}}]})):
             with self.subTest(why=why, container=container):
@@ -78,7 +78,7 @@ class Resting(Manifests):
                 self.assertEqual(verdict, "unknown", reasons)
                 for part in ("settings-not-read", f"Deployment {self.namespace}/rests may own it", why):
                     self.assertIn(part, reasons)
-                self.assertIn("nothing was touched", self.run_cli("clean", "my-app", "--yes", code=CONFLICT))
+                self.assertIn("Nothing was changed", self.run_cli("clean", "my-app", "--yes", code=CONFLICT))
 
     def test_a_person_can_say_whose_a_workload_is(self) -> None:
         for said, expected in (("my-app", "suspended"), ("another", "leftover-would-revive")):

@@ -265,7 +265,7 @@ class Migration(World):
                 self.assertEqual(state(target), (self.job, COUNTER, checkpoints))
                 move(source, target, code=4)
         self.assertIn("--move together with ARCHIVE", self.cli("import", self.scratch / "archive-1", "--to", there, "--move", *common, code=INVALID))
-        self.assertIn("are the same place", self.cli("import", "--from", "zookeeper", "--to", "zookeeper", "--zookeeper", ensemble[10:].partition("/")[0],
+        self.assertIn("are the same location", self.cli("import", "--from", "zookeeper", "--to", "zookeeper", "--zookeeper", ensemble[10:].partition("/")[0],
                                                      "--zookeeper-root", self.root, *common, code=INVALID))
 
     def test_what_goes_on_at_the_source_is_not_removed_there(self):
@@ -343,7 +343,7 @@ class Migration(World):
         archive = self.export("kubernetes")
         (self.folder / "chk-7" / "state").unlink()
         said = self.cli(*self.way(archive, "holdfast"), code=CONFLICT)
-        self.assertIn("chk-7 is not whole", said)
+        self.assertIn("chk-7 is not intact", said)
         self.assertEqual(self.daemon().call("GET", "/v1/clusters")[1]["clusters"], [])
 
     def test_an_archive_from_elsewhere_is_not_believed(self):
@@ -358,11 +358,11 @@ class Migration(World):
             (archive / "manifest.json").write_text(json.dumps(changed), "utf-8")
             return archive
         for change, code, word in (
-                (lambda m: m["files"][m["state"][0]].update(uri=f"file:{self.scratch}/elsewhere/authorized_keys"), 2, "not a folder of a job"),
-                (lambda m: m["files"][m["state"][0]].update(uri=f"{state['uri']}/../../../../x"), 10, "not a valid path of a file"),
-                (lambda m: m["jobs"][0].update(id="../x"), 10, "not a valid id of a job"),
-                (lambda m: m.update(blobs=[{"name": "../../../x", "file": m["state"][0]}]), 10, "not a valid name of a user jar"),
-                (lambda m: m.update(storage=f"file:{self.scratch}/ha/.."), 10, "not a valid storage folder")):
+                (lambda m: m["files"][m["state"][0]].update(uri=f"file:{self.scratch}/elsewhere/authorized_keys"), 2, "not a job's directory"),
+                (lambda m: m["files"][m["state"][0]].update(uri=f"{state['uri']}/../../../../x"), 10, "not a valid file path"),
+                (lambda m: m["jobs"][0].update(id="../x"), 10, "not a valid job ID"),
+                (lambda m: m.update(blobs=[{"name": "../../../x", "file": m["state"][0]}]), 10, "not a valid user JAR name"),
+                (lambda m: m.update(storage=f"file:{self.scratch}/ha/.."), 10, "not a valid storage directory")):
             with self.subTest(word=word):
                 self.assertIn(word, self.cli(*self.way(of(change), "kubernetes", cluster="there"), code=code))
         self.assertEqual([path for name in ("authorized_keys", "x") for path in self.scratch.rglob(name)], [])
@@ -438,8 +438,8 @@ class Migration(World):
         archive = self.export("kubernetes", "--with-files")
         moved = f"file:{self.scratch}/checkpoints=file:{self.scratch}/moved"
         note = self.load(archive, "kubernetes", "--rewrite", moved, cluster="there")["undo"]
-        self.assertIn("and this is", self.cli("import", note, "--undo", *self.where("to", "kubernetes", "elsewhere"), "--yes", code=CONFLICT))
-        self.assertIn("and this is", self.cli("import", note, "--undo", *self.where("to", "holdfast", "there"), "--yes", code=CONFLICT))
+        self.assertIn("but the options select", self.cli("import", note, "--undo", *self.where("to", "kubernetes", "elsewhere"), "--yes", code=CONFLICT))
+        self.assertIn("but the options select", self.cli("import", note, "--undo", *self.where("to", "holdfast", "there"), "--yes", code=CONFLICT))
         self.assertTrue((self.scratch / "moved" / self.job / "chk-8" / "state").exists())
 
     def elsewhere(self, target):
@@ -476,7 +476,7 @@ class Migration(World):
                 there = self.files_of(*folders)
                 self.assertGreater(len(there), 3)
                 said = self.cli(*overridden(way, *self.elsewhere(target)), "--undo", code=4)
-                self.assertIn("nothing of this import is there", said)
+                self.assertIn("this import was not found", said)
                 self.assertIn("holdfast undo", said)
                 planned = json.loads(self.cli(*way, "--undo", "--dry-run"))
                 self.assertEqual((planned["result"], self.files_of(*folders)), ("would remove", there))
@@ -527,7 +527,7 @@ class Migration(World):
             wait_until(lambda: daemon.log_text().count("event=orphans.cleaned") == 2, BOUND_S, daemon.log_text, poll=0.2)
             self.assertIn("files=4 files_left=0", daemon.log_text(), "Flink's own go")
             # The second reason is given when this cluster is cleaned before Flink's own.
-            self.assertRegex(daemon.log_text(), 'files=0 files_left=4 why="(an import has made them|HA metadata of another cluster names them)')
+            self.assertRegex(daemon.log_text(), 'files=0 files_left=4 why="(an import created them|the HA metadata of another cluster references them)')
         self.assertNotEqual(maps, self.maps())
         self.assertEqual(self.files_of("both"), there)
         self.assertEqual(self.told(self.export("zookeeper", cluster="there"))["counter"], COUNTER)
@@ -636,7 +636,7 @@ class Migration(World):
                 came[0].wait_granted()
                 self.assertEqual([graph["id"] for graph in came[0].call("GET", "/graphs")[1]["graphs"]], [self.job])
                 # An undo would take away what it has just begun with.
-                self.assertIn("the cluster runs", self.cli(*[each for each in self.way(archive, "holdfast", "--undo", cluster=there) if each != "--wait"],
+                self.assertIn("the cluster is running", self.cli(*[each for each in self.way(archive, "holdfast", "--undo", cluster=there) if each != "--wait"],
                                                            code=CONFLICT))
 
     # -- kill -9
@@ -695,7 +695,7 @@ class Migration(World):
                 content = self.checkpoints[8].read_bytes()
                 self.checkpoints[8].unlink()
                 (self.folder / "chk-7" / "state").rename(self.scratch / "aside")
-                self.assertIn("is gone", self.cli("export", self.scratch / "none", *self.where("from", place), code=CONFLICT))
+                self.assertIn("is missing", self.cli("export", self.scratch / "none", *self.where("from", place), code=CONFLICT))
                 self.cli("repair", *self.where("in", place), "--dry-run")
                 self.cli("export", self.scratch / "none", *self.where("from", place), code=CONFLICT)
                 done = json.loads(self.repair(place))
@@ -733,13 +733,13 @@ class Migration(World):
         unknown = bytearray(content)
         unknown[24 + 16 + 8 + 1 + 12] = 0x77  # the kind of the first operator's state
         path.write_bytes(unknown)
-        self.assertIn("not known", self.repair("zookeeper", code=INVALID))
+        self.assertIn("unknown operator state type", self.repair("zookeeper", code=INVALID))
         path.write_bytes(content[:4] + struct.pack(">I", 7) + content[8:])  # of a Flink to come
-        self.assertIn("version 7 is not known", self.repair("zookeeper", code=CORRUPT))
+        self.assertIn("unsupported version 7", self.repair("zookeeper", code=CORRUPT))
         path.write_bytes(content)
         archive = self.export("zookeeper")
         path.write_bytes(content[:-3])
-        self.assertIn("_metadata is damaged", self.cli(*self.way(archive, "kubernetes"), code=CONFLICT))
+        self.assertIn("_metadata is corrupt", self.cli(*self.way(archive, "kubernetes"), code=CONFLICT))
         done = json.loads(self.repair("zookeeper"))
         self.assertEqual([(each["keep"], [broken["id"] for broken in each["broken"]]) for each in done["repairs"]], [(7, [8])])
         self.assertEqual(self.newest("zookeeper"), [6, 7])
@@ -749,7 +749,7 @@ class Migration(World):
         self.checkpoints[8].unlink()
         done = json.loads(self.repair("zookeeper"))
         self.client.create(f"{self.root}/{CLUSTER}/jobs/{self.job}/checkpoints/{9:019}", flink_ha.handle(f"file:{self.checkpoints[7]}"))
-        self.assertIn("gone on", self.repair("zookeeper", done["archive"], "--undo", code=CONFLICT))
+        self.assertIn("has run since the repair", self.repair("zookeeper", done["archive"], "--undo", code=CONFLICT))
 
     def test_a_repair_is_undone_where_it_was(self):
         """Another ensemble, with nothing of the cluster, gets no pointers to what is gone."""
@@ -775,7 +775,7 @@ class Migration(World):
         self.put("kubernetes")
         for path in self.checkpoints.values():
             path.unlink()
-        self.assertIn("no checkpoint that is whole", self.repair("kubernetes", code=CONFLICT))
+        self.assertIn("no intact checkpoint", self.repair("kubernetes", code=CONFLICT))
 
     def test_in_holdfast_broken_checkpoints_go_into_quarantine(self):
         self.put("kubernetes")

@@ -156,7 +156,7 @@ class Files(Base):
         self.save(*runs, workload(replicas=1, args=["jobmanager", "-Dkubernetes.cluster-id=app"]))
         said = self.run_cli("explain", "flink/app", "--complete")
         for job in ended:
-            self.assertRegex(said, f"ended-job +app-{job}-jobmanager-leader is of a job that has ended")
+            self.assertRegex(said, f"ended-job +app-{job}-jobmanager-leader belongs to a terminated job")
 
     def test_what_the_files_do_not_show_is_not_left_over(self) -> None:
         others = [thing("Pod", "web", spec={}), thing("Deployment", "web", "apps/v1", spec={}), thing("StatefulSet", "db", "apps/v1", spec={}),
@@ -203,13 +203,13 @@ class Files(Base):
         self.assertEqual({name: each["state"] for name, each in found.items()}, {job: "no leader", other: "no leader"})
         self.assertEqual(found[job]["restore"]["from"]["path"], f"file:{folders[812]}")
         self.assertIn(f"flink run -d -s file:{folders[812]} ", advice(job).stdout)
-        self.assertIn("names no checkpoint", advice(other, code=NOT_FOUND).stdout)
+        self.assertIn("references no checkpoint", advice(other, code=NOT_FOUND).stdout)
         self.assertRegex(advice(code=NOT_FOUND, of=()).stdout, f"(?m)^cluster +flink/app\njob +{job}, no leader\nfrom +file:{folders[812]}\n")
         (folders[812] / "_metadata").unlink()
-        self.assertRegex(advice(job).stdout, f"(?m)^from +file:{folders[811]}\nwhich is +checkpoint 811, [0-9]+d old\nbecause +the files of newer ones")
+        self.assertRegex(advice(job).stdout, f"(?m)^from +file:{folders[811]}\nwhich is +checkpoint 811, [0-9]+d old\nbecause +the files of newer checkpoints")
         files[811].unlink()
         files[812].unlink()
-        self.assertIn("the files of its checkpoints are gone", advice(job, code=NOT_FOUND).stdout)
+        self.assertIn("the files of its checkpoints are missing", advice(job, code=NOT_FOUND).stdout)
         self.save()
         self.assertIn("no HA metadata of a cluster 'app'", advice(code=NOT_FOUND).stderr)
 

@@ -72,7 +72,7 @@ class Looking(OnKubernetes):
         self.assertEqual(verdicts, {"by-name": "starting", "at-rest": "suspended", "by-argument": "starting",
                                     "by-file": "starting"})
         for cluster in verdicts:
-            self.assertIn("nothing was touched", self.run_cli("clean", cluster, "--yes", code=CONFLICT))
+            self.assertIn("Nothing was changed", self.run_cli("clean", cluster, "--yes", code=CONFLICT))
 
     def test_a_fresh_lease_lives(self):
         self.leftovers("alive", renewed_s=0, lease_s=15)
@@ -88,7 +88,7 @@ class Looking(OnKubernetes):
         why = json.dumps(found["reasons"])
         for part in ("deployments", "pods", "403"):
             self.assertIn(part, why)
-        self.assertIn("nothing was touched", self.run_cli("clean", "my-app", "--yes", code=CONFLICT))
+        self.assertIn("Nothing was changed", self.run_cli("clean", "my-app", "--yes", code=CONFLICT))
         self.assertEqual(len(self.maps()), 3)
 
     def test_all_namespaces_and_one(self):
@@ -116,7 +116,7 @@ class Cleaning(OnKubernetes):
                 left = self.leftovers(cluster, layout=layout)
                 before, contents = self.maps(), {path: path.read_bytes() for path in left.files}
                 plan = self.run_cli("clean", cluster, "--wait", "--dry-run")
-                self.assertIn(f"plan: {len(left.names())} object(s) and {len(left.files)} file(s)", plan)
+                self.assertIn(f"plan: archive {len(left.names())} object(s) and {len(left.files)} file(s)", plan)
                 self.assertEqual(self.maps(), before)
                 done = self.json("clean", cluster, "--wait", "--yes")
                 self.assertEqual((done["objects"], done["files"]), (len(left.names()), len(left.files)))
@@ -135,7 +135,7 @@ class Cleaning(OnKubernetes):
     def test_a_quarantine_leaves_the_files(self):
         left = self.leftovers()
         before, contents = self.maps(), {path: path.read_bytes() for path in left.files}
-        self.assertIn("the files stay as well", self.run_cli("clean", "my-app", "--wait", "--keep-files", "--dry-run"))
+        self.assertIn("keep the files", self.run_cli("clean", "my-app", "--wait", "--keep-files", "--dry-run"))
         done = self.json("clean", "my-app", "--keep-files", "--wait", "--yes")
         self.assertEqual((done["objects"], done["files"]), (len(left.names()), 0))
         self.assertEqual(set(before) - set(self.maps()), set(left.names()))
@@ -198,7 +198,7 @@ class Cleaning(OnKubernetes):
         name = left.names()[-1]
         self.api.call("POST", self.path(), {"metadata": {"name": name}, "data": {"counter": "7"}})
         before = self.maps()
-        self.assertIn("another one has that name", self.run_cli("undo", archive, "--yes", code=CONFLICT))
+        self.assertIn("already exists with different content", self.run_cli("undo", archive, "--yes", code=CONFLICT))
         self.assertEqual(self.maps(), before)
         self.assertFalse([path for path in left.files if path.exists()])
         self.api.call("DELETE", self.path(name))
@@ -249,7 +249,7 @@ class FilesOfOthers(OnKubernetes):
         left = self.leftovers()
         left.put(self.api, self.space())
         done = self.json("clean", "my-app", "--wait", "--yes")
-        self.assert_left(done, left, "another cluster names them")
+        self.assert_left(done, left, "another cluster references them")
         self.assertEqual({line["what"] for line in self.audit() if line["action"] == "left file"}, {f"file:{path}" for path in left.files})
         self.run_cli("undo", done["archive"], "--yes")
         self.assertEqual(len(self.maps()), 3)
@@ -264,7 +264,7 @@ class FilesOfOthers(OnKubernetes):
                     orphans_interval="1s", orphans_min__age="1s", orphans_policy="clean", orphans_state__dir=self.state) as daemon:
             wait_until(lambda: any((path / "cleaned").exists() for path in self.archives()), 60, "the clean-up to end", poll=0.2)
             wait_until(lambda: "event=orphans.cleaned" in daemon.log_text(), 60, "a word about it", poll=0.1)
-            self.assertIn('files=0 files_left=3 why="HA metadata of another cluster names them"', daemon.log_text())
+            self.assertIn('files=0 files_left=3 why="the HA metadata of another cluster references them"', daemon.log_text())
         self.assertTrue(all(path.exists() for path in left.files))
 
     def test_who_sees_one_namespace_alone_removes_no_files(self):
@@ -272,7 +272,7 @@ class FilesOfOthers(OnKubernetes):
         self.user = "nobody"
         self.allow("nobody", rules_to("get", "list", "delete", "create"))
         said = self.run_cli("clean", "my-app", "--wait", "--yes")
-        for part in ("removed 2 object(s) and 0 file(s)", "3 file(s) stay: another cluster may need them", "of all namespaces", "gc run"):
+        for part in ("removed 2 object(s) and 0 file(s)", "3 file(s) were kept: another cluster may need them", "of all namespaces", "gc run"):
             self.assertIn(part, said)
         self.assertTrue(all(path.exists() for path in left.files))
 
@@ -283,7 +283,7 @@ class FilesOfOthers(OnKubernetes):
         mine.put(self.api, self.namespace)
         done = self.json("clean", "my-app", "--wait", "--yes")
         self.assertEqual((done["files"], done["files_left"]), (1, 2))
-        self.assertIn("not in the folder of this cluster", done["files_left_why"])
+        self.assertIn("outside this cluster's directory", done["files_left_why"])
         self.assertTrue(all(path.exists() for path in other.files))
 
 
@@ -298,8 +298,8 @@ class HandedOn(OnKubernetes):
 
     def test_its_files_go_below_a_folder_that_somebody_names(self):
         archive = self.elsewhere(self.archive)
-        self.assertIn(f"{self.storage.folder}/my-app: say with --storage-dir", self.run_cli("undo", archive, "--yes", code=INVALID))
-        self.assertIn("say with --storage-dir", self.run_cli("undo", archive, "--yes", "--storage-dir", self.scratch / "else", code=INVALID))
+        self.assertIn(f"{self.storage.folder}/my-app; use --storage-dir", self.run_cli("undo", archive, "--yes", code=INVALID))
+        self.assertIn("use --storage-dir", self.run_cli("undo", archive, "--yes", "--storage-dir", self.scratch / "else", code=INVALID))
         self.assertEqual((len(self.maps()), [path for path in self.left.files if path.exists()]), (1, []))
         self.run_cli("undo", archive, "--yes", "--storage-dir", f"file://{self.storage.folder}")
         self.assertEqual({path: path.read_bytes() for path in self.left.files}, self.contents)
@@ -313,7 +313,7 @@ class HandedOn(OnKubernetes):
             os.write(ours, b"y\n")
             _, said = child.communicate(timeout=BOUND_S)
         self.assertEqual(child.returncode, 0, said)
-        self.assertIn(f"3 file(s) go to file:{self.storage.folder}/my-app\n", said)
+        self.assertIn(f"3 file(s) will be restored to file:{self.storage.folder}/my-app\n", said)
         self.assertEqual({path: path.read_bytes() for path in self.left.files}, self.contents)
 
     def test_a_manifest_that_was_changed_is_refused(self):
@@ -323,8 +323,8 @@ class HandedOn(OnKubernetes):
         def of_object(**more):
             return lambda manifest: manifest["objects"][0].update(more)
         name = self.left.files[0].name
-        for change, word in ((of_file(f"file:{self.scratch}/my-app/authorized_keys"), "not a valid file of HA metadata"),
-                             (of_file(f"file:{self.storage.folder}/../else/{name}"), "not a valid file of HA metadata"),
+        for change, word in ((of_file(f"file:{self.scratch}/my-app/authorized_keys"), "not a valid HA metadata file"),
+                             (of_file(f"file:{self.storage.folder}/../else/{name}"), "not a valid HA metadata file"),
                              (of_object(namespace="x/pods?dryRun=All&y="), "not a valid HA ConfigMap of its cluster"),
                              (of_object(namespace="kube-system"), "not a valid HA ConfigMap of its cluster"),
                              (of_object(name="../../../namespaces"), "not a valid HA ConfigMap of its cluster"),
@@ -373,7 +373,7 @@ class Changes(OnKubernetes):
         job = left.names()[1]
         self.run_cli("list", "--wait")
         self.hooked.at("GET", f"configmaps/{job}", 1, lambda: self.workload("Deployment", "my-app"))
-        before = self.refused(left, "nothing was touched")
+        before = self.refused(left, "Nothing was changed")
         self.assertEqual(self.maps(), before)
 
     def test_a_change_before_the_first_delete(self):

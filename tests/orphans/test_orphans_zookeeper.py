@@ -84,7 +84,7 @@ class OnZooKeeper(Base):
         self.client.create(f"{self.root}/locked/jobgraphs/{left.job}/locks/x", ephemeral=True)
         self.assertEqual(self.verdicts("--all"), {name: "live" for name in ("addressed", "latched", "locked")})
         before = self.tree("locked")
-        self.assertIn("nothing was touched", self.run_cli("clean", "locked", "--yes", code=CONFLICT))
+        self.assertIn("Nothing was changed", self.run_cli("clean", "locked", "--yes", code=CONFLICT))
         self.assertEqual(self.tree("locked"), before)
 
     def test_ids_with_slashes_and_folders_that_are_none(self):
@@ -110,13 +110,13 @@ class OnZooKeeper(Base):
         left = self.leftovers()
         left.checkpoints[max(left.checkpoints)].write_bytes(b"")
         self.assertEqual(self.verdicts(), {"my-app": "broken-pointer"})
-        self.assertIn("is cut off", self.run_cli("explain", "my-app"))
+        self.assertIn("is truncated", self.run_cli("explain", "my-app"))
 
     def test_what_flink_does_not_make_is_kept(self):
         self.leftovers()
         self.client.create(f"{self.root}/my-app/notes", "mine")
         self.assertEqual(self.verdicts(), {"my-app": "unknown"})
-        self.assertIn("nothing was touched", self.run_cli("clean", "my-app", "--yes", code=CONFLICT))
+        self.assertIn("Nothing was changed", self.run_cli("clean", "my-app", "--yes", code=CONFLICT))
 
     def test_clean_and_undo(self):
         for layout in LAYOUTS:
@@ -205,7 +205,7 @@ class OnZooKeeper(Base):
             self.client.create(path.replace(f"{self.root}/my-app", f"{self.root}/copy", 1), data)
         done = self.json("clean", "my-app", "--wait", "--yes")
         self.assertEqual((done["files"], done["files_left"]), (0, len(left.files)))
-        self.assertIn("another cluster names them", done["files_left_why"])
+        self.assertIn("another cluster references them", done["files_left_why"])
         self.assertTrue(all(path.exists() for path in left.files))
 
     def test_what_is_kept_is_for_its_owner_alone(self):
@@ -250,7 +250,7 @@ class OnZooKeeper(Base):
         archive = self.json("clean", "my-app", "--wait", "--yes")["archive"]
         for path in (f"{self.root}/my-app", f"{self.root}/my-app/jobs"):
             self.client.create(path, "other")
-        self.assertIn("another node is there", self.run_cli("undo", archive, "--yes", code=CONFLICT))
+        self.assertIn("already exists with different content", self.run_cli("undo", archive, "--yes", code=CONFLICT))
         self.assertEqual(len(self.tree()), 2)
 
     def test_an_archive_goes_back_to_where_it_is_from(self):
@@ -259,7 +259,7 @@ class OnZooKeeper(Base):
         manifest = json.loads((archive / "manifest.json").read_text("utf-8"))
         self.assertEqual((manifest["backend"], manifest["cluster"]), ("zookeeper", "my-app"))
         root, self.root = self.root, "/elsewhere"
-        self.assertIn(f"{root}, and this is", self.run_cli("undo", archive, "--yes", code=CONFLICT))
+        self.assertIn(f"{root}, but the options select", self.run_cli("undo", archive, "--yes", code=CONFLICT))
         self.root = root
         self.assertEqual(self.tree(), {})
 

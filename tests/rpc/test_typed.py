@@ -197,7 +197,7 @@ class Typed(unittest.TestCase):
         for arguments in (("jobs", "nosuch"), ("jobs", "IDLE"), ("jobs", "idle", "-n", "nosuch"), ("checkpoints", "nosuch", JOB)):
             with self.subTest(arguments=arguments):
                 self.assertIn("NOT_FOUND", self.cli(*arguments, code=4))
-        self.assertIn("nothing is known of job", self.cli("checkpoints", "idle", "e" * 32, code=4))
+        self.assertIn("is unknown in", self.cli("checkpoints", "idle", "e" * 32, code=4))
 
     def test_an_empty_list_says_where_was_looked(self):
         with Daemon() as daemon:
@@ -210,7 +210,7 @@ class Typed(unittest.TestCase):
                                 (["jobs"], "no jobs in namespace default (0 cluster(s) checked)"),
                                 (["jobs", "where/else"], "no jobs in cluster where/else"),
                                 (["gc", "plan", "--folder", daemon.folder], f"no jobs have files in {daemon.folder}"),
-                                (["checkpoints", "list", "--folder", daemon.folder], f"no complete checkpoints in {daemon.folder} (0 looked at)"),
+                                (["checkpoints", "list", "--folder", daemon.folder], f"no completed checkpoints in {daemon.folder} (0 checked)"),
                                 (["alerts", "-l", "rule=x"], "no alerts"),
                                 (["audit"], "no manual changes (0 entries checked)")):
                 with self.subTest(words=words):
@@ -293,8 +293,8 @@ class Typed(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             self.cli("export", f"{folder}/a", "--from", "holdfast", "--cluster-id", "moved", "--state-dir", folder)
             for option, told in (("--dry-run", "planned: 1 object(s) and file(s)"), ("--yes", "imported: 1 object(s) and file(s)"),
-                                 ("--yes", "imported: 0 object(s) and file(s), 1 more were there"),
-                                 ("--dry-run", "planned: 0 object(s) and file(s), 1 more were there")):
+                                 ("--yes", "imported: 0 object(s) and file(s), 1 more already existed"),
+                                 ("--dry-run", "planned: 0 object(s) and file(s), 1 more already existed")):
                 with self.subTest(option=option, told=told):
                     said = self.cli("import", f"{folder}/a", "--to", "holdfast", "--cluster-id", "there", "--state-dir", folder, option)
                     self.assertEqual(said.splitlines()[-1], told)

@@ -186,11 +186,11 @@ static void assert_refused(const char *hex, enum hf_status status, const char *w
 HF_TEST(java, what_means_harm_is_refused)
 {
     assert_refused("cafebabe", HF_INVALID, "ac ed 00 05");
-    assert_refused("aced000571007e0000", HF_INVALID, "not there");
-    assert_refused("aced00057100000000", HF_INVALID, "not there");
-    assert_refused("aced000579", HF_INVALID, "no tag");
-    assert_refused("aced00057b", HF_INVALID, "no tag");
-    assert_refused("aced00057370", HF_INVALID, "without a class");
+    assert_refused("aced000571007e0000", HF_INVALID, "unknown object");
+    assert_refused("aced00057100000000", HF_INVALID, "unknown object");
+    assert_refused("aced000579", HF_INVALID, "unknown object tag");
+    assert_refused("aced00057b", HF_INVALID, "unknown object tag");
+    assert_refused("aced00057370", HF_INVALID, "has no class");
     /* An array of 2^31 - 1 objects in a few bytes, and one of as many longs. */
     assert_refused(
         "aced0005757200025b4c00000000000000000200007870"
@@ -199,13 +199,13 @@ HF_TEST(java, what_means_harm_is_refused)
     assert_refused(
         "aced0005757200025b4a00000000000000000200007870"
         "7fffffff70",
-        HF_INVALID, "ends here");
-    assert_refused("aced00057cffffffffffffffff41", HF_INVALID, "ends here");
+        HF_INVALID, "unexpected end");
+    assert_refused("aced00057cffffffffffffffff41", HF_INVALID, "unexpected end");
     /* A class that is its own superclass. */
     assert_refused(
         "aced000573720001410000000000000000020000"
         "7871007e0000",
-        HF_INVALID, "above itself");
+        HF_INVALID, "its own superclass");
 }
 
 HF_TEST(java, depth_is_bounded)

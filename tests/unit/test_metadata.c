@@ -148,7 +148,7 @@ static void assert_refused(enum hf_status status, const char *what)
 
     cr_assert_eq(got, status, "%s: %s", hf_status_name(got), err.text);
     cr_assert(strstr(err.text, what) != NULL, "'%s' is not in: %s", what, err.text);
-    cr_assert(strncmp(err.text, "byte ", 5) == 0 || strstr(err.text, "from byte") != NULL, "%s",
+    cr_assert(strncmp(err.text, "byte ", 5) == 0 || strstr(err.text, "at byte") != NULL, "%s",
               err.text);
 }
 
@@ -478,10 +478,10 @@ HF_TEST(metadata, refusals_say_what_and_where)
 {
     begin();
     add("cafebabe00000003");
-    assert_refused(HF_INVALID, "this is not a _metadata file");
+    assert_refused(HF_INVALID, "this is not a Flink _metadata file");
     begin();
     add("4960672d 00000007 0000000000000001");
-    assert_refused(HF_FOREIGN, "version 7 is not known; 2 to 6 are");
+    assert_refused(HF_FOREIGN, "unsupported version 7; versions 2 to 6");
     begin();
     add("4960672d 00000001 0000000000000001");
     assert_refused(HF_FOREIGN, "version 1");
@@ -490,22 +490,22 @@ HF_TEST(metadata, refusals_say_what_and_where)
     assert_refused(HF_INVALID, "neither 0 nor 1");
     add_head(3);
     add("00000001 12");
-    assert_refused(HF_INVALID, "operator state that is not known");
+    assert_refused(HF_INVALID, "unknown operator state");
     add_head(3);
     add("00000000 00000000 12");
-    assert_refused(HF_INVALID, "keyed state that is not known");
+    assert_refused(HF_INVALID, "unknown keyed state");
     add_head(3);
     add("00000000 00000000 03 00000000 00000000 12");
-    assert_refused(HF_INVALID, "stream handle that is not known");
+    assert_refused(HF_INVALID, "unknown stream handle");
     add_head(3);
     add("00000000 00000000 03 00000000 ffffffff");
-    assert_refused(HF_INVALID, "a negative count");
+    assert_refused(HF_INVALID, "negative count");
     add_head(3);
     add("00000000 00000000 03 00000000 00000000 02 8000000000000000");
-    assert_refused(HF_INVALID, "a negative size");
+    assert_refused(HF_INVALID, "negative size");
     add_head(3);
     add("00000000 00000000 03 00000000 00000000 02 0000000000000001 0000");
-    assert_refused(HF_INVALID, "a file without a path");
+    assert_refused(HF_INVALID, "a file handle has no path");
     add_head(3);
     add("00000000 00000000 03 00000000 00000000 02 0000000000000001 0001 ff");
     assert_refused(HF_INVALID, "modified UTF-8");
@@ -522,7 +522,7 @@ HF_TEST(metadata, refusals_say_what_and_where)
     begin();
     add(flink_metadata_v3);
     add("00");
-    assert_refused(HF_INVALID, "more follows the end");
+    assert_refused(HF_INVALID, "data after the end");
     begin();
     add(flink_metadata_v6);
     add("aced0005 7400026162");

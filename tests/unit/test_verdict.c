@@ -51,7 +51,7 @@ static const struct situation situations[] = {
     {"a FlinkDeployment in service", "k8s2.0 lock=fresh deploy=1/1 pod=started fd=stable plan=B chk=B:4", K(LIVE), LIVING, NULL, NULL},
     {"two jobs of one name in a session cluster", "k8s1.20 session lock=fresh deploy=1/1 rest=answered job=A job=B", K(LIVE), LIVING, NULL, NULL},
     {"two jobs of one name, and it is not known which kind of cluster", "k8s1.20 anymode lock=fresh deploy=1/1 rest=answered job=A job=B", K(LIVE), LIVING, "name-twice", NULL},
-    {"what a session cluster of 1.14 has left of an ended job", "k8s1.14 session lock=fresh deploy=1/1 plan chk=7 chk=B:5", K(LIVE), LIVING, "ended-job", WORDS_JOB_B "-jobmanager-leader is of a job that has ended"},
+    {"what a session cluster of 1.14 has left of an ended job", "k8s1.14 session lock=fresh deploy=1/1 plan chk=7 chk=B:5", K(LIVE), LIVING, "ended-job", WORDS_JOB_B "-jobmanager-leader belongs to a terminated job"},
     /* About to live. */
     {"a cluster being created: no leader yet", "k8s2.0 once deploy=1/0 pod=pending lock=none", K(STARTING), 0, "pod-starts", NULL},
     {"a Deployment that was just made over old metadata", "k8s2.0 lock=stale plan chk=812 deploy=1/0", K(STARTING), 0, "workload-wanted", NULL},
@@ -76,10 +76,10 @@ static const struct situation situations[] = {
     {"the story on 2.0", "k8s2.0 lock=stale address plan chk=812 chk=811", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "no-owner", "checkpoint 812"},
     {"the story on 2.3", "k8s2.3 lock=stale app plan chk=812", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", "would be run again"},
     {"the story on 1.14", "k8s1.14 lock=stale plan chk=812 registry=RUNNING", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", "checkpoint 812"},
-    {"the story on ZooKeeper, 1.20", "zk1.20 standalone plan chk=812", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "no-owner", "no JobManager leads it"},
+    {"the story on ZooKeeper, 1.20", "zk1.20 standalone plan chk=812", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "no-owner", "no leading JobManager"},
     {"the story on ZooKeeper, 2.x on Kubernetes", "zk2.0 plan chk=812", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", "(by Flink 2.0 and later)"},
     {"a graceful stop of the JobManager before", "k8s1.20 lock=empty plan chk=812", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", "(by Flink up to 1.20)"},
-    {"a job without any checkpoint", "k8s2.0 lock=stale plan", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", "from its beginning"},
+    {"a job without any checkpoint", "k8s2.0 lock=stale plan", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", "from the beginning"},
     {"a failed pod is all that is left of the owner", "k8s1.20 lock=stale plan pod=failed", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", NULL},
     {"a result in a folder of one deployment protects nothing", "k8s2.0 lock=stale plan=B chk=B:3 result=B:folder", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", NULL},
     {"files were not looked at", "k8s2.0 lock=stale plan chk=812:unlooked", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", "checkpoint 812"},
@@ -87,10 +87,10 @@ static const struct situation situations[] = {
     {"inline state", "zk2.0 standalone plan chk=812:inline", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", NULL},
     {"a REST address of old that nobody listens at", "zk1.20 standalone address plan chk=1 rest=refused", K(LEFTOVER_WOULD_REVIVE), ORPHAN, "plan", NULL},
     /* What overrides. */
-    {"checkpoints without plan, as the operator leaves them", "k8s1.20 lock=stale chk=812 counter", K(LEFTOVER_WOULD_OVERRIDE), ORPHAN, "checkpoints", "whatever savepoint"},
+    {"checkpoints without plan, as the operator leaves them", "k8s1.20 lock=stale chk=812 counter", K(LEFTOVER_WOULD_OVERRIDE), ORPHAN, "checkpoints", "ignoring any savepoint"},
     {"the same on ZooKeeper", "zk1.20 standalone chk=812 counter", K(LEFTOVER_WOULD_OVERRIDE), ORPHAN, "checkpoints", NULL},
     {"a plan that is marked for deletion", "k8s2.0 lock=stale plan:marked chk=812", K(LEFTOVER_WOULD_OVERRIDE), ORPHAN, "checkpoints", NULL},
-    {"a result of the application's own id", "files result=A:clean", K(LEFTOVER_WOULD_OVERRIDE), ORPHAN, "result", "would end without running"},
+    {"a result of the application's own id", "files result=A:clean", K(LEFTOVER_WOULD_OVERRIDE), ORPHAN, "result", "would exit without running"},
     {"a dirty result of it beside its plan", "k8s2.0 lock=stale plan chk=1 result=A:dirty", K(LEFTOVER_WOULD_OVERRIDE), ORPHAN, "result", NULL},
     /* Harmless. */
     {"only the cluster's own ConfigMap", "k8s1.20 lock=stale address", K(LEFTOVER_HARMLESS), ORPHAN, "no-owner", NULL},
@@ -103,10 +103,10 @@ static const struct situation situations[] = {
     {"results of many deployments by the operator", "files result=A:folder result=B:folder", K(LEFTOVER_HARMLESS), ORPHAN, NULL, NULL},
     /* Broken. */
     {"the newest checkpoint's copy is gone", "k8s1.20 lock=stale plan chk=811 chk=812:missing", K(BROKEN_POINTER), ORPHAN, "file-missing", "checkpoint 811"},
-    {"the newest checkpoint's copy is empty", "k8s1.20 lock=stale plan chk=811 chk=812:short", K(BROKEN_POINTER), ORPHAN, "file-missing", "cut off"},
+    {"the newest checkpoint's copy is empty", "k8s1.20 lock=stale plan chk=811 chk=812:short", K(BROKEN_POINTER), ORPHAN, "file-missing", "truncated"},
     {"the newest checkpoint's _metadata is gone", "k8s2.0 lock=stale plan chk=811 chk=812:nometa", K(BROKEN_POINTER), ORPHAN, "file-missing", "_metadata"},
-    {"no checkpoint can be read", "zk1.20 standalone plan chk=812:missing", K(BROKEN_POINTER), ORPHAN, "file-missing", "no other can be read"},
-    {"the plan's file is gone", "k8s2.0 lock=stale plan:missing chk=812", K(BROKEN_POINTER), ORPHAN, "file-missing", "its plan is gone"},
+    {"no checkpoint can be read", "zk1.20 standalone plan chk=812:missing", K(BROKEN_POINTER), ORPHAN, "file-missing", "no other checkpoint can be read"},
+    {"the plan's file is gone", "k8s2.0 lock=stale plan:missing chk=812", K(BROKEN_POINTER), ORPHAN, "file-missing", "its job graph is missing"},
     {"an older checkpoint is gone: one stops all", "k8s2.0 lock=stale plan chk=811:missing chk=812", K(BROKEN_POINTER), ORPHAN, "file-missing", "checkpoint 812"},
     {"a JobManager crashes on it again and again", "k8s2.0 lock=stale plan chk=811 chk=812:missing deploy=1/0 pod=failed", K(BROKEN_POINTER), 0, "file-missing", NULL},
     {"it runs, and its next failover would fail", "k8s2.0 lock=fresh deploy=1/1 pod=started plan chk=811 chk=812:missing", K(BROKEN_POINTER), LIVING, "file-missing", NULL},
@@ -118,7 +118,7 @@ static const struct situation situations[] = {
     {"a Deployment takes over from another", "k8s1.20 lock=fresh deploy-deleting=1/1 deploy2=1/1 plan", K(LIVE), LIVING, NULL, NULL},
     {"blue and green for a moment", "k8s1.20 lock=fresh deploy=1/1 deploy2-young=1/1 plan", K(LIVE), LIVING, NULL, NULL},
     {"JobManagers and TaskManagers of two Deployments", "k8s1.20 lock=fresh deploy=1/1 tm=1/1 plan", K(LIVE), LIVING, NULL, NULL},
-    {"the revived job beside the new one", "k8s2.0 lock=fresh deploy=1/1 rest=answered job=A job=B plan plan=B", K(ZOMBIE_PAIR), LIVING, "job-twice", "run beside each other"},
+    {"the revived job beside the new one", "k8s2.0 lock=fresh deploy=1/1 rest=answered job=A job=B plan plan=B", K(ZOMBIE_PAIR), LIVING, "job-twice", "run concurrently"},
     {"the old one has ended", "k8s2.0 lock=fresh deploy=1/1 rest=answered job=A job=B:CANCELED plan", K(LIVE), LIVING, NULL, NULL},
     {"a 2.3 application of two jobs", "k8s2.3 lock=fresh deploy=1/1 rest=answered job=A job=B app", K(LIVE), LIVING, "name-twice", NULL},
     /* Not known: keep. */
@@ -368,8 +368,8 @@ HF_TEST(verdict, reasons_are_bounded_and_the_last_says_so)
     cr_assert_eq(hf_verdict_of(&evidence, NULL, &defaults, &verdict), HF_OK);
     cr_assert_eq(verdict.reason_count, HF_VERDICT_REASONS_MAX);
     cr_expect_eq(verdict.reasons[0].code, HF_VERDICT_FOR_LEASE);
-    cr_expect_str_eq(verdict.reasons[1].text, "pod /pod-000 runs");
-    cr_expect_str_eq(verdict.reasons[2].text, "pod /pod-001 runs");
+    cr_expect_str_eq(verdict.reasons[1].text, "pod /pod-000 is running");
+    cr_expect_str_eq(verdict.reasons[2].text, "pod /pod-001 is running");
     cr_expect_eq(verdict.reasons[HF_VERDICT_REASONS_MAX - 1].code, HF_VERDICT_FOR_MORE);
     hf_verdict_free(&verdict);
     hf_evidence_free(&evidence);
@@ -474,7 +474,7 @@ HF_TEST(verdict, clusters_of_one_name_are_a_pair_only_over_one_folder)
     cr_assert_eq(count_pairs(clusters, 2, &pair), 2, "the folder, and the job in it");
     cr_expect_eq(pair.code, HF_VERDICT_FOR_SHARED_STORAGE);
     cr_expect_str_eq(pair.text,
-                     "prod/my-app and test/my-app both keep files in s3://bkt/prod/my-app");
+                     "prod/my-app and test/my-app both store files in s3://bkt/prod/my-app");
     clusters[0].storage = "hdfs://NN/prod";
     clusters[1].storage = "hdfs://nn/prod";
     cr_expect_eq(count_pairs(clusters, 2, &pair), 2, "host names are case-insensitive");
