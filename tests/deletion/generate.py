@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import ctypes
 import json
 import multiprocessing
@@ -12,6 +13,7 @@ import secrets
 import signal
 import sys
 import time
+import traceback
 from collections import Counter
 from multiprocessing.connection import Connection, wait
 from typing import NamedTuple
@@ -65,7 +67,16 @@ def play_seeds(args: argparse.Namespace, index: int, results: Connection, stop: 
     try:
         for seed in range(args.first + index, args.first + args.seeds, args.jobs):
             drawn = history.draw(seed, args.enabled, args.disabled)
-            world = play(sandbox, drawn, args.administrator == "also")
+            try:
+                world = play(sandbox, drawn, args.administrator == "also")
+            except Exception as error:
+                if stop.value:
+                    break
+                results.send(Played(seed, {f"ERROR in the sandbox: {type(error).__name__}": traceback.format_exc()}, Counter()))
+                with contextlib.suppress(Exception):
+                    sandbox.close()
+                sandbox = Sandbox(forks=True)
+                continue
             if stop.value:  # a signal to the process group also ends the programs, which is no finding
                 break
             if args.trace:
@@ -132,7 +143,7 @@ def main() -> int:
     for kind in sorted({kind for each in played for kind in each.findings}):
         affected = [each for each in played if kind in each.findings]
         first = affected[0]
-        trace = args.shrink and not stop.value and shrunk_trace(args, first.seed, kind) or first.findings[kind]
+        trace = args.shrink and not stop.value and first.counts and shrunk_trace(args, first.seed, kind) or first.findings[kind]
         findings[kind] = {"seeds": [each.seed for each in affected], "trace": trace}
         print(f"\n{kind}, seed {first.seed}\n  {trace}", flush=True)
     print()

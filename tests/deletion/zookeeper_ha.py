@@ -4,14 +4,28 @@ from __future__ import annotations
 import contextlib
 import os
 import struct
+import time
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY
 from tests.deletion.ha_store import COUNTER, GRAPH, Entries, FlinkHaStore
+from tests.deletion.programs import TIMEOUT_S
 from tests.deletion.storage import Storage
 from tests.lib.zookeeper_client import NO_NODE, NODE_EXISTS, Client, Refused
 
 ROOT = "/flink"
+
+
+def _connect(port: int, session: int = 0, password: bytes | None = None) -> Client:
+    """holdfastd reports readiness before its ZooKeeper-compatible endpoint listens."""
+    deadline = time.monotonic() + TIMEOUT_S
+    while True:
+        try:
+            return Client(port, session, DAY * 1000, password)
+        except ConnectionRefusedError:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(.004)
 
 
 class ZooKeeperHa(FlinkHaStore):
@@ -27,23 +41,24 @@ class ZooKeeperHa(FlinkHaStore):
         self._cache_is_current = False
 
     def close(self) -> None:
-        if self._port:
+        port, self._port = self._port, 0
+        if port:
             self._client.close()
 
     def reconnect(self) -> None:
         """After a restart of the server. Resumes the session, or opens a new one if the server does not have it."""
         self._client.disconnect()
-        self._client = Client(self._port, self._client.session, DAY * 1000, self._client.password)
+        self._client = _connect(self._port, self._client.session, self._client.password)
         if self._client.timeout_ms <= 0:
             self._client.disconnect()
-            self._client = Client(self._port, timeout_ms=DAY * 1000)
+            self._client = _connect(self._port)
         self._cache_zxid = -1
         self.invalidate()
 
     def reset(self, port: int) -> None:
         """Opens a new session on this server, and empties its tree."""
         self.close()
-        self._port, self._client, self._cache_zxid = port, Client(port, timeout_ms=DAY * 1000), -1
+        self._port, self._client, self._cache_zxid = port, _connect(port), -1
         self.quorum = f"127.0.0.1:{port}"
         self.location = f"zookeeper:{self.quorum}"
         self.options = ["--zookeeper", self.quorum]
