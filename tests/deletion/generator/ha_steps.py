@@ -4,30 +4,14 @@ from __future__ import annotations
 import functools
 import os
 import random
-from dataclasses import dataclass, field
 
 from tests.deletion.clock import MINUTE
 from tests.deletion.generator import commands, daemon_steps, flink_steps, oracle
 from tests.deletion.generator.commands import Outcome
 from tests.deletion.generator.oracle import Actor, Need
-from tests.deletion.generator.world import Cluster, World, pick
+from tests.deletion.generator.world import Cluster, Record, World, pick
 from tests.deletion.ha_store import Entries, FlinkHaStore, HaStore, StoredJob
 from tests.deletion.storage import REMOTE_ROOTS, read
-
-
-@dataclass
-class Record:
-    """An import or an archive that can be undone."""
-
-    path: str
-    user: str
-    cluster: Cluster
-    store: HaStore
-    starts: int  # of the cluster, when the command ran
-    old_files: dict[str, bytes]  # what the undo must restore
-    old_entries: Entries = field(default_factory=dict)
-    imported_jobs: dict[str, StoredJob] = field(default_factory=dict)
-    is_undone: bool = False
 
 
 def _job_states(world: World, store: HaStore, cluster: Cluster) -> dict[str, tuple[bool, list[bytes] | None]]:
@@ -67,6 +51,11 @@ def _choose_rewrite(world: World, rng: random.Random, cluster: Cluster, jobs: di
     return storage.uri(new), how == "with files"
 
 
+def _attempts(record: Record) -> int:
+    """A command that resumes an interrupted import adds to its note."""
+    return (read(f"{record.path}/steps") or b"").count(b"begun")
+
+
 def migrate(world: World, rng: random.Random) -> None:
     cluster = pick(rng, [each for each in world.clusters if not each.is_application and (not each.is_running or rng.random() < .5)])
     if not cluster or not world.has("migrate"):
@@ -102,6 +91,7 @@ def migrate(world: World, rng: random.Random) -> None:
                   may_remove=lambda need: move and (need.store, need.owner) == origin and has_arrived())
     target_was_empty = not target.jobs(cluster.name)
     old_entries = dict(source.entries(cluster.name)) if isinstance(source, FlinkHaStore) else {}
+    earlier = [(record, _attempts(record)) for record in world.imports if record.cluster is cluster and record.store is target]
     outcome = commands.run(world, rng, actor, arguments, calls=110, dry_run=.15, undoable=True)
     world.imported_files |= outcome.change.added - outcome.change.removed.keys()
     cluster.was_imported |= bool(outcome.change)
@@ -121,9 +111,13 @@ def migrate(world: World, rng: random.Random) -> None:
         world.released -= {world.storage.path_of(pointer.uri) for job in target.jobs(cluster.name).values() for pointer in job.checkpoints}
     elif cluster.starts == starts and target_was_empty:
         world.abandoned.add((target.name, cluster.name))
+    for record, attempts in earlier:
+        if _attempts(record) > attempts:
+            record.starts, record.imported_jobs, record.old_files = starts, target.jobs(cluster.name), outcome.change.replaced | record.old_files
     for path in outcome.records:
         if "/imports/" in path:
             record = Record(path, outcome.user, cluster, target, starts, outcome.change.replaced, imported_jobs=target.jobs(cluster.name))
+            world.imports.append(record)
             world.undos.append(functools.partial(_undo_import, world, record))
     _remember_archives(world, outcome, cluster, source, starts, old_entries)
 

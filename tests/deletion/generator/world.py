@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from tests.deletion import flink_format
 from tests.deletion.daemon import Session
-from tests.deletion.ha_store import HaStore, Pointer, StoredJob
+from tests.deletion.ha_store import Entries, HaStore, Pointer, StoredJob
 from tests.deletion.sandbox import Sandbox
 from tests.deletion.storage import REMOTE_ROOTS, read
 
@@ -93,6 +93,21 @@ def pick(rng: random.Random, choices: Sequence[T]) -> T | None:
     return rng.choice(choices) if choices else None
 
 
+@dataclass
+class Record:
+    """An import or an archive that can be undone."""
+
+    path: str
+    user: str
+    cluster: Cluster
+    store: HaStore
+    starts: int  # of the cluster, when the command ran
+    old_files: dict[str, bytes]  # what the undo must restore
+    old_entries: Entries = field(default_factory=dict)
+    imported_jobs: dict[str, StoredJob] = field(default_factory=dict)
+    is_undone: bool = False
+
+
 class World:
     def __init__(self, sandbox: Sandbox, features: frozenset[str], uses_also: bool, run_step: Callable[[World, str, int], None]) -> None:
         self.sandbox, self.features, self.run_step = sandbox, features, functools.partial(run_step, self)
@@ -113,6 +128,7 @@ class World:
         self.swept_with_changelog: set[str] = set()  # checkpoint directories
         self.periodic_sweeps = 0
         self.undos: list[Callable[[random.Random], None]] = []
+        self.imports: list[Record] = []
         self.is_paused = False  # whether a command or a replica is paused while this step runs
         self.trace: list[str] = []
         self.findings: dict[str, int] = {}  # kind -> the length of the trace when it was found
