@@ -257,6 +257,18 @@ enum hf_status hf_gc_plan_mark(struct hf_gc_plan *plan, const char *folder, bool
     return HF_OK;
 }
 
+void hf_gc_plan_written(struct hf_gc_plan *plan, uint64_t modified_ms)
+{
+    struct hf_gc_settings *s = &plan->settings;
+    bool is_recent = modified_ms > s->now_ms || s->now_ms - modified_ms < s->min_age_ms;
+
+    if (s->state == HF_GC_RUNNING || modified_ms == 0 || !is_recent || HF_MUTANT(gc_trusts_the_end))
+        return;
+    /* The recorded end and the last restart may be those of another job with the same ID. */
+    s->state = HF_GC_UNKNOWN;
+    s->restarted_ms = 0;
+}
+
 void hf_gc_plan_mark_end(struct hf_gc_plan *plan, enum hf_status status)
 {
     hf_assert(plan->marking);

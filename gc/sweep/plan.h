@@ -153,6 +153,9 @@ HF_MUST_USE enum hf_status hf_gc_plan_mark(struct hf_gc_plan *plan, const char *
  * deletes nothing at all. */
 void hf_gc_plan_mark_end(struct hf_gc_plan *plan, enum hf_status status);
 
+/* Notes when a kept checkpoint in the job's directory was written. A checkpoint younger than the
+ * minimum age shows that a job with this ID may be running, even if no source shows that job. */
+void hf_gc_plan_written(struct hf_gc_plan *plan, uint64_t modified_ms);
 /* Marks a checkpoint whose discard is recorded and whose `_metadata` is gone already:
  * the rest of its folder may go. Call after the marks; a checkpoint that was marked as
  * kept stays kept. */

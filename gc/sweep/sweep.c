@@ -113,6 +113,8 @@ static enum hf_status read_one(void *arg, const char *folder, const struct hf_gc
         hf_gc_ids_have(sweep->discards, sweep->discard_count, one->id) &&
         (sweep->review.is_discarded == NULL || sweep->review.is_discarded(sweep->review.arg, one));
 
+    if (!discarded)
+        hf_gc_plan_written(m->plan, one->modified_ms);
     return status == HF_OK ? checkpoint_mark(m, folder, discarded, one) : status;
 }
 

@@ -94,6 +94,8 @@ struct walk {
     struct hf_gc_undone result;
     /* Files that are neither in the trash nor at their original path. */
     uint64_t absent;
+    /* The run had moved one of the absent files, so it was lost or deleted after an earlier undo. */
+    bool lacks_moved_file;
     /* Files in a directory that cannot be located from here. */
     uint64_t unreachable;
     struct hf_error *err;
@@ -293,6 +295,8 @@ static enum hf_status count_lost(struct walk *w)
         tally.moved = (uint64_t)hf_json_int(done, "files");
     else if (tally.moved == 0)
         return status;
+    w->lacks_moved_file =
+        w->absent + tally.moved > w->run.files && !HF_MUTANT(undo_trusts_earlier_undo);
     uint64_t found =
         tally.restored + w->result.taken + (w->mode != HF_GC_PERFORM ? w->result.files : 0);
     uint64_t missing = tally.moved > found ? tally.moved - found : 0;
@@ -308,8 +312,9 @@ static enum hf_status verify_entry(void *arg, const struct hf_gc_plan_entry *ent
 
     if (!entry->is_file || entry->root > 0 || !hf_gc_is_metadata(entry->path) || missing[0] != '\0')
         return HF_OK;
-    return hf_restored_checkpoint_check(w->store, w->run.head.roots[0], entry->path, missing,
-                                        sizeof w->result.missing, w->err);
+    return hf_restored_checkpoint_check(w->store, w->run.head.roots[0], entry->path,
+                                        w->lacks_moved_file, missing, sizeof w->result.missing,
+                                        w->err);
 }
 
 enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,

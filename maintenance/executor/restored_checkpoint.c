@@ -10,6 +10,7 @@
 struct check {
     const struct hf_gc_store *store;
     const char *metadata;
+    bool lacks_moved_file;
     char *out;
     size_t size;
     /* Adjacent segments of a merged file repeat its URI. */
@@ -61,7 +62,8 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
     snprintf(uri, sizeof c->previous, "%.*s", (int)handle->path.size, handle->path.data);
     if (!is_lost(c, uri))
         return c->failure;
-    if (handle->role == HF_METADATA_EXCLUSIVE && handle->kind == HF_METADATA_FILE)
+    if (handle->role == HF_METADATA_EXCLUSIVE && handle->kind == HF_METADATA_FILE &&
+        !c->lacks_moved_file)
         return HF_CANCELED;
     if (c->out[0] == '\0')
         snprintf(c->out, c->size, "%.150s was restored, but it references the missing file %.170s",
@@ -70,11 +72,16 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
 }
 
 enum hf_status hf_restored_checkpoint_check(const struct hf_gc_store *store, const char *root,
-                                            const char *metadata, char *out, size_t size,
-                                            struct hf_error *err)
+                                            const char *metadata, bool lacks_moved_file, char *out,
+                                            size_t size, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
-    struct check c = {.store = store, .metadata = path, .out = out, .size = size, .err = err};
+    struct check c = {.store = store,
+                      .metadata = path,
+                      .lacks_moved_file = lacks_moved_file,
+                      .out = out,
+                      .size = size,
+                      .err = err};
     const struct hf_metadata_visitor visitor = {.arg = &c, .handle = on_handle};
     struct hf_gc_source file;
 

@@ -6,12 +6,13 @@
 #include "maintenance/executor/work_dir.h"
 
 /* `metadata` is the path of the `_metadata` file below `root`. If a shared file is missing, `out`
- * receives a sentence that names it; otherwise "". A checkpoint that is corrupt or lacks an
- * exclusive file was unusable before its deletion, and is not reported. Files on another storage are
+ * receives a sentence that names it; otherwise "". A corrupt checkpoint is not reported. Nor is
+ * one that lacks an exclusive file, because it was unusable before its deletion, unless
+ * `lacks_moved_file`: a file that the run had moved no longer exists. Files on another storage are
  * not checked. */
 HF_MUST_USE enum hf_status hf_restored_checkpoint_check(const struct hf_gc_store *store,
                                                         const char *root, const char *metadata,
-                                                        char *out, size_t size,
-                                                        struct hf_error *err);
+                                                        bool lacks_moved_file, char *out,
+                                                        size_t size, struct hf_error *err);
 
 #endif

@@ -34,13 +34,31 @@ static bool may_exist(struct adding *a, const char *uri)
     return status == HF_OK || hf_gc_refs_add(&a->absent, HF_BYTES_OF_STRING(uri)) != HF_OK;
 }
 
+/* Another HDFS authority may be another name of the target's storage, so the same path is looked
+ * for there. */
+static enum hf_status on_own_authority(const struct hf_gc_target *target, const char *directory,
+                                       const char *job, char out[HF_GC_FILES_PATH_MAX])
+{
+    static const char hdfs[] = "hdfs://";
+    const size_t size = sizeof hdfs - 1;
+
+    if (strncmp(target->uri, hdfs, size) != 0 || strncmp(directory, hdfs, size) != 0 ||
+        HF_MUTANT(gc_changelog_trusts_authority))
+        return hf_gc_path_in(out, NULL, directory, job);
+    const char *path = directory + size + strcspn(directory + size, "/");
+    return hf_gc_path(out, NULL, "%.*s%.*s/%s", (int)(size + strcspn(target->uri + size, "/")),
+                      target->uri, (int)hf_path_size(path, 0), path, job);
+}
+
 static void on_registration(void *arg, const char *directory, bool has_had_job)
 {
     struct adding *a = arg;
     char uri[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = has_had_job ? hf_gc_path_in(uri, NULL, directory, a->job)
+                                        : on_own_authority(a->target, directory, a->job, uri);
 
-    if (hf_gc_path_in(uri, NULL, directory, a->job) != HF_OK ||
-        hf_gc_refs_has(&a->added, HF_BYTES_OF_STRING(uri)) || !(has_had_job || may_exist(a, uri)))
+    if (status != HF_OK || hf_gc_refs_has(&a->added, HF_BYTES_OF_STRING(uri)) ||
+        !(has_had_job || may_exist(a, uri)))
         return;
     if (hf_gc_refs_add(&a->added, HF_BYTES_OF_STRING(uri)) != HF_OK)
         hf_roots_fail(a->roots, HF_NO_MEMORY, "out of memory while listing checkpoint directories");

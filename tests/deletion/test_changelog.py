@@ -3,6 +3,7 @@ import shutil
 
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.scenario import FIXED_ID, PluginJob, Scenario
+from tests.deletion.storage import REMOTE_ROOTS
 
 
 class SharedChangelog(Scenario):
@@ -32,6 +33,17 @@ class SharedChangelog(Scenario):
     def test_changelog_of_a_cancelled_application_in_a_bucket(self):
         self.reset(in_bucket=True)
         self.cancel_both(delete_cluster=True)
+        self.assert_only_garbage_was_swept(self.sweep())
+
+    def test_changelog_of_a_job_below_another_hdfs_authority(self):
+        """Only a cluster that has not had the job has registered the directory."""
+        self.sandbox.reset(in_hdfs=True)
+        self.changelog = f"{self.storage.root}/changelog/{FIXED_ID}"
+        self.needed, self.garbage = (self.state_file(f"{self.changelog}/dstl") for _ in range(2))
+        self.cancelled_job("blue", FIXED_ID)
+        self.checkpoint(f"{self.cp2}/{FIXED_ID}", 1, [self.needed])
+        self.daemon.lead("green", self.uri(self.cp2).replace(*REMOTE_ROOTS["hdfs"]), self.uri(self.storage.ha_directory), "first").close()
+        self.wait(30 * DAY)
         self.assert_only_garbage_was_swept(self.sweep())
 
     def test_changelog_of_a_job_whose_checkpoints_are_not_mounted(self):

@@ -3,9 +3,51 @@ import os
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR, MINUTE
+from tests.deletion.daemon import cluster_path
 from tests.deletion.ha_store import COUNTER, Pointer
 from tests.deletion.scenario import JOB_A, PluginJob, Scenario
 from tests.lib.failure import require
+
+
+class ReusedJobId(Scenario):
+    """The job has ended on Holdfast. A job with the same ID and directory runs on an HA service that is not named."""
+
+    def setUp(self):
+        super().setUp()
+        self.reset(policy="clean")
+        self.directory = f"{self.cp1}/{JOB_A}"
+        self.merged = f"{self.directory}/shared/job_{JOB_A}_op_1"
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        job.complete(1)
+        self.daemon.run_timers(rounds=2)  # the daemon schedules the job's sweeps
+        job.cancel()
+        self.open_file, self.garbage = self.state_file(self.merged), self.state_file(f"{self.directory}/shared")
+        self.clock.advance(wall=2 * HOUR)
+        checkpoint = f"{self.directory}/chk-2"
+        self.storage.write(f"{checkpoint}/_metadata", flink_format.metadata(2, self.uri(self.state_file(checkpoint)), [], self.uri(self.merged)))
+
+    def assert_only_garbage_was_swept(self):
+        self.assert_exist(self.open_file)
+        self.assert_deleted(self.garbage)
+
+    def test_a_recent_checkpoint_outranks_the_recorded_end(self):
+        self.prepare("gc", "run", "orders", JOB_A)
+        self.assert_only_garbage_was_swept()
+
+    def test_a_recent_checkpoint_outranks_the_ended_option(self):
+        self.prepare("gc", "run", "--job-folder", self.directory, "--ended")
+        self.assert_only_garbage_was_swept()
+
+    def test_a_recent_checkpoint_outranks_the_end_in_the_daemons_sweep(self):
+        self.daemon.run_timers(rounds=2)
+        require(self.daemon.call("POST", f"{cluster_path('orders')}/jobs/{JOB_A}/gc/run", {})[0] < 300, "the sweep was not accepted")
+        self.daemon.run_timers(1)
+        self.assert_only_garbage_was_swept()
+
+    def test_control_merged_file_after_the_last_checkpoint_has_aged(self):
+        self.clock.advance(wall=2 * HOUR)
+        self.prepare("gc", "run", "orders", JOB_A)
+        self.assert_deleted(self.open_file, self.garbage)
 
 
 class RunningJob(Scenario):

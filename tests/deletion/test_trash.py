@@ -27,6 +27,18 @@ class TrashScenario(Scenario):
         return garbage, run
 
 
+class RepeatedUndo(Scenario):
+    def test_undo_fails_if_a_file_of_its_first_attempt_was_deleted(self):
+        """Another checkpoint with the same number blocks the first attempt, and Flink later deletes the whole directory."""
+        directory = f"{self.cp1}/{JOB_A}"
+        checkpoint = self.checkpoint(directory, 5)
+        run = self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))
+        self.checkpoint(directory, 5)
+        require(self.holdfast("undo", run).code == 5, self.explain("the first attempt was not blocked"))
+        shutil.rmtree(checkpoint)
+        self.check(self.holdfast("undo", run).code == 5, "the undo succeeded, but the checkpoint lacks a file")
+
+
 class NeededTrash(TrashScenario):
     """The daemon learns of a checkpoint only after a sweep has moved one of its files to the trash."""
 

@@ -9,9 +9,7 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from tests.deletion.daemon import cluster_path
 from tests.deletion.generator.world import World, complete_checkpoints, is_user_file, job_directory
-from tests.deletion.storage import REMOTE_ROOTS
 
 GRAPH, JAR, PENDING_FILE, RETAINED, QUARANTINED, QUARANTINED_JAR = (
     "job graph", "JAR", "file of a pending checkpoint", "retained checkpoint", "checkpoint of a quarantined job", "JAR of a quarantined job")
@@ -99,14 +97,6 @@ class Snapshot:
         return sorted(self.files[path] for path in paths if not path.endswith("/_metadata") and path in self.files)
 
 
-def _is_registered(world: World, directory: str) -> bool:
-    """Another HDFS authority may be another storage, which is read only for a cluster that has had the job."""
-    parent, job_id = os.path.split(directory)
-    return any(world.storage.path_of(uri) == parent
-               and (not uri.startswith(REMOTE_ROOTS["hdfs"][1]) or world.daemon.get(f"{cluster_path(each['cluster'])}/jobs/{job_id}"))
-               for each in world.daemon.get("/v1/clusters")["clusters"] if (uri := each.get("checkpoint_dir")))
-
-
 def could_know(world: World, actor: Actor, need: Need, lost: str) -> bool:
     """Whether anything that the actor was given shows that the need includes the lost file."""
     if need.kind == RETAINED:
@@ -118,7 +108,8 @@ def could_know(world: World, actor: Actor, need: Need, lost: str) -> bool:
     is_known = checkpoint in world.known_to_daemon
     if job_directory(lost) == world.changelog_directory(os.path.basename(job_directory(checkpoint))):
         # A job's use of its own changelog directory is not a claim. Only a cluster's present registration leads to its checkpoints.
-        is_known = _is_registered(world, job_directory(checkpoint))
+        registered = {world.storage.path_of(each["checkpoint_dir"]) for each in world.daemon.get("/v1/clusters")["clusters"] if each.get("checkpoint_dir")}
+        is_known = os.path.dirname(job_directory(checkpoint)) in registered
     return (not job_directory(lost) or os.path.dirname(job_directory(checkpoint)) in scanned or is_known
             or any(f"{checkpoint}/".startswith(path + "/") for path in actor.also))
 
