@@ -119,13 +119,14 @@ def main() -> int:
     parser.add_argument("--list", action="store_true", help="show the names, and what each is for")
     parser.add_argument("--all-but", action="store_true", help="make what the suites need without the named ones")
     parser.add_argument("--lines", metavar="LINES", default=",".join(maven.PLUGIN_LINES), help="of Flink's lines only these; default: all")
-    parser.add_argument("names", metavar="NAME", nargs="*", help="make only these")
+    parser.add_argument("names", metavar="NAME", nargs="*", help="make only these; a word may list several, separated by commas")
     options = parser.parse_args()
     if options.list:
         for supply in SUPPLIES:
             print(f"{supply.name:22} {supply.purpose}{'' if supply.in_table else ' (only by name: for tools)'}")
         return 0
-    supplies = [supply for supply in choose(options.names, options.all_but) if not is_of_another_line(supply, options.lines.split(","))]
+    names = [name for word in options.names for name in word.split(",") if name]
+    supplies = [supply for supply in choose(names, options.all_but) if not is_of_another_line(supply, options.lines.split(","))]
     failed = fetch(supplies)
     print(f"{len(supplies) - failed} passed, {failed} failed")
     return 1 if failed else 0

@@ -57,6 +57,8 @@ QUANTITIES = {
     "soak_resets": Quantity(100, 1000, "ci: a reset of a live leader's connections causes no failover; long: whenever it arrives"),
     "soak_losses": Quantity("12", "4,6,8,10,12,14,16,18", "the same for packet loss of so many seconds"),
     "soak_probes": Quantity("blocked", "allowed,blocked", "ci: without the evidence of probes; long: also with it"),
+    "guides": Quantity("", "--all", "ci: the short guides; long: also those for a standalone cluster, native Kubernetes and the operator"),
+    "guide_supplies": Quantity("", "helm,operator", "the downloads that only the long guides need"),
     "tidy_since": Quantity("", "", "ci: files that changed since the last long run, and a share of those that include them; long: all files"),
     "model_again": Quantity("", "--again", "ci: models and rules that changed are searched whole; long: all of them"),
 }
@@ -92,7 +94,8 @@ ROTATIONS = {
 
 # Downloads and one-time builds: runner step -> arguments of fetch.py. Suites of the full tier wait for the first step. Suites that start
 # an API server also wait for the second, which takes seconds with micromamba and about ten minutes on a new machine without it.
-FETCHES = {"fetch": ["--all-but", "kube-apiserver", "--lines", "1.20,2.3,{plugin_lines},{campaign_lines}"], "fetch, API server": ["kube-apiserver"],
+FETCHES = {"fetch": ["--all-but", "kube-apiserver", "--lines", "1.20,2.3,{plugin_lines},{campaign_lines}"],
+           "fetch, API server": ["kube-apiserver", "{guide_supplies}"],
            "fetch, plugin": ["plugin", "plugin-tests-1.20", "flink-1.20", "junit"]}
 FETCH_TIMEOUT_S = 3600
 # Suites of the full tier that need no download, and can run during the fetch steps.
@@ -105,7 +108,7 @@ NEED_NOTHING = frozenset((
 ON_KUBERNETES = frozenset((
     "election, Kubernetes", "tokens of Kubernetes", "doctor", "gc, unmodified Flink", "orphans on Kubernetes", "commands and options", "migration, killed and repaired",
     "kill -9 in a clean-up", "plugin, its owner", "owners, Flink 2.3", "orphan story", "replicas, Kubernetes", "migration of a job, Flink 1.20",
-    "Flink's Kubernetes operator", "fault matrix"))
+    "Flink's Kubernetes operator", "guides", "fault matrix"))
 
 # Suites whose timing checks fail on a busy machine. They run last, one at a time.
 ALONE: frozenset[str] = frozenset(("limits",))
@@ -450,10 +453,12 @@ SUITES = [
     Suite("stored", "stores of earlier versions", "quick", "release", "junit", 300,
           pytest("tests/deploy/stored.py"), ["tests/deploy/stored.py", "tests/fixtures/stores/first-cut.json"],
           "what earlier versions left on disk is opened with everything in it: sessions, fences, checkpoints, payloads, trash"),
+    Suite("guides", "guides, coverage", "quick", None, "junit", 120,
+          pytest("tests/guides/test_coverage.py"), ["tests/guides/test_coverage.py", "tests/guides/worlds.py"],
+          "every guide has a test, and the long profile runs all of them"),
     Suite("guides", "guides", "full", "release", "junit", 1800,  # the first time, Flink and Hadoop are downloaded
-          script("tests/guides/follow.py"), ["tests/guides/follow.py", "docs/guides/README.md"],
-          "install, protect, three replicas, move from ZooKeeper HA, find orphans, restore a job, back up: ten commands each, from a page that the "
-          "README links to; these and the guides for S3, HDFS with Kerberos, OSS and StreamPark, followed to the letter"),
+          script("tests/guides/follow.py", "{guides}"), ["tests/guides/follow.py", "docs/guides/README.md"],
+          "the commands of the guides work beside other clusters that share their storage directories, and leave those clusters unchanged"),
     Suite("verdicts", "verdicts, matrix", "quick", "release", "junit", 300,
           ctest("release", "verdicts"), ["tests/unit/test_verdict.c", "docs/concepts/orphans.md"],
           "of 100 situations on every layout each has its verdict: nothing that lives, starts or rests is ever an orphan"),

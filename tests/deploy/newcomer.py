@@ -10,8 +10,8 @@ from tests.lib.failure import require
 from tests.lib.rig import main_guard, reported
 
 #: Path -> guide, and its last step that counts.
-PATHS = {"apt install": ("flink-standalone", "4. See that it works"),
-         "helm template": ("flink-native-kubernetes", "6. See that it works")}
+PATHS = {"apt install": ("flink-standalone", "4. Verify the setup"),
+         "helm template": ("flink-native-kubernetes", "6. Verify the setup")}
 BOUND_S = 600
 
 

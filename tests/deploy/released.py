@@ -19,6 +19,7 @@ from pathlib import Path
 
 from tests.deploy import packages
 from tests.guides import follow, worlds
+from tests.guides.neighbours import Directory
 from tests.lib import flink_home, maven
 from tests.lib.debian import Machine, bootstrap, debian_sources, machine_settings, require_tools, run
 from tests.lib.failure import Failure, require
@@ -71,8 +72,9 @@ class BareHost(worlds.Host):
         self.prefix = [str(word) for word in self.machine.inside()]
         self.path, self.state, self.home = [], "/run/guide", "/root"
         self.environment = {"HOME": "/root", "FLINK_PID_DIR": "/tmp"}
-        self.values = {"DEBS": "/opt/holdfast", "FLINK_HOME": "/opt/flink", "JOB_JAR": "/opt/job.jar", "JOB_CLASS": "io.holdfast.testjob.StatefulJob",
-                       "HOST": "localhost"}
+        self.values = {"PACKAGE_DIR": "/opt/holdfast", "FLINK_HOME": "/opt/flink", "JOB_JAR": "/opt/job.jar",
+                       "JOB_CLASS": "io.holdfast.testjob.StatefulJob", "HOST": "localhost"}
+        self.share(Directory(self.file("/var/lib/flink"), "file:/var/lib/flink"))
 
 
 def debian12(work, files):
@@ -82,7 +84,7 @@ def debian12(work, files):
     folder = work / "guide"
     folder.mkdir()
     with BareHost(folder, root) as world:
-        follow.prepare(world)
+        world.begin(world.prefix)
         guide = follow.Guide(ROOT / "docs" / "guides" / "flink-standalone.md", world, folder)
         guide.run()
         installed = world.command("dpkg-query", "-W", "holdfastd", "holdfast", "holdfast-flink").split()

@@ -3,7 +3,7 @@
 A block that fails stops its guide and is named with file and line. What a guide presumes (servers, a Flink, packages) is made
 by worlds.py; of the text itself nothing is replaced but the values of variables in blocks that are marked as the reader's own.
 
-    python3 -m tests.guides.follow [--json FILE] [GUIDE ...]     without GUIDE: those that are short, and for root alone only as root
+    python3 -m tests.guides.follow [--json FILE] [--all | GUIDE ...]     by default: the short guides that this user can run
 """
 import argparse
 import json
@@ -56,6 +56,7 @@ class Guide:
                 for prefix in self.world.others() if block.others else [self.prefix]:
                     self._run(block, prefix)
                 took = time.monotonic() - begin
+                self.world.after_block()
                 if self.steps and self.steps[-1][0] == block.step:
                     self.steps[-1][1] += took
                 else:
@@ -157,6 +158,7 @@ def follow(name):
         work = Path(work)
         work.chmod(0o755)
         with worlds.WORLDS[name](work) as world:
+            require(world.neighbours, f"the environment of {name}.md has no other clusters; call share() in its start()")
             pages = [GUIDES / f"{page}.md" for page in (*world.pages_before, name)]
             asked = {each for page in pages for block in markdown.blocks(page.read_text("utf-8")) if block.yours for each in markdown.names(block.code)}
             require(asked >= set(world.values), f"{name}.md does not ask for {set(world.values) - asked}")
@@ -221,22 +223,25 @@ def newcomer_pages():
         require(0 < count <= COMMANDS_MAX, f"{name}.md has {count} commands; {COMMANDS_MAX} are enough")
 
 
+def default_guides(everything):
+    return sorted(name for name, world in worlds.WORLDS.items() if everything or (world.is_short and (not world.needs_root or os.geteuid() == 0)))
+
+
 def main():
     parser = argparse.ArgumentParser(prog="follow", description=__doc__.splitlines()[0])
     parser.add_argument("--json", metavar="FILE", help="write the seconds of each step to FILE")
-    parser.add_argument("guides", metavar="GUIDE", nargs="*", help="of docs/guides, without .md")
+    which = parser.add_mutually_exclusive_group()
+    which.add_argument("--all", action="store_true", help="run every guide; requires root")
+    which.add_argument("guides", metavar="GUIDE", nargs="*", default=[], help="of docs/guides, without .md")
     args = parser.parse_args()
-    written = {path.stem for path in GUIDES.glob("*.md")} - {"README"}
-    #: Page -> the guide with which it is followed.
-    pages = {page: name for name, world in worlds.WORLDS.items() for page in (*world.pages_before, name)}
-    require(written == set(pages), f"guides that are not followed, or not there: {written ^ set(pages)}")
+    pages = worlds.PAGES
     closed = [path.name for path in GUIDES.glob("*.md") if re.search(r"^holdfast\.security\.\S+: /etc/holdfast/", path.read_text("utf-8"), re.M)]
     require(not closed, f"Flink's user may not enter /etc/holdfast, to which {closed} send it")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     self_test()
     newcomer_pages()
     report, results = {}, junit.Results("guides")
-    chosen = args.guides or sorted(name for name, world in worlds.WORLDS.items() if world.is_short and (not world.needs_root or os.geteuid() == 0))
+    chosen = args.guides or default_guides(args.all)
     unknown = [name for name in chosen if name not in pages]
     require(not unknown, f"there is no guide {unknown}")
     chosen = list(dict.fromkeys(pages[name] for name in chosen))

@@ -4,11 +4,14 @@ prefix       words before the command of a block: the machine it runs on
 path         folders of programs that the reader has, before those of the system
 values       what the reader would write into the blocks that are marked as his own
 command()    runs something there and gives its output; tell(): logs, for whoever looks for a failure
-check()      Failure when something does not hold that a guide's own steps do not look at
+neighbours   the other clusters of the used environment (neighbours.py)
+check()      raises Failure unless the guide acted on its own cluster and left the neighbours unchanged
 """
+import base64
 import contextlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -19,15 +22,15 @@ from pathlib import Path
 import yaml
 
 from tests.deploy import chart, packages
-from tests.gc.test_gc_cli import metadata
 from tests.guides import kubelet
+from tests.guides.neighbours import Directory, Endpoint, Neighbours, OssDirectory
 from tests.guides.small_kube import SmallKube
 from tests.lib import flink_home, kube, maven, programs
-from tests.lib.failure import Failure, wait_until
+from tests.lib.failure import Failure, require, wait_until
 from tests.lib.flink import java
 from tests.lib.hdfs import Hdfs
 from tests.lib.kerberos import Kdc
-from tests.lib.leftovers import Leftovers, Storage
+from tests.lib.leftovers import Leftovers, Storage, job_of
 from tests.lib.oss import OssServer
 from tests.lib.paths import BUILD, ROOT
 from tests.lib.ports import free_port
@@ -41,6 +44,11 @@ from tests.rpc.harness import Daemon, JobManager
 PATIENCE_S = 120
 
 
+def in_bucket(server):
+    """The prefix `flink` in the bucket of a versitygw, which keeps objects as files."""
+    return Directory(server.work / "store" / server.bucket / "flink", f"s3://{server.bucket}/flink")
+
+
 class World:
     """This machine, with holdfastd and holdfast as they are built here in place of the packages."""
 
@@ -48,6 +56,11 @@ class World:
     is_short = True
     #: Pages that a guide's reader has followed before, on the same machines; each begins in a new shell.
     pages_before = ()
+    #: The guide's own cluster.
+    namespace, cluster = "default", "my-cluster"
+    #: False if the guide interrupts the sessions of running clusters.
+    keeps_sessions = True
+    neighbours = None
 
     @staticmethod
     def fetch():
@@ -81,8 +94,37 @@ class World:
         self._stack.callback(server.stop)
         return server.start()
 
+    def share(self, directory):
+        """Makes this a used environment, in which other clusters share the directory."""
+        self.neighbours = Neighbours(directory, self.cluster, self.endpoints)
+        self._stack.callback(self.neighbours.stop)
+        return self.neighbours
+
+    def endpoints(self):
+        """Where the guide's daemons listen."""
+        return [Endpoint(self.values["LISTEN"].rpartition(":")[2])] if "LISTEN" in self.values else []
+
+    def after_block(self):
+        """The neighbours join as soon as the guide has started its daemon."""
+        if self.neighbours and not self.neighbours.managers and self.neighbours.leader():
+            self.neighbours.on_daemon(self.namespace)
+
     def check(self):
-        pass
+        if self.neighbours:
+            self.neighbours.check(self.keeps_sessions)
+        self.check_result()
+
+    def check_result(self):
+        """Checks the guide's own cluster. By default: if the guide runs Flink, its job writes to the shared checkpoint directory."""
+        if "JOB_CLASS" not in self.values:
+            return
+        selected = self.command("bash", "-c", f'. {self.state}/state; echo "$JOB"').strip()
+        require(re.fullmatch("[0-9a-f]{32}", selected) and selected not in self.neighbours.jobs, f"the guide selected the job {selected!r}")
+
+        def shares_directory():
+            jobs = {each["id"] for each in self.neighbours.get(f"/v1/clusters/{self.namespace}/{self.cluster}/jobs")["jobs"]}
+            return any((self.neighbours.directory.path / "checkpoints" / job).is_dir() for job in jobs - self.neighbours.jobs)
+        wait_until(shares_directory, PATIENCE_S, f"a job of {self.cluster} in the shared checkpoint directory", poll=0.5)
 
     def begin(self, prefix):
         """Where the first block on a machine begins."""
@@ -155,18 +197,27 @@ esac
         script.chmod(0o755)
         self.path = [bin_folder]
         self.flink()
-        self.values["DEBS"] = debs
+        self.values["PACKAGE_DIR"] = debs
         self.machine = self._stack.enter_context(packages.Overlay(network=True))
         self.prefix = [str(word) for word in self.machine.inside()]
         self.state, self.home = "/run/guide", "/root"
         self.environment["HOME"] = "/root"
         self.values["HOST"] = "localhost"
+        self.share(Directory(self.file("/var/lib/flink"), "file:/var/lib/flink"))
+
+    def file(self, path):
+        """The path at which the test accesses a file of the first host."""
+        return Path(f"/proc/{self.machine.keeper.pid}/root{self.machine.folder}/all{path}")
+
+    def endpoints(self):
+        return [Endpoint(7070, token_file=self.file("/etc/holdfast/ops.token"), network=f"/proc/{self.machine.keeper.pid}/ns/net")]
 
 
 class Served(World):
     """A holdfastd that keeps a job. In place of systemd stands a script that starts and ends it."""
 
-    JOB, GRAPH = "1" * 32, b"a job graph" * 1000
+    JOB = "8" * 32
+    keeps_sessions = False
     SYSTEMCTL = """#!/bin/sh
 set -e
 case $1 in
@@ -184,57 +235,57 @@ esac
         script.chmod(0o755)
         self.path.append(script.parent)
         self.environment["HOLDFAST_ENDPOINT"] = f"http://127.0.0.1:{port}"
-        self.values.update(BACKUPS=self.work / "backups", CONFIG=self.work / "holdfastd.yaml", STORE=self.work / "store")
-        self.daemon = Daemon()
-        self.daemon.port = port
-        self._stack.callback(self.daemon.remove)
+        self.values.update(BACKUP_DIR=self.work / "backups", CONFIG_FILE=self.work / "holdfastd.yaml", STORE_DIR=self.work / "store")
+        self.daemon = Endpoint(port)
         subprocess.run([script, "start"], env={**os.environ, "PATH": f"{BUILD / 'daemon'}:{os.environ['PATH']}"}, check=True)
         self._stack.callback(subprocess.run, [script, "stop"], stderr=subprocess.DEVNULL, check=False)
-        wait_until(self._leads, PATIENCE_S, "holdfastd to lead")
-        folder = self.work / "checkpoints"
-        manager = JobManager(self.daemon, checkpoint_dir=f"file:{folder}").wait_granted()
-        manager.call("PUT", f"/graphs/{self.JOB}", self.GRAPH, {"Content-Type": "application/octet-stream"})
-        for number in (1, 2):
-            (folder / self.JOB / f"chk-{number}").mkdir(parents=True)
-            (folder / self.JOB / f"chk-{number}" / "_metadata").write_bytes(metadata(number))
-            manager.commit(self.JOB, number, num_retained=2, pointer=f"file:{folder}/{self.JOB}/chk-{number}")
+        self.directory = Directory(self.work)
+        self.share(self.directory).on_daemon(self.namespace)
+        self.manager = JobManager(self.daemon, self.cluster, **self.directory.registration()).wait_granted()
+        self.directory.submit(self.manager, self.JOB, {1: -180, 2: -120, 3: -60})
 
-    def _leads(self):
-        try:
-            return self.daemon.call("GET", "/readyz")[1].get("leads")
-        except OSError:
-            return False
+    def endpoints(self):
+        return [self.daemon]
 
-    def check(self):
-        """The job is there again, and nobody leads."""
-        wait_until(self._leads, PATIENCE_S, "the restored store to be served")
-        code, graph, _ = self.daemon.call("GET", f"/v1/clusters/default/c1/graphs/{self.JOB}")
-        leader = self.daemon.call("GET", "/v1/clusters/default/c1")[1].get("holder")
-        if code != 200 or graph != self.GRAPH or leader:
-            raise Failure(f"after the guide the job graph is answered with {code}, and {leader} leads")
+    def check_result(self):
+        """The job is restored, and its cluster has no leader."""
+        graph = self.neighbours.get(f"{self.manager.base}/graphs/{self.JOB}")
+        leader = self.neighbours.get(self.manager.base).get("holder")
+        require(graph == test_migration.plan(self.JOB) and not leader, f"after the guide the job graph is {graph!r}, and {leader} leads")
 
 
 class WithoutCluster(Served):
-    """The same, where a `flink` writes down what it is told."""
+    """The same with a second job in the cluster, and a `flink` that records its arguments. After the first restore, the latest
+    checkpoint loses a file."""
+
+    keeps_sessions = True
 
     def start(self):
         super().start()
-        del self.values["BACKUPS"], self.values["CONFIG"], self.values["STORE"]
+        self.directory.submit(self.manager, "7" * 32, {41: -30, 42: -20})
+        del self.values["BACKUP_DIR"], self.values["CONFIG_FILE"], self.values["STORE_DIR"]
+        self.calls = self.work / "flink-calls"
         flink = self.work / "flink" / "bin" / "flink"
         flink.parent.mkdir(parents=True)
-        flink.write_text(f'#!/bin/sh\necho "$@" >>{self.work}/told\n', "utf-8")
+        flink.write_text(f'#!/bin/sh\necho "$@" >>{self.calls}\n', "utf-8")
         flink.chmod(0o755)
-        self.values.update(CLUSTER="c1", FLINK_HOME=self.work / "flink", JOB_JAR="job.jar", JOB_CLASS="Job")
+        self.values.update(CLUSTER=self.cluster, JOB=self.JOB, FLINK_HOME=self.work / "flink", JOB_JAR="job.jar", JOB_CLASS="Job")
 
-    def check(self):
-        told = (self.work / "told").read_text("utf-8").splitlines()
-        expected = [f"run -d -s {self.work}/checkpoints/{self.JOB}/chk-{number} -c Job job.jar" for number in (2, 1)]
-        if [line.replace("file:", "") for line in told] != expected:
-            raise Failure(f"Flink was told {told}, and not {expected}")
+    def after_block(self):
+        if self.calls.exists():
+            (self.work / "checkpoints" / self.JOB / "shared" / "state-3").unlink(missing_ok=True)
+
+    def check_result(self):
+        calls = self.calls.read_text("utf-8").splitlines()
+        expected = [f"run -d -s {self.work}/checkpoints/{self.JOB}/chk-{number} -c Job job.jar" for number in (3, 2)]
+        require([line.replace("file:", "") for line in calls] == expected, f"flink was called with {calls}, not with {expected}")
 
 
 class WithOrphans(World):
-    """The ConfigMaps of a cluster that was deleted. What the guide waits 15 minutes for is there after a second."""
+    """The ConfigMaps of a cluster that was deleted. What the guide waits 15 minutes for is there after a second. Between
+    the guide's deletion and its undo, another cluster is deleted too."""
+
+    namespace, cluster = "flink", "my-app"
 
     def start(self):
         script = self.work / "impatient" / "holdfast"
@@ -242,29 +293,44 @@ class WithOrphans(World):
         script.write_text(f'#!/bin/sh\n[ "$1" != orphans ] || set -- "$@" --min-age 1s\nexec {BUILD}/cli/holdfast "$@"\n', "utf-8")
         script.chmod(0o755)
         self.path.insert(0, script.parent)
-        maps = Leftovers(Storage(self.work / "ha"), "my-app", renewed_s=86400).config_maps()
-        for each in maps:
-            each["metadata"]["namespace"] = "flink"
-        self.kube = self.run(SmallKube(maps))
-        self.before = set(self.kube.maps)
+        self.script, self.kube = script, self.run(SmallKube([]))
+        self.share(Directory(self.work)).on_kubernetes(
+            self._create, lambda name: json.dumps(self.kube.maps.get(SmallKube.PLACE.format(self.namespace, name))))
+        storage = Storage(self.work / "ha")
+        self.own, self.other = (Leftovers(storage, name, renewed_s=86400) for name in (self.cluster, "unwanted"))
+        for each in self.own.config_maps() + self.other.config_maps():
+            self._create(each)
+        self.before, self.was_deleted = set(self.kube.maps), False
         self.environment["KUBECONFIG"] = str(self.kube.kubeconfig(self.work / "kubeconfig"))
-        self.values["CLUSTER"] = "flink/my-app"
+        self.values["CLUSTER"] = f"{self.namespace}/{self.cluster}"
 
-    def check(self):
-        archives = list((Path(self.home) / ".local/state/holdfast/orphans/archives").iterdir())
-        if set(self.kube.maps) != self.before or len(archives) != 1:
-            raise Failure(f"{set(self.kube.maps) ^ self.before} differ after the undo, with {len(archives)} archives")
+    def _create(self, config_map):
+        config_map["metadata"]["namespace"] = self.namespace
+        self.kube.put(config_map)
+
+    def _deleted_is(self, cluster):
+        return self.before - set(self.kube.maps) == {SmallKube.PLACE.format(self.namespace, name) for name in cluster.names()}
+
+    def after_block(self):
+        if self._deleted_is(self.own):
+            self.was_deleted = True
+            self.command("env", "-i", *(f"{name}={value}" for name, value in self.environment.items()),
+                         self.script, "orphans", "clean", f"{self.namespace}/{self.other.cluster}", "--wait", "--yes")
+
+    def check_result(self):
+        require(self.was_deleted, f"the guide did not delete exactly the ConfigMaps of {self.cluster}")
+        require(self._deleted_is(self.other), f"after the undo, the deleted ConfigMaps are {self.before - set(self.kube.maps)}")
 
 
 class OnZooKeeper(World):
-    """What a cluster that was stopped keeps in a real ZooKeeper, and an empty holdfastd."""
+    """What a cluster that was stopped keeps in a real ZooKeeper, and a holdfastd. Both have other clusters."""
 
     def start(self):
         server = self.run(ZooKeeper(self.work))
         self.daemon = Daemon()
         self._stack.callback(self.daemon.remove)
         self.daemon.start()
-        checkpoint = self.work / "checkpoints" / "chk-812"
+        checkpoint = self.work / "checkpoints" / job_of(self.cluster) / "chk-812"
         checkpoint.mkdir(parents=True)
         (checkpoint / "state").write_bytes(b"state")
         (checkpoint / "_metadata").write_bytes(test_migration.metadata(812, checkpoint / "state"))
@@ -276,10 +342,15 @@ class OnZooKeeper(World):
         for path, data in [("/flink", b""), *left.znodes()]:
             self.client.create(path, data)
         self.job = left.job
+        self.share(Directory(self.work)).on_daemon(self.namespace)
+        self.neighbours.on_zookeeper(self.client)
         self.values.update(CLUSTER="my-cluster", ZOOKEEPER=f"127.0.0.1:{server.port}", HOLDFAST_ENDPOINT=f"http://127.0.0.1:{self.daemon.port}")
 
-    def check(self):
-        there = self.client.children("/flink")
+    def endpoints(self):
+        return [Endpoint(self.daemon.port)]
+
+    def check_result(self):
+        there = list(self.client.tree(f"/flink/{self.cluster}"))
         listed = self.daemon.call("GET", f"/v1/clusters/default/my-cluster/jobs/{self.job}/checkpoints")[1]["checkpoints"]
         if there or [entry["id"] for entry in listed] != [812]:
             raise Failure(f"ZooKeeper still has {there}, and Holdfast {listed}")
@@ -290,6 +361,7 @@ class ThreeHosts(Host):
     the others, others() copies."""
 
     own_network = is_short = True
+    keeps_sessions = False
     pages_before = ("install", "protect")
     NAMES = ("hf-1", "hf-2", "hf-3")
     BRIDGE = "10.77.0.254"
@@ -313,6 +385,17 @@ class ThreeHosts(Host):
             kubelet.relay(self.BRIDGE, port, port)
         self.values.update(HOSTS=" ".join(self.NAMES), ZOOKEEPER=f"{self.BRIDGE}:{zookeeper.members[0].port}", BUCKET=s3.bucket,
                            S3_ENDPOINT=f"http://{self.BRIDGE}:{s3.port}", ACCESS_KEY=s3.access_key, SECRET_KEY=s3.secret_key)
+        self.machine = self.machines[0]
+        self.share(in_bucket(s3))
+
+    def endpoints(self):
+        token = self.file("/etc/holdfast/ops.token")
+        return [Endpoint(7070, token_file=token, network=f"/proc/{machine.keeper.pid}/ns/net")
+                for machine in self.machines[:None if token.exists() else 1]]
+
+    def check_result(self):
+        """The neighbours' HA metadata, which check() has just read, came from the bucket."""
+        require(any((self.neighbours.directory.path.parent / "holdfast").rglob("*")), "the bucket has no metadata store")
 
     def _machine(self, number, name, debs):
         machine = packages.Overlay(network=True)
@@ -348,13 +431,16 @@ class ThreeHosts(Host):
 class ForStreamPark(World):
     """No StreamPark: the calls of Flink's client that it makes, on a folder."""
 
+    cluster = "streampark"
+
     def start(self):
         self.flink()
-        self.values.update(PLUGIN_JAR=maven.plugin_jar(), STATE=self.work / "state-of-flink", LISTEN=f"127.0.0.1:{free_port()}")
+        self.values.update(PLUGIN_JAR=maven.plugin_jar(), STATE_DIR=self.work / "flink-state", LISTEN=f"127.0.0.1:{free_port()}")
+        self.share(Directory(self.values["STATE_DIR"]))
 
 
 class OnS3(World):
-    """versitygw in place of MinIO: a real server of the protocol, with an empty bucket."""
+    """versitygw in place of MinIO: a real server of the protocol."""
 
     def start(self):
         server = self.run(S3(self.work))
@@ -362,6 +448,7 @@ class OnS3(World):
         flink_home.add_s3(self.values["FLINK_HOME"])
         self.values.update(S3_ENDPOINT=server.endpoint, BUCKET=server.bucket, ACCESS_KEY=server.access_key, SECRET_KEY=server.secret_key,
                            LISTEN=f"127.0.0.1:{free_port()}", PLUGIN_JAR=maven.plugin_jar())
+        self.share(in_bucket(server))
 
 
 class OnOss(World):
@@ -371,6 +458,7 @@ class OnOss(World):
         server = self.run(OssServer())
         self.values.update(OSS_ENDPOINT=server.endpoint, OSS_REGION=server.region, BUCKET=server.bucket, ADDRESS_STYLE="path",
                            ACCESS_KEY_ID=server.access_key, ACCESS_KEY_SECRET=server.secret_key, LISTEN=f"127.0.0.1:{free_port()}")
+        self.share(OssDirectory(server.buckets[server.bucket]))
 
 
 class OnKerberos(World):
@@ -382,6 +470,7 @@ class OnKerberos(World):
         self.environment["no_proxy"] = "localhost"
         self.values.update(NAMENODES=cluster.urls, KRB5_CONFIG=kdc.config, KEYTAB=kdc.keytab_of("holdfast"),
                            ADMIN_KEYTAB=kdc.keytab_of("hdfs/localhost"), LISTEN=f"127.0.0.1:{free_port()}")
+        self.share(Directory(self.work))
 
 
 class EmptyKube(kube.Kube):
@@ -398,6 +487,7 @@ class OnKubernetes(World):
     network, where the addresses of services are those of every cluster."""
 
     needs_root = own_network = True
+    namespace = "flink"
     is_short = False
 
     @staticmethod
@@ -438,6 +528,12 @@ class OnKubernetes(World):
         self.values.update(CHART=chart.CHART, S3_ENDPOINT="http://10.96.0.1:9000", BUCKET=storage.bucket, ACCESS_KEY=storage.access_key,
                            SECRET_KEY=storage.secret_key)
         del self.values["JOB_JAR"]
+        self.server.api().call("POST", "/api/v1/namespaces", {"metadata": {"name": self.namespace}})
+        self.share(in_bucket(storage))
+
+    def endpoints(self):
+        pods = self.server.api().call("GET", "/api/v1/namespaces/holdfast/pods")["items"]
+        return [Endpoint(7070, pod["status"]["podIP"], Path(self.home) / "ops.token") for pod in pods if pod["status"].get("podIP")]
 
     def _image_of_flink(self, folder):
         home = folder / "opt" / "flink"
@@ -460,9 +556,15 @@ class OnKubernetes(World):
 
 
 class WithOperatorsCrds(World):
-    """A real API server with the definitions of the operator's resources, from its jar. The operator does not run."""
+    """A real API server with the definitions of the operator's resources, from its jar. The operator does not run.
+    The namespace `flink` is in use, and the access file in the cluster has a rule that the reader's copy lacks."""
 
     is_short = False
+    namespace = "flink-holdfast"
+    DEPLOYMENTS = "/apis/flink.apache.org/v1beta1/namespaces/{}/flinkdeployments"
+    ACCESS_SECRET = "/api/v1/namespaces/holdfast/secrets/holdfast-access"
+    ADMIN_RULE = "ops  admin  *  token  the-token-of-the-operators\n"
+    RULES = ADMIN_RULE + "billing  jobmanager  billing/*  token  the-token-of-another-team\n"
 
     def start(self):
         server = self.run(EmptyKube(self.work))
@@ -481,7 +583,29 @@ class WithOperatorsCrds(World):
         # What the guide for native Kubernetes has made.
         server.api().call("POST", "/api/v1/namespaces", {"metadata": {"name": "holdfast"}})
         shutil.copy(server.authority.certificate, Path(self.home) / "tls.crt")
-        (Path(self.home) / "access").write_text("ops  admin  *  token  the-token-of-the-operators\n", "utf-8")
+        (Path(self.home) / "access").write_text(self.ADMIN_RULE, "utf-8")
+        self.api = server.api()
+        self.api.call("POST", "/api/v1/namespaces", {"metadata": {"name": "flink"}})
+        self.api.call("POST", "/api/v1/namespaces/holdfast/secrets", {"metadata": {"name": "holdfast-access"}, "stringData": {"access": self.RULES}})
+        self._add_neighbours()
+
+    def _add_neighbours(self):
+        maps, secrets = "/api/v1/namespaces/flink/configmaps", "/api/v1/namespaces/flink/secrets"
+        neighbours = self.share(Directory(self.work))
+        neighbours.on_kubernetes(lambda item: self.api.call("POST", maps, item), lambda name: self.api.call("GET", f"{maps}/{name}"))
+        self.api.call("POST", secrets, {"metadata": {"name": "holdfast-ca"}, "stringData": {"ca.crt": "from the native Kubernetes guide"}})
+        for name, service in (*((name, "kubernetes") for name in neighbours.running), (self.cluster, "zookeeper")):
+            self.api.call("POST", self.DEPLOYMENTS.format("flink"), {
+                "apiVersion": "flink.apache.org/v1beta1", "kind": "FlinkDeployment", "metadata": {"name": name},
+                "spec": {"flinkConfiguration": {"high-availability.type": service}, "job": {"upgradeMode": "last-state"}}})
+        neighbours.watch("FlinkDeployments in flink", lambda: self.api.call("GET", self.DEPLOYMENTS.format("flink"))["items"])
+        neighbours.watch("Secrets in flink", lambda: self.api.call("GET", secrets)["items"])
+
+    def check_result(self):
+        rules = base64.b64decode(self.api.call("GET", self.ACCESS_SECRET)["data"]["access"]).decode()
+        require(rules.startswith(self.RULES) and f"default/{self.namespace}" in rules, f"the access file is now {rules!r}")
+        job = self.api.call("GET", f"{self.DEPLOYMENTS.format(self.namespace)}/{self.cluster}")["spec"]["job"]
+        require((job["parallelism"], job["state"], job["savepointRedeployNonce"]) == (2, "running", 1), f"the guide's job is {job}")
 
     @staticmethod
     def _answers(server, path):
@@ -496,3 +620,5 @@ WORLDS = {"flink-standalone": Host, "replicas": ThreeHosts, "s3": OnS3, "oss": O
           "flink-native-kubernetes": OnKubernetes, "back-up-and-restore": Served,
           "find-orphans": WithOrphans, "move-from-zookeeper": OnZooKeeper,
           "restore-a-job": WithoutCluster}
+#: Page -> the guide with which it is followed.
+PAGES = {page: name for name, world in WORLDS.items() for page in (*world.pages_before, name)}
