@@ -191,6 +191,7 @@ def discard_by_daemon(work, server, files):
         (job / f"chk-{number}").mkdir()
         (job / f"chk-{number}" / "_metadata").write_bytes(metadata(
             number, private=[(f"{prefix}/shared/{uuid.UUID(int=n)}", 0) for n in range(private)]).replace(b"file:s3:", b"s3:"))
+        os.utime(job / f"chk-{number}" / "_metadata", (OLD, OLD))  # a file newer than its commit would be another checkpoint
     plan = Counting()
     proxy = FaultProxy(server.port, plan)
     settings = {key.replace("-", "__").replace(".", "_"): value for key, value in server.settings().items()}

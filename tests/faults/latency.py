@@ -58,6 +58,7 @@ def main() -> int:
     parser.add_argument("--repetitions", type=int, default=9, help="default: 9")
     parser.add_argument("--rows", type=names_of(REPEATABLE), help=f"of {', '.join(REPEATABLE)}; default: those with a target")
     parser.add_argument("--columns", type=names_of(COLUMNS), help="default: those with a target")
+    parser.add_argument("--ignore-targets", action="store_true", help="exit with 0 even if a median misses its target")
     parser.add_argument("--json", metavar="FILE")
     parser.add_argument("--work", metavar="DIR", help="keep the logs in DIR")
     args = parser.parse_args()
@@ -77,7 +78,7 @@ def main() -> int:
         print(f"| {ROWS[each['row']].title} | {COLUMNS[each['column']].title} | {each['median_standby_leads_s']:.3f} s | {min(each['standby_leads_s']):.3f} to "
               f"{max(each['standby_leads_s']):.3f} s | {'%g s' % each['target_s'] if each['target_s'] else 'none'} | {each['median_job_runs_s']:.2f} s |")
     missed = [f"{each['row']}/{each['column']}" for each in results if each["target_s"] and each["median_standby_leads_s"] > each["target_s"]]
-    require(not missed, f"the median misses its target: {', '.join(missed)}")
+    require(args.ignore_targets or not missed, f"the median misses its target: {', '.join(missed)}")
     return 0
 
 
