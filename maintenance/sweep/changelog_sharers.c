@@ -1,12 +1,15 @@
 #include "maintenance/sweep/changelog_sharers.h"
 
 #include "base/mutant.h"
+#include "base/uri.h"
 
 #include <string.h>
 
 struct adding {
     const struct hf_gc_target *target;
     const char *job;
+    /* The URI of the directory that has the changelog. */
+    char changelog[HF_GC_FILES_PATH_MAX];
     struct hf_roots *roots;
     /* Many clusters register the same directory. */
     struct hf_gc_refs added;
@@ -50,21 +53,34 @@ static enum hf_status on_own_authority(const struct hf_gc_target *target, const 
                       target->uri, (int)hf_path_size(path, 0), path, job);
 }
 
-static void on_registration(void *arg, const char *directory, bool has_had_job)
+/* Adds a subdirectory of a registered directory, or with the name "" that directory itself. */
+static void add_directory(struct adding *a, const char *directory, const char *name,
+                          bool has_had_job)
 {
-    struct adding *a = arg;
     char uri[HF_GC_FILES_PATH_MAX];
-    enum hf_status status = has_had_job ? hf_gc_path_in(uri, NULL, directory, a->job)
-                                        : on_own_authority(a->target, directory, a->job, uri);
+    enum hf_status status = has_had_job ? hf_gc_path_in(uri, NULL, directory, name)
+                                        : on_own_authority(a->target, directory, name, uri);
 
     if (status != HF_OK || hf_gc_refs_has(&a->added, HF_BYTES_OF_STRING(uri)) ||
         !(has_had_job || may_exist(a, uri)))
         return;
     if (hf_gc_refs_add(&a->added, HF_BYTES_OF_STRING(uri)) != HF_OK)
         hf_roots_fail(a->roots, HF_NO_MEMORY, "out of memory while listing checkpoint directories");
-    hf_roots_add(a->roots,
-                 &(struct hf_root){
-                     .kind = HF_ROOT_BORROWER, .uri = uri, .source = "holdfast", .job = a->job});
+    hf_roots_add(a->roots, &(struct hf_root){.kind = HF_ROOT_BORROWER,
+                                             .uri = uri,
+                                             .source = "holdfast",
+                                             .job = a->job,
+                                             .lender = name[0] == '\0' ? a->changelog : ""});
+}
+
+/* With create-subdir: false, a job's checkpoints are in the registered directory itself. */
+static void on_registration(void *arg, const char *directory, bool has_had_job)
+{
+    struct adding *a = arg;
+
+    add_directory(a, directory, a->job, has_had_job);
+    if (!HF_MUTANT(gc_changelog_expects_subdirectory))
+        add_directory(a, directory, "", has_had_job);
 }
 
 void hf_changelog_sharers_add(const struct hf_gc_target *target,
@@ -72,9 +88,17 @@ void hf_changelog_sharers_add(const struct hf_gc_target *target,
 {
     struct adding a = {.target = target, .job = strrchr(target->roots[0], '/') + 1, .roots = roots};
     struct hf_error err = {0};
+    char storage[HF_GC_FILES_PATH_MAX];
 
     if (registrations->each == NULL)
         return;
+    if (!hf_uri_storage(target->uri, storage, sizeof storage))
+        storage[0] = '\0';
+    if (hf_gc_path(a.changelog, &err, "%s%s", storage,
+                   target->roots[target->sweep.root_count - 1]) != HF_OK) {
+        hf_roots_fail(roots, err.status, "%s", err.text);
+        return;
+    }
     hf_gc_refs_init(&a.added, HF_GC_REFS_MAX);
     hf_gc_refs_init(&a.absent, HF_GC_REFS_MAX);
     enum hf_status status =

@@ -46,6 +46,18 @@ class SharedChangelog(Scenario):
         self.wait(30 * DAY)
         self.assert_only_garbage_was_swept(self.sweep())
 
+    def test_changelog_of_a_job_without_a_subdirectory(self):
+        for in_bucket, base_path in ((False, "changelog"), (True, "changelog"), (False, "cp2/changelog")):
+            self.reset(in_bucket=in_bucket)
+            self.changelog = f"{self.storage.root}/{base_path}/{FIXED_ID}"
+            self.needed, self.garbage = (self.state_file(f"{self.changelog}/dstl") for _ in range(2))
+            self.cancelled_job("blue", FIXED_ID)
+            green = PluginJob(self, "green", FIXED_ID, self.cp2, subdirectory=False)
+            green.complete(1, [self.needed])
+            green.cancel()
+            self.wait(30 * DAY)
+            self.assert_only_garbage_was_swept(self.sweep())
+
     def test_changelog_of_a_job_whose_checkpoints_are_not_mounted(self):
         self.cancel_both()
         shutil.rmtree(self.cp2)
