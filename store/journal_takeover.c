@@ -19,7 +19,7 @@
 #define REMEDY                                                                                     \
     "; nothing was changed. Restore this object from a backup of the store. If you can afford to " \
     "lose "                                                                                        \
-    "all later changes, see docs/operations/README.md, 'A damaged store'"
+    "all later changes, see docs/operations/README.md, 'Corrupt store'"
 
 static void replay_go_on(struct hf_journal *j);
 static void epoch_open(struct hf_journal *j);

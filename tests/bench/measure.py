@@ -36,7 +36,7 @@ PARTS: dict[str, tuple[str, ...]] = {
     "commits": ("tests.bench.bench", "--ensemble", "3"),
     "replicas on ZooKeeper": ("tests.e2e.replicas", "--election", "zookeeper", "--kills", "5"),
     "replicas on Kubernetes": ("tests.e2e.replicas", "--election", "kubernetes", "--kills", "5"),
-    "stores": ("tests.bench.stores", "--seconds", "3", "--jobs", "10000"),
+    "stores": ("tests.bench.stores", "--store=file", "--store=s3", "--store=hdfs", "--seconds", "3", "--jobs", "10000"),
     "gc": ("tests.bench.gc", "--parse-mb", "500", "--files", "100000", "--objects", "20000"),
     "orphans": ("tests.orphans.scan", "--objects", "4000"),
 }

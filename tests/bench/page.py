@@ -107,7 +107,7 @@ def gc_table(results: Results) -> str:
 def orphan_table(results: Results) -> str:
     scans = {title: results["orphans"][f"{source}_first"] for source, title in (("kubernetes", "ConfigMaps"), ("zookeeper", "znodes"))}
     return table(("Scanned", "Requests", "Time, s", "Memory, MiB"), (
-        (f"{results['orphans']['objects']:,} {title}", scan["requests"], float(scan["seconds"]), scan["mib"]) for title, scan in scans.items()))
+        (f"{scan['objects']:,} {title} of {scan['clusters']:,} clusters", scan["requests"], float(scan["seconds"]), scan["mib"]) for title, scan in scans.items()))
 
 
 def plot(results: Results) -> str:

@@ -145,7 +145,7 @@ def bench_recovery(name, work, count):
         result["from_log_ms"], status = recovered(daemon)
         result["entries"], result["state_bytes"] = status["entries"], status["bytes"]
         daemon.stop()
-        daemon = started(folder / "daemon-2", place, {"store.snapshot-records": "10"})
+        daemon = started(folder / "daemon-2", place, {"store.snapshot-bytes": "64KiB"})
         fill(daemon, "more", 200)
         wait_until(lambda: daemon.get("/v1/status")["snapshots"] > 0, 120, "a snapshot")
         result["from_snapshot_ms"], status = recovered(daemon)

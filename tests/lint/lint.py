@@ -272,6 +272,11 @@ def prose_lines(root, path):
     return enumerate(text.split("\n"), 1)
 
 
+def heading_anchors(root, path):
+    """The anchors that GitHub gives to the headings of a Markdown file."""
+    return {re.sub(r"[^\w\- ]", "", line.lstrip("#").strip().lower()).replace(" ", "-") for _, line in prose_lines(root, path) if re.match("#+ ", line)}
+
+
 @check
 def links_in_documents_lead_somewhere(root, paths):
     findings = []
@@ -280,11 +285,14 @@ def links_in_documents_lead_somewhere(root, paths):
             continue
         for number, line in prose_lines(root, path):
             for target in re.findall(r"\]\(([^)\s]+)\)", line):
-                if re.match(r"[a-z]+:", target) or target.startswith("#"):
+                if re.match(r"[a-z]+:", target):
                     continue
-                place = os.path.normpath(os.path.join(root, os.path.dirname(path), target.split("#")[0]))
-                if not os.path.exists(place):
+                file, _, anchor = target.partition("#")
+                place = os.path.normpath(os.path.join(os.path.dirname(path), file)) if file else path
+                if not os.path.exists(os.path.join(root, place)):
                     findings.append(f"{path}:{number}: link to {target}, which does not exist")
+                elif anchor and place.endswith(".md") and anchor not in heading_anchors(root, place):
+                    findings.append(f"{path}:{number}: link to {target}, but that page has no such heading")
     return findings
 
 
