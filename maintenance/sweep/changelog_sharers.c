@@ -73,14 +73,15 @@ static void add_directory(struct adding *a, const char *directory, const char *n
                                              .lender = name[0] == '\0' ? a->changelog : ""});
 }
 
-/* With create-subdir: false, a job's checkpoints are in the registered directory itself. */
+/* With create-subdir: false, a job's checkpoints are in the registered directory itself. A local
+ * directory that is not mounted is already reported for its subdirectory. */
 static void on_registration(void *arg, const char *directory, bool has_had_job)
 {
     struct adding *a = arg;
 
     add_directory(a, directory, a->job, has_had_job);
     if (!HF_MUTANT(gc_changelog_expects_subdirectory))
-        add_directory(a, directory, "", has_had_job);
+        add_directory(a, directory, "", has_had_job && hf_uri_is_remote(directory));
 }
 
 void hf_changelog_sharers_add(const struct hf_gc_target *target,
