@@ -32,7 +32,9 @@ const struct hf_cli_command hf_command_gc_plan = {
         "For one job, lists each file that `gc run` would delete, with the reason; -o wide also "
         "lists the retained files. For a cluster of the daemon, or a directory that contains "
         "several jobs, prints the totals of each job. A cluster on Kubernetes HA or ZooKeeper HA "
-        "requires JOB. DIR is a path or URI, and needs no daemon. This command is "
+        "requires JOB. DIR is a URI, an absolute path or a path that begins with ./, and needs no "
+        "daemon. Any other argument, also a path like /name that does not exist, is read as a "
+        "cluster. This command is "
         "read-only.",
     .run = run_gc_plan,
     .options = HF_GC_PLAN_OPTIONS "no-headers",
