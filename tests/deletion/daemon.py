@@ -1,6 +1,7 @@
 """The holdfastd under test, and the plugin's side of its protocol."""
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import select
@@ -154,16 +155,26 @@ class Daemon(HaStore):
         return jobs
 
     def run_timers(self, seconds: int = 11, rounds: int = 1) -> None:
-        """Advances the monotonic clock, and waits until the garbage collector and the orphan scanner are idle."""
+        """Advances the monotonic clock, and waits until the garbage collector, the orphan scanner and the mirror are idle."""
         for _ in range(rounds):
             self._clock.advance(monotonic=seconds)
             self._wait_until_idle()
+
+    def _has_running_worker(self) -> bool:
+        """No route shows that the mirror lists the jobs."""
+        assert self._process
+        tasks, states = f"/proc/{self._process.pid}/task", []
+        for thread in set(os.listdir(tasks)) - {str(self._process.pid)}:
+            with contextlib.suppress(OSError), open(f"{tasks}/{thread}/stat", "rb") as file:
+                states.append(file.read().rpartition(b") ")[2][:1])
+        return b"R" in states
 
     def _wait_until_idle(self) -> None:
         deadline, idle, pause = time.monotonic() + 120, 0, .003
         while idle < 3:  # a request can be served before the timers fire, or between two tasks
             busy = self.get("/v1/gc").get("now") or self.settings.keys() & {"orphans.policy", "admission.policy"} and self.get("/v1/orphans")["looking"]
             busy = busy or "usage.interval" in self.settings and any(each["working"] for each in self.get("/v1/usage?limit=1")["directories"])
+            busy = busy or "mirror.target" in self.settings and (self._has_running_worker() or any(each["copying"] for each in self.get("/v1/mirror/jobs")["jobs"]))
             idle = 0 if busy else idle + 1
             if busy:
                 require(time.monotonic() < deadline, "the daemon does not become idle")

@@ -9,10 +9,10 @@ from collections.abc import Callable
 
 from tests.deletion.clock import DAY, HOUR, MINUTE
 from tests.deletion.daemon import Paused, cluster_path
-from tests.deletion.generator import commands, daemon_retention, flink_steps, oracle
+from tests.deletion.generator import commands, daemon_mirror, daemon_retention, flink_steps, oracle
 from tests.deletion.generator.oracle import Actor, Change, Need, Snapshot
 from tests.deletion.generator.retention_policy import is_given_up
-from tests.deletion.generator.world import World, job_directory
+from tests.deletion.generator.world import World, job_directory, pick
 from tests.deletion.loopback_http import Request
 from tests.deletion.programs import Fault
 from tests.deletion.sandbox import Sandbox
@@ -25,9 +25,12 @@ _MAX_PERIODIC_SWEEPS = 12
 
 def settings(sandbox: Sandbox, features: frozenset[str]) -> dict[str, str]:
     chosen = {"gc.policy": "clean" if "clean" in features else "report", "gc.interval": "1s" if features & {"periodic", "door"} else "30d"}
+    scheme = "s3" if "bucket" in features else "hdfs" if "hdfs" in features else ""
+    top = REMOTE_ROOTS[scheme][0] if scheme else sandbox.storage.root
     if "daemon-retention" in features:
-        scheme = "s3" if "bucket" in features else "hdfs" if "hdfs" in features else ""
-        chosen.update(daemon_retention.settings(sandbox, features, REMOTE_ROOTS[scheme][0] if scheme else sandbox.storage.root))
+        chosen.update(daemon_retention.settings(sandbox, features, top))
+    if "daemon-mirror" in features:
+        chosen.update(daemon_mirror.settings(features, top))
     if "orphan-policy" in features:
         chosen.update({
             "orphans.policy": "clean" if "clean" in features else "quarantine", "orphans.state-dir": sandbox.state_directory("daemon") + "/orphans",
@@ -57,9 +60,10 @@ def _is_listed(world: World, need: Need) -> bool:
 def _watch(world: World, name: str, work: Callable[[], object]) -> Change:
     """Runs `work` under the oracle, and counts what the daemon has removed."""
     before, change, expirable = Snapshot(world), Change(), daemon_retention.expirable(world)
+    actor = daemon_mirror.extend(world, _daemon_actor(world, name, expirable))
     work()
-    actor = _daemon_actor(world, name, expirable)
     oracle.check(world, actor, before, change)
+    daemon_mirror.check(world, before, change)
     if world.has("daemon-retention"):
         daemon_retention.check(world, before, change, expirable, actor.may_remove)
     if change:
@@ -185,6 +189,22 @@ def sweep(world: World, rng: random.Random) -> list[tuple[str, Change]]:
     return runs
 
 
+def mirror(world: World, rng: random.Random) -> bool:
+    """A job on the plugin takes some checkpoints, and the daemon mirrors them. False if there is no such job."""
+    if not (running := pick(rng, [(cluster, job) for cluster, job in world.running_jobs() if cluster.store is world.daemon])):
+        return False
+    cluster, job = running
+    for _ in range(rng.randint(1, 3)):
+        previous = job.retained[-1:]
+        if running in world.running_jobs():
+            flink_steps.take_checkpoint(world, rng, cluster, job)
+        world.log("holdfastd mirrors")
+        _let_daemon_work(world, rng, daemon_mirror.NAME, lambda: world.daemon.run_timers(33))  # the longest pause after a failure
+        if job.retained[-1:] != previous and running in world.running_jobs():
+            daemon_mirror.check_done(world, world.storage.path_of(job.directory), world.storage.path_of(job.retained[-1].uri))
+    return True
+
+
 def failover(world: World, rng: random.Random) -> None:
     """The leading replica is killed or paused, if possible while it deletes. A paused replica resumes after its successor has worked."""
     if not world.has("replicas"):
@@ -238,6 +258,10 @@ def metadata_store(world: World, rng: random.Random) -> None:
     if action == "restore":
         world.store_made = world.clock.now()
     before, store, expirable = Snapshot(world), world.daemon.settings["store"], daemon_retention.expirable(world)
+    actor = _daemon_actor(world, action, expirable)
+    if is_outdated:
+        actor.may_remove = lambda need: need.store == "holdfast" or world.has("orphan-policy") and is_orphaned(world, need)
+    actor = daemon_mirror.extend(world, actor)
     world.log(f"holdfastd is restarted after: {action}" + " of an outdated backup" * is_outdated)
     if action != "kill":
         world.sandbox.replicas.kill_standbys()
@@ -251,10 +275,9 @@ def metadata_store(world: World, rng: random.Random) -> None:
             world.fail(f"REFUSED {action}", result.summary)
     world.sandbox.restart_daemon({"store": store})
     world.daemon.run_timers(rounds=2)  # or its first tasks would count as changes by the next command
-    actor = _daemon_actor(world, action, expirable)
     if is_outdated:
-        actor.may_remove = lambda need: need.store == "holdfast" or world.has("orphan-policy") and is_orphaned(world, need)
         world.known_to_daemon.clear()
-    oracle.check(world, actor, before, Change())
+    oracle.check(world, actor, before, change := Change())
+    daemon_mirror.check(world, before, change)
     if is_outdated:
         world.abandoned |= {("holdfast", cluster.name) for cluster in world.clusters if cluster.store is not world.daemon}

@@ -48,6 +48,7 @@ FEATURES = {
     "mirror": .55,  # checkpoints mirror, and jobs that are restored from the mirror
     "damage": .2,  # a state file is lost before a repair
     "tree-by-api": .6,  # with "door", commands use --zookeeper daemon
+    "daemon-mirror": .3,  # with "mirror", mirror.target
 }
 #: Step -> weight.
 STEPS = {"submit": 8, "checkpoint": 12, "begin_checkpoint": 2, "crash": 4, "start": 5, "suspend": 5, "cancel": 5, "savepoint": 1,
@@ -65,7 +66,7 @@ _IMPLIED = {"one-flink-ha": "flink-ha", "door": "flink-ha", "orphan-policy": "fl
 #: The steps that occur only with a feature.
 _REQUIRED = {"failover": "replicas", "retire": "retire", "retention": "retention", "usage": "retention", "mirror": "mirror", "restore_from_mirror": "mirror"}
 #: The features that have their own random numbers, so that they do not change the steps of a recorded seed.
-_DRAWN_APART = {"tree-by-api"}
+_DRAWN_APART = {"tree-by-api", "daemon-mirror"}
 #: The features that replace another one.
 _EXCLUDED = {"hdfs": "bucket", "replicas": "door"}
 
@@ -81,6 +82,8 @@ def draw(seed: int, enabled: Collection[str] = (), disabled: Collection[str] = (
     features = {name for name, probability in FEATURES.items() if (late if name in _DRAWN_APART else rng).random() < probability} | {*theme_features, *enabled}
     features |= {_IMPLIED[name] for name in features & _IMPLIED.keys()}
     features -= set(disabled)
+    if "mirror" not in features:
+        features.discard("daemon-mirror")
     for first, second in _EXCLUDED.items():
         if {first, second} <= features:
             features.remove(first if second in enabled else second)
