@@ -211,8 +211,14 @@ static enum hf_status copy(struct hf_mirror_task *task, struct hf_error *err)
     json_auto_t *resource = resource_of(task->owner.name);
     /* Other jobs cannot hold a checkpoint, and a listing finds their next one sooner. */
     const bool can_hold = task->source.kind == HF_SOURCE_PLUGIN;
+    /* Without create-subdir, the jobs of a cluster share a directory. A listing cannot tell their
+     * checkpoints apart, but the plugin's pointers do. */
+    const bool may_share = can_hold && strcmp(hf_location_name(directory), task->id) != 0;
+    char owner[sizeof cluster.text + sizeof task->id];
+    snprintf(owner, sizeof owner, "%s%s%s", cluster.text, may_share ? " " : "",
+             may_share ? task->id : "");
     const struct hf_mirror_job job = {.directory = directory,
-                                      .owner = cluster.text,
+                                      .owner = owner,
                                       .id = task->id,
                                       .name = task->name,
                                       .cluster = cluster.text,

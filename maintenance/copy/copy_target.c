@@ -243,7 +243,8 @@ enum hf_status hf_copy_target_choose(struct hf_copy *c, const char *to, struct h
         return hf_error_set(err, HF_INVALID,
                             "the source and %.200s name different clusters, but the settings reach "
                             "only one. For one cluster, use the same name in both URIs; for two, "
-                            "give the target its own settings (--to-config)",
+                            "give the target its own settings (--to-config, or "
+                            "mirror.target-config in the daemon)",
                             c->to);
     if (is_source(c))
         return hf_error_set(err, HF_INVALID, "%.300s is the source itself" USE_EMPTY, c->to);

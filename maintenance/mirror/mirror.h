@@ -58,7 +58,7 @@ struct hf_mirror_job {
     /* The job's own checkpoint directory. Together with `owner` it identifies the job in the mirror,
      * so both must be the same in every call. */
     const char *directory;
-    /* Tells apart clusters that use the same directory. May be NULL. */
+    /* Tells apart clusters and jobs that use the same directory. May be NULL. */
     const char *owner;
     /* Recorded for restore-advice. Any may be NULL; the previous restore point's value then stays. */
     const char *id;

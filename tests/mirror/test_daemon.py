@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
-from tests.lib import http
+from tests.lib import http, recovery_files
 from tests.lib.failure import wait_until
 from tests.lib.paths import BUILD
 from tests.observed.fake_jobmanager import FakeJobManager, Job
@@ -109,6 +109,16 @@ class Copies(Mirror):
         job.complete(8)
         self.copied(8)
         self.assertEqual([each["id"] for each in self.advice()], [JOB_A])
+
+    def test_jobs_of_a_cluster_that_share_a_directory_have_their_own_restore_points(self):
+        self.start({"mirror.keep": "1"})
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        job.session.call("PUT", f"/graphs/{JOB_B}", recovery_files.graph(JOB_B))
+        job.directory = self.cp1
+        for job.id, number in (JOB_A, 1), (JOB_B, 101), (JOB_A, 2):
+            self.commit(job, number)
+            self.copied(number, job.id)
+        self.assertEqual(sorted((each["id"], each["verdict"]) for each in self.advice()), [(JOB_A, "restorable"), (JOB_B, "restorable")])
 
     def test_an_observed_job_is_mirrored(self):
         flink = FakeJobManager()
