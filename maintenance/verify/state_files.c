@@ -274,6 +274,16 @@ static bool is_compressed_changelog(const struct hf_check *c, const struct hf_ne
     return status == HF_OK && first == 1;
 }
 
+/* While a file is open for writing, HDFS reports less than the writer has synced. */
+static bool may_be_open(const struct hf_check *c, const struct hf_needed_file *file)
+{
+    struct hf_located at;
+    struct hf_error ignored;
+
+    return (file->flags & SEGMENT) != 0 && hf_uri_is_remote(file->uri) &&
+           hf_check_stat(c->verifier, file->uri, &at, &ignored) == HF_OK && !at.files->ops->flat;
+}
+
 /* Only a merged file grows after its size was recorded. Any other longer file has been replaced. */
 static void compare_size(struct hf_check *c, const struct hf_needed_file *file)
 {
@@ -286,6 +296,12 @@ static void compare_size(struct hf_check *c, const struct hf_needed_file *file)
     if ((file->flags & UNREAD) != 0)
         hf_check_note(c, "%.300s has the wrong size, but RocksDB does not read this OPTIONS file",
                       file->uri);
+    else if (may_be_open(c, file))
+        hf_check_problem(c, HF_NOT_CHECKED, file->uri,
+                         "has %" PRIu64 " of %" PRIu64
+                         " bytes according to the NameNode, which does "
+                         "not know the size of a merged file that Flink has not closed",
+                         file->found_size, file->size);
     else if (!is_compressed_changelog(c, file))
         hf_check_problem(c, HF_NOT_RESTORABLE, file->uri,
                          "is too %s: it has %" PRIu64 " bytes instead of %" PRIu64,
