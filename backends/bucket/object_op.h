@@ -92,8 +92,10 @@ struct hf_object_op {
     bool if_absent;
     /* "bytes=0-99"; "" for the whole object. */
     char range[64];
-    /* Of a copy: the name of the source, without the store's prefix; a string. */
+    /* Of a copy: the name of the source, without the store's prefix; a string. With `is_across`,
+     * "bucket/key" instead. */
     struct hf_buf from;
+    bool is_across;
     /* Of a list or a copy that takes several requests: the server's continuation token, as a
      * string. Empty for the first request. */
     struct hf_buf token;

@@ -64,6 +64,8 @@ struct hf_object_protocol {
     /* Sets is_removed in each of op->members that the response confirms. */
     enum hf_status (*parse_batch)(struct hf_object_op *op, struct hf_error *err);
 
+    /* The source of a copy can be in another bucket (op->is_across). */
+    bool copies_across;
     /* The number of parts in one upload. */
     unsigned parts_max;
     /* The server has no upload sessions: HF_OBJECT_INITIATE and HF_OBJECT_ABORT are not sent, and

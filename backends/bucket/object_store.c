@@ -83,18 +83,26 @@ static bool store_has_versions(const struct hf_blob *blob)
 }
 
 /* Counts as a create for the listener. */
+static struct hf_object_op *copy_new(struct hf_object_store *store, struct hf_blob_req *req,
+                                     const char *to, uint64_t size, bool overwrites)
+{
+    struct hf_object_op *op = hf_object_op_new(store, HF_OBJECT_COPY, req, to);
+
+    if (op != NULL) {
+        op->if_absent = !overwrites;
+        op->want = size / 8; /* servers copy quicker than we would */
+    }
+    return op;
+}
+
 void hf_object_store_copy(struct hf_blob *blob, struct hf_blob_req *req, const char *from,
                           const char *to, uint64_t size, bool overwrites, hf_blob_cb cb)
 {
-    struct hf_object_store *store = hf_object_store_of(blob);
-
     hf_assert(hf_blob_takes_name(blob, from) && hf_blob_takes_name(blob, to));
     hf_blob_req_begin(blob, req, HF_BLOB_CREATE, 0, cb);
-    struct hf_object_op *op = hf_object_op_new(store, HF_OBJECT_COPY, req, to);
+    struct hf_object_op *op = copy_new(hf_object_store_of(blob), req, to, size, overwrites);
     if (op == NULL)
         return;
-    op->if_absent = !overwrites;
-    op->want = size / 8; /* servers copy quicker than we would */
     if (hf_buf_append_format(&op->from, "%s", from))
         hf_object_op_start(op, (struct hf_bytes){0});
     else
@@ -131,10 +139,33 @@ static const char *store_server(const struct hf_blob *blob)
     return store->host + (has_bucket ? size + 1 : 0);
 }
 
+static void store_copy_across(struct hf_blob *blob, struct hf_blob_req *req, struct hf_blob *source,
+                              const char *from, const char *to, uint64_t size, hf_blob_cb cb)
+{
+    struct hf_object_store *store = hf_object_store_of(blob);
+    const struct hf_object_store *other = hf_object_store_of(source);
+
+    hf_assert(hf_blob_takes_name(source, from) && hf_blob_takes_name(blob, to));
+    hf_blob_req_begin(blob, req, HF_BLOB_CREATE, 0, cb);
+    if (!store->protocol->copies_across || strcmp(store_server(blob), store_server(source)) != 0) {
+        hf_blob_turn_answer(&store->turn, req, HF_FOREIGN);
+        return;
+    }
+    struct hf_object_op *op = copy_new(store, req, to, size, false);
+    if (op == NULL)
+        return;
+    op->is_across = true;
+    if (hf_buf_append_format(&op->from, "%s/%s%s", other->bucket, other->prefix, from))
+        hf_object_op_start(op, (struct hf_bytes){0});
+    else
+        hf_object_op_no_memory(op);
+}
+
 const struct hf_bucket_ops hf_object_store_bucket_ops = {
     .server = store_server,
     .list_folder = hf_object_store_list_folder,
     .copy = hf_object_store_copy,
+    .copy_across = store_copy_across,
     .copy_max = store_copy_max,
     .upload_max = hf_object_writer_max,
     .connections_max = store_connections_max,

@@ -50,7 +50,7 @@ enum hf_object_call {
     HF_OBJECT_PART,
     HF_OBJECT_COMPLETE,
     HF_OBJECT_ABORT,
-    HF_OBJECT_COPY,        /* within the bucket, by the server */
+    HF_OBJECT_COPY,        /* by the server */
     HF_OBJECT_SOFT_DELETE, /* how long the bucket retains deleted objects */
     HF_OBJECT_CALLS,
 };

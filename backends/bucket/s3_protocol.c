@@ -52,9 +52,11 @@ static bool s3_prepare(struct hf_object_op *op)
         op->body = hf_buf_bytes(&op->upload->form);
     } else if (op->call == HF_OBJECT_COPY) {
         hf_buf_append_u8(&op->source, '/');
-        hf_s3_encode(&op->source, store->bucket, true);
-        hf_buf_append_u8(&op->source, '/');
-        hf_s3_encode(&op->source, store->prefix, true);
+        if (!op->is_across) {
+            hf_s3_encode(&op->source, store->bucket, true);
+            hf_buf_append_u8(&op->source, '/');
+            hf_s3_encode(&op->source, store->prefix, true);
+        }
         hf_s3_encode(&op->source, (char *)op->from.data, true);
         if (!hf_buf_append_u8(&op->source, 0))
             return false;
@@ -316,5 +318,6 @@ const struct hf_object_protocol hf_object_protocol_s3 = {
     .batch_max = 1000,
     .fits_batch = hf_s3_fits_batch,
     .parse_batch = hf_s3_parse_batch,
+    .copies_across = true,
     .parts_max = 10000,
 };

@@ -76,7 +76,7 @@ void hf_s3_terms_start(struct hf_object_op *op)
     const struct hf_s3_terms *terms = op->store->state;
     bool is_copy = op->call == HF_OBJECT_COPY;
 
-    if (op->store->dialect->vocabulary == NULL ||
+    if (op->store->dialect->vocabulary == NULL || op->is_across ||
         (!is_copy && !(op->if_absent && terms->lacks_conditions))) {
         hf_object_op_try(op);
         return;

@@ -2,7 +2,7 @@
  * headers, the consent to pay for requests, and writes without conditions.
  *
  * A copy does not inherit the encryption of its source, so the source is inspected first. A copy
- * never changes an object's KMS key. */
+ * within a bucket never changes an object's KMS key. */
 #ifndef HF_BACKENDS_BUCKET_S3_TERMS_H
 #define HF_BACKENDS_BUCKET_S3_TERMS_H
 

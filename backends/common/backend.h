@@ -60,6 +60,11 @@ struct hf_bucket_ops {
      * atomically instead. */
     void (*copy)(struct hf_blob *blob, struct hf_blob_req *req, const char *from, const char *to,
                  uint64_t size, bool overwrites, hf_blob_cb cb);
+    /* Copies an object of `source`, a store of the same backend, to a new object with this store's
+     * encryption. `source` is read only within the call. HF_FOREIGN: the stores are on different
+     * servers, or the protocol has no such copy. Otherwise as `copy`. */
+    void (*copy_across)(struct hf_blob *blob, struct hf_blob_req *req, struct hf_blob *source,
+                        const char *from, const char *to, uint64_t size, hf_blob_cb cb);
     /* The size of the largest object that `copy` accepts, in bytes. */
     uint64_t (*copy_max)(const struct hf_blob *blob);
     /* The size of the largest object that a writer (store/blob.h) accepts, in bytes. */

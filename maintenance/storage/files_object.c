@@ -158,6 +158,26 @@ static enum hf_status object_create_from(struct hf_gc_files *files, const char *
     return status;
 }
 
+/* A policy can allow reading one bucket and writing the other, but not the copy. Streaming the file
+ * then works, or reports the cause for the right bucket. */
+static enum hf_status copy_across(struct hf_object_files *of, const char *name,
+                                  const struct hf_object_files *source, const char *from,
+                                  uint64_t size, struct hf_error *err)
+{
+    struct hf_object_request call = {0};
+
+    if (of->refuses_copy_across)
+        return HF_FOREIGN;
+    of->backend->bucket->copy_across(of->blob, hf_object_request_begin(of, &call), source->blob,
+                                     from, name, size, hf_object_request_cb);
+    enum hf_status status = hf_object_request_wait(of, &call, err);
+    hf_blob_req_release(&call.req);
+    if (status == HF_OK || status == HF_EXISTS)
+        return status;
+    of->refuses_copy_across = status != HF_NOT_FOUND;
+    return HF_FOREIGN;
+}
+
 static enum hf_status object_create_copy(struct hf_gc_files *files, const char *path,
                                          struct hf_gc_files *source, const char *from,
                                          uint64_t size, struct hf_error *err)
@@ -167,10 +187,14 @@ static enum hf_status object_create_copy(struct hf_gc_files *files, const char *
     char name[HF_BLOB_PATH_MAX + 1];
     struct hf_object_request call = {0};
 
-    if (strcmp(hf_files_object_uri(source), of->bucket) != 0 ||
-        size > of->backend->bucket->copy_max(of->blob) ||
-        !hf_object_files_name(of, from, from_name) || !hf_object_files_name(of, path, name))
+    if (source->ops != files->ops)
         return HF_FOREIGN;
+    const struct hf_object_files *other = HF_CONTAINER_OF(source, struct hf_object_files, files);
+    if (other->backend != of->backend || size > of->backend->bucket->copy_max(of->blob) ||
+        !hf_object_files_name(other, from, from_name) || !hf_object_files_name(of, path, name))
+        return HF_FOREIGN;
+    if (strcmp(other->bucket, of->bucket) != 0)
+        return copy_across(of, name, other, from_name, size, err);
     of->backend->bucket->copy(of->blob, hf_object_request_begin(of, &call), from_name, name, size,
                               false, hf_object_request_cb);
     enum hf_status status = hf_object_request_wait(of, &call, err);

@@ -20,6 +20,8 @@ struct hf_object_files {
     bool has_many_removals;
     bool has_written;
     bool has_removed;
+    /* The server has refused a copy from another bucket. */
+    bool refuses_copy_across;
 };
 
 /* Initially zero, and reusable after hf_object_request_wait. Release `req` after the last use. */

@@ -23,6 +23,7 @@ class Bucket:
     def __init__(self, storage: Storage) -> None:
         self._storage = storage
         self.server = Server(self._handle)
+        self.copies_across = True  # whether the source of a copy may be in another bucket
 
     def _file(self, path: str) -> str:
         """The file of /BUCKET/KEY. Any other bucket is the subdirectory with its name."""
@@ -56,6 +57,8 @@ class Bucket:
 
     def _put(self, path: str, request: Request) -> Response:
         source = request.headers.get("x-amz-copy-source")
+        if source and not self.copies_across and source.split("/")[1] != request.path.split("/")[1]:
+            return _error(403, "AccessDenied")
         data = read(self._file(urllib.parse.unquote(source))) if source else request.body
         if data is None:
             return _error(404, "NoSuchKey")

@@ -361,3 +361,39 @@ class TwoServers(MirrorScenario):
         self.storage.write(f"{self.job}/chk-7/_metadata", metadata)
         self.prepare("checkpoints", "mirror", self.uri(self.cp1), "s3://bkt/mirror", "--to-config", config)
         self.check([*map(read, self.on_second_server("merged"))] == [data[100:150 + (2 << 20)]], "the range differs")
+
+
+class TwoBuckets(MirrorScenario):
+    """One server. The bucket `second` is the subdirectory with that name."""
+
+    def mirror(self):
+        """Returns whether each state file was copied by the server."""
+        self.reset(in_bucket=True)
+        self.complete(1, self.shared())
+        requests = []
+        self.sandbox.bucket.server.after_request = requests.append
+        self.prepare("checkpoints", "mirror", self.uri(self.cp1), "s3://second/mirror")
+        self.to = f"{self.storage.root}/second/mirror"
+        originals, copies = self.storage.snapshot(self.job), self.storage.snapshot(self.to)
+        self.check(sorted(data for path, data in copies.items() if "/files/" in path) == sorted(data for path, data in originals.items() if "_metadata" not in path),
+                   "the copies differ")
+        return [not any(each.method == "GET" and each.path.endswith(os.path.basename(path)) for each in requests) for path in copies if "/files/" in path]
+
+    def test_the_server_copies_between_its_buckets(self):
+        self.check(self.mirror() == [True, True], "a file passed through the host")
+
+    def test_files_are_streamed_if_the_server_refuses_a_copy_between_buckets(self):
+        self.sandbox.bucket.copies_across = False
+        self.addCleanup(setattr, self.sandbox.bucket, "copies_across", True)
+        self.check(self.mirror() == [False, False], "the server copied a file")
+
+
+class OpenFiles(MirrorScenario):
+    def test_a_short_merged_file_is_not_checked_on_hdfs_only(self):
+        for options, verdict in ({"in_hdfs": True}, "not checked"), ({"in_bucket": True}, "not restorable"):
+            self.sandbox.reset(**options)
+            merged, changelog = f"{self.job}/taskowned/job_{JOB_A}_tm_1/merged", self.state_file(f"{self.job}/dstl")
+            self.storage.write(merged, os.urandom(120))
+            self.storage.write(f"{self.job}/chk-7/_metadata", merged_metadata([(Path(merged), 0, 100), (Path(merged), 100, 50)], (Path(changelog), len(read(changelog))), self.uri))
+            output = self.sandbox.run(["checkpoints", "verify", self.uri(f"{self.job}/chk-7")]).output
+            self.check(verdict in output and "120" in output, output)
