@@ -8,7 +8,7 @@ import re
 import uuid
 
 from tests.deletion import flink_format
-from tests.deletion.generator.world import Cluster, Job, PendingCheckpoint, Quarantine, World, complete_checkpoints, pick
+from tests.deletion.generator.world import Cluster, Job, PendingCheckpoint, Quarantine, World, complete_checkpoints, job_directory, pick
 from tests.deletion.ha_store import GRAPH, FlinkHaStore, Pointer
 from tests.deletion.mirror_format import is_point
 from tests.deletion.storage import read
@@ -163,6 +163,9 @@ def submit(world: World, rng: random.Random, below: str = "") -> None:
         job.counter = number + 1
         _register(world, rng, cluster, job, Pointer(number, uri, mode == "CLAIM", is_legacy=mode == "LEGACY"), 0)
         job.shared = _shared_files(world, uri) if mode != "NO_CLAIM" else []
+        if source not in world.known_to_daemon and job_directory(source):
+            world.unrecorded_claims |= {(world.storage.path_of(job.directory), each) for each in job.shared
+                                        if job_directory(world.storage.path_of(each)) not in ("", job_directory(source))}
         if mode == "LEGACY":
             cluster.legacy_files.update(world.references(source))
     for _ in range(rng.choice([0, 1, 2, 2])):
@@ -202,7 +205,7 @@ def take_checkpoint(world: World, rng: random.Random, cluster: Cluster, job: Job
     world.written_by_flink[path] = job.id
     if until == METADATA_WRITTEN or (subsumed := _register(world, rng, cluster, job, pointer, pending.started)) is None:
         return
-    if cluster.session and not cluster.was_imported:
+    if cluster.session and not cluster.was_imported and not any((os.path.dirname(path), uri) in world.unrecorded_claims for uri in shared):
         world.known_to_daemon.add(path)
     job.shared = shared
     if job.late_directory and not job.late:

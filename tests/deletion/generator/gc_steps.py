@@ -286,7 +286,7 @@ def _end_all_jobs(world: World) -> None:
             store.drop(cluster.name)
         cluster.store = world.daemon
         jobs = list(world.daemon.jobs(cluster.name))
-        if cluster.was_imported:  # an interrupted import can have stored only the checkpoint counter, which keeps the job's JARs
+        if cluster.was_imported or cluster.has_interrupted_import:  # an import can have stored only the checkpoint counter, which keeps the job's JARs
             jobs += [each["id"] for each in world.daemon.get_stored(cluster_path(cluster.name) + "/jobs").get("jobs", [])
                      if each["state"] == "no graph" and each["id"] not in jobs]
         if jobs and flink_steps.start_jobmanager(world, cluster) and cluster.session:

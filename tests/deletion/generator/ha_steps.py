@@ -105,6 +105,7 @@ def migrate(world: World, rng: random.Random) -> None:
     world.imported_files |= outcome.change.added - outcome.change.removed.keys()
     world.known_to_daemon -= {os.path.dirname(path) for path in outcome.change.replaced}  # the daemon has no record of the rewritten paths
     cluster.was_imported |= bool(outcome.change)
+    cluster.has_interrupted_import |= outcome.result.fault_hit or outcome.was_repeated
     arrived, left = has_arrived(), bool(source.jobs(cluster.name))
     if outcome.succeeded_undisturbed and (not arrived or move and left):
         world.fail(f"EXIT 0, NOT DONE: {actor.name}", "the source still has jobs" if arrived else "the target differs from the source")

@@ -62,6 +62,7 @@ class Cluster:
     is_running: bool = False
     is_deleted: bool = False
     was_imported: bool = False
+    has_interrupted_import: bool = False
     starts: int = 0
     owner: int = 0
     session: Session | None = None
@@ -134,6 +135,7 @@ class World:
         self.pins: set[str] = set()
         self.written_by_flink: dict[str, str] = {}  # checkpoints, as opposed to copies, with the ID of their job
         self.known_to_daemon: set[str] = set()  # checkpoints of jobs whose restore the daemon has recorded
+        self.unrecorded_claims: set[tuple[str, str]] = set()  # (job directory, file): inherited from a claim that the daemon has not seen
         self.imported_files: set[str] = set()
         self.intact_when_deleted: set[str] = set()  # by checkpoints delete or a retention
         self.swept_with_changelog: set[str] = set()  # checkpoint directories
