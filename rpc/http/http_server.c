@@ -53,6 +53,8 @@ enum {
     TAKEOVER_STEPS = 3,
     /* With more waiting handshakes, the server is behind. */
     SHAKES_BEHIND = 32,
+    /* A hello waits for its turn for so many times timeout.header. Its client would only repeat it. */
+    HELLO_WAIT_FACTOR = 3,
 };
 
 static void lobby_refill(struct hf_http_server *server);
@@ -1222,8 +1224,10 @@ static bool shake_step(struct hf_http_server *server)
         conn_close(conn, HF_HTTP_PEER_CLOSED);
         return true;
     }
-    if (!conn->shaken)
+    if (!conn->shaken) {
         hf_http_peer_charge_costly(conn);
+        conn_deadline(conn, server->options.config->header_timeout);
+    }
     conn->shaken = true;
     conn->lobby_since_ms = now_ms(server);
     struct hf_buf sealed = conn->sealed;
@@ -1261,6 +1265,8 @@ static void conn_shakes(struct hf_http_conn *conn, const char *data, size_t size
         conn_close(conn, HF_HTTP_SERVER_CLOSED);
         return;
     }
+    if (!conn->shaken && !conn->in_line)
+        conn_deadline(conn, HELLO_WAIT_FACTOR * conn->server->options.config->header_timeout);
     if (conn->shaken || conn->sealed.size >= SHAKE_SIZE)
         conn_read_stop(conn);
     hf_handshakes_add(conn);

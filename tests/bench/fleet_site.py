@@ -264,8 +264,8 @@ class Site:
         self._cleanup.callback(started.stop)
         for done in range(0, count, share):
             given: dict[str, object] = {**options, "first": first + done, "count": min(share, count - done), "starting": max(1, STARTING[mode] * share // max(share, count))}
-            started.processes.append(subprocess.Popen([programs.fleet_clients(), *(f"-{name}={value}" for name, value in given.items())],
-                                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={"GOGC": "400", "GOMAXPROCS": "1"}))
+            started.processes.append(subprocess.Popen(["chrt", "--idle", "0", programs.fleet_clients(), *(f"-{name}={value}" for name, value in given.items())],
+                                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={"GOGC": "400", "GOMAXPROCS": "1", "PATH": os.environ["PATH"]}))
         return started
 
     def store(self, first: int, count: int) -> None:

@@ -59,8 +59,8 @@ func deferPort(_, _ string, socket syscall.RawConn) error {
 }
 
 // dial does not verify the certificate: that would cost the benchmark's machine CPU time, and the daemon none.
-func (d dialer) dial(endpoint string, deadline time.Time, protocols ...string) (net.Conn, error) {
-	conn, err := (&net.Dialer{LocalAddr: d.from, Deadline: deadline, KeepAlive: -1, Control: deferPort}).Dial("tcp", endpoint)
+func (d dialer) dial(endpoint string, connected, deadline time.Time, protocols ...string) (net.Conn, error) {
+	conn, err := (&net.Dialer{LocalAddr: d.from, Deadline: connected, KeepAlive: -1, Control: deferPort}).Dial("tcp", endpoint)
 	if err != nil || !*secure {
 		return conn, err
 	}
@@ -86,6 +86,8 @@ func shorter(a, b time.Duration) time.Duration {
 	}
 	return b
 }
+
+func longer(a, b time.Duration) time.Duration { return a + b - shorter(a, b) }
 
 // checkpointForever spreads the clusters' checkpoints over the interval. `commit` is timed.
 func checkpointForever(prepare, commit func(number int) bool) {

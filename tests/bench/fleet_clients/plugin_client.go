@@ -3,25 +3,30 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
-// The timing of flink/common/src/main/java/io/holdfast/flink/Client.java and Connections.java.
+// The timing of flink/common/src/main/java/io/holdfast/flink/Client.java, Connections.java and Takeover.java.
 const (
-	connectTimeout = 4 * time.Second
-	requestTimeout = 5 * time.Second
-	lookAfter      = time.Second
-	lookTimeout    = 500 * time.Millisecond
-	lookShared     = 400 * time.Millisecond
-	sparedMax      = 8 * time.Second
-	idleTimeout    = 30 * time.Second
-	streamSilence  = 8 * time.Second
+	connectTimeout         = 4 * time.Second
+	requestTimeout         = 5 * time.Second
+	lookAfter              = time.Second
+	lookTimeout            = 500 * time.Millisecond
+	lookShared             = 400 * time.Millisecond
+	lookAfterTakeover      = 5 * time.Second
+	handshakeAfterTakeover = 20 * time.Second
+	takeoverRecent         = 30 * time.Second
+	sparedMax              = 8 * time.Second
+	idleTimeout            = 30 * time.Second
+	streamSilence          = 8 * time.Second
 )
 
 // A client is the connection pool and the retry policy of one process with the plugin.
@@ -32,7 +37,11 @@ type client struct {
 	current string
 	next    int
 	idle    []*connection
-	lookAt  time.Time
+	looked  time.Time
+	leader  string
+	calls   int
+	news    *sync.Cond
+	lost    time.Time
 	spared  map[string]spared
 }
 
@@ -62,7 +71,9 @@ func (r request) protocols() []string {
 }
 
 func newClient(c cluster) *client {
-	return &client{cluster: c, dialer: c.dialer(), current: endpoints[0], spared: map[string]spared{}}
+	made := &client{cluster: c, dialer: c.dialer(), current: endpoints[0], spared: map[string]spared{}}
+	made.news = sync.NewCond(made)
+	return made
 }
 
 func (c *client) endpoint() string {
@@ -127,29 +138,72 @@ func (c *client) send(conn *connection, r request, deadline time.Time) *http.Res
 	return response
 }
 
-// beginAt returns the head of the response. A kept connection that the daemon has closed is replaced.
-func (c *client) beginAt(endpoint string, r request, deadline time.Time) (*connection, *http.Response) {
+// beginAt returns the head of the response. A kept connection that the daemon has closed is replaced. A handshake may take `handshake`.
+func (c *client) beginAt(endpoint string, r request, deadline time.Time, handshake time.Duration) (*connection, *http.Response) {
 	if conn := c.take(endpoint); conn != nil {
 		if response := c.send(conn, r, deadline); response != nil {
 			return conn, response
 		}
 	}
-	if opened, err := c.dial(endpoint, time.Now().Add(shorter(time.Until(deadline), connectTimeout)), r.protocols()...); err == nil {
+	start, connected := time.Now(), shorter(time.Until(deadline), connectTimeout)
+	secured := start.Add(longer(connected, handshake))
+	opened, err := c.dial(endpoint, start.Add(connected), secured, r.protocols()...)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		c.ruleOut(endpoint)
+	}
+	if err == nil {
 		conn := &connection{Conn: opened, endpoint: endpoint, in: bufio.NewReaderSize(opened, 512)}
-		if response := c.send(conn, r, deadline); response != nil {
+		if response := c.send(conn, r, deadline.Add(shorter(longer(0, secured.Sub(deadline)), time.Since(start)))); response != nil {
 			return conn, response
 		}
 	}
 	return nil, nil
 }
 
+func (c *client) ruleOut(endpoint string) {
+	c.Lock()
+	defer c.Unlock()
+	if endpoint == c.leader {
+		c.leader, c.lost, c.looked = "", time.Now(), time.Now()
+	}
+}
+
+func (c *client) answered(endpoint string) {
+	c.Lock()
+	defer c.Unlock()
+	c.leader = endpoint
+	c.news.Broadcast()
+}
+
+func (c *client) isAfterTakeover() bool {
+	c.Lock()
+	defer c.Unlock()
+	return time.Since(c.lost) < takeoverRecent
+}
+
+func (c *client) countCall(change int) {
+	c.Lock()
+	defer c.Unlock()
+	c.calls += change
+	c.news.Broadcast()
+}
+
+// awaitSearch lets a call find the new leader first.
+func (c *client) awaitSearch() {
+	c.Lock()
+	defer c.Unlock()
+	for c.leader == "" && c.calls > 0 && time.Since(c.lost) < takeoverRecent {
+		c.news.Wait()
+	}
+}
+
 func (c *client) isLookDue() bool {
 	c.Lock()
 	defer c.Unlock()
-	if time.Now().Before(c.lookAt) {
+	if time.Since(c.looked) < lookShared || time.Since(c.lost) < takeoverRecent && time.Since(c.looked) < lookAfterTakeover {
 		return false
 	}
-	c.lookAt = time.Now().Add(lookShared)
+	c.looked = time.Now()
 	return true
 }
 
@@ -162,7 +216,7 @@ func (c *client) look(endpoint string) {
 		return
 	}
 	deadline, after := time.Now().Add(lookTimeout/time.Duration(len(endpoints))), spared{}
-	if conn, response := c.beginAt(endpoint, request{method: "GET", path: "/readyz"}, deadline); conn != nil {
+	if conn, response := c.beginAt(endpoint, request{method: "GET", path: "/readyz"}, deadline, 0); conn != nil {
 		c.drain(conn, response)
 	} else if time.Now().After(deadline) {
 		if after.pause = shorter(3*before.pause, sparedMax); after.pause == 0 {
@@ -194,14 +248,23 @@ func (c *client) lookAbout(silent string, answered chan bool) {
 }
 
 // begin makes one attempt at a path below the cluster.
-func (c *client) begin(r request, deadline time.Time) (*connection, *http.Response) {
+func (c *client) begin(r request, left time.Duration) (*connection, *http.Response) {
 	endpoint, answered := c.endpoint(), make(chan bool)
 	defer close(answered)
 	defer time.AfterFunc(lookAfter, func() { c.lookAbout(endpoint, answered) }).Stop()
 	r.path = "/v1/clusters/" + c.namespace() + "/" + c.name() + r.path
-	conn, response := c.beginAt(endpoint, r, deadline)
-	if conn == nil {
+	handshake := time.Duration(0)
+	if *secure && c.isAfterTakeover() {
+		handshake = shorter(left, handshakeAfterTakeover)
+	}
+	conn, response := c.beginAt(endpoint, r, time.Now().Add(shorter(left, requestTimeout)), handshake)
+	switch {
+	case conn == nil:
 		c.leave(endpoint, nil)
+	case response.StatusCode == 421:
+		c.ruleOut(endpoint)
+	default:
+		c.answered(endpoint)
 	}
 	return conn, response
 }
@@ -235,8 +298,10 @@ func (c *client) call(r request, timeout time.Duration) int {
 	if r.body != "" && !strings.Contains(r.headers, "Content-Type") {
 		r.headers += "Content-Type: application/json\r\n"
 	}
+	c.countCall(1)
+	defer c.countCall(-1)
 	for end, pause := time.Now().Add(timeout), 20*time.Millisecond; ; pause = shorter(2*pause, 500*time.Millisecond) {
-		if conn, response := c.begin(r, time.Now().Add(shorter(time.Until(end), requestTimeout))); conn != nil {
+		if conn, response := c.begin(r, time.Until(end)); conn != nil {
 			if code := c.finish(conn, response); code != 0 {
 				return code
 			}
@@ -268,8 +333,9 @@ var (
 // follow reads an event stream and reconnects, until `take` returns false or the session has ended.
 func (c *client) follow(path, kind string, pauses backoff, take func(event) bool) {
 	for pause := pauses.first; ; pause = shorter(2*pause, pauses.longest) {
+		c.awaitSearch()
 		sent := time.Now()
-		conn, response := c.begin(request{method: "GET", path: path}, sent.Add(requestTimeout))
+		conn, response := c.begin(request{method: "GET", path: path}, time.Hour)
 		switch {
 		case conn != nil && response.StatusCode == 200:
 			if pause = pauses.first; !readEvents(conn, response, kind, sent, take) {

@@ -114,7 +114,7 @@ func (s *session) run() {
 
 func (s *session) connect(endpoint string) (net.Conn, *bufio.Reader, record) {
 	deadline := time.Now().Add(s.timeout / time.Duration(len(endpoints)))
-	conn, err := s.dial(endpoint, deadline)
+	conn, err := s.dial(endpoint, deadline, deadline)
 	if err != nil {
 		return nil, nil, nil
 	}

@@ -7,6 +7,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -26,8 +27,8 @@ import java.util.stream.Collectors;
  * <p>Only a response that {@link Responses} recognises counts as the daemon's. After any other, the outcome is unknown and
  * the next endpoint is tried.
  *
- * <p>A replica that sleeps accepts connections and says nothing. So whoever waits for longer than a moment looks about:
- * when another endpoint says that it leads, the call goes there.
+ * <p>A frozen replica accepts connections and never responds. A thread that waits therefore searches the other endpoints for the
+ * leader. After a {@link Takeover}, a silent replica is probably busy, so searches are rare and a handshake may take longer.
  */
 final class Client {
     static final ObjectMapper JSON = new ObjectMapper();
@@ -38,6 +39,8 @@ final class Client {
     private static final Duration LOOK_TIME = Duration.ofMillis(500);
     /** All waiting threads share one search for so long: each search can cost a replica a TLS handshake. */
     private static final long LOOK_SHARED_NANOS = Duration.ofMillis(400).toNanos();
+    private static final long LOOK_SHARED_AFTER_TAKEOVER_NANOS = Duration.ofSeconds(5).toNanos();
+    private static final long HANDSHAKE_AFTER_TAKEOVER_NANOS = Duration.ofSeconds(20).toNanos();
     private static final long SPARED_MAX_NANOS = Duration.ofSeconds(8).toNanos();
     private static final long WARN_PERIOD_NANOS = Duration.ofSeconds(30).toNanos();
 
@@ -45,6 +48,7 @@ final class Client {
     private final Duration requestTimeout;
     private final Security security;
     private final Connections connections;
+    private final Takeover takeover = new Takeover();
     private final AtomicLong warnedNanos = new AtomicLong(System.nanoTime() - WARN_PERIOD_NANOS);
     private final AtomicLong lookedNanos = new AtomicLong(System.nanoTime() - LOOK_SHARED_NANOS);
     /** The leader that the latest search found, or null. */
@@ -142,6 +146,22 @@ final class Client {
         }
     }
 
+    private void ruleOut(Endpoint endpoint) {
+        if (endpoint.equals(found)) {
+            found = null;
+        }
+        if (takeover.ruleOut(endpoint)) {
+            lookedNanos.set(System.nanoTime());
+        }
+    }
+
+    private void failed(Endpoint endpoint, IOException failure) {
+        if (failure instanceof ConnectException) {
+            ruleOut(endpoint);
+        }
+        rotate(endpoint);
+    }
+
     /** The replica that another one names. */
     private void follow(Endpoint endpoint, JsonNode error) {
         try {
@@ -176,6 +196,11 @@ final class Client {
             warn(call.foreign);
             rotate(endpoint);
             return new Failure("UNAVAILABLE", call.foreign, false, null);
+        }
+        if (status.equals("NOT_LEADER")) {
+            ruleOut(endpoint);
+        } else {
+            takeover.answered(endpoint);
         }
         if (status.equals(Responses.OK)) {
             return null;
@@ -214,21 +239,36 @@ final class Client {
 
     /** The same with a deadline that can move, by {@link System#nanoTime}. */
     Http.Answer call(Call call, LongSupplier deadline) throws HoldfastException {
+        takeover.callBegins();
+        try {
+            return retry(call, deadline);
+        } finally {
+            takeover.callEnds();
+        }
+    }
+
+    /** One attempt, which ends within `leftNanos`. */
+    private Connections.Begun begin(Endpoint endpoint, Call call, long leftNanos) throws IOException {
+        long handshake = takeover.isRecent() ? Math.min(leftNanos, HANDSHAKE_AFTER_TAKEOVER_NANOS) : 0;
+        long deadline = System.nanoTime() + Math.min(leftNanos, requestTimeout.toNanos());
+        return connections.begin(endpoint, call, deadline, handshake, () -> lookAbout(endpoint));
+    }
+
+    private Http.Answer retry(Call call, LongSupplier deadline) throws HoldfastException {
         for (Backoff pause = new Backoff(20, 500); ; pause.sleep()) {
             Endpoint endpoint = current;
             Failure failure;
             security.refresh(false);
             try {
                 long left = Math.max(SHORTEST.toNanos(), deadline.getAsLong() - System.nanoTime());
-                long limit = System.nanoTime() + Math.min(left, requestTimeout.toNanos());
-                Http.Answer answer = connections.exchange(endpoint, call, limit, () -> lookAbout(endpoint));
+                Http.Answer answer = connections.finish(begin(endpoint, call, left), call);
                 failure = judge(call, endpoint, answer);
                 if (failure == null) {
                     return answer;
                 }
             } catch (IOException e) {
                 failure = new Failure("UNAVAILABLE", describe(call, endpoint, "UNAVAILABLE", e.toString()), false, e);
-                rotate(endpoint);
+                failed(endpoint, e);
             }
             if (!failure.isFinal && Thread.currentThread().isInterrupted()) {
                 failure = new Failure("UNKNOWN", "interrupted: " + call.method + " " + call.path, true, failure.cause);
@@ -252,13 +292,15 @@ final class Client {
     private void lookAbout(Endpoint silent) throws IOException {
         long now = System.nanoTime();
         long last = lookedNanos.get();
-        if (now - last >= LOOK_SHARED_NANOS && lookedNanos.compareAndSet(last, now)) {
+        long shared = takeover.isRecent() ? LOOK_SHARED_AFTER_TAKEOVER_NANOS : LOOK_SHARED_NANOS;
+        if (now - last >= shared && lookedNanos.compareAndSet(last, now)) {
             found = null;
             found = leaderBeside(silent);
         }
         Endpoint leader = found;
         if (leader != null && !leader.equals(silent)) {
             current = leader;
+            ruleOut(silent);
             throw new SocketTimeoutException("no response from " + silent + ", and " + leader + " is the leader");
         }
     }
@@ -307,13 +349,14 @@ final class Client {
 
     /** An endless answer. One try at one endpoint, which succeeds when the first event has arrived within the request timeout. */
     EventStream stream(String path) throws IOException {
+        takeover.awaitSearch();
         Endpoint endpoint = current;
         Call call = new Call("GET", path);
         Connections.Begun begun = null;
         Failure failure;
         security.refresh(false);
         try {
-            begun = connections.begin(endpoint, call, System.nanoTime() + requestTimeout.toNanos(), () -> lookAbout(endpoint));
+            begun = begin(endpoint, call, Long.MAX_VALUE);
             if (begun.head.code == 200) {
                 EventStream events = new EventStream(begun);
                 failure = judge(call, endpoint, begun.head);
@@ -327,7 +370,7 @@ final class Client {
                 failure = judge(call, endpoint, connections.finish(refused, call));
             }
         } catch (IOException e) {
-            rotate(endpoint);
+            failed(endpoint, e);
             throw e;
         } finally {
             if (begun != null) {

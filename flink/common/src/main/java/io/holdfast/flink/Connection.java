@@ -55,8 +55,8 @@ final class Connection implements Closeable {
         this.in = in;
     }
 
-    /** With the handshake. `context` null: the JDK's own. `purpose`: see {@link Client.Call#purpose}. */
-    static Connection open(Endpoint to, SSLContext context, String purpose, long deadline, Wire.Patience patience)
+    /** Connects by `deadline`, and ends the handshake by `secured`. `context` null: the JDK's own. `purpose`: see {@link Client.Call#purpose}. */
+    static Connection open(Endpoint to, SSLContext context, String purpose, long deadline, long secured, Wire.Patience patience)
             throws IOException {
         InetSocketAddress proxy = proxy(to);
         InetAddress[] addresses = resolve(proxy == null ? to.host : proxy.getHostString(), deadline);
@@ -69,7 +69,7 @@ final class Connection implements Closeable {
                 wire.limit(System.nanoTime() + share, patience);
                 wire.connect(new InetSocketAddress(addresses[i], proxy == null ? to.port : proxy.getPort()));
                 isReached = true;
-                wire.limit(deadline, patience);
+                wire.limit(secured, patience);
                 if (!to.tls) {
                     return new Connection(to, context, proxy != null, wire, wire.getOutputStream(), new Http.Input(wire.getInputStream()));
                 }

@@ -38,7 +38,7 @@ final class Connections implements Closeable {
     }
 
     Http.Answer exchange(Endpoint to, Client.Call call, long deadline, Wire.Patience patience) throws IOException {
-        return finish(begin(to, call, deadline, patience), call);
+        return finish(begin(to, call, deadline, 0, patience), call);
     }
 
     /** Reads the body, and keeps or closes the connection. */
@@ -57,8 +57,11 @@ final class Connections implements Closeable {
         }
     }
 
-    /** Sends a request and waits for the head of its answer. */
-    Begun begin(Endpoint to, Client.Call call, long deadline, Wire.Patience patience) throws IOException {
+    /**
+     * Sends a request and waits for the head of its answer. If a TLS handshake is needed, it may take `handshakeNanos` even beyond
+     * the deadline, which then moves by the time that it took, within that limit.
+     */
+    Begun begin(Endpoint to, Client.Call call, long deadline, long handshakeNanos, Wire.Patience patience) throws IOException {
         if (Thread.currentThread().isInterrupted()) {
             throw new InterruptedIOException("interrupted before anything was sent");
         }
@@ -79,9 +82,12 @@ final class Connections implements Closeable {
                 /* The other side closed it at this very moment, as it may with any connection that is idle. */
             }
         }
-        long connected = Math.min(deadline - System.nanoTime(), to.tls ? 2 * CONNECT_NANOS : CONNECT_NANOS);
-        Connection opened = Connection.open(to, security.context(), call.purpose(), System.nanoTime() + connected, patience);
-        return on(opened, call, deadline, patience);
+        long start = System.nanoTime();
+        long connected = Math.min(deadline - start, to.tls ? 2 * CONNECT_NANOS : CONNECT_NANOS);
+        long secured = to.tls ? Math.max(connected, handshakeNanos) : connected;
+        Connection opened = Connection.open(to, security.context(), call.purpose(), start + connected, start + secured, patience);
+        long spare = Math.max(0, start + secured - deadline);
+        return on(opened, call, deadline + Math.min(spare, System.nanoTime() - start), patience);
     }
 
     private Begun on(Connection connection, Client.Call call, long deadline, Wire.Patience patience) throws IOException {

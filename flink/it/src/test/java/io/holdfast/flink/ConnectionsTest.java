@@ -124,6 +124,61 @@ class ConnectionsTest {
         return "HTTP/1.1 " + (status.equals("TOO_LARGE") ? 413 : 409) + " Refused\r\nContent-Length: " + body.length() + "\r\n\r\n" + body;
     }
 
+    /** A client whose leader has answered once and then exited. Its other endpoints are the script's. */
+    private Client bereaved(String... others) throws Exception {
+        try (ServerSocket leader = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+            List<String> endpoints = new ArrayList<>(List.of(others));
+            endpoints.add(0, "http://127.0.0.1:" + leader.getLocalPort());
+            Client made = new Client(endpoints, Duration.ofSeconds(3), new Security(new Configuration()));
+            run(() -> {
+                try (Socket socket = leader.accept()) {
+                    request(-1, socket);
+                    say(socket, OK.replace("\r\n\r\n", "\r\nConnection: close\r\n\r\n"));
+                } catch (IOException e) {
+                    /* the call below fails */
+                }
+            });
+            post(made, LONG);
+            requests.clear();
+            return made;
+        }
+    }
+
+    @Test
+    void slow_handshake_is_not_repeated_after_a_takeover() throws Exception {
+        serve((number, socket) -> {});
+        client = bereaved("https://127.0.0.1:" + server.getLocalPort());
+        assertThrows(HoldfastException.class, () -> post(client, Duration.ofSeconds(4).plusMillis(500)));
+        assertEquals(1, accepted.size());
+    }
+
+    @Test
+    void other_replicas_are_not_polled_after_a_takeover() throws Exception {
+        serve((number, socket) -> request(number, socket));
+        client = bereaved("http://127.0.0.1:" + server.getLocalPort(), "http://localhost:" + server.getLocalPort());
+        assertThrows(HoldfastException.class, () -> post(client, Duration.ofMillis(2500)));
+        assertEquals(List.of("0: POST /x HTTP/1.1"), requests);
+    }
+
+    @Test
+    void stream_waits_while_a_call_searches_for_the_new_leader() throws Exception {
+        CompletableFuture<Void> asked = new CompletableFuture<>();
+        serve((number, socket) -> {
+            while (request(number, socket) != null) {
+                if (asked.complete(null)) {
+                    Thread.sleep(1000);
+                    requests.add("response");
+                }
+                say(socket, refusal("FENCED"));
+            }
+        });
+        client = bereaved("http://127.0.0.1:" + server.getLocalPort());
+        run(() -> assertThrows(HoldfastException.class, () -> post(client, LONG)));
+        asked.get();
+        assertThrows(HoldfastException.class, () -> client.stream("/events"));
+        assertEquals(List.of("0: POST /x HTTP/1.1", "response", "0: GET /events HTTP/1.1"), requests);
+    }
+
     @Test
     void connection_is_used_again() throws Exception {
         serve(this::answerAll);
