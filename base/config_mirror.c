@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+enum { KEEP_DEFAULT = 3 };
+
 enum hf_status hf_config_mirror_check(const struct hf_config *config, struct hf_error *err)
 {
     const char *target = config->mirror_target;
@@ -12,7 +14,8 @@ enum hf_status hf_config_mirror_check(const struct hf_config *config, struct hf_
     if (target[0] == '\0')
         return config->mirror_target_config[0] != '\0' ||
                        strcmp(config->mirror_clusters, "*") != 0 || config->mirror_keep_every > 0 ||
-                       config->mirror_keep_for > 0 || config->mirror_bandwidth > 0
+                       config->mirror_keep_for > 0 || config->mirror_bandwidth > 0 ||
+                       config->mirror_keep != KEEP_DEFAULT
                    ? hf_error_set(err, HF_INVALID, "the mirror.* settings need mirror.target")
                    : HF_OK;
     if ((!hf_uri_is_remote(target) && hf_uri_local_path(target) == NULL) ||

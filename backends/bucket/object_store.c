@@ -250,6 +250,10 @@ static enum hf_status store_take_names(struct hf_object_store *store,
     const char *name = options->dialect->name;
     const char *prefix = options->prefix != NULL ? options->prefix : "";
 
+    if (strchr(options->bucket, '@') != NULL)
+        return hf_error_set(err, HF_INVALID,
+                            "a bucket's URI cannot contain credentials; use the %s.* settings",
+                            name);
     if (!text_is_of(options->bucket, SMALL_AND_DIGITS LARGE ".-_", 3, BUCKET_MAX))
         return hf_error_set(err, HF_INVALID, "store: '%.100s' is not a valid bucket name",
                             options->bucket);

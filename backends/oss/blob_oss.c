@@ -87,8 +87,8 @@ static bool oss_is_taken(int code, const char *said)
 
 /* Codes of OSS first, since they say more than the HTTP codes at the end. */
 static const struct hf_object_advice oss_advice[] = {
-    {"NoSuchBucket", 0, "; check the bucket in 'store', and oss.endpoint"},
-    {"InvalidBucketName", 0, "; check the bucket in 'store'"},
+    {"NoSuchBucket", 0, "; check the bucket's name in the URI, and oss.endpoint"},
+    {"InvalidBucketName", 0, "; check the bucket's name in the URI"},
     {"InvalidAccessKeyId", 0, CHECK_KEYS},
     {"SecurityTokenExpired", 0, CHECK_TOKEN},
     {"InvalidSecurityToken", 0, CHECK_TOKEN},

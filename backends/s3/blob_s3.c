@@ -67,8 +67,8 @@ static bool s3_is_taken(int code, const char *said)
 /* S3's error codes first, since they say more than the HTTP codes at the end. MinIO has one of its
  * own (XAdminUserNotFound). */
 static const struct hf_object_advice s3_advice[] = {
-    {"NoSuchBucket", 0, "; check the bucket in 'store'"},
-    {"InvalidBucketName", 0, "; check the bucket in 'store'"},
+    {"NoSuchBucket", 0, "; check the bucket's name in the URI"},
+    {"InvalidBucketName", 0, "; check the bucket's name in the URI"},
     {"InvalidAccessKeyId", 0, "; check s3.access-key, or the source selected by s3.credentials"},
     {"XAdminUserNotFound", 0, "; check s3.access-key, or the source selected by s3.credentials"},
     {"SignatureDoesNotMatch", 0, "; check s3.secret-key and s3.region"},

@@ -34,6 +34,7 @@ struct catalogue {
     json_t *list;
     bool look;
     size_t unchecked;
+    size_t mirrored;
 };
 
 static bool has_job(const struct owner *owner, const char *job)
@@ -136,7 +137,9 @@ static enum hf_status directory_task(void *arg, size_t index, struct hf_error *e
     struct catalogue *cat = arg;
 
     (void)err;
-    if (is_listed(cat, cat->survey->directories[index]))
+    if (cat->survey->directories[index]->kind == HF_SURVEY_MIRROR)
+        cat->mirrored++;
+    else if (is_listed(cat, cat->survey->directories[index]))
         add_directory(cat, cat->survey->directories[index]);
     return HF_OK;
 }
@@ -216,6 +219,11 @@ static int list_folder(struct hf_cli *cli, const char *uri, const struct owner *
     if (status == HF_OK)
         status = hf_concurrent_each_limited(cat.survey->count, HF_VERIFY_CONCURRENT_MAX,
                                             directory_task, &cat, &err);
+    if (cat.mirrored > 0)
+        hf_cli_warn(
+            "the mirrors of %zu job(s) are not listed; use `holdfast checkpoints "
+            "restore-advice --all --folder %.300s`",
+            cat.mirrored, uri);
     int code = status == HF_OK ? tell_list(cli, uri, cat.list) : hf_cli_end(status, &err);
     if (code == 0 && cat.unchecked > 0)
         code = hf_cli_refuse(

@@ -103,7 +103,12 @@ static enum hf_status mirror_job(struct mirroring *m, size_t index, json_t *entr
     if (status == HF_OK && work->cleanup.status != HF_OK)
         status = hf_error_set(&err, HF_UNAVAILABLE, "the mirror of %.150s was not cleaned up: %s",
                               job.directory, work->cleanup.text);
+    if (status == HF_OK && work->doubt.status == HF_UNAVAILABLE)
+        status = hf_error_set(&err, HF_UNAVAILABLE, "%s", work->doubt.text);
     report_problem(&err, &mirrored->reported);
+    if (work->doubt.status == HF_CONFLICT && work->has_published && !mirrored->has_doubted)
+        hf_cli_warn("%s", work->doubt.text);
+    mirrored->has_doubted |= work->doubt.status == HF_CONFLICT && work->has_published;
     if (m->cli->opt.follow && !work->has_published &&
         work->points_deleted + work->files_deleted == 0)
         return status;
@@ -170,6 +175,8 @@ static enum hf_status take_limits(const struct hf_cli *cli, struct hf_copy_rate 
             err, HF_INVALID,
             "--bandwidth '%.50s' is not a size per second of at least 1KiB, such as 50MiB",
             bandwidth);
+    if (cli->opt.cluster_id != NULL && cli->opt.cluster_id[0] == '\0')
+        return hf_error_set(err, HF_INVALID, "--cluster-id is empty");
     if (hf_cli_number_or(cli->opt.interval, INTERVAL_MS_MIN) < INTERVAL_MS_MIN)
         return hf_error_set(err, HF_INVALID, "--interval must be at least %dms", INTERVAL_MS_MIN);
     return HF_OK;
@@ -254,6 +261,8 @@ const struct hf_cli_command hf_command_checkpoints_mirror = {
                   "Copy once, and keep an hourly restore point for a day"}},
     .exits = {{4, "FROM has no checkpoint, or a job deleted each checkpoint before it was copied"},
               {5, "another process kept interfering"},
-              {8, "a storage failed, or the mirror was not cleaned up"},
+              {8,
+               "a storage failed, the mirror was not cleaned up, or a checkpoint is dated in the "
+               "future"},
               {10, "a job's newest checkpoint is not restorable"}},
 };

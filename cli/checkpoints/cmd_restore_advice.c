@@ -23,6 +23,8 @@ struct advice {
     char folder[HF_GC_FILES_PATH_MAX];
     struct hf_restore_peers peers;
     json_t *jobs;
+    /* A script will restore the named job from the output, so it is printed at the end. */
+    bool wants_one_path;
     /* HF_OK, HF_NOT_FOUND, HF_UNAVAILABLE or HF_CORRUPT, in rising order of their exit codes. */
     enum hf_status worst;
 };
@@ -113,6 +115,10 @@ static void advise(struct hf_restore_visitor *visitor, struct hf_restore_job *jo
 
     select_for(a, job, &s);
     check_program(a, job);
+    if (json_array_size(job->history.recorded) == 0 && visitor->cli->opt.older_than.given &&
+        json_array_size(json_object_get(job->entry, "restore_points")) > 0)
+        hf_error_set(&s.reason, HF_NOT_FOUND,
+                     "no restore point is as old as --older-than requires; --all lists them");
     if (s.verdict == HF_NOT_RESTORABLE)
         note_status(a, s.has_metadata ? HF_CORRUPT : HF_NOT_FOUND);
     else if (s.verdict == HF_NOT_CHECKED || s.incomplete.status != HF_OK)
@@ -121,7 +127,7 @@ static void advise(struct hf_restore_visitor *visitor, struct hf_restore_job *jo
     hf_selection_release(&s);
     if (visitor->cli->output == HF_CLI_TABLE && json_array_size(a->jobs) > 0)
         hf_cli_print(visitor->cli->out, "\n");
-    if (visitor->cli->output != HF_CLI_JSON)
+    if (visitor->cli->output != HF_CLI_JSON && !a->wants_one_path)
         hf_restore_print(visitor->cli, job->entry);
     json_array_append(a->jobs, job->entry);
 }
@@ -169,6 +175,7 @@ static enum hf_status advise_directory(struct advice *a, const char *text, const
                             "hexadecimal digits of the job ID",
                             text, job);
     a->visitor.job = job;
+    a->wants_one_path = job != NULL && a->visitor.cli->output == HF_CLI_NAME;
     enum hf_status status = hf_gc_without_cluster(a->visitor.cli, err);
     if (status == HF_OK)
         status = hf_gc_location(text, directory, err);
@@ -180,7 +187,17 @@ static enum hf_status advise_directory(struct advice *a, const char *text, const
         return hf_error_set(err, a->visitor.is_incomplete ? HF_UNAVAILABLE : HF_NOT_FOUND,
                             "no checkpoint or savepoint%s%s was found in %.300s",
                             job != NULL ? " of job " : "", hf_text_or(job, ""), directory);
-    return status;
+    if (status != HF_OK || !a->wants_one_path)
+        return status;
+    if (json_array_size(a->jobs) > 1 && a->visitor.has_mirror)
+        return hf_error_set(
+            err, HF_INVALID,
+            "%zu directories in %.300s have the job ID %s; compare them without -q, "
+            "and specify one of them",
+            json_array_size(a->jobs), directory, job);
+    for (size_t i = 0; i < json_array_size(a->jobs); i++)
+        hf_restore_print(a->visitor.cli, json_array_get(a->jobs, i));
+    return HF_OK;
 }
 
 /* Flink writes a cluster ID as a path too, and on ZooKeeper it may have several segments. */

@@ -12,6 +12,7 @@ struct hf_cli_mirrored {
     struct hf_mirror_state state;
     /* The hash of the problem that was last reported. */
     uint64_t reported;
+    bool has_doubted;
 };
 
 /* Set `cli`, `places` and `from`, and zero the rest. */

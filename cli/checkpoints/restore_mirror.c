@@ -7,7 +7,8 @@ static const char *state_name(const struct hf_mirror_point *point)
 {
     if (point->state == HF_POINT_CLAIMED && !point->is_visible)
         return "claimed";
-    return json_array_size(point->missing) > 0 ? "incomplete" : "complete";
+    return json_array_size(point->missing) > 0 || point->state == HF_POINT_DAMAGED ? "incomplete"
+                                                                                   : "complete";
 }
 
 static const char *warning_of(const struct hf_mirror_series *s, const struct hf_mirror_point *point)
@@ -23,11 +24,9 @@ static const char *warning_of(const struct hf_mirror_series *s, const struct hf_
 static bool is_wanted(const struct hf_cli *cli, const struct hf_mirror_point *point,
                       const char *only)
 {
-    const uint64_t completed_ms = (uint64_t)hf_json_int(point->record, "completed_ms");
-
     return (only == NULL || strcmp(only, point->name) == 0) &&
            (!cli->opt.older_than.given ||
-            completed_ms + cli->opt.older_than.value <= hf_clock_wall_ms());
+            hf_mirror_point_time(point) + cli->opt.older_than.value <= hf_clock_wall_ms());
 }
 
 /* Fills both lists, newest first, and returns the job's names. A restore point without a record is
@@ -48,7 +47,7 @@ static const json_t *list_points(const struct hf_cli *cli, const struct hf_mirro
         json_auto_t *each =
             json_pack("{s:o, s:I, s:I}", "path", json_sprintf("%s/%s", s->uri, point->name), "id",
                       hf_json_int(point->record, "checkpoint"), "completed_ms",
-                      hf_json_int(point->record, "completed_ms"));
+                      (json_int_t)hf_mirror_point_time(point));
         if (point->is_visible && is_wanted(cli, point, only))
             json_array_append_new(
                 candidates, json_pack("{s:b, s:s, s:s*}", "savepoint", false, "why",

@@ -72,6 +72,16 @@ enum hf_status hf_mirrorer_check(const struct hf_config *config, struct hf_error
 
 /* ---------------------------------------------------------------------------- on the loop */
 
+/* A job's directory is known after its first attempt. */
+static bool owns_directory(const struct hf_mirrorer *m, const struct hf_mirrored_job *job)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        if (&m->jobs[i] != job && m->jobs[i].directory == job->directory)
+            return false;
+    }
+    return job->directory != 0;
+}
+
 bool hf_mirror_task_fill(struct hf_mirror_task *task, const struct hf_mirrored_job *job)
 {
     const struct hf_mirrorer *m = task->mirrorer;
@@ -99,6 +109,7 @@ bool hf_mirror_task_fill(struct hf_mirror_task *task, const struct hf_mirrored_j
         task->owner.name[0] = '\0';
     task->state = job->state;
     task->directory = job->directory;
+    task->may_list = task->source.kind != HF_SOURCE_PLUGIN && owns_directory(m, job);
     task->is_canceled = false;
     task->held = task->source.kind == HF_SOURCE_PLUGIN ? running->recovery.checkpoint_id : 0;
     return true;
@@ -116,7 +127,7 @@ static enum hf_status acquire(void *arg, struct hf_mirror_checkpoint *out, struc
     struct hf_mirror_task *task = arg;
 
     (void)err;
-    task->held = newest_of(task)->id;
+    task->held = task->source.kind == HF_SOURCE_PLUGIN ? newest_of(task)->id : 0;
     *out = task->checkpoint;
     return HF_OK;
 }
@@ -209,25 +220,31 @@ static enum hf_status copy(struct hf_mirror_task *task, struct hf_error *err)
         task->state = (struct hf_mirror_state){0};
     task->directory = hash;
     json_auto_t *resource = resource_of(task->owner.name);
-    /* Other jobs cannot hold a checkpoint, and a listing finds their next one sooner. */
-    const bool can_hold = task->source.kind == HF_SOURCE_PLUGIN;
-    /* Without create-subdir, the jobs of a cluster share a directory. A listing cannot tell their
-     * checkpoints apart, but the plugin's pointers do. */
-    const bool may_share = can_hold && strcmp(hf_location_name(directory), task->id) != 0;
+    /* Without create-subdir, the jobs of a cluster share a directory. */
+    const bool may_share = strcmp(hf_location_name(directory), task->id) != 0;
     char owner[sizeof cluster.text + sizeof task->id];
     snprintf(owner, sizeof owner, "%s%s%s", cluster.text, may_share ? " " : "",
              may_share ? task->id : "");
-    const struct hf_mirror_job job = {.directory = directory,
-                                      .owner = owner,
-                                      .id = task->id,
-                                      .name = task->name,
-                                      .cluster = cluster.text,
-                                      .flink_version = task->flink_version,
-                                      .resource = resource,
-                                      .acquire = can_hold ? acquire : NULL,
-                                      .release = can_hold ? release : NULL,
-                                      .arg = task};
+    struct hf_mirror_job job = {.directory = directory,
+                                .owner = owner,
+                                .id = task->id,
+                                .name = task->name,
+                                .cluster = cluster.text,
+                                .flink_version = task->flink_version,
+                                .resource = resource,
+                                .acquire = acquire,
+                                .release = release,
+                                .arg = task};
     status = hf_mirror_run(task->mirror, &job, &task->state, err);
+    /* The job has already replaced the reported checkpoint, and only a listing finds the next. */
+    if (status == HF_GONE && task->may_list) {
+        const uint64_t bytes = task->state.work.bytes_copied;
+        job.acquire = NULL;
+        status = hf_mirror_run(task->mirror, &job, &task->state, err);
+        task->state.work.bytes_copied += bytes;
+        if (status == HF_OK && task->state.work.doubt.status == HF_UNAVAILABLE)
+            status = hf_error_set(err, HF_CORRUPT, "%s", task->state.work.doubt.text);
+    }
     /* The HA metadata has a checkpoint, so an empty directory is a fault or a race. */
     return status == HF_NOT_FOUND ? HF_GONE : status;
 }

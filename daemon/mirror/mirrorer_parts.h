@@ -53,6 +53,7 @@ struct hf_mirror_task {
 
     struct hf_stored_job source;
     struct hf_mirror_checkpoint checkpoint;
+    bool may_list; /* no other job is known to use the directory */
     char name[HF_JOB_NAME_SIZE];
     char flink_version[64];
     struct hf_cluster_owner owner;

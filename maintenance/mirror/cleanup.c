@@ -19,11 +19,6 @@ struct cleaning {
     struct hf_mirror_work *work;
 };
 
-static uint64_t time_of(const struct hf_mirror_point *point)
-{
-    return (uint64_t)hf_json_int(point->record, "completed_ms");
-}
-
 static enum hf_status look(const struct hf_mirror_series *s, const char *point, const char *suffix)
 {
     char path[HF_GC_FILES_PATH_MAX];
@@ -58,7 +53,8 @@ static bool begins_period(const struct hf_mirror_series *s, size_t index, uint64
 {
     for (size_t i = index; i-- > 0;) {
         if (s->points[i].state == HF_POINT_COMPLETE)
-            return time_of(&s->points[i]) / every_ms != time_of(&s->points[index]) / every_ms;
+            return hf_mirror_point_time(&s->points[i]) / every_ms !=
+                   hf_mirror_point_time(&s->points[index]) / every_ms;
     }
     return true;
 }
@@ -85,7 +81,8 @@ static bool has_expired(const struct hf_mirror_series *s, size_t index,
         return newer->checkpoints + (HF_MUTANT(mirror_counts_attempts) ? newer->attempts : 0) >
                    retention->count &&
                (retention->every_ms == 0 ||
-                time_of(point) + retention->for_ms < time_of(newer->newest) ||
+                hf_mirror_point_time(point) + retention->for_ms <
+                    hf_mirror_point_time(newer->newest) ||
                 !begins_period(s, index, retention->every_ms));
     case HF_POINT_PENDING:
         return newer->newest != NULL || ++newer->attempts > ATTEMPTS_KEPT;

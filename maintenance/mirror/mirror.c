@@ -3,12 +3,14 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/redact.h"
 #include "base/text.h"
 #include "base/uri.h"
 #include "maintenance/copy/copy_target.h"
 #include "maintenance/mirror/attempt.h"
 #include "maintenance/mirror/cleanup.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/storage/files_object.h"
 #include "maintenance/verify/selection.h"
 
 #include <inttypes.h>
@@ -17,6 +19,7 @@
 /* Flink closes a merged file only after the checkpoint has completed, and an object is invisible
  * until then. */
 enum { FILES_APPEAR_MS = 60 * 1000 };
+enum { CLOCK_SKEW_MS = 60 * 1000 };
 
 struct hf_mirror {
     struct hf_mirror_options options;
@@ -43,7 +46,26 @@ struct run {
     /* The identities of the checkpoints that could not be copied. */
     json_t *failed;
     uint64_t total;
+    /* When the latest checkpoint was written that one with a time in the future hides. */
+    uint64_t hidden_ms;
 };
+
+/* The URI is written into every _metadata, and appears in logs and responses. */
+static enum hf_status check_uri(const struct hf_mirror_options *options, struct hf_error *err)
+{
+    char shown[HF_GC_FILES_PATH_MAX];
+
+    snprintf(shown, sizeof shown, "%s", options->to);
+    hf_redact_urls(shown);
+    if (strncmp(shown, options->to, sizeof shown - 1) != 0)
+        return hf_error_set(err, HF_INVALID,
+                            "the target %.300s contains credentials; move them to the storage "
+                            "settings",
+                            shown);
+    return hf_uri_is_remote(options->to) && options->target_config != NULL
+               ? hf_files_object_check(options->to, options->target_config, err)
+               : HF_OK;
+}
 
 enum hf_status hf_mirror_open(const struct hf_mirror_options *options, struct hf_mirror **out,
                               struct hf_error *err)
@@ -54,19 +76,20 @@ enum hf_status hf_mirror_open(const struct hf_mirror_options *options, struct hf
     if (keep->count == 0 || (keep->every_ms == 0) != (keep->for_ms == 0) ||
         keep->for_ms < keep->every_ms)
         return hf_error_set(err, HF_INVALID,
-                            "a mirror must keep at least 1 restore point, and periodic ones for at "
-                            "least one period");
+                            "keep must be at least 1, and keep-for at least as long as keep-every");
     if (keep->count > HF_MIRROR_KEPT_MAX ||
         (keep->every_ms > 0 && keep->count + keep->for_ms / keep->every_ms > HF_MIRROR_KEPT_MAX))
         return hf_error_set(
             err, HF_INVALID,
             "the retention keeps more than %d restore points (limit HF_MIRROR_KEPT_MAX); "
-            "lower the count or lengthen the period",
+            "lower keep or keep-for, or raise keep-every",
             HF_MIRROR_KEPT_MAX);
     hf_auto_free struct hf_mirror *m = hf_calloc(1, sizeof *m);
     if (m == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    enum hf_status status = hf_copy_target_spell(options->to, m->to, err);
+    enum hf_status status = check_uri(options, err);
+    if (status == HF_OK)
+        status = hf_copy_target_spell(options->to, m->to, err);
     if (status == HF_OK)
         status = hf_gc_path_in(canonical, err, m->to, "mirror-");
     if (status != HF_OK)
@@ -198,7 +221,8 @@ static void mark_claimed(struct run *r)
     }
 }
 
-/* An older checkpoint can outlast the newer ones in the source, when the job is cancelled. */
+/* An older checkpoint can outlast the newer ones in the source, when the job is cancelled. A restore
+ * point that was written under another URI may have paths that lead nowhere. */
 static bool is_covered(const struct hf_mirror_series *s, const json_t *record)
 {
     for (size_t i = 0; i < s->point_count; i++) {
@@ -206,6 +230,7 @@ static bool is_covered(const struct hf_mirror_series *s, const json_t *record)
         const json_int_t lead =
             hf_json_int(has, "completed_ms") - hf_json_int(record, "completed_ms");
         if (s->points[i].state == HF_POINT_COMPLETE &&
+            strcmp(hf_text_or(hf_json_text(has, "uri"), s->uri), s->uri) == 0 &&
             (strcmp(hf_json_text(has, "sha256"), hf_json_text(record, "sha256")) == 0 || lead > 0 ||
              (lead == 0 && hf_json_int(has, "checkpoint") > hf_json_int(record, "checkpoint"))))
             return true;
@@ -251,11 +276,12 @@ static json_t *record_of(const struct run *r, const struct hf_mirror_checkpoint 
 
     hf_digest_of(metadata, digest);
     return json_pack(
-        "{s:i, s:I, s:I, s:I, s:s, s:o*, s:o, s:O}", "format", HF_MIRROR_FORMAT, "checkpoint",
-        (json_int_t)plan->checkpoint_id, "completed_ms",
+        "{s:i, s:I, s:I, s:I, s:s, s:o*, s:o*, s:I, s:o, s:O}", "format", HF_MIRROR_FORMAT,
+        "checkpoint", (json_int_t)plan->checkpoint_id, "completed_ms",
         (json_int_t)(c->completed_ms > 0 && c->completed_ms < now_ms ? c->completed_ms : now_ms),
-        "started_ms", (json_int_t)now_ms, "sha256", digest, "source", json_string(c->uri), "job",
-        names_of(r), "files", plan->files);
+        "started_ms", (json_int_t)now_ms, "sha256", digest, "source", json_string(c->uri), "uri",
+        json_string(r->uri), "metadata_size", (json_int_t)plan->metadata.size, "job", names_of(r),
+        "files", plan->files);
 }
 
 static bool goes_on(void *arg, uint64_t bytes)
@@ -341,6 +367,34 @@ static bool has_failed(const struct run *r, const struct hf_mirror_checkpoint *c
     return json_object_get(r->failed, identity) != NULL;
 }
 
+/* A leftover with a wrong time would hide the job's checkpoints. */
+static void doubt_order(struct run *r, const json_t *found,
+                        const struct hf_mirror_checkpoint *newest, json_int_t newest_id)
+{
+    const uint64_t latest_ms = hf_clock_wall_ms() + CLOCK_SKEW_MS;
+    const bool is_future = newest->completed_ms > latest_ms;
+    struct hf_error *doubt = &r->state->work.doubt;
+    const json_t *entry;
+    size_t i;
+
+    if (is_future)
+        hf_error_set(doubt, HF_CONFLICT,
+                     "%.200s is dated in the future, so it hides later checkpoints; delete it or "
+                     "correct the clocks",
+                     newest->uri);
+    json_array_foreach(found, i, entry)
+    {
+        const uint64_t written_ms = (uint64_t)hf_json_int(entry, "written_ms");
+        if (is_future && written_ms <= latest_ms && written_ms > r->hidden_ms)
+            r->hidden_ms = written_ms;
+        if (!is_future && hf_json_int(entry, "id") > newest_id && written_ms < newest->completed_ms)
+            hf_error_set(doubt, HF_CONFLICT,
+                         "%.200s has a higher ID than the newest checkpoint; it is taken for a "
+                         "leftover of an earlier job, and is not mirrored",
+                         hf_json_text(entry, "path"));
+    }
+}
+
 /* Checkpoint IDs start again when a job ID is reused, so the time decides. */
 static enum hf_status find_newest(struct run *r, struct hf_mirror_checkpoint *out,
                                   struct hf_error *err)
@@ -368,6 +422,8 @@ static enum hf_status find_newest(struct run *r, struct hf_mirror_checkpoint *ou
         *out = each;
         newest_id = hf_json_int(entry, "id");
     }
+    if (newest_id >= 0)
+        doubt_order(r, found, out, newest_id);
     return newest_id >= 0 ? HF_OK
                           : hf_error_set(err, HF_NOT_FOUND, "%.300s has no completed checkpoint",
                                          r->job->directory);
@@ -479,6 +535,8 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
         state->settled_at_ms = hf_clock_now_ms();
         state->settled_as = p.outcome;
     }
+    if (r.hidden_ms > state->newest_ms)
+        state->work.doubt.status = HF_UNAVAILABLE;
     hf_mirror_series_release(&r.series);
     return status == HF_OK ? HF_OK : hf_error_set(err, status, "%s", p.outcome.text);
 }

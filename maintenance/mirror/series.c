@@ -1,6 +1,7 @@
 #include "maintenance/mirror/series.h"
 
 #include "backends/common/json_buf.h"
+#include "base/date.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "maintenance/copy/copy.h"
@@ -8,6 +9,7 @@
 #include "maintenance/storage/checkpoint_files.h"
 #include "maintenance/storage/concurrent.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,6 +48,17 @@ static bool is_state_file(const char *name)
     return strncmp(name, "files/", 6) == 0 &&
            strcspn(name + 6, "/") == HF_MIRROR_TAG_SIZE + 1 + HF_MIRROR_KEY_SIZE &&
            is_hex(name + 6, HF_MIRROR_TAG_SIZE) && is_hex(name + key, HF_MIRROR_KEY_SIZE);
+}
+
+uint64_t hf_mirror_point_time(const struct hf_mirror_point *point)
+{
+    uint64_t ms = (uint64_t)hf_json_int(point->record, "completed_ms");
+    char text[TIME_END];
+
+    snprintf(text, sizeof text, "%.*s", TIME_END - 6, point->name + 6);
+    if (point->record == NULL)
+        (void)hf_date_parse(text, &ms);
+    return ms;
 }
 
 struct hf_mirror_point *hf_mirror_series_find(const struct hf_mirror_series *s, const char *name,
@@ -124,6 +137,8 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     point->is_visible |= !is_record && !is_pending;
     if (is_pending)
         point->pending_ms = entry->modified_ms;
+    else if (!is_record)
+        point->metadata_size = entry->size;
     return HF_OK;
 }
 
@@ -261,6 +276,9 @@ static enum hf_mirror_point_state state_of(const struct hf_mirror_point *point,
             !HF_MUTANT(mirror_ignores_partial_discard))
             return HF_POINT_CLAIMED;
     }
+    const uint64_t size = (uint64_t)hf_json_int(point->record, "metadata_size");
+    if (size != 0 && size != point->metadata_size && !HF_MUTANT(mirror_trusts_metadata))
+        return HF_POINT_DAMAGED;
     return i > 0 && !HF_MUTANT(mirror_trusts_records) ? HF_POINT_DAMAGED : HF_POINT_COMPLETE;
 }
 

@@ -40,7 +40,8 @@ enum hf_mirror_point_state {
     HF_POINT_PENDING,
     /* Something other than a mirror has deleted its _metadata or one of its files. */
     HF_POINT_CLAIMED,
-    /* The job that claimed another restore point has deleted files that both had. */
+    /* The job that claimed another restore point has deleted files that both had, or its _metadata
+     * has the wrong size. */
     HF_POINT_DAMAGED,
     /* It has no record, because its deletion has begun or its attempt has just started. */
     HF_POINT_UNRECORDED,
@@ -51,6 +52,7 @@ struct hf_mirror_point {
     enum hf_mirror_point_state state;
     bool has_record, has_pending, is_visible;
     uint64_t pending_ms; /* by the storage's clock */
+    uint64_t metadata_size;
     /* Without its "files". NULL: there is none. */
     json_t *record;
     /* The files that exist, as indexes, and the names of the others. */
@@ -87,6 +89,9 @@ void hf_mirror_series_release(struct hf_mirror_series *series);
 /* For a dry run: adds a complete restore point as the newest. */
 HF_MUST_USE enum hf_status hf_mirror_series_imagine(struct hf_mirror_series *series,
                                                     json_t *record);
+
+/* When the job completed the checkpoint. Without a record, the name has it. */
+uint64_t hf_mirror_point_time(const struct hf_mirror_point *point);
 
 /* NULL: there is none. */
 struct hf_mirror_point *hf_mirror_series_find(const struct hf_mirror_series *series,

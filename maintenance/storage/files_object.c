@@ -614,6 +614,12 @@ static bool path_take(const char *rest, char *out_path)
     return true;
 }
 
+enum hf_status hf_files_object_check(const char *uri, const struct hf_config *config,
+                                     struct hf_error *err)
+{
+    return ops_of(hf_registry_find_storage(uri, config)) != NULL ? HF_OK : unsupported(uri, err);
+}
+
 enum hf_status hf_files_object_open(struct hf_gc_files **out_files, const char *uri,
                                     const struct hf_config *config, char *out_path,
                                     struct hf_error *err)

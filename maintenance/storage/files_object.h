@@ -51,4 +51,8 @@ struct hf_files_retention hf_files_object_retention(struct hf_gc_files *files);
 /* The first part of the names of the storage's settings: "gcs" for gs://. */
 const char *hf_files_object_settings(struct hf_gc_files *files);
 
+/* HF_INVALID: no driver serves the URI's scheme. Makes no request. */
+HF_MUST_USE enum hf_status hf_files_object_check(const char *uri, const struct hf_config *config,
+                                                 struct hf_error *err);
+
 #endif

@@ -157,6 +157,13 @@ class Mirrors(MirrorScenario):
                 shutil.rmtree(directory)
             self.check(self.holdfast(*self.line()).code == 4 and self.storage.snapshot(self.to) == before, "the mirror was changed")
 
+    def test_a_truncated_restore_point_is_replaced_before_others_expire(self):
+        self.mirrored(1, keep=2)
+        os.truncate(f"{self.mirrored(2, keep=2)}/_metadata", 30)
+        self.prepare(*self.line(keep=1))
+        self.check([os.path.getsize(f"{point}/_metadata") > 30 for point in self.points()] == [True] and self.numbers() == [2], "no intact copy remains")
+        self.assert_all_intact()
+
     def test_checkpoint_numbers_that_start_again_are_mirrored(self):
         self.mirrored(9, self.shared())
         self.mirrored(1, self.shared())

@@ -51,6 +51,56 @@ class Mirrors(Base):
             self.assertIn(line, text)
         self.assertNotIn("warning", text)
 
+    def run_cli(self, *arguments):
+        done = subprocess.run([CLI, "checkpoints", *arguments], capture_output=True, text=True, check=False)
+        return done.returncode, done.stdout, done.stderr
+
+    def dated(self, number, seconds_ago, job=None):
+        directory = (job or self.dir / JOB) / f"chk-{number}"
+        directory.mkdir(parents=True)
+        (directory / "_metadata").write_bytes(metadata(number))
+        os.utime(directory / "_metadata", (time.time() - seconds_ago,) * 2)
+
+    def test_a_doubtful_order_of_checkpoints_is_reported(self):
+        self.dated(3, 60)
+        self.dated(1, 30)
+        code, _, errors = self.run_cli("mirror", self.dir, self.to)
+        self.assertTrue(code == 0 and "chk-3 has a higher ID" in errors, errors)
+        self.dated(500, -HOUR)
+        self.mirror()
+        self.dated(2, -1)
+        code, _, errors = self.run_cli("mirror", self.dir, self.to)
+        self.assertTrue(code == 8 and "chk-500 is dated in the future" in errors, errors)
+
+    def test_a_moved_mirror_gets_a_restore_point_with_its_new_paths(self):
+        self.checkpoint(7, shared=[self.file("shared")])
+        self.mirror()
+        self.to = self.to.rename(self.top / "moved")
+        self.assertEqual([(job["copied"], job["files_copied"]) for job in self.mirror()], [(True, 0)])
+        self.assertEqual(self.advice()[0]["verdict"], "restorable")
+
+    def test_the_advice_never_prints_two_paths_for_one_job(self):
+        for name in "old", "new":
+            self.dated(4, 60, self.dir / name / JOB)
+        self.mirror()
+        code, output, errors = self.run_cli("restore-advice", "--folder", self.to, JOB, "-q")
+        self.assertEqual((code, output), (2, ""), errors)
+        self.assertIn("no restore point is as old", self.run_cli("restore-advice", "--folder", self.to, "--older-than", "2h")[1])
+        code, output, errors = self.run_cli("list", self.to)
+        self.assertTrue(code == 0 and "not restorable" not in output and "restore-advice --all" in errors, output + errors)
+
+    def test_a_restore_point_with_a_corrupt_record_keeps_its_age(self):
+        self.dated(1, 240 * HOUR)
+        self.mirror()
+        Path(f"{self.points()[0]}.json").write_text("x", "utf-8")
+        self.assertAlmostEqual(self.advice()[0]["restore"]["from"]["completed_ms"] / 1000, time.time() - 240 * HOUR, delta=BOUND_S)
+
+    def test_credentials_in_a_uri_are_refused_and_not_printed(self):
+        self.dated(1, 60)
+        for arguments in ("mirror", self.dir, "s3://key:SECRET@bucket/x"), ("list", "s3://key:SECRET@bucket/x"):
+            code, output, errors = self.run_cli(*arguments)
+            self.assertTrue(code == 2 and "credentials" in errors and "SECRET" not in output + errors, errors)
+
     def test_the_stored_format(self):
         """A mirror as docs/internals/storage-format.md describes it is continued, and is enough for the advice."""
         def key(text):
@@ -67,7 +117,7 @@ class Mirrors(Base):
         job, = self.mirror()
         self.assertEqual((job["files_copied"], job["files_reused"], self.numbers()), (0, 1, [6, 7]))
         written = json.loads(self.points()[1].with_suffix(".json").read_text())
-        self.assertEqual((written.keys(), written["files"], written["job"]), ({*record, "source"}, {name: 10}, {**names, "directory": str(self.job)}))
+        self.assertEqual((written.keys(), written["files"], written["job"]), ({*record, "source", "uri", "metadata_size"}, {name: 10}, {**names, "directory": str(self.job)}))
         text = self.cli("checkpoints", "restore-advice", "--folder", self.to)
         self.assertRegex(text, f"kubectl patch flinkdeployment orders -n flink .*{self.points()[1]}")
         self.assertNotIn("\x1b", text)

@@ -129,6 +129,28 @@ class Copies(Mirror):
         flink.jobs[job.id] = job
         self.assertEqual(self.copied(1, job.id)["ha"], "observed")
 
+    def test_observed_clusters_that_share_a_directory_get_their_own_checkpoints(self):
+        flinks = FakeJobManager(), FakeJobManager()
+        self.start({"observe.clusters": f"prod/a={flinks[0].url},prod/b={flinks[1].url}", "observe.interval": "100ms"})
+        jobs = Job(1), Job(1)
+        paths = [self.checkpoint(f"{self.cp1}/{job.id}", number) for job, number in zip(jobs, (1, 90))]
+        os.utime(f"{self.checkpoint(f'{self.cp1}/{jobs[0].id}', 500)}/_metadata", (self.clock.now() + 3600,) * 2)
+        for flink, job, path in zip(flinks, jobs, paths):
+            self.addCleanup(flink.close)
+            job.complete(path=self.uri(path))
+            flink.jobs[job.id] = job
+        self.wait_for(lambda: [each["copy"] and each["copy"]["checkpoint"] for each in self.get("/v1/mirror/jobs")["jobs"]] == [1, 90], "each job's own checkpoint")
+
+    def test_an_observed_job_that_has_replaced_the_reported_checkpoint_is_mirrored(self):
+        flink = FakeJobManager()
+        self.addCleanup(flink.close)
+        self.start({"observe.clusters": f"batch/reports={flink.url}", "observe.interval": "100ms"})
+        job = Job(1)
+        self.checkpoint(f"{self.cp1}/{job.id}", 2)
+        job.complete(path=self.uri(f"{self.cp1}/{job.id}/chk-1"))
+        flink.jobs[job.id] = job
+        self.copied(2, job.id)
+
     def test_a_job_on_the_zookeeper_endpoint_is_mirrored(self):
         self.start(door=True)
         self.store_job(self.zookeeper, "team/orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 4))
@@ -186,6 +208,7 @@ class Holds(Mirror):
 def test_wrong_settings_are_rejected(tmp_path):
     target = f"mirror.target={tmp_path}/mirror"
     for settings, text in ((["mirror.bandwidth=1MiB"], "need mirror.target"), (["mirror.target=relative"], "mirror.target"),
+                           (["mirror.keep=5"], "need mirror.target"), (["mirror.target=ftp://x/y"], "ftp://x/y"), (["mirror.target=s3://k:pw@b/x"], "k:**@b"),
                            ([target, "mirror.keep-every=1h"], "set together"), ([target, "mirror.clusters=orders"], "'orders' is not namespace/cluster"),
                            ([target, "mirror.keep-every=1s", "mirror.keep-for=1d"], "more than 1000 restore points"),
                            ([target, f"mirror.target-config={tmp_path}/missing"], "mirror.target-config")):

@@ -257,7 +257,7 @@ HF_TEST(oss_store, judges_each_answer_to_a_put)
         {{ERROR("403", "RequestTimeTooSkewed")}, 1, HF_UNAVAILABLE, "clock is wrong"},
         {{ERROR("403", "UserDisable")}, 1, HF_UNAVAILABLE, "overdue payments"},
         {{ERROR("403", "SecondLevelDomainForbidden")}, 1, HF_UNAVAILABLE, "oss.address-style"},
-        {{ERROR("404", "NoSuchBucket")}, 1, HF_UNAVAILABLE, "check the bucket in 'store'"},
+        {{ERROR("404", "NoSuchBucket")}, 1, HF_UNAVAILABLE, "check the bucket's name in the URI"},
         {{ERROR("400", "InvalidArgument")}, 1, HF_UNAVAILABLE, "check oss.region"},
         {{ANSWER("404", "<html>not found</html>")}, 1, HF_UNAVAILABLE, "is an OSS server"},
         {{ANSWER("403",
