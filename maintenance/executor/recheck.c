@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-enum { URI_SIZE = HF_GC_FILES_PATH_MAX + 400 };
+enum { URI_SIZE = HF_GC_FILES_PATH_MAX + 400, RENEW_FACTOR = 20 };
 
 static void uri_of(const struct hf_recheck *r, const char *path, char out[URI_SIZE])
 {
@@ -86,6 +86,7 @@ static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
     if (status == HF_OK)
         status = hf_references_load(&loader, &options, &r->references, err);
     r->loaded_at = hf_clock_now_ms();
+    r->load_ms = r->loaded_at - begin;
     if (status == HF_OK && announces && r->loaded_at - begin > HF_ANNOUNCEMENT_MS / 2)
         return hf_error_set(err, HF_UNAVAILABLE,
                             "reading the retained checkpoints took so long that a new pin could "
@@ -109,6 +110,15 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
     if (objection != NULL)
         *out = (struct hf_need){HF_NEED_UNKNOWN, NULL, objection};
     return HF_OK;
+}
+
+void hf_recheck_renew(struct hf_recheck *r)
+{
+    if (hf_clock_now_ms() - r->loaded_at < RENEW_FACTOR * r->load_ms ||
+        HF_MUTANT(mirror_keeps_old_roots))
+        return;
+    hf_references_free(r->references);
+    r->references = NULL;
 }
 
 void hf_recheck_release(struct hf_recheck *r)

@@ -45,6 +45,7 @@ struct hf_recheck {
     struct hf_files_by_uri own_storages;
     struct hf_gc_files *own_files;
     uint64_t loaded_at;
+    uint64_t load_ms;
     char announcement[HF_GC_FILES_PATH_MAX];
 };
 
@@ -52,6 +53,9 @@ struct hf_recheck {
  * nothing more may be deleted. */
 HF_MUST_USE enum hf_status hf_recheck_file(struct hf_recheck *recheck, const char *path,
                                            struct hf_need *out, struct hf_error *err);
+/* For a recheck that serves many runs: call before each. The roots are loaded again, unless that would
+ * take more than a twentieth of the time since their last load. */
+void hf_recheck_renew(struct hf_recheck *recheck);
 /* Call after the last deletion. */
 void hf_recheck_release(struct hf_recheck *recheck);
 

@@ -512,6 +512,7 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
     size_t attempts = 0;
 
     state->work = (struct hf_mirror_work){0};
+    hf_recheck_renew(&m->deleter.recheck);
     if (name_series(&r, err) != HF_OK)
         return HF_INVALID;
     while (attempts < HF_MIRROR_ATTEMPTS_MAX && step(&r, &p))

@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from tests.bench.fleet_site import DESCRIPTORS, HOLDFASTD, NO_BACKGROUND_WORK, Clients, Replica, Site, cluster_name, job_id, observe
+from tests.bench.fleet_site import DESCRIPTORS, DESCRIPTORS_WITH_REPLICAS, HOLDFASTD, NO_BACKGROUND_WORK, Clients, Replica, Site, cluster_name, job_id, observe
 from tests.lib import older
 from tests.lib.failure import wait_until
 from tests.lib.rig import main_guard, write_json
@@ -86,14 +86,15 @@ def _takeover(report: Report, name: str, site: Site, clients: Clients, timed: bo
         report.target(f"{name}: no turn of the event loop takes more than 50 ms", turn_ms <= 50)
 
 
-def _running(protocol: str, args: argparse.Namespace) -> int:
+def _running(protocol: str, args: argparse.Namespace, replicas: int = 1) -> int:
     descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    return min(int(args.clusters), int(descriptors * DESCRIPTOR_SHARE / DESCRIPTORS[protocol]) // 100 * 100)
+    each = (DESCRIPTORS_WITH_REPLICAS if replicas > 1 else DESCRIPTORS)[protocol]
+    return min(int(args.clusters), int(descriptors * DESCRIPTOR_SHARE / each) // 100 * 100)
 
 
 def takeover(report: Report, protocol: str, args: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
     site = Site(cleanup, protocol, replicas=3, tokens=args.clusters)
-    _takeover(report, f"{protocol}, takeover", site, _fill(site, _running(protocol, args), args.clusters)[1], timed=not args.counts_only)
+    _takeover(report, f"{protocol}, takeover", site, _fill(site, _running(protocol, args, replicas=3), args.clusters)[1], timed=not args.counts_only)
 
 
 def quarter_core(report: Report, protocol: str, args: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
@@ -208,11 +209,14 @@ def connection_limit(report: Report, protocol: str, _args: argparse.Namespace, c
 
 
 def bill(report: Report, protocol: str, args: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
-    """Counts the requests to the metadata store. The three daemons run at the same time."""
+    """Counts the requests to the metadata store. The three daemons run at the same time.
+
+    Restorability checks are off: their first round reads every job graph within the measurement, and the next follows after 45 min.
+    """
     count, started = min(1000, args.clusters), {}
     for name, program, settings in (("peer", older.holdfastd(PEER)[0], dict[str, str]()), ("default", HOLDFASTD, dict[str, str]()), ("setting", HOLDFASTD, FEWEST_REQUESTS)):
         site = Site(cleanup, protocol, program=program)
-        started[name] = (site, site.start(settings), site.run(count))
+        started[name] = (site, site.start(settings | {"verify.interval": "0"}), site.run(count))
         site.bucket(f"/_latency?{LATENCY_MS}")
     time.sleep(15)
     for site, _, clients in started.values():

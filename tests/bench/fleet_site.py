@@ -28,6 +28,8 @@ HOLDFASTD = BUILD / "daemon" / "holdfastd"
 ADMIN_TOKEN = "token-of-the-administrator"
 #: What the daemon reserves for a cluster with two JobManagers and two TaskManagers: its connections, and a probe for each JobManager.
 DESCRIPTORS = {"plugin": 10, "zookeeper": 6}
+#: After a takeover, the new leader relays about half of the ZooKeeper clients to itself, with two more descriptors for each.
+DESCRIPTORS_WITH_REPLICAS = {"plugin": 10, "zookeeper": 10}
 #: The connections of such a cluster that the clients count as connected.
 STREAMS = {"plugin": 6, "zookeeper": 4}
 CLUSTERS_PER_PROCESS = 400

@@ -9,6 +9,7 @@ from pathlib import Path
 from tests.deletion import flink_format, mirror_format
 from tests.deletion.bucket import Bucket
 from tests.deletion.clock import HOUR
+from tests.deletion.ha_store import Pointer
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 from tests.deletion.storage import Storage, read
@@ -296,6 +297,17 @@ class JobsFromMirrors(MirrorScenario):
         self.complete(2, base)
         self.prepare(*self.line(), *self.kubernetes.options)
         self.check(not {*self.state_of(point)} & {*self.state_of(self.points()[1])}, "the restored job can damage the new restore point")
+
+    def test_the_daemon_keeps_a_restore_point_that_was_claimed_since_its_last_copy(self):
+        self.sandbox.reset({"mirror.target": self.to, "mirror.clusters": "default/blue", "mirror.keep": "1"})
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        for number in 1, 2, 3:
+            if number == 3:
+                PluginJob(self, "green", JOB_B, self.cp2).session.add_checkpoint(JOB_B, Pointer(2, self.uri(self.points()[-1]), True), 1, 1)
+            self.clock.advance(wall=1)
+            job.complete(number)
+            self.daemon.run_timers(5)
+        self.check(self.numbers() == [2, 3], f"the mirror has {self.numbers()}")
 
     def test_an_unreadable_ha_store_stops_the_cleanup_but_not_the_mirror(self):
         self.mirrored(1)
