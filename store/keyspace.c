@@ -128,6 +128,7 @@ static struct hf_weight payload_weight(const struct payload *payload)
 {
     return (struct hf_weight){.bytes = (uint64_t)payload->key_size + payload->value_size,
                               .entries = 1,
+                              .jobs = payload->stored_kib > 0,
                               .stored_kib = payload->stored_kib,
                               .clusters = payload->clusters,
                               .results = payload->results};

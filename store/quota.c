@@ -97,8 +97,9 @@ static bool is_far(struct hf_keyspace ks, const struct hf_quotas *q, const struc
     struct hf_weight sum = weight_below(ks, "");
     uint64_t ops = txn->op_count;
 
-    return limit_fits(hf_weight_memory(sum) + txn->ops.size + ops * HF_ENTRY_OVERHEAD, all->state,
-                      one->state) &&
+    return limit_fits(
+               hf_weight_memory(sum) + txn->ops.size + ops * (HF_ENTRY_OVERHEAD + HF_JOB_OVERHEAD),
+               all->state, one->state) &&
            limit_fits(sum.stored_kib * 1024 + ops * q->graph_max, all->graphs, one->graphs) &&
            limit_fits(sum.clusters + ops, all->clusters, one->clusters) &&
            limit_fits(sum.results + ops, all->results, one->results);

@@ -56,6 +56,7 @@ struct hf_weight hf_weight_of(struct hf_bytes key, struct hf_bytes value)
      * counts as well. */
     if (is_payload || ends_in(below, "/graphs/") || ends_in(below, "/applications/"))
         weight.stored_kib = stored_kib(value);
+    weight.jobs = weight.stored_kib > 0;
     weight.results = ends_in(below, "/results/") || ends_in(below, "/application-results/");
     return weight;
 }
@@ -64,6 +65,7 @@ void hf_weight_add(struct hf_weight *sum, struct hf_weight more)
 {
     sum->bytes += more.bytes;
     sum->entries += more.entries;
+    sum->jobs += more.jobs;
     sum->stored_kib += more.stored_kib;
     sum->clusters += more.clusters;
     sum->results += more.results;
@@ -73,6 +75,7 @@ struct hf_weight hf_weight_less(struct hf_weight a, struct hf_weight b)
 {
     return (struct hf_weight){.bytes = a.bytes - b.bytes,
                               .entries = a.entries - b.entries,
+                              .jobs = a.jobs - b.jobs,
                               .stored_kib = a.stored_kib - b.stored_kib,
                               .clusters = a.clusters - b.clusters,
                               .results = a.results - b.results};

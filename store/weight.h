@@ -10,7 +10,8 @@
 /* Of one entry, or the sum over many. */
 struct hf_weight {
     uint64_t bytes; /* keys and values */
-    uint64_t entries;
+    uint32_t entries;
+    uint32_t jobs; /* entries that name a job graph or an application */
     /* Objects that entries name: job graphs and applications, each rounded up. */
     uint64_t stored_kib;
     uint32_t clusters; /* registered ones */
@@ -20,10 +21,13 @@ struct hf_weight {
 /* Bytes that an entry takes beside its key and value: the node of the tree, the header of the
  * payload, and the allocator's overhead for both. */
 enum { HF_ENTRY_OVERHEAD = 144 };
+/* Bytes that a job takes in the leader's tables, such as those of the restorability checks. */
+enum { HF_JOB_OVERHEAD = 640 };
 
 static inline uint64_t hf_weight_memory(struct hf_weight weight)
 {
-    return weight.bytes + weight.entries * HF_ENTRY_OVERHEAD;
+    return weight.bytes + (uint64_t)weight.entries * HF_ENTRY_OVERHEAD +
+           (uint64_t)weight.jobs * HF_JOB_OVERHEAD;
 }
 
 /* What an entry adds to the use of its namespace. Keys are those of docs/internals/storage-format.md;
