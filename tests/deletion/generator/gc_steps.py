@@ -165,7 +165,7 @@ def delete(world: World, rng: random.Random) -> None:
     # During a pause, Flink may have subsumed it.
     if not was_released and not outcome.was_paused and not any(path.startswith(checkpoint + "/") for path in outcome.change.removed):
         world.released.discard(checkpoint)
-    if was_intact and not was_released:
+    if was_intact and not was_released and checkpoint + "/_metadata" in outcome.change.removed:
         world.intact_when_deleted.add(checkpoint)
     if outcome.succeeded_undisturbed and os.path.exists(checkpoint + "/_metadata"):
         world.report("EXIT 0, NOT DONE: checkpoints delete", checkpoint)

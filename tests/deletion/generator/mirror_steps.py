@@ -26,7 +26,8 @@ def _check_done(world: World, source: str, touched: set[str]) -> None:
     used = {path for point, record in mirror_format.records(files).items() for path in mirror_format.files_of(point, record)}
     used |= {path for checkpoint in checkpoints for path in world.references(checkpoint, files)}
     busy = {os.path.dirname(path) for path in files if path.endswith(".pending")}
-    if garbage := [path for path in files if path.partition("/files/")[0] in touched - busy and path not in used]:
+    doubtful = {os.path.basename(path) for path in used - files.keys()}  # a missing directory may be another mount of the mirror's
+    if garbage := [path for path in files if path.partition("/files/")[0] in touched - busy and path not in used and os.path.basename(path) not in doubtful]:
         world.report("GARBAGE remains after checkpoints mirror", garbage[:3])
 
 
