@@ -110,6 +110,7 @@ def _remember_run(world: World, run_id: str, user: str, target: tuple[str, str],
 def note_run(world: World, outcome: Outcome, target: tuple[str, str], permanent: bool = False) -> None:
     removed = outcome.change.removed_user_files
     world.released |= {os.path.dirname(path) for path in removed if "/chk-" in path and not world.storage.checkpoint_files(os.path.dirname(path))}
+    world.trashed_imports = world.trashed_imports.difference(removed) | world.imported_files.intersection(removed)
     world.imported_files.difference_update(removed)
     if permanent:
         return
@@ -136,6 +137,7 @@ def _undo(world: World, run: GcRun, rng: random.Random) -> None:
         elif broken := [path for path in complete_checkpoints(run.files) if path in world.intact_when_deleted and not world.storage.checkpoint_files(path)]:
             world.report("EXIT 0, NOT DONE: undo restores a checkpoint without its shared files", broken[:3])
     run.files = {path: data for path, data in run.files.items() if path not in outcome.change.added}
+    world.imported_files |= world.trashed_imports & outcome.change.added
     run.is_undone |= outcome.succeeded
     world.has_undone_retention |= run.target[0] == "--folder"
 

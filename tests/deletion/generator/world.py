@@ -137,6 +137,7 @@ class World:
         self.known_to_daemon: set[str] = set()  # checkpoints of jobs whose restore the daemon has recorded
         self.unrecorded_claims: set[tuple[str, str]] = set()  # (job directory, file): inherited from a claim that the daemon has not seen
         self.imported_files: set[str] = set()
+        self.trashed_imports: set[str] = set()  # imported files that the undo of a deletion can bring back
         self.intact_when_deleted: set[str] = set()  # by checkpoints delete or a retention
         self.swept_with_changelog: set[str] = set()  # checkpoint directories
         self.periodic_sweeps = 0
