@@ -1,10 +1,12 @@
 #include "daemon/usage/known_jobs.h"
 
 #include "base/memory.h"
-#include "rpc/jobs/job_walk.h"
+#include "loop/background.h"
 
 #include <stdio.h>
 #include <string.h>
+
+enum { STEPS_PER_TURN = 128 };
 
 /* The three texts of a job share one allocation, which begins with the ID. */
 static bool job_add(struct hf_known_jobs *known, const struct hf_job_walk *walk)
@@ -37,17 +39,25 @@ static bool job_add(struct hf_known_jobs *known, const struct hf_job_walk *walk)
     return true;
 }
 
+/* Copies the next few jobs. The worker asks again in a later turn. */
 static void copy_on_loop(struct hf_mail *mail)
 {
     struct hf_known_jobs *known = HF_CONTAINER_OF(mail, struct hf_known_jobs, mail);
     struct hf_service *service = known->service;
 
     known->status = service->ops->leads(service) ? HF_OK : HF_CANCELED;
-    if (known->status == HF_OK)
+    if (known->status == HF_OK && known->walk.service == NULL) {
         known->state = hf_keyspace_ref(service->ops->confirmed(service, NULL));
-    struct hf_job_walk walk = {.service = service, .ks = known->state, .clusters = "*"};
-    while (known->status == HF_OK && hf_job_walk_next(&walk))
-        known->status = job_add(known, &walk) ? HF_OK : HF_NO_MEMORY;
+        known->walk = (struct hf_job_walk){.service = service, .ks = known->state, .clusters = "*"};
+    }
+    hf_background_enter();
+    for (int i = 0; i < STEPS_PER_TURN && known->status == HF_OK && !known->is_complete; i++) {
+        const enum hf_job_step step = hf_job_walk_step(&known->walk);
+        known->is_complete = step == HF_JOBS_ENDED;
+        if (step == HF_JOB_FOUND && !job_add(known, &known->walk))
+            known->status = HF_NO_MEMORY;
+    }
+    hf_background_leave();
     uv_sem_post(&known->done);
 }
 
@@ -73,7 +83,8 @@ enum hf_status hf_known_jobs_load(struct hf_known_jobs *known, struct hf_service
     *known = (struct hf_known_jobs){.service = service, .mailbox = mailbox};
     if (uv_sem_init(&known->done, 0) != 0)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    run_on_loop(known, copy_on_loop);
+    while (known->status == HF_OK && !known->is_complete)
+        run_on_loop(known, copy_on_loop);
     if (known->status == HF_OK)
         return HF_OK;
     hf_known_jobs_release(known);

@@ -5,6 +5,7 @@
 
 #include "loop/mailbox.h"
 #include "maintenance/usage/survey.h"
+#include "rpc/jobs/job_walk.h"
 #include "rpc/service.h"
 
 struct hf_known_jobs {
@@ -14,6 +15,8 @@ struct hf_known_jobs {
     /* private */
     struct hf_service *service;
     struct hf_mailbox *mailbox;
+    struct hf_job_walk walk;
+    bool is_complete;
     struct hf_mail mail;
     uv_sem_t done;
     enum hf_status status;

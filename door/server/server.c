@@ -321,7 +321,11 @@ enum hf_status hf_door_server_new(struct hf_door_server **out_server, uv_loop_t 
     server->pacer.timer.data = server;
     server->pacer.resume = pacer_resume;
     TAILQ_INIT(&server->unlinked);
-    server->handles = 3;
+    TAILQ_INIT(&server->deferred);
+    uv_check_init(loop, &server->turn_end);
+    server->turn_end.data = server;
+    uv_check_start(&server->turn_end, hf_server_conns_resume);
+    server->handles = 4;
     status = listener_open(server, err);
     listener_close(server);
     if (status != HF_OK) {
@@ -397,6 +401,7 @@ void hf_door_server_close(struct hf_door_server *server)
     }
     uv_close((uv_handle_t *)&server->tick, handle_closed_cb);
     uv_close((uv_handle_t *)&server->due, handle_closed_cb);
+    uv_close((uv_handle_t *)&server->turn_end, handle_closed_cb);
     uv_close((uv_handle_t *)&server->pacer.timer, handle_closed_cb);
 }
 

@@ -68,8 +68,16 @@ static void conn_closed_cb(uv_handle_t *handle)
     hf_door_server_maybe_free(server);
 }
 
+static void deferral_end(struct hf_server_conn *conn)
+{
+    if (conn->is_deferred)
+        TAILQ_REMOVE(&conn->server->deferred, conn, deferral);
+    conn->is_deferred = false;
+}
+
 void hf_server_conn_close(struct hf_server_conn *conn)
 {
+    deferral_end(conn);
     hf_door_process_release(&conn->process);
     hf_admission_release(conn->server->daemon.admission, &conn->ticket);
     if (!conn->is_closing)
@@ -488,12 +496,34 @@ static void client_gone(struct hf_server_conn *conn)
         hf_server_conn_close(conn);
 }
 
+/* After a takeover, thousands of clients have a handshake or their watches ready at once. One turn
+ * reads only so many of them, and so many that an earlier turn has deferred. */
+enum { TURN_READS = 32 };
+
+/* An empty buffer makes libuv report UV_ENOBUFS instead of reading. */
 static void alloc_cb(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
     struct hf_server_conn *conn = handle->data;
+    bool may_read = conn->is_due || conn->is_last || conn->server->turn_reads++ < TURN_READS;
 
     (void)suggested;
-    *buf = uv_buf_init(conn->server->chunk, sizeof conn->server->chunk);
+    conn->is_due = false;
+    *buf = uv_buf_init(conn->server->chunk, may_read ? sizeof conn->server->chunk : 0);
+}
+
+void hf_server_conns_resume(uv_check_t *turn_end)
+{
+    struct hf_door_server *server = turn_end->data;
+    struct hf_server_conn *conn;
+
+    server->turn_reads = 0;
+    for (unsigned count = 0;
+         count < TURN_READS && (conn = TAILQ_FIRST(&server->deferred)) != NULL;) {
+        deferral_end(conn);
+        conn->is_due = true;
+        hf_server_conn_flow(conn);
+        count += conn->reads && !conn->is_closing;
+    }
 }
 
 static void read_cb(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
@@ -502,7 +532,12 @@ static void read_cb(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 
     if (n == 0 || conn->is_closing)
         return;
-    if (n < 0 && conn->is_last) {
+    if (n == UV_ENOBUFS && buf->len == 0) {
+        TAILQ_INSERT_TAIL(&conn->server->deferred, conn, deferral);
+        conn->is_deferred = true;
+        conn->reads = false;
+        uv_read_stop(stream);
+    } else if (n < 0 && conn->is_last) {
         /* As `echo ruok | nc` does, which still waits for its answer. */
         uv_read_stop(stream);
         conn->reads = false;
@@ -528,7 +563,8 @@ void hf_server_conn_flow(struct hf_server_conn *conn)
     bool is_taken = conn->relay != NULL    ? !hf_relay_is_full(conn->relay)
                     : conn->client != NULL ? conn->server->leads
                                            : !conn->is_held;
-    bool wanted = !conn->is_unwanted && conn->next_out.size < WINDOW && is_taken;
+    bool wanted =
+        !conn->is_unwanted && !conn->is_deferred && conn->next_out.size < WINDOW && is_taken;
 
     if (conn->relay != NULL)
         hf_relay_flow(conn->relay);

@@ -29,6 +29,9 @@ struct hf_relay;
 struct hf_server_conn {
     struct hf_door_server *server;
     LIST_ENTRY(hf_server_conn) entry;
+    TAILQ_ENTRY(hf_server_conn) deferral;
+    bool is_deferred; /* it has bytes, and waits in server->deferred for a later turn */
+    bool is_due;      /* it has waited there, so its next read is not deferred */
     uv_tcp_t tcp;
     uv_write_t write;
     /* Both NULL: it has not sent a frame. */
@@ -72,7 +75,10 @@ struct hf_door_server {
     uv_timer_t tick;       /* for time-outs, and for what has to be tried again */
     uv_timer_t due;        /* for the core: see hf_door_server_due */
     struct hf_pacer pacer; /* of new connections */
-    unsigned handles;      /* of the four above and Kerberos, those that are open */
+    uv_check_t turn_end;
+    unsigned handles; /* of the five above and Kerberos, those that are open */
+    unsigned turn_reads;
+    TAILQ_HEAD(, hf_server_conn) deferred;
     const struct hf_config *config;
     int port;
     const struct hf_tls_context *tls;
@@ -141,6 +147,8 @@ void hf_server_conn_close(struct hf_server_conn *conn);
 void hf_server_conn_prove(struct hf_server_conn *conn, struct hf_bytes token);
 /* Reads from it, or does not, as the moment demands. */
 void hf_server_conn_flow(struct hf_server_conn *conn);
+/* The callback of server->turn_end: lets some of the deferred connections be read. */
+void hf_server_conns_resume(uv_check_t *turn_end);
 /* Closes it if it has been waited for long enough. */
 void hf_server_conn_tick(struct hf_server_conn *conn, uint64_t now_ms);
 

@@ -97,15 +97,6 @@ enum hf_job_step hf_job_walk_step(struct hf_job_walk *walk)
     return HF_JOB_NOT_YET;
 }
 
-bool hf_job_walk_next(struct hf_job_walk *walk)
-{
-    enum hf_job_step step;
-
-    while ((step = hf_job_walk_step(walk)) == HF_JOB_NOT_YET)
-        continue;
-    return step == HF_JOB_FOUND;
-}
-
 /* "<source><job><namespace> <cluster>", with the names as they are encoded in the path. A query
  * parameter cannot contain a slash. */
 void hf_job_walk_marker(const struct hf_job_walk *walk, char out[HF_JOB_MARKER_SIZE])

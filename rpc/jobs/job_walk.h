@@ -30,8 +30,6 @@ struct hf_job_walk {
 enum hf_job_step { HF_JOB_FOUND, HF_JOB_NOT_YET, HF_JOBS_ENDED };
 /* Advances by at most one job or one cluster. */
 enum hf_job_step hf_job_walk_step(struct hf_job_walk *walk);
-/* Steps until it finds a job. False: there are no more jobs. */
-bool hf_job_walk_next(struct hf_job_walk *walk);
 /* Writes the position of the current job as text for a query parameter. */
 void hf_job_walk_marker(const struct hf_job_walk *walk, char out[HF_JOB_MARKER_SIZE]);
 /* Makes a new walk continue after that position. False: the text is not a marker. */
