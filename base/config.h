@@ -501,7 +501,8 @@ enum {
       "Maximum size of a job graph. A proxy must allow request bodies of this size; nginx "        \
       "allows only 1 MiB by default.")                                                             \
     X(MSEC, header_timeout, "timeout.header", 10 * HF_SEC, 100, 600 * HF_SEC,                      \
-      "Timeout for receiving the headers of a request, and for the TLS handshake.")                \
+      "Timeout for receiving the headers of a request, and for the TLS handshake. A handshake "    \
+      "can wait three times as long for its turn on a busy daemon.")                               \
     X(MSEC, body_timeout, "timeout.body", 20 * HF_SEC, 100, 600 * HF_SEC,                          \
       "Maximum pause while receiving a request body.")                                             \
     X(MSEC, idle_timeout, "timeout.idle", 75 * HF_SEC, 100, HF_DAY,                                \

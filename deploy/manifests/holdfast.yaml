@@ -15,9 +15,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.6.0
+    helm.sh/chart: holdfast-0.7.0
 spec:
   podSelector:
     matchLabels:
@@ -69,9 +69,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.6.0
+    helm.sh/chart: holdfast-0.7.0
 spec:
   maxUnavailable: 1
   selector:
@@ -88,9 +88,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.6.0
+    helm.sh/chart: holdfast-0.7.0
 automountServiceAccountToken: false
 ---
 # Source: holdfast/templates/configmap.yaml
@@ -102,9 +102,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.6.0
+    helm.sh/chart: holdfast-0.7.0
 data:
   holdfastd.yaml: |
     election: "kubernetes"
@@ -129,9 +129,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.6.0
+    helm.sh/chart: holdfast-0.7.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -150,9 +150,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.6.0
+    helm.sh/chart: holdfast-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -171,9 +171,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.6.0
+    helm.sh/chart: holdfast-0.7.0
 spec:
   type: ClusterIP
   selector:
@@ -195,9 +195,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.6.0
+    helm.sh/chart: holdfast-0.7.0
     app.kubernetes.io/component: replicas
 spec:
   clusterIP: None
@@ -220,9 +220,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.6.0
+    helm.sh/chart: holdfast-0.7.0
 spec:
   replicas: 3
   serviceName: holdfast-replicas
@@ -236,9 +236,9 @@ spec:
       labels:
         app.kubernetes.io/name: holdfast
         app.kubernetes.io/instance: holdfast
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: holdfast-0.6.0
+        helm.sh/chart: holdfast-0.7.0
       annotations:
         holdfast.io/config: "1ad418b7a4ea96b9"
     spec:
@@ -265,7 +265,7 @@ spec:
                     app.kubernetes.io/instance: holdfast
       containers:
         - name: holdfastd
-          image: "holdfast:0.6.0"
+          image: "holdfast:0.7.0"
           imagePullPolicy: IfNotPresent
           args:
             - --config
