@@ -459,7 +459,8 @@ enum {
     X(BYTES, state_max, "limit.state", 0, 0, 1024 * 1024 * HF_MIB,                                 \
       "Quota for the memory that the state of all clusters takes on every replica. 0 means half "  \
       "of the memory. At this or any other quota, new clusters and job graphs are rejected; "      \
-      "running jobs continue, and deletions are always allowed.")                                  \
+      "running jobs continue up to a ceiling (docs/operations/security.md#quotas), and deletions " \
+      "are always allowed.")                                                                       \
     X(BYTES, namespace_state_max, "limit.namespace.state", 0, 0, 1024 * 1024 * HF_MIB,             \
       "Quota for the state of the clusters in one namespace. For this and the other namespace "    \
       "quotas, 0 means that the last tenth of the global quota is reserved for small "             \

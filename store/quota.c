@@ -172,9 +172,12 @@ static enum hf_status quota_compare(struct hf_keyspace before, struct hf_keyspac
         uint64_t limit = new[i].limit;
         if (limit == 0 || !(is_new || new[i].used > old[i].used))
             continue;
-        if (new[i].used > (is_new ? limit : limit + limit / 4))
-            return quota_refuse(&old[i], i < HF_QUOTA_MAX ? cluster_path : NULL, is_new, err);
         const struct hf_quota_use *had = &old[i % HF_QUOTA_MAX];
+        const uint64_t ceiling = is_running && i >= HF_QUOTA_MAX
+                                     ? hf_quota_ceiling(limit, had->used)
+                                     : limit + limit / 4;
+        if (new[i].used > (is_new ? limit : ceiling))
+            return quota_refuse(&old[i], i < HF_QUOTA_MAX ? cluster_path : NULL, is_new, err);
         if (!is_running && own->limit == 0 && hf_quota_is_reserved(limit, new[i].used, had->used))
             return share_refuse(&old[i], had, err);
     }

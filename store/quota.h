@@ -52,6 +52,13 @@ static inline bool hf_quota_is_reserved(uint64_t limit, uint64_t used, uint64_t 
     return limit >= 10 && used > limit - limit / 10 && own > limit / 10;
 }
 
+/* How far the writes of stored jobs may exceed a global limit. A small tenant gets a tenth more, so
+ * that a large one cannot stop its checkpoints. */
+static inline uint64_t hf_quota_ceiling(uint64_t limit, uint64_t own)
+{
+    return limit + limit / 4 + (own <= limit / 10 ? limit / 10 : 0);
+}
+
 /* HF_LIMIT: the transaction adds something to the cluster's namespace, or to the whole store, for
  * which there is no room. Cheap while the store is far from its limits; near them the transaction
  * is applied to a copy to see what it adds.

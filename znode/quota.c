@@ -108,7 +108,8 @@ static bool path_is_rejected(struct hf_keyspace before, struct hf_weight after,
     if (request->type == HF_ZNODE_OP_DELETE || request->type == HF_ZNODE_OP_CHECK)
         return false;
     if (path.size > 0 && path.data[0] == '/' && keeps_running(before, path))
-        return after.bytes > max + max / 4;
+        return after.bytes > max + max / 4 &&
+               after.bytes > hf_quota_ceiling(max, tenant_memory(before, path, caller->login));
     bool is_tree_large =
         hf_weight_memory(hf_keyspace_weight(before, HF_BYTES_OF_STRING(HF_ZNODE_SCOPE))) > max / 10;
     return used > (is_tree_large ? max - max / 20 : max) ||

@@ -96,6 +96,22 @@ HF_TEST(quota, running_jobs_go_on_for_a_quarter_more)
     hf_keyspace_unref(ks);
 }
 
+HF_TEST(quota, a_large_namespace_cannot_stop_the_jobs_of_a_small_one)
+{
+    struct hf_quotas quotas = {.all = {.state = 20000}};
+
+    keep("/clusters/big/c/graphs/" JOB "/more", 24900);
+    keep("/clusters/big/c/jobs/" JOB "/counter", 300);
+    keep("/clusters/small/c/jobs/" JOB "/counter", 300);
+    cr_assert_eq(check(&quotas, "/clusters/big/c", "/clusters/big/c/jobs/" JOB "/a", 900),
+                 HF_LIMIT);
+    cr_assert_eq(check(&quotas, "/clusters/small/c", "/clusters/small/c/jobs/" JOB "/a", 900),
+                 HF_OK);
+    cr_assert_eq(check(&quotas, "/clusters/small/c", "/clusters/small/c/jobs/" JOB "/a", 3000),
+                 HF_LIMIT);
+    hf_keyspace_unref(ks);
+}
+
 HF_TEST(quota, what_a_namespace_has_in_the_trash_is_its_own)
 {
     static const uint8_t random[16] = {1, 2, 3, 4, 5, 6};
