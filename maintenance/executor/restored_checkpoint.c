@@ -1,6 +1,7 @@
 #include "maintenance/executor/restored_checkpoint.h"
 
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "gc/formats/metadata.h"
 #include "gc/sweep/checkpoints.h"
 #include "maintenance/storage/files_folder.h"
@@ -69,6 +70,35 @@ static bool is_lost(struct check *c, const char *uri)
     return path_of(store, uri, path) ? is_missing(c, path) : is_checked;
 }
 
+static enum hf_status on_run(void *arg, const struct hf_gc_entry *entry)
+{
+    return json_array_append_new(arg, json_string_nocheck(entry->path)) == 0 ? HF_OK : HF_NO_MEMORY;
+}
+
+/* A run can move a _metadata and leave its files to a later run. */
+static bool is_in_trash(struct check *c, const char *uri)
+{
+    struct hf_gc_files *files = c->store->files;
+    json_auto_t *runs = json_array();
+    char trash[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    size_t job = strlen(uri);
+
+    if (!hf_gc_path_job(HF_BYTES_OF_STRING(uri), &job) || HF_MUTANT(undo_ignores_later_runs) ||
+        hf_gc_path_in(trash, NULL, c->store->home, "trash") != HF_OK)
+        return false;
+    enum hf_status status = files->ops->list(files, trash, false, on_run, runs, c->err);
+    if (status != HF_OK && status != HF_NOT_FOUND)
+        c->failure = status;
+    for (size_t i = 0; c->failure == HF_OK && i < json_array_size(runs); i++) {
+        if (hf_gc_path(path, NULL, "%s/%s/%s", trash, json_string_value(json_array_get(runs, i)),
+                       uri + job) == HF_OK &&
+            !is_missing(c, path))
+            return true;
+    }
+    return false;
+}
+
 /* HF_CANCELED: the checkpoint was incomplete before the run. */
 static enum hf_status reference_check(struct check *c, const struct reference *reference)
 {
@@ -76,8 +106,8 @@ static enum hf_status reference_check(struct check *c, const struct reference *r
 
     if ((c->out[0] != '\0' && !shows_incomplete) || !is_lost(c, reference->uri))
         return c->failure;
-    if (shows_incomplete)
-        return HF_CANCELED;
+    if (shows_incomplete && !is_in_trash(c, reference->uri))
+        return c->failure != HF_OK ? c->failure : HF_CANCELED;
     snprintf(c->out, c->size, "%.150s was restored, but it references the missing file %.170s",
              c->metadata, reference->uri);
     return c->failure;

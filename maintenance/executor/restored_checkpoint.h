@@ -8,8 +8,8 @@
 /* `metadata` is the path of the `_metadata` file below `root`. If a shared file is missing, `out`
  * receives a sentence that names it; otherwise "". A corrupt checkpoint is not reported. Nor is
  * one that lacks an exclusive file, because it was unusable before its deletion, unless
- * `lacks_moved_file`: a file that the run had moved no longer exists. Files on another storage are
- * not checked. */
+ * that file is in another run's trash, or `lacks_moved_file`: a file that the run had moved no longer
+ * exists. Files on another storage are not checked. */
 HF_MUST_USE enum hf_status hf_restored_checkpoint_check(const struct hf_gc_store *store,
                                                         const char *root, const char *metadata,
                                                         bool lacks_moved_file, char *out,

@@ -135,6 +135,16 @@ class Trash(TrashScenario):
         if self.holdfast("undo", deletion).code == 0:
             self.assert_intact(checkpoint)
 
+    def test_undo_fails_if_a_later_run_has_the_exclusive_file(self):
+        """The first run moves only _metadata, as a retention does while another job may use the directory."""
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 4)
+        _, exclusive = self.storage.checkpoint_files(checkpoint)
+        os.rename(exclusive, aside := f"{self.sandbox.work}/aside")
+        deletion = self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))
+        os.renames(aside, f"{self.cp1}/.holdfast/trash/20300101T000000Z-abcd{exclusive.removeprefix(self.cp1)}")
+        result = self.holdfast("undo", deletion)
+        self.check(result.code == 5 and os.path.basename(exclusive) in result.output, "the undo did not report the missing file")
+
     def test_undo_after_a_purge_that_was_killed(self):
         for number in itertools.count(1):
             self.reset()
