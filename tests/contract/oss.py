@@ -428,7 +428,7 @@ class TheDaemon(unittest.TestCase):
             ("oss.endpoint", {"endpoint": self.server.endpoint.replace("http:", "https:")}),
             ("oss.address-style", {"address_style": "s3"}),
             ("oss.signature", {"signature": "v3"}),
-            ("bucket in 'store'", {"store": "oss://another/ha"}),
+            ("bucket's name in the URI", {"store": "oss://another/ha"}),
             ("oss://bucket/prefix", {"store": "oss:holdfast"}),
         ]
         self.server.accounts["STS.1"] = Account("s", TOKEN)

@@ -115,7 +115,7 @@ class S3Test(StoreTest):
         self.refused(self.settings(s3_endpoint="ftp://x"), "s3.endpoint: 'ftp://x'")
 
     def test_a_bucket_that_is_not_there(self):
-        self.refused(self.settings(store="s3://nosuchbucket/x"), "NoSuchBucket", "check the bucket in 'store'")
+        self.refused(self.settings(store="s3://nosuchbucket/x"), "NoSuchBucket", "check the bucket's name in the URI")
 
     def test_a_wrong_access_key(self):
         self.refused(self.settings(s3_access__key="nobody"), "check s3.access-key")
