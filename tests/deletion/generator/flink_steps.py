@@ -163,7 +163,7 @@ def submit(world: World, rng: random.Random, below: str = "") -> None:
         job.counter = number + 1
         _register(world, rng, cluster, job, Pointer(number, uri, mode == "CLAIM", is_legacy=mode == "LEGACY"), 0)
         job.shared = _shared_files(world, uri) if mode != "NO_CLAIM" else []
-        if source not in world.known_to_daemon and job_directory(source):
+        if source not in world.known_to_daemon and "/chk-" in source:
             world.unrecorded_claims |= {(world.storage.path_of(job.directory), each) for each in job.shared
                                         if job_directory(world.storage.path_of(each)) not in ("", job_directory(source))}
         if mode == "LEGACY":

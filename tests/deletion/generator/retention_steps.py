@@ -10,6 +10,7 @@ from tests.deletion.generator import commands, daemon_steps, flink_steps, gc_ste
 from tests.deletion.generator.oracle import Actor, Snapshot
 from tests.deletion.generator.retention_policy import Policy, find_expirable, is_given_up
 from tests.deletion.generator.world import World, complete_checkpoints, is_user_file, pick
+from tests.deletion.storage import read
 
 
 def _draw_policy(world: World, rng: random.Random) -> Policy | None:
@@ -74,8 +75,9 @@ def _retain(world: World, rng: random.Random, policy: Policy) -> None:
     # No job is restored from these during a pause, which can begin after the last check. Flink may subsume those that a job retains.
     withheld = intact - world.retained_checkpoints(with_abandoned=True)
     world.released |= withheld
+    contents = {path: read(path + "/_metadata") for path in withheld}  # during a pause, a job can write and subsume another at that path
     outcome = commands.run(world, rng, actor, arguments, calls=60, dry_run=.1, other_host=other_host, undoable=True)
-    world.released -= {path for path in withheld if world.storage.checkpoint_files(path)}
+    world.released -= {path for path in withheld if world.storage.checkpoint_files(path) and read(path + "/_metadata") == contents[path]}
     world.released |= {path for path in expirable if not world.storage.checkpoint_files(path)}
     world.intact_when_deleted |= intact & set(complete_checkpoints(outcome.change.removed))
     world.counts["checkpoints and savepoints that a retention removed"] += len(complete_checkpoints(outcome.change.removed))
