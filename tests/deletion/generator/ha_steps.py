@@ -265,8 +265,9 @@ def _undo_batch(world: World, batch: str, store: FlinkHaStore, removed: list[Rec
         is_back = store.entries(record.cluster.name) == record.old_entries and all(read(path) == data for path, data in record.old_files.items())
         if record.is_undone and record.cluster in changed and not outcome.was_paused:
             world.report("REVIVED by a second undo of several clusters", record.cluster.name)
-        if outcome.succeeded_undisturbed and not record.is_undone and record.cluster.starts == record.starts and not is_back:
+        if outcome.succeeded_undisturbed and not (record.is_undone or record.may_be_undone) and record.cluster.starts == record.starts and not is_back:
             world.report("EXIT 0, NOT DONE: undo of several clusters", record.cluster.name)
+        record.may_be_undone |= is_back
         record.is_undone |= outcome.succeeded or not outcome.dry_run and not outcome.result.fault_hit and is_back
 
 

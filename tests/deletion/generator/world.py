@@ -116,6 +116,7 @@ class Record:
     old_entries: Entries = field(default_factory=dict)
     imported_jobs: dict[str, StoredJob] = field(default_factory=dict)
     is_undone: bool = False
+    may_be_undone: bool = False  # an interrupted undo has restored everything, and may have recorded that
 
 
 class World:
