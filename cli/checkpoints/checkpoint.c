@@ -165,13 +165,18 @@ enum hf_status hf_cli_checkpoint_job_folder(const struct hf_cli_checkpoint *c, c
     return hf_gc_path(out, err, "%.*s", (int)(strrchr(c->folder, '/') - c->folder), c->folder);
 }
 
-bool hf_cli_checkpoint_is_pinned(const struct hf_cli_checkpoint *c)
+enum hf_status hf_cli_checkpoint_read_pin(const struct hf_cli_checkpoint *c, bool *is_pinned,
+                                          struct hf_error *err)
 {
     char job_folder[HF_GC_FILES_PATH_MAX];
-    enum hf_pin_state state;
-    struct hf_error ignored;
+    enum hf_pin_state state = HF_PIN_NONE;
 
-    return hf_cli_checkpoint_job_folder(c, job_folder, &ignored) == HF_OK &&
-           hf_pin_state(c->files, job_folder, c->id, &state, &ignored) == HF_OK &&
-           state != HF_PIN_NONE;
+    *is_pinned = false;
+    if (c->job[0] == '\0')
+        return HF_OK;
+    enum hf_status status = hf_cli_checkpoint_job_folder(c, job_folder, err);
+    if (status == HF_OK)
+        status = hf_pin_state(c->files, job_folder, c->id, &state, err);
+    *is_pinned = status == HF_OK && state != HF_PIN_NONE;
+    return status;
 }

@@ -49,6 +49,8 @@ void hf_cli_checkpoint_identify(struct hf_cli_checkpoint *c);
  * directory, so Holdfast never deletes it. */
 HF_MUST_USE enum hf_status hf_cli_checkpoint_job_folder(const struct hf_cli_checkpoint *c,
                                                         char *out, struct hf_error *err);
-bool hf_cli_checkpoint_is_pinned(const struct hf_cli_checkpoint *c);
+/* A checkpoint outside a job's directory has no pin. */
+HF_MUST_USE enum hf_status hf_cli_checkpoint_read_pin(const struct hf_cli_checkpoint *c,
+                                                      bool *is_pinned, struct hf_error *err);
 
 #endif

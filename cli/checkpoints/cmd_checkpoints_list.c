@@ -34,6 +34,7 @@ struct catalogue {
     json_t *list;
     bool look;
     size_t unchecked;
+    size_t unread_pins;
     size_t mirrored;
 };
 
@@ -63,16 +64,21 @@ static void add_checkpoint(struct catalogue *cat, const struct hf_cli_checkpoint
     else if (v.is_metadata_read)
         state =
             v.verdict == HF_NOT_CHECKED ? "files not checked" : "files missing or of another size";
+    struct hf_error err;
+    bool is_pinned;
+    bool is_pin_read = hf_cli_checkpoint_read_pin(c, &is_pinned, &err) == HF_OK;
+    if (!is_pin_read && cat->unread_pins++ == 0)
+        hf_cli_warn("cannot read whether %.300s is pinned: %s", c->uri, err.text);
     cat->unchecked += v.verdict == HF_NOT_CHECKED && !is_skipped;
     /* JSON cannot hold a path that is not UTF-8. */
     char shown[HF_GC_FILES_PATH_MAX];
     const char *uri = hf_text_is_utf8(c->uri) ? c->uri : hf_text_show(c->uri, shown, sizeof shown);
-    json_t *entry = json_pack("{s:s, s:I, s:s, s:I, s:I, s:I, s:s, s:b, s:s}", "job", c->job, "id",
+    json_t *entry = json_pack("{s:s, s:I, s:s, s:I, s:I, s:I, s:s, s:o, s:s}", "job", c->job, "id",
                               (json_int_t)(c->job[0] != '\0' ? c->id : v.checkpoint_id), "type",
                               v.type, "completed_ms", (json_int_t)completed_ms, "bytes",
                               (json_int_t)v.bytes + (json_int_t)v.inline_bytes, "references",
                               (json_int_t)v.references, "state", state, "pinned",
-                              hf_cli_checkpoint_is_pinned(c), "folder", uri);
+                              is_pin_read ? json_boolean(is_pinned) : json_null(), "folder", uri);
     if (cat->owner != NULL)
         json_object_set_new(entry, "cluster",
                             c->job[0] != '\0' && has_job(cat->owner, c->job)
@@ -171,11 +177,14 @@ static void sort_list(json_t *list)
 
 static const char *note_cell(const json_t *checkpoint, char *out)
 {
-    bool is_pinned = json_is_true(json_object_get(checkpoint, "pinned"));
+    const json_t *pinned = json_object_get(checkpoint, "pinned");
+    const char *pin = json_is_true(pinned)   ? "pinned"
+                      : json_is_null(pinned) ? "pin not checked"
+                                             : "";
     bool is_unowned = json_is_null(json_object_get(checkpoint, "cluster"));
 
-    snprintf(out, HF_CLI_CELL_SIZE, "%s%s%s", is_pinned ? "pinned" : "",
-             is_pinned && is_unowned ? ", " : "", is_unowned ? "cluster unknown" : "");
+    snprintf(out, HF_CLI_CELL_SIZE, "%s%s%s", pin, pin[0] != '\0' && is_unowned ? ", " : "",
+             is_unowned ? "cluster unknown" : "");
     return out;
 }
 

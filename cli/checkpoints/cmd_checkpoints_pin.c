@@ -19,6 +19,7 @@ static int change_pin(struct hf_cli *cli, struct hf_cli_checkpoint *c, bool set)
     struct hf_gc_entry entry;
     struct hf_error err = {0};
     bool is_limited = false;
+    bool is_pinned = false;
     int code;
 
     enum hf_status status = hf_cli_checkpoint_job_folder(c, path, &err);
@@ -29,8 +30,10 @@ static int change_pin(struct hf_cli *cli, struct hf_cli_checkpoint *c, bool set)
             "or claimed it; to keep the state, use `holdfast checkpoints copy`",
             err.text);
     snprintf(metadata, sizeof metadata, "%s/_metadata", c->folder);
+    if (status == HF_OK && !set)
+        status = hf_cli_checkpoint_read_pin(c, &is_pinned, &err);
     /* A pin can outlive its checkpoint. */
-    if (status == HF_OK && (set || !hf_cli_checkpoint_is_pinned(c)))
+    if (status == HF_OK && !is_pinned)
         status = c->files->ops->stat(c->files, metadata, &entry, &err);
     if (status == HF_OK && set && cli->arg_count == 1)
         status = hf_gc_check_namespace(cli, false, &err);

@@ -197,9 +197,14 @@ static enum hf_status check_complete(const struct hf_gc_cli_plan *p, struct hf_e
 {
     char obstacle[2 * HF_ERROR_TEXT_MAX];
 
-    if (hf_gc_plan_obstacle(&p->plan, obstacle, sizeof obstacle)[0] == '\0' ||
-        (p->plan.discarded && hf_gc_planning_sum(p->plan.count, HF_GC_DELETE) > 0))
+    if (p->plan.discarded && hf_gc_planning_sum(p->plan.count, HF_GC_DELETE) > 0)
         return HF_OK;
+    if (hf_gc_plan_obstacle(&p->plan, obstacle, sizeof obstacle)[0] == '\0')
+        return p->deletes_metadata
+                   ? hf_error_set(err, HF_CONFLICT,
+                                  "nothing was deleted, because the checkpoint or its pin changed "
+                                  "while the command ran; run the command again")
+                   : HF_OK;
     if (p->plan.marks.unreadable == 0)
         return hf_error_set(err, HF_UNAVAILABLE, "%s", obstacle);
     return hf_error_set(
@@ -261,6 +266,7 @@ static int delete_checkpoint(struct hf_cli *cli, struct hf_cli_checkpoint *c)
     char job_folder[HF_GC_FILES_PATH_MAX];
     struct hf_error err = {0};
     struct hf_gc_cli_plan p;
+    bool is_pinned;
 
     if (hf_cli_checkpoint_job_folder(c, job_folder, &err) != HF_OK)
         return hf_cli_fail(&err);
@@ -268,14 +274,16 @@ static int delete_checkpoint(struct hf_cli *cli, struct hf_cli_checkpoint *c)
         return hf_cli_refuse(
             HF_CONFLICT,
             "the job retains chk-%" PRIu64 " for its recovery, so it cannot be deleted", c->id);
-    if (hf_cli_checkpoint_is_pinned(c))
+    if (hf_cli_checkpoint_read_pin(c, &is_pinned, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    if (is_pinned)
         return hf_cli_refuse(HF_CONFLICT,
                              "chk-%" PRIu64 " is pinned; use `holdfast checkpoints unpin` first",
                              c->id);
     hf_gc_cli_plan_init(&p, cli, c->target);
     enum hf_status status = hf_gc_check_namespace(cli, false, &err);
     if (status == HF_OK)
-        status = hf_gc_delete_target(cli, c, &p.evidence, &err);
+        status = hf_gc_delete_target(cli, c, &p.evidence, &p.deletes_metadata, &err);
     c->target = NULL;
     if (status != HF_OK) {
         hf_gc_cli_plan_release(&p);

@@ -104,7 +104,8 @@ static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_writ
 }
 
 enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint *c,
-                                   struct hf_gc_evidence *evidence, struct hf_error *err)
+                                   struct hf_gc_evidence *evidence, bool *out_is_complete,
+                                   struct hf_error *err)
 {
     struct hf_gc_target *target = c->target;
     char uri[HF_GC_FILES_PATH_MAX];
@@ -125,6 +126,7 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
     enum hf_status status = hf_gc_path(uri, err, "%s/chk-%" PRIu64, target->uri, c->id);
     if (status == HF_OK)
         status = look(c, &written_ms, &is_newest, err);
+    *out_is_complete = written_ms != 0;
     if (status == HF_OK)
         status = hf_gc_evidence_load(cli, target->uri, evidence, err);
     if (status == HF_OK)

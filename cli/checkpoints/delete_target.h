@@ -10,7 +10,7 @@
  * be read. */
 HF_MUST_USE enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint *c,
                                                struct hf_gc_evidence *evidence,
-                                               struct hf_error *err);
+                                               bool *out_is_complete, struct hf_error *err);
 
 /* Longer than a JobManager takes from writing _metadata to storing its pointer. */
 enum { HF_GC_COMMIT_MS = 60 * 60 * 1000 };

@@ -36,6 +36,8 @@ struct hf_gc_cli_plan {
     struct hf_gc_planning plan;
     struct hf_gc_evidence evidence;
     char warning[3 * HF_ERROR_TEXT_MAX];
+    /* The command deletes a complete checkpoint, so an empty plan is a failure. */
+    bool deletes_metadata;
     /* Print each file, and the summary. */
     bool show;
     /* The next file is the first of the JSON list. */

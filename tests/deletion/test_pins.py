@@ -1,9 +1,11 @@
 """A pin holds, or is refused. Flink ignores pins, so no checkpoint that a job can delete is pinned."""
 import glob
+import itertools
 import os
 import shutil
 
 from tests.deletion.clock import DAY, HOUR
+from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 
 HOLDS = "is pinned; Holdfast keeps it until it is unpinned"
@@ -105,3 +107,22 @@ class Pins(Scenario):
         retained, _ = self.cancelled_job()
         moved = shutil.move(self.cp1, self.cp2)
         self.assert_pinned(retained.replace(self.cp1, moved), "--ended", warning="another mount")
+
+    def results_with_a_failing_call(self, *arguments):
+        results = (self.holdfast(*arguments, fault=Fault("fail", call)) for call in itertools.count(1))
+        return list(itertools.takewhile(lambda result: result.fault_hit, results))
+
+    def test_an_unreadable_pin_is_not_taken_for_a_missing_one(self):
+        retained, _ = self.cancelled_job()
+        self.assert_pinned(retained, "--ended")
+        self.check({result.code for result in self.results_with_a_failing_call("checkpoints", "delete", retained, "--ended")} <= {5, 8}, "no error")
+        listings = [result.output for result in self.results_with_a_failing_call("checkpoints", "list", "--folder", self.cp1, "-o", "json")]
+        self.check(not any('"pinned": false' in output for output in listings), "the list denies the pin")
+        self.check(any('"pinned": null' in output and "is pinned: " in output for output in listings), "no warning")
+
+    def test_the_deletion_of_a_checkpoint_fails_if_it_is_pinned_meanwhile(self):
+        for call in range(1, 9):
+            self.reset()
+            retained, _ = self.cancelled_job()
+            result = self.run_paused(["checkpoints", "delete", retained, "--ended"], Fault("stop", call), lambda: self.storage.pin(retained))  # noqa: B023
+            self.check(result.code == 5 and os.path.exists(f"{retained}/_metadata"), f"the pin before call {call} was not reported")
