@@ -49,6 +49,9 @@ int hf_gc_undo(struct hf_cli *cli, const char *id)
         return hf_cli_end(status, &err);
     hf_cli_print(cli->out, "%" PRIu64 " file(s) %s\n", undone.files,
                  cli->opt.dry_run ? "would be restored" : "restored");
+    if (undone.incomplete[0] != '\0')
+        hf_cli_warn("%s, which this run did not move. The checkpoint is not restorable",
+                    undone.incomplete);
     status = hf_gc_undone_check(&undone, &err);
     if (status == HF_OK && undone.was_undone)
         hf_cli_warn("run %s was already undone", id);

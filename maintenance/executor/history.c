@@ -405,14 +405,16 @@ static enum hf_status verify_one(void *arg, size_t index, struct hf_error *err)
 {
     struct walk *w = arg;
     char missing[sizeof w->result.missing];
+    bool is_incomplete = false;
 
     if (w->result.missing[0] != '\0')
         return HF_OK;
-    enum hf_status status =
-        hf_restored_checkpoint_check(w->store, w->run.head.roots[0], w->restored[index],
-                                     w->lacks_moved_file, missing, sizeof missing, err);
-    if (w->result.missing[0] == '\0')
-        snprintf(w->result.missing, sizeof missing, "%s", missing);
+    enum hf_status status = hf_restored_checkpoint_check(
+        w->store, w->run.head.roots[0], w->restored[index], w->lacks_moved_file, missing,
+        sizeof missing, &is_incomplete, err);
+    char *first = is_incomplete ? w->result.incomplete : w->result.missing;
+    if (first[0] == '\0')
+        snprintf(first, sizeof missing, "%s", missing);
     return status;
 }
 

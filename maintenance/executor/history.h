@@ -57,6 +57,9 @@ struct hf_gc_undone {
     bool was_undone;
     /* Names a file that a restored checkpoint lacks; "" if there is none. */
     char missing[400];
+    /* The same for an exclusive file that no trash has, which the run cannot have removed. It is
+     * no failure. */
+    char incomplete[400];
 };
 /* Fails unless the undo has restored everything. */
 HF_MUST_USE enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone,

@@ -99,18 +99,17 @@ static bool is_in_trash(struct check *c, const char *uri)
     return false;
 }
 
-/* HF_CANCELED: the checkpoint was incomplete before the run. */
+/* HF_CANCELED: no undo can complete the checkpoint. */
 static enum hf_status reference_check(struct check *c, const struct reference *reference)
 {
     bool shows_incomplete = reference->is_exclusive && !c->lacks_moved_file;
 
     if ((c->out[0] != '\0' && !shows_incomplete) || !is_lost(c, reference->uri))
         return c->failure;
-    if (shows_incomplete && !is_in_trash(c, reference->uri))
-        return c->failure != HF_OK ? c->failure : HF_CANCELED;
+    bool is_incomplete = shows_incomplete && !is_in_trash(c, reference->uri);
     snprintf(c->out, c->size, "%.150s was restored, but it references the missing file %.170s",
              c->metadata, reference->uri);
-    return c->failure;
+    return c->failure == HF_OK && is_incomplete ? HF_CANCELED : c->failure;
 }
 
 /* Checks the collected references unless `status` is a failure, and forgets them. Only files that
@@ -168,7 +167,8 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
 
 enum hf_status hf_restored_checkpoint_check(const struct hf_gc_store *store, const char *root,
                                             const char *metadata, bool lacks_moved_file, char *out,
-                                            size_t size, struct hf_error *err)
+                                            size_t size, bool *out_is_incomplete,
+                                            struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
     struct check c = {.store = store,
@@ -181,6 +181,7 @@ enum hf_status hf_restored_checkpoint_check(const struct hf_gc_store *store, con
     struct hf_gc_source file;
 
     out[0] = '\0';
+    *out_is_incomplete = false;
     enum hf_status status = hf_gc_path(path, err, "%s/%s", root, metadata);
     if (status == HF_OK)
         status = hf_gc_source_open(&file, store->files, path, err);
@@ -191,6 +192,8 @@ enum hf_status hf_restored_checkpoint_check(const struct hf_gc_store *store, con
     if (c.failure != HF_OK ||
         (status != HF_INVALID && status != HF_FOREIGN && status != HF_CANCELED))
         return status;
-    out[0] = '\0';
+    *out_is_incomplete = status == HF_CANCELED;
+    if (!*out_is_incomplete)
+        out[0] = '\0';
     return HF_OK;
 }
