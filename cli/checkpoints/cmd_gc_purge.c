@@ -1,9 +1,11 @@
 /* `holdfast gc purge`: permanently deletes files in the trash. */
+#include "cli/checkpoints/gc_plan.h"
 #include "cli/checkpoints/gc_runs.h"
 #include "cli/checkpoints/job_owner.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/follow_up.h"
+#include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
@@ -21,6 +23,10 @@ static enum hf_status take_cluster(struct hf_cli *cli, struct hf_gc_scope *scope
 
     if (hf_gc_scope_has_folder(scope))
         return hf_cli_unused(cli, err, "CLUSTER JOB together with a directory");
+    if (hf_ha_sources_given(cli))
+        return hf_error_set(err, HF_INVALID,
+                            "CLUSTER JOB selects a job of the daemon; with --kubernetes or "
+                            "--zookeeper, specify the run's ID or the job's checkpoint directory");
     enum hf_status status =
         hf_gc_folder_of_cluster(cli, scope->cluster, "; use --job-folder", folder, err);
     if (status != HF_OK)
@@ -144,15 +150,35 @@ static enum hf_status purge_directory(void *arg, const struct hf_gc_runs *runs,
     return status;
 }
 
+struct loading {
+    struct hf_cli *cli;
+    bool has_warned;
+};
+
+static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_error *err)
+{
+    struct loading *loading = arg;
+    const struct hf_roots_loader roots = hf_cli_roots_loader(loading->cli);
+
+    enum hf_status status = roots.load(roots.arg, out, err);
+    if (status == HF_OK && out->not_checked[0] != '\0' && !loading->has_warned) {
+        hf_cli_warn("not checked: %s", out->not_checked);
+        loading->has_warned = true;
+    }
+    return status;
+}
+
 static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs, const json_t *nested,
                       struct hf_gc_evidence *evidence)
 {
-    const struct hf_roots_loader roots = hf_cli_roots_loader(cli);
+    struct loading loading = {.cli = cli};
+    const struct hf_roots_loader roots = {load_roots, &loading};
+    bool has_source = hf_cli_daemon_is_source(cli) || hf_ha_sources_given(cli);
     json_auto_t *due = json_object();
     struct pass pass = {
         .request = {.id = runs->id,
                     .job = runs->job,
-                    .sources = {.roots = hf_cli_daemon_is_source(cli) ? &roots : NULL,
+                    .sources = {.roots = has_source ? &roots : NULL,
                                 .storages = &evidence->storages,
                                 .cache = evidence->cache},
                     .mode = cli->opt.yes && !cli->opt.dry_run ? HF_GC_ESTIMATE : HF_GC_COUNT,
@@ -171,8 +197,8 @@ static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs, const j
     const struct hf_gc_purge found = pass.sum;
     if (found.files > 0 && pass.request.sources.roots == NULL)
         hf_cli_warn(
-            "not checked: whether a job needs a file in the trash. To check the jobs of a "
-            "daemon, name it with --endpoint");
+            "not checked: whether a job needs a file in the trash. To check that, name the "
+            "HA services with --holdfast, --kubernetes or --zookeeper");
     snprintf(scope, sizeof scope, "the trash of %" PRIu64 " run%s of %s", found.plans,
              found.plans == 1 ? "" : "s", runs->folder);
     const struct hf_cli_change change = {.action = "Delete permanently",
@@ -205,8 +231,8 @@ static int run_gc_purge(struct hf_cli *cli)
     enum hf_status status = hf_gc_scope_take(cli, id != NULL ? 0 : cli->arg_count, &scope, &err);
     if (status == HF_OK && scope.cluster != NULL)
         status = take_cluster(cli, &scope, &err);
-    else if (status == HF_OK && cli->opt.namespace_ != NULL)
-        status = hf_cli_unused(cli, &err, "--namespace without a cluster");
+    else if (status == HF_OK)
+        status = hf_gc_check_namespace(cli, false, &err);
     if (status != HF_OK || hf_gc_runs_open(cli, &scope, id, &runs, &err) != HF_OK)
         return hf_cli_fail(&err);
     struct hf_gc_evidence evidence = {.is_loaded = false};
@@ -225,16 +251,18 @@ const struct hf_cli_command hf_command_gc_purge = {
     .summary = "Permanently delete the files that GC runs moved to the trash",
     .description =
         "Purges one run, the runs of one job, or all runs at any depth below a directory. Shows "
-        "the "
-        "number and size of the files before it asks for confirmation. This cannot be undone. If a "
-        "daemon is "
-        "specified, a run is kept while one of the daemon's jobs needs a file in its trash.",
+        "the number and size of the files before it asks for confirmation. This cannot be undone. "
+        "A run is kept while a job on a named HA service needs a file in its trash.",
     .run = run_gc_purge,
-    .options = HF_CLI_DAEMON "namespace config state-dir job-folder folder ha-folder older-than",
+    .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
+    "holdfast namespace all-namespaces config state-dir job-folder folder ha-folder older-than",
     .changes = true,
     .confirms = true,
+    .has_ha_source = true,
     .rules =
-        {{"folder", .excludes = "ha-folder"},
+        {HF_CLI_HA_SOURCE_RULES,
+         {"all-namespaces", .needs = "kubernetes kubeconfig context"},
+         {"folder", .excludes = "ha-folder"},
          {"job-folder",
           .help = "the checkpoint directory of one job; runs of other jobs are excluded"},
          {"ha-folder",
@@ -245,5 +273,6 @@ const struct hf_cli_command hf_command_gc_purge = {
     .examples = {{"gc purge /checkpoints", "Purge the runs of all jobs that are older than 7 days"},
                  {"gc purge 20261223T171500Z-04d2", "Purge one run now"}},
     .exits = {{4, "the run, cluster, job or directory does not exist"},
-              {5, "another run holds the lock, or a job needs a file in the trash"}},
+              {5, "another run holds the lock, or a job needs a file in the trash"},
+              {8, "a named HA service cannot be read"}},
 };

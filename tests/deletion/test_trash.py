@@ -1,6 +1,8 @@
 """An undo restores everything or fails, a purge empties only its own trash, and exit code 0 means that the change was made."""
+import copy
 import itertools
 import os
+import re
 import shutil
 
 from tests.deletion import flink_format
@@ -62,6 +64,35 @@ class NeededTrash(TrashScenario):
             self.check(result.code == 5 and result.undo_ids == [run], "the purge does not name the undo")
         self.holdfast("undo", run)
         self.assert_intact(checkpoint)
+
+    def test_a_purge_keeps_a_file_that_a_job_on_flinks_ha_needs(self):
+        for name in ("kubernetes", "zookeeper"):
+            self.reset()
+            store, garbage = getattr(self, name), self.add_garbage()
+            swept = self.prepare("gc", "run", "--job-folder", self.job_directory, *store.options, "--apply")
+            purge = re.search("`holdfast (gc purge .*?)`", swept.output)[1].split()
+            checkpoint = self.checkpoint(f"{self.cp2}/{JOB_B}", 9, garbage[:1])
+            self.store_job(store, "late", JOB_B, checkpoint)
+            result = self.holdfast(*purge, "--older-than", "0s")
+            self.check(result.code == 5 and result.undo_ids == swept.undo_ids, f"the suggested purge does not read {name}")
+            self.prepare("undo", result.undo_ids[0])
+            self.assert_intact(checkpoint)
+
+    def test_a_purge_keeps_a_job_graph_that_kubernetes_ha_references_again(self):
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        saved = copy.deepcopy(self.kubernetes.api.resources)
+        self.kubernetes.drop("orders")
+        self.clock.advance(wall=2 * DAY)
+        run = self.undo_id(self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--sole", "--apply", *self.kubernetes.options))
+        self.kubernetes.api.resources.update(saved)
+        self.check(self.holdfast("gc", "purge", run, *self.kubernetes.options).code == 5, "the purge did not keep the trash")
+        self.prepare("undo", run)
+
+    def test_a_purge_deletes_nothing_if_a_named_source_cannot_be_read(self):
+        garbage, run = self.sweep()
+        self.check(self.holdfast("gc", "purge", run, *self.zookeeper.options, "--zookeeper-root", "/missing").code != 0, "the purge succeeded")
+        self.prepare("undo", run)
+        self.assert_exist(*garbage)
 
     def test_a_purge_deletes_an_unused_merged_file_whatever_the_spelling_of_its_directory(self):
         merged = f"{self.cp1}/{JOB_A}/shared/job_{JOB_A}_op_1"
@@ -144,6 +175,13 @@ class Trash(TrashScenario):
         os.renames(aside, f"{self.cp1}/.holdfast/trash/20300101T000000Z-abcd{exclusive.removeprefix(self.cp1)}")
         result = self.holdfast("undo", deletion)
         self.check(result.code == 5 and os.path.basename(exclusive) in result.output, "the undo did not report the missing file")
+
+    def test_undo_warns_if_the_exclusive_file_is_in_no_trash(self):
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 4)
+        _, exclusive = self.storage.checkpoint_files(checkpoint)
+        os.remove(exclusive)
+        output = self.prepare("undo", self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))).output
+        self.check("not restorable" in output and os.path.basename(exclusive) in output, "the undo did not warn")
 
     def test_undo_after_a_purge_that_was_killed(self):
         for number in itertools.count(1):

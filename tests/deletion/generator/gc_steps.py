@@ -230,6 +230,7 @@ def _purge(world: World, rng: random.Random, directory: str, user: str = "") -> 
     """With a user, the purge runs without faults."""
     other_host = not user and commands.on_other_host(world, rng)
     arguments = ["gc", "purge", "--folder", commands.location(world, rng, directory, other_host), "--older-than", "1s"]
+    arguments += [word for store in _named_sources(world) if not user for word in store.options]
     outcome = commands.run(world, rng, Actor("gc purge"), arguments, calls=0 if user else 15, dry_run=0 if user else .4, user=user, other_host=other_host)
     if outcome.change.removed_user_files:
         world.fail("LOST by gc purge: a file outside the trash", outcome.change.removed_user_files[:3])
