@@ -166,7 +166,7 @@ BASELINES = {
     "gc undo": [f"{{run}} {JOB}", f"{{bucket_run}} {BUCKET}", f"{{ha_run}} {HA}", "{run} --folder {dir}/checkpoints",
                 only(CONNECTION, "{run} --state-dir {dir}/other-state")],
     "gc purge": [*(f"{where} --older-than 1ms" for where in ("orders {job}", JOB, BUCKET, HA, "--folder {dir}/checkpoints")),
-                 only("kubeconfig context all-namespaces", f"{JOB} --older-than 1ms --kubernetes"), only("zookeeper zookeeper-root", f"{JOB} --older-than 1ms {ZOOKEEPER}")],
+                 only("kubeconfig context", f"{JOB} --older-than 1ms --kubernetes"), only("zookeeper zookeeper-root", f"{JOB} --older-than 1ms {ZOOKEEPER}")],
     "orphans list": ["", ZOOKEEPER, "-f {etc}/default.json", only("wait", f"{ZOOKEEPER} --standalone {PROVEN}"),
                      only(STORAGE, "-f {etc}/default.json --complete -o json"), only(CONNECTION, "--holdfast")],
     "orphans explain": ["legacy", f"zoo {ZOOKEEPER}", "legacy -f {etc}/default.json", only("no-rest", "reachable"), only(STORAGE, "moved"),
@@ -258,6 +258,7 @@ OWN_VALUES = {
     ("events", "selector"): ["type=leader-lost"],
     ("orphans undo", "storage-dir"): ["file:{dir}/ha"],
     ("orphans undo", "ha-folder"): ["{dir}/ha"],
+    ("gc purge", "zookeeper-root"): ["/missing"],
     ("repair", "undo"): ["{repair}"],
     ("checkpoints restore-advice", "older-than"): ["10000d"],
     **{(name, "to-config"): ["{etc}/wrong-credentials.yaml", "{etc}/no-credentials.yaml"] for name in ("checkpoints copy", "checkpoints mirror")},
@@ -267,8 +268,9 @@ OWN_VALUES = {
 CONFIRMS_ARCHIVE = "the option only confirms what the archive records; the command rejects any other value"
 UNPROVEN = {
     **{(name, "all-namespaces"): "it matters only if the credentials may not list all namespaces; see tests/deletion/test_scope.py"
-       for name in ("checkpoints delete", "checkpoints pin", "gc plan", "gc run", "usage")},
-    **{(name, "holdfast"): "the daemon of the current context is consulted without the option too" for name in ("checkpoints delete", "checkpoints pin")},
+       for name in ("checkpoints delete", "checkpoints pin", "gc plan", "gc purge", "gc run", "usage")},
+    **{(name, "holdfast"): "the daemon of the current context is consulted without the option too" for name in ("checkpoints delete", "checkpoints pin", "gc purge")},
+    ("gc purge", "kubernetes"): "it matters only if a job needs a file in the trash; see tests/deletion/test_trash.py",
     **{(name, "flink-conf"): "it matters only for a store in a bucket; see tests/contract/test_existing_access.py" for name in ("store copy", "restore")},
     **{("checkpoints mirror", option): "it changes only when files are copied; see tests/gc/test_mirror.py" for option in ("follow", "interval", "bandwidth")},
     ("checkpoints mirror", "holdfast"): "the daemon of the current context is consulted without the option too",
