@@ -40,23 +40,39 @@ static enum hf_status take_cluster(struct hf_cli *cli, struct hf_gc_scope *scope
     return status == HF_OK ? hf_gc_scope_job_in(scope, folder, err) : status;
 }
 
+static void print_held(const struct hf_gc_held *held, const char *prefix)
+{
+    hf_cli_print(stderr,
+                 "holdfast: %sthe trash of %" PRIu64
+                 " run(s) is kept, because run %s deleted %s and %s\n",
+                 prefix, held->count, held->id, held->path, held->why);
+}
+
 static int report_held(const struct hf_cli *cli, const struct hf_gc_purge *purge)
 {
-    struct hf_error err = {0};
+    const struct hf_gc_held *held = purge->needed.count > 0 ? &purge->needed : &purge->unknown;
 
-    if (purge->elsewhere.status != HF_OK && purge->held == 0)
+    if (purge->elsewhere.status != HF_OK && held->count == 0)
         return hf_cli_fail(&purge->elsewhere);
     if (purge->elsewhere.status != HF_OK)
         hf_cli_warn("%s", purge->elsewhere.text);
-    if (purge->held == 0)
+    if (held->count == 0)
         return 0;
-    hf_error_set(&err, HF_CONFLICT,
-                 "the trash of %" PRIu64 " run(s) is kept, because run %s deleted a file and %s",
-                 purge->held, purge->held_id, purge->held_why);
-    int code = hf_cli_fail(&err);
-    hf_cli_print(stderr, "to restore the file, run: holdfast undo %s", purge->held_id);
+    if (held != &purge->unknown && purge->unknown.count > 0)
+        print_held(&purge->unknown, "warning: ");
+    print_held(held, "");
+    hf_cli_print(stderr, "to restore the file, run: holdfast undo %s", held->id);
     hf_cli_access_print(cli, HF_ACCESS_DAEMON | HF_ACCESS_STORAGE, stderr);
-    return code;
+    return hf_status_exit(held == &purge->needed ? HF_CONFLICT : HF_UNAVAILABLE);
+}
+
+static void add_held(struct hf_gc_held *sum, const struct hf_gc_held *one)
+{
+    uint64_t count = sum->count + one->count;
+
+    if (sum->count == 0)
+        *sum = *one;
+    sum->count = count;
 }
 
 struct remainder {
@@ -132,14 +148,14 @@ static enum hf_status purge_directory(void *arg, const struct hf_gc_runs *runs,
     }
     if (status == HF_OK)
         status = hf_gc_history_purge(store, &one, err);
-    if (one.plans + one.files + one.held > 0 || one.elsewhere.status != HF_OK)
+    if (one.plans + one.files + one.needed.count + one.unknown.count > 0 ||
+        one.elsewhere.status != HF_OK)
         json_object_set_new_nocheck(pass->due, runs->folder,
                                     json_boolean(one.plans + one.files > 0));
-    if (pass->sum.held == 0) {
-        memcpy(pass->sum.held_id, one.held_id, sizeof one.held_id);
-        memcpy(pass->sum.held_why, one.held_why, sizeof one.held_why);
-    }
-    pass->sum.held += one.held;
+    add_held(&pass->sum.needed, &one.needed);
+    add_held(&pass->sum.unknown, &one.unknown);
+    if (pass->sum.not_checked[0] == '\0')
+        memcpy(pass->sum.not_checked, one.not_checked, sizeof one.not_checked);
     if (pass->sum.elsewhere.status == HF_OK)
         pass->sum.elsewhere = one.elsewhere;
     if (one.mode == pass->request.mode) {
@@ -152,7 +168,7 @@ static enum hf_status purge_directory(void *arg, const struct hf_gc_runs *runs,
 
 struct loading {
     struct hf_cli *cli;
-    bool has_warned;
+    bool was_loaded;
 };
 
 static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_error *err)
@@ -161,10 +177,12 @@ static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_erro
     const struct hf_roots_loader roots = hf_cli_roots_loader(loading->cli);
 
     enum hf_status status = roots.load(roots.arg, out, err);
-    if (status == HF_OK && out->not_checked[0] != '\0' && !loading->has_warned) {
+    if (status != HF_OK || out->incomplete.status != HF_OK || loading->was_loaded)
+        return status;
+    loading->was_loaded = true;
+    hf_cli_check_unrelated(loading->cli, out);
+    if (out->not_checked[0] != '\0')
         hf_cli_warn("not checked: %s", out->not_checked);
-        loading->has_warned = true;
-    }
     return status;
 }
 
@@ -199,6 +217,8 @@ static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs, const j
         hf_cli_warn(
             "not checked: whether a job needs a file in the trash. To check that, name the "
             "HA services with --holdfast, --kubernetes or --zookeeper");
+    if (found.not_checked[0] != '\0')
+        hf_cli_warn("not checked: %s", found.not_checked);
     snprintf(scope, sizeof scope, "the trash of %" PRIu64 " run%s of %s", found.plans,
              found.plans == 1 ? "" : "s", runs->folder);
     const struct hf_cli_change change = {.action = "Delete permanently",
@@ -228,7 +248,8 @@ static int run_gc_purge(struct hf_cli *cli)
     struct hf_gc_scope scope;
     struct hf_gc_runs runs;
 
-    enum hf_status status = hf_gc_scope_take(cli, id != NULL ? 0 : cli->arg_count, &scope, &err);
+    enum hf_status status = id != NULL ? hf_gc_scope_take(cli, 0, &scope, &err)
+                                       : hf_gc_scope_take_swept(cli, &scope, &err);
     if (status == HF_OK && scope.cluster != NULL)
         status = take_cluster(cli, &scope, &err);
     else if (status == HF_OK)
@@ -252,10 +273,12 @@ const struct hf_cli_command hf_command_gc_purge = {
     .description =
         "Purges one run, the runs of one job, or all runs at any depth below a directory. Shows "
         "the number and size of the files before it asks for confirmation. This cannot be undone. "
-        "A run is kept while a job on a named HA service needs a file in its trash.",
+        "A run is kept while a job on a named HA service needs a file in its trash, or may need "
+        "one.",
     .run = run_gc_purge,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
-    "holdfast namespace all-namespaces config state-dir job-folder folder ha-folder older-than",
+    "holdfast namespace all-namespaces unrelated config state-dir job-folder folder ha-folder "
+    "older-than",
     .changes = true,
     .confirms = true,
     .has_ha_source = true,
@@ -274,5 +297,7 @@ const struct hf_cli_command hf_command_gc_purge = {
                  {"gc purge 20261223T171500Z-04d2", "Purge one run now"}},
     .exits = {{4, "the run, cluster, job or directory does not exist"},
               {5, "another run holds the lock, or a job needs a file in the trash"},
-              {8, "a named HA service cannot be read"}},
+              {8,
+               "a named HA service, or a checkpoint that may reference a file in the trash, cannot "
+               "be read"}},
 };

@@ -510,13 +510,16 @@ static enum hf_status empty_trash(struct hf_collect_task *task, struct hf_gc_tar
                                 .uri = target->uri};
     enum hf_status status = hf_gc_history_purge(&target->store, &purge, &task->err);
 
-    if (status != HF_OK || purge.held == 0)
+    if (purge.unknown.count > 0)
+        hf_log_warn("gc.not_checked", "job=%s cause=the trash of run %s is kept because %s",
+                    task->id, purge.unknown.id, purge.unknown.why);
+    if (status != HF_OK || purge.needed.count == 0)
         return status;
     return hf_error_set(&task->err, HF_CONFLICT,
                         "a job needs a file in the trash of run %s. Restore the file with "
                         "`holdfast gc undo %s --folder %.*s`",
-                        purge.held_id, purge.held_id, (int)(strrchr(task->root, '/') - task->root),
-                        task->root);
+                        purge.needed.id, purge.needed.id,
+                        (int)(strrchr(task->root, '/') - task->root), task->root);
 }
 
 /* The marks are there; the files are judged now. */

@@ -227,12 +227,19 @@ static enum hf_status trash_purge(struct hf_survey_task *task, struct hf_gc_stor
     enum hf_status status = hf_gc_history_purge(store, &purge, err);
 
     task->outcome.purged = purge.files;
-    if (status != HF_OK || purge.held == 0)
+    if (status == HF_OK && purge.needed.count == 0 && purge.unknown.count > 0)
+        return hf_error_set(
+            err, HF_UNAVAILABLE,
+            "not checked: the trash of run %s is kept, because a checkpoint that "
+            "may reference its files cannot be read. `holdfast gc purge %s --folder "
+            "%.200s --holdfast --dry-run` shows the cause",
+            purge.unknown.id, purge.unknown.id, task->survey->uri);
+    if (status != HF_OK || purge.needed.count == 0)
         return status;
     return hf_error_set(err, HF_CONFLICT,
                         "a job needs a file in the trash of run %s. Restore the file with "
                         "`holdfast gc undo %s --folder %.300s`",
-                        purge.held_id, purge.held_id, task->survey->uri);
+                        purge.needed.id, purge.needed.id, task->survey->uri);
 }
 
 /* Neither step waits for the success of the other. The purge comes first, because a full storage may

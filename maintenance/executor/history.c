@@ -527,8 +527,8 @@ struct need_check {
     struct hf_recheck own;
 };
 
-/* HF_EXISTS: a root needs the file, and only the trash has it. A root that cannot be read does not
- * hold the trash, because the run has already kept what such a root could reference. */
+/* HF_EXISTS: a root needs the file or may need it, and only the trash has it. The run may have read
+ * fewer sources than the purge. */
 static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry *entry)
 {
     struct need_check *c = arg;
@@ -550,15 +550,18 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
         p->is_shared_too_large = true;
         status = hf_recheck_file(&c->own, path, &need, c->walk->err);
     }
-    if (status != HF_OK || need.kind != HF_NEEDED)
+    if (status != HF_OK || need.root == NULL ||
+        (need.kind == HF_NEED_UNKNOWN && HF_MUTANT(purge_ignores_unreadable_roots)))
         return status;
     status =
         hf_gc_store_trash(root, head->inside, c->walk->run.id, entry->path, trash, c->walk->err);
     if (exists(c->walk, path, &found, &status) || !exists(c->walk, trash, &found, &status))
         return status;
-    if (p->purge->held++ == 0) {
-        snprintf(p->purge->held_id, sizeof p->purge->held_id, "%s", c->walk->run.id);
-        hf_need_text(&need, p->purge->held_why, sizeof p->purge->held_why);
+    struct hf_gc_held *held = need.kind == HF_NEEDED ? &p->purge->needed : &p->purge->unknown;
+    if (held->count++ == 0) {
+        snprintf(held->id, sizeof held->id, "%s", c->walk->run.id);
+        snprintf(held->path, sizeof held->path, "%.*s", (int)sizeof held->path - 1, path);
+        hf_need_text(&need, held->why, sizeof held->why);
     }
     return HF_EXISTS;
 }
@@ -572,7 +575,8 @@ static enum hf_status check_trash_not_needed(struct purging *p, struct walk *w)
         .own = {.sources = p->purge->sources,
                 .store = p->store,
                 .uri = p->purge->uri,
-                .directories = directories},
+                .directories = directories,
+                .is_for_trash = true},
     };
 
     if (p->purge->sources.roots == NULL || !w->run.head.trash || w->run.marks.purging ||
@@ -585,6 +589,9 @@ static enum hf_status check_trash_not_needed(struct purging *p, struct walk *w)
     hf_concurrent_lock(&p->checking);
     enum hf_status status =
         hf_gc_plan_read(p->store, w->run.id, &w->run.head, check_not_needed, &check, w->err);
+    if (status == HF_OK && p->purge->not_checked[0] == '\0')
+        snprintf(p->purge->not_checked, sizeof p->purge->not_checked, "%s",
+                 hf_recheck_not_checked(p->is_shared_too_large ? &check.own : &p->shared));
     hf_concurrent_unlock(&p->checking);
     hf_recheck_release(&check.own);
     return status;
@@ -732,7 +739,8 @@ enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge
                    .store = store,
                    .uri = purge->uri,
                    .directories = directories,
-                   .directory_count = 1},
+                   .directory_count = 1,
+                   .is_for_trash = true},
         .err = err,
     };
     uint64_t until_ms = purge->now_ms > purge->older_ms ? purge->now_ms - purge->older_ms : 0;

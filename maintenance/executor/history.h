@@ -75,6 +75,14 @@ HF_MUST_USE enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const c
                                               enum hf_gc_history_mode mode,
                                               struct hf_gc_undone *out, struct hf_error *err);
 
+/* How many plans a purge has kept, the first of them, and a file with the reason. */
+struct hf_gc_held {
+    uint64_t count;
+    char id[HF_GC_ID_SIZE];
+    char path[HF_ERROR_TEXT_MAX];
+    char why[2 * HF_ERROR_TEXT_MAX];
+};
+
 /* Which plans to purge, and what came of it. Times are in milliseconds. */
 struct hf_gc_purge {
     /* Only plans whose id ends like this; NULL: all. */
@@ -85,14 +93,15 @@ struct hf_gc_purge {
     uint64_t now_ms;
     uint64_t older_ms;
     enum hf_gc_history_mode mode;
-    /* A plan is not purged while a root needs a file in its trash. `uri` is any URI on the store's
+    /* A plan is not purged while a root needs or may need a file in its trash. `uri` is any URI on the store's
      * storage. */
     struct hf_executor_sources sources;
     const char *uri;
-    /* Out: how many plans were kept for that reason, the first of them, and why. */
-    uint64_t held;
-    char held_id[HF_GC_ID_SIZE];
-    char held_why[HF_ERROR_TEXT_MAX];
+    /* Out: the plans that were kept for a root that needs a file, and for one that cannot be read. */
+    struct hf_gc_held needed;
+    struct hf_gc_held unknown;
+    /* Out: clusters whose unreadable roots have kept no plan; "": none. */
+    char not_checked[HF_ERROR_TEXT_MAX];
     /* Out: the first plan that was skipped because it ran on another server. With `id`, the purge
      * fails instead. */
     struct hf_error elsewhere;

@@ -77,6 +77,7 @@ static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
         .storages = r->sources.storages != NULL ? r->sources.storages : &r->own_storages,
         .scope = scope,
         .scope_count = r->directory_count,
+        .is_for_trash = r->is_for_trash,
         .cache = r->sources.cache,
     };
     hf_references_free(r->references);
@@ -110,6 +111,11 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
     if (objection != NULL)
         *out = (struct hf_need){HF_NEED_UNKNOWN, NULL, objection};
     return HF_OK;
+}
+
+const char *hf_recheck_not_checked(const struct hf_recheck *r)
+{
+    return r->references != NULL ? hf_references_not_checked(r->references) : "";
 }
 
 void hf_recheck_renew(struct hf_recheck *r)

@@ -37,6 +37,8 @@ struct hf_recheck {
     const char *job;
     /* The run deletes files that a new pin could protect (pins.h). */
     bool affects_pins;
+    /* See hf_references_options. */
+    bool is_for_trash;
     /* Write nothing to the storage. */
     bool dry_run;
 
@@ -53,6 +55,8 @@ struct hf_recheck {
  * nothing more may be deleted. */
 HF_MUST_USE enum hf_status hf_recheck_file(struct hf_recheck *recheck, const char *path,
                                            struct hf_need *out, struct hf_error *err);
+/* hf_references_not_checked of the last load. */
+const char *hf_recheck_not_checked(const struct hf_recheck *recheck);
 /* For a recheck that serves many runs: call before each. The roots are loaded again, unless that would
  * take more than a twentieth of the time since their last load. */
 void hf_recheck_renew(struct hf_recheck *recheck);

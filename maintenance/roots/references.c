@@ -164,6 +164,9 @@ static void follow_vanished(struct hf_root_reader *r, struct job *job, const str
         return;
     }
     r->vanished += hf_gc_ref_of(HF_BYTES_OF_STRING(root->uri)).low;
+    if (r->options->is_for_trash && is_active && home[0] != '\0' &&
+        !HF_MUTANT(purge_takes_files_of_missing_root))
+        hf_reference_index_add_unknown(r->index, root, home, item->cause);
     if (outcome != HF_ROOT_GONE)
         add_unknown(r, root, r->why.text);
     else if (is_active && (job->has_writer || job->is_restored_from_scope || home[0] == '\0' ||
@@ -184,6 +187,9 @@ static void settle(struct hf_root_reader *r, struct job *job, const struct item 
     bool is_replaced = job->latest > root->checkpoint;
 
     if (item->outcome == HF_ROOT_GONE) {
+        if (r->options->is_for_trash && !is_replaced && root->kind == HF_ROOT_CHECKPOINT &&
+            hf_root_directory(root, directory) && !HF_MUTANT(purge_takes_missing_root))
+            hf_reference_index_add_tree(r->index, root, directory);
         if (!is_replaced && root->state != HF_ROOT_QUARANTINED && root->state != HF_ROOT_PINNED &&
             !HF_MUTANT(references_vanished_is_free))
             follow_vanished(r, job, item);

@@ -24,6 +24,10 @@ struct hf_references_options {
     /* The caller reads the completed checkpoints in scope[0] itself, as a sweep does. Their
      * directories are still reported as needed, but not the files that they reference. */
     bool skips_first_scope;
+    /* The questions are about files in a trash, which may have the very files that a root lacks. A
+     * checkpoint that is gone is then still needed, unless its job has a later one, and the shared
+     * state in its job's directory is unknown. */
+    bool is_for_trash;
     /* May be NULL. A long-running process keeps one, so that it does not read every job's
      * _metadata for every deletion. */
     struct hf_reference_cache *cache;

@@ -270,7 +270,7 @@ UNPROVEN = {
     **{(name, "all-namespaces"): "it matters only if the credentials may not list all namespaces; see tests/deletion/test_scope.py"
        for name in ("checkpoints delete", "checkpoints pin", "gc plan", "gc purge", "gc run", "usage")},
     **{(name, "holdfast"): "the daemon of the current context is consulted without the option too" for name in ("checkpoints delete", "checkpoints pin", "gc purge")},
-    ("gc purge", "kubernetes"): "it matters only if a job needs a file in the trash; see tests/deletion/test_trash.py",
+    **{("gc purge", option): "it matters only if a job may need a file in the trash; see tests/deletion/test_trash.py" for option in ("kubernetes", "unrelated")},
     **{(name, "flink-conf"): "it matters only for a store in a bucket; see tests/contract/test_existing_access.py" for name in ("store copy", "restore")},
     **{("checkpoints mirror", option): "it changes only when files are copied; see tests/gc/test_mirror.py" for option in ("follow", "interval", "bandwidth")},
     ("checkpoints mirror", "holdfast"): "the daemon of the current context is consulted without the option too",

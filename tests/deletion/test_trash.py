@@ -7,6 +7,7 @@ import shutil
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
+from tests.deletion.ha_store import GRAPH
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib.failure import require
@@ -87,6 +88,52 @@ class NeededTrash(TrashScenario):
         self.kubernetes.api.resources.update(saved)
         self.check(self.holdfast("gc", "purge", run, *self.kubernetes.options).code == 5, "the purge did not keep the trash")
         self.prepare("undo", run)
+
+    def expire_without_naming_its_source(self, store=None):
+        """A retention moves a checkpoint of a stopped cluster on Flink's own HA. Returns the checkpoint and the run."""
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1, [self.state_file(f"{self.cp1}/{JOB_A}/shared")])
+        if store:
+            self.store_job(store, "blue", JOB_A, checkpoint)
+        self.clock.advance(wall=3 * DAY)
+        return checkpoint, self.undo_id(self.prepare("gc", "run", "--folder", self.uri(self.cp1), "--older-than", "1d", "--holdfast"))
+
+    def test_a_purge_keeps_a_retained_checkpoint_that_is_in_the_trash(self):
+        for name, in_bucket in (("kubernetes", False), ("zookeeper", True)):
+            self.reset(in_bucket=in_bucket)
+            checkpoint, run = self.expire_without_naming_its_source(store := getattr(self, name))
+            for target in ([run], [self.uri(self.cp1), "--older-than", "0s"]):
+                self.check(self.holdfast("gc", "purge", *target, *store.options).code in (5, 8), "the purge did not keep the trash")
+            self.prepare("undo", run)
+            self.assert_intact(checkpoint)
+
+    def test_a_purge_keeps_a_restore_path_that_is_in_the_trash(self):
+        checkpoint, run = self.expire_without_naming_its_source()
+        self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=self.uri(checkpoint)), "abcdef123456")
+        result = self.holdfast("gc", "purge", run, *self.kubernetes.options)
+        self.check(result.code == 5 and checkpoint in result.output, "the purge did not name the needed file")
+
+    def test_a_purge_keeps_the_shared_file_of_a_checkpoint_in_another_trash(self):
+        directory = f"{self.cp1}/{JOB_A}"
+        checkpoint = self.checkpoint(directory, 1, [self.state_file(f"{directory}/shared")])
+        self.store_job(self.kubernetes, "blue", JOB_A, checkpoint)
+        self.clock.advance(wall=3 * DAY)
+        deletion = self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))
+        sweep = self.undo_id(self.prepare("gc", "run", directory, "--ended"))
+        shutil.rmtree(directory, ignore_errors=True)
+        self.check(self.holdfast("gc", "purge", sweep, *self.kubernetes.options).code == 8, "the purge did not keep the trash")
+        for run in (sweep, deletion):
+            self.prepare("undo", run)
+        self.assert_intact(checkpoint)
+
+    def test_a_purge_keeps_what_an_unreadable_checkpoint_may_reference(self):
+        garbage, run = self.sweep()
+        checkpoint = self.checkpoint(f"{self.cp2}/{JOB_B}", 9, garbage[:1])
+        self.store_job(self.kubernetes, "late", JOB_B, checkpoint)
+        self.storage.write(f"{checkpoint}/_metadata", b"corrupt")
+        result = self.holdfast("gc", "purge", run, *self.kubernetes.options)
+        self.check(result.code == 8 and "default/late" in result.output, "the purge did not keep the trash")
+        result = self.prepare("gc", "purge", run, *self.kubernetes.options, "--unrelated", "default/late")
+        self.check("not checked: cluster default/late" in result.output and "deleted 3 file(s)" in result.output, "--unrelated has no effect")
 
     def test_a_purge_deletes_nothing_if_a_named_source_cannot_be_read(self):
         garbage, run = self.sweep()

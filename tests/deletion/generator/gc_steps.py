@@ -226,14 +226,32 @@ def copy(world: World, rng: random.Random) -> None:
             world.storage.remove(path)
 
 
+def _wanted_from_trash(world: World, stores: list[HaStore]) -> set[str]:
+    """The files in a trash that a job on these HA stores lacks for its newest checkpoint. A purge that has begun cannot be stopped."""
+    files = world.storage.snapshot()
+    trashed = [(path, f"{match[1]}/{match[3]}") for path in files if (match := re.fullmatch(r"(.*?)/\.holdfast/trash/([^/]+)/(.*)", path))
+               and f"{match[1]}/.holdfast/plans/{match[2]}/purging" not in files and "/changelog/" not in path]
+    wanted = set()
+    for store, _, _, job in world.stored_jobs() if trashed else ():
+        if store in stores and job.checkpoints and (uri := job.checkpoints[-1].uri):
+            checkpoint = world.storage.path_of(uri)
+            is_newest = not any(job_directory(each) == job_directory(checkpoint) for each in complete_checkpoints(files))
+            wanted |= {*world.references(checkpoint, files), *[checkpoint + "/_metadata"] * is_newest}
+    return {path for path, original in trashed if original in wanted and original not in files}
+
+
 def _purge(world: World, rng: random.Random, directory: str, user: str = "") -> None:
     """With a user, the purge runs without faults."""
     other_host = not user and commands.on_other_host(world, rng)
     arguments = ["gc", "purge", "--folder", commands.location(world, rng, directory, other_host), "--older-than", "1s"]
     arguments += [word for store in _named_sources(world) if not user for word in store.options]
+    wanted = _wanted_from_trash(world, [world.daemon, *_named_sources(world) * (not user)])
     outcome = commands.run(world, rng, Actor("gc purge"), arguments, calls=0 if user else 15, dry_run=0 if user else .4, user=user, other_host=other_host)
     if outcome.change.removed_user_files:
         world.fail("LOST by gc purge: a file outside the trash", outcome.change.removed_user_files[:3])
+    world.counts["purges of a trash that has a needed file"] += bool(wanted)
+    if not outcome.was_paused and (lost := sorted(wanted & outcome.change.removed.keys())):
+        world.fail("LOST by gc purge: a file that a job needs from the trash", lost[:3])
 
 
 def _directories_with_trash(world: World) -> list[str]:
