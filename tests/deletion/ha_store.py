@@ -34,7 +34,8 @@ class StoredJob:
 
     def use_restore_path(self, graph: bytes) -> None:
         if not self.checkpoints and (found := flink_format.uris(graph)):
-            number = int(found[0].rstrip("/").rsplit("-", 1)[1], 10 if "/chk-" in found[0] else 16)
+            name = found[0].rstrip("/").rpartition("/")[2]
+            number = int(name.split("-")[2]) if name.startswith("point-") else int(name.rpartition("-")[2], 10 if "/chk-" in found[0] else 16)
             self.checkpoints = [Pointer(number, found[0], flink_format.claims_restore_path(graph), is_restore_path=True)]
 
 

@@ -261,7 +261,27 @@ def _directories_with_trash(world: World) -> list[str]:
     return sorted(found - {changelog} | world.swept_with_changelog if changelog in found else found)
 
 
+def _purge_after_a_mistake(world: World, rng: random.Random) -> None:
+    """The administrator deletes a checkpoint without naming the HA service that retains it, names that service in the purge, and undoes the run."""
+    retained = [world.storage.path_of(job.checkpoints[-1].uri) for store, cluster, _, job in world.stored_jobs()
+                if store is not world.daemon and not cluster.is_running and job.checkpoints and job.checkpoints[-1].uri]
+    checkpoint = pick(rng, [path for path in retained if job_directory(path) and world.storage.checkpoint_files(path)])
+    if not checkpoint:
+        return
+    actor = Actor("checkpoints delete by mistake", may_remove=lambda need: need.target == checkpoint)
+    outcome = commands.run(world, rng, actor, ["checkpoints", "delete", checkpoint, "--ended"], user="alice")
+    sources = [*world.kubernetes.options, *world.zookeeper.options]
+    for run in outcome.result.undo_ids:
+        world.counts["purges of a trash that has a needed file"] += 1
+        commands.run(world, rng, Actor("gc purge"), ["gc", "purge", run, *sources], user="alice")
+        commands.run(world, rng, Actor("undo of gc run"), ["undo", run], user="alice")
+        if lost := [path for path in outcome.change.removed_user_files if read(path) != outcome.change.removed[path]]:
+            world.fail("LOST by gc purge: a retained checkpoint", lost[:3])
+
+
 def purge(world: World, rng: random.Random) -> None:
+    if not world.storage.is_remote:  # in a bucket, the undo would change the age of the checkpoint
+        _purge_after_a_mistake(world, rng)
     if directory := pick(rng, _directories_with_trash(world)):
         daemon_steps.pass_time(world, rng, 10 * MINUTE)
         _purge(world, rng, directory)
