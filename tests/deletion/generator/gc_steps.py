@@ -366,9 +366,11 @@ def _trash_has_kept_jar(world: World, directory: str) -> bool:
 
 
 def _trash_is_referenced(world: World, directory: str) -> bool:
-    """A `_metadata` that was copied by hand still references the original files. It holds their trash while a job's claim leads to it."""
+    """A file that a complete checkpoint references is no garbage. A run can move it if no source leads to that checkpoint, and a later claim can."""
+    if directory in world.swept_with_changelog and _trash_is_referenced(world, f"{world.storage.root}/changelog"):
+        return True
     files, trash = world.storage.snapshot(), f"{directory}/.holdfast/trash/"
-    referenced = {path for checkpoint in complete_checkpoints(files) if checkpoint in world.copied_by_hand for path in world.references(checkpoint, files)}
+    referenced = {path for checkpoint in complete_checkpoints(files) for path in world.references(checkpoint, files)}
     return any(f"{directory}/{path.removeprefix(trash).partition('/')[2]}" in referenced for path in files if path.startswith(trash))
 
 

@@ -34,7 +34,6 @@ def _copy_by_hand(world: World, jobs: dict[str, StoredJob], old: str, new: str) 
                 world.storage.write(copy, read(path) or b"")
                 if copy.endswith("/_metadata"):
                     world.released.add(os.path.dirname(copy))
-                    world.copied_by_hand.add(os.path.dirname(copy))
     world.log(f"the retained checkpoints in {old} are copied to {new}")
 
 

@@ -131,7 +131,6 @@ class World:
         self.quarantines: dict[str, Quarantine] = {}
         self.abandoned: set[tuple[str, str]] = set()  # (store, cluster): HA data that the cluster will not start from again
         self.released: set[str] = set()  # checkpoints that Flink has subsumed or a user has deleted
-        self.copied_by_hand: set[str] = set()  # checkpoints whose _metadata references the files of the original
         self.deleted_by_flink: set[str] = set()  # files
         self.pins: set[str] = set()
         self.written_by_flink: dict[str, str] = {}  # checkpoints, as opposed to copies, with the ID of their job
