@@ -330,6 +330,7 @@ static enum hf_status trash_pending(struct trashing *t)
                                  .directories = &directory,
                                  .directory_count = 1,
                                  .affects_pins = true,
+                                 .covers_many_jobs = true,
                                  .dry_run = t->run->dry_run};
     struct hf_gc_batch *batch =
         hf_gc_batch_new(group->store.files, !t->run->is_archived, false, 0, on_trashed, t);

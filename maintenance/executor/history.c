@@ -576,7 +576,8 @@ static enum hf_status check_trash_not_needed(struct purging *p, struct walk *w)
                 .store = p->store,
                 .uri = p->purge->uri,
                 .directories = directories,
-                .is_for_trash = true},
+                .is_for_trash = true,
+                .covers_many_jobs = w->run.head.inside},
     };
 
     if (p->purge->sources.roots == NULL || !w->run.head.trash || w->run.marks.purging ||
@@ -740,7 +741,8 @@ enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge
                    .uri = purge->uri,
                    .directories = directories,
                    .directory_count = 1,
-                   .is_for_trash = true},
+                   .is_for_trash = true,
+                   .covers_many_jobs = true},
         .err = err,
     };
     uint64_t until_ms = purge->now_ms > purge->older_ms ? purge->now_ms - purge->older_ms : 0;

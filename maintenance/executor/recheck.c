@@ -78,6 +78,7 @@ static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
         .scope = scope,
         .scope_count = r->directory_count,
         .is_for_trash = r->is_for_trash,
+        .covers_many_jobs = r->covers_many_jobs,
         .cache = r->sources.cache,
     };
     hf_references_free(r->references);

@@ -39,6 +39,7 @@ struct hf_recheck {
     bool affects_pins;
     /* See hf_references_options. */
     bool is_for_trash;
+    bool covers_many_jobs;
     /* Write nothing to the storage. */
     bool dry_run;
 

@@ -34,6 +34,7 @@ struct tree {
 
 struct unknown {
     struct hf_location within; /* zeroed: anywhere */
+    bool is_within_job;        /* only in paths that contain the root's job ID */
     uint32_t root;
     char *cause;
 };
@@ -276,6 +277,17 @@ void hf_reference_index_add_unknown(struct hf_references *index, const struct hf
         index->failed = HF_NO_MEMORY;
 }
 
+void hf_reference_index_add_unknown_loan(struct hf_references *index,
+                                         const struct hf_root *borrower, const char *cause)
+{
+    size_t at = index->unknown_count;
+
+    hf_reference_index_add_unknown(index, borrower,
+                                   borrower->lender[0] != '\0' ? borrower->lender : NULL, cause);
+    if (index->unknown_count > at)
+        index->unknowns[at].is_within_job = !HF_MUTANT(unknown_loan_holds_all_jobs);
+}
+
 void hf_reference_index_add_not_checked(struct hf_references *index, const struct hf_root *root,
                                         const char *why)
 {
@@ -427,7 +439,10 @@ struct hf_need hf_references_find(struct hf_references *references, const char *
     for (size_t i = 0; i < references->unknown_count && !HF_MUTANT(references_unknown_is_free);
          i++) {
         const struct unknown *unknown = &references->unknowns[i];
-        if (may_reference(&references->roots.at[unknown->root], parent, name) &&
+        const struct hf_root *root = &references->roots.at[unknown->root];
+        if (may_reference(root, parent, name) &&
+            (!unknown->is_within_job || strstr(parent, root->job) != NULL ||
+             strstr(references->queried.resolved, root->job) != NULL) &&
             (unknown->within.spelled == NULL ||
              is_within(references, &references->queried, &unknown->within)))
             return unknown_need(references, unknown);

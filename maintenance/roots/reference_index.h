@@ -28,6 +28,9 @@ void hf_reference_index_add_tree(struct hf_references *index, const struct hf_ro
 /* A root that could not be read. `within` is the only directory that it can reference, or NULL. */
 void hf_reference_index_add_unknown(struct hf_references *index, const struct hf_root *root,
                                     const char *within, const char *cause);
+/* A borrower that could not be read. It can reference only the files of its lender. */
+void hf_reference_index_add_unknown_loan(struct hf_references *index,
+                                         const struct hf_root *borrower, const char *cause);
 /* See hf_references_not_checked. */
 void hf_reference_index_add_not_checked(struct hf_references *index, const struct hf_root *root,
                                         const char *why);

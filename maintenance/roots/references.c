@@ -14,6 +14,7 @@
 #include <string.h>
 
 enum { LOADS_MAX = 4 };
+#define CORRUPT_LOAN "its entry in the metadata store is corrupt"
 
 /* A root and what became of it. A handle is replaced by the root that it contains. */
 struct item {
@@ -260,6 +261,30 @@ static bool is_same_job_directory(const struct hf_root_reader *r, const char *ur
            hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(r->scope[0].resolved)));
 }
 
+/* The scope is mounted, so a directory that is missing from it was deleted. */
+static bool is_deleted_from_scope(const struct hf_root_reader *reader, const char *uri)
+{
+    struct hf_root_reader r = *reader; /* keeps the caller's cause */
+    struct hf_location location;
+
+    if (!hf_location_init(&location, uri))
+        return false;
+    bool is_deleted = hf_path_is_below(location.resolved, r.scope[0].resolved) &&
+                      hf_root_home_is_gone(&r, location.spelled);
+    hf_location_release(&location);
+    return is_deleted;
+}
+
+/* The lender's directory may be one of many in the scope. */
+static void read_borrower_of_any_job(struct hf_root_reader *r, const struct hf_root *root)
+{
+    if (root->uri[0] == '\0')
+        hf_reference_index_add_unknown_loan(r->index, root, CORRUPT_LOAN);
+    else if (hf_root_read_writer(r, root, root->uri, 0) > HF_ROOT_GONE &&
+             !is_deleted_from_scope(r, root->uri))
+        hf_reference_index_add_unknown_loan(r->index, root, r->why.text);
+}
+
 static void read_borrower(struct hf_root_reader *r, const struct hf_roots *roots,
                           const struct hf_root *root)
 {
@@ -268,13 +293,16 @@ static void read_borrower(struct hf_root_reader *r, const struct hf_roots *roots
     if (is_beside_first_scope(r, root->uri) || is_same_job_directory(r, root->uri) ||
         (match == HF_LOCATION_DIFFERENT && HF_MUTANT(references_trust_recorded_lender)))
         return;
-    if (match == HF_LOCATION_DIFFERENT)
-        hf_root_read_other_borrower(r, root);
-    else if (root->uri[0] == '\0')
-        add_unknown(r, root, "its entry in the metadata store is corrupt");
-    else if (hf_root_read_writer(r, root, root->uri, 0) > HF_ROOT_GONE &&
-             (match == HF_LOCATION_SAME || !hf_scope_is_named(r, roots)))
+    if (match == HF_LOCATION_DIFFERENT) {
+        if (!hf_root_read_other_borrower(r, root) && r->options->covers_many_jobs &&
+            !HF_MUTANT(references_miss_lender_below_scope))
+            read_borrower_of_any_job(r, root);
+    } else if (root->uri[0] == '\0') {
+        add_unknown(r, root, CORRUPT_LOAN);
+    } else if (hf_root_read_writer(r, root, root->uri, 0) > HF_ROOT_GONE &&
+               (match == HF_LOCATION_SAME || !hf_scope_is_named(r, roots))) {
         add_unknown(r, root, r->why.text);
+    }
 }
 
 static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *roots,

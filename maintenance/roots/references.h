@@ -28,6 +28,8 @@ struct hf_references_options {
      * checkpoint that is gone is then still needed, unless its job has a later one, and the shared
      * state in its job's directory is unknown. */
     bool is_for_trash;
+    /* scope[0] is not one job's directory, but may contain the directories of any jobs. */
+    bool covers_many_jobs;
     /* May be NULL. A long-running process keeps one, so that it does not read every job's
      * _metadata for every deletion. */
     struct hf_reference_cache *cache;

@@ -659,19 +659,22 @@ enum hf_root_outcome hf_root_read_later(struct hf_root_reader *r, const struct h
     return read_later(r, of, home, after, &foreign);
 }
 
-void hf_root_read_other_borrower(struct hf_root_reader *r, const struct hf_root *root)
+bool hf_root_read_other_borrower(struct hf_root_reader *r, const struct hf_root *root)
 {
     hf_auto_buf struct hf_buf foreign = HF_BUF(DIRECTORIES_BYTES_MAX);
     char home[HF_GC_FILES_PATH_MAX];
 
     if (root->uri[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(root->uri), home) ||
         hf_uri_is_remote(home) != hf_uri_is_remote(r->scope[0].spelled))
-        return;
+        return false;
     const struct hf_gc_ref key = key_of("borrower %s %s %s %" PRIu64, home, root->job, root->lender,
                                         hf_clock_now_ms() / BORROWER_MS);
-    if (!is_cached_outside(r, key, 0) && read_later(r, root, home, 0, &foreign) <= HF_ROOT_GONE &&
-        foreign.failed == HF_OK)
+    if (is_cached_outside(r, key, 0))
+        return true;
+    bool is_read = read_later(r, root, home, 0, &foreign) <= HF_ROOT_GONE;
+    if (is_read && foreign.failed == HF_OK)
         hf_reference_cache_put(r->cache, key, 0, hf_buf_bytes(&foreign));
+    return is_read;
 }
 
 bool hf_root_read_later_in_stand_in(struct hf_root_reader *r, const struct hf_root *of,

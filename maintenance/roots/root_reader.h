@@ -67,9 +67,9 @@ enum hf_root_outcome hf_root_read_later(struct hf_root_reader *r, const struct h
 bool hf_root_read_later_in_stand_in(struct hf_root_reader *r, const struct hf_root *of,
                                     const char *home, uint64_t after);
 /* Reads a borrower whose recorded lender is not in the scope. The lender may have borrowed files
- * itself, on an HA service that keeps no record. A failure is ignored, because nothing connects the
- * borrower with the scope. */
-void hf_root_read_other_borrower(struct hf_root_reader *r, const struct hf_root *root);
+ * itself, on an HA service that keeps no record. False: it is on another kind of storage, or cannot
+ * be read. */
+bool hf_root_read_other_borrower(struct hf_root_reader *r, const struct hf_root *root);
 /* hf_root_read_later for any spelling of a directory, and for its stand-in if it is unreachable. */
 enum hf_root_outcome hf_root_read_writer(struct hf_root_reader *r, const struct hf_root *of,
                                          const char *uri, uint64_t after);

@@ -7,7 +7,7 @@ import shutil
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
-from tests.deletion.ha_store import GRAPH
+from tests.deletion.ha_store import GRAPH, Pointer
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib.failure import require
@@ -124,6 +124,23 @@ class NeededTrash(TrashScenario):
         for run in (sweep, deletion):
             self.prepare("undo", run)
         self.assert_intact(checkpoint)
+
+    def test_a_purge_reads_a_cancelled_claimer_on_another_kind_of_storage(self):
+        self.reset(in_bucket=True)
+        garbage, run = self.sweep()
+        mounted = f"{self.sandbox.work}/mounted"
+        session = self.daemon.lead("late", f"file:{mounted}", self.uri(self.storage.ha_directory), "first")
+        session.call("PUT", f"/graphs/{JOB_B}", flink_format.job_graph("late"))
+        os.makedirs(f"{mounted}/{JOB_B}/chk-6")
+        with open(f"{mounted}/{JOB_B}/chk-6/_metadata", "wb") as file:
+            file.write(flink_format.metadata(6, f"file:{mounted}/{JOB_B}/chk-6/private", [self.uri(garbage[0])]))
+        for number, uri in (5, self.uri(f"{self.job_directory}/chk-5")), (6, f"file:{mounted}/{JOB_B}/chk-6"):
+            session.add_checkpoint(JOB_B, Pointer(number, uri, True), 1, 1)
+        session.end_job(JOB_B, True)
+        session.close()
+        self.check(self.holdfast("gc", "purge", run).code == 5, "the purge did not keep the trash")
+        self.prepare("undo", run)
+        self.assert_exist(*garbage)
 
     def test_a_purge_keeps_what_an_unreadable_checkpoint_may_reference(self):
         garbage, run = self.sweep()

@@ -240,7 +240,7 @@ def _wanted_from_trash(world: World, stores: list[HaStore]) -> set[str]:
     return {path for path, original in trashed if original in wanted and original not in files}
 
 
-def _purge(world: World, rng: random.Random, directory: str, user: str = "") -> None:
+def _purge(world: World, rng: random.Random, directory: str, user: str = "") -> Outcome:
     """With a user, the purge runs without faults."""
     other_host = not user and commands.on_other_host(world, rng)
     arguments = ["gc", "purge", "--folder", commands.location(world, rng, directory, other_host), "--older-than", "1s"]
@@ -252,6 +252,7 @@ def _purge(world: World, rng: random.Random, directory: str, user: str = "") -> 
     world.counts["purges of a trash that has a needed file"] += bool(wanted)
     if not outcome.was_paused and (lost := sorted(wanted & outcome.change.removed.keys())):
         world.fail("LOST by gc purge: a file that a job needs from the trash", lost[:3])
+    return outcome
 
 
 def _directories_with_trash(world: World) -> list[str]:
@@ -279,9 +280,37 @@ def _purge_after_a_mistake(world: World, rng: random.Random) -> None:
             world.fail("LOST by gc purge: a retained checkpoint", lost[:3])
 
 
+def _purge_without_the_borrower(world: World, rng: random.Random) -> None:
+    """The administrator sweeps a lender without the daemon, purges on a host that lacks the borrower's storage, and undoes the run."""
+    files, retained = world.storage.snapshot(), world.retained_checkpoints()
+    loans = [(checkpoint, path) for checkpoint in complete_checkpoints(files)
+             if checkpoint in world.known_to_daemon and checkpoint not in retained and job_directory(checkpoint)
+             for path in world.references(checkpoint, files) if path in files and job_directory(path) and "/changelog/" not in path
+             and os.path.dirname(job_directory(path)) != os.path.dirname(job_directory(checkpoint))]
+    if not loans or world.is_paused:
+        return
+    checkpoint, borrowed = rng.choice(loans)
+    daemon_steps.pass_time(world, rng, 2 * DAY)
+    arguments = ["gc", "run", "--job-folder", job_directory(borrowed), *world.sandbox.uninformed]
+    outcome = commands.run(world, rng, Actor("gc run by mistake", may_remove=lambda need: True), arguments, user="alice")
+    for run in outcome.result.undo_ids:
+        if borrowed in outcome.change.removed and os.path.exists(checkpoint + "/_metadata"):
+            world.counts["purges without the borrower's storage"] += 1
+            storage, unmounted = os.path.dirname(job_directory(checkpoint)), f"{world.sandbox.work}/unmounted"
+            os.rename(storage, unmounted)
+            try:
+                world.log(f"alice, without {storage}: holdfast gc purge {run}  -> {world.sandbox.run(['gc', 'purge', run]).summary}")
+            finally:
+                os.rename(unmounted, storage)
+        commands.run(world, rng, Actor("undo of gc run"), ["undo", run], user="alice")
+        if lost := [path for path in outcome.change.removed_user_files if read(path) != outcome.change.removed[path]]:
+            world.fail("LOST by gc purge: a file of a borrower that is not mounted", lost[:3])
+
+
 def purge(world: World, rng: random.Random) -> None:
     if not world.storage.is_remote:  # in a bucket, the undo would change the age of the checkpoint
         _purge_after_a_mistake(world, rng)
+        _purge_without_the_borrower(world, rng)
     if directory := pick(rng, _directories_with_trash(world)):
         daemon_steps.pass_time(world, rng, 10 * MINUTE)
         _purge(world, rng, directory)
@@ -405,7 +434,8 @@ def collect_all(world: World, rng: random.Random) -> None:
     world.clock.advance(wall=MINUTE)  # ages what the daemon has just moved to the trash
     for user in ("alice", "bob", "daemon"):  # the plans for a bucket are in each user's state directory
         for directory in _directories_with_trash(world):
-            _purge(world, rng, directory, user)
+            while _recreate_deleted_directory(world, _purge(world, rng, directory, user).result.output):
+                pass
     if directories := [each for each in _directories_with_trash(world) if not _trash_has_kept_jar(world, each) and not _trash_is_referenced(world, each)]:
         world.report("GARBAGE remains in the trash after gc purge", directories)
     quarantined = {job_id for each in world.quarantines.values() for job_id in each.checkpoints}
