@@ -10,6 +10,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define ANY_JOB "all"
 
@@ -41,6 +42,31 @@ static enum hf_status pin_locate(const char *job_folder, uint64_t id, struct pin
                            : status;
 }
 
+static bool is_no_directory(const char *path)
+{
+    struct stat st;
+
+    return lstat(path, &st) == 0 && (stat(path, &st) != 0 || !S_ISDIR(st.st_mode));
+}
+
+/* A link to a storage that is not mounted looks like a missing directory, but may hide pins. */
+static enum hf_status confirm_absence(const struct hf_gc_files *files, const char *pins,
+                                      struct hf_error *err)
+{
+    char home[HF_GC_FILES_PATH_MAX];
+
+    if (files != hf_files_folder() || HF_MUTANT(pins_behind_broken_link))
+        return HF_OK;
+    hf_location_parent(pins, home);
+    const char *broken = is_no_directory(home) ? home : is_no_directory(pins) ? pins : NULL;
+    if (broken == NULL)
+        return HF_OK;
+    return hf_error_set(err, HF_UNAVAILABLE,
+                        "cannot read the pins, because %.300s does not lead to a directory. "
+                        "Restore the directory, or remove the link or file if there are no pins",
+                        broken);
+}
+
 /* Size and time only avoid reading the file: a copy of the storage has other times. A pin that is
  * not understood holds. */
 static enum hf_status pin_check(struct hf_gc_files *files, const struct pin *pin,
@@ -52,8 +78,13 @@ static enum hf_status pin_check(struct hf_gc_files *files, const struct pin *pin
 
     *out = HF_PIN_NONE;
     enum hf_status status = hf_gc_store_json(files, pin->path, &content, err);
+    if (status == HF_NOT_FOUND) {
+        char pins[HF_GC_FILES_PATH_MAX];
+        hf_location_parent(pin->path, pins);
+        return confirm_absence(files, pins, err);
+    }
     if (status != HF_OK)
-        return status == HF_NOT_FOUND ? HF_OK : status;
+        return status;
     const char *pinned = hf_json_text(content, "sha256");
     *out = HF_PIN_HOLDS;
     status = files->ops->stat(files, pin->metadata, &metadata, err);
@@ -131,7 +162,7 @@ static enum hf_status list_pins(struct listing *l)
 
     if (status == HF_OK)
         status = l->files->ops->list(l->files, path, false, on_pin, l, l->err);
-    return status == HF_NOT_FOUND ? HF_OK : status;
+    return status == HF_NOT_FOUND ? confirm_absence(l->files, path, l->err) : status;
 }
 
 enum hf_status hf_pins_each(struct hf_gc_files *files, const char *home, const char *job,

@@ -4,6 +4,7 @@
 #include "maintenance/usage/links.h"
 
 #include "base/text.h"
+#include "base/uri.h"
 #include "maintenance/executor/pins.h"
 #include "maintenance/roots/root_index.h"
 #include "maintenance/storage/concurrent.h"
@@ -81,7 +82,8 @@ static enum hf_status target_fill(struct sweeping *w, struct job *job, struct hf
     return status;
 }
 
-/* The pins of the URI's own job are beside the URI, and so not in the listing. */
+/* The listing saves requests. It lacks the pins of the URI's own job, which are beside the URI, and
+ * pins behind a symbolic link. */
 static enum hf_status is_pinned(const struct job *job, uint64_t id, bool *out, struct hf_error *err)
 {
     const char *directory = job->target->roots[0];
@@ -89,8 +91,8 @@ static enum hf_status is_pinned(const struct job *job, uint64_t id, bool *out, s
     char name[HF_GC_FILES_PATH_MAX];
 
     enum hf_status status = hf_gc_path(name, err, "%s.chk-%" PRIu64, directory, id);
-    if (status == HF_OK &&
-        (job->d->is.path[0] == '\0' || hf_gc_refs_has(&job->s->pins, HF_BYTES_OF_STRING(name))))
+    if (status == HF_OK && (job->d->is.path[0] == '\0' || !hf_uri_is_remote(job->s->is.uri) ||
+                            hf_gc_refs_has(&job->s->pins, HF_BYTES_OF_STRING(name))))
         status = hf_pin_state(job->s->is.files, directory, id, &state, err);
     *out = state != HF_PIN_NONE;
     return status;

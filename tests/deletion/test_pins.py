@@ -120,6 +120,28 @@ class Pins(Scenario):
         self.check(not any('"pinned": false' in output for output in listings), "the list denies the pin")
         self.check(any('"pinned": null' in output and "is pinned: " in output for output in listings), "no warning")
 
+    def delete_with_linked_pins(self, name, target):
+        """Moves the directory `name` to "moved", and replaces it by a link to `target`. Returns the results of three deletions."""
+        self.reset()
+        retained, _ = self.cancelled_job()
+        self.assert_pinned(retained, "--ended")
+        self.clock.advance(wall=1000 * HOUR)
+        os.rename(f"{self.cp1}/{name}", f"{self.sandbox.work}/moved")
+        os.symlink(f"{self.sandbox.work}/{target}", f"{self.cp1}/{name}")
+        results = [self.holdfast("checkpoints", "delete", retained, "--ended"),
+                   *(self.holdfast("gc", "run", "--folder", top, "--older-than", "1d", "--holdfast") for top in (self.storage.root, self.cp1))]
+        self.assert_intact(retained)
+        return results
+
+    def test_pins_behind_a_link_hold(self):
+        for name in (".holdfast/pins", ".holdfast"):
+            self.check(self.delete_with_linked_pins(name, "moved")[0].code != 0, "the deletion was not refused")
+
+    def test_pins_behind_a_broken_link_stop_a_deletion(self):
+        for name in (".holdfast/pins", ".holdfast"):
+            results = self.delete_with_linked_pins(name, "missing")
+            self.check(all(result.code != 0 and f"{self.cp1}/{name}" in result.output for result in results), "no error names the link")
+
     def test_the_deletion_of_a_checkpoint_fails_if_it_is_pinned_meanwhile(self):
         for call in range(1, 9):
             self.reset()
