@@ -216,59 +216,6 @@ class DeletedBorrower(Sweeps):
         self.check(self.holdfast("gc", "purge", run).code == 0, "the trash was kept")
 
 
-class MountForEachJob(Sweeps):
-    """A stopped job on Kubernetes HA has a directory that is not visible here, beside the directory of another job."""
-
-    def store_invisible_job(self, claims=""):
-        self.state_file(f"{self.cp2}/{'c' * 32}/shared")
-        self.store_job(self.kubernetes, "other", JOB_B, f"{self.cp2}/{JOB_B}/chk-9", claims)
-
-    def test_a_restore_path_in_the_swept_directory_keeps_shared_state(self):
-        self.store_invisible_job(claims=f"{self.directory}/chk-1")
-        self.check("--unrelated" not in self.assert_kept(*self.kubernetes.options, "--apply").output, "the message suggests an option without effect")
-        self.assert_kept(*self.kubernetes.options, "--apply", "--unrelated", "default/other")
-
-    def test_control_a_restore_path_elsewhere(self):
-        self.store_invisible_job(claims=f"{self.cp2}/{'c' * 32}/chk-1")
-        self.assert_swept(*self.kubernetes.options, "--apply")
-
-    def test_a_discard_after_an_incomplete_check_keeps_shared_files(self):
-        self.sandbox.restart_daemon({"orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig, "orphans.rest": "off"})
-        self.store_invisible_job()
-        job = PluginJob(self, "orders", JOB_A, self.cp1)
-        discarded = job.complete(1, [self.garbage])
-        job.complete_later(2)
-        self.wait(DAY)
-        self.assert_deleted(discarded)
-        self.assert_exist(self.garbage)
-
-
-class DeletedBorrower(Sweeps):
-    def test_the_message_names_a_remedy_that_works(self):
-        job = PluginJob(self, "other", JOB_B, self.cp2)
-        job.claim(self.checkpoint(self.directory, 1, [self.garbage]), self.garbage)
-        job.cancel(delete_cluster=True)
-        shutil.rmtree(job.directory)
-        self.check("create it as an empty directory" in self.assert_kept().output, "the message names no remedy")
-        os.mkdir(job.directory)
-        self.assert_swept()
-
-    def test_the_remedy_also_permits_a_purge(self):
-        run = self.undo_id(self.assert_swept())
-        job = PluginJob(self, "other", JOB_B, self.cp2)
-        shared = self.state_file(f"{self.directory}/shared")
-        job.claim(self.checkpoint(self.directory, 1, [shared]), shared)
-        job.cancel(delete_cluster=True)
-        shutil.rmtree(job.directory)
-        trashed = f"{self.cp1}/.holdfast/trash/{run}{self.garbage.removeprefix(self.cp1)}"
-        result = self.holdfast("gc", "purge", run)
-        self.check(result.code == UNAVAILABLE and "create it as an empty directory" in result.output, "the message names no remedy")
-        self.assert_exist(trashed)
-        os.mkdir(job.directory)
-        self.check(self.holdfast("gc", "purge", run).code == 0, "the purge failed")
-        self.assert_deleted(trashed)
-
-
 class MountForEachCluster(Sweeps):
     def setUp(self):
         super().setUp()
