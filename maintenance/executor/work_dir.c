@@ -282,11 +282,13 @@ enum hf_status hf_gc_store_audit(struct hf_gc_store *store, json_t *fields, stru
 void hf_gc_store_id(char out[HF_GC_ID_SIZE])
 {
     char when[24];
-    char more[5]; /* two plans of the same second need different ids */
+    char more[9];
 
     hf_date_text(hf_clock_wall_ms(), "%Y%m%dT%H%M%SZ", when, sizeof when);
-    hf_random_hex(more, 2);
-    snprintf(out, HF_GC_ID_SIZE, "%s-%s", when, more);
+    hf_random_hex(more, 4);
+    /* Runs of the same second need different IDs. Seven digits leave room for the number that a
+     * batch of archives appends. */
+    snprintf(out, HF_GC_ID_SIZE, "%s-%.7s", when, more);
 }
 
 bool hf_gc_store_id_is_valid(const char *id)

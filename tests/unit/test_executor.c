@@ -138,3 +138,20 @@ HF_TEST(executor, replaces_and_reverts_a_file_and_keeps_its_pin)
     cr_expect(has_content(s.path, "later work"));
     hf_test_folder_remove(scratch);
 }
+
+/* With 16 random bits, about 30 of these IDs would repeat. */
+Test(executor, run_ids_of_one_second_differ)
+{
+    static char ids[2000][HF_GC_ID_SIZE];
+    char member[2 * HF_GC_ID_SIZE];
+    size_t repeated = 0;
+
+    for (size_t i = 0; i < HF_COUNT_OF(ids); i++) {
+        hf_gc_store_id(ids[i]);
+        for (size_t k = 0; k < i; k++)
+            repeated += strcmp(ids[i], ids[k]) == 0;
+    }
+    cr_assert_leq(repeated, 3);
+    snprintf(member, sizeof member, "%s-000001", ids[0]);
+    cr_assert(hf_gc_store_id_is_valid(member));
+}
