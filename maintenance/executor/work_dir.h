@@ -79,7 +79,7 @@ void hf_gc_lock_release(struct hf_gc_lock *lock, const char *folder);
 HF_MUST_USE enum hf_status hf_gc_store_audit(struct hf_gc_store *store, json_t *fields,
                                              struct hf_error *err);
 
-/* A new id by the clock, such as "20261121T081700Z-1f2e". */
+/* A new id by the clock, such as "20261121T081700Z-1f2e9c4". */
 void hf_gc_store_id(char out[HF_GC_ID_SIZE]);
 /* Whether this can be an id: [0-9A-Za-z-] only, so that it is safe as the name of a
  * folder. */
