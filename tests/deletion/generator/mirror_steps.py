@@ -14,11 +14,12 @@ from tests.deletion.generator.world import World, complete_checkpoints, job_dire
 
 
 def _check_done(world: World, source: str, touched: set[str]) -> None:
-    """Each job's newest checkpoint is in the mirror, and nothing is left that no restore point, attempt or checkpoint has."""
+    """Each job's newest intact checkpoint is in the mirror, and nothing is left that no restore point, attempt or checkpoint has."""
     files = world.storage.snapshot()
     points = mirror_format.complete_points(files).values()
     checkpoints = sorted(complete_checkpoints(files), key=lambda path: os.path.getmtime(path + "/_metadata"))
-    for directory, newest in {os.path.dirname(path): path for path in checkpoints if path.startswith(source + "/") and "/chk-" in path}.items():
+    intact = [path for path in checkpoints if path.startswith(source + "/") and "/chk-" in path and world.storage.checkpoint_files(path)]
+    for directory, newest in {os.path.dirname(path): path for path in intact}.items():
         digest, written_ms = hashlib.sha256(files[newest + "/_metadata"]).hexdigest(), 1000 * os.path.getmtime(newest + "/_metadata")
         if not any(record["sha256"] == digest or world.storage.path_of(record["job"]["directory"]) == directory and record["completed_ms"] > written_ms - 1000
                    for record in points):
