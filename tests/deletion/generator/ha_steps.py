@@ -232,7 +232,8 @@ def clean_orphans(world: World, rng: random.Random) -> None:
     age = rng.choice([0, 0, 0, 0, 0, 10 * MINUTE, 3650 * DAY])
     options += [*["--older-than", f"{age}s"] * bool(age), *["--keep-files"] * (rng.random() < .15)]
     records = [Record("", "alice", cluster, store, cluster.starts, {}, dict(store.entries(cluster.name))) for cluster in selected]
-    actor = Actor("orphans clean of several", ["holdfast", store.name], may_remove=functools.partial(_is_unowned, world, store, selected if age < DAY else []))
+    due = [record.cluster for record in records if age < DAY or world.half_cleaned.get((store.name, record.cluster.name)) == record.old_entries]
+    actor = Actor("orphans clean of several", ["holdfast", store.name], may_remove=functools.partial(_is_unowned, world, store, due))
     arguments = ["orphans", "clean", *([cluster.name for cluster in named] or ["--all"]), *options]
     outcome = commands.run(world, rng, actor, arguments, calls=150, dry_run=.15, user="alice", undoable=True)
     if outcome.succeeded_undisturbed:
@@ -240,6 +241,9 @@ def clean_orphans(world: World, rng: random.Random) -> None:
         if left := [name for name in {*planned, *(cluster.name for cluster in named)} if store.entries(name)]:
             world.fail("EXIT 0, NOT DONE: orphans clean of several", left)
     batches = {os.path.basename(path).rpartition("-")[0] for path in outcome.records if re.search(r"/archives/.*-\d{6}$", path)}
+    for record in records if outcome.result.fault_hit else ():
+        if (entries := dict(store.entries(record.cluster.name))).keys() < record.old_entries.keys():
+            world.half_cleaned[store.name, record.cluster.name] = entries
     removed = [record for record in records if record.old_entries and not store.entries(record.cluster.name)]
     world.counts[f"orphans clean of several: removed {len(removed)} cluster(s)"] += 1
     for record in removed:
