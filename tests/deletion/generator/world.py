@@ -35,7 +35,7 @@ class PendingCheckpoint:
     started: float
 
 
-@dataclass
+@dataclass(eq=False)
 class Job:
     """A running job. Files and directories are URIs."""
 
