@@ -39,7 +39,8 @@ def retire(world: World, rng: random.Random) -> None:
     if outcome.change.removed:
         world.fail(f"LOST by {name}: it deleted files", sorted(outcome.change.removed)[:3])
     if not outcome.succeeded:
-        if not outcome.dry_run and not _has_session(cluster):
+        # A command that was killed before it became the leader has a session that expire_cli_sessions() cannot list.
+        if not outcome.dry_run and not _has_session(cluster) and "JobManager holdfast import " not in outcome.result.output:
             world.report(f"REFUSED {name}", outcome.result.summary)
         return
     if _checkpoints(world, cluster, job_id):
