@@ -14,7 +14,7 @@ from tests.deletion.daemon import cluster_path
 from tests.deletion.generator import commands, daemon_steps, flink_steps, oracle
 from tests.deletion.generator.commands import Outcome
 from tests.deletion.generator.oracle import Actor, Change, Need
-from tests.deletion.generator.world import World, complete_checkpoints, is_of_copy, is_user_file, job_directory, pick
+from tests.deletion.generator.world import Quarantine, World, complete_checkpoints, is_of_copy, is_user_file, job_directory, pick
 from tests.deletion.ha_store import FlinkHaStore, HaStore
 from tests.deletion.storage import read
 
@@ -355,11 +355,14 @@ def _end_all_jobs(world: World) -> None:
             store.scale(cluster.name, None)
             store.drop(cluster.name)
         cluster.store = world.daemon
-        jobs = list(world.daemon.jobs(cluster.name))
+        stored = {job_id: [world.storage.path_of(pointer.uri) for pointer in job.checkpoints] for job_id, job in world.daemon.jobs(cluster.name).items()}
+        jobs = list(stored)
         if cluster.was_imported or cluster.has_interrupted_import:  # an import can have stored only the checkpoint counter, which keeps the job's JARs
             jobs += [each["id"] for each in world.daemon.get_stored(cluster_path(cluster.name) + "/jobs").get("jobs", [])
                      if each["state"] == "no graph" and each["id"] not in jobs]
         if jobs and flink_steps.start_jobmanager(world, cluster) and cluster.session:
+            if cluster.session.quarantine:  # an undo has restored the jobs of an earlier owner
+                world.quarantines[cluster.session.quarantine] = Quarantine(cluster, stored)
             for job_id in jobs:
                 cluster.session.end_job(job_id, delete_cluster=False)
             flink_steps.stop_jobmanager(cluster)
