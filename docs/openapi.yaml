@@ -2376,7 +2376,9 @@ paths:
                         job: {type: string}
                         hidden: {type: boolean}
                         lender: {type: string}
+                        object: {type: string}
                         checkpoint: {type: integer}
+                        has_checkpoint: {type: boolean}
                         started_ms: {type: integer}
                         run: {type: integer}
                         self_contained: {type: boolean}

@@ -7,6 +7,7 @@
 #include "base/uri.h"
 #include "daemon/gc/borrower_roots.h"
 #include "daemon/gc/zookeeper_roots.h"
+#include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/roots/hidden_clusters.h"
 #include "rpc/patterns.h"
 #include "store/borrowed_files.h"
@@ -174,7 +175,8 @@ static bool checkpoints_add(struct listing *l, const struct job *job, uint64_t r
             continue;
         }
         hf_auto_free char *uri = hf_strndup(info.pointer.data, info.pointer.size);
-        if (uri == NULL) {
+        hf_auto_free char *object = NULL;
+        if (uri == NULL || hf_checkpoint_object_stored(info.properties, &object) != HF_OK) {
             hf_roots_fail(l->roots, HF_NO_MEMORY, "no memory for the list of checkpoints");
             break;
         }
@@ -189,7 +191,9 @@ static bool checkpoints_add(struct listing *l, const struct job *job, uint64_t r
                                                                              : job->state,
                      .uri = uri,
                      .job = job->id,
+                     .object = object,
                      .checkpoint = info.id,
+                     .is_checkpoint_zero = info.id == 0,
                      .started_ms = info.started_ms,
                      .run = run != 0 ? run : walk.entry.mod_revision,
                      .self_contained = job->is_self_contained,

@@ -17,7 +17,8 @@ static const char *const states[] = {"active", "quarantined", "trash", "declared
 void hf_roots_add(struct hf_roots *roots, const struct hf_root *root)
 {
     struct hf_root copy = *root;
-    const char **texts[] = {&copy.uri, &copy.source, &copy.cluster, &copy.job, &copy.lender};
+    const char **texts[] = {&copy.uri, &copy.source, &copy.cluster,
+                            &copy.job, &copy.lender, &copy.object};
     size_t size = 0;
 
     hf_background_yield();
@@ -88,12 +89,14 @@ void hf_roots_release(struct hf_roots *roots)
 
 json_t *hf_root_to_json(const struct hf_root *root)
 {
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:b}", "kind",
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:b, s:I, s:I, s:b}", "kind",
                      kinds[root->kind], "state", states[root->state], "uri", root->uri, "source",
                      root->source, "cluster", root->cluster, "job", root->job, "lender",
-                     root->lender != NULL ? root->lender : "", "checkpoint",
-                     (json_int_t)root->checkpoint, "started_ms", (json_int_t)root->started_ms,
-                     "run", (json_int_t)root->run, "self_contained", root->self_contained);
+                     root->lender != NULL ? root->lender : "", "object",
+                     root->object != NULL ? root->object : "", "checkpoint",
+                     (json_int_t)root->checkpoint, "has_checkpoint", hf_root_has_checkpoint(root),
+                     "started_ms", (json_int_t)root->started_ms, "run", (json_int_t)root->run,
+                     "self_contained", root->self_contained);
 }
 
 const char *hf_root_text(const struct hf_root *root, char *out, size_t size)
@@ -102,10 +105,10 @@ const char *hf_root_text(const struct hf_root *root, char *out, size_t size)
                                         ", pinned"};
     char what[64] = "";
 
-    if (root->checkpoint != 0)
+    if (hf_root_has_checkpoint(root))
         snprintf(what, sizeof what, "checkpoint %" PRIu64 "%s", root->checkpoint,
                  root->job[0] != '\0' ? " of " : "");
-    bool has_subject = root->checkpoint != 0 || root->job[0] != '\0';
+    bool has_subject = hf_root_has_checkpoint(root) || root->job[0] != '\0';
     if (root->kind == HF_ROOT_BORROWER)
         snprintf(out, size, "the job in %s, which was restored from %s%s",
                  root->uri[0] != '\0' ? root->uri : "an unknown directory",
@@ -136,6 +139,7 @@ void hf_roots_add_json(struct hf_roots *roots, const json_t *entry)
     size_t kind = index_of(kinds, HF_COUNT_OF(kinds), hf_json_text(entry, "kind"));
     size_t state = index_of(states, HF_COUNT_OF(states), hf_json_text(entry, "state"));
     const char *uri = json_string_value(json_object_get(entry, "uri"));
+    uint64_t checkpoint = (uint64_t)hf_json_int(entry, "checkpoint");
 
     if (kind == HF_COUNT_OF(kinds) || state == HF_COUNT_OF(states) || uri == NULL) {
         hf_roots_fail(roots, HF_FOREIGN,
@@ -152,7 +156,10 @@ void hf_roots_add_json(struct hf_roots *roots, const json_t *entry)
                      .cluster = hf_json_text(entry, "cluster"),
                      .job = hf_json_text(entry, "job"),
                      .lender = hf_json_text(entry, "lender"),
-                     .checkpoint = (uint64_t)hf_json_int(entry, "checkpoint"),
+                     .object = hf_json_text(entry, "object"),
+                     .checkpoint = checkpoint,
+                     .is_checkpoint_zero =
+                         checkpoint == 0 && json_is_true(json_object_get(entry, "has_checkpoint")),
                      .started_ms = (uint64_t)hf_json_int(entry, "started_ms"),
                      .run = (uint64_t)hf_json_int(entry, "run"),
                      .self_contained = json_is_true(json_object_get(entry, "self_contained")),

@@ -56,7 +56,12 @@ struct hf_root {
     /* With HF_ROOT_BORROWER: the directory that the job was restored from. "": any directory of the
      * job `job`. */
     const char *lender;
+    /* With HF_ROOT_CHECKPOINT: the file with Flink's serialized checkpoint (checkpoint_object.h). It
+     * is needed, with every file that it references. */
+    const char *object;
+    /* 0: none, unless is_checkpoint_zero is set. See hf_root_has_checkpoint. */
     uint64_t checkpoint;
+    bool is_checkpoint_zero;
     /* When the checkpoint was triggered, by the JobManager's clock. */
     uint64_t started_ms;
     /* A number that changes whenever the job may have been restored from anything but its latest
@@ -74,6 +79,12 @@ struct hf_root {
     /* Set by references.c: the job's ID or restore path contradicts such a statement. */
     bool is_related;
 };
+
+/* False for restore paths and job graphs. A savepoint of the State Processor API has the ID 0. */
+static inline bool hf_root_has_checkpoint(const struct hf_root *root)
+{
+    return root->checkpoint != 0 || root->is_checkpoint_zero;
+}
 
 /* Zeroed: no roots, and no source was read. */
 struct hf_roots {
