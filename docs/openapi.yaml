@@ -833,7 +833,7 @@ paths:
               type: object
               required: [completed_ms, id, properties, size, started_ms]
               properties:
-                id: {type: integer}
+                id: {type: integer, minimum: 0}
                 pointer: {type: string, nullable: true}
                 started_ms: {type: integer}
                 completed_ms: {type: integer}
@@ -847,6 +847,7 @@ paths:
                     discard_on:
                       type: array
                       items: {type: string}
+                    object: {type: string, description: URI of Flink's serialized CompletedCheckpoint}
                 inline: {type: string, nullable: true}
                 num_retained: {type: integer}
                 discarded:

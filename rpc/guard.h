@@ -13,7 +13,7 @@ void hf_guard(struct hf_call *call, enum hf_access_need need, bool of_cluster);
 
 /* Whether the call's cluster may keep state in this folder; NULL and "" are fine. False: the
  * call has been refused and freed. To be asked for every folder from which the daemon may later
- * delete files. */
+ * delete files, and for a checkpoint object, which it reads. */
 bool hf_guard_folder(struct hf_call *call, const char *folder);
 
 #endif

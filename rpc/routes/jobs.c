@@ -63,12 +63,13 @@ struct commit_texts {
     json_t *inline_value;
     const char *pointer;
     const char *inline_;
+    const char *object; /* properties.object */
     json_int_t id, started, completed, size, num_retained, reserve;
 };
 
 static bool commit_numbers_fit(const struct commit_texts *t)
 {
-    return t->id >= 1 && t->started >= 0 && t->completed >= 0 && t->size >= 0 &&
+    return t->id >= 0 && t->started >= 0 && t->completed >= 0 && t->size >= 0 &&
            t->num_retained >= 0 && t->reserve >= 0;
 }
 
@@ -81,18 +82,17 @@ static bool commit_parse(struct hf_call *call, struct commit_texts *t)
                         &t->properties, "inline", &t->inline_value, "num_retained",
                         &t->num_retained, "discarded", &t->discarded, "reserve", &t->reserve))
         return false;
-    /* One of the two may be null or missing. */
     t->pointer = json_string_value(t->pointer_value);
     t->inline_ = json_string_value(t->inline_value);
+    t->object = json_string_value(json_object_get(t->properties, "object"));
     if (!json_is_object(t->properties) ||
         (t->discarded != NULL && !json_is_array(t->discarded) && !json_is_null(t->discarded)))
         return hf_call_refuse(call, HF_INVALID,
                               "properties must be an object, and discarded an array of ids");
     if (!commit_numbers_fit(t))
-        return hf_call_refuse(call, HF_INVALID,
-                              "id must be at least 1, and no number may be negative");
-    if (t->pointer == NULL && t->inline_ == NULL)
-        return hf_call_refuse(call, HF_INVALID, "either pointer or inline is required");
+        return hf_call_refuse(call, HF_INVALID, "no number may be negative");
+    if (t->pointer == NULL && t->inline_ == NULL && (t->object == NULL || t->object[0] == '\0'))
+        return hf_call_refuse(call, HF_INVALID, "pointer, inline or properties.object is required");
     if (t->inline_ != NULL && strlen(t->inline_) > HF_INLINE_MAX * 4 / 3 + 4)
         return hf_call_refuse(call, HF_TOO_LARGE, "inline is larger than %d bytes", HF_INLINE_MAX);
     return true;
@@ -194,6 +194,9 @@ void hf_handler_checkpoint_commit(struct hf_call *call)
     /* Only where the daemon may have to delete the files: a savepoint may lie in a foreign
      * folder. */
     if (commit.checkpoint.discard_on_subsume && !hf_guard_folder(call, t.pointer))
+        return;
+    /* The daemon reads the object of every entry, with its own storage permissions. */
+    if (!hf_guard_folder(call, t.object))
         return;
     if (!ids_of(call, t.discarded, &discarded, &commit.discarded_count))
         return;

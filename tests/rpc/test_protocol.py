@@ -278,6 +278,28 @@ class Protocol(unittest.TestCase):
         state = self.expect(self.daemon.call("GET", f"{jm.base}/jobs/{JOB}/checkpoints"), 200)
         self.assertEqual(state["discards"], [])
 
+    def test_a_snapshot_with_id_0_is_restored_cleared_restored_again_and_subsumed(self):
+        jm = self.leader()
+        self.expect(jm.commit(JOB, -1), 400, "INVALID")
+        for _ in range(2):
+            self.expect(jm.call("DELETE", f"/jobs/{JOB}/checkpoints"), 200)
+            self.expect(jm.commit(JOB, 0, pointer="file:/savepoints/bootstrap", started_ms=0, completed_ms=0), 200)
+            self.assertEqual(self.expect(jm.call("POST", f"/jobs/{JOB}/counter/raise", {"to": 1}), 200)["next_id"], 1)
+            state = self.expect(self.daemon.call("GET", f"{jm.base}/jobs/{JOB}/checkpoints"), 200)
+            self.assertEqual([c["id"] for c in state["checkpoints"]], [0])
+        self.assertEqual(self.expect(jm.call("POST", f"/jobs/{JOB}/counter/reserve", {"count": 2}), 200)["from"], 1)
+        self.assertEqual(self.expect(jm.commit(JOB, 1), 200)["subsumed"], [0])
+        self.assertEqual(self.expect(jm.call("POST", f"/jobs/{JOB}/discards/done", {"ids": [0]}), 200)["struck"], 1)
+
+    def test_a_checkpoint_object_replaces_pointer_and_inline(self):
+        jm = self.leader()
+        for useless in ({}, {"object": None}, {"object": ""}, {"object": 5}):
+            self.expect(jm.commit(JOB, 1, pointer=None, properties={"type": "CHECKPOINT", **useless}), 400, "INVALID")
+        properties = {"type": "CHECKPOINT", "object": "file:/ha/c/checkpoint-1"}
+        self.expect(jm.commit(JOB, 1, pointer=None, properties=properties), 200)
+        entry, = self.expect(self.daemon.call("GET", f"{jm.base}/jobs/{JOB}/checkpoints"), 200)["checkpoints"]
+        self.assertEqual((entry["pointer"], entry["inline"], entry["properties"]), (None, None, properties))
+
     def test_the_counter_never_goes_down(self):
         jm = self.leader()
         self.assertEqual(self.expect(jm.call("POST", f"/jobs/{JOB}/counter/raise", {"to": 100}), 200)["next_id"], 100)

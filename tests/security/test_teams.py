@@ -242,6 +242,13 @@ class Folders(Teams):
         self.assertEqual((code, answer["status"]), (403, "FORBIDDEN"))
         self.assertEqual(self.commit(ours, 2, f"file:{self.dir}/theirs/savepoint-1", properties={"type": "SAVEPOINT", "discard_on": []})[0], 200)
 
+    def test_a_checkpoint_object_elsewhere_is_refused_even_for_a_savepoint(self):
+        self.begin(f"folder a/* {self.dir}/ours\n")
+        ours = self.job_manager("ours", "a")
+        for directory, expected in (("theirs", 403), ("ours/../theirs", 403), ("ours", 200)):
+            properties = {"type": "SAVEPOINT", "discard_on": [], "object": f"file:{self.dir}/{directory}/checkpoint-1"}
+            self.assertEqual(self.commit(ours, 1, f"file:{self.dir}/ours/savepoint-1", properties=properties)[0], expected, directory)
+
     def test_a_line_that_is_wrong_is_named(self):
         for line, said in (("folder a/* relative/path", "absolute path"), ("folder a/* s3://b/../c", "'..'"), ("folder a s3://b", "NAMESPACE/CLUSTER"),
                            ("folder a/*", "folder CLUSTERS FOLDER")):
