@@ -59,6 +59,11 @@ def kdc_lib():
     return _lib("kdc", FIXTURE.parent / "kdc" / "pom.xml", "a Kerberos KDC")
 
 
+def kafka_lib():
+    """The directory with all JARs of a Kafka broker, downloaded on first use."""
+    return _lib("kafka", FIXTURE.parent / "kafka" / "pom.xml", "Kafka")
+
+
 def suite_lib(suite):
     """The folder with the tests of others that need a ZooKeeper (flink, curator, zookeeper), and with what they run on."""
     return _lib(f"suite-{suite}", FIXTURE.parent / "suites" / "pom.xml", f"the tests of {suite}", f"-P{suite}")
@@ -129,9 +134,9 @@ def job_jar():
     return _jar_for_1_20("flink-test-job", [FIXTURE / "job"])
 
 
-def plugin_jar_for_1_20():
+def plugin_jar_for_1_20(plugin=PLUGIN):
     """The plugin's modules for Flink 1.20 only. Unlike plugin_jar(), this downloads no other Flink version."""
-    return _jar_for_1_20("holdfast-flink-for-1.20", [PLUGIN / "common", PLUGIN / "v120"])
+    return _jar_for_1_20("holdfast-flink-for-1.20", [plugin / "common", plugin / "v120"])
 
 
 def _jar_for_1_20(name, modules):

@@ -1,10 +1,15 @@
-"""holdfastd of an earlier commit of this repository, built once and kept."""
+"""The programs and the plugin of an earlier commit of this repository, built once and cached."""
 import os
+import shutil
 import subprocess
 
-from tests.lib import cache
+from tests.lib import cache, maven
 from tests.lib.failure import Failure
 from tests.lib.paths import CACHE, ROOT
+
+#: The last release whose plugin writes no checkpoint objects.
+WITHOUT_OBJECTS = "7e4af6a"
+PROGRAMS = ("daemon/holdfastd", "cli/holdfast")
 
 
 def commit_of(name):
@@ -16,20 +21,48 @@ def commit_of(name):
     return done.stdout.strip()
 
 
+def build(name):
+    """A directory that has PROGRAMS at the same paths as a build directory."""
+    commit = commit_of(name)
+    return cache.kept(f"programs-{commit[:12]}", lambda scratch: _build(commit, scratch))
+
+
 def holdfastd(name):
     """(path of the program, id of the commit)"""
+    return build(name) / "daemon" / "holdfastd", commit_of(name)
+
+
+def plugin_jar(name):
+    """The plugin's modules for Flink 1.20."""
     commit = commit_of(name)
-    return cache.kept(f"holdfastd-{commit[:12]}", lambda scratch: _build(commit, scratch)), commit
+
+    def make(scratch):
+        return shutil.copy(maven.plugin_jar_for_1_20(_unpack(commit, scratch, "flink") / "flink"), scratch / "plugin.jar")
+    return cache.kept(f"plugin-{commit[:12]}.jar", make)
+
+
+def _unpack(commit, scratch, *paths):
+    tree, archive = scratch / "tree", scratch / "tree.tar"
+    tree.mkdir()
+    _run(commit, ["git", "-C", ROOT, "archive", "-o", archive, commit, *paths], ["tar", "-xf", archive, "-C", tree])
+    return tree
 
 
 def _build(commit, scratch):
-    log = CACHE / f"holdfastd-{commit[:12]}.log"
-    tree, build, archive = scratch / "tree", scratch / "build", scratch / "tree.tar"
-    tree.mkdir()
-    with open(log, "wb") as out:
-        for command in (["git", "-C", ROOT, "archive", "-o", archive, commit], ["tar", "-xf", archive, "-C", tree],
-                        ["cmake", "-S", tree, "-B", build, "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DHF_TESTS=OFF"],
-                        ["cmake", "--build", build, "--target", "holdfastd", "--parallel", str(os.cpu_count() or 1)]):
+    """The compiler options and the relative path of the build directory are the runner's, so that ccache has the unchanged files."""
+    tree = _unpack(commit, scratch)
+    directory = tree / "build" / "release"
+    _run(commit, ["cmake", "-G", "Ninja", "-S", tree, "-B", directory, "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DHF_TESTS=OFF",
+                  f"-DHF_WERROR={'ON' if os.environ.get('CI') == 'true' else 'OFF'}"],
+         ["cmake", "--build", directory, "--target", "holdfastd", "holdfast", "--parallel", str(len(os.sched_getaffinity(0)))])
+    for program in PROGRAMS:
+        os.renames(directory / program, scratch / "programs" / program)
+    return scratch / "programs"
+
+
+def _run(commit, *commands):
+    log = CACHE / f"build-{commit[:12]}.log"
+    with open(log, "ab") as out:
+        for command in commands:
             if subprocess.run(command, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, check=False).returncode:
-                raise Failure(f"holdfastd of {commit[:12]} cannot be built; see {log}")
-    return build / "daemon" / "holdfastd"
+                raise Failure(f"commit {commit[:12]} cannot be built; see {log}")
