@@ -35,6 +35,11 @@ OLD_NAMES = {
     "restart-strategy.type": "restart-strategy", "high-availability.type": "high-availability",
 }
 
+#: Options with which a job takes only the checkpoints that the test triggers. The first periodic one follows at least `min-pause`.
+MANUAL_CHECKPOINTS = {"execution.checkpointing.interval": "300 d", "execution.checkpointing.min-pause": "300 d"}
+#: Options with which a busy machine causes no timeout in Flink or in the plugin.
+PATIENT = {"pekko.ask.timeout": "120 s", "heartbeat.timeout": "180 s", "holdfast.session.timeout": "120 s"}
+
 _OPENS = ["java.lang", "java.net", "java.io", "java.nio", "sun.nio.ch", "java.lang.reflect", "java.text", "java.time",
           "java.util", "java.util.concurrent", "java.util.concurrent.atomic", "java.util.concurrent.locks"]
 JAVA_OPTIONS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
@@ -82,9 +87,11 @@ class JobManager(Process):
 
 
 class Flink:
-    """One Flink cluster. `ha` says how JobManagers agree (holdfastd.Holdfastd or zookeeper.ZooKeeper)."""
+    """One Flink cluster. `ha` says how JobManagers agree (holdfastd.Holdfastd or zookeeper.ZooKeeper).
 
-    def __init__(self, work, version, ha, options=None, managed="16m", slots=1, place=None):
+    An option with the value None is not set. `lib` is a class path that replaces the JARs of maven.flink_lib()."""
+
+    def __init__(self, work, version, ha, options=None, managed="16m", slots=1, place=None, lib=None):
         self.work = Path(work)
         self.version = version
         self.ha = ha
@@ -95,7 +102,7 @@ class Flink:
         self.taskmanagers = []
         self._jobmanager = ["org.apache.flink.runtime.entrypoint.StandaloneSessionClusterEntrypoint"]  # class and arguments
         self._conf = self.work / "conf"
-        self._class_path = ":".join([str(maven.flink_lib(version)) + "/*", *map(str, ha.class_path()),
+        self._class_path = ":".join([lib or f"{maven.flink_lib(version)}/*", *map(str, ha.class_path()),
                                      *map(str, self.place.class_path())])
         for folder in (self.logs, self._conf, self.work / "tmp", self.work / "plugins"):
             folder.mkdir(parents=True, exist_ok=True)
@@ -125,6 +132,7 @@ class Flink:
             "high-availability.cluster-id": self.cluster_id,
             **self.place.flink_options(), **self.ha.flink_options(), **options,
         }
+        config = {key: value for key, value in config.items() if value is not None}
         if maven.is_older(self.version, "1.20"):
             config = {**{OLD_NAMES[key]: value for key, value in config.items() if key in OLD_NAMES}, **config}
         if maven.is_older(self.version, "1.19"):
@@ -251,9 +259,11 @@ class Flink:
             raise Failure(f"the job was not accepted ({status}): {_short(answer)}")
         return answer[field]
 
-    def submit(self, jar, *arguments, restore=None, claim="NO_CLAIM", job=None):
-        """Uploads the jar and runs it once, from the checkpoint in the folder `restore` if one is given; the job's id."""
-        more = {"savepointPath": Path(restore).as_uri(), "claimMode": claim} if restore else {}
+    def submit(self, jar, *arguments, restore=None, claim="NO_CLAIM", job=None, **more):
+        """Uploads the jar and runs it once, from the checkpoint in the folder `restore` if one is given; the job's id.
+        `more` has further fields of the REST request."""
+        if restore:
+            more.update(savepointPath=Path(restore).as_uri(), claimMode=claim)
         if job:
             more["jobId"] = job
         return self._run(jar, "run", "jobid", arguments, **more)
@@ -283,11 +293,37 @@ class Flink:
                 vertex["tasks"]["RUNNING"] == vertex["parallelism"] for vertex in answer["vertices"])
         wait_until(look, timeout, f"job {job} to run", poll=0.1)
 
+    def wait_restored(self, jobmanager, job):
+        """Waits until a JobManager has restored the job and all tasks run; the ID of the checkpoint or savepoint."""
+        pattern = rf"Restoring job {job} from (?:Checkpoint|Savepoint) (\d+) @"
+        found = jobmanager.lines.wait_for(pattern, START_TIMEOUT, f"the restore of job {job}", process=jobmanager, poll=0.2)
+        self.wait_running(job)
+        return int(found[1][1])
+
     def cancel(self, job):
         def ask():
             return self.rest("PATCH", f"/jobs/{job}?mode=cancel", timeout=30)[0] in (200, 202)
         wait_until(ask, JOB_TIMEOUT, "the cancellation to be accepted", poll=0.5)
         wait_until(lambda: self.job_state(job) == "CANCELED", JOB_TIMEOUT, "the job to be CANCELED", poll=0.1)
+
+    def take_checkpoint(self, job):
+        """Triggers a checkpoint, and returns its ID when it is complete."""
+        return self._operation(job, "checkpoints", {})["checkpointId"]
+
+    def take_savepoint(self, job, directory, form="CANONICAL"):
+        """Triggers a savepoint below a local directory, and returns its path when it is complete."""
+        done = self._operation(job, "savepoints", {"target-directory": Path(directory).as_uri(), "formatType": form})
+        return Path(done["location"].removeprefix("file:"))
+
+    def _operation(self, job, kind, body):
+        status, answer = self.rest("POST", f"/jobs/{job}/{kind}", body, timeout=JOB_TIMEOUT)
+        if status != 202:
+            raise Failure(f"POST /jobs/{job}/{kind} was refused ({status}): {_short(answer)}")
+        path = f"/jobs/{job}/{kind}/{answer['request-id']}"
+        done = wait_until(lambda: (self.get(path) or {}).get("operation"), JOB_TIMEOUT, f"{path} to complete", poll=0.3)
+        if cause := done.get("failure-cause") or done.get("failureCause"):
+            raise Failure(f"{path} failed: {_short(cause['stack-trace'])}")
+        return done
 
     def checkpoint_folder(self, job):
         """Of a job: where it is on this machine, or a tree (trees.py)."""

@@ -22,7 +22,8 @@ class Holdfastd:
     refused = r"Holdfast: write refused as fenced: (.*)"
     recovered = r"Holdfast: recovered (\d+) checkpoint\(s\) of job (\w+), newest (\d+)"
 
-    def __init__(self, work, flink_options=None, place=None, settings=None, host="127.0.0.1"):
+    def __init__(self, work, flink_options=None, place=None, settings=None, host="127.0.0.1", build=BUILD):
+        self.build = build
         self.host = host
         self.work = Path(work) / "holdfastd"
         self.place = place
@@ -52,15 +53,15 @@ class Holdfastd:
 
     def cli(self):
         """The `holdfast` program with the options that it needs to be answered."""
-        return [BUILD / "cli" / "holdfast", "--endpoint", self.endpoints]
+        return [self.build / "cli" / "holdfast", "--endpoint", self.endpoints]
 
     def require_alive(self):
         self.process.require_alive()
 
     def start(self):
-        binary = BUILD / "daemon" / "holdfastd"
+        binary = self.build / "daemon" / "holdfastd"
         if not binary.exists():
-            raise Failure(f"{binary} is not built: run cmake --build {BUILD}")
+            raise Failure(f"{binary} is not built: run cmake --build {self.build}")
         if self.place is None:
             self.place = Folder(self.work.parent).start()
         self.work.mkdir(parents=True, exist_ok=True)
@@ -85,6 +86,14 @@ class Holdfastd:
 
     def restart(self):
         self.process.start()
+
+    def replace(self, build):
+        """An upgrade or a downgrade: restarts with the daemon of another build, on the same store and address."""
+        self.stop()
+        self.build = build
+        shutil.copy(build / "daemon" / "holdfastd", self.work / "holdfastd")
+        self.restart()
+        self.wait_ready()
 
     def stop(self):
         if self.process:
