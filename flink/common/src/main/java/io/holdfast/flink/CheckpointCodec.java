@@ -3,36 +3,26 @@ package io.holdfast.flink;
 import org.apache.flink.api.common.JobID;
 import org.apache.flink.api.common.JobStatus;
 import org.apache.flink.core.execution.SavepointFormatType;
-import org.apache.flink.core.fs.FSDataInputStream;
+import org.apache.flink.core.fs.Path;
 import org.apache.flink.runtime.checkpoint.CheckpointProperties;
 import org.apache.flink.runtime.checkpoint.CheckpointType;
-import org.apache.flink.runtime.checkpoint.Checkpoints;
 import org.apache.flink.runtime.checkpoint.CompletedCheckpoint;
-import org.apache.flink.runtime.checkpoint.OperatorState;
 import org.apache.flink.runtime.checkpoint.SavepointType;
 import org.apache.flink.runtime.checkpoint.SnapshotType;
-import org.apache.flink.runtime.checkpoint.metadata.CheckpointMetadata;
-import org.apache.flink.runtime.jobgraph.OperatorID;
-import org.apache.flink.runtime.state.CompletedCheckpointStorageLocation;
-import org.apache.flink.runtime.state.filesystem.AbstractFsCheckpointStorageAccess;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.node.ArrayNode;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.node.ObjectNode;
 
-import java.io.ByteArrayInputStream;
-import java.io.DataInputStream;
-import java.io.FileNotFoundException;
-import java.io.IOException;
 import java.lang.reflect.Constructor;
 import java.util.Base64;
-import java.util.HashMap;
 import java.util.HashSet;
-import java.util.Map;
 import java.util.Set;
 
-/** Checkpoints as entries of the protocol, and back. There is no second copy of a checkpoint's metadata. */
+/** Converts between Flink's checkpoints and the entries of the daemon's checkpoint list. */
 final class CheckpointCodec {
-    static final int INLINE_MAX = 512 * 1024;
+    private static final int INLINE_MAX = 512 * 1024;
+    /** A member of the properties, which released daemons store unchanged. They reject an unknown member of the entry itself. */
+    private static final String OBJECT = "object";
 
     private static final String NOT_ADDRESSABLE = "<checkpoint-not-externally-addressable>";
 
@@ -46,25 +36,20 @@ final class CheckpointCodec {
 
     // ----------------------------------------------------------------- write
 
-    static ObjectNode entry(CompletedCheckpoint checkpoint) throws IOException {
+    static ObjectNode entry(CompletedCheckpoint checkpoint, Path object) {
         ObjectNode body = Client.object();
         body.put("id", checkpoint.getCheckpointID());
         if (isAddressable(checkpoint.getExternalPointer())) {
             body.put("pointer", checkpoint.getExternalPointer());
         } else {
-            byte[] metadata = checkpoint.getMetadataHandle().asBytesIfInMemory().orElse(null);
-            if (metadata == null || metadata.length > INLINE_MAX) {
-                throw new IOException(
-                        "checkpoint " + checkpoint.getCheckpointID() + " has no directory, and its metadata "
-                                + (metadata == null ? "is not in memory" : "of " + metadata.length + " bytes is too large")
-                                + ", so Holdfast cannot store it: set execution.checkpointing.dir");
-            }
-            body.put("inline", Base64.getEncoder().encodeToString(metadata));
+            /* Only the fallback and older plugins read this copy of _metadata. Older daemons require the member. */
+            body.put("inline", checkpoint.getMetadataHandle().asBytesIfInMemory().filter(bytes -> bytes.length <= INLINE_MAX)
+                    .map(Base64.getEncoder()::encodeToString).orElse(""));
         }
         body.put("started_ms", checkpoint.getTimestamp());
         body.put("completed_ms", checkpoint.getCompletionTimestamp());
         body.put("size", checkpoint.getStateSize());
-        body.set("properties", properties(checkpoint));
+        body.set("properties", properties(checkpoint).put(OBJECT, object.toString()));
         return body;
     }
 
@@ -153,76 +138,26 @@ final class CheckpointCodec {
         return on;
     }
 
-    /** Whether the files are the job's own; others' are never deleted. */
+    /** Whether the files belong to the job. Other files are never deleted. */
     static boolean isOurs(JsonNode entry) {
         return discardOn(entry.path("properties")).contains("subsumed")
                 && !entry.path("properties").path("unclaimed").asBoolean();
     }
 
-    /** Reads the files that an entry points to. {@link Unreadable}: they are gone or damaged; else try again. */
-    static OwnedCheckpoint load(JobID job, JsonNode entry, DeletionTracker tracker, Discards discards)
-            throws IOException {
-        return load(job, entry, tracker, discards, Long.MAX_VALUE);
+    /** Whether the entry is the snapshot that the job was started from. Flink gives that snapshot no timestamps. */
+    static boolean isRestored(JsonNode entry) {
+        return entry.path("started_ms").asLong() == 0 && entry.path("completed_ms").asLong() == 0;
     }
 
-    /** Only with a {@code _metadata} of at most so many bytes; a larger one is an IOException. */
-    static OwnedCheckpoint load(JobID job, JsonNode entry, DeletionTracker tracker, Discards discards, long most)
-            throws IOException {
+    /** The URI of the entry's checkpoint object. Empty if an earlier release stored the entry. */
+    static String objectOf(JsonNode entry) {
+        return entry.path("properties").path(OBJECT).asText("");
+    }
+
+    /** An import by an earlier release can change the pointer, and keep the object of the original. */
+    static boolean describes(JsonNode entry, JobID job, CompletedCheckpoint checkpoint) {
         String pointer = entry.path("pointer").asText("");
-        CompletedCheckpointStorageLocation location;
-        byte[] bytes;
-        if (entry.hasNonNull("inline")) {
-            bytes = Base64.getDecoder().decode(entry.path("inline").asText());
-            pointer = NOT_ADDRESSABLE;
-            location = new OwnedCheckpoint.Folder(
-                    pointer, new org.apache.flink.runtime.state.memory.ByteStreamStateHandle("inline", bytes));
-        } else {
-            try {
-                location = AbstractFsCheckpointStorageAccess.resolveCheckpointPointer(pointer);
-                bytes = readAll(location, most);
-            } catch (FileNotFoundException e) {
-                throw new Unreadable(e.getMessage(), e);
-            }
-        }
-        try {
-            return parse(job, entry, pointer, location, bytes, tracker, discards);
-        } catch (IOException | RuntimeException e) {
-            throw new Unreadable("its _metadata of " + bytes.length + " bytes is corrupt: " + e, e);
-        }
-    }
-
-    private static byte[] readAll(CompletedCheckpointStorageLocation location, long most) throws IOException {
-        long size = location.getMetadataHandle().getStateSize();
-        if (size > most) {
-            throw new IOException(location.getExternalPointer() + " has a _metadata of " + size + " bytes");
-        }
-        try (FSDataInputStream in = location.getMetadataHandle().openInputStream()) {
-            return in.readAllBytes();
-        }
-    }
-
-    private static OwnedCheckpoint parse(
-            JobID job, JsonNode entry, String pointer, CompletedCheckpointStorageLocation location, byte[] bytes,
-            DeletionTracker tracker, Discards discards) throws IOException {
-        CheckpointMetadata metadata =
-                Checkpoints.loadCheckpointMetadata(
-                        new DataInputStream(new ByteArrayInputStream(bytes)),
-                        Thread.currentThread().getContextClassLoader(),
-                        pointer);
-        Map<OperatorID, OperatorState> operators = new HashMap<>();
-        metadata.getOperatorStates().forEach(each -> operators.put(each.getOperatorID(), each));
-        return new OwnedCheckpoint(
-                job, entry.path("id").asLong(), entry.path("started_ms").asLong(), entry.path("completed_ms").asLong(),
-                operators, metadata.getMasterStates(), properties(entry.path("properties")), location, null,
-                writtenProperties(metadata), tracker, discards);
-    }
-
-    /** Those in the file itself, since Flink 1.16. */
-    private static CheckpointProperties writtenProperties(CheckpointMetadata metadata) {
-        try {
-            return metadata.getCheckpointProperties();
-        } catch (NoSuchMethodError e) {
-            return null;
-        }
+        return job.equals(checkpoint.getJobId()) && entry.path("id").asLong() == checkpoint.getCheckpointID()
+                && (isAddressable(pointer) ? pointer.equals(checkpoint.getExternalPointer()) : !isAddressable(checkpoint.getExternalPointer()));
     }
 }

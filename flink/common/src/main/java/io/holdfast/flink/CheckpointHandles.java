@@ -1,6 +1,7 @@
 package io.holdfast.flink;
 
 import org.apache.flink.api.java.tuple.Tuple2;
+import org.apache.flink.core.fs.Path;
 import org.apache.flink.runtime.checkpoint.CheckpointStoreUtil;
 import org.apache.flink.runtime.checkpoint.CompletedCheckpoint;
 import org.apache.flink.runtime.checkpoint.ZooKeeperCheckpointStoreUtil;
@@ -24,8 +25,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The pointers of one job's completed checkpoints. One call for each checkpoint: the commit adds the pointer, subsumes
- * old ones by Flink's rules, strikes off finished discards and brings ids for the next checkpoints.
+ * The entries of one job's completed checkpoints. A checkpoint takes one file, its object, and one request: the commit adds the
+ * entry, subsumes old entries by Flink's rules, reports finished discards and reserves IDs for the next checkpoints.
  */
 final class CheckpointHandles implements StateHandleStore<CompletedCheckpoint, StringResourceVersion> {
     /** Flink's own, in its memory only: the daemon knows checkpoints by their ids. */
@@ -35,15 +36,27 @@ final class CheckpointHandles implements StateHandleStore<CompletedCheckpoint, S
 
     private final JobState job;
     private final int retained;
+    private final DeletionTracker tracker;
     private final Set<Long> subsumed = new HashSet<>();
+    /** Entries that leave the list without a discard, because their files are not the job's. */
+    private final Set<Long> notOwned = new HashSet<>();
     private final Set<Long> keptAtEnd = new HashSet<>();
     private final Map<Long, CompletedCheckpoint> inDoubt = new HashMap<>();
     private final List<CompletedCheckpoint> leftovers;
 
-    CheckpointHandles(JobState job, int retained, List<CompletedCheckpoint> leftovers) {
+    CheckpointHandles(JobState job, int retained, List<CompletedCheckpoint> recovered, List<CompletedCheckpoint> leftovers,
+            DeletionTracker tracker) {
         this.job = job;
         this.retained = retained;
         this.leftovers = new ArrayList<>(leftovers);
+        this.tracker = tracker;
+        recovered.forEach(this::noteOwnership);
+    }
+
+    private synchronized void noteOwnership(CompletedCheckpoint checkpoint) {
+        if (!checkpoint.shouldBeDiscardedOnSubsume()) {
+            notOwned.add(checkpoint.getCheckpointID());
+        }
     }
 
     /** Follows {@link #commit}. Flink's store does not use the result, and recovery builds its own handles. */
@@ -52,10 +65,14 @@ final class CheckpointHandles implements StateHandleStore<CompletedCheckpoint, S
         return null;
     }
 
-    /** Returns the ID from which all checkpoints must be retained because a mirror holds them, or Long.MAX_VALUE. */
+    /**
+     * Stores the checkpoint as Flink handed it over. Returns the ID from which all checkpoints must be retained because a mirror
+     * holds them, or Long.MAX_VALUE.
+     */
     long commit(CompletedCheckpoint checkpoint) throws Exception {
         long id = checkpoint.getCheckpointID();
-        ObjectNode body = CheckpointCodec.entry(checkpoint);
+        Path object = job.objects.write(checkpoint);
+        ObjectNode body = CheckpointCodec.entry(checkpoint, object);
         List<Long> finished = job.discards.takeFinished(REPORT_MAX);
         body.put("num_retained", retained);
         ArrayNode discarded = body.putArray("discarded");
@@ -63,6 +80,8 @@ final class CheckpointHandles implements StateHandleStore<CompletedCheckpoint, S
         body.put("reserve", job.needsIds() ? JobState.BLOCK : 0);
         try {
             JsonNode answer = job.commit(body, id);
+            job.objects.committed(id, object);
+            noteOwnership(checkpoint);
             job.add(answer);
             job.cluster.marker.checkpointStored(job);
             synchronized (this) {
@@ -78,12 +97,14 @@ final class CheckpointHandles implements StateHandleStore<CompletedCheckpoint, S
         } catch (HoldfastException e) {
             job.discards.giveBack(finished);
             if (e.isAmbiguous() || e.wasRefused && !e.is("EXISTS") && mayBeStored(id)) {
+                job.objects.committed(id, object);
                 synchronized (this) {
-                    inDoubt.put(id, checkpoint);
+                    inDoubt.put(id, new OwnedCheckpoint(checkpoint, tracker, job));
                 }
                 throw new PossibleInconsistentStateException(
                         "It is not known whether checkpoint " + id + " of job " + job.job + " was stored", e);
             }
+            job.objects.delete(object);
             if (e.is("EXISTS")) {
                 throw new AlreadyExistException("checkpoint " + id + " of job " + job.job + " exists with different content", e);
             }
@@ -152,18 +173,32 @@ final class CheckpointHandles implements StateHandleStore<CompletedCheckpoint, S
     @Override
     public boolean releaseAndTryRemove(String name) throws Exception {
         long id = NAMES.nameToCheckpointID(name);
+        boolean isRemoved;
+        boolean isOwned;
         synchronized (this) {
-            if (subsumed.remove(id) || keptAtEnd.contains(id)) {
-                return true; /* went in the commit's own transaction, or goes with all others */
+            if (keptAtEnd.contains(id)) {
+                return true;
             }
+            isRemoved = subsumed.remove(id); /* by the commit's own transaction */
+            isOwned = !notOwned.remove(id);
         }
-        job.call("DELETE", "/checkpoints/" + id, null, "removal of checkpoint " + id);
+        if (!isRemoved) {
+            job.call("DELETE", "/checkpoints/" + id, null, "removal of checkpoint " + id);
+        }
+        if (!isOwned) {
+            job.objects.release(id);
+        }
         return true;
     }
 
     @Override
     public void clearEntries() throws Exception {
         job.call("DELETE", "/checkpoints", null, "removal of all checkpoints");
+        List<Long> kept;
+        synchronized (this) {
+            kept = List.copyOf(keptAtEnd);
+        }
+        kept.forEach(job.objects::release);
     }
 
     @Override

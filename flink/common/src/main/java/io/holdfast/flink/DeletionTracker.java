@@ -16,18 +16,13 @@ import java.util.concurrent.RejectedExecutionException;
  * until every deletion that was scheduled before it is over; until then whoever comes next can read what is to go.
  */
 final class DeletionTracker implements Executor {
-    private volatile Executor executor;
+    private final Executor executor;
     private final Set<CompletableFuture<Void>> running = new HashSet<>();
     private final List<Runnable> waitingForRelease = new ArrayList<>();
     private int holds;
 
     DeletionTracker(Executor executor) {
         this.executor = executor;
-    }
-
-    /** What is scheduled from now on runs there. */
-    void runOn(Executor other) {
-        executor = other;
     }
 
     @Override

@@ -68,8 +68,8 @@ final class HoldfastCheckpointStore implements CompletedCheckpointStore {
         tracker.hold();
         try {
             handLeftoversOver(cleaner);
-            CompletedCheckpoint owned = new OwnedCheckpoint(checkpoint, tracker, job.discards);
-            long keepFrom = handles.commit(owned);
+            CompletedCheckpoint owned = new OwnedCheckpoint(checkpoint, tracker, job);
+            long keepFrom = handles.commit(checkpoint);
             int count = 1;
             for (CompletedCheckpoint each : getAllCheckpoints()) {
                 count += each.getCheckpointID() >= keepFrom ? 1 : 0;

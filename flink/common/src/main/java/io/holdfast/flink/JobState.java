@@ -27,7 +27,12 @@ final class JobState implements CheckpointIDCounter {
     final JobID job;
     final Leadership fence;
     final Discards discards = new Discards();
-    /** An application's main() has submitted the job under this leadership, and it has completed no checkpoint since. */
+    final CheckpointReader reader;
+    final CheckpointObjects objects;
+    /**
+     * The job has resumed with a new job graph or from {@code _metadata}, and has completed no checkpoint since. If it fails in
+     * that time, its checkpoints are kept.
+     */
     volatile boolean isUnproven;
     private final ArrayDeque<long[]> blocks = new ArrayDeque<>();
     /** Softly: Flink holds all of it when it recovers the job, and if it does not, it can be read again. */
@@ -38,17 +43,16 @@ final class JobState implements CheckpointIDCounter {
     /** What was read of the job's checkpoints before the dispatcher took the job. */
     static final class Seen {
         final JsonNode listed;
-        final DeletionTracker tracker = new DeletionTracker(Runnable::run);
         /** Reads that have begun, of subsumed ones as well. */
-        final Map<Long, Future<OwnedCheckpoint>> checkpoints = new HashMap<>();
+        final Map<Long, Future<CheckpointReader.Loaded>> checkpoints = new HashMap<>();
 
         Seen(JsonNode listed) {
             this.listed = listed;
         }
 
         /** What such a read has ended with, once; null: none has begun. */
-        OwnedCheckpoint take(long id) throws IOException {
-            Future<OwnedCheckpoint> read = checkpoints.remove(id);
+        CheckpointReader.Loaded take(long id) throws IOException {
+            Future<CheckpointReader.Loaded> read = checkpoints.remove(id);
             try {
                 return read == null ? null : Readers.outcome(read);
             } catch (IOException | RuntimeException e) {
@@ -63,6 +67,8 @@ final class JobState implements CheckpointIDCounter {
         this.cluster = cluster;
         this.job = job;
         this.fence = fence;
+        this.reader = new CheckpointReader(cluster, job);
+        this.objects = new CheckpointObjects(this);
     }
 
     String path(String rest) {

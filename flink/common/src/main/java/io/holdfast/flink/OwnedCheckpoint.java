@@ -1,24 +1,17 @@
 package io.holdfast.flink;
 
-import org.apache.flink.api.common.JobID;
-import org.apache.flink.core.fs.Path;
 import org.apache.flink.runtime.checkpoint.CheckpointProperties;
 import org.apache.flink.runtime.checkpoint.CompletedCheckpoint;
-import org.apache.flink.runtime.checkpoint.CompletedCheckpointStats;
-import org.apache.flink.runtime.checkpoint.MasterState;
 import org.apache.flink.runtime.checkpoint.OperatorState;
-import org.apache.flink.runtime.jobgraph.OperatorID;
 import org.apache.flink.runtime.state.CompletedCheckpointStorageLocation;
 import org.apache.flink.runtime.state.StateObject;
-import org.apache.flink.runtime.state.StreamStateHandle;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import java.io.IOException;
+import java.lang.reflect.Field;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -26,44 +19,59 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 
 /**
- * A completed checkpoint that is deleted in an order which a kill cannot turn into a leak: first its own files, then,
- * when the shared files that went out of use with it are gone too, its {@code _metadata} and its folder.
+ * Flink's checkpoint with unchanged content, and an order of deletion that a successor can resume after a crash: first its
+ * exclusive files, then the shared files that are no longer used, then {@code _metadata} and the directory, and last its object.
  */
 final class OwnedCheckpoint extends CompletedCheckpoint {
     private static final Logger LOG = LoggerFactory.getLogger(OwnedCheckpoint.class);
     private static final long serialVersionUID = 1L;
     private static final int TRIES = 3;
+    private static final Field LOCATION = locationField();
 
-    private final transient CheckpointProperties written;
-    private final transient CompletedCheckpointStorageLocation location;
+    private final transient CheckpointProperties restoredProperties;
     private final transient DeletionTracker tracker;
-    private final transient Discards discards;
+    private final transient JobState job;
 
-    /** As Flink hands it to the store, with its statistics. */
-    OwnedCheckpoint(CompletedCheckpoint from, DeletionTracker tracker, Discards discards) {
-        this(
-                from.getJobId(), from.getCheckpointID(), from.getTimestamp(), from.getCompletionTimestamp(),
-                from.getOperatorStates(), from.getMasterHookStates(), from.getProperties(),
-                new Folder(from.getExternalPointer(), from.getMetadataHandle()), from.getStatistic(), null, tracker, discards);
-    }
-
-    /** As it is read back from its files, then without statistics. */
-    OwnedCheckpoint(
-            JobID job, long id, long started, long completed,
-            Map<OperatorID, OperatorState> operators, Collection<MasterState> masters, CheckpointProperties properties,
-            CompletedCheckpointStorageLocation location, CompletedCheckpointStats statistics, CheckpointProperties written,
-            DeletionTracker tracker, Discards discards) {
-        super(job, id, started, completed, operators, masters, properties, location, statistics);
-        this.written = written;
-        this.location = location;
+    OwnedCheckpoint(CompletedCheckpoint from, DeletionTracker tracker, JobState job) {
+        super(
+                from.getJobId(), from.getCheckpointID(), from.getTimestamp(), from.getCompletionTimestamp(), from.getOperatorStates(),
+                from.getMasterHookStates(), from.getProperties(), locationOf(from), from.getStatistic());
+        this.restoredProperties = restoredPropertiesOf(from);
         this.tracker = tracker;
-        this.discards = discards;
+        this.job = job;
     }
 
-    /** Asked since Flink 1.16, whose constructor would take them too. */
+    /** Flink has no getter for it. The name is part of the serialized form, and is the same in all versions. */
+    private static Field locationField() {
+        try {
+            Field field = CompletedCheckpoint.class.getDeclaredField("storageLocation");
+            field.setAccessible(true);
+            return field;
+        } catch (NoSuchFieldException e) {
+            throw new IllegalStateException("this Flink version has an unsupported class for completed checkpoints", e);
+        }
+    }
+
+    private static CompletedCheckpointStorageLocation locationOf(CompletedCheckpoint checkpoint) {
+        try {
+            return (CompletedCheckpointStorageLocation) LOCATION.get(checkpoint);
+        } catch (IllegalAccessException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    private static CheckpointProperties restoredPropertiesOf(CompletedCheckpoint checkpoint) {
+        try {
+            return checkpoint.getRestoredProperties().orElse(null);
+        } catch (NoSuchMethodError e) {
+            return null; /* Flink 1.15 */
+        }
+    }
+
+    /** Overridden because the constructor of Flink 1.15 does not take them. */
     @Override
     public Optional<CheckpointProperties> getRestoredProperties() {
-        return Optional.ofNullable(written);
+        return Optional.ofNullable(restoredProperties);
     }
 
     @Override
@@ -95,7 +103,7 @@ final class OwnedCheckpoint extends CompletedCheckpoint {
         /** Completes when the last step is over, so that the end of a job waits for it. */
         @Override
         public CompletableFuture<Void> discardAsync(Executor executor) {
-            discards.begun(getCheckpointID());
+            job.discards.begun(getCheckpointID());
             List<CompletableFuture<Void>> each = new ArrayList<>();
             for (StateObject object : own()) {
                 Runnable deletion = () -> patiently(object);
@@ -137,7 +145,8 @@ final class OwnedCheckpoint extends CompletedCheckpoint {
                         try {
                             patiently(getMetadataHandle());
                             removeFolder();
-                            discards.finished(getCheckpointID());
+                            job.objects.release(getCheckpointID());
+                            job.discards.finished(getCheckpointID());
                             last.complete(null);
                         } catch (Throwable e) {
                             failed(e, last);
@@ -148,46 +157,16 @@ final class OwnedCheckpoint extends CompletedCheckpoint {
         private void failed(Throwable failure, CompletableFuture<Void> last) {
             LOG.warn("Holdfast: checkpoint {} of job {} at {} was not completely deleted; the deletion is retried later",
                     getCheckpointID(), getJobId(), getExternalPointer(), failure);
-            discards.failed(getCheckpointID());
+            job.discards.failed(getCheckpointID());
             last.completeExceptionally(failure);
         }
 
         private void removeFolder() {
             try {
-                location.disposeStorageLocation();
+                locationOf(OwnedCheckpoint.this).disposeStorageLocation();
             } catch (IOException e) {
                 LOG.warn("Holdfast: the directory {} is kept, because it contains files that do not belong to checkpoint {}: {}",
                         getExternalPointer(), getCheckpointID(), e.toString());
-            }
-        }
-    }
-
-    /** The folder that a pointer names, without asking the file system about it. */
-    static final class Folder implements CompletedCheckpointStorageLocation {
-        private static final long serialVersionUID = 1L;
-        private final String pointer;
-        private final StreamStateHandle metadata;
-
-        Folder(String pointer, StreamStateHandle metadata) {
-            this.pointer = pointer;
-            this.metadata = metadata;
-        }
-
-        @Override
-        public String getExternalPointer() {
-            return pointer;
-        }
-
-        @Override
-        public StreamStateHandle getMetadataHandle() {
-            return metadata;
-        }
-
-        @Override
-        public void disposeStorageLocation() throws IOException {
-            if (CheckpointCodec.isAddressable(pointer)) {
-                Path folder = new Path(pointer);
-                folder.getFileSystem().delete(folder, false);
             }
         }
     }

@@ -104,12 +104,20 @@ public final class Recovery {
         JobState job = job(id);
         int retain = Math.max(1, retained);
         JobState.Seen seen = job.takeSeen();
-        DeletionTracker tracker = seen.tracker;
-        tracker.runOn(io);
+        DeletionTracker tracker = new DeletionTracker(io);
         JsonNode listed = seen.listed;
         job.nextIs(listed.path("next_id").asLong(CheckpointIDCounter.INITIAL_CHECKPOINT_ID));
-        List<CompletedCheckpoint> recovered = recovered(job, seen);
-        List<CompletedCheckpoint> leftovers = leftovers(job, seen);
+        job.objects.adopt(listed);
+        List<CheckpointReader.Loaded> loaded = recovered(job, seen);
+        CheckpointReader.Loaded newest = loaded.isEmpty() ? null : loaded.get(loaded.size() - 1);
+        List<CompletedCheckpoint> recovered = new ArrayList<>();
+        if (newest != null && newest.isRestorePath && listed.path("checkpoints").size() == 1) {
+            leaveToFlink(job, newest.checkpoint);
+        } else {
+            loaded.forEach(each -> recovered.add(new OwnedCheckpoint(each.checkpoint, tracker, job)));
+        }
+        List<CompletedCheckpoint> leftovers = leftovers(job, seen, tracker);
+        io.execute(() -> job.objects.deleteUnreferenced(listed));
         LOG.info(
                 "Holdfast: recovered {} checkpoint(s) of job {}, newest {}",
                 recovered.size(), id,
@@ -130,52 +138,43 @@ public final class Recovery {
             leftovers = List.of();
             shared = registry.create(tracker, recovered);
         }
-        /* A redeployed job inherits these checkpoints. One mistake in the new deployment must not delete them. */
-        job.isUnproven &= !recovered.isEmpty();
+        /* Neither a mistake in a new deployment nor an inexact copy from _metadata may delete these checkpoints. */
+        job.isUnproven = newest != null && (job.isUnproven || newest.isFromMetadata);
         if (job.isUnproven) {
             keep(id.toHexString(), "");
         } else {
             letGo(id.toHexString(), "");
         }
-        cluster.marker.jobStarts(job, !recovered.isEmpty());
+        cluster.marker.jobStarts(job, newest != null);
         return new HoldfastCheckpointStore(
-                retain, job, new CheckpointHandles(job, retain, leftovers), recovered, shared, tracker);
+                retain, job, new CheckpointHandles(job, retain, recovered, leftovers, tracker), recovered, shared, tracker);
     }
 
-    private OwnedCheckpoint load(JobState job, JsonNode entry, JobState.Seen seen) throws IOException {
-        OwnedCheckpoint read = seen.take(entry.path("id").asLong());
-        return read == null ? loadPatiently(job, entry, seen.tracker) : read;
+    /**
+     * Only Flink's own restore can drop the operators that the job graph lacks. Flink restores the graph's path if the list is
+     * empty, and then commits the snapshot again, with an object. Clearing the list deletes no file.
+     */
+    private static void leaveToFlink(JobState job, CompletedCheckpoint snapshot) throws IOException {
+        LOG.warn("Holdfast: job {} has completed no checkpoint since its restore, so Flink restores {} again",
+                job.job, snapshot.getExternalPointer());
+        job.call("DELETE", "/checkpoints", null, "removal of the restored snapshot");
+        job.objects.release(snapshot.getCheckpointID());
     }
 
-    private OwnedCheckpoint loadPatiently(JobState job, JsonNode entry, DeletionTracker tracker) throws IOException {
-        long deadline = System.nanoTime() + cluster.commitTimeout.toNanos();
-        for (long pause = 100; ; pause = Math.min(2 * pause, 2000)) {
-            try {
-                return CheckpointCodec.load(job.job, entry, tracker, job.discards);
-            } catch (Unreadable e) {
-                throw e;
-            } catch (IOException e) {
-                if (System.nanoTime() > deadline || Thread.currentThread().isInterrupted()) {
-                    throw e;
-                }
-                LOG.warn("Holdfast: checkpoint {} of job {} could not be read, retrying: {}",
-                        entry.path("id"), job.job, e.toString());
-                Client.sleep(pause);
-            }
-        }
+    private static CheckpointReader.Loaded load(JobState job, JsonNode entry, JobState.Seen seen) throws IOException {
+        CheckpointReader.Loaded read = seen.take(entry.path("id").asLong());
+        return read == null ? job.reader.retained(entry, seen.listed) : read;
     }
 
     /** Begins to read all that {@link #recover} will ask for, while Flink starts its dispatcher and the JobMaster. */
     private void readOthersAhead(JobState job, JobState.Seen seen) {
         for (JsonNode each : candidates(seen.listed.path("checkpoints"))) {
             seen.checkpoints.computeIfAbsent(
-                    each.path("id").asLong(), id -> ahead.read(() -> loadPatiently(job, each, seen.tracker)));
+                    each.path("id").asLong(), id -> ahead.read(() -> job.reader.retained(each, seen.listed)));
         }
         for (JsonNode each : seen.listed.path("discards")) {
             if (CheckpointCodec.isOurs(each)) {
-                seen.checkpoints.computeIfAbsent(
-                        each.path("id").asLong(),
-                        id -> ahead.read(() -> CheckpointCodec.load(job.job, each, seen.tracker, job.discards)));
+                seen.checkpoints.computeIfAbsent(each.path("id").asLong(), id -> ahead.read(() -> job.reader.discarded(each, seen.listed)));
             }
         }
     }
@@ -195,15 +194,19 @@ public final class Recovery {
     }
 
     /** Never nothing for a job that had checkpoints: Flink would take it for a new one and begin at zero. */
-    private List<CompletedCheckpoint> recovered(JobState job, JobState.Seen seen) throws IOException {
+    private List<CheckpointReader.Loaded> recovered(JobState job, JobState.Seen seen) throws IOException {
         JsonNode entries = seen.listed.path("checkpoints");
-        List<CompletedCheckpoint> recovered = new ArrayList<>();
-        Map<JsonNode, Unreadable> unreadable = new LinkedHashMap<>();
+        List<CheckpointReader.Loaded> recovered = new ArrayList<>();
+        Map<JsonNode, IOException> unreadable = new LinkedHashMap<>();
         List<JsonNode> candidates = candidates(entries);
         for (JsonNode entry : candidates) {
             try {
                 recovered.add(load(job, entry, seen));
-            } catch (Unreadable e) {
+            } catch (IOException e) {
+                /* An exception for an older checkpoint would stop the dispatcher, although the job does not need that checkpoint. */
+                if (!(e instanceof Unreadable) && entry == candidates.get(candidates.size() - 1)) {
+                    throw e;
+                }
                 unreadable.put(entry, e);
             }
         }
@@ -211,7 +214,7 @@ public final class Recovery {
             return recovered;
         }
         JsonNode newest = candidates.isEmpty() ? entries.get(entries.size() - 1) : candidates.get(candidates.size() - 1);
-        Unreadable why = unreadable.get(newest);
+        IOException why = unreadable.get(newest);
         if (recovered.isEmpty() || (why != null && !cluster.allowOlder)) {
             String message = newestUnreadable(job.job, newest, why);
             if (cluster.find(cluster.path + "/results/" + job.job.toHexString(), cluster.commitTimeout).isMissingNode()) {
@@ -225,7 +228,7 @@ public final class Recovery {
             }
             LOG.error("Holdfast: the job has ended, and files that only this checkpoint references are not deleted: {}", message);
         }
-        for (Map.Entry<JsonNode, Unreadable> each : unreadable.entrySet()) {
+        for (Map.Entry<JsonNode, IOException> each : unreadable.entrySet()) {
             if (!each.getKey().hasNonNull("quarantined")) {
                 quarantine(job, each.getKey(), each.getValue(), each.getKey() == newest);
             }
@@ -262,7 +265,7 @@ public final class Recovery {
     }
 
     /** Checkpoints whose deletion an earlier leadership has begun or meant to begin. */
-    private List<CompletedCheckpoint> leftovers(JobState job, JobState.Seen seen) {
+    private List<CompletedCheckpoint> leftovers(JobState job, JobState.Seen seen, DeletionTracker tracker) {
         List<CompletedCheckpoint> leftovers = new ArrayList<>();
         for (JsonNode entry : seen.listed.path("discards")) {
             long id = entry.path("id").asLong();
@@ -271,13 +274,14 @@ public final class Recovery {
                 continue;
             }
             try {
-                OwnedCheckpoint read = seen.take(id);
-                leftovers.add(read == null ? CheckpointCodec.load(job.job, entry, seen.tracker, job.discards) : read);
+                CheckpointReader.Loaded read = seen.take(id);
+                leftovers.add(new OwnedCheckpoint((read == null ? job.reader.discarded(entry, seen.listed) : read).checkpoint, tracker, job));
             } catch (Unreadable e) {
                 if (e.getCause() instanceof java.io.FileNotFoundException) {
                     job.discards.begun(id);
-                    seen.tracker.execute(() -> {
+                    tracker.execute(() -> {
                         removeEmptyFolder(entry);
+                        job.objects.release(id);
                         job.discards.finished(id);
                     });
                 } else {
@@ -294,6 +298,9 @@ public final class Recovery {
 
     /** {@code _metadata} is gone: it was the last file, so at most the folder is left. */
     private static void removeEmptyFolder(JsonNode entry) {
+        if (!CheckpointCodec.isAddressable(entry.path("pointer").asText(""))) {
+            return;
+        }
         try {
             Path folder = new Path(entry.path("pointer").asText());
             FileSystem files = folder.getFileSystem();
@@ -315,8 +322,8 @@ public final class Recovery {
         String why = entries.isEmpty() ? null : newestUnreadable(job.job, entries.get(entries.size() - 1), null);
         for (int i = candidates.size() - 1; i >= 0 && why != null; i--) {
             try {
-                OwnedCheckpoint read = load(job, candidates.get(i), seen);
-                seen.checkpoints.put(read.getCheckpointID(), CompletableFuture.completedFuture(read));
+                CheckpointReader.Loaded read = load(job, candidates.get(i), seen);
+                seen.checkpoints.put(read.checkpoint.getCheckpointID(), CompletableFuture.completedFuture(read));
                 why = null;
             } catch (IOException e) {
                 if (i == candidates.size() - 1) {
@@ -380,7 +387,10 @@ public final class Recovery {
             job.reportDiscards();
         }
         Leadership fence = cluster.leadership();
-        cluster.cleanUp("/jobs/" + id.toHexString());
+        boolean isInTrash = cluster.cleanUp("/jobs/" + id.toHexString()).json().hasNonNull("trash");
+        if (job != null && !isInTrash) {
+            job.objects.deleteAll();
+        }
         cluster.marker.jobEnded(id, fence);
         synchronized (this) {
             jobs.remove(id, job);

@@ -1,6 +1,7 @@
 package io.holdfast.flink;
 
 import org.apache.flink.api.common.JobID;
+import org.apache.flink.core.fs.Path;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 
 import java.io.IOException;
@@ -18,7 +19,7 @@ final class Rehearsal {
     private static final int JOBS = 3;
     /** Between two rounds: Linux does not care for the priority of a JVM's threads. */
     private static final long BREATH_MILLIS = 10;
-    /** Of one graph or one {@code _metadata}. */
+    /** Of one graph or one checkpoint object. */
     static final int SIZE_MAX = 2 * 1024 * 1024;
     private static final long BYTES_MAX = 32 * 1024 * 1024;
     private static final long NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
@@ -85,11 +86,17 @@ final class Rehearsal {
         Http.Answer answer = warmup.waiting(() -> cluster.client.call(list, cluster.commitTimeout));
         bytes += answer.body.length;
         JsonNode entries = answer.json().path("checkpoints");
-        if (!entries.isEmpty()) {
-            CheckpointCodec.load(
-                    JobID.fromHexString(job), entries.get(entries.size() - 1), new DeletionTracker(Runnable::run), new Discards(), SIZE_MAX);
-            checkpoints++;
+        JsonNode newest = entries.path(entries.size() - 1);
+        if (CheckpointCodec.objectOf(newest).isEmpty()) {
+            return;
         }
+        Path object = new Path(CheckpointCodec.objectOf(newest));
+        long size = object.getFileSystem().getFileStatus(object).getLen();
+        if (size > SIZE_MAX) {
+            throw new IOException(object + " has " + size + " bytes");
+        }
+        new CheckpointReader(cluster, JobID.fromHexString(job)).fromObject(newest);
+        checkpoints++;
     }
 
     @Override

@@ -2,8 +2,8 @@ package io.holdfast.flink;
 
 import java.io.IOException;
 
-/** What is stored is not what was written, or not what this Flink can read. Trying again will not change that. */
-final class Unreadable extends IOException {
+/** Stored data is missing or corrupt, or this Flink version cannot read it. An immediate retry has the same result. */
+class Unreadable extends IOException {
     private static final long serialVersionUID = 1L;
 
     Unreadable(String message, Throwable cause) {

@@ -350,6 +350,7 @@ class FaultTest extends Leading {
         add(store, 1);
         add(store, 2);
         Files.delete(folder.resolve("chk-1/_metadata"));
+        Files.delete(object(JOB, 1));
         assertEquals(2, store().getLatestCheckpoint().getCheckpointID());
         assertTrue(daemon.quarantinedCheckpoint(JOB.toHexString(), 1));
     }
@@ -362,6 +363,7 @@ class FaultTest extends Leading {
         add(store, 1);
         add(store, 2);
         Files.write(folder.resolve("chk-2/_metadata"), new byte[] {1, 2, 3});
+        Files.write(object(JOB, 2), new byte[] {1, 2, 3});
         PayloadStore<String> graphs = new PayloadStore<>(cluster, "graphs");
         graphs.addAndLock(JOB.toHexString(), "graph");
         Exception e = assertThrows(java.io.IOException.class, this::store);
@@ -382,6 +384,7 @@ class FaultTest extends Leading {
         add(store, 1);
         add(store, 2);
         Files.delete(folder.resolve("chk-2/_metadata"));
+        Files.delete(object(JOB, 2));
         leadAgain(HoldfastOptions.ALLOW_OLDER.key(), "true");
         assertEquals(1, store().getLatestCheckpoint().getCheckpointID());
         assertTrue(daemon.quarantinedCheckpoint(JOB.toHexString(), 2));

@@ -19,14 +19,9 @@ import org.apache.flink.runtime.checkpoint.OperatorState;
 import org.apache.flink.runtime.checkpoint.OperatorSubtaskState;
 import org.apache.flink.runtime.checkpoint.metadata.CheckpointMetadata;
 import org.apache.flink.runtime.highavailability.ClientHighAvailabilityServices;
-import org.apache.flink.runtime.jobgraph.OperatorID;
-import org.apache.flink.runtime.state.IncrementalRemoteKeyedStateHandle;
-import org.apache.flink.runtime.state.KeyGroupRange;
 import org.apache.flink.runtime.state.OperatorStreamStateHandle;
 import org.apache.flink.runtime.state.SharedStateRegistry;
 import org.apache.flink.runtime.state.SharedStateRegistryImpl;
-import org.apache.flink.runtime.state.StateHandleID;
-import org.apache.flink.runtime.state.StreamStateHandle;
 import org.apache.flink.runtime.state.filesystem.AbstractFsCheckpointStorageAccess;
 import org.apache.flink.runtime.state.filesystem.FileStateHandle;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
@@ -37,17 +32,14 @@ import org.junit.jupiter.api.Timeout;
 
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.lang.reflect.Constructor;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.UUID;
 
 /** What cannot be read now may be readable in a minute: nothing goes because of it, and no job begins at zero. */
 @Timeout(60)
@@ -57,12 +49,15 @@ class KeptDataTest extends Leading {
         return new PayloadStore<>(cluster, "graphs");
     }
 
+    /** As if the volume with the checkpoint and its object were not mounted. */
     private void hide(long checkpoint) throws IOException {
         Files.move(folder.resolve("chk-" + checkpoint), folder.resolve("hidden-" + checkpoint));
+        Files.move(storageDir.resolve("test"), storageDir.resolve("hidden"));
     }
 
     private void bringBack(long checkpoint) throws IOException {
         Files.move(folder.resolve("hidden-" + checkpoint), folder.resolve("chk-" + checkpoint));
+        Files.move(storageDir.resolve("hidden"), storageDir.resolve("test"));
     }
 
     private String job() {
@@ -101,9 +96,9 @@ class KeptDataTest extends Leading {
             Path files = folder.resolve(job.toHexString());
             store(cluster, job).addCheckpointAndSubsumeOldestOne(checkpoint(job, files, 1), new CheckpointsCleaner(), () -> {});
             plans().addAndLock(job.toHexString(), "plan");
-            Path metadata = files.resolve("chk-1").resolve("_metadata");
-            Files.delete(metadata);
-            assertEquals(0, new ProcessBuilder("mkfifo", metadata.toString()).start().waitFor()); /* who opens it waits */
+            Path object = object(job, 1);
+            Files.delete(object);
+            assertEquals(0, new ProcessBuilder("mkfifo", object.toString()).start().waitFor()); /* opening it blocks */
         }
         assertEquals(List.of(), List.copyOf(plans().getAllHandles()));
         assertTrue(daemon.quarantined("graphs", new JobID(7, 0).toHexString()).contains("did not respond"));
@@ -269,53 +264,14 @@ class KeptDataTest extends Leading {
 
     // -------------------------------------------------------------- deletion
 
-    private static FileStateHandle file(Path path) throws IOException {
-        if (!Files.exists(path)) {
-            Files.createDirectories(path.getParent());
-            Files.write(path, new byte[10]);
-        }
-        return new FileStateHandle(new org.apache.flink.core.fs.Path(path.toUri()), 10);
-    }
-
-    /** Its names came to the constructor with 2.0. */
-    private static OperatorState operator() throws ReflectiveOperationException {
-        Constructor<?> constructor = OperatorState.class.getConstructors()[0];
-        return (OperatorState)
-                (constructor.getParameterCount() == 3
-                        ? constructor.newInstance(new OperatorID(1, 1), 1, 128)
-                        : constructor.newInstance("operator", "uid", new OperatorID(1, 1), 1, 128));
-    }
-
     /** With one file of its own and one that it shares. */
-    /** Up to Flink 1.15 the files are in a map, since then in a list. */
-    private static IncrementalRemoteKeyedStateHandle incremental(long id, StreamStateHandle shared, StreamStateHandle meta)
-            throws ReflectiveOperationException {
-        for (Constructor<?> each : IncrementalRemoteKeyedStateHandle.class.getConstructors()) {
-            if (each.getParameterCount() == 6) {
-                boolean map = each.getParameterTypes()[3] == Map.class;
-                return (IncrementalRemoteKeyedStateHandle)
-                        each.newInstance(
-                                new UUID(5, 5), KeyGroupRange.of(0, 127), id,
-                                map ? new HashMap<>(Map.of(new StateHandleID("000001.sst"), shared)) : named(shared),
-                                map ? new HashMap<>() : new ArrayList<>(), meta);
-            }
-        }
-        throw new NoSuchMethodException("IncrementalRemoteKeyedStateHandle");
-    }
-
-    private static List<Object> named(StreamStateHandle shared) throws ReflectiveOperationException {
-        Class<?> type = Class.forName("org.apache.flink.runtime.state.IncrementalKeyedStateHandle$HandleAndLocalPath");
-        return new ArrayList<>(
-                List.of(type.getMethod("of", StreamStateHandle.class, String.class).invoke(null, shared, "000001.sst")));
-    }
-
     private CompletedCheckpoint checkpoint(long id, Path own, Path shared) throws Exception {
-        OperatorState operator = operator();
+        OperatorState operator = States.operator(1);
         operator.putState(
                 0,
                 OperatorSubtaskState.builder()
                         .setManagedKeyedState(
-                                incremental(id, file(shared), file(folder.resolve("chk-" + id + "/meta"))))
+                                States.incremental(id, States.file(shared), States.file(folder.resolve("chk-" + id + "/meta"))))
                         .setManagedOperatorState(
                                 new OperatorStreamStateHandle(
                                         Map.of(), new FileStateHandle(new org.apache.flink.core.fs.Path(own.toUri()), 10)))
@@ -342,7 +298,7 @@ class KeptDataTest extends Leading {
         Files.createDirectories(stubborn);
         Files.write(stubborn.resolve("x"), new byte[1]);
         Path own = folder.resolve("chk-2/own");
-        file(own);
+        States.file(own);
         CheckpointsCleaner cleaner = new CheckpointsCleaner();
         for (CompletedCheckpoint each : List.of(checkpoint(1, stubborn, shared), checkpoint(2, own, shared))) {
             registry[0].registerAll(each.getOperatorStates().values(), each.getCheckpointID());

@@ -21,18 +21,22 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
 import java.io.DataOutputStream;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** A test that leads a cluster on the daemon in memory, with a folder for checkpoints. */
 abstract class Leading {
     static final JobID JOB = new JobID(1, 2);
 
     @TempDir Path folder;
+    @TempDir Path storageDir;
     FakeDaemon daemon;
     Cluster cluster;
     Events events;
@@ -65,6 +69,7 @@ abstract class Leading {
         Configuration configuration = new Configuration();
         configuration.setString(HoldfastOptions.ENDPOINTS.key(), daemon.endpoint());
         configuration.setString(HighAvailabilityOptions.HA_CLUSTER_ID.key(), "/test");
+        configuration.setString(HighAvailabilityOptions.HA_STORAGE_PATH.key(), storageDir.toUri().toString());
         configuration.setString(HoldfastOptions.SESSION_TIMEOUT.key(), "10 s");
         configuration.setString(HoldfastOptions.COMMIT_TIMEOUT.key(), "2 s");
         return configuration;
@@ -119,6 +124,21 @@ abstract class Leading {
 
     void add(CompletedCheckpointStore store, long id) throws Exception {
         store.addCheckpointAndSubsumeOldestOne(checkpoint(id), new CheckpointsCleaner(), () -> {});
+    }
+
+    /** The checkpoint objects of a job, sorted by name. */
+    List<Path> objects(JobID job) throws IOException {
+        Path directory = storageDir.resolve("test").resolve("checkpoints_" + job.toHexString());
+        if (!Files.exists(directory)) {
+            return List.of();
+        }
+        try (Stream<Path> files = Files.list(directory)) {
+            return files.sorted().collect(Collectors.toList());
+        }
+    }
+
+    Path object(JobID job, long id) throws IOException {
+        return objects(job).stream().filter(each -> each.getFileName().toString().startsWith("checkpoint-" + id + "-")).findAny().orElseThrow();
     }
 
     /** Ends the leadership, and takes it again with these settings, as a JobManager that is started anew. */

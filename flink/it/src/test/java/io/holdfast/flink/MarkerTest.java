@@ -198,6 +198,7 @@ class MarkerTest extends Leading {
         new PayloadStore<String>(cluster, "graphs").addAndLock(JOB.toHexString(), "plan");
         add(store(), 1);
         Files.delete(folder.resolve("chk-1/_metadata"));
+        Files.delete(object(JOB, 1));
         deploy("execution.target", "kubernetes-session");
         String message = assertThrows(IOException.class, new PayloadStore<String>(cluster, "graphs")::getAllHandles).getMessage();
         assertTrue(message.contains("newest checkpoint 1 of job " + JOB), message);

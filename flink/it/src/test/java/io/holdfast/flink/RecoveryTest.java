@@ -46,7 +46,8 @@ class RecoveryTest extends Leading {
         PayloadStore<String> plans = new PayloadStore<>(cluster, "graphs");
         assertEquals(jobs.keySet(), new TreeSet<>(plans.getAllHandles()));
         daemon.faults(request -> Fault.NONE);
-        Path hidden = Files.move(files, folder.resolve("hidden")); /* who reads a checkpoint again finds nothing */
+        Path hidden = Files.move(files, folder.resolve("hidden")); /* a second read of a checkpoint would find nothing */
+        Path hiddenObjects = Files.move(storageDir.resolve("test"), folder.resolve("hidden-objects"));
         for (Map.Entry<String, JobID> each : jobs.entrySet()) {
             assertEquals("plan of " + each.getKey(), plans.getAndLock(each.getKey()).retrieveState());
             assertEquals(3, store(cluster, each.getValue()).getLatestCheckpoint().getCheckpointID());
@@ -55,6 +56,7 @@ class RecoveryTest extends Leading {
         }
         /* Flink may have changed what it was given, and the job goes on: later everything is read anew. */
         Files.move(hidden, files);
+        Files.move(hiddenObjects, storageDir.resolve("test"));
         String name = jobs.keySet().iterator().next();
         assertEquals("plan of " + name, plans.getAndLock(name).retrieveState());
         assertEquals(3, store(cluster, jobs.get(name)).getLatestCheckpoint().getCheckpointID());

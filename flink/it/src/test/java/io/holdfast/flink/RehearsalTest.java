@@ -72,7 +72,7 @@ class RehearsalTest extends Leading {
         submit(NAME, "plan");
         add(store(), 1);
         daemon.damage("graphs", damaged);
-        Files.move(folder.resolve("chk-1"), folder.resolve("hidden"));
+        Files.move(storageDir.resolve("test"), folder.resolve("hidden"));
         daemon.forgetRequests();
         assertFalse(rehearse().isComplete());
         assertEquals(0, daemon.count(GRAPHS + "/" + large));
@@ -81,18 +81,18 @@ class RehearsalTest extends Leading {
             assertNull(daemon.quarantined("graphs", each));
         }
         assertFalse(daemon.quarantinedCheckpoint(NAME, 1));
-        Files.move(folder.resolve("hidden"), folder.resolve("chk-1"));
+        Files.move(folder.resolve("hidden"), storageDir.resolve("test"));
         assertTrue(rehearse().isComplete());
     }
 
     @Test
-    void large_metadata_is_not_read() throws Exception {
+    void large_object_is_not_read() throws Exception {
         submit(NAME, "plan");
         add(store(), 1);
-        Files.write(folder.resolve("chk-1").resolve("_metadata"), new byte[Rehearsal.SIZE_MAX + 1]);
+        Files.write(object(JOB, 1), new byte[Rehearsal.SIZE_MAX + 1]);
         Rehearsal rehearsal = rehearse();
         assertFalse(rehearsal.isComplete());
-        assertTrue(rehearsal.toString().contains("_metadata of " + (Rehearsal.SIZE_MAX + 1) + " bytes"), rehearsal.toString());
+        assertTrue(rehearsal.toString().contains(" has " + (Rehearsal.SIZE_MAX + 1) + " bytes"), rehearsal.toString());
     }
 
     @Test
