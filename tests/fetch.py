@@ -66,6 +66,7 @@ SUPPLIES: list[Supply] = [
     Supply("flink-1.13", "jars of Flink 1.13", functools.partial(maven.flink_lib, maven.UNMODIFIED_LINES["1.13"]), in_table=False),
     Supply("java-11", "what Flink 1.13 runs on", programs.java_11, in_table=False),
     *(Supply(f"suite-{name}", f"tests of {name} that need a ZooKeeper", functools.partial(maven.suite_lib, name)) for name in ("flink", "zookeeper", "curator")),
+    Supply("itcases", "Flink's checkpointing and State Processor API ITCases", maven.itcases_lib),
     Supply("kazoo", "ZooKeeper's client library for Python, with its tests", functools.partial(packages.installed, "kazoo", "kazoo")),
     Supply("go-zookeeper", "tests of ZooKeeper's client library for Go", programs.go_zookeeper_tests, builds=True),
     Supply("flink-home", "Flink with its scripts, as people install it", flink_home.original),

@@ -24,10 +24,11 @@ def classes(what: str, sources: Iterable[Path], class_path: str, target: Path) -
     return target
 
 
-def jar(target: Path, *directories: Path, main_class: str = "") -> Path:
+def jar(target: Path, *directories: Path, main_class: str = "", agent_class: str = "") -> Path:
     """Packs the files of `directories` into the JAR `target`, and returns that JAR."""
+    attributes = {"Manifest-Version": "1.0", "Main-Class": main_class, "Premain-Class": agent_class}
     with zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
-        archive.writestr("META-INF/MANIFEST.MF", "Manifest-Version: 1.0\r\n" + (f"Main-Class: {main_class}\r\n" if main_class else "") + "\r\n")
+        archive.writestr("META-INF/MANIFEST.MF", "".join(f"{name}: {value}\r\n" for name, value in attributes.items() if value) + "\r\n")
         for directory in directories:
             for path in sorted(filter(Path.is_file, directory.rglob("*"))):
                 archive.write(path, path.relative_to(directory))

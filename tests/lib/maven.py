@@ -69,6 +69,11 @@ def suite_lib(suite):
     return _lib(f"suite-{suite}", FIXTURE.parent / "suites" / "pom.xml", f"the tests of {suite}", f"-P{suite}")
 
 
+def itcases_lib():
+    """The directory with Flink's checkpointing and State Processor API ITCases, and their dependencies."""
+    return _lib("itcases", FIXTURE.parent / "itcases" / "pom.xml", "Flink's ITCases")
+
+
 def _lib(name, pom, what, *arguments):
     def make(scratch):
         run(what, pom, "package", *arguments, f"-Dlib.dir={scratch / 'lib'}")
