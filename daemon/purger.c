@@ -15,7 +15,6 @@
 
 #include "base/log.h"
 #include "base/memory.h"
-#include "base/mutant.h"
 #include "daemon/common/internal_txn.h"
 #include "store/clusters.h"
 #include "store/events.h"
@@ -219,8 +218,7 @@ static void purge_submit(struct hf_purger *p, struct hf_txn *txn)
     hf_internal_txn_submit(own, p->service, purge_done);
 }
 
-/* Keys below "/trash/<id>/" are the data of the entry "/trash/<id>", and go with it. A purge raises
- * counters in other entries, so each must see which entries the purges before it have deleted.
+/* Keys below "/trash/<id>/" are the data of the entry "/trash/<id>", and go with it.
  * Returns the time until the next round. It is at most trash.keep, so no new entry expires unseen. */
 static uint64_t purge_trash(struct hf_purger *p)
 {
@@ -244,8 +242,7 @@ static uint64_t purge_trash(struct hf_purger *p)
             continue;
         }
         hf_txn_init(&txn);
-        hf_catalog_trash_purge(HF_MUTANT(purge_sees_purged_entries) ? ks : ops->pending(p->service),
-                               walk.rest, &txn);
+        hf_catalog_trash_purge(ks, walk.rest, &txn);
         op_count += txn.op_count;
         purge_submit(p, &txn);
     }

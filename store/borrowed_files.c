@@ -146,7 +146,8 @@ static bool shows_restore(struct hf_keyspace ks, const char *data, uint64_t next
         return false;
     hf_walk_init(&walk, ks, data, "/checkpoints/");
     if (!hf_walk_step(&walk))
-        return (checkpoint->id > 1 && checkpoint->id >= next_id) || checkpoint->is_savepoint;
+        return checkpoint->id == 0 || (checkpoint->id > 1 && checkpoint->id >= next_id) ||
+               checkpoint->is_savepoint;
     return !checkpoint->is_savepoint && hf_checkpoint_decode(walk.entry.value, &oldest) &&
            !oldest.is_savepoint && !is_unclaimed(&oldest) &&
            !hf_bytes_equal(parent_of(oldest.pointer), parent_of(checkpoint->pointer));

@@ -200,8 +200,13 @@ enum hf_status hf_catalog_payload_put(struct hf_edit e, const char *kind, const 
     hf_txn_compare_absent(e.txn, tombstone.text, HF_CONFLICT);
     if (is_there && !HF_MUTANT(replaced_payload_leaks))
         hf_payload_drop(e.txn, there.blob);
-    if (strcmp(kind, "graphs") == 0)
+    if (strcmp(kind, "graphs") == 0) {
+        /* An import sets the counter before it stores the graph, under the same leadership. */
+        uint64_t counted = hf_counter_revision(e, id);
+        if (!is_there && counted != 0 && counted < e.fence->revision)
+            hf_run_begin(e, hf_key_of(e.ref->path, "/jobs/%s", id).text, id);
         hf_deployment_graph_stored(e, id);
+    }
     hf_value_put(e.txn, hf_kind_key(e.ref, kind, id).text, hf_payload_fields, payload, hf_nobody);
     return hf_catalog_finish(e);
 }

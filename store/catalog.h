@@ -217,8 +217,7 @@ bool hf_result_decode(const struct hf_entry *entry, struct hf_result_info *out);
  * under its id. */
 bool hf_payload_is_ended(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *kind,
                          const char *id, const struct hf_payload_info *payload);
-/* The checkpoint id that is handed out next; 1 for a job that had none under this id. Numbers that
- * a former owner's job of this id has used count too: its files are in the same folder. */
+/* The lowest checkpoint ID that the job's next reservation can return; 1 for a new run. */
 uint64_t hf_counter_get(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *job);
 
 /* Goes over the keys below "<path><suffix>" in their order. The keyspace must outlive the walk.
@@ -313,7 +312,9 @@ struct hf_commit {
     uint64_t reserve; /* ids to reserve for the next checkpoints; 0: none */
     /* The client obeys `keep_from`, and a mirror may hold the job's checkpoints. */
     bool can_hold;
-    uint64_t held; /* the id of the checkpoint that a mirror is copying; 0: none */
+    /* The ID of the checkpoint that a mirror is copying; 0: none. Checkpoint 0 is never held,
+     * because released plugins read a `keep_from` of 0 as none and would delete its files. */
+    uint64_t held;
 };
 
 /* What the commit did beside adding the checkpoint. The client may be told of it only when the
@@ -353,13 +354,14 @@ enum hf_status hf_catalog_checkpoint_quarantine(struct hf_edit e, const char *jo
  * them. */
 enum hf_status hf_catalog_discards_done(struct hf_edit e, const char *job, const uint64_t *ids,
                                         size_t count, uint64_t *out_struck);
-/* Hands out the ids from *out_from to *out_to, both included. They are never handed out again, also
- * when the JobManager dies before it uses them: files of an unfinished checkpoint may bear them.
+/* Reserves the IDs from *out_from to *out_to, both included. The run never gets them again, even if
+ * the JobManager dies before it uses them, because an unfinished checkpoint may have written files.
+ * The range is shorter than `count` if another run holds the next ID (store/catalog_counter.c).
  * `count` is 1 to HF_RESERVE_MAX, else HF_INVALID. */
 enum hf_status hf_catalog_counter_reserve(struct hf_edit e, const char *job, uint64_t count,
                                           uint64_t *out_from, uint64_t *out_to);
-/* Makes the next id at least `to`; the counter never goes down. *out_next is the next id after
- * that. */
+/* Makes the next id at least `to`; the counter never goes down. *out_next is the higher of `to`
+ * and the counter. */
 enum hf_status hf_catalog_counter_raise(struct hf_edit e, const char *job, uint64_t to,
                                         uint64_t *out_next);
 

@@ -1,5 +1,4 @@
-/* The transactions of a job's checkpoints: the list with its retention, the counter of ids, and
- * discards.
+/* The transactions of a job's checkpoints: the list with its retention, and discards.
  *
  * A checkpoint that leaves the list becomes a discard in the same transaction. The discard
  * names its files until they are deleted, so a crash in between leaves no files without a
@@ -108,14 +107,14 @@ static void checkpoint_leave(struct hf_edit e, const char *job,
 static uint64_t hold_apply(const struct hf_checkpoint_info *entries, size_t count,
                            const struct hf_commit *commit, bool *leaves)
 {
-    const bool has_room =
-        count <= commit->num_retained + HF_HELD_MAX && count + 1 < HF_CHECKPOINTS_MAX;
+    const bool can_hold = commit->held != 0 && count <= commit->num_retained + HF_HELD_MAX &&
+                          count + 1 < HF_CHECKPOINTS_MAX;
     uint64_t keep_from = 0;
     size_t leaving = 0;
 
     for (size_t i = 0; i < count; i++) {
         if (keep_from == 0 && leaves[i] &&
-            ((has_room && entries[i].id == commit->held) || leaving++ == HF_HELD_RELEASE_MAX))
+            ((can_hold && entries[i].id == commit->held) || leaving++ == HF_HELD_RELEASE_MAX))
             keep_from = entries[i].id;
         leaves[i] = leaves[i] && keep_from == 0;
     }
@@ -163,31 +162,6 @@ static enum hf_status retention_apply(struct hf_edit e, const char *job,
             continue;
         checkpoint_leave(e, job, &entries[i]);
         out->subsumed[out->subsumed_count++] = entries[i].id;
-    }
-    return HF_OK;
-}
-
-/* Moves the counter to at least `at_least`, then past `count` reserved ids. With count 0
- * nothing is reserved, and the counter still never goes down. */
-static enum hf_status ids_reserve(struct hf_edit e, const char *job, uint64_t at_least,
-                                  uint64_t count, uint64_t *out_from, uint64_t *out_to)
-{
-    uint64_t next = hf_counter_next(e.ks, e.ref, job);
-
-    if (count > HF_RESERVE_MAX)
-        return hf_error_set(e.err, HF_INVALID, "at most %d ids can be reserved in one call",
-                            HF_RESERVE_MAX);
-    uint64_t from = next < at_least ? at_least : next;
-    if (HF_MUTANT(counter_lowered) && count == 0)
-        from = at_least;
-    if (from > (uint64_t)INT64_MAX - count - 1)
-        return hf_error_set(e.err, HF_LIMIT, "the checkpoint ids of this job are exhausted");
-    if (from + count != next)
-        hf_counter_put(e.txn, e.ref, job,
-                       HF_MUTANT(last_id_reused) && count > 0 ? from + count - 1 : from + count);
-    if (count > 0) {
-        *out_from = from;
-        *out_to = from + count - 1;
     }
     return HF_OK;
 }
@@ -252,6 +226,26 @@ static uint64_t discards_strike(struct hf_keyspace ks, const char *list, const u
     return struck;
 }
 
+bool hf_run_begin(struct hf_edit e, const char *before, const char *job)
+{
+    char handed[HF_KEY_SIZE_MAX];
+
+    if (hf_any_below(e.ks, hf_key_of(before, "/checkpoints/").text))
+        return false;
+    hf_counter_reset(e, job);
+    hf_handed_path(e.ref->path, job, handed);
+    hf_txn_move_prefix(e.txn, discards_of(e.ref->path, job).text, handed);
+    return true;
+}
+
+/* Whether the commit is the snapshot that a job is being restored from. Its ID comes from another
+ * run, so a discard with that ID does not make the commit a repetition or a conflict. */
+static bool is_restore(struct hf_edit e, const char *job, const struct hf_checkpoint_info *info)
+{
+    return info->started_ms == 0 && info->completed_ms == 0 &&
+           !hf_any_below(e.ks, hf_key_of(e.ref->path, "/jobs/%s/checkpoints/", job).text);
+}
+
 enum hf_status hf_catalog_commit(struct hf_edit e, const char *job, const struct hf_commit *commit,
                                  struct hf_commit_result *out)
 {
@@ -270,7 +264,16 @@ enum hf_status hf_catalog_commit(struct hf_edit e, const char *job, const struct
         return HF_OK;
     if (!hf_catalog_fence(e))
         return HF_FENCED;
-    if (hf_key_get(e.ks, discard_key(e.ref, job, id).text, &entry)) {
+    bool is_discarded = hf_key_get(e.ks, discard_key(e.ref, job, id).text, &entry);
+    if (is_discarded && is_restore(e, job, &commit->checkpoint)) {
+        /* Unlike a JobManager, the daemon keeps the files while a job needs them. */
+        char handed[HF_KEY_SIZE_MAX];
+        hf_handed_path(e.ref->path, job, handed);
+        hf_txn_move_prefix(e.txn, discard_key(e.ref, job, id).text,
+                           hf_key_of(handed, "%019" PRIu64, id).text);
+        is_discarded = false;
+    }
+    if (is_discarded) {
         if (!hf_checkpoint_decode(entry.value, &there) ||
             !checkpoint_same(&there, &commit->checkpoint))
             return hf_error_set(
@@ -287,7 +290,7 @@ enum hf_status hf_catalog_commit(struct hf_edit e, const char *job, const struct
             hf_value_put(e.txn, key.text, hf_checkpoint_fields, &commit->checkpoint, hf_nobody);
             hf_borrowed_note(e.ks, job, commit->checkpoint.pointer, e.txn);
             hf_restored_note(e.ks, hf_key_of(e.ref->path, "/jobs/%s", job).text,
-                             hf_counter_next(e.ks, e.ref, job), &commit->checkpoint, e.txn);
+                             hf_counter_get(e.ks, e.ref, job), &commit->checkpoint, e.txn);
         }
         status = retention_apply(e, job, commit, is_there, out);
         if (status == HF_OK)
@@ -297,7 +300,7 @@ enum hf_status hf_catalog_commit(struct hf_edit e, const char *job, const struct
     }
     discards_strike(e.ks, discards_of(e.ref->path, job).text, commit->discarded,
                     commit->discarded_count, e.txn);
-    status = ids_reserve(e, job, id + 1, commit->reserve, &out->from, &out->to);
+    status = hf_counter_advance(e, job, id + 1, commit->reserve, &out->from, &out->to);
     return status == HF_OK ? hf_catalog_finish(e) : status;
 }
 
@@ -358,15 +361,18 @@ enum hf_status hf_catalog_discards_done(struct hf_edit e, const char *job, const
 }
 
 /* A discard may have moved from the job's list to the daemon's while its files were being
- * deleted, so both are looked at. */
+ * deleted, so both are looked at. A restored snapshot can have the ID of an earlier run's discard.
+ * Then both lists have that ID, and the collector has taken the one in the daemon's list. */
 void hf_catalog_discards_collected(struct hf_keyspace ks, const char *cluster_path, const char *job,
                                    const uint64_t *ids, size_t count, struct hf_txn *txn)
 {
     char handed[HF_KEY_SIZE_MAX];
 
     hf_handed_path(cluster_path, job, handed);
-    discards_strike(ks, discards_of(cluster_path, job).text, ids, count, txn);
-    discards_strike(ks, handed, ids, count, txn);
+    for (size_t i = 0; i < count; i++) {
+        if (discards_strike(ks, handed, &ids[i], 1, txn) == 0)
+            discards_strike(ks, discards_of(cluster_path, job).text, &ids[i], 1, txn);
+    }
 }
 
 enum hf_job_state hf_job_state_get(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
@@ -388,17 +394,6 @@ enum hf_job_state hf_job_state_get(struct hf_keyspace ks, const struct hf_cluste
     return graph.quarantined[0] != '\0' ? HF_JOB_QUARANTINED : HF_JOB_RUNNING;
 }
 
-enum hf_status hf_catalog_counter_reserve(struct hf_edit e, const char *job, uint64_t count,
-                                          uint64_t *out_from, uint64_t *out_to)
-{
-    if (!hf_catalog_fence(e))
-        return HF_FENCED;
-    if (count == 0)
-        return hf_error_set(e.err, HF_INVALID, "count must be at least 1");
-    enum hf_status status = ids_reserve(e, job, 1, count, out_from, out_to);
-    return status == HF_OK ? hf_catalog_finish(e) : status;
-}
-
 enum hf_status hf_catalog_counter_raise(struct hf_edit e, const char *job, uint64_t to,
                                         uint64_t *out_next)
 {
@@ -407,10 +402,10 @@ enum hf_status hf_catalog_counter_raise(struct hf_edit e, const char *job, uint6
 
     if (!hf_catalog_fence(e))
         return HF_FENCED;
-    enum hf_status status = ids_reserve(e, job, to, 0, &from, &last);
+    enum hf_status status = hf_counter_advance(e, job, to, 0, &from, &last);
     if (status != HF_OK)
         return status;
-    uint64_t next = hf_counter_next(e.ks, e.ref, job);
+    uint64_t next = hf_counter_get(e.ks, e.ref, job);
     *out_next = next < to ? to : next;
     hf_restored_note_raise(e.ks, hf_key_of(e.ref->path, "/jobs/%s", job).text, to, e.txn);
     return hf_catalog_finish(e);

@@ -276,19 +276,15 @@ static bool place_next(struct hf_edit e, char id[33], struct hf_key *place)
 
 static void counter_align(struct hf_edit e, const char *place, const char *job)
 {
-    struct hf_key data = hf_key_of(place, "/jobs/%s", job);
     struct hf_key other = hf_key_of(e.ref->path, "%s", "");
-    uint64_t own = hf_counter_of(e.ks, data.text);
-    uint64_t highest = own;
+    uint64_t highest = 1;
     char id[33] = "";
 
     do {
-        uint64_t next = hf_counter_of(e.ks, hf_key_of(other.text, "/jobs/%s", job).text);
-        highest = next > highest ? next : highest;
+        uint64_t bound = hf_counter_bound(e.ks, hf_key_of(other.text, "/jobs/%s", job).text);
+        highest = bound > highest ? bound : highest;
     } while (place_next(e, id, &other));
-    if (highest > own)
-        hf_value_put(e.txn, hf_key_of(data.text, "/counter").text, hf_counter_fields, &highest,
-                     hf_nobody);
+    hf_counter_bound_raise(e, hf_key_of(place, "/jobs/%s", job).text, highest);
 }
 
 /* A cluster and its quarantines expire together. Older versions purge them in one transaction, and
@@ -493,7 +489,7 @@ enum hf_status hf_catalog_deletion_undo(struct hf_edit e, const char *id, bool *
         hf_deployment_note_adoption(e);
     data_move(e, set.text, e.ref->path, deletion.job);
     if (!HF_MUTANT(deletion_undo_reuses_ids))
-        hf_counters_continue(e, set.text);
+        hf_counters_resume(e, set.text);
     hf_txn_delete(e.txn, set.text);
     hf_txn_delete(e.txn, hf_key_of("/trash/", "%s", id).text);
     hf_txn_delete(e.txn, marker_key(e.ref->path, id).text);

@@ -21,12 +21,12 @@ static void source_find(struct hf_edit e, const char *job, struct hf_event *even
     struct hf_checkpoint_info info;
     struct hf_walk walk;
     uint64_t count = 0;
+    bool is_read = false;
 
     hf_walk_init(&walk, e.ks, hf_key_of(e.ref->path, "/jobs/%s", job).text, "/checkpoints/");
     for (; hf_walk_step(&walk); count++) {
-        if (!hf_checkpoint_decode(walk.entry.value, &info))
-            info = (struct hf_checkpoint_info){0};
-        if (info.id != 0 && info.quarantined.size == 0) {
+        is_read = hf_checkpoint_decode(walk.entry.value, &info);
+        if (is_read && info.quarantined.size == 0) {
             source_set(event, &info);
             event->skipped = 0;
         } else {
@@ -37,18 +37,8 @@ static void source_find(struct hf_edit e, const char *job, struct hf_event *even
         return;
     event->skipped = 0;
     event->source = HF_SOURCE_UNKNOWN;
-    if (count == 1 && info.id != 0)
+    if (count == 1 && is_read)
         source_set(event, &info);
-}
-
-/* When the job last reserved checkpoint IDs; 0: never. */
-static uint64_t counter_revision(struct hf_edit e, const char *job)
-{
-    struct hf_entry entry;
-
-    return hf_key_get(e.ks, hf_key_of(e.ref->path, "/jobs/%s/counter", job).text, &entry)
-               ? entry.mod_revision
-               : 0;
 }
 
 static bool address_get(struct hf_edit e, const char *job, struct hf_entry *out)
@@ -67,7 +57,7 @@ void hf_catalog_publish_events(struct hf_edit e, const char *component, uint64_t
     if (!hf_job_id_is_valid(job) || address_get(e, job, &address))
         return;
     struct hf_event event = {.time_ms = wall_ms, .subject = HF_BYTES_OF_STRING(job)};
-    uint64_t active = counter_revision(e, job);
+    uint64_t active = hf_counter_revision(e, job);
     if (hf_payload_get(e.ks, e.ref, "graphs", job, &graph) && graph.create_revision > active)
         active = graph.create_revision;
     source_find(e, job, &event);
@@ -83,7 +73,7 @@ void hf_catalog_commit_events(struct hf_edit e, const char *job,
     /* The adaptive scheduler adds the snapshot of the restore path after the address is published.
      * It cannot be the job's own checkpoint, because the job has reserved no ID yet. */
     if (!hf_any_below(e.ks, list.text) && address_get(e, job, &address) &&
-        counter_revision(e, job) < address.create_revision) {
+        hf_counter_revision(e, job) < address.create_revision) {
         struct hf_event event = {.time_ms = wall_ms, .subject = HF_BYTES_OF_STRING(job)};
         source_set(&event, checkpoint);
         hf_events_job_started(e.ks, e.ref->path, event, 0, e.txn);

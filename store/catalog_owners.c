@@ -245,20 +245,14 @@ static enum hf_status adopt_one(struct hf_edit e, const char *kind, const char *
     return HF_OK;
 }
 
-void hf_counters_continue(struct hf_edit e, const char *former)
+void hf_counters_resume(struct hf_edit e, const char *former)
 {
-    static const char *const parts[] = {"/graphs/", "/jobs/"};
     struct hf_walk walk;
+    char job[HF_JOB_ID_SIZE] = "";
 
-    for (size_t i = 0; i < HF_COUNT_OF(parts); i++) {
-        char job[HF_JOB_ID_SIZE] = "";
-        hf_walk_init(&walk, e.ks, former, parts[i]);
-        while (hf_walk_next_job(&walk, job)) {
-            uint64_t next = hf_counter_next(e.ks, e.ref, job);
-            if (next > hf_counter_of(e.ks, hf_key_of(former, "/jobs/%s", job).text))
-                hf_counter_put(e.txn, e.ref, job, next);
-        }
-    }
+    hf_walk_init(&walk, e.ks, former, "/jobs/");
+    while (hf_walk_next_job(&walk, job))
+        hf_counter_resume(e, hf_key_of(former, "/jobs/%s", job).text, job);
 }
 
 void hf_deployment_note_adoption(struct hf_edit e)
@@ -296,7 +290,7 @@ enum hf_status hf_catalog_former_adopt(struct hf_edit e, const char *id)
             hf_txn_move_prefix(e.txn, from.text,
                                hf_key_of(e.ref->path, "%s", hf_owned_parts[i]).text);
     }
-    hf_counters_continue(e, former.text);
+    hf_counters_resume(e, former.text);
     hf_txn_delete(e.txn, former.text);
     hf_deployment_note_adoption(e);
     return hf_catalog_finish(e);
@@ -559,9 +553,9 @@ static void job_resume(struct hf_edit e, const struct hf_cluster_ref *set, const
         return;
     hf_txn_move_prefix(e.txn, hf_key_of(set->path, "/jobs/%s/", job).text,
                        hf_key_of(e.ref->path, "/jobs/%s/", job).text);
-    uint64_t next = hf_counter_next(e.ks, e.ref, job);
-    if (next > hf_counter_of(e.ks, hf_key_of(set->path, "/jobs/%s", job).text))
-        hf_counter_put(e.txn, e.ref, job, next);
+    struct hf_key before = hf_key_of(set->path, "/jobs/%s", job);
+    if (!hf_run_begin(e, before.text, job))
+        hf_counter_resume(e, before.text, job);
     if (has_graph) {
         hf_txn_delete(e.txn, hf_kind_key(set, "results", job).text);
         hf_txn_delete(e.txn, hf_kind_key(set, "graphs", job).text);

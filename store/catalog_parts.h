@@ -36,25 +36,28 @@ extern const struct hf_field hf_result_fields[];
 extern const struct hf_field hf_owner_fields[];
 extern const struct hf_field hf_former_fields[];
 extern const struct hf_field hf_deployment_fields[];
-extern const struct hf_field hf_counter_fields[]; /* of a uint64_t: the next id */
+extern const struct hf_field hf_counter_fields[]; /* of a uint64_t */
 
-void hf_counter_put(struct hf_txn *txn, const struct hf_cluster_ref *ref, const char *job,
-                    uint64_t next);
-/* The next id, to be handed out. Where the job has no counter yet, the numbers of other jobs with
- * its id count as well: those in the trash, and those whose files the daemon still has to delete.
- * That takes a look through the whole trash. hf_counter_get leaves it out. */
-uint64_t hf_counter_next(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *job);
-/* The counter among a job's data, wherever these are; 1: there is none. */
-uint64_t hf_counter_of(struct hf_keyspace ks, const char *data);
-/* Before the data of a job are deleted for good: tells its next id to the jobs of the same id
- * that are set aside or in the trash. Checkpoints of the ended one may stay in the folder that
- * all of them write to, and one that comes back must not write over them. `data`: where the
- * job's data are. */
-void hf_counter_outlives(struct hf_keyspace ks, const char *cluster_path, const char *data,
-                         const char *job, struct hf_txn *txn);
-/* Call after the jobs below `former` have been moved back to the cluster. Another job with the same
- * ID may have used higher checkpoint IDs in the same directory, so each continues after those. */
-void hf_counters_continue(struct hf_edit e, const char *former);
+/* Moves the job's counter to at least `at_least`, and then reserves up to `count` IDs. The range
+ * ends before the next held ID. With count 0, the outputs are not written. */
+enum hf_status hf_counter_advance(struct hf_edit e, const char *job, uint64_t at_least,
+                                  uint64_t count, uint64_t *out_from, uint64_t *out_to);
+/* Call after the transaction has moved the keys of a job from `before` back to the cluster. The run
+ * continues at its own position, and skips the IDs that other runs hold by now. */
+void hf_counter_resume(struct hf_edit e, const char *before, const char *job);
+/* The same for all jobs below `former`. */
+void hf_counters_resume(struct hf_edit e, const char *former);
+void hf_counter_reset(struct hf_edit e, const char *job);
+/* The revision at which the job last reserved or raised its IDs; 0: never. */
+uint64_t hf_counter_revision(struct hf_edit e, const char *job);
+/* The ID at which a version up to 0.7.0 would continue the run whose keys are below `data`.
+ * Raising it does not change the run's position. */
+uint64_t hf_counter_bound(struct hf_keyspace ks, const char *data);
+void hf_counter_bound_raise(struct hf_edit e, const char *data, uint64_t bound);
+/* Call when a job is submitted, and an earlier run has left keys below `before` that are now the
+ * job's. If that run has no checkpoint to resume from, a new run begins: the counter is reset, and
+ * the discards move to the daemon's list. Returns whether it does. */
+bool hf_run_begin(struct hf_edit e, const char *before, const char *job);
 /* Call before a payload is moved together with its result. A tombstone hides only payloads that were
  * written before it. A move gives both the same revision, so the payload of an ended job is dropped. */
 void hf_ended_payload_drop(struct hf_edit e, const char *kind, const char *id,

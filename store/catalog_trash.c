@@ -21,7 +21,6 @@ static void job_outlives(struct hf_keyspace ks, const char *data, const char *cl
     struct hf_key below = hf_key_of(data, "%s", "/discards/");
     char handed[HF_KEY_SIZE_MAX];
 
-    hf_counter_outlives(ks, cluster_path, data, job, txn);
     if (!hf_any_below(ks, below.text))
         return;
     hf_handed_path(cluster_path, job, handed);
@@ -200,7 +199,7 @@ enum hf_status hf_catalog_trash_restore(struct hf_edit e, const char *trash_id)
     }
     struct hf_cluster_ref ref;
     snprintf(ref.path, sizeof ref.path, "%s", info.cluster);
-    uint64_t next = hf_counter_next(e.ks, &ref, info.job);
+    e.ref = &ref;
     struct hf_key below = hf_key_of(info.cluster, "/jobs/%s/", info.job);
     struct hf_key graph_key = hf_key_of(info.cluster, "/graphs/%s", info.job);
     if (hf_any_below(e.ks, below.text) || hf_key_get(e.ks, graph_key.text, &entry))
@@ -208,8 +207,7 @@ enum hf_status hf_catalog_trash_restore(struct hf_edit e, const char *trash_id)
                             "job %s of %s has newer data; delete or move that first", info.job,
                             info.cluster);
     hf_txn_move_prefix(e.txn, hf_key_of("/trash/", "%s/job/", trash_id).text, below.text);
-    if (next > hf_counter_of(e.ks, hf_key_of("/trash/", "%s/job", trash_id).text))
-        hf_counter_put(e.txn, &ref, info.job, next);
+    hf_counter_resume(e, hf_key_of("/trash/", "%s/job", trash_id).text, info.job);
     if (hf_key_get(e.ks, trash_graph.text, &entry) && hf_payload_decode(&entry, &graph)) {
         hf_txn_delete(e.txn, trash_graph.text);
         hf_value_put(e.txn, graph_key.text, hf_payload_fields, &graph, hf_nobody);

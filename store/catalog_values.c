@@ -4,7 +4,6 @@
 
 #include "base/mutant.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <stdio.h>
 
@@ -210,103 +209,6 @@ void hf_trash_put(struct hf_txn *txn, const char *trash_id, const char *cluster_
 bool hf_catalog_trash_get(struct hf_keyspace ks, const char *trash_id, struct hf_trash_info *out)
 {
     return hf_value_get(ks, hf_key_of("/trash/", "%s", trash_id).text, trash_fields, out);
-}
-
-uint64_t hf_counter_of(struct hf_keyspace ks, const char *data)
-{
-    uint64_t next;
-
-    return hf_value_get(ks, hf_key_of(data, "/counter").text, hf_counter_fields, &next) ? next : 1;
-}
-
-static uint64_t higher(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
-/* A job whose id a former owner's job had goes on after that job's numbers. Their files are in the
- * same folder, and a second chk-5 would be written into the first. */
-uint64_t hf_counter_get(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *job)
-{
-    struct hf_former_walk former = {0};
-    uint64_t next = hf_counter_of(ks, hf_key_of(ref->path, "/jobs/%s", job).text);
-
-    if (next > 1)
-        return next;
-    while (hf_former_walk_next(ks, ref->path, &former))
-        next = higher(next, hf_counter_of(ks, hf_key_of(former.prefix, "/jobs/%s", job).text));
-    return next;
-}
-
-/* The next entry of the trash with this job of the cluster. Begin with id "". */
-static bool trash_next(struct hf_keyspace ks, const char *cluster_path, const char *job,
-                       char id[33])
-{
-    struct hf_trash_info info;
-    struct hf_entry entry;
-
-    while (hf_named_next(ks, "/trash/", id, &entry)) {
-        if (hf_trash_decode(entry.value, &info) && strcmp(info.job, job) == 0 &&
-            strcmp(info.cluster, cluster_path) == 0)
-            return true;
-    }
-    return false;
-}
-
-uint64_t hf_counter_next(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *job)
-{
-    struct hf_entry entry;
-    struct hf_walk walk;
-    char handed[HF_KEY_SIZE_MAX];
-    char id[33] = "";
-    uint64_t next = hf_counter_get(ks, ref, job);
-
-    if (hf_key_get(ks, hf_key_of(ref->path, "/jobs/%s/counter", job).text, &entry))
-        return next;
-    while (trash_next(ks, ref->path, job, id))
-        next = higher(next, hf_counter_of(ks, hf_key_of("/trash/", "%s/job", id).text));
-    /* The daemon may still have to delete chk-5 of an earlier job, and would take that of the next
-     * one for it. */
-    hf_handed_path(ref->path, job, handed);
-    hf_walk_init(&walk, ks, handed, "");
-    while (hf_walk_step(&walk))
-        next = higher(next, strtoull(walk.rest, NULL, 10) + 1);
-    return next;
-}
-
-static void counter_write(struct hf_txn *txn, const char *data, uint64_t next)
-{
-    hf_value_put(txn, hf_key_of(data, "/counter").text, hf_counter_fields, &next, hf_nobody);
-}
-
-void hf_counter_put(struct hf_txn *txn, const struct hf_cluster_ref *ref, const char *job,
-                    uint64_t next)
-{
-    counter_write(txn, hf_key_of(ref->path, "/jobs/%s", job).text, next);
-}
-
-void hf_counter_outlives(struct hf_keyspace ks, const char *cluster_path, const char *data,
-                         const char *job, struct hf_txn *txn)
-{
-    struct hf_former_walk former = {0};
-    struct hf_entry entry;
-    uint64_t next = hf_counter_of(ks, data);
-    char id[33] = "";
-
-    if (next == 1)
-        return;
-    while (hf_former_walk_next(ks, cluster_path, &former)) {
-        struct hf_key other = hf_key_of(former.prefix, "/jobs/%s", job);
-        if (hf_counter_of(ks, other.text) < next &&
-            (hf_any_below(ks, hf_key_of(other.text, "%s", "/").text) ||
-             hf_key_get(ks, hf_key_of(former.prefix, "/graphs/%s", job).text, &entry)))
-            counter_write(txn, other.text, next);
-    }
-    while (trash_next(ks, cluster_path, job, id)) {
-        struct hf_key other = hf_key_of("/trash/", "%s/job", id);
-        if (hf_counter_of(ks, other.text) < next)
-            counter_write(txn, other.text, next);
-    }
 }
 
 enum hf_status hf_catalog_finish(struct hf_edit e)

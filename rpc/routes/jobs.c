@@ -411,7 +411,7 @@ static bool number_of_body(struct hf_call *call, const char *key, json_int_t *ou
     return *out >= 1 || hf_call_refuse(call, HF_INVALID, "%s must be at least 1", key);
 }
 
-/* Ids for the next checkpoints. A range is never handed out twice: two checkpoints with one id
+/* Ids for the next checkpoints. A run never gets an ID twice: two checkpoints with one ID
  * would write to the same folder. */
 void hf_handler_counter_reserve(struct hf_call *call)
 {

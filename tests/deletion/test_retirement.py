@@ -160,11 +160,10 @@ class Deletion(Retirement):
         self.assertEqual(self.trash(), {key: "cluster", quarantine: "quarantine"})
         self.prepare("undo", key)
         restored = self.daemon.get(f"{ORDERS}/quarantines")["quarantines"]
-        self.assertEqual([(each["id"], each["jobs"][0]["next_id"]) for each in restored], [(quarantine, 6)])
+        self.assertEqual([(each["id"], each["jobs"][0]["next_id"]) for each in restored], [(quarantine, 2)])
         self.assertEqual((self.trash(), self.daemon.get(ORDERS)["owner"]), ({}, "second"))
 
     def test_deletions_of_one_job_id_that_expire_together(self):
-        """The purge of an entry must not write a counter into an entry that was just purged. The order of the entries is random."""
         for number in range(1, 9):
             self.stopped(number=number)
             self.daemon.call("POST", f"{ORDERS}/deletion", {"plan": self.daemon.get(f"{ORDERS}/deletion")["plan"]})
@@ -294,15 +293,16 @@ class Undo(Retirement):
             self.refused(5, "Nothing was restored", "undo", key)
             self.assertEqual(self.daemon.jobs("orders"), newer)
 
-    def test_checkpoint_ids_continue_across_a_deletion(self):
-        self.stopped(number=7)
+    def test_runs_before_and_after_a_deletion_skip_each_other_s_checkpoints(self):
+        self.stopped(number=2)
         key = self.delete()
         job = PluginJob(self, "orders", JOB_A, self.cp1)
-        self.assertEqual(job.session.reserve_checkpoint_number(JOB_A), 8)
+        self.assertEqual([job.session.reserve_checkpoint_number(JOB_A) for _ in range(2)], [1, 3])
+        job.complete(3)
         job.suspend()
         self.delete()
         self.prepare("undo", key)
-        self.assertEqual(self.daemon.jobs("orders")[JOB_A].counter, 9)
+        self.assertEqual(self.daemon.jobs("orders")[JOB_A].counter, 4)
 
     def test_undo_of_a_deletion_revives_no_ended_job(self):
         """The JobManager died before it removed the graph of a job whose result it had cleaned. JOB_B was submitted again."""

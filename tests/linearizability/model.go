@@ -25,13 +25,15 @@ type checkpoint struct {
 
 type job struct {
 	next        uint64 // id of the counter
+	counted     uint64 // the fence under which the counter last moved; 0: none
 	checkpoints []checkpoint
 	discards    []checkpoint
-	graph       string // content, "": none
-	graphRev    uint64 // 0: written by a call whose answer was lost
-	graphOld    bool   // stored before the tombstone
-	result      string // content
-	resultState string // "", "dirty", "clean", "tombstone"
+	held        []checkpoint // the discards of earlier runs
+	graph       string       // content, "": none
+	graphRev    uint64       // 0: written by a call whose answer was lost
+	graphOld    bool         // stored before the tombstone
+	result      string       // content
+	resultState string       // "", "dirty", "clean", "tombstone"
 }
 
 // state is never changed once a step has returned it.
@@ -145,19 +147,36 @@ func retain(list []checkpoint, retained int) (stay, leave []checkpoint) {
 	return stay, leave
 }
 
-func (j *job) reserve(atLeast, count uint64) (from, to uint64, changed bool) {
-	from = j.next
-	if from < atLeast {
-		from = atLeast
+// reserve skips held ids, and ends its range before the next one.
+func (j *job) reserve(fence, atLeast, count uint64) (from, to uint64, changed bool) {
+	if count == 0 && atLeast <= j.next {
+		return 0, 0, false
 	}
-	changed = from+count != j.next
-	j.next = from + count
-	if count > 0 {
-		to = j.next - 1
-	} else {
-		from = 0
+	if j.next < atLeast {
+		j.next = atLeast
 	}
-	return from, to, changed
+	for find(j.held, j.next) >= 0 {
+		j.next++
+	}
+	from, j.counted = j.next, fence
+	for j.next < from+count && find(j.held, j.next) < 0 {
+		j.next++
+	}
+	if count == 0 {
+		return 0, 0, true
+	}
+	return from, j.next - 1, true
+}
+
+// submit begins a new run if an earlier leader has left a counter but no checkpoint.
+func (j *job) submit(fence uint64) {
+	if len(j.checkpoints) > 0 || j.counted == 0 || j.counted == fence {
+		return
+	}
+	for _, c := range j.discards {
+		j.held = with(j.held, c)
+	}
+	j.next, j.counted, j.discards = 1, 0, nil
 }
 
 // strike looks at the discards from before the call: what a commit subsumes itself is not done yet.
@@ -197,8 +216,8 @@ func mapText(of map[string]string) string {
 }
 
 func (j *job) String() string {
-	return fmt.Sprintf("next %d, list [%s], discards [%s], graph %s@%d old=%v, result %s %s", j.next, list(j.checkpoints),
-		list(j.discards), j.graph, j.graphRev, j.graphOld, j.result, j.resultState)
+	return fmt.Sprintf("next %d under %d, list [%s], discards [%s], held [%s], graph %s@%d old=%v, result %s %s", j.next, j.counted,
+		list(j.checkpoints), list(j.discards), list(j.held), j.graph, j.graphRev, j.graphOld, j.result, j.resultState)
 }
 
 func (s *state) String() string {

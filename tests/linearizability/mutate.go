@@ -83,7 +83,7 @@ func mutations() []mutation {
 				return nil
 			}
 			old := before(all, &op, func(o *operation) bool { return true })
-			if old == nil {
+			if old == nil || old.Answer.From == op.Answer.From { // a new run may repeat an id
 				return nil
 			}
 			op.Answer.From, op.Answer.To = old.Answer.From, old.Answer.To

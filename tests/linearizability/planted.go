@@ -82,6 +82,10 @@ func reserved(from, to, revision uint64) operation {
 	return operation{Kind: "reserve", ID: to - from + 1, Status: ok, Answer: answer{From: from, To: to, Revision: revision}}
 }
 
+func submitted(revision uint64) operation {
+	return operation{Kind: "put graph", Tag: "g", If: "absent", Status: ok, Answer: answer{Revision: revision}}
+}
+
 func lost(op operation) operation {
 	op.Status, op.Answer = unknown, answer{}
 	return op
@@ -134,6 +138,8 @@ func pairs() []pair {
 			led().does(a2(reserved(1, 4, 3))).does(a2(reserved(1, 4, 4)))},
 		{"an id is handed out again by the next leader", led().does(a2(reserved(1, 4, 3))).follows(9).does(b9(reserved(5, 6, 10))),
 			led().does(a2(reserved(1, 4, 3))).follows(9).does(b9(reserved(3, 4, 10)))},
+		{"a new run inherits the counter", led().does(a2(reserved(1, 4, 3))).follows(9).does(b9(submitted(10))).does(b9(reserved(1, 2, 11))),
+			led().does(a2(reserved(1, 4, 3))).follows(9).does(b9(submitted(10))).does(b9(reserved(5, 6, 11)))},
 		{"a repeated reserve is applied once too often", led().does(a2(lost(reserved(1, 4, 3)))).does(a2(reserved(5, 8, 4))),
 			led().does(a2(lost(reserved(1, 4, 3)))).does(a2(reserved(9, 12, 4)))},
 		{"two checkpoints are retained where one is asked for", led().does(a2(committed(1, 3))).does(a2(committed(2, 4, 1))),

@@ -218,11 +218,15 @@ func (s *state) fenced(op *operation) bool {
 		struck := j.strike(j.discards, op.Struck)
 		return (op.Status == unknown || op.Answer.To == struck) && s.wrote(op, struck > 0)
 	case "reserve":
-		from, to, changed := j.reserve(1, op.ID)
+		from, to, changed := j.reserve(s.fence, 1, op.ID)
 		return (op.Status == unknown || op.Answer.From == from && op.Answer.To == to) && s.wrote(op, changed)
 	case "raise":
-		_, _, changed := j.reserve(op.ID, 0)
-		return (op.Status == unknown || op.Answer.To == j.next) && s.wrote(op, changed)
+		next := j.next
+		if next < op.ID {
+			next = op.ID
+		}
+		_, _, changed := j.reserve(s.fence, op.ID, 0)
+		return (op.Status == unknown || op.Answer.To == next) && s.wrote(op, changed)
 	case "put graph":
 		return s.putGraph(op, j)
 	case "remove graph":
@@ -281,7 +285,7 @@ func (s *state) commit(op *operation, j *job) bool {
 		}
 	}
 	changed = j.strike(before, op.Struck) > 0 || changed
-	from, to, moved := j.reserve(op.ID+1, op.Reserve)
+	from, to, moved := j.reserve(s.fence, op.ID+1, op.Reserve)
 	if op.Status == unknown {
 		return true
 	}
@@ -304,6 +308,7 @@ func (s *state) putGraph(op *operation, j *job) bool {
 	}
 	if j.graph == "" {
 		j.graphOld = false
+		j.submit(s.fence)
 	}
 	j.graph, j.graphRev = op.Tag, op.Answer.Revision
 	return done(op) && s.wrote(op, true)

@@ -268,7 +268,6 @@ class Deployments(Case):
 
     def test_a_deleted_marker_moves_the_data_to_the_trash_until_it_is_undone(self):
         self.first(job=JOB, id="one", marker="unchecked")
-        next_id = self.call("GET", f"/jobs/{JOB}/checkpoints")["next_id"]
         self.replace()
         self.assertEqual(self.declare("unchecked", job=JOB, id="two", code=409)["status"], "CONFLICT")
         self.assertEqual((self.graphs(), self.checkpoints()), ([JOB], [2]))
@@ -277,7 +276,7 @@ class Deployments(Case):
         self.assertEqual(self.declare("unchecked", job=JOB, id="two")["trash"], answer["trash"], "a retry")
         self.submit()
         listed = self.call("GET", f"/jobs/{JOB}/checkpoints")
-        self.assertEqual((listed["checkpoints"], listed["next_id"], [each["id"] for each in listed["of_former_owners"]]), ([], next_id, [2]))
+        self.assertEqual((listed["checkpoints"], listed["next_id"], [each["id"] for each in listed["of_former_owners"]]), ([], 1, [2]))
         self.assert_no_quarantine()
         self.assertIn(f"event=deployment.discarded cluster=default/{self.cluster} trash={answer['trash']}", self.daemon.log_text())
         self.assertIn(answer["trash"], self.cli("audit", "-o", "json"))
@@ -421,15 +420,23 @@ class Owners(Case):
         self.assertEqual((there["owner"], there["next_owner"], there["graphs"]), ("first", "second", [JOB]))
         job = there["jobs"][0]
         self.assertEqual((job["id"], job["state"], job["checkpoints"], job["latest"], job["discards"]), (JOB, "no leader", 1, 2, 1))
-        # A job of the same id counts on from there.
-        self.assertEqual(listed["next_id"], job["next_id"])
-        reserved = self.do(second, "POST", f"/jobs/{JOB}/counter/reserve", {"count": 1})
-        self.assertEqual(reserved["from"], job["next_id"])
+        # A job with the same ID starts at 1, but discard 1 and checkpoint 2 are held.
+        self.assertEqual(listed["next_id"], 1)
+        self.assertEqual(self.do(second, "POST", f"/jobs/{JOB}/counter/reserve", {"count": 1})["from"], 3)
+
+    def test_a_redeployed_job_starts_at_1_and_a_range_ends_before_a_held_id(self):
+        first = self.manager("first")
+        self.run_job(first, checkpoints=(4, 259200))
+        self.daemon.call("DELETE", f"{self.base}/sessions/{first.sid}")
+        second = self.manager("second")
+        ranges = [self.do(second, "POST", f"/jobs/{JOB}/counter/reserve", {"count": 2}) for _ in range(3)]
+        self.assertEqual([(each["from"], each["to"]) for each in ranges], [(1, 2), (3, 3), (5, 6)])
 
     def test_given_back_it_is_there_again(self):
         self.left()
         second = self.manager("second")
         place = f"/quarantines/{self.quarantine()['id']}"
+        next_id = self.quarantine()["jobs"][0]["next_id"]
         self.run_job(second, checkpoints=(30,))
         self.assertIn("cancel it first", self.call("POST", place + "/adopt", code=409)["message"])
         self.do(second, "PUT", f"/results/{JOB}", {"result": {"state": "CANCELED"}})
@@ -441,7 +448,7 @@ class Owners(Case):
         self.assertEqual(self.graphs(), [JOB, OTHER])
         listed = self.call("GET", f"/jobs/{JOB}/checkpoints")
         self.assertEqual([entry["id"] for entry in listed["checkpoints"]], [2])
-        self.assertGreater(listed["next_id"], 30, "the second one's chk-30 may still be in the folder")
+        self.assertEqual(listed["next_id"], next_id)
         self.assertEqual(self.call("POST", place + "/adopt", code=404)["status"], "NOT_FOUND")
         code, graph, _ = self.daemon.call("GET", f"{self.base}/graphs/{JOB}")
         self.assertEqual((code, graph[:9]), (200, b"graph of "))

@@ -63,7 +63,7 @@ struct history {
     uint64_t op_count;
     uint64_t seen; /* newest revision that anybody was told of */
     struct range *ids[CLUSTERS][JOBS];
-    uint64_t cleaned[CLUSTERS][JOBS]; /* when the job was last cleaned away, its counter with it */
+    uint64_t run_begun[CLUSTERS][JOBS]; /* the revision after which the job's IDs may repeat */
 };
 
 static struct history *h(void)
@@ -362,6 +362,85 @@ static void check_leak(const struct op *op, struct hf_keyspace before, struct hf
         fail("I7 leak", "%s is neither referred to nor to be deleted", info.blob);
 }
 
+/* Whether a checkpoint or discard of any run of the job has this ID. */
+static bool is_held(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *job,
+                    uint64_t id)
+{
+    struct hf_trash_info trash = {.deleted_ms = 0};
+    struct hf_walk walk;
+    char handed[HF_KEY_SIZE_MAX];
+    char own[HF_KEY_SIZE_MAX];
+    char end[32];
+
+    snprintf(end, sizeof end, "/%019" PRIu64, id);
+    snprintf(own, sizeof own, "%s/jobs/%s/", ref->path, job);
+    hf_handed_path(ref->path, job, handed);
+    handed[strlen(handed) - 1] = '\0';
+    const char *const places[] = {own, handed, "/trash/"};
+    for (size_t i = 0; i < HF_COUNT_OF(places); i++) {
+        bool is_trash = i == 2;
+        for (hf_walk_init(&walk, ks, places[i], ""); hf_walk_step(&walk);) {
+            const char *last = strrchr(walk.rest, '/');
+            if (is_trash && last == NULL && !hf_trash_decode(walk.entry.value, &trash))
+                fail("trash", "%s cannot be decoded", walk.rest);
+            if (last != NULL && strcmp(last, end) == 0 &&
+                (!is_trash ||
+                 (strcmp(trash.cluster, ref->path) == 0 && strcmp(trash.job, job) == 0)))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* I9: the counter skips the held IDs and no others. */
+static void check_counter(const struct op *op, struct hf_keyspace before, struct hf_keyspace after)
+{
+    const struct request *request = &op->request;
+    struct hf_cluster_ref ref;
+    char job[HF_JOB_ID_SIZE];
+
+    cluster_ref(request->cluster, &ref);
+    job_id(request->cluster, request->job, job);
+    uint64_t id = hf_counter_get(before, &ref, job);
+    uint64_t at_least =
+        request->kind == OP_RESERVE ? 1 : request->id + (request->kind == OP_COMMIT);
+    uint64_t first = op->to != 0 ? op->from : hf_counter_get(after, &ref, job);
+    for (id = id > at_least ? id : at_least; id < first && !sim->failed; id++) {
+        if (!is_held(before, &ref, job, id))
+            fail("I9 id skipped", "job %d: %" PRIu64 " is not held", request->job, id);
+    }
+    for (id = op->from; op->to != 0 && id <= op->to; id++) {
+        if (is_held(before, &ref, job, id))
+            fail("I9 held id handed out", "job %d: %" PRIu64, request->job, id);
+    }
+}
+
+/* Whether the graph belongs to a submission that has nothing to resume from. */
+static bool is_new_run(const struct op *op, struct hf_keyspace before)
+{
+    struct hf_cluster_ref ref;
+    struct hf_payload_info graph;
+    struct hf_checkpoint_info newest;
+    char job[HF_JOB_ID_SIZE];
+
+    cluster_ref(op->request.cluster, &ref);
+    job_id(op->request.cluster, op->request.job, job);
+    return !hf_payload_get(before, &ref, "graphs", job, &graph) &&
+           hf_checkpoints_of(before, ref.path, job, true, &newest) == 0;
+}
+
+/* I9: nothing is inherited from the run that was cleaned up. */
+static void check_counter_reset(const struct op *op, struct hf_keyspace after)
+{
+    struct hf_cluster_ref ref;
+    char job[HF_JOB_ID_SIZE];
+
+    cluster_ref(op->request.cluster, &ref);
+    job_id(op->request.cluster, op->request.job, job);
+    if (hf_counter_get(after, &ref, job) != 1)
+        fail("I9 counter inherited", "job %d", op->request.job);
+}
+
 static void check_write(uint64_t number, uint64_t revision)
 {
     const struct op *op = history_op(number);
@@ -374,6 +453,11 @@ static void check_write(uint64_t number, uint64_t revision)
     switch (op->request.kind) {
     case OP_COMMIT:
         check_commit(op, before, after);
+        check_counter(op, before, after);
+        break;
+    case OP_RESERVE:
+    case OP_RAISE:
+        check_counter(op, before, after);
         break;
     case OP_EFFECT:
         check_effect(op, before, after);
@@ -381,13 +465,16 @@ static void check_write(uint64_t number, uint64_t revision)
     case OP_GRAPH_PUT:
         check_graph(op, after);
         check_leak(op, before, after);
+        if (is_new_run(op, before))
+            h()->run_begun[op->request.cluster][op->request.job] = revision;
         break;
     case OP_GRAPH_DELETE:
         check_leak(op, before, after);
         break;
     case OP_JOB_CLEAN:
         check_leak(op, before, after);
-        h()->cleaned[op->request.cluster][op->request.job] = revision;
+        check_counter_reset(op, after);
+        h()->run_begun[op->request.cluster][op->request.job] = revision;
         break;
     default:
         break;
@@ -589,7 +676,7 @@ void history_told(uint64_t revision)
     seen(revision);
 }
 
-/* I9 */
+/* I9: within a run. check_counter has the rest. */
 static void check_ids(const struct op *op)
 {
     struct range **ranges = &h()->ids[op->request.cluster][op->request.job];
@@ -597,8 +684,8 @@ static void check_ids(const struct op *op)
     if (op->to == 0)
         return;
     for (struct range *r = *ranges; r != NULL; r = r->next) {
-        if (r->revision > h()->cleaned[op->request.cluster][op->request.job] &&
-            op->revision > h()->cleaned[op->request.cluster][op->request.job] &&
+        if (r->revision > h()->run_begun[op->request.cluster][op->request.job] &&
+            op->revision > h()->run_begun[op->request.cluster][op->request.job] &&
             op->from <= r->to && op->to >= r->from)
             fail("I9 ids handed out twice",
                  "job %d: %" PRIu64 "..%" PRIu64 " and %" PRIu64 "..%" PRIu64, op->request.job,

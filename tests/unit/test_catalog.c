@@ -698,7 +698,7 @@ static uint64_t first_reserved(const char *job)
     return from;
 }
 
-HF_TEST(catalog, the_next_job_of_an_id_goes_on_after_the_numbers_of_those_before)
+HF_TEST(catalog, the_next_run_of_a_job_skips_the_ids_that_are_still_held)
 {
     begin();
     for (uint64_t id = 1; id <= 4; id++)
@@ -706,7 +706,7 @@ HF_TEST(catalog, the_next_job_of_an_id_goes_on_after_the_numbers_of_those_before
     clean_job();
     cr_assert(removed && trashed);
     cr_assert_eq(first_reserved(OTHER_JOB), 1);
-    cr_assert_eq(first_reserved(JOB), 6, "one more was reserved");
+    cr_assert_eq(first_reserved(JOB), 5, "an ID that was only reserved is not held");
     hf_catalog_trash_purge(ks, TRASH, &txn);
     apply(HF_OK);
     cr_assert_eq(first_reserved(JOB), 3, "the files of 2 are still to be deleted");

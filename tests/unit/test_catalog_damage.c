@@ -2,6 +2,8 @@
  * half of its work. */
 #include "tests/lib/catalog_world.h"
 
+#include "store/catalog_parts.h"
+
 #include "daemon/gc/collect_facts.h"
 
 /* Whether the value of a key can be read, by the function for keys of its kind. */
@@ -27,7 +29,7 @@ static bool value_is_read(const struct hf_entry *entry, const char *key)
     if (strstr(key, "/leader") != NULL)
         return hf_leader_get(ks, ref.path, &out.leader);
     if (strstr(key, "/counter") != NULL)
-        return hf_counter_get(ks, &ref, JOB) != 1;
+        return hf_value_read(entry->value, hf_counter_fields, &(uint64_t){0});
     if (strstr(key, "/checkpoints/") != NULL)
         return hf_checkpoint_decode(entry->value, &out.checkpoint);
     if (strstr(key, "/results/") != NULL)

@@ -1,7 +1,7 @@
 /* A cluster's owners: what a new one is not handed, what it takes to give it back, and what is needed meanwhile. */
 #include "tests/lib/hf_test.h"
 
-#include "store/catalog.h"
+#include "store/catalog_parts.h"
 #include "store/clusters.h"
 
 #include <inttypes.h>
@@ -327,47 +327,187 @@ HF_TEST(owners, adopted_it_is_what_it_was)
     end();
 }
 
-HF_TEST(owners, a_job_of_the_same_id_goes_on_after_the_numbers_of_the_former_one)
+/* Reserves `count` IDs, and expects this range. */
+static void reserves(uint64_t count, uint64_t from, uint64_t to)
 {
-    first_owners_cluster();
+    uint64_t first_id = 0;
+    uint64_t last_id = 0;
+
+    apply(hf_catalog_counter_reserve(EDIT, JOB, count, &first_id, &last_id));
+    cr_assert(first_id == from && last_id == to,
+              "%" PRIu64 "..%" PRIu64 ", not %" PRIu64 "..%" PRIu64, first_id, last_id, from, to);
+}
+
+/* Without a reservation. */
+static void completes(uint64_t id)
+{
+    static struct hf_commit_result result;
+    struct hf_commit c = {.checkpoint = {.id = id, .completed_ms = 2, .discard_on_subsume = true},
+                          .num_retained = 1};
+
+    apply(hf_catalog_commit(EDIT, JOB, &c, &result));
+}
+
+static void restores(uint64_t id)
+{
+    static struct hf_commit_result result;
+    struct hf_commit c = {.checkpoint = {.id = id,
+                                         .discard_on_subsume = true,
+                                         .pointer = HF_BYTES_OF_STRING("s3://b/savepoint")},
+                          .num_retained = 1};
+    uint64_t next;
+
+    apply(hf_catalog_commit(EDIT, JOB, &c, &result));
+    apply(hf_catalog_counter_raise(EDIT, JOB, id + 1, &next));
+    cr_assert_eq(own("jobs/" JOB "/checkpoints/"), 1);
+}
+
+/* The first owner's run is in quarantine with discard 20 and checkpoint 21. The second owner has submitted the job. */
+static void second_run(void)
+{
+    begin();
+    comes(&first, ID, HF_OWNER_FIRST);
+    lead(1);
+    put("graphs", JOB, 'g');
+    reserves(30, 1, 30);
+    completes(20);
+    completes(21);
     leave();
-    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 26);
     comes(&second, ID, HF_OWNER_QUARANTINED);
     lead(2);
-    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 26);
     put("graphs", JOB, 'n');
-    commit(JOB, 26);
-    cr_assert_eq(own("jobs/" JOB "/checkpoints/"), 1);
-    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 35);
-    refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, JOB);
-    leave();
-    /* A third one: both are set aside, and neither sees the other's. */
-    comes(&third, "ffffffffffffffffffffffffffffff02", HF_OWNER_QUARANTINED);
-    cr_assert_eq(set_aside("jobs/" JOB "/checkpoints/"), 2);
-    cr_assert_eq(own("jobs/"), 0);
-    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 35);
-    cr_assert_eq(hf_counter_get(ks, &ref, ENDED), 1);
-    /* The second one's chk-26 is in the folder that the adopted job writes to. */
-    apply(hf_catalog_former_adopt(EDIT, ID));
-    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 35);
+}
+
+/* The only key of the counter that versions up to 0.7.0 read and write. */
+static const char *released_key(void)
+{
+    static char key[HF_KEY_SIZE_MAX];
+
+    snprintf(key, sizeof key, "%s/jobs/" JOB "/counter", ref.path);
+    return key;
+}
+
+static uint64_t released_counter(void)
+{
+    uint64_t next = 0;
+
+    cr_assert(hf_value_get(ks, released_key(), hf_counter_fields, &next));
+    return next;
+}
+
+HF_TEST(owners, a_new_run_starts_at_1_and_skips_only_what_a_quarantine_holds)
+{
+    second_run();
+    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 1);
+    reserves(2, 1, 2);
+    reserves(16, 3, 18);
+    reserves(2, 19, 19);
+    reserves(2, 22, 23);
+    cr_assert_eq(own("jobs/" JOB "/next"), 0);
     end();
 }
 
-/* Both ways in which a job's data go for good, and its checkpoints may stay: retained on cancellation. */
-HF_TEST(owners, an_adopted_job_goes_on_after_the_numbers_of_one_that_has_ended)
+HF_TEST(owners, a_new_run_starts_after_its_savepoint)
+{
+    static const uint64_t cases[][2] = {{0, 1}, {7, 8}, {19, 22}, {20, 22}, {21, 22}, {25, 26}};
+
+    for (size_t i = 0; i < HF_COUNT_OF(cases); i++) {
+        second_run();
+        restores(cases[i][0]);
+        reserves(1, cases[i][1], cases[i][1]);
+        cr_assert_eq(own("jobs/" JOB "/restored"), 1);
+        end();
+    }
+}
+
+HF_TEST(owners, the_trash_holds_ids_until_it_is_purged_and_a_discard_until_it_is_finished)
+{
+    for (int stage = 0; stage < 3; stage++) {
+        static const uint64_t expected[][2] = {{19, 22}, {19, 21}, {25, 26}};
+        static const uint64_t discard = 20;
+
+        second_run();
+        apply(hf_catalog_former_discard(EDIT, ID, 7));
+        if (stage > 0)
+            hf_catalog_trash_purge(ks, ID, &txn);
+        apply(HF_OK);
+        if (stage > 1)
+            hf_catalog_discards_collected(ks, ref.path, JOB, &discard, 1, &txn);
+        apply(HF_OK);
+        reserves(25, 1, expected[stage][0]);
+        reserves(1, expected[stage][1], expected[stage][1]);
+        end();
+    }
+}
+
+HF_TEST(owners, an_id_that_is_released_before_the_run_reaches_it_is_used)
+{
+    static const uint64_t discard = 20;
+
+    second_run();
+    reserves(2, 1, 2);
+    reserves(25, 3, 19);
+    apply(hf_catalog_former_discard(EDIT, ID, 7));
+    hf_catalog_trash_purge(ks, ID, &txn);
+    apply(HF_OK);
+    hf_catalog_discards_collected(ks, ref.path, JOB, &discard, 1, &txn);
+    apply(HF_OK);
+    reserves(5, 20, 24);
+    end();
+}
+
+HF_TEST(owners, a_released_daemon_continues_above_the_held_ids_and_its_reservations_count)
+{
+    uint64_t next = 40;
+
+    second_run();
+    reserves(2, 1, 2);
+    cr_assert_eq(released_counter(), 22);
+    hf_value_put(&txn, released_key(), hf_counter_fields, &next, hf_nobody);
+    apply(HF_OK);
+    reserves(2, 40, 41);
+    cr_assert_eq(released_counter(), 42);
+    cr_assert_eq(own("jobs/" JOB "/next"), 0);
+    end();
+}
+
+HF_TEST(owners, a_snapshot_that_a_released_daemon_stored_without_a_counter_is_continued)
+{
+    second_run();
+    restores(7);
+    hf_txn_delete(&txn, released_key());
+    apply(HF_OK);
+    reserves(2, 8, 9);
+    end();
+}
+
+HF_TEST(owners, an_adopted_run_keeps_its_position_and_skips_what_a_later_run_holds)
+{
+    second_run();
+    restores(32);
+    completes(34);
+    refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, JOB);
+    leave();
+    comes(&third, "ffffffffffffffffffffffffffffff02", HF_OWNER_QUARANTINED);
+    apply(hf_catalog_former_adopt(EDIT, ID));
+    cr_assert_eq(released_counter(), 35);
+    lead(3);
+    reserves(5, 31, 31);
+    reserves(5, 33, 33);
+    reserves(5, 35, 39);
+    end();
+}
+
+HF_TEST(owners, a_run_that_has_ended_holds_only_its_unfinished_discards)
 {
     for (int all = 0; all < 2; all++) {
         bool removed;
         bool trash;
         uint64_t trashed;
 
-        first_owners_cluster();
-        leave();
-        comes(&second, ID, HF_OWNER_QUARANTINED);
-        lead(2);
-        put("graphs", JOB, 'n');
-        commit(JOB, 40);
-        cr_assert_eq(hf_counter_get(ks, &ref, JOB), 49);
+        second_run();
+        completes(33);
+        completes(34);
         result_put(JOB, false);
         if (all)
             apply(hf_catalog_cluster_delete(EDIT, APP, 42, &removed, &trashed));
@@ -375,30 +515,94 @@ HF_TEST(owners, an_adopted_job_goes_on_after_the_numbers_of_one_that_has_ended)
             apply(hf_catalog_job_clean(EDIT, JOB, false, APP, 42, &removed, &trash));
         if (!all)
             apply(hf_catalog_result_clean(EDIT, "results", JOB, false));
-        cr_assert_eq(own("jobs/"), 0);
         apply(hf_catalog_former_adopt(EDIT, ID));
-        cr_assert_eq(own("jobs/" JOB "/checkpoints/"), 2);
-        cr_assert_eq(hf_counter_get(ks, &ref, JOB), 49);
+        reserves(5, 31, 32);
+        reserves(5, 34, 38);
         end();
     }
 }
 
-HF_TEST(owners, a_job_out_of_the_trash_goes_on_after_later_ones_of_its_id)
+HF_TEST(owners, runs_in_the_trash_and_out_of_it_skip_each_other_s_ids)
 {
     bool removed;
     bool trash;
 
     first_owners_cluster();
     apply(hf_catalog_job_clean(EDIT, JOB, true, APP, 42, &removed, &trash));
-    cr_assert(trash);
     put("graphs", JOB, 'n');
-    commit(JOB, 40);
-    result_put(JOB, false);
-    apply(hf_catalog_job_clean(EDIT, JOB, false, ID, 42, &removed, &trash));
-    cr_assert_not(trash);
+    reserves(30, 4, 33);
+    completes(28);
+    apply(hf_catalog_job_clean(EDIT, JOB, true, ID, 42, &removed, &trash));
     apply(hf_catalog_trash_restore(EDIT, APP));
-    cr_assert_eq(own("jobs/" JOB "/checkpoints/"), 2);
-    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 49);
+    cr_assert_eq(released_counter(), 29);
+    reserves(5, 26, 27);
+    reserves(5, 29, 33);
+    end();
+}
+
+/* The run has lost its graph and its checkpoints, but was not cleaned up. Discard 20 remains. */
+static void counter_left_behind(void)
+{
+    uint64_t cleared;
+    bool removed;
+
+    begin();
+    lead(1);
+    put("graphs", JOB, 'g');
+    completes(20);
+    completes(259200);
+    apply(hf_catalog_checkpoints_clear(EDIT, JOB, &cleared));
+    apply(hf_catalog_payload_delete(EDIT, "graphs", JOB, &removed));
+    leave();
+    lead(2);
+}
+
+HF_TEST(owners, a_submission_does_not_continue_a_counter_without_checkpoints)
+{
+    for (uint64_t savepoint = 0; savepoint <= 20; savepoint += 10) {
+        counter_left_behind();
+        put("graphs", JOB, 'n');
+        cr_assert_eq(count("/discards/", ""), 1);
+        if (savepoint > 0)
+            restores(savepoint);
+        reserves(30, savepoint + 1, savepoint < 20 ? 19 : 50);
+        end();
+    }
+}
+
+HF_TEST(owners, a_failover_before_the_first_checkpoint_and_an_import_keep_the_counter)
+{
+    uint64_t cleared;
+
+    begin();
+    lead(1);
+    reserves(4, 1, 4);
+    put("graphs", JOB, 'g');
+    restores(2);
+    reserves(2, 5, 6);
+    leave();
+    lead(2);
+    put("graphs", JOB, 'g');
+    apply(hf_catalog_checkpoints_clear(EDIT, JOB, &cleared));
+    restores(2);
+    reserves(2, 7, 8);
+    end();
+}
+
+HF_TEST(owners, a_restored_snapshot_may_have_the_id_of_a_discard_and_both_are_deleted)
+{
+    static const uint64_t id = 20;
+
+    counter_left_behind();
+    restores(id);
+    completes(259201);
+    for (size_t left = 2; left > 0; left--) {
+        cr_assert_eq(own("jobs/" JOB "/discards/"), 1);
+        cr_assert_eq(count("/discards/", ""), left - 1);
+        hf_catalog_discards_collected(ks, ref.path, JOB, &id, 1, &txn);
+        apply(HF_OK);
+    }
+    cr_assert_eq(own("jobs/" JOB "/discards/"), 0);
     end();
 }
 
@@ -437,7 +641,6 @@ HF_TEST(owners, discarded_it_is_in_the_trash_until_that_is_emptied)
     cr_assert(!hf_former_walk_next(ks, ref.path, &walk));
     walk = (struct hf_former_walk){0};
     cr_assert(!hf_former_walk_next(ks, "/clusters/flink/other", &walk));
-    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 26);
     apply(hf_catalog_trash_restore(EDIT, ID));
     struct hf_hash after = hash_of_all();
     cr_assert(hf_hash_equal(&before, &after));
@@ -513,8 +716,8 @@ HF_TEST(owners, the_longest_names_have_room)
     comes(&second, ID, HF_OWNER_QUARANTINED);
     cr_assert(hf_former_walk_next(ks, ref.path, &walk));
     cr_assert_eq(set_aside("jobs/" JOB "/checkpoints/"), 1);
-    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 10);
     apply(hf_catalog_former_adopt(EDIT, ID));
+    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 10);
     cr_assert_eq(own("jobs/" JOB "/checkpoints/"), 1);
     end();
 }

@@ -214,6 +214,13 @@ HF_TEST(values, those_of_version_1_decode)
 
     put(CLUSTER "/jobs/" JOB "/counter", stored_counter);
     cr_assert_eq(hf_counter_get(ks, &ref, JOB), 17);
+    put(CLUSTER "/jobs/" JOB "/counter", "010000000000000020");
+    put(CLUSTER "/jobs/" JOB "/next",
+        "01"
+        "0000000000000012"
+        "000000000000001f"
+        "0000000000000020");
+    cr_assert_eq(hf_counter_get(ks, &ref, JOB), 18);
 
     put(CLUSTER "/results/" JOB, stored_result);
     cr_assert(hf_result_get(ks, &ref, "results", JOB, &result));
@@ -457,6 +464,11 @@ HF_TEST(values, a_deletion_is_a_discarded_quarantine_with_a_marker)
     cr_assert_eq(hf_deletion_plan(EDIT, "", id), HF_OK);
     apply(hf_catalog_delete(EDIT, "", id, NOW_MS));
     check("/trash/" SID "/former/jobs/" JOB "/counter", stored_counter);
+    check("/trash/" SID "/former/jobs/" JOB "/next",
+          "01"
+          "0000000000000002"
+          "0000000000000002"
+          "0000000000000011");
     hf_catalog_trash_purge(ks, SID, &txn);
     hf_catalog_trash_purge(ks, id, &txn);
     apply(HF_OK);
