@@ -23,6 +23,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NoSuchElementException;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
@@ -33,8 +34,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * Job graphs, execution plans and applications: their bytes go through the daemon, so nothing is left behind in
- * high-availability.storageDir.
+ * Job graphs, execution plans and applications: the daemon stores their bytes.
  *
  * <p>A failed write is expensive here: Flink answers it by deleting all HA data of that job, checkpoints included. So
  * writes are tried for as long as the dispatcher's main thread may be held up.
@@ -63,7 +63,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
         this(cluster, kind, plan -> "");
     }
 
-    /** {@code application} tells the id of the application that a plan belongs to, or "". */
+    /** {@code application} returns the ID of a plan's application, or "". If it throws NoSuchElementException, the plan is quarantined. */
     public PayloadStore(Cluster cluster, String kind, Function<T, String> application) {
         this.cluster = cluster;
         this.kind = kind;
@@ -240,8 +240,9 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
     private String applicationOf(String name, Future<T> plan) throws Exception {
         try {
             T found = Readers.outcome(plan);
+            String owner = application.apply(found);
             read.put(name, new SoftReference<>(found));
-            return application.apply(found);
+            return owner;
         } catch (HoldfastException e) {
             if (e.is("NOT_FOUND")) {
                 return null; /* removed since it was listed */
@@ -250,7 +251,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
                 throw e;
             }
             quarantine(name, e.getMessage());
-        } catch (Unreadable e) {
+        } catch (Unreadable | NoSuchElementException e) {
             quarantine(name, e.getMessage());
         }
         return null;

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.util.HashSet;
 import java.util.NoSuchElementException;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /** Results of jobs or of applications in Holdfast: an unreadable one is quarantined, the dispatcher goes on. */
 public final class ResultRecords<T> {
@@ -157,6 +158,11 @@ public final class ResultRecords<T> {
     }
 
     public Set<T> dirty() throws IOException {
+        return dirty(result -> {});
+    }
+
+    /** {@code check} throws for a result that would stop the dispatcher. */
+    Set<T> dirty(Consumer<T> check) throws IOException {
         cluster.deployment.declare();
         Set<T> results = new HashSet<>();
         for (JsonNode each : cluster.read(cluster.path + "/" + kind + "?state=dirty").path(kind)) {
@@ -167,7 +173,9 @@ public final class ResultRecords<T> {
                 continue;
             }
             try {
-                results.add(mapper.treeToValue(each.path("result"), type));
+                T result = mapper.treeToValue(each.path("result"), type);
+                check.accept(result);
+                results.add(result);
             } catch (IOException | RuntimeException e) {
                 LOG.error(
                         "Holdfast: {} {} cannot be read and is quarantined; the job has ended and is not restarted, but its cleanup is not "

@@ -15,14 +15,22 @@ import java.io.IOException;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 
 /** Flink's job results, in Holdfast. */
 public final class ResultStore extends AbstractThreadsafeJobResultStore {
     private final ResultRecords<JobResult> records;
     private final Executor executor;
+    private final Consumer<JobResult> check;
 
     public ResultStore(Cluster cluster, Executor executor) {
+        this(cluster, executor, result -> {});
+    }
+
+    /** {@code check} throws for a dirty result that this Flink version cannot recover. That result is quarantined. */
+    public ResultStore(Cluster cluster, Executor executor, Consumer<JobResult> check) {
         super(executor);
+        this.check = check;
         this.executor = executor;
         this.records = ofJobs(cluster);
     }
@@ -65,6 +73,6 @@ public final class ResultStore extends AbstractThreadsafeJobResultStore {
 
     @Override
     protected Set<JobResult> getDirtyResultsInternal() throws IOException {
-        return records.dirty();
+        return records.dirty(check);
     }
 }

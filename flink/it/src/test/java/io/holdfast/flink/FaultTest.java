@@ -32,6 +32,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 
@@ -410,6 +411,21 @@ class FaultTest extends Leading {
         daemon.putResult(JOB.toHexString(), "{\"id\":17}");
         assertEquals(Set.of(), ResultStore.ofJobs(cluster).dirty());
         assertEquals(1, daemon.count("/results/" + JOB.toHexString() + "/quarantine"));
+    }
+
+    @Test
+    void result_and_graph_that_would_stop_the_dispatcher_are_quarantined() throws Exception {
+        ResultRecords<Long> records = new ResultRecords<>(cluster, "results", true, null, Long.class, Client.JSON);
+        daemon.putResult(JOB.toHexString(), "17");
+        assertEquals(Set.of(17L), records.dirty());
+        assertEquals(Set.of(), records.dirty(result -> Optional.empty().orElseThrow()));
+        assertEquals(1, daemon.count("/results/" + JOB.toHexString() + "/quarantine"));
+
+        String job = new JobID(3, 4).toHexString();
+        PayloadStore<String> graphs = new PayloadStore<>(cluster, "graphs", plan -> Optional.<String>empty().orElseThrow());
+        graphs.addAndLock(job, "plan");
+        assertEquals(List.of(), List.copyOf(graphs.getAllHandles()));
+        assertTrue(daemon.quarantined("graphs", job) != null);
     }
 
     // ----------------------------------------------------------------- plans

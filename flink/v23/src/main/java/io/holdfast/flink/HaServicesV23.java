@@ -13,6 +13,8 @@ import org.apache.flink.runtime.jobmanager.ExecutionPlanStore;
 import org.apache.flink.runtime.leaderretrieval.DefaultLeaderRetrievalService;
 import org.apache.flink.runtime.leaderretrieval.LeaderRetrievalService;
 
+import java.util.NoSuchElementException;
+import java.util.Optional;
 import java.util.concurrent.Executor;
 
 /** The services as Flink 2.3 wants them. All that matters is in the common part. */
@@ -29,9 +31,14 @@ public final class HaServicesV23 extends AbstractHaServices {
                 listener -> new ProcessElection(cluster, listener),
                 executor,
                 Jars.keep(BlobUtils.createBlobStoreFromConfig(configuration), cluster),
-                new ResultStore(cluster, executor),
+                new ResultStore(cluster, executor, result -> required(result.getApplicationId())),
                 new ApplicationResults(cluster, executor));
         this.cluster = cluster;
+    }
+
+    /** Flink ends the JobManager if a recovered plan or job result has no application ID. */
+    private static String required(Optional<ApplicationID> id) {
+        return id.orElseThrow(() -> new NoSuchElementException("it has no application ID, which Flink 2.3 requires")).toHexString();
     }
 
     @Override
@@ -47,7 +54,7 @@ public final class HaServicesV23 extends AbstractHaServices {
     @Override
     protected ExecutionPlanStore createExecutionPlanStore() {
         return JobStores.plans(
-                new PayloadStore<>(cluster, "graphs", plan -> plan.getApplicationId().map(ApplicationID::toHexString).orElse("")));
+                new PayloadStore<>(cluster, "graphs", plan -> required(plan.getApplicationId())));
     }
 
     @Override
