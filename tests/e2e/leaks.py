@@ -4,6 +4,7 @@ A job makes checkpoints; the leading JobManager and holdfastd are killed (-9) at
 `holdfast gc run` sweeps while the job goes on, with the smallest age that is safe here. Then the job is cancelled, its
 newest checkpoints stay (RETAIN_ON_CANCELLATION), and the end is swept once more. After that every file below the job's folders
 belongs to a retained checkpoint, every file that one of those names is there, and each of them restores in a new job.
+On the plugin, no kill leaves an unreferenced checkpoint object, and the end of the job leaves no object at all.
 
 With --ha zookeeper or kubernetes the same kills run against Flink's own HA, which is only counted; with --beside they do so
 after the kills on Holdfast, and the counts stand in one report: the comparison.
@@ -18,7 +19,7 @@ from pathlib import Path
 
 from tests.lib import checkpoints, gc, maven
 from tests.lib.failover import Takeover, task_count, wait_checkpoints
-from tests.lib.failure import Failure, wait_until
+from tests.lib.failure import Failure, require, wait_until
 from tests.lib.kubernetes_ha import KubernetesHa
 from tests.lib.rig import Parser, Rig, main_guard, reported
 
@@ -114,6 +115,11 @@ class Leaks:
         self.sweep("--endpoint", self.rig.ha.url, "-n", self.namespace, self.rig.flink.cluster_id, self.job, "--unlisted",
                    "--min-age", "2s", "--delete")
 
+    def require_no_leaked_object(self):
+        def leaked():
+            return self.rig.ha.unreferenced_objects(self.rig.flink.cluster_id, self.job)
+        wait_until(lambda: not leaked(), 60, lambda: f"the deletion of the checkpoint objects {leaked()}")
+
     def attack(self):
         for number in range(1, self.args.kills + 1):
             self.kill_jobmanager()
@@ -122,6 +128,7 @@ class Leaks:
             before = len(self.folders.files())
             if self.holdfast:
                 self.sweep_running()
+                self.require_no_leaked_object()
             self.rig.say(f"kill {number}/{self.args.kills}: {before} file(s), {len(self.folders.files())} after the sweep")
 
     def cancel(self):
@@ -130,7 +137,10 @@ class Leaks:
             leader = self.rig.flink.wait_leader()
             wait_checkpoints(leader, 1 + 3000 // self.args.interval_ms, leader.lines.mark())
             self.sweep_running()
+            require(self.rig.ha.objects(self.rig.flink.cluster_id, self.job), "the running job has no checkpoint object")
         self.rig.flink.cancel(self.job)
+        if self.holdfast:
+            wait_until(lambda: not self.rig.ha.objects(self.rig.flink.cluster_id, self.job), 120, "the deletion of all checkpoint objects")
         checkpoints.settle(self.folders.checkpoints, quiet=10)
         if self.folders.changelog.is_dir():
             checkpoints.settle(self.folders.changelog, quiet=5)

@@ -73,6 +73,11 @@ def leaders_names(rig, successor):
     require(f" pid {successor.pid} " in told, f"`holdfast leaders` does not name {successor.name} (pid {successor.pid}): {told}")
 
 
+def require_recovery_from_object(rig, job, successor):
+    require(not successor.lines.find(rig.ha.from_metadata), f"{successor.name} recovered from _metadata instead of the checkpoint object")
+    rig.say(f"recovered from Flink's serialized checkpoint in {rig.place.uri('ha')}/{rig.flink.cluster_id}/checkpoints_{job}")
+
+
 def fail_over(rig, job, leader, result):
     """Kills the leader and follows the takeover to the first new checkpoint."""
     tasks = task_count(rig, job)
@@ -92,6 +97,8 @@ def fail_over(rig, job, leader, result):
     takeover.follow_tasks(tasks)
     result["job_running_ms"] = takeover.running_ms
     rig.say(f"restored checkpoint {takeover.restored}; the job runs after {takeover.running_ms} ms")
+    if rig.ha.kind == "holdfast":
+        require_recovery_from_object(rig, job, takeover.successor)
     takeover.follow_checkpoint()
     result["first_checkpoint_after"] = takeover.first_checkpoint
     result["first_checkpoint_after_ms"] = takeover.first_checkpoint_ms
@@ -158,6 +165,8 @@ def finish(rig, job, watcher, history, result):
     rig.say("cancelling the job")
     rig.flink.cancel(job)
     checkpoints.settle(rig.flink.checkpoint_folder(job))
+    if rig.ha.kind == "holdfast":
+        wait_until(lambda: not rig.ha.objects(rig.flink.cluster_id, job), 120, "the deletion of all checkpoint objects")
     watcher.stop()
     acknowledged = {int(match[1]) for _, match, _ in rig.flink.history(flink.COMPLETED, job)}
     if history:

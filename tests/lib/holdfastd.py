@@ -20,6 +20,7 @@ class Holdfastd:
     granted = r"Holdfast: leadership granted, leader session (\S+), fence (\d+)"
     lost = r"Holdfast: leadership lost: (.*)"
     refused = r"Holdfast: write refused as fenced: (.*)"
+    from_metadata = r"Holdfast: checkpoint (\d+) of job (\w+) is read from _metadata"
     recovered = r"Holdfast: recovered (\d+) checkpoint\(s\) of job (\w+), newest (\d+)"
 
     def __init__(self, work, flink_options=None, place=None, settings=None, host="127.0.0.1", build=BUILD):
@@ -136,6 +137,18 @@ class Holdfastd:
         """The entries of a job's checkpoint list, waiting a moment for a daemon that is just coming up."""
         return wait_until(lambda: self.checkpoints(cluster, job), 120, f"holdfastd to list the checkpoints of {job}",
                           poll=0.01)["checkpoints"]
+
+    def objects(self, cluster, job):
+        """The names of the job's checkpoint objects in high-availability.storageDir."""
+        directory = f"{cluster}/checkpoints_{job}/"
+        return {name.removeprefix(directory) for name in self.place.tree("ha").listing()[0] if name.startswith(directory)}
+
+    def unreferenced_objects(self, cluster, job):
+        """A running job has such objects for a moment during each commit."""
+        present = self.objects(cluster, job)
+        answer = self.checkpoints(cluster, job) or {}
+        return present - {entry["properties"].get("object", "").rpartition("/")[2]
+                          for entry in (*answer.get("checkpoints", []), *answer.get("discards", []))}
 
     def numbers(self, cluster, job):
         """Of a job's checkpoints, as a new leader would find them."""
