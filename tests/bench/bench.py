@@ -32,10 +32,10 @@ from tests.rpc.harness import Daemon
 ROOT = Path(__file__).resolve().parent.parent.parent
 
 
-def java_classes(work):
+def java_classes(work, plugin=None):
     """The Flink jars and the plugin, and our bench compiled against them."""
     lib = maven.flink_lib(maven.flink_version("1.20"))
-    path = f"{lib}/*:{maven.plugin_jar()}"
+    path = f"{lib}/*:{plugin or maven.plugin_jar()}"
     out = work / "classes"
     subprocess.run(["javac", "--release", "11", "-nowarn", "-cp", path, "-d", out,
                     ROOT / "tests/bench/java/io/holdfast/flink/CommitBench.java"], check=True)
