@@ -22,7 +22,7 @@ from pathlib import Path
 
 from tests.itcases import report
 from tests.itcases.record import Record, TestClass
-from tests.itcases.worker import Run, Worker, class_names
+from tests.itcases.worker import Worker, class_names
 from tests.lib import cache, maven
 from tests.lib.failure import require
 from tests.lib.holdfastd import Holdfastd
@@ -36,10 +36,18 @@ SAMPLE = ("RestoreUpgradedJobITCase", "SavepointWriterITCase", "SavepointFormatI
 SAMPLE_TESTS = 3
 #: A short test that commits keyed state. It checks the comparison and the control.
 CANARY = ("org.apache.flink.test.checkpointing.RestoreUpgradedJobITCase", 0)
+#: Flink's build starts a JVM for each class, which would take most of the time here. These classes leave static state behind that fails others.
+POLLUTING = ("ChangelogLocalRecoveryITCase",)
 
 
-def log(test_class: TestClass, index: int, service: str, run: Run) -> None:
-    print(f"{test_class.title}.{test_class.tests[index]} on {service}: {run.outcome} in {run.seconds} s, {run.commits} commits compared",
+def run_test(worker: Worker, record: Record, test_class: TestClass, index: int, service: Holdfastd | ZooKeeper) -> None:
+    run = worker.run(test_class.name, index)
+    if test_class.title in POLLUTING:
+        worker.stop()
+    service.require_alive()
+    name = "plugin" if isinstance(service, Holdfastd) else "zookeeper"
+    record.add_run(test_class, index, name, run)
+    print(f"{name}: {test_class.title}.{test_class.tests[index]}: {run.outcome} in {run.seconds} s, {run.commits} commits compared",
           *run.differences[:1], run.reason, flush=True)
 
 
@@ -55,11 +63,7 @@ def run_on_plugin(worker: Worker, record: Record, classes: Sequence[TestClass], 
     deadline = time.monotonic() + options.minutes * 60
     while time.monotonic() < deadline and (unfinished := [each for each in classes if each.remaining(options.tests)]):
         test_class = min(unfinished, key=lambda each: each.seconds)
-        index = test_class.remaining(options.tests)[0]
-        run = worker.run(test_class.name, index)
-        daemon.require_alive()
-        record.add_run(test_class, index, "plugin", run)
-        log(test_class, index, "the plugin", run)
+        run_test(worker, record, test_class, test_class.remaining(options.tests)[0], daemon)
 
 
 def run_controls(worker: Worker, record: Record, classes: Sequence[TestClass], zookeeper: ZooKeeper) -> None:
@@ -67,10 +71,7 @@ def run_controls(worker: Worker, record: Record, classes: Sequence[TestClass], z
     require(canary.outcome == "passed" and any("ZooKeeper" in name for name in canary.services), f"the control does not work: {canary} (log: {worker.log})")
     for test_class in classes:
         for index in test_class.needing_control():
-            run = worker.run(test_class.name, index)
-            zookeeper.require_alive()
-            record.add_run(test_class, index, "zookeeper", run)
-            log(test_class, index, "ZooKeeper HA", run)
+            run_test(worker, record, test_class, index, zookeeper)
 
 
 def run_classes(names: Sequence[str], work: Path, out: Path, options: argparse.Namespace) -> list[TestClass]:

@@ -3,10 +3,13 @@ package io.holdfast.itcases;
 import org.junit.jupiter.api.extension.ConditionEvaluationResult;
 import org.junit.jupiter.api.extension.ExecutionCondition;
 import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.platform.engine.FilterResult;
 import org.junit.platform.engine.TestExecutionResult;
+import org.junit.platform.engine.UniqueId;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
 import org.junit.platform.engine.support.descriptor.MethodSource;
 import org.junit.platform.launcher.Launcher;
+import org.junit.platform.launcher.PostDiscoveryFilter;
 import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
 import org.junit.platform.launcher.TestPlan;
@@ -14,6 +17,8 @@ import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * Lists the tests of a class, one for each parameter set. JUnit 5 expands parameters only while it executes a class, so such a class is
@@ -53,6 +58,21 @@ public final class Listing implements ExecutionCondition {
             throw new IllegalStateException("cannot list the tests of " + className, failures.get(0));
         }
         return tests;
+    }
+
+    /**
+     * A plan with only the test at this index of the list. JUnit 4 puts parameters into a test's ID, and their text can change with each
+     * discovery, so its tests are selected by position.
+     */
+    static TestPlan planOf(Launcher launcher, String className, List<TestIdentifier> tests, int index) {
+        UniqueId id = tests.get(index).getUniqueIdObject();
+        LauncherDiscoveryRequestBuilder request = LauncherDiscoveryRequestBuilder.request();
+        if (!id.getEngineId().equals(Optional.of("junit-vintage"))) {
+            return launcher.discover(request.selectors(DiscoverySelectors.selectUniqueId(id)).build());
+        }
+        AtomicInteger position = new AtomicInteger();
+        PostDiscoveryFilter filter = each -> FilterResult.includedIf(each.isTest() && position.getAndIncrement() == index);
+        return launcher.discover(request.selectors(DiscoverySelectors.selectClass(className)).filters(filter).build());
     }
 
     private static boolean isTemplate(TestIdentifier each) {

@@ -2,11 +2,10 @@ package io.holdfast.itcases;
 
 import io.holdfast.flink.ReadBack;
 import org.junit.platform.engine.TestExecutionResult;
-import org.junit.platform.engine.discovery.DiscoverySelectors;
 import org.junit.platform.launcher.Launcher;
 import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
-import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
+import org.junit.platform.launcher.TestPlan;
 import org.junit.platform.launcher.core.LauncherFactory;
 
 import java.io.BufferedReader;
@@ -46,32 +45,36 @@ public final class Worker {
             tests.forEach(test -> Events.send("test", test.getLegacyReportingName()));
         } else {
             ReadBack.plantsDifference = command[0].equals("plant");
-            run(tests.get(Integer.parseInt(command[2])));
+            run(Listing.planOf(launcher, command[1], tests, Integer.parseInt(command[2])));
         }
     }
 
     /** Includes the setup and teardown of the test's class. Their failures are failures of the test. */
-    private void run(TestIdentifier test) {
-        System.out.println("=== " + test.getUniqueId());
-        launcher.execute(
-                LauncherDiscoveryRequestBuilder.request().selectors(DiscoverySelectors.selectUniqueId(test.getUniqueId())).build(),
-                new TestExecutionListener() {
-                    @Override
-                    public void executionSkipped(TestIdentifier each, String reason) {
-                        Events.send("skipped", String.valueOf(reason));
-                    }
+    private void run(TestPlan plan) {
+        launcher.execute(plan, new TestExecutionListener() {
+            @Override
+            public void executionStarted(TestIdentifier each) {
+                if (each.isTest()) {
+                    System.out.println("=== " + each.getUniqueId());
+                }
+            }
 
-                    @Override
-                    public void executionFinished(TestIdentifier each, TestExecutionResult result) {
-                        if (result.getStatus() == TestExecutionResult.Status.FAILED) {
-                            fail(result.getThrowable().orElseThrow());
-                        } else if (result.getStatus() == TestExecutionResult.Status.ABORTED) {
-                            Events.send("skipped", String.valueOf(result.getThrowable().orElse(null)));
-                        } else if (each.isTest()) {
-                            Events.send("passed", "");
-                        }
-                    }
-                });
+            @Override
+            public void executionSkipped(TestIdentifier each, String reason) {
+                Events.send("skipped", String.valueOf(reason));
+            }
+
+            @Override
+            public void executionFinished(TestIdentifier each, TestExecutionResult result) {
+                if (result.getStatus() == TestExecutionResult.Status.FAILED) {
+                    fail(result.getThrowable().orElseThrow());
+                } else if (result.getStatus() == TestExecutionResult.Status.ABORTED) {
+                    Events.send("skipped", String.valueOf(result.getThrowable().orElse(null)));
+                } else if (each.isTest()) {
+                    Events.send("passed", "");
+                }
+            }
+        });
     }
 
     private static void fail(Throwable failure) {
