@@ -15,6 +15,7 @@ from tests.lib import azurite, cache, flink_home, kube, maven, oss_sdk, packages
 from tests.lib.failure import Failure
 from tests.lib.paths import ROOT
 from tests.lib.rig import main_guard
+from tests.lifecycle import flink as lifecycle
 
 DOWNLOADS = 3
 
@@ -63,6 +64,8 @@ SUPPLIES: list[Supply] = [
     Supply("flink-gcs-1.20", "Flink's file system for gs://", functools.partial(maven.gcs_plugin, maven.FLINK_LINES["1.20"])),
     Supply("flink-application", "Flink's application mode", functools.partial(maven.container_jar, maven.FLINK_LINES["2.3"])),
     Supply("flink-application-1.20", "the same of Flink 1.20", functools.partial(maven.container_jar, maven.FLINK_LINES["1.20"])),
+    *(Supply(f"lifecycle-{line}", "the life-cycle suite's jobs, with the State Processor API and ForSt",
+             functools.partial(lifecycle.jobs_jar, maven.FLINK_LINES[line])) for line in ("1.20", "2.3")),
     Supply("flink-1.13", "jars of Flink 1.13", functools.partial(maven.flink_lib, maven.UNMODIFIED_LINES["1.13"]), in_table=False),
     Supply("java-11", "what Flink 1.13 runs on", programs.java_11, in_table=False),
     *(Supply(f"suite-{name}", f"tests of {name} that need a ZooKeeper", functools.partial(maven.suite_lib, name)) for name in ("flink", "zookeeper", "curator")),

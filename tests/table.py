@@ -38,6 +38,7 @@ QUANTITIES = {
     "crash_step": Quantity(3, 1, "ci: power fails, or a call, at each third call to the file system, at others in the next run; long: at each"),
     "gc_seeds": Quantity(500, 20000, "ci: each defect of the collection is found; long: rare orders of failovers and deletions"),
     "deletion_seeds": Quantity(100, 5000, "ci: every step and feature of the generator occurs; long: faults that need several features"),
+    "lifecycle_seeds": Quantity(20, 1000, "ci: each snapshot kind, backend and end of a job occurs; long: their combinations"),
     "restore_share": Quantity(0.1, 1, "ci: a tenth of the planted faults and copies, another sample in each run; long: all"),
     "disaster_kills": Quantity(1, 20, "ci: each kind of state restores from the mirror; long: after kills at any moment of a copy"),
     "names": Quantity(2000, 10000, "ci: listings of several pages; long: of many"),
@@ -149,7 +150,7 @@ ALONE: frozenset[str] = frozenset(("limits",))
 FIRST_TRY_ONLY = frozenset((
     "lint", "tidy", "unit", "crash", "verdicts", "sanitize", "sim", "mutants", "threads", "fuzz", "model", "plugin", "packages",
     "contract, memory and folder", "contract, S3", "contract, OSS", "contract, GCS", "contract, strict GCS", "gc, worlds from a seed", "linearizability", "store-faults",
-    "deletion", "restorability", "leaks", "orphan-kills", "stale leader", "stale leader, unmodified Flink", "campaign, JobManager killed", "campaign, other Flinks",
+    "deletion", "restorability", "lifecycle", "leaks", "orphan-kills", "stale leader", "stale leader, unmodified Flink", "campaign, JobManager killed", "campaign, other Flinks",
     "contract, Azurite", "contract, Azure Data Lake", "campaign, holdfastd killed"))
 
 # Build folder -> CMake settings beside the common ones.
@@ -758,6 +759,9 @@ SUITES = [
                  "--mode", "unaligned", "--checkpoints", "8", "--json", "{logs}/metadata-oracle.json"),
           ["tests/e2e/metadata_oracle.py"],
           "what `holdfast metadata show` lists is what Flink itself reads, on checkpoints that real jobs wrote"),
+    *(Suite("lifecycle", f"life cycles, Flink {line}", "full", "release", "junit", 900,
+            script("tests/lifecycle/compare.py", "--flink", line, "--named", "--seeds", "{lifecycle_seeds}"), ["tests/lifecycle/compare.py"],
+            "a job that starts from any snapshot has the same status, state and files on the plugin as on ZooKeeper HA") for line in ("1.20", "2.3")),
     Suite("restorability", "restorability, Flink as oracle", "full", "release", "junit", 900,
           script("tests/e2e/restorability.py", "--flink", "{restore_lines}", "--share", "{restore_share}", "--seed", "{rotation}",
                  "--json", "{logs}/restorability.json"),
@@ -915,6 +919,9 @@ TOOLS = {
     "metadata-oracle": Suite("metadata-oracle", "metadata, Flink as oracle", "tool", "release", "exit", 2 * 3600,
                              script("tests/e2e/metadata_oracle.py"), ["tests/e2e/metadata_oracle.py"],
                              "ARGS: --flink VERSION --mode MODE --checkpoints N --json FILE"),
+    "lifecycle": Suite("lifecycle", "life cycles", "tool", "release", "junit", 24 * 3600,
+                       script("tests/lifecycle/compare.py"), ["tests/lifecycle/compare.py"],
+                       "ARGS: --seeds N --from N --named [NAME...] --flink VERSION --only plugin|zookeeper --results FILE --repeat-failed"),
     "restorability": Suite("restorability", "restorability, Flink as oracle", "tool", "release", "junit", 3600,
                            script("tests/e2e/restorability.py"), ["tests/e2e/restorability.py"],
                            "ARGS: --flink VERSION --share X --seed N --only REGEX --json FILE"),

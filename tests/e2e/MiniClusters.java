@@ -32,22 +32,25 @@ import java.util.concurrent.TimeoutException;
  * Runs Flink clusters in one JVM for restorability_flink.py, so that a restore does not cost the start of a JVM. Each line of the input
  * is a JSON request, and each line of the output is its response: {"result": TEXT} or {"error": TEXT}.
  */
-public final class MiniClusters {
-    private static final long TIMEOUT_S = 180;
+public class MiniClusters {
+    static final long TIMEOUT_S = 180;
 
-    private final Map<String, MiniCluster> clusters = new HashMap<>();
-    private final RpcSystem rpc = RpcSystem.load();
+    final Map<String, MiniCluster> clusters = new HashMap<>();
+    final RpcSystem rpc = RpcSystem.load();
 
     public static void main(String[] args) throws Exception {
+        new MiniClusters().serveInput();
+    }
+
+    final void serveInput() throws Exception {
         PrintStream responses = System.out;
         System.setOut(System.err);
         ObjectMapper json = new ObjectMapper();
-        MiniClusters self = new MiniClusters();
         BufferedReader requests = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line; (line = requests.readLine()) != null; ) {
             Map<String, String> response;
             try {
-                response = Map.of("result", self.serve(json.readTree(line)));
+                response = Map.of("result", serve(json.readTree(line)));
             } catch (Exception e) {
                 e.printStackTrace();
                 response = Map.of("error", e.toString());
@@ -57,17 +60,20 @@ public final class MiniClusters {
         Runtime.getRuntime().halt(0);
     }
 
-    private String serve(JsonNode request) throws Exception {
+    MiniCluster create(MiniClusterConfiguration configuration) {
+        return new MiniCluster(configuration, () -> Reference.borrowed(rpc));
+    }
+
+    String serve(JsonNode request) throws Exception {
         String name = request.path("cluster").asText();
         MiniCluster cluster = clusters.get(name);
         JobID job = request.has("job") ? JobID.fromHexString(request.get("job").asText()) : null;
         switch (request.path("do").asText()) {
             case "start":
-                cluster = new MiniCluster(
+                cluster = create(
                         new MiniClusterConfiguration.Builder().setConfiguration(options(request))
                                 .setNumSlotsPerTaskManager(request.get("options").path("taskmanager.numberOfTaskSlots").asInt(2))
-                                .setCommonBindAddress("127.0.0.1").build(),
-                        () -> Reference.borrowed(rpc));
+                                .setCommonBindAddress("127.0.0.1").build());
                 clusters.put(name, cluster);
                 cluster.start();
                 return "";
@@ -109,7 +115,7 @@ public final class MiniClusters {
         cluster.closeAsyncWithoutCleaningHighAvailabilityData().get(TIMEOUT_S, TimeUnit.SECONDS);
     }
 
-    private static Configuration options(JsonNode request) {
+    static Configuration options(JsonNode request) {
         Configuration options = new Configuration();
         request.get("options").fields().forEachRemaining(option -> options.setString(option.getKey(), option.getValue().asText()));
         return options;
@@ -132,7 +138,7 @@ public final class MiniClusters {
     }
 
     /** The job's status, or DOWN after a fatal error, ABSENT if the dispatcher runs without the job, and UNKNOWN without a response. */
-    private static String status(MiniCluster cluster, JobID job) {
+    static String status(MiniCluster cluster, JobID job) {
         try {
             return cluster.isRunning() ? cluster.getJobStatus(job).get(200, TimeUnit.MILLISECONDS).name() : "DOWN";
         } catch (TimeoutException e) {

@@ -73,8 +73,9 @@ def job_jar() -> Path:
 class Oracle:
     """The JVM of one Flink version. Each cluster has its own working directory, so no blob or state file is cached between clusters."""
 
-    def __init__(self, work: Path, version: str, jars: Sequence[Path] | None = None, shares_classes: bool = False) -> None:
-        """jars: those beside Flink's own; by default the plugin. shares_classes: restart() saves the loaded classes for later JVMs."""
+    def __init__(self, work: Path, version: str, jars: Sequence[Path] | None = None, shares_classes: bool = False, main: str = "MiniClusters") -> None:
+        """jars: those beside Flink's own; by default the plugin. shares_classes: restart() saves the loaded classes for later JVMs.
+        main: MiniClusters, or a subclass in `jars`."""
         self._archive = work / "classes.jsa" if shares_classes else None
         self.work = work
         self.version = version
@@ -86,7 +87,7 @@ class Oracle:
                              lambda scratch: javac.jar(scratch / "made.jar", javac.classes("MiniClusters", [source], library, scratch / "classes")))
         class_path = ":".join(map(str, [classes, library, *([maven.plugin_jar()] if jars is None else jars)]))
         self._command = [java(), "-Xms256m", "-Xmx768m", *JAVA_OPTIONS, f"-Djava.io.tmpdir={work / 'tmp'}",
-                         f"-Dlog4j.configurationFile={work}/log4j.properties", "-cp", class_path, "MiniClusters"]
+                         f"-Dlog4j.configurationFile={work}/log4j.properties", "-cp", class_path, main]
         self._start_jvm()
 
     def _start_jvm(self) -> None:
@@ -96,6 +97,10 @@ class Oracle:
         with open(self.log, "ab") as log:
             self._jvm = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "--", self._command[0], *sharing, *self._command[1:]],
                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True, start_new_session=True)
+
+    @property
+    def pid(self) -> int:
+        return self._jvm.pid
 
     def close(self) -> None:
         self._jvm.kill()
@@ -160,7 +165,7 @@ class Oracle:
             self.start("recovery", options)
             outcome = self.outcome("recovery", job, self.report(job), log_start)
         except FatalExit:
-            return Outcome(None, f"DOWN: {self._cause(log_start)}")
+            return Outcome(None, f"DOWN: {self.cause(log_start)}")
         with contextlib.suppress(FatalExit):
             self.call("stop", "recovery")
         return outcome
@@ -195,14 +200,14 @@ class Oracle:
         def decided() -> Outcome | None:
             report, status = Report.read(report_file), self.call("status", cluster, job=job)
             if status in ENDED:
-                return Outcome(None, f"{status}: {self._cause(log_start)}")
+                return Outcome(None, f"{status}: {self.cause(log_start)}")
             if report and status == "RUNNING":
                 return Outcome(report.owner) if report.first else Outcome(None, "the job started without state")
             return None
         outcome: Outcome = wait_until(decided, JOB_TIMEOUT, f"job {job} to read its state or fail; Flink's log: {self.log}")
         return outcome
 
-    def _cause(self, log_start: int) -> str:
+    def cause(self, log_start: int) -> str:
         """The root cause of the first exception in the log that has one."""
         with open(self.log, "rb") as log:
             log.seek(log_start)

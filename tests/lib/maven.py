@@ -106,6 +106,16 @@ def container_jar(version):
     return _flink_jar("Flink's application mode", "flink-container", {"1.20.5": "1.20.0"}.get(version, version))
 
 
+def state_processor_jar(version):
+    """The State Processor API, likewise."""
+    return _flink_jar("Flink's State Processor API", "flink-state-processor-api", {"1.20.5": "1.20.3"}.get(version, version))
+
+
+def forst_jars(version):
+    """The ForSt state backend of Flink 2, and its native library."""
+    return [_flink_jar("Flink's ForSt backend", "flink-statebackend-forst", version), released("ForSt", "com.ververica", "forstjni", "0.1.8")]
+
+
 def operator_jar():
     """The resources of the Flink Kubernetes Operator, with their definitions."""
     return _flink_jar("the operator's resources", "flink-kubernetes-operator-api", "1.10.0")

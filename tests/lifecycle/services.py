@@ -1,0 +1,77 @@
+"""The two HA services, each with empty HA metadata for one run, and the `holdfast` CLI with that service as its source."""
+from __future__ import annotations
+
+import os
+import subprocess
+from pathlib import Path
+
+from tests.lib.failure import require
+from tests.lib.holdfastd import Holdfastd
+from tests.lib.paths import BUILD
+from tests.lib.zookeeper import ZooKeeper
+from tests.lib.zookeeper_client import Client
+
+CLUSTER = "lifecycle"
+CLI = BUILD / "cli" / "holdfast"
+
+
+class Service:
+    name: str
+    flink_options: dict[str, str]
+    source: list[str]  # the CLI's options for commands that take a directory
+    cluster_source: list[str]  # for commands that take a cluster
+    apply: list[str]  # what `gc run` requires to delete
+
+    def __init__(self, work: Path) -> None:
+        self.work = work
+
+    def cli(self, *arguments: object) -> subprocess.CompletedProcess[str]:
+        """The CLI inherits no context, endpoint or kubeconfig, and keeps its state in the run's directory."""
+        return subprocess.run([CLI, *map(str, arguments)], env={"HOME": str(self.work), "PATH": os.defpath}, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, timeout=300, check=False)
+
+    def delete_cluster(self) -> None:
+        """Deletes the HA metadata of the stopped cluster."""
+        raise NotImplementedError
+
+    def close(self) -> None:
+        raise NotImplementedError
+
+
+class Plugin(Service):
+    name = "plugin"
+
+    def __init__(self, work: Path) -> None:
+        super().__init__(work)
+        self._daemon = Holdfastd(work, {"holdfast.session.timeout": "240 s"}).start()
+        self.flink_options = self._daemon.flink_options()
+        self.cluster_source = ["--endpoint", self._daemon.url]
+        self.source = ["--holdfast", *self.cluster_source]
+        self.apply = []
+
+    def delete_cluster(self) -> None:
+        done = self.cli("clusters", "delete", CLUSTER, "--yes", *self.cluster_source)
+        require(done.returncode == 0, f"clusters delete exited with code {done.returncode}: {done.stderr}")
+
+    def close(self) -> None:
+        self._daemon.stop()
+
+
+class FlinkZooKeeper(Service):
+    name = "zookeeper"
+
+    def __init__(self, work: Path, server: ZooKeeper) -> None:
+        super().__init__(work)
+        self._port = server.port
+        self._root = f"/{work.name}"
+        self.flink_options = {**server.flink_options(), "high-availability.zookeeper.path.root": self._root}
+        self.source = self.cluster_source = ["--zookeeper", f"127.0.0.1:{server.port}", "--zookeeper-root", self._root]
+        self.apply = ["--apply"]
+
+    def delete_cluster(self) -> None:
+        with Client(self._port) as client:
+            for path in reversed(client.tree(self._root)):
+                client.delete(path)
+
+    def close(self) -> None:
+        self.delete_cluster()
