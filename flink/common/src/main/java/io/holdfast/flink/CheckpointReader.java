@@ -86,7 +86,9 @@ final class CheckpointReader {
         try {
             Loaded loaded = retrying(entry, deadline, () ->
                     new Loaded(fallback.rebuild(entry, listed, isRetained), true, isRetained && fallback.isRestorePath(entry)));
-            LOG.warn("Holdfast: checkpoint {} of job {} is read from _metadata, because {}", entry.path("id"), job, why);
+            if (isRetained) { /* the previous leader may have deleted a discard's object without reporting it */
+                LOG.warn("Holdfast: checkpoint {} of job {} is read from _metadata, because {}", entry.path("id"), job, why);
+            }
             return loaded;
         } catch (Unreadable e) {
             if (ofOlderFlink != null) {
