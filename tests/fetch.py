@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.lib import azurite, cache, flink_home, kube, maven, oss_sdk, packages, probes, programs, secure_zookeeper
+from tests.lib import azurite, cache, flink_home, kafka, kube, maven, older, oss_sdk, packages, probes, programs, secure_zookeeper
 from tests.lib.failure import Failure
 from tests.lib.paths import ROOT
 from tests.lib.rig import main_guard
@@ -73,6 +73,10 @@ SUPPLIES: list[Supply] = [
     Supply("kazoo", "ZooKeeper's client library for Python, with its tests", functools.partial(packages.installed, "kazoo", "kazoo")),
     Supply("go-zookeeper", "tests of ZooKeeper's client library for Go", programs.go_zookeeper_tests, builds=True),
     Supply("flink-home", "Flink with its scripts, as people install it", flink_home.original),
+    Supply("kafka", "a Kafka broker", kafka.broker_jar),
+    Supply("kafka-jobs", "Flink jobs that write to Kafka, and their connector", kafka.jobs_jar),
+    Supply("older-programs", "daemon and CLI of an earlier release, from git history", functools.partial(older.build, older.WITHOUT_OBJECTS), builds=True),
+    Supply("older-plugin", "the plugin of that release", functools.partial(older.plugin_jar, older.WITHOUT_OBJECTS)),
     Supply("hadoop", "jars of HDFS", maven.hadoop_lib),
     Supply("kdc", "jars of a Kerberos KDC", maven.kdc_lib),
     Supply("junit", "runs the plugin's tests", probes.junit),

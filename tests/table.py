@@ -120,6 +120,7 @@ ALTERNATIVES = (
     ("checkpoints vanish, session", "checkpoints vanish, application"),
     ("disaster recovery, S3", "disaster recovery, HDFS"),
     ("election service away", "election, ZooKeeper secured"),
+    ("upgrade, daemon first", "upgrade, plugin first"),
     tuple(OPERATOR_RUNS),
 )
 
@@ -151,7 +152,7 @@ FIRST_TRY_ONLY = frozenset((
     "lint", "tidy", "unit", "crash", "verdicts", "sanitize", "sim", "mutants", "threads", "fuzz", "model", "plugin", "packages",
     "contract, memory and folder", "contract, S3", "contract, OSS", "contract, GCS", "contract, strict GCS", "gc, worlds from a seed", "linearizability", "store-faults",
     "deletion", "restorability", "lifecycle", "leaks", "orphan-kills", "stale leader", "stale leader, unmodified Flink", "campaign, JobManager killed", "campaign, other Flinks",
-    "contract, Azurite", "contract, Azure Data Lake", "campaign, holdfastd killed"))
+    "contract, Azurite", "contract, Azure Data Lake", "campaign, holdfastd killed", "workloads", "plugin-upgrade"))
 
 # Build folder -> CMake settings beside the common ones.
 BUILDS: dict[str, list[str]] = {
@@ -754,6 +755,14 @@ SUITES = [
     Suite("migrate", "migration of a job, Flink 1.20", "full", "release", "exit", 900,
           script("tests/e2e/migration.py", "--flink", "1.20", "--json", "{logs}/migration.json"), ["tests/e2e/migration.py"],
           "a job with state goes from ZooKeeper HA to Holdfast, Kubernetes HA and back without losing a record"),
+    Suite("workloads", "SQL and Kafka", "full", "release", "exit", 900,
+          script("tests/e2e/sql_and_kafka.py", "--json", "{logs}/sql-and-kafka.json"), ["tests/e2e/sql_and_kafka.py", "tests/fixtures/kafka/pom.xml"],
+          "Flink SQL and an exactly-once KafkaSink survive a failover without a gap or a repeat; a recreated job starts at checkpoint 1"),
+    *(Suite("plugin-upgrade", f"upgrade, {first} first", "full", "release", "exit", 900,
+            script("tests/e2e/plugin_upgrade.py", "--order", f"{first}-first", "--json", f"{{logs}}/upgrade-{first}-first.json"),
+            ["tests/e2e/plugin_upgrade.py", "tests/lib/older.py"],
+            "running jobs keep their state through an upgrade from 7e4af6a and back, and its sweeps delete no checkpoint object")
+      for first in ("daemon", "plugin")),
     Suite("metadata-oracle", "metadata, Flink as oracle", "full", "release", "exit", 900,
           script("tests/e2e/metadata_oracle.py", "--flink", "{oracle_lines}", "--mode", "rocksdb", "--mode", "changelog",
                  "--mode", "unaligned", "--checkpoints", "8", "--json", "{logs}/metadata-oracle.json"),
