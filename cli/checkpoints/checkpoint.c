@@ -4,6 +4,7 @@
 #include "cli/common/output.h"
 #include "gc/sweep/checkpoints.h"
 #include "maintenance/executor/pins.h"
+#include "maintenance/roots/checkpoint_object.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -90,10 +91,10 @@ enum hf_status hf_cli_checkpoint_job(struct hf_cli *cli, char out_path[HF_CLI_PA
 
 /* The daemon lists checkpoints oldest first. */
 static enum hf_status uri_from_daemon(struct hf_cli *cli, char out[HF_GC_FILES_PATH_MAX],
-                                      struct hf_error *err)
+                                      char out_object[HF_GC_FILES_PATH_MAX], struct hf_error *err)
 {
     const char *wanted = cli->args[2];
-    const char *pointer = NULL;
+    const json_t *found = NULL;
     char path[HF_CLI_PATH_MAX];
     char job[HF_CLI_JOB_SIZE];
     json_auto_t *answer = NULL;
@@ -109,32 +110,37 @@ static enum hf_status uri_from_daemon(struct hf_cli *cli, char out[HF_GC_FILES_P
     {
         char id[32];
         if (wanted == NULL || strcmp(hf_cli_number(hf_json_int(entry, "id"), id), wanted) == 0)
-            pointer = hf_cli_text(entry, "pointer", "");
+            found = entry;
     }
-    if (pointer == NULL)
+    if (found == NULL)
         return hf_error_set(err, HF_NOT_FOUND, "job %s of %s retains no checkpoint%s%s", job,
                             cli->args[0], wanted != NULL ? " " : "", wanted != NULL ? wanted : "");
-    return hf_gc_path(out, err, "%s", pointer);
+    snprintf(out_object, HF_GC_FILES_PATH_MAX, "%s", hf_checkpoint_object(found));
+    return hf_gc_path(out, err, "%s", hf_cli_text(found, "pointer", ""));
 }
 
 enum hf_status hf_cli_checkpoint_to_read(struct hf_cli *cli, char out[HF_GC_FILES_PATH_MAX],
+                                         char out_object[HF_GC_FILES_PATH_MAX],
                                          struct hf_error *err)
 {
+    out_object[0] = '\0';
     if (hf_cli_checkpoint_is_path(cli)) {
         enum hf_status status =
             cli->command->has_ha_source ? HF_OK : hf_gc_without_cluster(cli, err);
         return status == HF_OK ? hf_gc_location(cli->args[0], out, err) : status;
     }
-    return uri_from_daemon(cli, out, err);
+    return uri_from_daemon(cli, out, out_object, err);
 }
 
 enum hf_status hf_cli_checkpoint_uri(struct hf_cli *cli, char out[HF_GC_FILES_PATH_MAX],
                                      struct hf_error *err)
 {
+    char object[HF_GC_FILES_PATH_MAX];
+
     if (cli->command->changes && cli->arg_count < 3 && !hf_cli_checkpoint_is_path(cli))
         return hf_error_set(err, HF_INVALID,
                             "specify the checkpoint's directory, or CLUSTER JOB ID");
-    return hf_cli_checkpoint_to_read(cli, out, err);
+    return hf_cli_checkpoint_to_read(cli, out, object, err);
 }
 
 int hf_cli_checkpoint_run(struct hf_cli *cli,

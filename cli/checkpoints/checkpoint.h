@@ -33,9 +33,11 @@ HF_MUST_USE enum hf_status hf_cli_checkpoint_job(struct hf_cli *cli, char out_pa
  * the latest checkpoint, and JOB if the cluster has only one job. */
 HF_MUST_USE enum hf_status hf_cli_checkpoint_uri(struct hf_cli *cli, char out[HF_GC_FILES_PATH_MAX],
                                                  struct hf_error *err);
-/* The same for a command that changes something else, so that ID and JOB are optional. */
+/* The same for a command that changes something else, so that ID and JOB are optional. out_object:
+ * the checkpoint object in the daemon's entry, or "". */
 HF_MUST_USE enum hf_status hf_cli_checkpoint_to_read(struct hf_cli *cli,
                                                      char out[HF_GC_FILES_PATH_MAX],
+                                                     char out_object[HF_GC_FILES_PATH_MAX],
                                                      struct hf_error *err);
 /* Opens that checkpoint and returns the exit code of `run`. To keep the target, `run` sets
  * c->target to NULL. */

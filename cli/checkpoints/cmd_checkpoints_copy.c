@@ -2,7 +2,9 @@
 #include "cli/checkpoints/checkpoint.h"
 #include "cli/checkpoints/copy_access.h"
 #include "cli/common/confirm.h"
+#include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
+#include "cli/common/roots.h"
 #include "maintenance/copy/copy.h"
 
 #include <unistd.h>
@@ -36,12 +38,12 @@ static void on_progress(void *arg, uint64_t bytes)
 static int print_json(struct hf_cli *cli, const struct hf_copy *c)
 {
     return hf_cli_end_json(
-        cli,
-        json_pack("{s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:b, s:s?}", "from", c->from, "to", c->to,
-                  "id", (json_int_t)c->checkpoint_id, "files", (json_int_t)c->count, "bytes",
-                  (json_int_t)c->bytes, "files_already_copied", (json_int_t)c->count_there,
-                  "files_found_beside", (json_int_t)c->count_moved, "dry_run", cli->opt.dry_run,
-                  "verdict", cli->opt.dry_run ? NULL : "restorable"));
+        cli, json_pack("{s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:s?}", "from", c->from, "to",
+                       c->to, "id", (json_int_t)c->checkpoint_id, "files", (json_int_t)c->count,
+                       "bytes", (json_int_t)c->bytes, "files_already_copied",
+                       (json_int_t)c->count_there, "files_found_beside", (json_int_t)c->count_moved,
+                       "paths_corrected", (json_int_t)c->count_corrected, "dry_run",
+                       cli->opt.dry_run, "verdict", cli->opt.dry_run ? NULL : "restorable"));
 }
 
 static int fail(enum hf_status status, struct hf_error *err)
@@ -89,6 +91,11 @@ static int carry_out(struct hf_cli *cli, struct hf_copy *c)
              c->count_moved);
     if (c->count_there > 0 && !cli->opt.quiet)
         hf_cli_print(stderr, "%zu of %zu file(s) were copied earlier.\n", c->count_there, c->count);
+    if (c->count_corrected > 0 && !cli->opt.quiet)
+        hf_cli_print(stderr,
+                     "The source's _metadata has wrong paths for %zu file(s) (FLINK-39964). The "
+                     "copy gets the right ones.\n",
+                     c->count_corrected);
     if (!hf_cli_confirm(cli, &change, &code))
         return code == 0 && cli->output == HF_CLI_JSON ? print_json(cli, c) : code;
     enum hf_status status =
@@ -111,19 +118,27 @@ static int run_copy(struct hf_cli *cli)
     const char *target = cli->args[--cli->arg_count];
     char from[HF_GC_FILES_PATH_MAX];
     char to[HF_GC_FILES_PATH_MAX];
+    char object[HF_GC_FILES_PATH_MAX];
+    const struct hf_roots_loader roots = hf_cli_roots_loader(cli);
+    const struct hf_object_sources objects = {object, &roots};
     struct hf_copy_access access = {0};
     struct hf_copy copy = {0};
     struct hf_error err = {0};
 
     cli->args[cli->arg_count] = NULL; /* the others name the source */
     enum hf_status status = hf_copy_take_target(target, to, &err);
+    if (status == HF_OK && hf_ha_sources_given(cli) && !hf_cli_checkpoint_is_path(cli))
+        status = hf_error_set(&err, HF_INVALID,
+                              "CLUSTER is a cluster of the daemon; with Kubernetes HA or ZooKeeper "
+                              "HA, specify the checkpoint's directory");
     if (status == HF_OK)
-        status = hf_cli_checkpoint_to_read(cli, from, &err);
+        status = hf_cli_checkpoint_to_read(cli, from, object, &err);
     if (status == HF_OK)
         status = hf_copy_access_open(cli, from, to, &access, &err);
     struct hf_files_by_uri target_places = {.config = access.target};
     if (status == HF_OK)
-        status = hf_copy_plan(&copy, &access.evidence.storages, &target_places, from, to, &err);
+        status = hf_copy_plan(&copy, &access.evidence.storages, &target_places, from, &objects, to,
+                              &err);
     int code = status == HF_OK ? carry_out(cli, &copy) : fail(status, &err);
     hf_copy_release(&copy);
     hf_files_by_uri_release(&target_places);
@@ -139,12 +154,14 @@ const struct hf_cli_command hf_command_checkpoints_copy = {
         "DIR is the path or URI of a checkpoint or savepoint. Without ID, the job's latest "
         "checkpoint is copied. TO is an empty or new directory on any storage, and becomes the "
         "restore path. It is written into _metadata, so specify it as Flink will access it. The "
-        "copy is verified. To resume an interrupted copy, run the command again.",
+        "copy is verified. To resume an interrupted copy, run the command again. An HA source is "
+        "read only if _metadata has wrong paths (FLINK-39964), to find the right ones.",
     .run = run_copy,
-    .options = HF_CLI_CHECKPOINT_OPTIONS "to-config",
+    .options = HF_CLI_CHECKPOINT_OPTIONS HF_CLI_HA_SOURCE "holdfast all-namespaces to-config",
     .outputs = "json",
     .changes = true,
-    .rules = {HF_COPY_ACCESS_RULE},
+    .has_ha_source = true,
+    .rules = {HF_CLI_HA_SOURCE_RULES, HF_COPY_ACCESS_RULE},
     .examples = {{"checkpoints copy /checkpoints/JOB_ID/chk-16 s3://backups/orders-16",
                   "Copy a checkpoint to a bucket"},
                  {"checkpoints copy flink/orders /backups/orders",

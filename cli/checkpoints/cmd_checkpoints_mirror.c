@@ -234,8 +234,9 @@ const struct hf_cli_command hf_command_checkpoints_mirror = {
         "FROM is a job's checkpoint directory, or a directory with many jobs. TO is a directory on "
         "any storage; specify it as Flink will access it. Each file is copied once, and a restore "
         "point appears only when it is complete. Expired restore points are deleted permanently. "
-        "An HA source provides the names of clusters and jobs, and shows which restore points are "
-        "in use. To restore, run `holdfast checkpoints restore-advice --folder TO`.",
+        "An HA source provides the names of clusters and jobs, shows which restore points are "
+        "in use, and corrects wrong paths in _metadata (FLINK-39964). To restore, run `holdfast "
+        "checkpoints restore-advice --folder TO`.",
     .run = run_mirror,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
     "holdfast namespace all-namespaces config to-config "

@@ -52,7 +52,8 @@ HF_PRINTF(2, 3) static void limit(struct check *k, const char *format, ...)
 
 static enum hf_status check_restorable(struct check *k, struct hf_error *err)
 {
-    enum hf_status status = hf_copy_read_source(&k->source, &k->evidence.storages, k->c->uri, err);
+    enum hf_status status =
+        hf_copy_read_source(&k->source, &k->evidence.storages, k->c->uri, NULL, err);
 
     if (status == HF_NOT_FOUND || status == HF_NO_MEMORY ||
         (status == HF_CORRUPT && !HF_MUTANT(pin_takes_a_broken_checkpoint)))

@@ -15,6 +15,7 @@
 #define HF_MAINTENANCE_COPY_COPY_H
 
 #include "maintenance/copy/transfer.h"
+#include "maintenance/copy/wrong_paths.h"
 
 enum {
     /* The source's _metadata and the rewritten one are both in memory. */
@@ -37,6 +38,8 @@ struct hf_copy {
     uint64_t bytes_there;
     /* Files that are read beside the source, because it was moved by other means. */
     size_t count_moved;
+    /* Files whose path in _metadata is wrong (wrong_paths.h). */
+    size_t count_corrected;
     /* TO contains the marker, and the new _metadata. */
     bool has_marker;
     bool has_metadata;
@@ -53,7 +56,8 @@ struct hf_copy {
 };
 
 /* Reads the source and the target, and writes nothing. `from` is a directory or its _metadata. Both
- * are URIs or absolute paths. `target_places` may be `places`. Release `copy` in any case.
+ * are URIs or absolute paths. `target_places` may be `places`. Without `objects`, wrong paths count as
+ * missing files. Release `copy` in any case.
  *
  *   HF_NOT_FOUND     there is no such checkpoint
  *   HF_GONE          it was deleted during the call
@@ -65,12 +69,15 @@ struct hf_copy {
  *   HF_TOO_LARGE     the target's storage cannot take one of the files */
 HF_MUST_USE enum hf_status hf_copy_plan(struct hf_copy *copy, struct hf_files_by_uri *places,
                                         struct hf_files_by_uri *target_places, const char *from,
-                                        const char *to, struct hf_error *err);
+                                        const struct hf_object_sources *objects, const char *to,
+                                        struct hf_error *err);
 
 /* The first step of hf_copy_plan: sets `files`, and fails as the plan does for the source. If only
  * the verdict is the cause, `files` is complete all the same. */
 HF_MUST_USE enum hf_status hf_copy_read_source(struct hf_copy *copy, struct hf_files_by_uri *places,
-                                               const char *from, struct hf_error *err);
+                                               const char *from,
+                                               const struct hf_object_sources *objects,
+                                               struct hf_error *err);
 
 /* Receives the bytes that are done, of about copy->bytes. Any thread may call it, one at a time. */
 struct hf_copy_progress {

@@ -272,20 +272,25 @@ static enum hf_status check_sizes(const struct hf_copy *c, struct hf_error *err)
 }
 
 enum hf_status hf_copy_read_source(struct hf_copy *c, struct hf_files_by_uri *places,
-                                   const char *from, struct hf_error *err)
+                                   const char *from, const struct hf_object_sources *objects,
+                                   struct hf_error *err)
 {
     *c = (struct hf_copy){.places = places, .metadata = HF_BUF(HF_COPY_METADATA_MAX)};
     enum hf_status status = read_metadata(c, from, &c->metadata, err);
+    if (status == HF_OK && objects != NULL)
+        status =
+            hf_wrong_paths_search(places, c->from, objects, &c->metadata, &c->count_corrected, err);
     if (status == HF_OK)
         status = list_files(c, hf_buf_bytes(&c->metadata), err);
     return status == HF_OK ? check_source(c, hf_buf_bytes(&c->metadata), err) : status;
 }
 
 enum hf_status hf_copy_plan(struct hf_copy *c, struct hf_files_by_uri *places,
-                            struct hf_files_by_uri *target_places, const char *from, const char *to,
+                            struct hf_files_by_uri *target_places, const char *from,
+                            const struct hf_object_sources *objects, const char *to,
                             struct hf_error *err)
 {
-    enum hf_status status = hf_copy_read_source(c, places, from, err);
+    enum hf_status status = hf_copy_read_source(c, places, from, objects, err);
 
     if (status == HF_CORRUPT && is_deleted(c))
         return hf_error_set(err, HF_GONE, "%.300s was deleted while it was checked", c->from);

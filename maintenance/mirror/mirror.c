@@ -323,7 +323,9 @@ static enum hf_status copy_checkpoint(struct run *r, const struct hf_mirror_chec
 {
     hf_auto_buf struct hf_buf metadata = HF_BUF(HF_COPY_METADATA_MAX);
     char uri[HF_GC_FILES_PATH_MAX];
+    const struct hf_object_sources objects = {.roots = r->mirror->options.roots};
     struct hf_mirror_plan plan;
+    size_t corrected;
 
     enum hf_status status =
         r->is_checked ? HF_OK : hf_mirror_check(r->mirror, r->job->directory, err);
@@ -339,6 +341,10 @@ static enum hf_status copy_checkpoint(struct run *r, const struct hf_mirror_chec
     if (status != HF_OK)
         return hf_error_wrap(err, status == HF_NOT_FOUND ? HF_GONE : status, "cannot read %.300s",
                              uri);
+    status = hf_wrong_paths_search(hf_mirror_source(r->mirror), c->uri, &objects, &metadata,
+                                   &corrected, err);
+    if (status != HF_OK) /* the job may just have deleted the checkpoint */
+        return status == HF_CORRUPT ? HF_GONE : status;
     status = hf_mirror_plan(&plan, &r->series, c->uri, hf_buf_bytes(&metadata), err);
     json_auto_t *record = status == HF_OK ? record_of(r, c, &plan, hf_buf_bytes(&metadata)) : NULL;
     if (status == HF_OK && record == NULL)

@@ -36,7 +36,8 @@ struct hf_mirror_options {
     const struct hf_config *source_config;
     const struct hf_config *target_config;
     struct hf_mirror_retention retention;
-    /* The cleanup keeps what these roots need. May be NULL. */
+    /* The cleanup keeps what these roots need, and they lead to the files behind wrong paths
+     * (maintenance/copy/wrong_paths.h). May be NULL. */
     const struct hf_roots_loader *roots;
     /* May be NULL, and may be shared by mirrors on several threads. */
     struct hf_copy_rate *rate;

@@ -273,6 +273,8 @@ UNPROVEN = {
     **{("gc purge", option): "it matters only if a job may need a file in the trash; see tests/deletion/test_trash.py" for option in ("kubernetes", "unrelated")},
     **{(name, "flink-conf"): "it matters only for a store in a bucket; see tests/contract/test_existing_access.py" for name in ("store copy", "restore")},
     **{("checkpoints mirror", option): "it changes only when files are copied; see tests/gc/test_mirror.py" for option in ("follow", "interval", "bandwidth")},
+    **{("checkpoints copy", option): "an HA source is read only for a _metadata with wrong paths; see tests/deletion/test_wrong_paths.py"
+       for option in ("from", "in", "holdfast", "kubernetes", "kubeconfig", "context", "all-namespaces", "zookeeper", "zookeeper-root")},
     ("checkpoints mirror", "holdfast"): "the daemon of the current context is consulted without the option too",
     ("orphans undo", "namespace"): CONFIRMS_ARCHIVE,
     ("orphans undo", "kubernetes"): CONFIRMS_ARCHIVE,

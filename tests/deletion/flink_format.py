@@ -64,14 +64,18 @@ def _checkpoint_properties(claimed: bool) -> bytes:
             + bytes([0, 0, claimed, claimed, 0, 0, not claimed]))
 
 
+def checkpoint_properties(claimed: bool) -> bytes:
+    return b"".join((
+        _checkpoint_properties(claimed), _object(_RUNTIME + "checkpoint.CheckpointType", ("name", _STRING), ("sharingFilesStrategy", "LStrategy;")),
+        _string("Checkpoint"), _enum(_RUNTIME + "checkpoint.SnapshotType$SharingFilesStrategy", "FORWARD_BACKWARD")))
+
+
 def completed_checkpoint(number: int, pointer: str, started_ms: int, claimed: bool, inline_size: int = 0) -> bytes:
     """A completedCheckpoint file. The caller appends `inline_size` bytes of inlined state."""
     fields = [("checkpointID", "J"), ("completionTimestamp", "J"), ("timestamp", "J"), ("externalPointer", _STRING), ("props", "LProperties;")]
     return b"".join((
         _STREAM, _object(_RUNTIME + "checkpoint.CompletedCheckpoint", *fields, *([("state", "[B")] if inline_size else [])),
-        _longs(number, started_ms + 1, started_ms), _string(pointer), _checkpoint_properties(claimed),
-        _object(_RUNTIME + "checkpoint.CheckpointType", ("name", _STRING), ("sharingFilesStrategy", "LStrategy;")), _string("Checkpoint"),
-        _enum(_RUNTIME + "checkpoint.SnapshotType$SharingFilesStrategy", "FORWARD_BACKWARD"),
+        _longs(number, started_ms + 1, started_ms), _string(pointer), checkpoint_properties(claimed),
         b"\x75" + _class("[B") + _ints(inline_size) if inline_size else b""))
 
 

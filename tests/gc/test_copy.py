@@ -66,7 +66,7 @@ class Copies(Base):
         before, state, own = self.tree(), [path.read_bytes() for path in self.state], self.own.read_bytes()
         result = json.loads(self.copy(source / "_metadata", "-o", "json").stdout)
         self.assertEqual(result, {"from": str(source), "to": f"file:{self.to}", "id": 7, "files": 4, "bytes": 80, "files_already_copied": 0,
-                                  "files_found_beside": 0, "dry_run": False, "verdict": "restorable"})
+                                  "files_found_beside": 0, "paths_corrected": 0, "dry_run": False, "verdict": "restorable"})
         self.assertEqual(self.tree(), before)
         shutil.rmtree(self.dir)
         self.assert_copy(state)

@@ -72,11 +72,12 @@ def _file(uri: str, size: int) -> bytes:
 
 
 def completed(job: str, number: int, pointer: str, files: Sequence[tuple[str, int]] = (), tables: Sequence[tuple[str, int]] = (),
-              segments: Sequence[tuple[str, int, int]] = ()) -> bytes:
-    """files, tables (of RocksDB): (URI, size). segments: (URI, offset, size)."""
+              segments: Sequence[tuple[str, int, int]] = (), inline: bytes | None = None, **fields: int | bytes) -> bytes:
+    """files, tables (of RocksDB): (URI, size). segments: (URI, offset, size). inline: the _metadata of a checkpoint without a directory."""
+    metadata = _file(f"{pointer}/_metadata", 0) if inline is None else _object(_RUNTIME + "state.memory.ByteStreamStateHandle", data=_bytes(inline))
     handles = [_file(*each) for each in files]
     handles += [_object(_RUNTIME + "state.IncrementalKeyedStateHandle$HandleAndLocalPath", handle=_file(*each), localPath=_string("1.sst")) for each in tables]
     handles += [_object(_RUNTIME + "state.filemerging.SegmentFileStateHandle", startPos=offset, stateSize=size, filePath=_path(uri))
                 for uri, offset, size in segments]
     return _STREAM + _object(_RUNTIME + "checkpoint.CompletedCheckpoint", checkpointID=number, externalPointer=_string(pointer), job=_id(job),
-                             metadataHandle=_file(f"{pointer}/_metadata", 0), operatorStates=_collection(handles))
+                             metadataHandle=metadata, operatorStates=_collection(handles), **fields)

@@ -6,7 +6,9 @@ import socket
 import subprocess
 import tempfile
 
-from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.serialized import SerializedScenario
+from tests.deletion.storage import read
 from tests.lib import http, recovery_files
 from tests.lib.failure import wait_until
 from tests.lib.paths import BUILD
@@ -16,7 +18,7 @@ BOUND_S = 60
 HELD_MAX = 50
 
 
-class Mirror(Scenario):
+class Mirror(SerializedScenario):
     def setUp(self):
         self.sandbox.daemon.timers_run = True
         super().setUp()
@@ -88,6 +90,13 @@ class Copies(Mirror):
         [advice] = self.advice()
         self.assertEqual((advice["id"], advice["cluster"], advice["verdict"]), (JOB_A, "default/blue", "restorable"))
         self.assertTrue(advice["restore"]["from"]["path"].endswith(entry["copy"]["path"].removeprefix("file://")), advice)
+
+    def test_wrong_paths_in_metadata_are_corrected(self):
+        for is_server_mode in (False, True):
+            self.start(door=is_server_mode)
+            _, files = self.retain_wrong(self.zookeeper if is_server_mode else self.daemon)
+            copied = self.state_of(self.storage.path_of(self.copied(3)["copy"]["path"]))
+            self.assertEqual([(read(path), path.startswith(self.target)) for path in copied], [(read(path), True) for path in files])
 
     def test_a_new_leader_continues_without_copying_again(self):
         self.start()
