@@ -635,6 +635,11 @@ static const struct hf_java *read_instance(struct parse *p)
     struct hf_java *object = object_of_class(p, HF_JAVA_INSTANCE, type);
     bool is_read = object != NULL && read_instance_data(p, object);
     p->wanted -= wanted;
+    if (is_read && p->source == NULL && hf_java_is_a(object, "java.net.URI")) {
+        const struct hf_java *text = hf_java_child(object, "string");
+        if (text != NULL && text->kind == HF_JAVA_STRING)
+            ((struct hf_java *)(uintptr_t)text)->is_uri = true;
+    }
     if (is_read && wanted && p->status == HF_OK)
         p->status = p->visitor->instance(p->visitor->arg, object, p->err);
     return is_read && p->status == HF_OK ? object : NULL;

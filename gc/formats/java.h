@@ -86,6 +86,8 @@ struct hf_java {
     struct hf_bytes text;
     /* STRING: offset in the input, with tag and length before the text. */
     size_t at;
+    /* STRING: it is the text of a java.net.URI, and so percent-encoded. */
+    bool is_uri;
     /* BLOCK, and ARRAY of primitives: big-endian. */
     struct hf_bytes raw;
     /* ARRAY: the type of its elements, as in hf_java_class_field. */

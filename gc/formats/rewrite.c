@@ -9,6 +9,7 @@
 #include "gc/formats/rewrite.h"
 
 #include "base/memory.h"
+#include "base/uri.h"
 #include "gc/formats/java.h"
 
 #include <stdlib.h>
@@ -289,25 +290,81 @@ static enum hf_status string_replace(struct edits *e, struct hf_bytes input,
     return edits_add(e, string->at, end - string->at, with_at);
 }
 
+/* The rules in the spelling of an object stream. */
+struct java_moves {
+    struct hf_moves moves;
+    struct hf_buf texts[2 * HF_MOVES_MAX];
+};
+
+/* With `quotes`, the path is percent-encoded as Flink's Path passes it to java.net.URI. */
+static struct hf_bytes java_text(struct hf_bytes text, bool quotes, struct hf_buf *out)
+{
+    hf_auto_buf struct hf_buf quoted = HF_BUF(UTF_MAX);
+    const uint8_t *path = (const uint8_t *)hf_uri_parse_bytes(text).path;
+
+    for (const uint8_t *c = text.data; c < text.data + text.size; c++) {
+        if (quotes && c >= path &&
+            (*c <= ' ' || *c == 0x7f || strchr("\"#%<>?[]^`{|}", *c) != NULL))
+            hf_buf_append_format(&quoted, "%%%02X", *c);
+        else
+            hf_buf_append_u8(&quoted, *c);
+    }
+    append_modified(out, hf_buf_bytes(&quoted));
+    if (quoted.failed != HF_OK)
+        out->failed = quoted.failed;
+    return hf_buf_bytes(out);
+}
+
+/* Release the result in any case. */
+static enum hf_status java_moves_init(struct java_moves *j, const struct hf_moves *moves,
+                                      bool quotes)
+{
+    enum hf_status status = HF_OK;
+
+    j->moves = *moves;
+    for (size_t i = 0; i < 2 * moves->count; i++) {
+        struct hf_bytes *text =
+            i % 2 == 0 ? &j->moves.rules[i / 2].from : &j->moves.rules[i / 2].to;
+        j->texts[i] = HF_BUF(UTF_MAX);
+        *text = java_text(*text, quotes, &j->texts[i]);
+        status = status != HF_OK ? status : j->texts[i].failed;
+    }
+    return status;
+}
+
+static void java_moves_release(struct java_moves *j)
+{
+    for (size_t i = 0; i < 2 * j->moves.count; i++)
+        hf_buf_release(&j->texts[i]);
+}
+
 enum hf_status hf_rewrite_java(struct hf_bytes input, const struct hf_moves *moves,
                                struct hf_buf *out, struct hf_error *err)
 {
     struct hf_java_stream *stream = NULL;
     hf_auto_buf struct hf_buf scratch = HF_BUF(UTF_MAX * 2);
+    struct java_moves plain = {0};
+    struct java_moves quoted = {0};
     struct edits edits;
     enum hf_status status = hf_java_read(input, &stream, err);
 
     if (status != HF_OK)
         return status;
     edits_init(&edits, out->limit);
+    status = java_moves_init(&plain, moves, false);
+    if (status == HF_OK)
+        status = java_moves_init(&quoted, moves, true);
     const struct hf_java_list *strings = &hf_java_places(stream)->strings;
     for (size_t i = 0; status == HF_OK && i < strings->count; i++) {
-        if (!hf_moves_apply(moves, strings->items[i]->text, &scratch))
+        if (!hf_moves_apply(strings->items[i]->is_uri ? &quoted.moves : &plain.moves,
+                            strings->items[i]->text, &scratch))
             continue;
         status = scratch.failed;
         if (status == HF_OK)
             status = string_replace(&edits, input, strings->items[i], hf_buf_bytes(&scratch));
     }
+    java_moves_release(&plain);
+    java_moves_release(&quoted);
     hf_java_stream_free(stream);
     return edits_finish(&edits, input, status, out, err);
 }
