@@ -31,9 +31,7 @@ static const struct hf_gc_store *notes_of(const struct command *c)
 
 /* ---------------------------------------------------------------------------- the plan */
 
-/* "restore" is set when Flink's own HA is the target and the state comes from
- * Holdfast: there is no serialized checkpoint then, and the job's plan is
- * changed to begin from its newest one. */
+/* "restore" is set if Flink's own HA is the target and the newest checkpoint has no serialized copy. */
 static void show_job(FILE *out, const json_t *job)
 {
     const json_t *checkpoints = json_object_get(job, "checkpoints");

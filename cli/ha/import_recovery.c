@@ -11,6 +11,32 @@
 /* A job that runs at the source may replace its checkpoint during the check. */
 enum { ATTEMPTS = 3 };
 
+/* The note lists the files of a checkpoint whose _metadata does not show them. */
+static enum hf_status add_recorded_checkpoint(const json_t *checkpoint, json_t *needs,
+                                              struct hf_error *err)
+{
+    const char *job = hf_cli_text(checkpoint, "job", "");
+    const bool is_moved = json_is_true(json_object_get(checkpoint, "moved"));
+    json_t *files = json_object_get(checkpoint, "files");
+    const char *uri;
+    json_t *size;
+
+    if (files == NULL)
+        return hf_recovery_add(
+            needs,
+            json_pack("{s:s, s:s, s:b}", "job", job, "directory",
+                      hf_cli_text(checkpoint, "directory", ""), "required", is_moved),
+            err);
+    json_object_foreach(files, uri, size)
+    {
+        json_t *need = json_pack("{s:s, s:s, s:O, s:b}", "job", job, "uri", uri, "size", size,
+                                 "required", is_moved);
+        if (hf_recovery_add(needs, need, err) != HF_OK)
+            return err->status;
+    }
+    return HF_OK;
+}
+
 static enum hf_status add_recorded(const json_t *described, json_t *needs, struct hf_error *err)
 {
     const json_t *checkpoint;
@@ -18,10 +44,7 @@ static enum hf_status add_recorded(const json_t *described, json_t *needs, struc
 
     json_array_foreach(json_object_get(described, "checkpoints"), i, checkpoint)
     {
-        json_t *need = json_pack("{s:s, s:s, s:b}", "job", hf_cli_text(checkpoint, "job", ""),
-                                 "directory", hf_cli_text(checkpoint, "directory", ""), "required",
-                                 json_is_true(json_object_get(checkpoint, "moved")));
-        if (hf_recovery_add(needs, need, err) != HF_OK)
+        if (add_recorded_checkpoint(checkpoint, needs, err) != HF_OK)
             return err->status;
     }
     return HF_OK;
@@ -35,9 +58,31 @@ static enum hf_status add_payload(json_t *needs, const json_t *item, struct hf_e
                            err);
 }
 
+/* The plugin recovers from the newest checkpoint's object, and without it from _metadata. */
+static enum hf_status add_state(const struct hf_export *x, const json_t *job, json_t *needs,
+                                struct hf_error *err)
+{
+    const json_t *checkpoints = json_object_get(job, "checkpoints");
+    const json_t *newest = json_array_get(checkpoints, json_array_size(checkpoints) - 1);
+    const char *object = hf_json_text(newest, "object");
+    const char *id = hf_json_text(job, "id");
+    struct hf_job_start start;
+    struct hf_gc_entry entry;
+    enum hf_status status = hf_job_start_read(&x->archive, job, &start, err);
+
+    if (status != HF_OK)
+        return status;
+    if (object[0] == '\0' || (start.directory[0] != '\0' &&
+                              hf_files_by_uri_look(x->places, object, &entry, NULL) != HF_OK))
+        return hf_recovery_add_directory(needs, id, start.directory, err);
+    return hf_recovery_add(needs,
+                           json_pack("{s:s, s:s, s:I, s:s}", "job", id, "uri", object, "pointer",
+                                     hf_json_int(newest, "id"), "directory", start.directory),
+                           err);
+}
+
 static enum hf_status add_exported(const struct hf_export *x, json_t *needs, struct hf_error *err)
 {
-    struct hf_job_start start;
     const json_t *item;
     size_t i;
 
@@ -45,10 +90,7 @@ static enum hf_status add_exported(const struct hf_export *x, json_t *needs, str
     {
         if (hf_export_has_ended(x->lists, item, false))
             continue;
-        if (add_payload(needs, item, err) != HF_OK ||
-            hf_job_start_read(&x->archive, item, &start, err) != HF_OK ||
-            hf_recovery_add_directory(needs, hf_json_text(item, "id"), start.directory, err) !=
-                HF_OK)
+        if (add_payload(needs, item, err) != HF_OK || add_state(x, item, needs, err) != HF_OK)
             return err->status;
     }
     json_array_foreach(x->applications, i, item)

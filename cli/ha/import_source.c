@@ -2,6 +2,7 @@
 
 #include "cli/common/client.h"
 #include "cli/common/output.h"
+#include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/migrate/job_start.h"
 
 #include <string.h>
@@ -35,6 +36,36 @@ enum hf_status hf_import_source_export(struct hf_import_source *source, struct h
                : status;
 }
 
+static enum hf_status on_state_file(void *arg, const struct hf_state_file *file,
+                                    struct hf_error *err)
+{
+    json_int_t size = (json_int_t)(file->offset + file->size);
+
+    if (size >= hf_json_int(arg, file->uri) &&
+        json_object_set_new(arg, file->uri, json_integer(size)) != 0)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory during the import");
+    return HF_OK;
+}
+
+/* Sets *out to {URI: size} of the files of the job's newest checkpoint, unless its _metadata shows
+ * them. */
+static enum hf_status describe_files(const struct hf_import *m, const json_t *job, json_t **out,
+                                     struct hf_error *err)
+{
+    const json_t *planned = hf_json_find_id(json_object_get(m->plan, "jobs"), job);
+    const json_t *checkpoints = json_object_get(planned, "checkpoints");
+    const json_t *newest = json_array_get(checkpoints, json_array_size(checkpoints) - 1);
+
+    if (!hf_archived_has_copy(newest) || (json_is_integer(json_object_get(newest, "metadata")) &&
+                                          !json_is_true(json_object_get(newest, "wrong_paths"))))
+        return HF_OK;
+    json_auto_t *files = json_object();
+    struct hf_completed_file completed = {.file = on_state_file, .arg = files};
+    enum hf_status status = hf_archived_copy_read(&m->archive, newest, &completed, err);
+    *out = completed.has_states ? json_incref(files) : NULL;
+    return status;
+}
+
 enum hf_status hf_import_source_describe(const struct hf_import_source *source,
                                          const struct hf_import *m, json_t **out,
                                          struct hf_error *err)
@@ -47,7 +78,10 @@ enum hf_status hf_import_source_describe(const struct hf_import_source *source,
 
     json_array_foreach(json_object_get(m->archive.manifest, "jobs"), i, job)
     {
+        json_auto_t *files = NULL;
         enum hf_status status = hf_job_start_read(&m->archive, job, &start, err);
+        if (status == HF_OK)
+            status = describe_files(m, job, &files, err);
         if (status != HF_OK)
             return status;
         bool is_moved =
@@ -56,9 +90,10 @@ enum hf_status hf_import_source_describe(const struct hf_import_source *source,
                         json_object_get(job, "restore_metadata") != NULL;
         if (strchr(start.directory, '/') != NULL && (was_read || is_moved) &&
             !hf_export_has_ended(m->archive.manifest, job, false))
-            json_array_append_new(checkpoints,
-                                  json_pack("{s:s, s:s, s:b}", "job", hf_cli_text(job, "id", ""),
-                                            "directory", start.directory, "moved", is_moved));
+            json_array_append_new(
+                checkpoints,
+                json_pack("{s:s, s:s, s:b, s:O*}", "job", hf_cli_text(job, "id", ""), "directory",
+                          start.directory, "moved", is_moved, "files", files));
     }
     *out = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*, s:O}", "backend", source->home.backend,
                      "store", source->home.store, "cluster", source->home.cluster, "namespace",
@@ -167,6 +202,7 @@ static enum hf_status plan_return(struct hf_import_source *source, const char *a
 {
     *m = (struct hf_import){.places = &source->place.sources->orphans.places,
                             .target = HF_HA_HOLDFAST,
+                            .is_return = true,
                             .namespace_ = source->place.sources->settings.namespace_,
                             .cluster_id = source->place.cluster};
     return hf_import_open(m, archive, err);
@@ -269,6 +305,8 @@ static enum hf_status restore_to_daemon(struct hf_import_source *source,
         status = hf_cli_daemon_import_check(source->cli, source->place.path, &m, err);
     if (status == HF_OK && !look_only)
         status = hf_import_note_mark(note->path, "moved", err);
+    if (status == HF_OK && !look_only)
+        status = hf_import_return_objects(&m, err);
     if (status == HF_OK && !look_only)
         status = hf_cli_daemon_import(source->cli, source->place.path, &m, err);
     hf_import_release(&m);

@@ -4,14 +4,15 @@
  * Pointers come from the evidence that an observer has collected. Their payloads are
  * copied into the archive as they are; for a checkpoint, Flink's serialized
  * CompletedCheckpoint is read as well, for what Holdfast and people need to know of it.
- * At the end come the _metadata of every checkpoint, the state files if they are
- * wanted, and user jars. Anything that is missing ends the export: a partial archive
+ * At the end come the plugin's checkpoint objects, the _metadata of every checkpoint, the state
+ * files if they are wanted, and user jars. Anything that is missing ends the export: a partial archive
  * would lose state at the next import. */
 #include "maintenance/migrate/export.h"
 
 #include "backends/common/json_buf.h"
 #include "base/mutant.h"
 #include "maintenance/storage/checkpoint_files.h"
+#include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/migrate/flink_version.h"
 #include "maintenance/migrate/job_start.h"
 #include "gc/formats/java.h"
@@ -346,6 +347,12 @@ static enum hf_status add_state(void *arg, const char *uri, uint64_t size, struc
     return status;
 }
 
+static enum hf_status add_serialized_state(void *arg, const struct hf_state_file *file,
+                                           struct hf_error *err)
+{
+    return add_state(arg, file->uri, file->size, err);
+}
+
 static enum hf_status not_checked(struct hf_export *x, const char *what, const char *name,
                                   const char *why, struct hf_error *err)
 {
@@ -362,6 +369,7 @@ static enum hf_status add_metadata(struct hf_export *x, const char *directory, j
     char uri[HF_GC_FILES_PATH_MAX];
     hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
     json_int_t file;
+    size_t corrected;
 
     enum hf_status status = hf_gc_path(uri, err, "%s/_metadata", directory);
     if (status != HF_OK)
@@ -375,6 +383,8 @@ static enum hf_status add_metadata(struct hf_export *x, const char *directory, j
         return status;
     const json_t *ref = json_array_get(json_object_get(x->archive.manifest, "files"), (size_t)file);
     status = hf_archive_file(&x->archive, ref, &bytes, err);
+    if (status == HF_OK && hf_archived_has_copy(owner))
+        status = hf_archived_metadata_correct(&x->archive, owner, &bytes, &corrected, err);
     if (status == HF_OK)
         status = hf_checkpoint_files(hf_buf_bytes(&bytes), directory, add_state, x, err);
     return status;
@@ -399,6 +409,80 @@ static enum hf_status add_restore_path(struct hf_export *x, json_t *job, bool wi
     return status == HF_OK ? HF_OK : hf_error_wrap(err, status, "the restore path of job %s", id);
 }
 
+/* The plugin recovers from _metadata if the object is missing, corrupt or that of another checkpoint.
+ * The export then continues without it, unless the state is nowhere else. */
+static enum hf_status add_object(struct hf_export *x, const char *job, json_t *checkpoint,
+                                 struct hf_error *err)
+{
+    const char *uri = hf_json_text(checkpoint, "object");
+    struct hf_completed_file completed = {.file = NULL};
+    struct hf_gc_entry entry;
+    json_int_t file;
+
+    enum hf_status status = hf_files_by_uri_look(x->places, uri, &entry, err);
+    if (status == HF_NOT_FOUND)
+        hf_error_set(err, status, "it is missing");
+    if (status == HF_OK)
+        status = add_file(x, uri, &file, err);
+    if (status == HF_OK && json_object_set_new(checkpoint, "copy", json_integer(file)) != 0)
+        status = no_memory(err);
+    if (status == HF_OK)
+        status = hf_archived_copy_read(&x->archive, checkpoint, &completed, err);
+    if (status == HF_OK && ((completed.job[0] != '\0' && strcmp(completed.job, job) != 0) ||
+                            (json_int_t)completed.id != hf_json_int(checkpoint, "id") ||
+                            strcmp(completed.directory, hf_archived_directory(checkpoint)) != 0))
+        status = hf_error_set(err, HF_CORRUPT, "it contains another checkpoint");
+    if (status == HF_OK)
+        return HF_OK;
+    if (status != HF_NOT_FOUND && status != HF_CORRUPT)
+        return hf_error_wrap(err, status, "cannot read a checkpoint object of job %s", job);
+    if (hf_archived_directory(checkpoint)[0] == '\0' &&
+        hf_json_text(checkpoint, "inline")[0] == '\0')
+        return hf_error_wrap(err, HF_CONFLICT,
+                             "run `holdfast repair`, because the state of job %s is only in %.250s",
+                             job, uri);
+    json_object_set_new(checkpoint, "copy", json_null());
+    return not_checked(x, "the checkpoint object", uri, err->text, err);
+}
+
+/* Flink recovers from the serialized checkpoint without the _metadata. */
+static bool lacks_only_metadata(const struct hf_export *x, const json_t *checkpoint)
+{
+    struct hf_completed_file completed = {.file = NULL};
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+    struct hf_error ignored;
+
+    return hf_archived_has_copy(checkpoint) &&
+           hf_gc_path_in(uri, NULL, hf_archived_directory(checkpoint), "_metadata") == HF_OK &&
+           hf_files_by_uri_look(x->places, uri, &entry, NULL) == HF_NOT_FOUND &&
+           hf_archived_copy_read(&x->archive, checkpoint, &completed, &ignored) == HF_OK &&
+           completed.has_states;
+}
+
+/* The files of a checkpoint are taken from its _metadata if possible, because that may have more
+ * operators than the serialized checkpoint. */
+static enum hf_status add_checkpoint_state(struct hf_export *x, const char *job, json_t *checkpoint,
+                                           bool with_files, struct hf_error *err)
+{
+    const char *directory = hf_archived_directory(checkpoint);
+    struct hf_completed_file completed = {.file = add_serialized_state, .arg = x};
+    enum hf_status status =
+        json_object_get(checkpoint, "object") != NULL ? add_object(x, job, checkpoint, err) : HF_OK;
+
+    if (status == HF_OK && directory[0] != '\0') {
+        status = add_metadata(x, directory, checkpoint, "metadata", with_files, err);
+        if (status != HF_CONFLICT || !lacks_only_metadata(x, checkpoint))
+            return status;
+        status =
+            not_checked(x, "the _metadata of checkpoint", directory,
+                        "it is missing, so the checkpoint cannot be used as a restore path", err);
+    }
+    if (status == HF_OK && with_files && hf_archived_has_copy(checkpoint))
+        return hf_archived_copy_read(&x->archive, checkpoint, &completed, err);
+    return status;
+}
+
 static enum hf_status add_job_state(struct hf_export *x, json_t *job, bool with_files,
                                     struct hf_error *err)
 {
@@ -410,10 +494,8 @@ static enum hf_status add_job_state(struct hf_export *x, json_t *job, bool with_
 
     json_array_foreach(checkpoints, i, checkpoint)
     {
-        const char *pointer = hf_json_text(checkpoint, "pointer");
-        /* No scheme: <checkpoint-not-externally-addressable>. */
-        if (status == HF_OK && strchr(pointer, ':') != NULL)
-            status = add_metadata(x, pointer, checkpoint, "metadata", with_files, err);
+        if (status == HF_OK)
+            status = add_checkpoint_state(x, hf_json_text(job, "id"), checkpoint, with_files, err);
     }
     return status;
 }

@@ -8,13 +8,14 @@
  *   jobs          [{id, name, plan: file or null, counter, checkpoints: [{id, pointer,
  *                 started_ms, completed_ms, size, properties, inline,
  *                 copy: file or null (Flink's serialized CompletedCheckpoint),
+ *                 object: the URI of the plugin's checkpoint object, if the entry has one,
  *                 metadata: file or null}],
  *                 restore_metadata: the _metadata of the restore path in the job graph, if the
  *                 job has no checkpoint}]
  *   applications  [{id, plan}]
  *   results       [{id, application, clean, result}]
  *   blobs         [{name (below <storage>/<cluster-id>/blob), file}]
- *   state         [file], with --with-files: what the checkpoints' _metadata name
+ *   state         [file], with --with-files: the files that the checkpoints reference
  *   not_checked   [text]: what the export could not read */
 #ifndef HF_MAINTENANCE_MIGRATE_EXPORT_H
 #define HF_MAINTENANCE_MIGRATE_EXPORT_H
@@ -61,8 +62,8 @@ HF_MUST_USE enum hf_status hf_export_observed(struct hf_export *x,
                                               const struct hf_evidence *evidence, json_t **out_head,
                                               struct hf_error *err);
 
-/* Adds the _metadata of each checkpoint, with_files also the files that these name, and
- * the user jars if `head` knows the storage. Then seals the archive. head: the rest of
+/* Adds the object and the _metadata of each checkpoint, with_files also the files that these
+ * reference, and the user jars if `head` knows the storage. Then seals the archive. head: the rest of
  * the manifest; taken over. */
 HF_MUST_USE enum hf_status hf_export_end(struct hf_export *x, json_t *head, bool with_files,
                                          struct hf_error *err);

@@ -4,6 +4,7 @@
 
 #include "backends/common/json_buf.h"
 #include "maintenance/migrate/flink_version.h"
+#include "maintenance/roots/checkpoint_object.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -59,6 +60,11 @@ static enum hf_status export_checkpoints(const struct hf_daemon_cluster *daemon,
     {
         if (!json_is_null(json_object_get(entry, "quarantined")))
             continue;
+        /* In the properties, the import of a released version would pass it on to the target. */
+        if (hf_checkpoint_object(entry)[0] != '\0' &&
+            json_object_set_new(entry, "object", json_string(hf_checkpoint_object(entry))) != 0)
+            status = no_memory(err);
+        json_object_del(json_object_get(entry, "properties"), "object");
         json_object_del(entry, "quarantined");
         json_object_set_new(entry, "copy", json_null());
         json_object_set_new(entry, "metadata", json_null());

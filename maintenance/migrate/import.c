@@ -2,19 +2,18 @@
  * of `files`, with its URI, size and digest at the target. New HA files are named after their
  * digests, where Flink uses random digits, so that a repeated import finds the files of the first.
  *
- * Checkpoints are imported in one of three ways:
- *
- * - To Holdfast: by their external pointers.
- * - To Flink's own HA, if the archive has Flink's serialized copies: each copy, with its paths
- *   rewritten.
- * - To Flink's own HA without copies (from Holdfast): the newest checkpoint becomes the restore path
- *   of the job graph. */
+ * Flink's serialized copy of each checkpoint is imported with its paths rewritten. It becomes the
+ * checkpoint object in Holdfast, and the completedCheckpoint file in Flink's own HA. Entries of
+ * earlier plugins have no copy. Holdfast takes them as they are. For Flink's own HA, the newest
+ * checkpoint then becomes the restore path of the job graph. */
 #include "maintenance/migrate/import.h"
 
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/migrate/flink_version.h"
+#include "maintenance/migrate/import_commit.h"
 #include "maintenance/migrate/import_record.h"
 #include "maintenance/migrate/job_start.h"
 #include "gc/formats/rewrite.h"
@@ -34,6 +33,15 @@ static enum hf_status no_memory(struct hf_error *err)
 const json_t *hf_import_archived(const struct hf_import *m, json_int_t file)
 {
     return json_array_get(json_object_get(m->archive.manifest, "files"), (size_t)file);
+}
+
+json_t *hf_import_planned(const struct hf_import *m, const json_t *item, const char *key)
+{
+    const json_t *index = json_object_get(item, key);
+
+    return json_is_integer(index) ? json_array_get(json_object_get(m->plan, "files"),
+                                                   (size_t)json_integer_value(index))
+                                  : NULL;
 }
 
 void hf_import_warn(struct hf_import *m, const char *format, ...)
@@ -75,8 +83,11 @@ enum hf_status hf_import_bytes(const struct hf_import *m, const json_t *file, st
     const json_t *ref = hf_import_archived(m, hf_json_int(file, "file"));
     const char *how = hf_json_text(file, "how");
     const char *pointer = json_string_value(json_object_get(file, "restore"));
+    size_t corrected;
     enum hf_status status = hf_archive_file(&m->archive, ref, out, err);
 
+    if (status == HF_OK && hf_archived_has_copy(file))
+        status = hf_archived_metadata_correct(&m->archive, file, out, &corrected, err);
     if (status == HF_OK && m->moves.count > 0 && strcmp(how, "copy") != 0)
         status = rewrite(m, how, NULL, out, err);
     if (status == HF_OK && pointer != NULL)
@@ -103,24 +114,21 @@ bool hf_import_moved(const struct hf_import *m, const char *uri, char out[HF_GC_
 
 /* Adds a file to the plan. how: "copy", "metadata" or "java", the way in which its
  * paths are rewritten. uri NULL: the file goes below the target's storage, named by
- * `prefix` and HF_IMPORTED_NAME_DIGITS of its digest. restore: the checkpoint that a job's plan is
- * to begin from, or NULL. */
+ * `prefix` and HF_IMPORTED_NAME_DIGITS of its digest. more: further members of the file for
+ * hf_import_bytes, or NULL. */
 static enum hf_status plan_file(struct hf_import *m, json_int_t from, const char *how,
-                                const char *uri, const char *prefix,
-                                const struct hf_job_start *restore, json_int_t *out_index,
-                                struct hf_error *err)
+                                const char *uri, const char *prefix, json_t *more,
+                                json_int_t *out_index, struct hf_error *err)
 {
     json_t *files = json_object_get(m->plan, "files");
-    json_t *file = json_pack("{s:I, s:s, s:s?, s:o*}", "file", from, "how", how, "restore",
-                             restore != NULL ? restore->directory : NULL, "claims",
-                             restore != NULL ? json_boolean(restore->is_claimed) : NULL);
+    json_t *file = json_pack("{s:I, s:s, s:n}", "file", from, "how", how, "restore");
     char digest[HF_DIGEST_SIZE];
     char made[HF_GC_FILES_PATH_MAX] = "";
     hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
 
-    if (file == NULL)
-        return no_memory(err);
-    enum hf_status status = hf_import_bytes(m, file, &bytes, err);
+    enum hf_status status = file != NULL && (more == NULL || json_object_update(file, more) == 0)
+                                ? hf_import_bytes(m, file, &bytes, err)
+                                : no_memory(err);
     hf_digest_of(hf_buf_bytes(&bytes), digest);
     if (status == HF_OK && uri == NULL)
         status = hf_gc_path(made, err, "%s/%s/%s%.*s", m->storage, m->cluster_id, prefix,
@@ -154,20 +162,26 @@ static enum hf_status plan_payload(struct hf_import *m, const json_t *from, cons
 
     if (!json_is_integer(from))
         return json_object_set_new(out, "plan", json_null()) == 0 ? HF_OK : no_memory(err);
+    json_auto_t *more = restore != NULL ? json_pack("{s:s, s:b}", "restore", restore->directory,
+                                                    "claims", restore->is_claimed)
+                                        : json_object();
+    if (more == NULL)
+        return no_memory(err);
     enum hf_status status = plan_file(m, json_integer_value(from), "java", is_ours(m) ? "" : NULL,
-                                      prefix, restore, &index, err);
+                                      prefix, more, &index, err);
     if (status == HF_OK && json_object_set_new(out, "plan", json_integer(index)) != 0)
         status = no_memory(err);
     return status;
 }
 
 /* Plans the _metadata of the checkpoint in `directory`, if its paths change or the archive has its
- * files. `out` receives the directory at the target. */
+ * files. `checkpoint` is NULL for a restore path. `out` receives the directory at the target. */
 static enum hf_status plan_metadata(struct hf_import *m, const char *directory,
-                                    const json_t *metadata, char out[HF_GC_FILES_PATH_MAX],
-                                    struct hf_error *err)
+                                    const json_t *metadata, json_t *checkpoint,
+                                    char out[HF_GC_FILES_PATH_MAX], struct hf_error *err)
 {
     char uri[HF_GC_FILES_PATH_MAX];
+    json_auto_t *more = NULL;
     json_int_t index;
 
     if (!hf_import_moved(m, directory, out) || hf_gc_path(uri, err, "%s/_metadata", out) != HF_OK)
@@ -176,38 +190,85 @@ static enum hf_status plan_metadata(struct hf_import *m, const char *directory,
         (strcmp(directory, out) == 0 &&
          json_array_size(json_object_get(m->archive.manifest, "state")) == 0))
         return HF_OK;
-    return plan_file(m, json_integer_value(metadata), "metadata", uri, NULL, NULL, &index, err);
+    if (json_is_true(json_object_get(checkpoint, "wrong_paths")) &&
+        ((more = json_pack("{s:O}", "copy", json_object_get(checkpoint, "copy"))) == NULL ||
+         json_object_set_new(checkpoint, "corrected", json_true()) != 0))
+        return no_memory(err);
+    return plan_file(m, json_integer_value(metadata), "metadata", uri, NULL, more, &index, err);
 }
 
-/* Plans one checkpoint: its pointer, its _metadata, and its serialized copy if the target needs
- * one. */
+/* Plans the pointer and the _metadata of a checkpoint that has a directory. */
+static enum hf_status plan_directory(struct hf_import *m, json_t *checkpoint, struct hf_error *err)
+{
+    const char *pointer = hf_archived_directory(checkpoint);
+    const json_t *metadata = json_object_get(checkpoint, "metadata");
+    char uri[HF_GC_FILES_PATH_MAX];
+    bool has_wrong_paths = false;
+    enum hf_status status =
+        hf_archived_has_copy(checkpoint)
+            ? hf_archived_has_wrong_paths(&m->archive, checkpoint, &has_wrong_paths, err)
+            : HF_OK;
+
+    if (has_wrong_paths && json_object_set_new(checkpoint, "wrong_paths", json_true()) != 0)
+        return no_memory(err);
+    if (status == HF_OK)
+        status = plan_metadata(m, pointer, metadata, checkpoint, uri, err);
+    if (status != HF_OK)
+        return status;
+    if (strcmp(pointer, uri) != 0 && !json_is_integer(metadata))
+        return hf_error_set(
+            err, HF_CONFLICT,
+            "%.1000s: its _metadata is not in the archive, so its paths cannot be rewritten; "
+            "repeat the export on a host that can read its storage",
+            pointer);
+    return json_object_set_new(checkpoint, "pointer", json_string(uri)) == 0 ? HF_OK
+                                                                             : no_memory(err);
+}
+
+/* Plans one checkpoint of `job`, with_copy including its serialized copy. */
 static enum hf_status plan_checkpoint(struct hf_import *m, const json_t *from, bool with_copy,
-                                      json_t *list, struct hf_error *err)
+                                      json_t *job, struct hf_error *err)
 {
     json_t *checkpoint = json_copy((json_t *)(uintptr_t)from);
-    const char *pointer = json_string_value(json_object_get(from, "pointer"));
-    const json_t *metadata = json_object_get(from, "metadata");
-    char uri[HF_GC_FILES_PATH_MAX];
     json_int_t index;
 
-    if (checkpoint == NULL || json_array_append_new(list, checkpoint) != 0)
+    if (json_array_append_new(json_object_get(job, "checkpoints"), checkpoint) != 0)
         return no_memory(err);
     json_object_set_new(checkpoint, "entry", json_null());
-    enum hf_status status = pointer != NULL ? plan_metadata(m, pointer, metadata, uri, err) : HF_OK;
-    if (status == HF_OK && pointer != NULL) {
-        if (strcmp(pointer, uri) != 0 && !json_is_integer(metadata))
-            return hf_error_set(
-                err, HF_CONFLICT,
-                "%.1000s: its _metadata is not in the archive, so its paths cannot be rewritten; "
-                "repeat the export on a host that can read its storage",
-                pointer);
-        json_object_set_new(checkpoint, "pointer", json_string(uri));
-    }
+    enum hf_status status =
+        hf_archived_directory(from)[0] != '\0' ? plan_directory(m, checkpoint, err) : HF_OK;
     if (status == HF_OK && with_copy) {
-        status = plan_file(m, hf_json_int(from, "copy"), "java", NULL, "completedCheckpoint", NULL,
-                           &index, err);
+        status = plan_file(m, hf_json_int(from, "copy"), "java", is_ours(m) ? "" : NULL,
+                           "completedCheckpoint", NULL, &index, err);
         if (status == HF_OK && json_object_set_new(checkpoint, "entry", json_integer(index)) != 0)
             status = no_memory(err);
+    }
+    if (status == HF_OK && is_ours(m))
+        status = hf_import_commit_plan(m, hf_json_text(job, "id"), checkpoint,
+                                       hf_import_planned(m, checkpoint, "entry"), err);
+    return status;
+}
+
+/* Flink's own HA has an entry only for a checkpoint with a copy. */
+static enum hf_status plan_checkpoints(struct hf_import *m, const json_t *checkpoints,
+                                       bool sets_restore_path, json_t *job, struct hf_error *err)
+{
+    const bool writes_copies = !sets_restore_path && (m->storage != NULL || m->is_return);
+    const json_t *from;
+    size_t i;
+    enum hf_status status = HF_OK;
+
+    json_array_foreach(checkpoints, i, from)
+    {
+        if (!is_ours(m) && !sets_restore_path && !hf_archived_has_copy(from))
+            hf_import_warn(m,
+                           "the older checkpoint %" JSON_INTEGER_FORMAT
+                           " of job %s has no checkpoint object, so it is no longer referenced, "
+                           "and Flink does not delete it",
+                           hf_json_int(from, "id"), hf_json_text(job, "id"));
+        else if (status == HF_OK)
+            status =
+                plan_checkpoint(m, from, writes_copies && hf_archived_has_copy(from), job, err);
     }
     return status;
 }
@@ -220,10 +281,11 @@ static enum hf_status plan_restore(struct hf_import *m, const json_t *from, json
     char uri[HF_GC_FILES_PATH_MAX];
 
     if (start->directory[0] == '\0')
-        return hf_error_set(err, HF_CONFLICT,
-                            "job %s: its newest checkpoint has no directory, so only Holdfast can "
-                            "store it",
-                            hf_json_text(from, "id"));
+        return hf_error_set(
+            err, HF_CONFLICT,
+            "job %s: its newest checkpoint has neither a directory nor a checkpoint object; let "
+            "the job complete a checkpoint with the current plugin",
+            hf_json_text(from, "id"));
     if (!json_is_integer(json_object_get(from, "plan")))
         return hf_error_set(
             err, HF_CONFLICT,
@@ -246,7 +308,7 @@ static enum hf_status plan_restore_path(struct hf_import *m, const json_t *from,
 {
     const json_t *metadata = json_object_get(from, "restore_metadata");
     char uri[HF_GC_FILES_PATH_MAX];
-    enum hf_status status = plan_metadata(m, directory, metadata, uri, err);
+    enum hf_status status = plan_metadata(m, directory, metadata, NULL, uri, err);
 
     if (status == HF_OK && (json_is_integer(metadata) || strcmp(uri, directory) != 0) &&
         json_object_set_new(job, "restore_path", json_string(uri)) != 0)
@@ -272,8 +334,8 @@ static bool has_ended(struct hf_import *m, const json_t *from, bool is_applicati
     return true;
 }
 
-/* Plans a job. Copies are used only if every checkpoint has one: a job with some of its
- * checkpoints would begin from an old one. Holdfast receives the checkpoints of an ended job with its
+/* Plans a job. Flink's own HA gets copies only if the newest checkpoint has one, because the job would
+ * otherwise resume from an older one. Holdfast receives the checkpoints of an ended job with its
  * result, so that the next JobManager can finish the job's cleanup. */
 static enum hf_status plan_job(struct hf_import *m, const json_t *from, struct hf_error *err)
 {
@@ -285,18 +347,12 @@ static enum hf_status plan_job(struct hf_import *m, const json_t *from, struct h
     json_t *job = json_pack("{s:O, s:O, s:O, s:n, s:n, s:[]}", "id", json_object_get(from, "id"),
                             "name", json_object_get(from, "name"), "counter",
                             json_object_get(from, "counter"), "plan", "restore", "checkpoints");
-    const json_t *checkpoint;
+    const json_t *newest = json_array_get(checkpoints, json_array_size(checkpoints) - 1);
+    const bool sets_restore_path = !is_ours(m) && newest != NULL && !hf_archived_has_copy(newest);
     struct hf_job_start start;
-    bool copies = !is_ours(m);
-    size_t i;
 
     if (job == NULL || json_array_append_new(json_object_get(m->plan, "jobs"), job) != 0)
         return no_memory(err);
-    json_array_foreach(checkpoints, i, checkpoint)
-    {
-        copies = copies && json_is_integer(json_object_get(checkpoint, "copy"));
-    }
-    bool sets_restore_path = !copies && !is_ours(m);
     enum hf_status status = hf_job_start_read(&m->archive, from, &start, err);
     /* The manifests of earlier versions do not record the legacy layout. */
     if (status == HF_OK && start.predates_claim_mode)
@@ -306,12 +362,8 @@ static enum hf_status plan_job(struct hf_import *m, const json_t *from, struct h
     else if (status == HF_OK && !is_ended && json_array_size(checkpoints) == 0 &&
              start.directory[0] != '\0')
         status = plan_restore_path(m, from, job, start.directory, err);
-    json_array_foreach(checkpoints, i, checkpoint)
-    {
-        if (status == HF_OK)
-            status =
-                plan_checkpoint(m, checkpoint, copies, json_object_get(job, "checkpoints"), err);
-    }
+    if (status == HF_OK)
+        status = plan_checkpoints(m, checkpoints, sets_restore_path, job, err);
     if (status == HF_OK && !is_ended)
         status = plan_payload(m, json_object_get(from, "plan"),
                               m->is_flink_1 ? "submittedJobGraph" : "submittedExecutionPlan",
@@ -609,8 +661,8 @@ enum hf_status hf_import_each_checkpoint(const json_t *plan, hf_import_visit vis
             status = visit(arg, job, directory, err);
         json_array_foreach(json_object_get(job, "checkpoints"), j, checkpoint)
         {
-            directory = hf_json_text(checkpoint, "pointer");
-            if (status == HF_OK && strchr(directory, ':') != NULL)
+            directory = hf_archived_directory(checkpoint);
+            if (status == HF_OK && directory[0] != '\0')
                 status = visit(arg, job, directory, err);
         }
     }

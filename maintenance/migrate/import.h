@@ -54,6 +54,8 @@ struct hf_import {
     bool applied_moves[HF_MOVES_MAX];
     /* "1" or "2", to override the archive's major Flink version; or NULL. */
     const char *flink;
+    /* The target is the cluster of Holdfast that was exported, so the objects keep their paths. */
+    bool is_return;
     /* One of the two is set, except for Holdfast. */
     struct hf_kube_client *kube;
     struct hf_zk_client *zookeeper;
@@ -68,14 +70,16 @@ struct hf_import {
     const char *flink_version;
     /* The plan says what the import writes. hf_import_open makes it:
      *
-     *   files         [{file, how, uri, size, sha256, made, replaced, shared}]
+     *   files         [{file, how, copy, uri, size, sha256, made, replaced, shared}]
      *   jobs          [{id, name, plan, counter, restore, claims, restore_path,
-     *                 checkpoints: as in the archive, with entry}]
+     *                 checkpoints: as in the archive, with entry, wrong_paths, corrected}]
      *   applications  [{id, plan}]
      *   results, warnings [text]
      *
      * `plan` and `entry` are an index of `files`, or null. `restore` and `claims`: the restore path
      * and claim mode that the import sets. `restore_path`: the one that the job graph already has.
+     * `wrong_paths`: the source's _metadata has them (maintenance/copy/wrong_paths.h). `corrected`:
+     * the import writes one without them, with the paths in the archive's file `copy`.
      * hf_import_check_files sets `made`, `replaced` and `shared` (enum hf_import_change). */
     json_t *plan;
     /* [{id, verdict, reason}] of the jobs. NULL: they have not been verified. */
@@ -137,6 +141,8 @@ HF_MUST_USE enum hf_status hf_import_bytes(const struct hf_import *m, const json
 
 /* The entry of a file in the archive's manifest. */
 const json_t *hf_import_archived(const struct hf_import *m, json_int_t file);
+/* The file of the plan whose index is the member `key` of `item`, or NULL. */
+json_t *hf_import_planned(const struct hf_import *m, const json_t *item, const char *key);
 /* Applies --rewrite to a URI. False: the result is too long. */
 bool hf_import_moved(const struct hf_import *m, const char *uri, char out[HF_GC_FILES_PATH_MAX]);
 /* False for a payload that Holdfast stores itself. */
@@ -159,6 +165,8 @@ HF_MUST_USE enum hf_status hf_import_verify_target(struct hf_import *m, struct h
 void hf_import_verify_plan(struct hf_import *m);
 /* Writes the files that are missing, and calls hf_import_verify_target. */
 HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
+/* With is_return: creates the checkpoint objects that have been deleted since the export. */
+HF_MUST_USE enum hf_status hf_import_return_objects(struct hf_import *m, struct hf_error *err);
 /* The run that replaces a file. Its ID follows from the new content, so the note and the archive
  * both lead to the saved old content. */
 struct hf_executor_run hf_import_replace_run(const struct hf_import *m, const json_t *file,

@@ -7,9 +7,12 @@
 
 #include "backends/common/json_buf.h"
 #include "base/mutant.h"
+#include "maintenance/migrate/import_commit.h"
 
 #include <stdio.h>
 #include <string.h>
+
+enum comparison { WITH_TARGET, WITH_SOURCE, AFTER_WRITE };
 
 static enum hf_status other_state(const char *what, const char *id, struct hf_error *err)
 {
@@ -55,33 +58,11 @@ static enum hf_status check_payloads(const struct hf_daemon_cluster *daemon, con
     return status;
 }
 
-/* The part of a checkpoint that is sent in a commit, and compared. The
- * caller's. */
-static json_t *commit_of(const json_t *checkpoint)
-{
-    static const char *const keys[] = {"id",   "pointer",    "started_ms", "completed_ms",
-                                       "size", "properties", "inline"};
-    json_t *commit = json_object();
-
-    for (size_t i = 0; i < HF_COUNT_OF(keys); i++)
-        json_object_set(commit, keys[i], json_object_get(checkpoint, keys[i]));
-    return commit;
-}
-
-/* A quarantined checkpoint is not the same: it would not be recovered. */
-static bool same_checkpoint(const json_t *wanted, const json_t *there)
-{
-    json_auto_t *a = commit_of(wanted);
-    json_auto_t *b = commit_of(there);
-
-    return json_equal(a, b) && json_is_null(json_object_get(there, "quarantined"));
-}
-
 /* Compares checkpoints and counter of one job. A counter above ours means that
- * the job has gone on there: its ids are taken. One below means that the import
- * is not complete. An export omits quarantined checkpoints, so these do not count at the source. */
+ * the job has run there, except after the write: the daemon skips an ID that a quarantine or the
+ * trash holds. One below means that the import is not complete. An export omits quarantined checkpoints, so these do not count at the source. */
 static enum hf_status check_job(const struct hf_daemon_cluster *daemon, const char *id,
-                                const json_t *wanted, bool is_source, bool *missing,
+                                const json_t *wanted, enum comparison comparison, bool *missing,
                                 struct hf_error *err)
 {
     const json_t *ours = json_object_get(wanted, "checkpoints");
@@ -95,15 +76,17 @@ static enum hf_status check_job(const struct hf_daemon_cluster *daemon, const ch
     json_array_foreach(there, i, checkpoint)
     {
         const json_t *own = hf_json_find_id(ours, checkpoint);
-        if (is_source && own == NULL && !json_is_null(json_object_get(checkpoint, "quarantined")))
+        if (comparison == WITH_SOURCE && own == NULL &&
+            !json_is_null(json_object_get(checkpoint, "quarantined")))
             omitted++;
-        else if (status == HF_OK && (own == NULL || !same_checkpoint(own, checkpoint)))
+        else if (status == HF_OK && (own == NULL || !hf_import_commit_matches(own, checkpoint)))
             status = other_state("checkpoints", id, err);
     }
-    if (status == HF_OK && hf_json_int(answer, "next_id") > hf_json_int(wanted, "counter"))
+    if (status == HF_OK && comparison != AFTER_WRITE &&
+        hf_json_int(answer, "next_id") > hf_json_int(wanted, "counter"))
         status = other_state("checkpoint IDs", id, err);
     if (json_array_size(there) - omitted != json_array_size(ours) ||
-        hf_json_int(answer, "next_id") != hf_json_int(wanted, "counter"))
+        hf_json_int(answer, "next_id") < hf_json_int(wanted, "counter"))
         *missing = true;
     return status;
 }
@@ -111,7 +94,7 @@ static enum hf_status check_job(const struct hf_daemon_cluster *daemon, const ch
 /* A job that is not in the archive, neither running nor ended, is other state. An export omits the
  * jobs that have nothing to recover, so these do not count at the source. */
 static enum hf_status check_jobs(const struct hf_daemon_cluster *daemon, const struct hf_import *m,
-                                 bool is_source, bool *missing, struct hf_error *err)
+                                 enum comparison comparison, bool *missing, struct hf_error *err)
 {
     const json_t *wanted = json_object_get(m->plan, "jobs");
     json_auto_t *answer = NULL;
@@ -121,7 +104,7 @@ static enum hf_status check_jobs(const struct hf_daemon_cluster *daemon, const s
 
     json_array_foreach(json_object_get(answer, "jobs"), i, job)
     {
-        if (is_source && json_is_null(json_object_get(job, "graph")) &&
+        if (comparison == WITH_SOURCE && json_is_null(json_object_get(job, "graph")) &&
             hf_json_int(job, "checkpoints") == 0)
             continue;
         if (status == HF_OK && hf_json_find_id(wanted, job) == NULL &&
@@ -131,7 +114,7 @@ static enum hf_status check_jobs(const struct hf_daemon_cluster *daemon, const s
     json_array_foreach(wanted, i, job)
     {
         if (status == HF_OK)
-            status = check_job(daemon, hf_json_text(job, "id"), job, is_source, missing, err);
+            status = check_job(daemon, hf_json_text(job, "id"), job, comparison, missing, err);
     }
     return status;
 }
@@ -139,8 +122,8 @@ static enum hf_status check_jobs(const struct hf_daemon_cluster *daemon, const s
 /* Compares everything but results: writing one again with other content is
  * refused by the daemon. *out_missing: something is not there yet. */
 static enum hf_status state_compare(const struct hf_daemon_cluster *daemon,
-                                    const struct hf_import *m, bool is_source, bool *out_missing,
-                                    struct hf_error *err)
+                                    const struct hf_import *m, enum comparison comparison,
+                                    bool *out_missing, struct hf_error *err)
 {
     *out_missing = false;
     enum hf_status status =
@@ -148,7 +131,7 @@ static enum hf_status state_compare(const struct hf_daemon_cluster *daemon,
     if (status == HF_OK)
         status = check_payloads(daemon, "applications", json_object_get(m->plan, "applications"), m,
                                 out_missing, err);
-    return status == HF_OK ? check_jobs(daemon, m, is_source, out_missing, err) : status;
+    return status == HF_OK ? check_jobs(daemon, m, comparison, out_missing, err) : status;
 }
 
 /* Checkpoints, and plans of jobs and applications. */
@@ -173,7 +156,8 @@ enum hf_status hf_import_daemon_check(const struct hf_daemon_cluster *daemon, st
                                       struct hf_error *err)
 {
     bool missing = true;
-    enum hf_status status = daemon != NULL ? state_compare(daemon, m, false, &missing, err) : HF_OK;
+    enum hf_status status =
+        daemon != NULL ? state_compare(daemon, m, WITH_TARGET, &missing, err) : HF_OK;
 
     if (status == HF_OK)
         *(missing ? &m->created : &m->there) += count_objects(m);
@@ -204,25 +188,28 @@ static enum hf_status put_payload(const struct hf_daemon_cluster *daemon, struct
 }
 
 /* The counter first: no checkpoint may be committed under an id that the job
- * may still hand out. */
+ * may still hand out. An entry that exists may have another object, so it is not committed again. */
 static enum hf_status put_checkpoints(const struct hf_daemon_cluster *daemon, struct hf_import *m,
                                       const json_t *job, struct hf_error *err)
 {
     const char *id = hf_json_text(job, "id");
     json_int_t counter = hf_json_int(job, "counter");
+    json_auto_t *there = NULL;
     const json_t *checkpoint;
     char path[128];
     size_t i;
-    enum hf_status status = HF_OK;
+    enum hf_status status = hf_daemon_checkpoints(daemon, id, &there, err);
 
     snprintf(path, sizeof path, "/jobs/%s/counter/raise", id);
-    if (counter > 0)
+    if (status == HF_OK && counter > 0)
         status = daemon->send(daemon->arg, "POST", path, json_pack("{s:I}", "to", counter), err);
     snprintf(path, sizeof path, "/jobs/%s/checkpoints", id);
     json_array_foreach(json_object_get(job, "checkpoints"), i, checkpoint)
     {
-        if (status == HF_OK)
-            status = daemon->send(daemon->arg, "POST", path, commit_of(checkpoint), err);
+        if (status == HF_OK &&
+            hf_json_find_id(json_object_get(there, "checkpoints"), checkpoint) == NULL)
+            status =
+                daemon->send(daemon->arg, "POST", path, hf_import_commit_body(checkpoint), err);
         m->created += status == HF_OK;
     }
     return status;
@@ -299,7 +286,7 @@ enum hf_status hf_import_daemon_write(const struct hf_daemon_cluster *daemon, st
 {
     bool missing;
     /* A JobManager may have led the cluster since hf_import_daemon_check. */
-    enum hf_status status = state_compare(daemon, m, false, &missing, err);
+    enum hf_status status = state_compare(daemon, m, WITH_TARGET, &missing, err);
 
     if (status == HF_OK)
         status = put_all(daemon, m, err);
@@ -308,7 +295,7 @@ enum hf_status hf_import_daemon_write(const struct hf_daemon_cluster *daemon, st
         m->created -= count_objects(m);
     }
     if (status == HF_OK)
-        status = state_compare(daemon, m, false, &missing, err);
+        status = state_compare(daemon, m, AFTER_WRITE, &missing, err);
     if (status == HF_OK && missing)
         status = hf_error_set(err, HF_CORRUPT, "the daemon does not return all imported state");
     return status == HF_OK ? read_back(daemon, m, err) : status;
@@ -352,7 +339,8 @@ enum hf_status hf_import_daemon_removable(const struct hf_daemon_cluster *daemon
 {
     uint64_t there = 0;
     bool missing;
-    enum hf_status status = state_compare(daemon, m, removal == HF_REMOVE_SOURCE, &missing, err);
+    enum hf_status status = state_compare(
+        daemon, m, removal == HF_REMOVE_SOURCE ? WITH_SOURCE : WITH_TARGET, &missing, err);
 
     if (status == HF_OK)
         status = check_results(daemon, "results", m, err);

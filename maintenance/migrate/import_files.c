@@ -204,3 +204,39 @@ enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err)
     }
     return status == HF_OK ? hf_import_verify_target(m, err) : status;
 }
+
+static enum hf_status return_object(struct hf_import *m, const json_t *file, struct hf_error *err)
+{
+    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    enum there there;
+    enum hf_status status = check_file(m, file, &there, err);
+
+    if (status != HF_OK || there == SAME)
+        return status;
+    status = hf_files_by_uri_find(m->places, hf_json_text(file, "uri"), &files, path, err);
+    if (status == HF_OK)
+        status = hf_import_bytes(m, file, &bytes, err);
+    return status == HF_OK ? files->ops->create(files, path, hf_buf_bytes(&bytes), err) : status;
+}
+
+enum hf_status hf_import_return_objects(struct hf_import *m, struct hf_error *err)
+{
+    const json_t *job;
+    const json_t *checkpoint;
+    size_t i;
+    size_t k;
+    enum hf_status status = HF_OK;
+
+    json_array_foreach(json_object_get(m->plan, "jobs"), i, job)
+    {
+        json_array_foreach(json_object_get(job, "checkpoints"), k, checkpoint)
+        {
+            const json_t *file = hf_import_planned(m, checkpoint, "entry");
+            if (status == HF_OK && file != NULL)
+                status = return_object(m, file, err);
+        }
+    }
+    return status;
+}

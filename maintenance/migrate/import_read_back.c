@@ -3,6 +3,7 @@
 #include "maintenance/migrate/import.h"
 
 #include "backends/common/json_buf.h"
+#include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/migrate/job_start.h"
 
 #include <string.h>
@@ -27,22 +28,27 @@ static bool has_plan(const json_t *item)
     return json_is_integer(json_object_get(item, "plan"));
 }
 
-/* If the newest checkpoint has become the restore path, the target has no checkpoints. */
+/* Flink's own HA gets only the checkpoints with a serialized copy, and none if the newest has become
+ * the restore path. */
 static bool has_checkpoints(const struct hf_import *m, const json_t *source, const json_t *target)
 {
+    const bool has_entries =
+        hf_archived_has_copy(json_array_get(source, json_array_size(source) - 1));
     const json_t *checkpoint;
+    size_t count = 0;
     size_t i;
 
-    if (json_array_size(target) == 0 && m->target != HF_HA_HOLDFAST)
-        return true;
     json_array_foreach(source, i, checkpoint)
     {
         const json_t *other = hf_json_find_id(target, checkpoint);
+        if (m->target != HF_HA_HOLDFAST && !(has_entries && hf_archived_has_copy(checkpoint)))
+            continue;
         if (other == NULL ||
-            !is_moved_to(m, hf_json_text(checkpoint, "pointer"), hf_json_text(other, "pointer")))
+            !is_moved_to(m, hf_archived_directory(checkpoint), hf_archived_directory(other)))
             return false;
+        count++;
     }
-    return json_array_size(source) == json_array_size(target);
+    return count == json_array_size(target);
 }
 
 static enum hf_status compare_job(const struct hf_import *m, const json_t *source,

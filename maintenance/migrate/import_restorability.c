@@ -2,31 +2,33 @@
 #include "maintenance/migrate/import.h"
 
 #include "backends/common/json_buf.h"
+#include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/verify/verifier.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-static const json_t *file_of(const struct hf_import *m, const json_t *item, const char *key)
+/* Whether only the serialized checkpoint may show the files. */
+static bool needs_entry(const json_t *checkpoint)
 {
-    const json_t *index = json_object_get(item, key);
-
-    return json_is_integer(index) ? json_array_get(json_object_get(m->plan, "files"),
-                                                   (size_t)json_integer_value(index))
-                                  : NULL;
+    return json_is_integer(json_object_get(checkpoint, "entry")) &&
+           (!json_is_integer(json_object_get(checkpoint, "metadata")) ||
+            (json_is_true(json_object_get(checkpoint, "wrong_paths")) &&
+             !json_is_true(json_object_get(checkpoint, "corrected"))));
 }
 
-/* Before the import, the target has no completedCheckpoint files, so _metadata is read instead. */
+/* Before the import, the target has no serialized checkpoints, so _metadata is read instead. */
 static void verify_job(struct hf_import *m, struct hf_verifier *verifier, const json_t *item,
                        bool is_written)
 {
-    const json_t *graph_file = file_of(m, item, "plan");
+    const json_t *graph_file = hf_import_planned(m, item, "plan");
     hf_auto_buf struct hf_buf graph = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
     struct hf_job_recovery job = {.job = hf_json_text(item, "id"), .older_handles = json_array()};
     char blobs[HF_GC_FILES_PATH_MAX];
     struct hf_verification v;
     struct hf_error why = {0};
     const json_t *checkpoint;
+    uint64_t unwritten_count = 0;
     size_t i;
 
     if (graph_file != NULL && hf_import_bytes(m, graph_file, &graph, &why) != HF_OK)
@@ -40,19 +42,20 @@ static void verify_job(struct hf_import *m, struct hf_verifier *verifier, const 
         job.blob_dir = blobs;
     json_array_foreach(json_object_get(item, "checkpoints"), i, checkpoint)
     {
-        const char *pointer = hf_json_text(checkpoint, "pointer");
         if (job.handle_uri != NULL)
             json_array_append_new(job.older_handles, json_string(job.handle_uri));
-        const json_t *entry = is_written ? file_of(m, checkpoint, "entry") : NULL;
+        const json_t *entry = is_written ? hf_import_planned(m, checkpoint, "entry") : NULL;
         job.handle_uri = json_string_value(json_object_get(entry, "uri"));
-        job.checkpoint = strchr(pointer, '/') != NULL ? pointer : NULL;
+        job.checkpoint = hf_archived_directory(checkpoint);
+        unwritten_count = needs_entry(checkpoint);
         job.checkpoint_id = (uint64_t)hf_json_int(checkpoint, "id");
     }
-    if (graph_file != NULL || job.checkpoint_id != 0) {
+    if (graph_file != NULL || json_array_size(json_object_get(item, "checkpoints")) > 0) {
         struct hf_job_recovery unwritten = {.job = job.job};
+        unwritten_count += m->unwritten;
         hf_error_set(&unwritten.obstacle, HF_UNAVAILABLE,
-                     "the import first has to write %" PRIu64 " file(s)", m->unwritten);
-        hf_verify_job(verifier, is_written || m->unwritten == 0 ? &job : &unwritten, &v);
+                     "the import first has to write %" PRIu64 " file(s)", unwritten_count);
+        hf_verify_job(verifier, is_written || unwritten_count == 0 ? &job : &unwritten, &v);
         hf_verification_append(&v, job.job, m->verdicts);
         hf_verification_release(&v);
     }
@@ -81,38 +84,78 @@ void hf_import_verify_plan(struct hf_import *m)
     hf_verifier_free(verifier);
 }
 
-struct target {
-    struct hf_import *import;
-    struct hf_verifier *verifier;
-};
+/* Takes over the verification. */
+static enum hf_status judge(struct hf_import *m, const char *name, struct hf_verification *v,
+                            struct hf_error *err)
+{
+    hf_verification_release(v);
+    if (v->verdict == HF_NOT_RESTORABLE)
+        return hf_error_set(err, HF_CONFLICT, "checkpoint %.200s is not restorable: %s", name,
+                            v->reason.text);
+    if (v->verdict == HF_NOT_CHECKED)
+        hf_import_warn(m, "not checked: the files of checkpoint %s: %s", name, v->reason.text);
+    return HF_OK;
+}
 
-static enum hf_status check_checkpoint(void *arg, const json_t *job, const char *directory,
+/* Flink recovers from the serialized checkpoint. The _metadata must be restorable too, unless it
+ * has wrong paths or was already missing at the export. */
+static enum hf_status check_checkpoint(struct hf_import *m, struct hf_verifier *verifier,
+                                       const json_t *job, const json_t *checkpoint,
                                        struct hf_error *err)
 {
-    const struct target *target = arg;
-    struct hf_verification v;
+    const char *directory = hf_archived_directory(checkpoint);
+    const struct hf_job_recovery serialized = {
+        .job = hf_json_text(job, "id"),
+        .handle_uri = hf_json_text(hf_import_planned(m, checkpoint, "entry"), "uri")};
+    const bool has_entry = serialized.handle_uri[0] != '\0';
+    struct hf_verification v = {.verdict = HF_RESTORABLE};
 
-    (void)job;
-    hf_verify_checkpoint(target->verifier, directory, &v);
-    hf_verification_release(&v);
-    if (v.verdict == HF_NOT_RESTORABLE)
-        return hf_error_set(err, HF_CONFLICT, "checkpoint %.200s is not restorable: %s", directory,
-                            v.reason.text);
-    if (v.verdict == HF_NOT_CHECKED)
-        hf_import_warn(target->import, "not checked: the files of checkpoint %s: %s", directory,
-                       v.reason.text);
-    return HF_OK;
+    if (directory[0] != '\0' && (!has_entry || !needs_entry(checkpoint)))
+        hf_verify_checkpoint(verifier, directory, &v);
+    if (has_entry && v.verdict == HF_RESTORABLE) {
+        hf_verification_release(&v);
+        hf_verify_job(verifier, &serialized, &v);
+    }
+    return judge(m, directory[0] != '\0' ? directory : serialized.handle_uri, &v, err);
+}
+
+static enum hf_status check_job(struct hf_import *m, struct hf_verifier *verifier,
+                                const json_t *job, struct hf_error *err)
+{
+    const char *restore_path = hf_json_text(job, "restore_path");
+    const json_t *checkpoint;
+    size_t i;
+    enum hf_status status = HF_OK;
+
+    if (restore_path[0] != '\0') {
+        struct hf_verification v;
+        hf_verify_checkpoint(verifier, restore_path, &v);
+        status = judge(m, restore_path, &v, err);
+    }
+    json_array_foreach(json_object_get(job, "checkpoints"), i, checkpoint)
+    {
+        if (status == HF_OK)
+            status = check_checkpoint(m, verifier, job, checkpoint, err);
+    }
+    return status;
 }
 
 enum hf_status hf_import_verify_target(struct hf_import *m, struct hf_error *err)
 {
-    struct target target = {m, hf_verifier_new(m->places)};
+    struct hf_verifier *verifier = hf_verifier_new(m->places);
+    const json_t *job;
+    size_t i;
+    enum hf_status status = HF_OK;
 
     json_decref(m->verdicts);
     m->verdicts = json_array();
-    enum hf_status status = hf_import_each_checkpoint(m->plan, check_checkpoint, &target, err);
+    json_array_foreach(json_object_get(m->plan, "jobs"), i, job)
+    {
+        if (status == HF_OK)
+            status = check_job(m, verifier, job, err);
+    }
     if (status == HF_OK)
-        verify_jobs(m, target.verifier, true);
-    hf_verifier_free(target.verifier);
+        verify_jobs(m, verifier, true);
+    hf_verifier_free(verifier);
     return status;
 }

@@ -151,14 +151,19 @@ static enum hf_status revert(const struct undo *u, const json_t *file, struct hf
                                "the previous content of %.1000s cannot be restored", current.uri);
 }
 
-/* The trash for a user jar is in high-availability.storageDir, outside the cluster's `blob`. NULL:
- * the file is no user jar. */
-static json_t *storage_of_jar(const struct hf_import *m, const char *uri)
+/* The trash for a user jar or a checkpoint object is in high-availability.storageDir, outside the
+ * cluster's directory. NULL: the file is neither. */
+static json_t *storage_of(const struct hf_import *m, const char *uri)
 {
-    json_auto_t *infix = json_sprintf("/%s/blob/", m->cluster_id);
-    const char *at = infix != NULL ? strstr(uri, json_string_value(infix)) : NULL;
+    static const char *const directories[] = {"blob/", "checkpoints_"};
 
-    return at != NULL && at != uri ? json_stringn(uri, (size_t)(at - uri)) : NULL;
+    for (size_t i = 0; i < HF_COUNT_OF(directories); i++) {
+        json_auto_t *infix = json_sprintf("/%s/%s", m->cluster_id, directories[i]);
+        const char *at = infix != NULL ? strstr(uri, json_string_value(infix)) : NULL;
+        if (at != NULL && at != uri)
+            return json_stringn(uri, (size_t)(at - uri));
+    }
+    return NULL;
 }
 
 static enum hf_status trash(const struct undo *u, struct hf_executor_file *files, size_t count,
@@ -221,7 +226,7 @@ enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_l
             status = HF_MUTANT(migrate_undo_keeps_rewrite) ? HF_OK : revert(&u, replaced, err);
             continue;
         }
-        json_auto_t *directory = storage_of_jar(m, uri);
+        json_auto_t *directory = storage_of(m, uri);
         if (directory != NULL && json_array_append(directories, directory) != 0)
             status = hf_error_set(err, HF_NO_MEMORY, "out of memory while undoing the import");
         files[count++] = (struct hf_executor_file){.uri = uri,

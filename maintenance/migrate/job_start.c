@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "base/mutant.h"
+#include "maintenance/migrate/archived_checkpoint.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -42,7 +43,7 @@ enum hf_status hf_job_start_read(const struct hf_archive *archive, const json_t 
     }
     if (newest != NULL) {
         out->not_checked = (struct hf_error){0};
-        snprintf(out->directory, sizeof out->directory, "%s", hf_json_text(newest, "pointer"));
+        snprintf(out->directory, sizeof out->directory, "%s", hf_archived_directory(newest));
         out->is_claimed = is_claimed(json_object_get(newest, "properties"));
     }
     return HF_OK;

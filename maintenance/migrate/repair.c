@@ -58,7 +58,7 @@ static bool is_checkpoint_of(const struct hf_ev_pointer *row, const char *job)
     return row->kind == HF_EV_CHECKPOINT && !row->marked && strcmp(row->job, job) == 0;
 }
 
-/* Flink recovers without `_metadata`, but an export requires it. Such a checkpoint is removed only if
+/* Flink recovers without `_metadata`, but `import --rewrite` requires it. Such a checkpoint is removed only if
  * that loses no progress. */
 static bool is_superseded(struct hf_repair *r, const struct hf_evidence *evidence,
                           const struct hf_ev_pointer *row)
@@ -117,7 +117,7 @@ static enum hf_status plan_job(struct hf_repair *r, const struct hf_evidence *ev
     }
     const json_t *broken = json_object_get(repair, "broken");
     if (status == HF_OK && json_array_size(broken) > 0) {
-        if (hf_json_int(repair, "keep") == 0)
+        if (json_array_size(json_object_get(repair, "left")) == 0)
             status = hf_error_set(err, HF_CONFLICT,
                                   "job %s has no intact checkpoint: %.1000s; restore its files, or "
                                   "start the job from a savepoint",

@@ -109,6 +109,7 @@ class Journey:
         require(list(jobs) == [self.job], f"the archive has {list(jobs)}")
         newest = max(entry["id"] for entry in jobs[self.job]["checkpoints"])
         require(newest >= station.newest, f"the archive ends with checkpoint {newest}, {station.newest} was completed")
+        require(all(entry["copy"] is not None for entry in jobs[self.job]["checkpoints"]), "the archive lacks a serialized checkpoint")
         require(jobs[self.job]["counter"] > newest, f"the next checkpoint would be {jobs[self.job]['counter']}")
         self.rig.say(f"{station.name}: exported, newest checkpoint {newest}, {len(manifest['files'])} files")
         return archive, newest
@@ -132,6 +133,7 @@ class Journey:
         restored = int(found[1][2])
         require(found[1][1] == self.job and restored == newest, f"restored {found[0].text}, the newest was {newest}")
         target.goes_on(leader, self.job)
+        require(not leader.lines.find("from _metadata"), "the plugin did not recover from the imported checkpoint object")
         require(min(completed(leader)) > newest, f"a checkpoint id came twice: {completed(leader)} after {newest}")
         self.result["ways"].append({"to": target.name, "restored": restored, "then": target.newest})
         self.rig.say(f"{target.name}: went on from checkpoint {restored}, is at {target.newest}")

@@ -258,11 +258,10 @@ class Migration(World):
         self.cli(*shlex.split(undo), "--yes")
         self.cli("export", self.scratch / "none", "--from", there, *common[:-1], code=4)
         self.assertEqual(state(ensemble), (self.job, COUNTER, [6, 7, 8]))
-        # From Holdfast there is no serialized copy: the job's plan begins from the newest checkpoint.
-        for source, target, checkpoints in ((ensemble, there, [6, 7, 8]), (there, "holdfast", [6, 7, 8]), ("holdfast", there, []), (there, ensemble, [])):
+        for source, target in ((ensemble, there), (there, "holdfast"), ("holdfast", there), (there, ensemble)):
             with self.subTest(source=source, target=target):
                 self.assertIn("imported:", move(source, target))
-                self.assertEqual(state(target), (self.job, COUNTER, checkpoints))
+                self.assertEqual(state(target), (self.job, COUNTER, [6, 7, 8]))
                 move(source, target, code=4)
         self.assertIn("--move together with ARCHIVE", self.cli("import", self.scratch / "archive-1", "--to", there, "--move", *common, code=INVALID))
         self.assertIn("are the same location", self.cli("import", "--from", "zookeeper", "--to", "zookeeper", "--zookeeper", ensemble[10:].partition("/")[0],
@@ -310,9 +309,22 @@ class Migration(World):
             "spec": {"job": {"state": "suspended", "upgradeMode": "last-state"}}})
         self.assertEqual([each["verdict"] for each in json.loads(self.cli(*look))["clusters"]], ["suspended"])
 
-    def test_from_holdfast_a_plan_begins_from_the_newest_checkpoint(self):
+    def test_from_holdfast_the_objects_become_the_checkpoints(self):
+        self.put("zookeeper")
+        original = self.export("zookeeper")
+        self.load(original, "holdfast")
+        archive = self.export("holdfast")
+        for target in ("kubernetes", "zookeeper"):
+            self.load(archive, target, "--storage-dir", f"file:{self.scratch}/other", cluster="there")
+            self.assertEqual(self.told(self.export(target, cluster="there")), self.told(original))
+        self.assertEqual(sorted(path.read_bytes() for path in self.scratch.glob("other/there/completedCheckpoint*")),
+                         [path.read_bytes() for path in self.checkpoints.values()])
+
+    def test_without_objects_a_plan_begins_from_the_newest_checkpoint(self):
         self.put("zookeeper")
         self.load(self.export("zookeeper"), "holdfast")
+        for path in self.storage.folder.glob(f"{CLUSTER}/checkpoints_{self.job}/*"):
+            path.unlink()
         archive = self.export("holdfast")
         for target in ("kubernetes", "zookeeper"):
             done = self.load(archive, target, "--storage-dir", f"file:{self.scratch}/other", cluster="there")
