@@ -9,6 +9,7 @@
 #include "cli/common/flink_directory.h"
 #include "cli/common/flink_manifest.h"
 
+#include <ctype.h>
 #include <glob.h>
 #include <stdlib.h>
 #include <string.h>
@@ -56,6 +57,54 @@ static void check_jar(struct hf_doctor *d, const char *settings, const struct hf
     else
         hf_doctor_ok(d, "flink.plugin-jar", "%s", found.gl_pathv[0]);
     globfree(&found);
+}
+
+/* Counts as readMasters in Flink's bin/config.sh does: lines with a word before any comment. */
+static size_t masters_count(struct hf_bytes text)
+{
+    size_t count = 0;
+    bool is_decided = false;
+
+    for (size_t at = 0; at < text.size; at++) {
+        if (text.data[at] == '\n') {
+            is_decided = false;
+        } else if (!is_decided && !isspace(text.data[at])) {
+            is_decided = true;
+            count += text.data[at] != '#';
+        }
+    }
+    return count;
+}
+
+/* Flink's scripts read conf/masters only if the HA type is "zookeeper". The variable overrides the
+ * type for the scripts, and not for the JobManagers. */
+static void check_masters(struct hf_doctor *d, const char *settings,
+                          const struct hf_flink_conf *conf)
+{
+    hf_auto_buf struct hf_buf text = {0};
+    char path[PATH_SIZE + 16];
+    struct hf_error err;
+
+    snprintf(path, sizeof path, "%s/masters", settings);
+    if (!hf_flink_uses_holdfast(conf)) {
+        hf_doctor_not_asked(d, "flink.masters", "the cluster does not use the Holdfast plugin");
+        return;
+    }
+    if (hf_kube_file_read(&text, path, HF_FLINK_CONF_BYTES_MAX, &err) != HF_OK) {
+        hf_doctor_not_asked(d, "flink.masters", "%s does not exist or is not readable", path);
+        return;
+    }
+    size_t count = masters_count(hf_buf_bytes(&text));
+    if (count > 1)
+        hf_doctor_warn(d, "flink.masters",
+                       "run `HIGH_AVAILABILITY=zookeeper bin/start-cluster.sh`, and "
+                       "bin/stop-cluster.sh with the same variable; JobManagers that share a host "
+                       "also require jobmanager.rpc.port: 0",
+                       "%s lists %zu JobManagers, but with the plugin bin/start-cluster.sh ignores "
+                       "the file and starts no standby",
+                       path, count);
+    else
+        hf_doctor_ok(d, "flink.masters", "%s lists no standby", path);
 }
 
 /* ------------------------------------------------------------------------ which file */
@@ -141,10 +190,13 @@ static void settings_judge(struct hf_doctor *d, const char *name, const char *pa
         hf_doctor_ok(d, "flink.file", "%s: %zu settings", name, conf->count);
     hf_doctor_flink_rules(d, conf, &deployment);
     hf_doctor_flink_door(d, conf, &deployment);
-    if (path != NULL)
+    if (path != NULL) {
         check_jar(d, folder, conf);
-    else
+        check_masters(d, folder, conf);
+    } else {
         hf_doctor_not_asked(d, "flink.plugin-jar", "the contents of the image are not known");
+        hf_doctor_not_asked(d, "flink.masters", "Flink's scripts do not start this cluster");
+    }
     hf_doctor_flink_operator(d, conf, &deployment);
     hf_doctor_flink_downtime(d, conf, &deployment);
 }

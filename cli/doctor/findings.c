@@ -120,6 +120,8 @@ const struct hf_doctor_check hf_doctor_checks[] = {
      "listing, monitoring and cleanup depend on these znodes"},
     {"flink.plugin-jar", "the plugin's JAR is in Flink's lib/",
      "JobManagers and TaskManagers load the HA factory from there"},
+    {"flink.masters", "Flink's start script starts every JobManager in conf/masters",
+     "without a standby, the jobs are down until a JobManager is restarted"},
     {"flink.checkpoint-dir", "every host can reach the checkpoint directory",
      "checkpoints in a JobManager's memory are lost when it fails"},
     {"flink.soft-delete", "the bucket of the checkpoints does not retain deleted objects",

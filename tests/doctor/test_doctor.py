@@ -511,7 +511,7 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
         self.assertEqual({entry["id"] for entry in found.checks if entry["state"] == "SKIPPED"},
                          {"flink.quorum", "flink.suspended", "flink.job-result-store", "flink.plugin-jar", "flink.door", "flink.door-replicas",
                           "flink.door-access", "flink.door-acl", "flink.soft-delete", "flink.credentials", "flink.operator-spec",
-                          "flink.operator-upgrades", "flink.operator-job-graphs", "flink.operator-root", "flink.operator-tls"})
+                          "flink.operator-upgrades", "flink.operator-job-graphs", "flink.operator-root", "flink.operator-tls", "flink.masters"})
 
     @breaks("flink.file", "flink.ha-type", "flink.storage-dir", "flink.storage-local", "flink.cluster-id", "flink.endpoints", "flink.quorum", "flink.suspended",
             "flink.checkpoint-dir", "flink.checkpoint-interval", "flink.num-retained", "flink.retention", "flink.job-result-store",
@@ -687,6 +687,20 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
             found = downtimes(look(spec))
             self.assertEqual((found["jobmanager-silent"], found["taskmanager-killed"]), (silent_jobmanager, killed_taskmanager), spec)
         self.bad(look("flinkVersion: v1_16"), "flink.ha-type", "before 1.17", "FAIL")
+
+    @breaks("flink.masters")
+    def test_standbys_that_the_start_script_ignores(self):
+        self.look(self.good)
+        masters = self.work / "flink" / "conf" / "masters"
+        for text in ("", "localhost:8081\n", "# jm-0\n\n  jm-1:8081 # leader\n \t#jm-2\n"):
+            masters.write_text(text, "utf-8")
+            self.fine(self.look(self.good), "flink.masters")
+        for text in ("localhost:8081\nlocalhost:8082\n", "jm-0 # first\n\n jm-1"):
+            masters.write_text(text, "utf-8")
+            found = self.look(self.good)
+            self.bad(found, "flink.masters", "lists 2 JobManagers", "WARN")
+            self.assertIn("HIGH_AVAILABILITY=zookeeper bin/start-cluster.sh", str(found.of("flink.masters")))
+        self.assertEqual(self.look("high-availability.type: zookeeper\n").states("flink.masters"), {"SKIPPED"})
 
     @breaks("flink.plugin-jar")
     def test_the_jar(self):
