@@ -19,7 +19,6 @@ static enum hf_status take_cluster(struct hf_cli *cli, struct hf_gc_scope *scope
                                    struct hf_error *err)
 {
     char folder[HF_GC_FILES_PATH_MAX];
-    json_auto_t *job = NULL;
 
     if (hf_gc_scope_has_folder(scope))
         return hf_cli_unused(cli, err, "CLUSTER JOB together with a directory");
@@ -27,17 +26,18 @@ static enum hf_status take_cluster(struct hf_cli *cli, struct hf_gc_scope *scope
         return hf_error_set(err, HF_INVALID,
                             "CLUSTER JOB selects a job of the daemon; with --kubernetes or "
                             "--zookeeper, specify the run's ID or the job's checkpoint directory");
+    if (scope->job != NULL) {
+        scope->job_folder = scope->folder_storage;
+        return hf_gc_folder_of_job(cli, scope->cluster, scope->job, scope->folder_storage, err);
+    }
     enum hf_status status =
         hf_gc_folder_of_cluster(cli, scope->cluster, "; use --job-folder", folder, err);
     if (status != HF_OK)
         return status;
-    if (scope->job == NULL)
-        return hf_error_set(err, HF_INVALID,
-                            "specify JOB, or use --folder %.300s to purge the trash of all jobs in "
-                            "that directory, including those of other clusters",
-                            folder);
-    status = hf_gc_get_job(cli, scope->cluster, scope->job, &job, err);
-    return status == HF_OK ? hf_gc_scope_job_in(scope, folder, err) : status;
+    return hf_error_set(err, HF_INVALID,
+                        "specify JOB, or use --folder %.300s to purge the trash of all jobs in "
+                        "that directory, including those of other clusters",
+                        folder);
 }
 
 static void print_held(const struct hf_gc_held *held, const char *prefix)

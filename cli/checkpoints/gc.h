@@ -69,6 +69,11 @@ HF_MUST_USE enum hf_status hf_gc_folder_of_cluster(struct hf_cli *cli, const cha
                                                    const char *remedy,
                                                    char out[HF_GC_FILES_PATH_MAX],
                                                    struct hf_error *err);
+/* The directory of a job of the daemon: that of its newest own checkpoint, or else the one that the
+ * cluster has registered. HF_INVALID: the job shares its directory. HF_NOT_FOUND. */
+HF_MUST_USE enum hf_status hf_gc_folder_of_job(struct hf_cli *cli, const char *cluster,
+                                               const char *job, char out[HF_GC_FILES_PATH_MAX],
+                                               struct hf_error *err);
 /* Where the job's id begins in "…/<job id>/chk-N"; NULL: the path has another form, as that of a
  * savepoint. */
 const char *hf_gc_job_in(const char *path);

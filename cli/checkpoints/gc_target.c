@@ -79,6 +79,71 @@ enum hf_status hf_gc_folder_of_cluster(struct hf_cli *cli, const char *cluster, 
                               "the cluster has not registered a checkpoint directory%s", remedy);
 }
 
+/* Updates `directory` and *is_shared with each entry that shows where the job writes. A restored
+ * snapshot, which has no completion time, counts only in a directory with the job's ID. */
+static void directory_from_entries(const json_t *entries, const char *job,
+                                   char directory[HF_GC_FILES_PATH_MAX], bool *is_shared)
+{
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(entries, i, entry)
+    {
+        const char *pointer = hf_cli_text(entry, "pointer", "");
+        const char *name = strrchr(pointer, '/');
+        const char *owner = hf_gc_job_in(pointer);
+        bool is_own = owner != NULL && memcmp(owner, job, HF_GC_JOB_SIZE) == 0;
+        bool is_written = owner == NULL && hf_json_int(entry, "completed_ms") != 0;
+        uint64_t id;
+        if ((is_own || is_written) && name != NULL &&
+            hf_gc_chk_parse(HF_BYTES_OF_STRING(name + 1), &id)) {
+            snprintf(directory, HF_GC_FILES_PATH_MAX, "%.*s", (int)(name - pointer), pointer);
+            *is_shared = !is_own;
+        }
+    }
+}
+
+/* `about` and `lists` are the daemon's responses for the cluster and for the job's checkpoints. */
+static enum hf_status directory_of_job(const json_t *about, const json_t *lists, const char *job,
+                                       char out[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+{
+    const char *registered = hf_cli_text(about, "checkpoint_dir", "");
+    bool is_shared = false;
+
+    out[0] = '\0';
+    directory_from_entries(json_object_get(lists, "discards"), job, out, &is_shared);
+    directory_from_entries(json_object_get(lists, "checkpoints"), job, out, &is_shared);
+    if (is_shared)
+        return hf_error_set(err, HF_INVALID,
+                            "the job has no directory of its own: it writes to %.300s with "
+                            "execution.checkpointing.create-subdir: false. The owner of a file "
+                            "there is unknown, so nothing is deleted",
+                            out);
+    if (out[0] != '\0')
+        return HF_OK;
+    if (registered[0] == '\0')
+        return hf_error_set(err, HF_NOT_FOUND,
+                            "the cluster has not registered a checkpoint directory, and the job "
+                            "retains no checkpoint in its own directory; use --job-folder");
+    return hf_gc_path_in(out, err, registered, job);
+}
+
+enum hf_status hf_gc_folder_of_job(struct hf_cli *cli, const char *cluster, const char *job,
+                                   char out[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+{
+    char path[HF_CLI_PATH_MAX];
+    json_auto_t *about = NULL;
+    json_auto_t *known = NULL;
+    json_auto_t *lists = NULL;
+
+    enum hf_status status = hf_cli_get_cluster(cli, cluster, &about, err);
+    if (status == HF_OK)
+        status = hf_gc_get_job(cli, cluster, job, &known, err);
+    if (status == HF_OK && hf_cli_cluster_path(cli, cluster, path, sizeof path))
+        status = hf_cli_get_at(cli, &lists, err, "%s/jobs/%s/checkpoints", path, job);
+    return status == HF_OK ? directory_of_job(about, lists, job, out, err) : status;
+}
+
 const char *hf_gc_job_in(const char *path)
 {
     const char *name = strrchr(path, '/');
@@ -171,23 +236,12 @@ static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target
     enum hf_status status = hf_cli_get(cli, path, &about, err);
     if (status != HF_OK)
         return status;
-    const char *folder = hf_cli_text(about, "checkpoint_dir", "");
     owner->source = "holdfast";
     snprintf(owner->cluster, sizeof owner->cluster, "%s/%s", hf_cli_text(about, "namespace", ""),
              hf_cli_text(about, "cluster", ""));
-    if (folder[0] != '\0')
-        hf_gc_path_in(owner->registered, NULL, folder, job);
-    if (target->sweep.root_count == 0) {
-        status = folder[0] == '\0'
-                     ? hf_error_set(err, HF_NOT_FOUND,
-                                    "the cluster has not registered a checkpoint directory; use "
-                                    "--job-folder")
-                     : hf_gc_add_root(cli, target, owner->registered, err);
-    }
     /* All tasks were restarted after the present JobManager was granted the leadership, so no
      * TaskManager still appends to a file that is older. */
-    if (status == HF_OK)
-        status = hf_cli_leader_of(cli, path, &leader, err);
+    status = hf_cli_leader_of(cli, path, &leader, err);
     if (leader != NULL)
         s->restarted_ms = (uint64_t)hf_json_int(leader, "granted_ms");
     if (status == HF_OK)
@@ -199,6 +253,16 @@ static enum hf_status ask_daemon(struct hf_cli *cli, struct hf_gc_target *target
                : strcmp(state, "no graph") == 0 ? HF_GC_UNKNOWN
                                                 : HF_GC_RUNNING;
     status = hf_cli_get_at(cli, &owner->lists, err, "%s/jobs/%s/checkpoints", path, job);
+    if (status != HF_OK)
+        return status;
+    struct hf_error why = {0};
+    if (directory_of_job(about, owner->lists, job, owner->registered, &why) != HF_OK) {
+        owner->registered[0] = '\0';
+        if (target->sweep.root_count == 0)
+            return hf_error_set(err, why.status, "%s", why.text);
+    } else if (target->sweep.root_count == 0) {
+        status = hf_gc_add_root(cli, target, owner->registered, err);
+    }
     json_array_foreach(json_object_get(owner->lists, "borrowers"), i, entry)
     {
         const char *uri = hf_cli_text(entry, "folder", "");

@@ -20,6 +20,7 @@ static enum hf_status job_in_holdfast(struct hf_cli *cli, struct hf_ha_place *pl
     if (status != HF_OK)
         return status;
     ids.next_id = (uint64_t)hf_json_int(answer, "next_id");
+    ids.held = json_object_get(answer, "of_former_owners");
     json_array_foreach(json_object_get(answer, "checkpoints"), i, checkpoint)
     {
         ids.checkpoint = (uint64_t)hf_json_int(checkpoint, "id");

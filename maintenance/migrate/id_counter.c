@@ -7,6 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+static bool is_held(const json_t *held, json_int_t id)
+{
+    for (size_t i = 0; i < json_array_size(held); i++) {
+        if (hf_json_int(json_array_get(held, i), "id") == id)
+            return true;
+    }
+    return false;
+}
+
 enum hf_status hf_ids_ahead(struct hf_files_by_uri *places, const struct hf_job_ids *ids,
                             json_t *findings, struct hf_error *err)
 {
@@ -23,7 +32,7 @@ enum hf_status hf_ids_ahead(struct hf_files_by_uri *places, const struct hf_job_
     json_array_foreach(found, i, checkpoint)
     {
         json_int_t id = hf_json_int(checkpoint, "id");
-        if (id == INT64_MAX) /* no counter can pass it */
+        if (id == INT64_MAX /* no counter can pass it */ || is_held(ids->held, id))
             continue;
         count += id > (json_int_t)ids->checkpoint;
         highest = id > highest ? id : highest;
@@ -73,7 +82,7 @@ enum hf_status hf_ids_ahead_in_cluster(struct hf_files_by_uri *places, const str
         json_object_set_new(seen, p->job, json_true());
         const struct hf_ev_counter *counter = counter_of(e, p->job);
         const struct hf_job_ids ids = {p->job, directory, highest_of(e, p->job),
-                                       counter != NULL ? counter->next : 0};
+                                       counter != NULL ? counter->next : 0, NULL};
         status = hf_ids_ahead(places, &ids, findings, err);
     }
     return status;

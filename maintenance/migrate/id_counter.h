@@ -20,6 +20,7 @@ struct hf_job_ids {
     const char *directory;
     uint64_t checkpoint;
     uint64_t next_id;
+    const json_t *held; /* entries with an "id" that the counter skips; may be NULL */
 };
 
 /* Appends a finding if the job has one. Fails if its directory cannot be listed. */

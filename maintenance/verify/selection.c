@@ -382,7 +382,7 @@ static void merge_by_id(const struct search *s, json_t **found, size_t count)
 }
 
 /* Flink fails a checkpoint whose _metadata already exists. A running job may have written
- * checkpoints since its counter was read. */
+ * checkpoints since its counter was read. The daemon skips the IDs of an earlier job that it holds. */
 static void check_counter(const struct search *s, const json_t *all)
 {
     json_int_t next = (json_int_t)s->history->next_id;
@@ -395,7 +395,7 @@ static void check_counter(const struct search *s, const json_t *all)
     json_array_foreach(all, i, found)
     {
         json_int_t id = id_of(found);
-        if (next == 0 || id < next ||
+        if (next == 0 || id < next || is_foreign(s, found) ||
             (s->history->runs &&
              time_of(found) + TIME_TOLERANCE_MS > (json_int_t)hf_clock_wall_ms()))
             continue;
