@@ -47,8 +47,9 @@ struct tracked {
     uint64_t key; /* hash of cluster and job */
     uint64_t id;
     uint64_t completed_ms;
-    uint64_t gap_ms; /* mean time between checkpoints; 0: not known yet */
-    uint64_t round;  /* in which the job was last met */
+    uint64_t seen_ms; /* when this run of the job was first met, by the wall clock */
+    uint64_t gap_ms;  /* mean time between checkpoints; 0: not known yet */
+    uint64_t round;   /* in which the job was last met */
     LIST_ENTRY(tracked) link;
 };
 
@@ -293,19 +294,23 @@ static bool histories_step(struct hf_alert_sources *s)
 
 /* ---------------------------------------------------------------------------- checkpoints */
 
-/* Learns from the checkpoints that are seen in which interval they come; 0: only one was seen
- * so far. A longer gap counts at once, a shorter one bit by bit (a quarter each time), so
- * that a job that is slow now and then raises no alert. */
-static uint64_t interval_of(struct hf_alert_sources *s, const char *cluster_path, const char *job,
-                            const struct hf_checkpoint_info *newest)
+/* Learns from the checkpoints that are seen in which interval they come. A longer gap counts at
+ * once, a shorter one bit by bit (a quarter each time), so that a job that is slow now and then
+ * raises no alert. A restored snapshot has no completion time, and a lower ID belongs to a new run,
+ * so the measurement begins again after both. */
+static struct tracked track(struct hf_alert_sources *s, const char *cluster_path, const char *job,
+                            const struct hf_checkpoint_info *newest, uint64_t wall_ms)
 {
     struct tracked *slot = tracked_get(s, cluster_path, job);
 
     if (slot == NULL)
-        return 0;
-    if (slot->round == 0) {
+        return (struct tracked){.gap_ms = 0};
+    if (slot->round == 0 || newest->id < slot->id ||
+        (newest->id != slot->id && (slot->completed_ms == 0 || newest->completed_ms == 0))) {
         slot->id = newest->id;
         slot->completed_ms = newest->completed_ms;
+        slot->seen_ms = wall_ms;
+        slot->gap_ms = 0;
     }
     slot->round = s->round;
     if (newest->id > slot->id && newest->completed_ms > slot->completed_ms) {
@@ -315,7 +320,7 @@ static uint64_t interval_of(struct hf_alert_sources *s, const char *cluster_path
         slot->id = newest->id;
         slot->completed_ms = newest->completed_ms;
     }
-    return slot->gap_ms;
+    return *slot;
 }
 
 /* Raises checkpoint-old when the newest checkpoint is older than alerts.checkpoint-intervals
@@ -332,7 +337,9 @@ static void look_at_job(struct hf_alert_sources *s, struct hf_keyspace ks, const
     if (hf_checkpoints_of(ks, cluster_path, job, false, &newest) == 0)
         return;
     uint64_t wall = hf_clock_wall_ms();
-    uint64_t gap_ms = interval_of(s, cluster_path, job, &newest);
+    struct tracked tracked = track(s, cluster_path, job, &newest, wall);
+    uint64_t gap_ms = tracked.gap_ms;
+    bool is_restored = newest.completed_ms == 0;
     uint64_t limit_ms = c->alerts_checkpoint_age;
     if (gap_ms > 0 && gap_ms < UINT64_MAX / 1000) {
         limit_ms = gap_ms * c->alerts_checkpoint_intervals;
@@ -342,7 +349,8 @@ static void look_at_job(struct hf_alert_sources *s, struct hf_keyspace ks, const
     }
     /* After a failover the job has to start first, so its time begins with the new
      * JobManager's lead. */
-    uint64_t from_ms = newest.completed_ms > led_ms ? newest.completed_ms : led_ms;
+    uint64_t from_ms = is_restored ? tracked.seen_ms : newest.completed_ms;
+    from_ms = from_ms > led_ms ? from_ms : led_ms;
     bool old = wall > from_ms && wall - from_ms > limit_ms;
     const struct hf_alert *told = hf_alerts_find(s->in.alerts, HF_ALERT_CHECKPOINT_OLD, &labels);
     /* A new leader does not know the interval yet. An alert that is firing stays until a
@@ -350,7 +358,12 @@ static void look_at_job(struct hf_alert_sources *s, struct hf_keyspace ks, const
     if (!old && told != NULL && told->state == HF_ALERT_FIRING && gap_ms == 0 &&
         newest.completed_ms < told->since_ms)
         old = true;
-    if (old)
+    if (old && is_restored)
+        hf_alerts_set(s->in.alerts, true, HF_ALERT_CHECKPOINT_OLD, &labels, HF_ALERT_WARNING,
+                      "No checkpoint has completed since the restore from snapshot %" PRIu64
+                      "; the limit is %" PRIu64 " s",
+                      newest.id, limit_ms / 1000);
+    else if (old)
         hf_alerts_set(s->in.alerts, true, HF_ALERT_CHECKPOINT_OLD, &labels, HF_ALERT_WARNING,
                       "Checkpoint %" PRIu64 " completed %" PRIu64 " s ago; %s%" PRIu64 " s",
                       newest.id, (wall - newest.completed_ms) / 1000,

@@ -159,7 +159,7 @@ static void submission_done(struct hf_service_done *done, struct hf_submission *
         hf_call_fail(call, status);
         return;
     }
-    if (call->committed.id != 0)
+    if (call->is_commit)
         hf_recent_add(call->rpc->recent, call->ref.path, call->params[2], &call->committed);
     if (call->req == NULL && !call->mutates) /* nobody waits for what was to be read */
         hf_call_free(call);

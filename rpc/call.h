@@ -98,8 +98,9 @@ struct hf_call {
     /* Set by the handler for writes that a running cluster needs to go on, such as a new
      * session: a full quota stops new clusters, not those that work. */
     bool passes_quotas;
-    /* The checkpoint that this call commits; id 0: none. Goes to rpc/recent_checkpoints.h once it
-     * is durable. */
+    /* The checkpoint that this call commits. It is added to rpc/recent_checkpoints.h once it is
+     * durable. */
+    bool is_commit;
     struct hf_recent_checkpoint committed;
     /* This call has added the session to the table in memory. If the write fails, the session is
      * taken out again. */

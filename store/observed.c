@@ -400,9 +400,12 @@ static uint64_t record_entries(struct merge *m, uint64_t fresh)
 static void record_restored(struct merge *m, struct hf_observed_merged *out)
 {
     struct hf_observed_job *now = m->now;
+    struct hf_observed_checkpoint known;
     uint64_t id = m->look->restored_id;
+    bool is_new_zero = now->newest_id == 0 && m->look->restored_path.size > 0 &&
+                       !checkpoint_stored(m, now->run, 0, &known);
 
-    if (m->is_first || now->is_counted || id <= now->newest_id)
+    if (m->is_first || now->is_counted || (id <= now->newest_id && !is_new_zero))
         return;
     const struct hf_observed_checkpoint c = {
         .run = now->run,

@@ -133,7 +133,7 @@ struct hf_observed_look {
     bool retains_failed;
     const struct hf_observed_checkpoint *entries; /* in any order, perhaps twice */
     size_t count;
-    uint64_t restored_id; /* what this life began with; 0: nothing */
+    uint64_t restored_id; /* what this life began with; 0 without a path: nothing */
     bool restored_savepoint;
     struct hf_bytes restored_path;
 };

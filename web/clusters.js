@@ -91,10 +91,17 @@ const cluster = {
   },
 };
 
+/** A restored snapshot has no completion time, and its ID can be 0. */
+function latestText({ latest, latest_ms: ms, ha }) {
+  if (latest === null) return 'no checkpoint yet';
+  const id = h('strong', null, group(latest));
+  return ms ? ['checkpoint ', id, ha === 'observed' ? ' started ' : ' completed ', when(ms)] : ['restored from snapshot ', id];
+}
+
 /* A job's checkpoints: those the store retains or is about to delete, those this leader has seen, and those seen from here. */
 function remember(key, answer) {
   const seen = state.seen.get(key) ?? new Map();
-  for (const c of [...(answer.recent ?? []), ...answer.discards, ...answer.checkpoints])
+  for (const c of [...(answer.recent ?? []), ...answer.discards, ...answer.checkpoints].filter(c => c.completed_ms > 0))
     seen.set(c.id, { id: c.id, at: c.completed_ms, size: c.size, took: Math.max(0, c.completed_ms - c.started_ms),
       savepoint: c.savepoint ?? (c.properties ? c.properties.type !== 'CHECKPOINT' : seen.get(c.id)?.savepoint) });
   const sorted = new Map([...seen.values()].sort((a, b) => a.at - b.at || a.id - b.id).slice(-SEEN_MAX).map(c => [c.id, c]));
@@ -164,7 +171,7 @@ const job = {
     if (!one) return [head(h('code', null, id), `The cluster ${ns}/${name} has no job with this ID.`, { crumbs: jobsLink })];
     return [
       head(jobName(one), [one.name && [h('code', null, id), ' · '], one.state, ' · ',
-        one.latest ? ['checkpoint ', h('strong', null, group(one.latest)), one.ha === 'observed' ? ' started ' : ' completed ', when(one.latest_ms)] : 'no checkpoint yet'],
+        latestText(one)],
       { crumbs: [jobsLink, ' / ', jobCluster(one)], aside: healthPill(one) }),
       isIll(one) && h('p', { class: 'notice ' + HEALTHS[one.health], id: 'problem' }, sentence(one.health_reason), one.graph?.quarantined && `: ${one.graph.quarantined}`),
       h('div', { class: 'cols top-aligned' }, recoveryCard(one), timelineCard(history, one, { id })),

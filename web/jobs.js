@@ -23,7 +23,7 @@ function restorableText({ recovery, health }) {
 /** Checks are periodic, so the job may have completed newer checkpoints since. */
 function restorableCell(job) {
   const last = job.recovery?.last_restorable;
-  return [restorableText(job), job.latest && h('div', { class: 'soft' }, last?.id === job.latest ? 'is the latest' : ['latest: ', when(job.latest_ms)])];
+  return [restorableText(job), job.latest !== null && h('div', { class: 'soft' }, last?.id === job.latest ? 'is the latest' : ['latest: ', when(job.latest_ms)])];
 }
 
 function healthTiles(summary) {

@@ -35,7 +35,7 @@ function stepText(event, isOneJob) {
     case 'leader-elected':
       return [h('strong', null, event.holder), ' was elected'];
     case 'job-resumed':
-      return [who, event.checkpoint ? [' resumed from ', h('strong', { title: event.path }, `${event.source} ${group(event.checkpoint)}`)]
+      return [who, event.checkpoint !== null ? [' resumed from ', h('strong', { title: event.path }, `${event.source} ${group(event.checkpoint)}`)]
         : event.source === 'none' ? ' started without a checkpoint in the HA metadata' : ' resumed from an unknown checkpoint',
       event.skipped > 0 && `, skipping ${some(event.skipped, 'newer checkpoint')}`];
     case 'checkpoint-completed':

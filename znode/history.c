@@ -139,31 +139,31 @@ static void latch_changed(struct history *h, struct hf_bytes latch)
 
 /* -------------------------------------------------------------------------------- jobs */
 
-/* The checkpoint number at the start of `text`; 0: there is none. */
-static uint64_t number_at(struct hf_bytes text)
+/* The checkpoint number at the start of `text`; -1: there is none. */
+static int64_t number_at(struct hf_bytes text)
 {
     uint64_t number = 0;
 
     if (text.size < HF_FLINK_NUMBER_SIZE)
-        return 0;
+        return -1;
     for (size_t i = 0; i < HF_FLINK_NUMBER_SIZE; i++) {
         if (text.data[i] < '0' || text.data[i] > '9')
-            return 0;
+            return -1;
         number = number * 10 + (uint64_t)(text.data[i] - '0');
     }
-    return number <= INT64_MAX ? number : 0;
+    return number <= INT64_MAX ? (int64_t)number : -1;
 }
 
 /* Of the keys that continue `prefix` with a checkpoint number above `above`: returns how many there
  * are, and sets *out_highest if there are any. */
-static uint64_t numbers_below(struct hf_keyspace ks, const char *prefix, uint64_t above,
-                              uint64_t *out_highest)
+static uint64_t numbers_below(struct hf_keyspace ks, const char *prefix, int64_t above,
+                              int64_t *out_highest)
 {
     struct hf_walk walk;
     uint64_t count = 0;
 
     for (hf_walk_init(&walk, ks, prefix, ""); hf_walk_step(&walk);) {
-        uint64_t number = number_at(HF_BYTES_OF_STRING(walk.rest));
+        int64_t number = number_at(HF_BYTES_OF_STRING(walk.rest));
         if (number > above) {
             *out_highest = number;
             count++;
@@ -178,18 +178,20 @@ static void source_find(const struct history *h, const struct hf_flink_path *job
                         struct hf_event *event)
 {
     char text[HF_ZNODE_PATH_MAX + 1];
-    uint64_t newest;
+    int64_t locked = -1;
+    int64_t newest;
 
     for (size_t i = 0; i < HF_COUNT_OF(hf_flink_checkpoints); i++) {
         struct hf_bytes any = hf_flink_path_make(job, hf_flink_checkpoints[i], text);
         if (any.size == 0)
             continue;
         struct hf_bytes below = {any.data, any.size - 1}; /* without the `#` */
-        numbers_below(h->before, hf_znode_key_ephemeral(h->author->session, below).text, 0,
-                      &event->checkpoint);
+        numbers_below(h->before, hf_znode_key_ephemeral(h->author->session, below).text, -1,
+                      &locked);
         uint64_t newer = numbers_below(h->before, hf_znode_key_children(hf_znode_parent(any)).text,
-                                       event->checkpoint, &newest);
-        if (event->checkpoint != 0) {
+                                       locked, &newest);
+        if (locked >= 0) {
+            event->checkpoint = (uint64_t)locked;
             event->source = HF_SOURCE_CHECKPOINT;
             event->skipped = newer;
             return;
@@ -220,20 +222,22 @@ static void checkpoint_created(struct history *h, struct hf_bytes path,
                                const struct hf_flink_path *job)
 {
     uint64_t wall_ms = h->author->wall_ms;
-    uint64_t id = number_at(
+    int64_t id = number_at(
         (struct hf_bytes){path.data + path.size - HF_FLINK_NUMBER_SIZE, HF_FLINK_NUMBER_SIZE});
 
+    if (id < 0)
+        return;
     /* The adaptive scheduler adds the snapshot of the restore path after the address is published.
      * It cannot be the job's own checkpoint, because the job has not used its counter yet. */
-    if (id != 0 && hf_znode_counts_get(h->before, hf_znode_parent(path)).children == 0 &&
+    if (hf_znode_counts_get(h->before, hf_znode_parent(path)).children == 0 &&
         counter_revision(h, job) < job_node_revision(h, job, addresses, HF_COUNT_OF(addresses))) {
         struct hf_event event = {.time_ms = wall_ms,
                                  .source = HF_SOURCE_CHECKPOINT,
-                                 .checkpoint = id,
+                                 .checkpoint = (uint64_t)id,
                                  .subject = job->id};
         hf_events_job_started(h->before, h->ref.path, event, 0, h->txn);
     } else {
-        hf_events_checkpoint_added(h->before, h->ref.path, job->id, id, wall_ms, h->txn);
+        hf_events_checkpoint_added(h->before, h->ref.path, job->id, (uint64_t)id, wall_ms, h->txn);
     }
 }
 

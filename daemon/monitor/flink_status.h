@@ -43,7 +43,7 @@ struct hf_flink_checkpoints {
     /* those, newest first, then the latest checkpoint and savepoint, perhaps twice */
     struct hf_observed_checkpoint *entries;
     size_t count;
-    uint64_t restored_id; /* checkpoint that the job was restored from; 0: none */
+    uint64_t restored_id; /* checkpoint that the job was restored from; 0 without a path: none */
     bool restored_savepoint;
     struct hf_bytes restored_path;
     /* failed since the last completed one, as far as the history goes */

@@ -334,21 +334,26 @@ static json_t *discards_json(const struct hf_job_cluster *c, const char *id)
     return json_integer(count);
 }
 
-/* Returns the number of retained checkpoints, which is unknown for an observed job. */
+/* Returns the number of retained checkpoints, which is unknown for an observed job. out_newest->id
+ * is only valid with *out_has_newest, because a restored savepoint can have ID 0. */
 static json_t *checkpoints_json(const struct hf_job_cluster *c, const char *id,
-                                struct hf_checkpoint_info *out_newest)
+                                struct hf_checkpoint_info *out_newest, bool *out_has_newest)
 {
     struct hf_observed_job job;
 
-    if (c->source == HF_SOURCE_PLUGIN)
-        return json_integer(
-            (json_int_t)hf_checkpoints_of(c->ks, c->ref.path, id, true, out_newest));
-    if (c->source == HF_SOURCE_ZOOKEEPER)
-        return json_integer((json_int_t)hf_zookeeper_checkpoints(c->ks, c->service->config, c->name,
-                                                                 id, out_newest));
+    if (c->source != HF_SOURCE_OBSERVED) {
+        uint64_t count =
+            c->source == HF_SOURCE_PLUGIN
+                ? hf_checkpoints_of(c->ks, c->ref.path, id, true, out_newest)
+                : hf_zookeeper_checkpoints(c->ks, c->service->config, c->name, id, out_newest);
+        /* A znode has a creation time. A child whose name is no ID is only counted. */
+        *out_has_newest = c->source == HF_SOURCE_PLUGIN ? count > 0 : out_newest->completed_ms != 0;
+        return json_integer((json_int_t)count);
+    }
     if (hf_observed_job_get(c->ks, &c->ref, id, &job))
         *out_newest =
             (struct hf_checkpoint_info){.id = job.newest_id, .completed_ms = job.newest_started_ms};
+    *out_has_newest = out_newest->id != 0;
     return json_null();
 }
 
@@ -357,7 +362,8 @@ json_t *hf_job_view_json(const struct hf_job_view *view)
     const struct hf_job_cluster *c = view->cluster;
     struct hf_checkpoint_info newest = {0};
     bool is_stored = c->source == HF_SOURCE_PLUGIN;
-    json_t *checkpoints = checkpoints_json(c, view->id, &newest);
+    bool has_newest;
+    json_t *checkpoints = checkpoints_json(c, view->id, &newest, &has_newest);
 
     json_t *job = json_pack(
         "{s:s, s:s, s:s, s:s?, s:s, s:s, s:s?, s:s, s:s?, s:O?, s:o, s:o, s:o, s:o, s:o, s:o}",
@@ -365,8 +371,9 @@ json_t *hf_job_view_json(const struct hf_job_view *view)
         "state", hf_job_status_name(view->status), "health", hf_job_health_name(view->health),
         "health_reason", text_or_null(view->health_reason), "ha", hf_job_source_name(c->source),
         "holder", text_or_null(c->holder), "recovery", view->recovery, "graph",
-        graph_json(c, view->id), "checkpoints", checkpoints, "latest", number_or_null(newest.id),
-        "latest_ms", number_or_null(newest.completed_ms), "next_id",
+        graph_json(c, view->id), "checkpoints", checkpoints, "latest",
+        has_newest ? json_integer((json_int_t)newest.id) : json_null(), "latest_ms",
+        number_or_null(newest.completed_ms), "next_id",
         number_or_null(is_stored ? hf_counter_get(c->ks, &c->ref, view->id) : 0), "discards",
         is_stored ? discards_json(c, view->id) : json_null());
     if (view->is_name_unread)

@@ -92,9 +92,10 @@ uint64_t hf_zookeeper_checkpoints(struct hf_keyspace ks, const struct hf_config 
             continue;
         hf_walk_init(&walk, ks, hf_znode_key_children(path_bytes(&path)).text, "");
         while (hf_walk_step(&walk)) {
-            uint64_t id = strtoull(walk.rest, NULL, 10);
+            char *end;
+            uint64_t id = strtoull(walk.rest, &end, 10);
             count++;
-            if (id > out_newest->id && id <= INT64_MAX &&
+            if (end != walk.rest && id >= out_newest->id && id <= INT64_MAX &&
                 hf_znode_node_get(ks, hf_znode_key_path(walk.entry.key, text), &node))
                 *out_newest = (struct hf_checkpoint_info){.id = id, .completed_ms = node.ctime_ms};
         }

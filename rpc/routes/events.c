@@ -61,6 +61,7 @@ static json_t *details_json(struct hf_call *call, const struct hf_event *event)
                                           [HF_SOURCE_SAVEPOINT] = "savepoint",
                                           [HF_SOURCE_UNKNOWN] = "unknown"};
     json_t *subject = hf_json_bytes(event->subject);
+    bool has_source = event->source == HF_SOURCE_CHECKPOINT || event->source == HF_SOURCE_SAVEPOINT;
 
     switch (event->type) {
     case HF_EVENT_LEADER_ELECTED:
@@ -72,11 +73,11 @@ static json_t *details_json(struct hf_call *call, const struct hf_event *event)
                          message_of(event->detail), "last_seen_ms",
                          number_or_null(event->last_seen_ms));
     case HF_EVENT_JOB_RESUMED:
-        return json_pack("{s:s, s:o, s:o, s:s, s:o, s:o, s:I}", "type", "job-resumed", "job",
-                         subject, "job_name", job_name(call, event->subject), "source",
-                         sources[event->source], "checkpoint", number_or_null(event->checkpoint),
-                         "path", hf_json_bytes(event->detail), "skipped",
-                         (json_int_t)event->skipped);
+        return json_pack(
+            "{s:s, s:o, s:o, s:s, s:o, s:o, s:I}", "type", "job-resumed", "job", subject,
+            "job_name", job_name(call, event->subject), "source", sources[event->source],
+            "checkpoint", has_source ? json_integer((json_int_t)event->checkpoint) : json_null(),
+            "path", hf_json_bytes(event->detail), "skipped", (json_int_t)event->skipped);
     default:
         return json_pack("{s:s, s:o, s:o, s:o}", "type", "checkpoint-completed", "job", subject,
                          "job_name", job_name(call, event->subject), "checkpoint",

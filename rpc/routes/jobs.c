@@ -212,6 +212,7 @@ void hf_handler_checkpoint_commit(struct hf_call *call)
         commit.reserve = (uint64_t)t.reserve;
         commit.checkpoint.properties = bytes_of(properties);
         commit_hold(call, &commit);
+        call->is_commit = true;
         call->committed =
             (struct hf_recent_checkpoint){.id = commit.checkpoint.id,
                                           .started_ms = commit.checkpoint.started_ms,

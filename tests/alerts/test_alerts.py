@@ -215,6 +215,14 @@ class Channels(Case):
         self.assertEqual(manager.commit(JOB, 2, started_ms=now, completed_ms=int(time.time() * 1000) + 3600_000)[0], 200)
         self.assertEqual(self.told("webhook", 2)[1].status, "resolved")
 
+    def test_a_restored_snapshot_does_not_count_toward_the_checkpoint_interval(self):
+        daemon = self.daemon(**self.channels("webhook"), alerts_checkpoint__age="1s")
+        manager = self.lead(daemon)
+        self.assertEqual(manager.commit(JOB, 0, started_ms=0, completed_ms=0)[0], 200)
+        self.told("webhook", 1)
+        self.assertEqual(manager.commit(JOB, 1, completed_ms=int(time.time() * 1000))[0], 200)
+        self.until(lambda: "Checkpoint 1 completed" in str(daemon.call("GET", "/v1/alerts")[1]), "no alert for checkpoint 1")
+
     def test_an_application_that_runs_two_jobs_is_reported(self):
         daemon = self.daemon(**self.channels("webhook"))
         other, derived = "f" * 32, "0123456789abcdf0" * 2  # Flink 2.3 adds one index to both halves of JOB

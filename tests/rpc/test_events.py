@@ -157,6 +157,17 @@ class Plugin(unittest.TestCase):
                          [(ORDERS, "none", None), (ORDERS, "savepoint", 40), (ORDERS, None, number), (BILLING, "savepoint", 70)])
         self.assertEqual([event["down_ms"] is None for event in events], [False, False, False, True])
 
+    def test_a_job_resumes_from_snapshot_0(self):
+        leader = self.manager("first").wait_granted()
+        ok(leader.commit(ORDERS, 0, started_ms=0, completed_ms=0))
+        leader.submit(ORDERS)
+        leader = self.fail_over(leader)
+        leader.start(ORDERS)
+        leader.checkpoint(ORDERS)
+        self.assertEqual([(event.get("source"), event["checkpoint"], event.get("skipped")) for event in self.events() if "job" in event],
+                         [("checkpoint", 0, 0), ("checkpoint", 0, 0), (None, 1, None)])
+        self.assertIn("from checkpoint 0", cli(self.daemon.port, "events", self.cluster).stdout)
+
     def test_a_selector_may_name_a_field_that_no_event_has(self):
         def select(selector):
             done = cli(self.daemon.port, "events", self.cluster, "-q", "-l", selector)
@@ -283,7 +294,15 @@ class StockFlink(unittest.TestCase):
                 self.assertEqual(events[3]["skipped"], 1)
                 self.assertIn("127.0.0.1", events[0]["holder"])
 
-    def fail_over(self, door, cluster, latch, address, checkpoints, locks):
+    def test_server_mode_resumes_from_snapshot_0(self):
+        door = self.door()
+        door.wait_serves()
+        *forms, locks = self.LAYOUTS["1.15"]
+        self.fail_over(door, "c", *(f"/flink/c/{form.format(ORDERS)}" for form in forms), locks, retained=(0,))
+        resumed, = [event for event in json.loads(self.events(door, "c").stdout)["events"] if event["type"] == "job-resumed"]
+        self.assertEqual((resumed["source"], resumed["checkpoint"], resumed["skipped"]), ("checkpoint", 0, 0))
+
+    def fail_over(self, door, cluster, latch, address, checkpoints, locks, retained=(7, 8)):
         def contend(client, number):
             path = f"{latch}/_c_{os.urandom(4).hex()}-latch-{number:010}"
             client.create(path, ephemeral=True)
@@ -294,14 +313,14 @@ class StockFlink(unittest.TestCase):
             for path in (latch, os.path.dirname(address), f"{nodes.base}/jobs/{BILLING}/leader/latch"):
                 if path not in nodes.made:
                     nodes.node(path)
-            for number in (7, 8):
+            for number in retained:
                 nodes.node(f"{checkpoints}/{number:019}{locks}")
             with Client(door.door_port) as first:
                 contend(first, 0)
                 own, last = contend(second, 1), contend(third, 2)
                 first.create(f"{nodes.base}/jobs/{BILLING}/leader/latch/latch-0", ephemeral=True)
             wait_until(lambda: len(second.children(latch)) == 2, BOUND_S, "the end of the first session")
-            second.create(f"{checkpoints}/{7:019}{locks}/lock", ephemeral=True)
+            second.create(f"{checkpoints}/{retained[0]:019}{locks}/lock", ephemeral=True)
             second.create(address, "leader", ephemeral=True)
             second.set(address, "leader")
             for number in (9, 10):

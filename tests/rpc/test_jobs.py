@@ -102,6 +102,18 @@ class Jobs(unittest.TestCase):
             job, = json.loads(self.cli("jobs", "left", "-o", "json", port=port))["jobs"]
             self.assertEqual((job["state"], job["name"], job["cluster"], job["holder"]), ("no leader", "billing", "left", None))
 
+    def test_snapshot_0_is_a_checkpoint(self):
+        self.begin(alerts_patience="1s", alerts_checkpoint__age="1s")
+        manager = self.cluster("default", "led", {A: "restored", B: "new"})
+        self.assertEqual(manager.commit(A, 0, started_ms=0, completed_ms=0)[0], 200)
+        self.assertEqual([(job["checkpoints"], job["latest"], job["latest_ms"]) for job in self.jobs()], [(1, 0, None), (0, None, None)])
+        self.assertRegex(self.cli("jobs", "led"), rf"(?m)^{A} +running +1 +0 +1 ")
+        self.assertEqual([each["id"] for each in self.daemon.call("GET", f"{manager.base}/jobs/{A}/checkpoints?recent=true")[1]["recent"]], [0])
+        self.assertIn(f'holdfast_job_checkpoint_id{{flink_namespace="default",flink_cluster="led",flink_job="{A}"}} 0',
+                      self.daemon.call("GET", "/metrics")[1].decode())
+        wait_until(lambda: "No checkpoint has completed since the restore from snapshot 0" in str(self.daemon.call("GET", "/v1/alerts")[1]),
+                   BOUND_S, "the alert", poll=0.2)
+
     def test_a_mistyped_state_or_health_names_the_valid_values(self):
         self.begin()
         self.cluster("default", "left", {B: "billing"}, leads=False)
@@ -240,6 +252,7 @@ class Jobs(unittest.TestCase):
             client.create(f"{nodes.base}/leader/rest_server/connection_info", connection_info(flink.url), ephemeral=True)
             upgraded = Znodes(client, "team")  # both layouts, around the keys of team/orders
             upgraded.plan(B, "file:/ha/plan")
+            upgraded.checkpoint(B, 0, "file:/ha/0")
             upgraded.node(f"{upgraded.base}/jobgraphs/{A}", handle("file:/ha/plan"))
             expected = [("holdfast", "plugin", "one", "running"), ("holdfast", "plugin", "two", "running"),
                         ("zookeeper", "team", None, "no leader"), ("zookeeper", "team", None, "no leader"),
@@ -252,6 +265,7 @@ class Jobs(unittest.TestCase):
                 paged += answer["jobs"]
                 after = answer.get("next")
             self.assertEqual([(job["ha"], job["cluster"], job["name"], job["state"]) for job in paged], expected)
+            self.assertEqual([job["latest"] for job in paged if job["ha"] == "zookeeper"], [None, 0, 12])
             self.assertRegex(self.cli("jobs", "default/team/orders"), rf"(?m)^{stock.id} +running +1 +12 .* stock")
         self.assertEqual([job["state"] for job in self.jobs("?cluster=team%252Forders")], ["no leader"])
         other.fault = 503

@@ -188,6 +188,22 @@ HF_TEST(observed, a_failover_goes_on_and_what_it_restored_from_is_recorded)
     world_end();
 }
 
+HF_TEST(observed, a_restored_savepoint_with_id_0_is_recorded_once)
+{
+    world();
+    merge(JOB);
+    for (uint64_t life = 0; life < 3; life++) {
+        look.started_ms += 20000;
+        if (life > 0)
+            look.restored_path = HF_BYTES_OF_STRING("file:/bootstrap");
+        merge(JOB);
+        cr_assert_eq(merged.recorded, life == 1);
+        cr_assert_eq(merged.maybe_missed, 0);
+    }
+    cr_assert_eq(count_stored(JOB), 1);
+    world_end();
+}
+
 HF_TEST(observed, a_failover_is_seen_by_the_counts_as_well)
 {
     world();

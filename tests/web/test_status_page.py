@@ -315,6 +315,15 @@ class Timeline(Case):
         leader.start(self.B)
         self.assertEqual(self.outcomes(), [":2 jobs resumed within T|warn:1 without a new checkpoint"])
 
+    def test_snapshot_0_is_shown(self):
+        leader = self.elect()
+        leader.commit(self.A, 0, started_ms=0, completed_ms=0)
+        leader.submit(self.A)
+        self.open(f"clusters/default/c/{self.A}", base=f"http://127.0.0.1:{self.daemon.port}")
+        self.browser.wait_text("restored from snapshot 0", "h1 + p")
+        self.browser.wait_text("resumed from checkpoint 0", "#failovers")
+        self.assertIsNone(self.browser.run("return document.querySelector('#plots')"))
+
     def test_the_downtime_across_a_deletion_is_unknown(self):
         self.first(self.A).leave()
         self.command("clusters", "delete", "c", "-y")
