@@ -2384,6 +2384,7 @@ paths:
                         run: {type: integer}
                         self_contained: {type: boolean}
                       additionalProperties: true
+                  objects: {type: boolean}
                   revision: {type: integer}
                   incomplete: {type: string, nullable: true}
                   not_checked: {type: string, nullable: true}

@@ -76,6 +76,8 @@ static enum hf_status take_roots(struct finding *f, const struct hf_roots *roots
         status = hf_gc_refs_add(&f->known, last_segment(root->cluster));
         if (status == HF_OK && root->uri[0] != '\0')
             status = hf_storage_dir_name(f->dir, HF_BYTES_OF_STRING(root->uri));
+        if (status == HF_OK && root->object[0] != '\0')
+            status = hf_storage_dir_name(f->dir, HF_BYTES_OF_STRING(root->object));
         if (status == HF_OK && root->job[0] != '\0')
             status = hf_storage_dir_job(f->dir, HF_BYTES_OF_STRING(root->job));
     }
@@ -265,6 +267,8 @@ static enum hf_status read_sources(struct finding *f, struct hf_storage_dir_sett
     struct hf_roots roots = {0};
 
     settings->partial = settings->looked && hf_cli_ha_files_load(f->cli, &roots);
+    settings->lists_objects = roots.objects == HF_OBJECTS_LISTED;
+    settings->omits_objects = roots.objects == HF_OBJECTS_OMITTED;
     f->dir = hf_storage_dir_new(settings);
     enum hf_status status = f->dir != NULL ? take_roots(f, &roots, err) : HF_NO_MEMORY;
     hf_roots_release(&roots);

@@ -141,8 +141,8 @@ static bool has_started(const struct hf_roots *roots, const struct hf_root *grap
 {
     for (size_t i = 0; i < roots->count; i++) {
         const struct hf_root *root = &roots->at[i];
-        if (is_checkpoint(root) && root->checkpoint != 0 && strcmp(root->job, graph->job) == 0 &&
-            strcmp(root->cluster, graph->cluster) == 0)
+        if (is_checkpoint(root) && hf_root_has_checkpoint(root) &&
+            strcmp(root->job, graph->job) == 0 && strcmp(root->cluster, graph->cluster) == 0)
             return true;
     }
     return false;
@@ -152,7 +152,7 @@ static bool has_started(const struct hf_roots *roots, const struct hf_root *grap
  * to a restore only if a user starts a job from them, possibly without a claim. */
 static bool is_live(const struct hf_roots *roots, const struct hf_root *root)
 {
-    bool is_graph = root->checkpoint == 0 &&
+    bool is_graph = !hf_root_has_checkpoint(root) &&
                     (root->kind == HF_ROOT_HANDLE ||
                      (root->state == HF_ROOT_DECLARED && strcmp(root->source, "holdfast") == 0));
 

@@ -28,6 +28,8 @@ static enum hf_status pages_read(struct hf_cli *cli, struct hf_roots *roots, str
             (next[0] != '\0' && !hf_cli_segment(next, after, sizeof after)))
             return hf_error_set(err, HF_FOREIGN, "the response is not a list of roots");
         json_array_foreach(entries, i, entry) hf_roots_add_json(roots, entry);
+        roots->objects =
+            json_is_true(json_object_get(page, "objects")) ? HF_OBJECTS_LISTED : HF_OBJECTS_OMITTED;
         if (hf_json_text(page, "incomplete")[0] != '\0')
             hf_roots_fail(roots, HF_CORRUPT, "%s", hf_json_text(page, "incomplete"));
         if (hf_json_text(page, "not_checked")[0] != '\0')
@@ -67,5 +69,6 @@ void hf_cli_daemon_roots(struct hf_cli *cli, struct hf_roots *roots)
     if (listed.not_checked[0] != '\0')
         hf_roots_not_checked(roots, "%s", listed.not_checked);
     roots->source_count += status == HF_OK;
+    roots->objects = listed.objects;
     hf_roots_release(&listed);
 }

@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "base/uri.h"
 #include "daemon/gc/borrower_roots.h"
+#include "daemon/gc/claimed_discards.h"
 #include "daemon/gc/zookeeper_roots.h"
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/roots/hidden_clusters.h"
@@ -202,6 +203,62 @@ static bool checkpoints_add(struct listing *l, const struct job *job, uint64_t r
     return is_recoverable;
 }
 
+/* A claimed snapshot is only declared, because Flink deletes it before the plugin reports that. If it
+ * cannot be read, the job's later checkpoints still show which other directories are in use.
+ *
+ * The root of any other discard keeps only the object. It has no job, so that it does not keep the
+ * JARs or the directory of a job that has ended. */
+static void discard_add(struct listing *l, const char *job, const struct hf_entry *entry)
+{
+    struct hf_checkpoint_info info;
+
+    if (!hf_checkpoint_decode(entry->value, &info))
+        return;
+    hf_auto_free char *uri = hf_strndup(info.pointer.data, info.pointer.size);
+    hf_auto_free char *object = NULL;
+    if (uri == NULL || hf_checkpoint_object_stored(info.properties, &object) != HF_OK)
+        hf_roots_fail(l->roots, HF_NO_MEMORY, "no memory for the list of checkpoints");
+    else if (hf_discard_is_in_use(l->ks, l->cluster.path, job, &info))
+        root_add(l, (struct hf_root){.kind = HF_ROOT_CHECKPOINT,
+                                     .state = HF_ROOT_DECLARED,
+                                     .uri = uri,
+                                     .job = job,
+                                     .object = object,
+                                     .checkpoint = info.id,
+                                     .is_checkpoint_zero = info.id == 0,
+                                     .run = entry->mod_revision,
+                                     .self_contained = true});
+    else if (object[0] != '\0' && !HF_MUTANT(roots_skip_objects_of_discards))
+        root_add(l, (struct hf_root){.kind = HF_ROOT_FILES, .object = object});
+}
+
+static void discards_add(struct listing *l, const struct job *job)
+{
+    struct hf_walk walk;
+
+    hf_walk_init(&walk, l->ks, job->data, "/discards/");
+    while (hf_walk_step(&walk))
+        discard_add(l, job->id, &walk.entry);
+}
+
+/* The keys are "<namespace>/<cluster>/<job>/<ID>". */
+static void handed_discards_add(struct listing *l)
+{
+    char path[HF_KEY_SIZE_MAX + 16];
+    struct hf_walk walk;
+
+    hf_walk_init(&walk, l->ks, HF_HANDED_PREFIX, "");
+    while (hf_walk_step(&walk)) {
+        snprintf(path, sizeof path, "/clusters/%s", walk.rest);
+        *strrchr(path, '/') = '\0';
+        char *job = strrchr(path, '/');
+        if (job == NULL || !hf_job_id_is_valid(job + 1))
+            continue;
+        cluster_enter(l, path, (size_t)(job - path));
+        discard_add(l, job + 1, &walk.entry);
+    }
+}
+
 static void job_add(struct listing *l, struct job *job)
 {
     struct hf_payload_info graph = {.revision = 0};
@@ -215,6 +272,7 @@ static void job_add(struct listing *l, struct job *job)
     }
     job->is_self_contained = !hf_job_may_borrow(l->ks, job->data, job->id);
     bool is_recoverable = checkpoints_add(l, job, run_of(l, job, graph.revision), newest);
+    discards_add(l, job);
     if (job->has_ended)
         return;
     if (!HF_MUTANT(roots_skip_jars))
@@ -368,6 +426,7 @@ static void observed_job_add(struct listing *l, const char *id, struct hf_bytes 
                         .uri = uri,
                         .job = id,
                         .checkpoint = checkpoint.id,
+                        .is_checkpoint_zero = checkpoint.id == 0,
                         .started_ms = checkpoint.started_ms,
                         .run = is_of_this_life ? job.started_ms : walk.entry.mod_revision,
                     });
@@ -394,10 +453,12 @@ void hf_catalog_roots(struct hf_keyspace ks, const char *zookeeper_root, struct 
 
     clusters_add(&l);
     trash_add(&l);
+    handed_discards_add(&l);
     observed_add(&l);
     hf_borrower_roots(ks, roots);
     hf_zookeeper_tree_roots(ks, zookeeper_root, roots);
     roots->source_count++;
+    roots->objects = HF_OBJECTS_LISTED;
 }
 
 /* ---------------------------------------------------------------------------- restricted clients */
@@ -416,7 +477,7 @@ static bool is_visible(const struct hf_root *root, const char *patterns)
 
 void hf_catalog_roots_restrict(struct hf_roots *roots, const char *patterns)
 {
-    struct hf_roots shown = {.source_count = roots->source_count};
+    struct hf_roots shown = {.source_count = roots->source_count, .objects = roots->objects};
     char alias[HF_CLUSTER_ALIAS_SIZE];
 
     if (strcmp(patterns, "*") == 0)

@@ -24,6 +24,7 @@ struct hf_unstarted_graphs {
 
 /* Adds to `roots`:
  *   - the checkpoints of all jobs, including quarantines, the trash and observed clusters;
+ *   - the claimed snapshots that jobs may still use, and the objects of all other discards;
  *   - the JAR directory of each job and application that has not ended;
  *   - the directories to which jobs that have not ended write checkpoints;
  *   - the handles in the ZooKeeper tree. Cluster IDs are relative to `zookeeper_root`.

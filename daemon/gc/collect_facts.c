@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "daemon/gc/claimed_discards.h"
 #include "loop/background.h"
 #include "store/clusters.h"
 #include "store/write_times.h"
@@ -239,8 +240,10 @@ static bool directory_of(const struct hf_checkpoint_info *discard, struct hf_byt
     return *slash == '/' && hf_gc_job_is_valid((struct hf_bytes){slash + 1, HF_GC_JOB_SIZE});
 }
 
-/* Takes due discards up to the first one in another directory. A checkpoint whose state is in the
- * store has no files. A pointer of an unknown form is skipped, with the reason in task->err. */
+/* Takes due discards up to the first one in another directory. A checkpoint without a
+ * directory has no files. Neither has a claimed savepoint that the job left behind: it is the user's
+ * again, and may have files of a retained checkpoint. A pointer of an unknown form is skipped, with
+ * the reason in task->err. */
 static bool discards_take(struct hf_keyspace ks, const char *prefix, uint64_t now_ms,
                           struct hf_collect_task *task)
 {
@@ -250,11 +253,12 @@ static bool discards_take(struct hf_keyspace ks, const char *prefix, uint64_t no
 
     hf_walk_init(&walk, ks, prefix, "");
     while (task->discard_count < BLOCK_MAX && hf_walk_step(&walk)) {
-        if (!hf_checkpoint_decode(walk.entry.value, &info) || info.id <= task->discards_after ||
-            !hf_collect_is_due(ks, &walk.entry, task->config->gc_grace, now_ms))
+        if (!hf_checkpoint_decode(walk.entry.value, &info) || info.id < task->discards_from ||
+            !hf_collect_is_due(ks, &walk.entry, task->config->gc_grace, now_ms) ||
+            hf_discard_is_in_use(ks, task->cluster, task->id, &info))
             continue;
-        bool has_files = info.pointer.size > 0;
-        if (has_files && !directory_of(&info, &directory)) {
+        bool has_files = directory_of(&info, &directory);
+        if (!has_files && info.pointer.size > 0 && !hf_discard_is_claimed(&info)) {
             hf_error_set(&task->err, HF_INVALID,
                          "'%.*s' is outside the job's directories: the owner of these files is "
                          "unknown, so they are kept",
@@ -292,8 +296,8 @@ bool hf_collect_task_fill(struct hf_collect_task *task, struct hf_keyspace ks, u
         return directory_take(ks, task) && hf_collect_borrowers(task, ks, task->id);
     if (!discards_fill(ks, now_ms, task))
         return false;
-    if (task->discard_count == 0 && task->discards_after != 0) {
-        task->discards_after = 0;
+    if (task->discard_count == 0 && task->discards_from != 0) {
+        task->discards_from = 0;
         if (!discards_fill(ks, now_ms, task))
             return false;
     }

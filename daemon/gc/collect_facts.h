@@ -23,8 +23,8 @@ void hf_collect_discards_path(const char *cluster, const char *job, char out[HF_
  * task->root NULL with HF_OK: there are no files to look for. Either nothing is due, or the
  * discards are of checkpoints whose state is in the store, and only their records have to go.
  *
- * One task takes at most 500 discards, all in one directory. It starts after the ID in
- * task->discards_after, or with the first discard if no later one is due. */
+ * One task takes at most 500 discards, all in one directory. It starts at the ID in
+ * task->discards_from, or with the first discard if no later one is due. */
 HF_MUST_USE bool hf_collect_task_fill(struct hf_collect_task *task, struct hf_keyspace ks,
                                       uint64_t now_ms);
 /* Sets the job's state, and the minimum ages that follow from it. */

@@ -224,8 +224,15 @@ static enum hf_status need_fail(struct hf_collect_task *task, const struct hf_ne
                         "reference these files; the daemon's log has the cause (gc.not_checked)");
 }
 
+/* Whether a later checkpoint uses a file of the discarded one, as opposed to retaining it. */
+static bool is_in_use(const struct hf_need *need, uint64_t discard)
+{
+    return need->kind == HF_NEEDED &&
+           (need->root->kind == HF_ROOT_BORROWER || need->root->checkpoint > discard);
+}
+
 /* A checkpoint that a root needs is not deleted, even if its discard is recorded. That is a failure
- * only if nothing else can be deleted. */
+ * only if it is not in use, and nothing else can be deleted. */
 static enum hf_status discards_fill(struct hf_collect_task *task, struct hf_gc_target *target)
 {
     char uri[HF_GC_FILES_PATH_MAX];
@@ -237,16 +244,22 @@ static enum hf_status discards_fill(struct hf_collect_task *task, struct hf_gc_t
         const struct hf_collect_discard *given = &task->given[i];
         struct hf_gc_discard discard = {.uri = uri, .written_by_ms = given->written_by_ms};
         if (!hf_gc_ids_have(task->discards, task->discard_count, given->id))
-            continue; /* pinned */
+            continue; /* pinned, or held in an earlier mark */
         status = hf_gc_path(uri, &task->err, "%s/chk-%" PRIu64, task->root, given->id);
         if (status == HF_OK)
             status = hf_gc_target_add_discard(target, &discard, &task->err);
-        if (status == HF_OK && discard.result == HF_GC_DISCARD_HELD) {
+        if (status != HF_OK || discard.result != HF_GC_DISCARD_HELD)
+            continue;
+        if (is_in_use(&discard.need, given->id)) {
+            task->in_use_count++;
+            if (task->in_use_below <= given->id)
+                task->in_use_below = given->id + 1;
+        } else {
             held = discard.need;
             held_id = given->id;
         }
     }
-    if (status == HF_OK && held_id != 0 && target->discard_count == 0)
+    if (status == HF_OK && held.kind != HF_NOT_NEEDED && target->discard_count == 0)
         return need_fail(task, &held, held_id);
     return status;
 }
@@ -275,6 +288,7 @@ static enum hf_status target_fill(struct hf_collect_task *task, struct hf_gc_tar
         .cluster = task->is_foreign ? NULL : cluster.text,
         .job = task->id,
         .discards_only = task->what == HF_COLLECT_DISCARDS,
+        .finds_misplaced_files = task->finds_misplaced_files || task->is_foreign,
         .registrations = {hf_collect_each_registration, &task->state},
         .storages = &task->shared->storages,
         .cache = task->shared->cache,
@@ -366,7 +380,7 @@ static enum hf_status task_mark(struct hf_collect_task *task, struct hf_gc_targe
     return HF_OK;
 }
 
-void hf_collect_task_mark(struct hf_collect_task *task, const struct hf_roots *roots)
+static void mark_once(struct hf_collect_task *task, const struct hf_roots *roots)
 {
     struct hf_gc_target *target = hf_gc_target_new();
 
@@ -378,6 +392,17 @@ void hf_collect_task_mark(struct hf_collect_task *task, const struct hf_roots *r
     hf_gc_target_free(target);
     if (task->status != HF_OK || task->is_gone)
         task_unmark(task);
+}
+
+/* The plan keeps a misplaced file, but its discard has to stay recorded as well. */
+void hf_collect_task_mark(struct hf_collect_task *task, const struct hf_roots *roots)
+{
+    mark_once(task, roots);
+    if (task->plan == NULL || task->what != HF_COLLECT_DISCARDS || task->finds_misplaced_files ||
+        hf_gc_plan_marks(task->plan).misplaced == 0)
+        return;
+    task->finds_misplaced_files = true;
+    mark_once(task, roots);
 }
 
 struct hf_gc_files *hf_collect_task_files(const struct hf_collect_task *task)

@@ -106,6 +106,8 @@ struct hf_collect_task {
     bool is_on_door;
     /* `root` is the directory of another job, from which this job claimed a checkpoint. */
     bool is_foreign;
+    /* A retained checkpoint may use a file in the directory of a discard, and knows only its name. */
+    bool finds_misplaced_files;
     /* The job has left the metadata store, and Flink may have deleted its directory. */
     bool is_final;
     /* Clients may be restricted to some clusters, so `err` must not name another cluster. */
@@ -115,12 +117,15 @@ struct hf_collect_task {
     size_t borrower_count;
     /* For the log: another cluster that writes to the directory or needs a file in it. */
     char shared_with[2 * HF_NAME_MAX + 2];
-    uint64_t discards_after;
+    uint64_t discards_from;
     struct hf_collect_discard *given;
     size_t discards_given;
     /* The IDs of `given`. After the run: the finished ones, whose records can be removed. */
     uint64_t *discards;
     size_t discard_count;
+    /* How many of `given` have a file that a later checkpoint uses, and the ID after the last. */
+    size_t in_use_count;
+    uint64_t in_use_below;
     /* Between the two steps on the worker; the plan is NULL when there is nothing to judge. */
     struct hf_gc_plan *plan;
     struct hf_gc_needs *needs;

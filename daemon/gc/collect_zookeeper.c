@@ -178,7 +178,7 @@ void hf_collect_zookeeper_roots_complete(struct hf_collect_task *task, struct hf
         predecessor_retire(task, roots);
     for (size_t i = roots->count; i-- > 0 && task->status == HF_OK;) {
         struct hf_root root = roots->at[i];
-        if (root.kind != HF_ROOT_HANDLE || root.checkpoint == 0 ||
+        if (root.kind != HF_ROOT_HANDLE || !hf_root_has_checkpoint(&root) ||
             strcmp(root.job, task->id) != 0 || strcmp(root.source, "zookeeper") != 0 ||
             (found != NULL && strcmp(root.cluster, found) == 0))
             continue;
@@ -193,6 +193,7 @@ void hf_collect_zookeeper_roots_complete(struct hf_collect_task *task, struct hf
         root.kind = HF_ROOT_WRITER;
         root.uri = directory;
         root.checkpoint = 0;
+        root.is_checkpoint_zero = false;
         hf_roots_add(roots, &root);
         if (is_own && !hf_collect_task_root(task, HF_BYTES_OF_STRING(directory)))
             task->status = hf_error_set(&task->err, HF_NO_MEMORY, "no memory");

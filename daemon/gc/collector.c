@@ -39,9 +39,10 @@ enum {
     FILLS_MAX = 10,          /* tasks whose facts are copied in one turn */
     PAUSE_MIN_MS = 5 * 1000, /* after the first failure; doubled by each */
     PAUSE_MAX_MS = 600 * 1000,
-    FINAL_TRIES_MAX = 10, /* of the sweep after a job has left the state */
-    ROOTS_MS = 30 * 1000, /* how long later passes may use the roots of one pass */
-    WAIT_MS = 10 * 1000,  /* before discards are tried again that could not be finished */
+    FINAL_TRIES_MAX = 10,   /* of the sweep after a job has left the state */
+    ROOTS_MS = 30 * 1000,   /* how long later passes may use the roots of one pass */
+    IN_USE_MS = 300 * 1000, /* before discards are tried again whose files a checkpoint uses */
+    WAIT_MS = 10 * 1000,    /* before discards are tried again that could not be finished */
 };
 
 static void collector_kick(struct hf_collector *c);
@@ -138,9 +139,14 @@ static void watched_reschedule(struct hf_collector *c, struct hf_watched *w,
         w->is_swept = !failed || w->failures[kind] >= FINAL_TRIES_MAX;
     if (task->discards_given > 0 && (failed || struck_by(task) < task->discards_given) &&
         !HF_MUTANT(gc_discard_blocks_later_ones))
-        w->discards_after = task->given[task->discards_given - 1].id;
+        w->discards_from = task->given[task->discards_given - 1].id + 1;
     else if (kind == 0)
-        w->discards_after = task->discards_after;
+        w->discards_from = task->discards_from;
+    if (task->discards_given > 0 && !failed &&
+        (task->in_use_count > 0 || task->given[0].id < w->in_use_below))
+        w->in_use_below = task->in_use_below;
+    if (task->in_use_count > 0 && task->in_use_count >= task->discards_given && !failed)
+        w->discards_at = now + IN_USE_MS;
     if (idle)
         return;
     if (w->last[kind] == NULL)
@@ -278,7 +284,7 @@ static bool pass_take(struct hf_collector *c, struct hf_watched *w, enum hf_coll
     task->config = c->config;
     task->shared = &c->shared;
     task->hides_names = c->service->access != NULL;
-    task->discards_after = w->discards_after;
+    task->discards_from = w->discards_from;
     task->is_final = w->final_directory != NULL && what != HF_COLLECT_DISCARDS;
     if (task->is_final && !hf_collect_task_root(task, HF_BYTES_OF_STRING(w->final_directory))) {
         hf_collect_task_free(task);

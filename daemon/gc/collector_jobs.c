@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
+#include "daemon/gc/claimed_discards.h"
 #include "daemon/gc/collect_zookeeper.h"
 #include "daemon/gc/collect_facts.h"
 #include "daemon/gc/collect_folder.h"
@@ -186,29 +187,36 @@ static uint64_t files_of(const struct hf_watched *w)
     return last != NULL ? last->result.kept + last->result.to_go + last->result.uncertain : 0;
 }
 
-/* Counts the recorded deletions below a prefix. They are sorted by checkpoint id, so the
- * first one is the oldest, and it decides whether any is due. */
-static uint64_t look_at_discards(struct hf_collector *c, struct hf_keyspace ks, const char *prefix,
-                                 bool *due, uint64_t *oldest_ms, uint64_t *steps)
+/* Adds the discards below a prefix to `w`, except claimed snapshots that are in use. They are sorted
+ * by checkpoint ID, so the first one is the oldest, and it decides whether any is due. */
+static void look_at_discards(struct hf_collector *c, struct hf_keyspace ks, const char *prefix,
+                             struct hf_watched *w, uint64_t *steps)
 {
+    const uint64_t wall_ms = c->service->ops->wall_ms(c->service);
+    struct hf_checkpoint_info info;
     struct hf_walk walk;
-    uint64_t count = 0;
+    bool has_oldest = false;
 
     hf_walk_init(&walk, ks, prefix, "");
     while (hf_walk_step(&walk)) {
-        if (count == 0) {
-            uint64_t wall_ms = c->service->ops->wall_ms(c->service);
-            uint64_t recorded_ms = hf_times_of(ks, walk.entry.mod_revision, wall_ms);
-            *due = *due || hf_collect_is_due(ks, &walk.entry, c->config->gc_grace, wall_ms);
-            if (recorded_ms != 0 && (*oldest_ms == 0 || recorded_ms < *oldest_ms))
-                *oldest_ms = recorded_ms;
-        }
+        (*steps)++;
         if (walk.entry.mod_revision > c->newest_discard)
             c->newest_discard = walk.entry.mod_revision;
-        count++;
+        bool is_known = !has_oldest && hf_checkpoint_decode(walk.entry.value, &info);
+        if (is_known && hf_discard_is_in_use(ks, w->cluster, w->id, &info))
+            continue;
+        w->discards++;
+        if (has_oldest)
+            continue;
+        w->discards_due =
+            w->discards_due || hf_collect_is_due(ks, &walk.entry, c->config->gc_grace, wall_ms);
+        if (is_known && info.id < w->in_use_below)
+            continue;
+        has_oldest = true;
+        uint64_t recorded_ms = hf_times_of(ks, walk.entry.mod_revision, wall_ms);
+        if (recorded_ms != 0 && (w->oldest_ms == 0 || recorded_ms < w->oldest_ms))
+            w->oldest_ms = recorded_ms;
     }
-    *steps += count;
-    return count;
 }
 
 bool hf_collector_met_on_door(const struct hf_collector *c, const struct hf_watched *w)
@@ -247,7 +255,6 @@ static void job_look(struct hf_collector *c, struct hf_keyspace ks, const char *
     struct hf_cluster_ref ref;
     char path[HF_KEY_SIZE_MAX];
     uint64_t now = hf_clock_now_ms();
-    bool due = false;
 
     if (w == NULL)
         return;
@@ -262,11 +269,13 @@ static void job_look(struct hf_collector *c, struct hf_keyspace ks, const char *
         w->sweep_at = now + c->config->gc_min_age + folder_offset(w, c->config->gc_interval);
     w->round = c->round;
     hf_collect_discards_path(cluster, id, path);
-    w->oldest_ms = 0;
-    w->discards = look_at_discards(c, ks, path, &due, &w->oldest_ms, steps);
+    w->discards = w->oldest_ms = 0;
+    w->discards_due = false;
+    look_at_discards(c, ks, path, w, steps);
     hf_handed_path(cluster, id, path);
-    w->discards += look_at_discards(c, ks, path, &due, &w->oldest_ms, steps);
-    w->discards_due = due;
+    look_at_discards(c, ks, path, w, steps);
+    if (w->discards == 0)
+        w->in_use_below = 0;
     bool led = hf_leader_get(ks, cluster, &leader);
     bool ended = hf_job_state_get(ks, &ref, id) == HF_JOB_ENDED;
     /* A failover and the end of a job leave files behind that no checkpoint names. They have

@@ -59,8 +59,10 @@ struct hf_watched {
     uint64_t fence;      /* of the cluster's leader: another one tells of a failover */
     /* When it is its turn. A failure moves its own time back, and leaves the other's alone. */
     uint64_t discards_at; /* next try, not before */
-    /* The next task starts after this ID, so discards that cannot be finished block no others. */
-    uint64_t discards_after;
+    /* The next task starts at this ID, so discards that cannot be finished block no others. */
+    uint64_t discards_from;
+    /* A task has found that the discard before this ID is in use, so it is not overdue. */
+    uint64_t in_use_below;
     uint64_t sweep_at; /* next sweep or plan */
     bool is_prompt;    /* a failover or the job's end has made it due */
     bool waits[2];     /* for its turn in a pass, or marked by one: it is not picked again */

@@ -56,9 +56,10 @@ static void page_send(struct hf_roots_query *query, const struct hf_root_list *l
         if (json_array_append_new(entries, entry) != 0)
             incomplete = "the path of a root is not valid UTF-8";
     }
-    json_t *page = json_pack("{s:o, s:I, s:o, s:o}", "roots", entries, "revision",
-                             (json_int_t)list->revision, "incomplete", message_json(incomplete),
-                             "not_checked", message_json(roots->not_checked));
+    json_t *page =
+        json_pack("{s:o, s:b, s:I, s:o, s:o}", "roots", entries, "objects", true, "revision",
+                  (json_int_t)list->revision, "incomplete", message_json(incomplete), "not_checked",
+                  message_json(roots->not_checked));
     if (end < roots->count)
         json_object_set_new(page, "next", json_sprintf("%s-%zu", list->id, end));
     query->done(query, page);

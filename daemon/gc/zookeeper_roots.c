@@ -131,9 +131,10 @@ static void node_add(struct hf_keyspace ks, const char *path, const struct hf_zn
                                  .cluster = cluster_name(place.cluster, zookeeper_root),
                                  .job = place.job,
                                  .checkpoint = place.checkpoint,
+                                 .is_checkpoint_zero = place.is_checkpoint && place.checkpoint == 0,
                                  .run = run != 0 ? run : node->modified};
     hf_roots_add(roots, &root);
-    if (place.job[0] != '\0' && place.checkpoint == 0)
+    if (place.job[0] != '\0' && !hf_root_has_checkpoint(&root))
         jars_add(roots, root, &place);
 }
 

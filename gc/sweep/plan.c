@@ -19,6 +19,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/formats/misplaced_files.h"
 #include "gc/sweep/checkpoints.h"
 
 #include <stdio.h>
@@ -29,7 +30,7 @@ enum { JOB_SIZE = HF_GC_JOB_SIZE, URI_MAX = 64 * 1024 };
 
 struct hf_gc_plan {
     struct hf_gc_settings settings;
-    /* Files of this job that kept checkpoints name. */
+    /* Files of this job that kept checkpoints name. A misplaced file is here without a directory. */
     struct hf_gc_refs named;
     /* Files that only a discarded checkpoint owned. They go with it, whatever their age. */
     struct hf_gc_refs own;
@@ -48,6 +49,7 @@ struct hf_gc_plan {
     bool mark_inside; /* its folder is one of this job's */
     bool mark_has_id; /* as a checkpoint of this job */
     uint64_t mark_id;
+    char mark_name[32]; /* the last segment of its folder, possibly truncated */
     size_t mark_size;
     char mark_path[HF_GC_PATH_MAX]; /* below the job's folder */
 };
@@ -171,6 +173,10 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
     if (handle->kind == HF_METADATA_INLINE ||
         (HF_MUTANT(gc_segments_unseen) && handle->kind == HF_METADATA_SEGMENT))
         return HF_OK;
+    if (!plan->mark_discarded && hf_handle_may_be_misplaced(handle, plan->mark_name)) {
+        plan->marks.misplaced++;
+        return hf_gc_refs_add(&plan->named, handle->path);
+    }
     if (handle->kind == HF_METADATA_RELATIVE) {
         if (!plan->mark_inside)
             return HF_OK; /* relative to a _metadata elsewhere: no file of this job */
@@ -235,6 +241,9 @@ enum hf_status hf_gc_plan_mark(struct hf_gc_plan *plan, const char *folder, bool
         return mark_refused(plan);
     plan->marking = true;
     plan->mark_discarded = discarded;
+    const char *slash = memrchr(folder, '/', hf_path_size(folder, 0));
+    const char *name = slash != NULL ? slash + 1 : folder;
+    snprintf(plan->mark_name, sizeof plan->mark_name, "%.*s", (int)strcspn(name, "/"), name);
     *out_visitor =
         (struct hf_metadata_visitor){.arg = plan, .handle = on_handle, .folder = on_folder};
     struct hf_bytes path = {(const uint8_t *)plan->mark_path, plan->mark_size};
@@ -521,6 +530,8 @@ enum hf_gc_reason hf_gc_plan_judge(const struct hf_gc_plan *plan, const struct h
         return plan->settings.state == HF_GC_ENDED && plan->marks.kept == 0 ? HF_GC_EMPTY
                                                                             : HF_GC_FOLDER;
     struct place place = place_of(path);
+    if (place.area == AREA_CHK && place.depth == 2 && hf_gc_refs_has(&plan->named, place.name))
+        return HF_GC_NAMED;
     /* Percent signs are resolved only to compare names. Flink writes none, so a file whose
      * own name has one is foreign. */
     if (place.area == AREA_NONE ||

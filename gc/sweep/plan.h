@@ -9,7 +9,7 @@
  *   may name any of them.
  * - A file that a kept checkpoint names is kept. Only the place of a name in
  *   `_metadata` makes it a file: inline state has names that look like paths and are
- *   none.
+ *   none. A misplaced file (gc/formats/misplaced_files.h) is kept in every chk-N.
  * - A complete checkpoint (one with `_metadata`) is deleted only if its discard is
  *   recorded or a person asks for it. Its own files then go at once.
  * - chk-N without `_metadata` is garbage once a newer checkpoint is complete, since
@@ -96,6 +96,7 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
     X(HA_PARTIAL, UNCERTAIN, "its cluster may be in a namespace or znode that was not read")       \
     X(HA_UNPROVEN, UNCERTAIN, "the HA metadata that was read references nothing in its directory") \
     X(HA_IMPORTED, UNCERTAIN, "an import may have moved its cluster to another HA service")        \
+    X(HA_NO_OBJECTS, UNCERTAIN, "no daemon that lists checkpoint objects was read")                \
     X(HA_NO_JOB, UNCERTAIN, "belongs to no job, but its cluster may be running")                   \
     X(HA_LEFT, DELETE, "not referenced by HA metadata")                                            \
     X(HA_ENDED, DELETE, "its cluster has ended, and no HA metadata references it")                 \
@@ -203,6 +204,8 @@ struct hf_gc_marks {
     uint64_t newest;
     /* Different files of this job that kept checkpoints name. */
     uint64_t names;
+    /* References of kept checkpoints to files that may be in another checkpoint's folder. */
+    uint64_t misplaced;
 };
 struct hf_gc_marks hf_gc_plan_marks(const struct hf_gc_plan *plan);
 

@@ -30,6 +30,9 @@ struct hf_storage_dir {
     /* Clusters whose folder has a file that their metadata names, so that the metadata
      * belongs to this folder. */
     struct hf_gc_refs proven;
+    /* The same for checkpoint objects. They prove nothing about Flink's own files, because an import
+     * writes them while the cluster may stay on its earlier HA service. */
+    struct hf_gc_refs proven_objects;
     struct hf_job_results results;
     /* Clusters whose directory has an imported job graph that no metadata references. */
     struct hf_gc_refs imported;
@@ -39,8 +42,17 @@ struct hf_storage_dir {
 
 /* What Flink keeps where: a payload of HA metadata (STATE), a file of the BLOB server
  * (BLOB), a file of a result store (RESULT), the folder of a job's blobs (BLOBS), and
- * any other folder (CLUSTER). */
-enum form { FORM_FOREIGN, FORM_STATE, FORM_BLOB, FORM_RESULT, FORM_BLOBS, FORM_CLUSTER };
+ * any other folder (CLUSTER). The plugin adds checkpoint objects (OBJECT) and their folder (OBJECTS). */
+enum form {
+    FORM_FOREIGN,
+    FORM_STATE,
+    FORM_BLOB,
+    FORM_RESULT,
+    FORM_BLOBS,
+    FORM_CLUSTER,
+    FORM_OBJECT,
+    FORM_OBJECTS
+};
 
 struct place {
     enum form form;
@@ -49,6 +61,7 @@ struct place {
     struct hf_bytes id;   /* of a job or application; empty: none */
     /* "<cluster-id>/<UUID>" in the result directory of one deployment; otherwise empty. */
     struct hf_bytes deployment;
+    bool is_imported; /* an object with the fencing token 0 */
 };
 
 struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *settings)
@@ -65,6 +78,7 @@ struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *
     hf_gc_refs_init(&dir->alive, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->unreadable, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->proven, HF_STORAGE_DIR_CLUSTERS_MAX);
+    hf_gc_refs_init(&dir->proven_objects, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->imported, HF_STORAGE_DIR_CLUSTERS_MAX);
     return dir;
 }
@@ -78,6 +92,7 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->alive);
     hf_gc_refs_release(&dir->unreadable);
     hf_gc_refs_release(&dir->proven);
+    hf_gc_refs_release(&dir->proven_objects);
     hf_job_results_release(&dir->results);
     hf_gc_refs_release(&dir->imported);
     hf_free(dir);
@@ -146,6 +161,52 @@ size_t hf_storage_dir_state_name(struct hf_bytes text)
     return 0;
 }
 
+/* Takes the text up to the next dash, and that dash. */
+static struct hf_bytes take_field(struct hf_bytes *text)
+{
+    struct hf_bytes field = {text->data, 0};
+
+    while (field.size < text->size && text->data[field.size] != '-')
+        field.size++;
+    size_t taken = field.size + (field.size < text->size);
+    *text = (struct hf_bytes){text->data + taken, text->size - taken};
+    return field;
+}
+
+static bool is_decimal(struct hf_bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] < '0' || text.data[i] > '9')
+            return false;
+    }
+    return text.size > 0;
+}
+
+static bool is_object_name(struct hf_bytes name, bool *out_is_imported)
+{
+    enum { SERIES_DIGITS = 12, SUFFIX_DIGITS = 8 };
+
+    name = hf_gc_name_intended(name);
+    if (!take_prefix(&name, "checkpoint-") || !is_decimal(take_field(&name)) ||
+        !hf_hex_is(take_field(&name), SERIES_DIGITS))
+        return false;
+    const struct hf_bytes token = take_field(&name);
+    *out_is_imported = hf_bytes_equal(token, HF_BYTES_OF_STRING("0"));
+    return is_decimal(token) && hf_hex_is(name, SUFFIX_DIGITS);
+}
+
+static bool is_objects(struct hf_bytes name)
+{
+    return take_prefix(&name, "checkpoints_") && hf_gc_job_is_valid(name);
+}
+
+bool hf_storage_dir_is_object(struct hf_bytes directory, struct hf_bytes name)
+{
+    bool is_imported;
+
+    return is_objects(directory) && is_object_name(name, &is_imported);
+}
+
 /* Whether a folder holds blobs: job_<id>, application_<id>, or no_job, which has no id. */
 static bool is_blobs(struct hf_bytes name, struct hf_bytes *out_id)
 {
@@ -177,6 +238,10 @@ static void parse_folder(struct hf_bytes path, struct place *place)
     place->cluster = slashes_trim(path);
     if (hf_bytes_equal(last, HF_BYTES_OF_STRING("blob"))) {
         place->cluster = rest;
+    } else if (is_objects(last) && rest.size > 0) {
+        place->form = FORM_OBJECTS;
+        place->cluster = rest;
+        place->id = (struct hf_bytes){last.data + last.size - HF_GC_JOB_SIZE, HF_GC_JOB_SIZE};
     } else if (is_blobs(last, &place->id) &&
                hf_bytes_equal(take_last(&rest), HF_BYTES_OF_STRING("blob"))) {
         place->form = FORM_BLOBS;
@@ -207,6 +272,8 @@ static struct place place_parse(const struct hf_gc_file *file)
     } else if (place.name.size > 0 &&
                hf_storage_dir_state_name(place.name) == hf_gc_name_intended(place.name).size) {
         place.form = FORM_STATE;
+    } else if (is_object_name(place.name, &place.is_imported)) {
+        place.form = is_objects(take_last(&rest)) ? FORM_OBJECT : FORM_FOREIGN;
     } else if (take_prefix(&blob, "blob_") && is_blobs(take_last(&rest), &place.id) &&
                hf_bytes_equal(take_last(&rest), HF_BYTES_OF_STRING("blob"))) {
         place.form = FORM_BLOB;
@@ -220,6 +287,12 @@ static struct place place_parse(const struct hf_gc_file *file)
 static bool is_ended(const struct hf_storage_dir *dir, struct hf_bytes cluster)
 {
     return dir->ended.size > 0 && hf_bytes_equal(dir->ended, cluster);
+}
+
+static bool is_named(const struct hf_storage_dir *dir, const struct place *place)
+{
+    return (place->form == FORM_STATE || place->form == FORM_OBJECT) &&
+           hf_gc_refs_has(&dir->names, place->name);
 }
 
 /* A cluster-id on ZooKeeper may itself end with a UUID. */
@@ -279,9 +352,10 @@ enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_g
 
     if (place.form == FORM_RESULT)
         return hf_job_results_note(&dir->results, place.deployment, file->modified_ms);
-    if (place.form != FORM_STATE || !hf_gc_refs_has(&dir->names, place.name))
+    if (!is_named(dir, &place))
         return HF_OK;
-    return hf_gc_refs_add(&dir->proven, place.cluster);
+    return hf_gc_refs_add(place.form == FORM_OBJECT ? &dir->proven_objects : &dir->proven,
+                          place.cluster);
 }
 
 bool hf_storage_dir_is_imported(const char *path, const char *sha256)
@@ -328,6 +402,25 @@ static enum hf_gc_reason cluster_certainty(const struct hf_storage_dir *dir,
     return s->sole || hf_gc_refs_has(&dir->proven, cluster) ? HF_GC_HA_LEFT : HF_GC_HA_UNPROVEN;
 }
 
+/* The same for a checkpoint object or its folder. An import into a daemon that was not read leaves
+ * objects with the fencing token 0. */
+static enum hf_gc_reason object_certainty(const struct hf_storage_dir *dir,
+                                          const struct place *place)
+{
+    const struct hf_storage_dir_settings *s = &dir->settings;
+    enum hf_gc_reason sure = cluster_certainty(dir, place->cluster);
+
+    if (sure == HF_GC_HA_UNPROVEN && hf_gc_refs_has(&dir->proven_objects, place->cluster))
+        sure = HF_GC_HA_LEFT;
+    if (hf_gc_reason_verdict(sure) != HF_GC_DELETE)
+        return sure;
+    bool is_vouched_for = s->sole || sure == HF_GC_HA_ENDED;
+    if ((s->omits_objects || !(s->lists_objects || is_vouched_for)) &&
+        !HF_MUTANT(leftovers_assume_listed_objects))
+        return HF_GC_HA_NO_OBJECTS;
+    return place->is_imported && !is_vouched_for ? HF_GC_HA_IMPORTED : sure;
+}
+
 bool hf_storage_dir_is_stray_graph(const struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct place place = place_parse(file);
@@ -356,8 +449,9 @@ static enum hf_gc_reason judge_folder(const struct hf_storage_dir *dir, const st
         (sure == HF_GC_HA_LEFT &&
          hf_job_results_is_superseded(&dir->results, place->deployment, modified_ms)))
         return HF_GC_EMPTY;
-    if (place->form == FORM_BLOBS && place->id.size > 0 && sure == HF_GC_HA_LEFT &&
-        !hf_gc_refs_has(&dir->jobs, place->id) && is_old(&dir->settings, modified_ms))
+    if ((place->form == FORM_BLOBS || place->form == FORM_OBJECTS) && place->id.size > 0 &&
+        sure == HF_GC_HA_LEFT && !hf_gc_refs_has(&dir->jobs, place->id) &&
+        is_old(&dir->settings, modified_ms))
         return HF_GC_EMPTY;
     return HF_GC_FOLDER;
 }
@@ -370,10 +464,12 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
 
     if (place.form == FORM_FOREIGN)
         return HF_GC_FOREIGN;
-    if (place.form == FORM_STATE && hf_gc_refs_has(&dir->names, place.name))
+    if (is_named(dir, &place))
         return HF_GC_HA_NAMED;
     bool known = place.id.size > 0 && hf_gc_refs_has(&dir->jobs, place.id);
-    enum hf_gc_reason sure = cluster_certainty(dir, place.cluster);
+    enum hf_gc_reason sure = place.form == FORM_OBJECT || place.form == FORM_OBJECTS
+                                 ? object_certainty(dir, &place)
+                                 : cluster_certainty(dir, place.cluster);
     /* A result keeps its job from running again, so it goes only with a cluster that has
      * ended for good, or with a deployment that was replaced. */
     bool is_superseded = hf_job_results_is_superseded(&dir->results, place.deployment, 0);

@@ -4,6 +4,8 @@
  *
  *   <cluster-id>/submittedJobGraph<12 hex>, submittedExecutionPlan…, submittedApplication…,
  *       completedCheckpoint…
+ *   <cluster-id>/checkpoints_<job id>/checkpoint-<id>-<12 hex>-<fencing token>-<8 hex>, the plugin's
+ *       checkpoint objects
  *   <cluster-id>/blob/job_<job id>/blob_…, blob/application_<id>/blob_…, blob/no_job/blob_…
  *   job-result-store/<cluster-id>/<job id>[_DIRTY].json, application-result-store/<cluster-id>/…
  *   job-result-store/<cluster-id>/<UUID>/…, with the operator (job_results.h)
@@ -47,6 +49,10 @@ struct hf_storage_dir_settings {
     bool partial;
     /* A person vouches that no other HA metadata names files here (`--sole`). */
     bool sole;
+    /* A daemon was read, and it lists the checkpoint objects of its entries, or it is too old for
+     * that. Other HA metadata says nothing about these files. */
+    bool lists_objects;
+    bool omits_objects;
     /* The id of a cluster that has ended for good (`--ended-cluster`), or NULL; borrowed.
      * Only for that one may current results and blobs without a job go. */
     const char *ended;
@@ -60,6 +66,9 @@ struct hf_storage_dir;
 /* How many bytes at the start of `text` are the name of a file that Flink's HA stores
  * write, such as completedCheckpoint0a1b2c3d4e5f; 0: it starts with no such name. */
 size_t hf_storage_dir_state_name(struct hf_bytes text);
+
+/* Whether a file with this name, in a directory with this name, is a checkpoint object. */
+bool hf_storage_dir_is_object(struct hf_bytes directory, struct hf_bytes name);
 
 /* An import names a file by this many digits of its SHA-256, as many as Flink has random digits. */
 enum { HF_IMPORTED_NAME_DIGITS = 12 };

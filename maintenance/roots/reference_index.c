@@ -21,9 +21,11 @@ struct directory {
     UT_hash_handle hh;
 };
 
+#define ANY_DIRECTORY UINT32_MAX
+
 struct file {
     uint64_t name;
-    uint32_t directory;
+    uint32_t directory; /* its number, or ANY_DIRECTORY */
     uint32_t root;
 };
 
@@ -52,6 +54,7 @@ struct hf_references {
     size_t directory_count;
     struct file *files; /* sorted by name once the index is finished */
     size_t file_count;
+    bool has_misplaced_files;
     struct tree *trees;
     size_t tree_count;
     struct unknown *unknowns;
@@ -169,8 +172,9 @@ static bool is_in_scope(struct hf_references *index, const char *parent, const c
 static bool is_same_root(const struct hf_root *a, const struct hf_root *b)
 {
     return a->kind == b->kind && a->state == b->state && a->checkpoint == b->checkpoint &&
-           strcmp(a->uri, b->uri) == 0 && strcmp(a->job, b->job) == 0 &&
-           strcmp(a->cluster, b->cluster) == 0 && strcmp(a->source, b->source) == 0;
+           a->is_checkpoint_zero == b->is_checkpoint_zero && strcmp(a->uri, b->uri) == 0 &&
+           strcmp(a->job, b->job) == 0 && strcmp(a->cluster, b->cluster) == 0 &&
+           strcmp(a->source, b->source) == 0;
 }
 
 static uint32_t root_number(struct hf_references *index, const struct hf_root *root)
@@ -210,15 +214,12 @@ static struct directory *directory_of(struct hf_references *index, const char *u
 }
 
 static enum hf_status file_add(struct hf_references *index, const struct hf_root *root,
-                               const char *parent, const char *name)
+                               uint32_t directory, const char *name)
 {
-    const struct directory *directory = directory_of(index, parent);
     struct hf_gc_ref ref = hf_gc_ref_of(HF_BYTES_OF_STRING(name));
     size_t before = index->added.count;
 
-    if (directory == NULL)
-        return HF_NO_MEMORY;
-    ref.high = directory->number + 1;
+    ref.high = (uint64_t)directory + 1;
     enum hf_status status = hf_gc_refs_add_ref(&index->added, ref);
     if (status != HF_OK || index->added.count == before)
         return status;
@@ -226,8 +227,7 @@ static enum hf_status file_add(struct hf_references *index, const struct hf_root
     if (files == NULL)
         return HF_NO_MEMORY;
     index->files = files;
-    files[index->file_count++] =
-        (struct file){ref.low, directory->number, root_number(index, root)};
+    files[index->file_count++] = (struct file){ref.low, directory, root_number(index, root)};
     return index->failed;
 }
 
@@ -237,8 +237,21 @@ void hf_reference_index_add_file(struct hf_references *index, const struct hf_ro
     char parent[HF_GC_FILES_PATH_MAX];
 
     hf_location_parent(uri, parent);
-    if (index->failed == HF_OK && is_in_scope(index, parent, hf_location_name(uri)))
-        index->failed = file_add(index, root, parent, hf_location_name(uri));
+    if (index->failed != HF_OK || !is_in_scope(index, parent, hf_location_name(uri)))
+        return;
+    const struct directory *directory = directory_of(index, parent);
+    index->failed = directory != NULL
+                        ? file_add(index, root, directory->number, hf_location_name(uri))
+                        : HF_NO_MEMORY;
+}
+
+void hf_reference_index_add_name(struct hf_references *index, const struct hf_root *root,
+                                 const char *name)
+{
+    report(index, "", true);
+    index->has_misplaced_files = true;
+    if (index->failed == HF_OK)
+        index->failed = file_add(index, root, ANY_DIRECTORY, name);
 }
 
 void hf_reference_index_add_tree(struct hf_references *index, const struct hf_root *root,
@@ -372,6 +385,8 @@ static const struct file *file_find(struct hf_references *index, const char *nam
         name = metadata;
     }
     for (; i < index->file_count && index->files[i].name == key.name; i++) {
+        if (index->files[i].directory == ANY_DIRECTORY)
+            return &index->files[i];
         struct directory *directory = index->directories[index->files[i].directory];
         if (directory->generation != index->generation || !is_state_file(name)) {
             directory->matches =
@@ -394,7 +409,7 @@ bool hf_root_is_named_in(const struct hf_root *root, const char *directory)
  * any checkpoint, but one that is only declared holds just those of its own job. */
 static bool may_point_to(const struct hf_root *handle, const char *directory, uint64_t id)
 {
-    if (handle->checkpoint != 0)
+    if (hf_root_has_checkpoint(handle))
         return handle->checkpoint == id;
     return handle->state != HF_ROOT_DECLARED || hf_root_is_named_in(handle, directory);
 }
@@ -468,6 +483,11 @@ struct hf_need hf_references_unknown(const struct hf_references *references)
 {
     return references->unknown_count > 0 ? unknown_need(references, &references->unknowns[0])
                                          : (struct hf_need){HF_NOT_NEEDED, NULL, ""};
+}
+
+bool hf_references_have_misplaced_files(const struct hf_references *references)
+{
+    return references->has_misplaced_files;
 }
 
 const char *hf_references_not_checked(const struct hf_references *references)

@@ -22,6 +22,10 @@ bool hf_reference_index_overlaps(struct hf_references *index, const char *direct
 /* Additions outside the scope are ignored. The root is copied. */
 void hf_reference_index_add_file(struct hf_references *index, const struct hf_root *root,
                                  const char *uri);
+/* A state file that is in the directory of an unknown checkpoint or savepoint
+ * (gc/formats/misplaced_files.h). */
+void hf_reference_index_add_name(struct hf_references *index, const struct hf_root *root,
+                                 const char *name);
 /* A file, or a directory with everything in it. */
 void hf_reference_index_add_tree(struct hf_references *index, const struct hf_root *root,
                                  const char *uri);

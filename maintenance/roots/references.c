@@ -31,23 +31,27 @@ static enum hf_status read_item(struct hf_root_reader *r, struct item *item)
     uint64_t started_ms = 0;
 
     item->outcome = HF_ROOT_READ;
-    if (root->uri[0] == '\0')
+    if (root->object[0] != '\0' && hf_location_spell(HF_BYTES_OF_STRING(root->object), uri))
+        hf_reference_index_add_file(r->index, root, uri);
+    if (root->uri[0] == '\0' && root->kind != HF_ROOT_CHECKPOINT)
         return HF_OK;
     if (root->kind == HF_ROOT_FILES && hf_location_spell(HF_BYTES_OF_STRING(root->uri), uri))
         hf_reference_index_add_tree(r->index, root, uri);
     if (root->kind == HF_ROOT_HANDLE)
         item->outcome = hf_root_read_handle(r, root, uri, &started_ms);
-    if (root->kind == HF_ROOT_HANDLE && item->outcome == HF_ROOT_READ && uri[0] != '\0') {
+    if (root->kind == HF_ROOT_HANDLE && item->outcome == HF_ROOT_READ &&
+        (uri[0] != '\0' || hf_root_has_checkpoint(root))) {
         item->owned_uri = hf_strdup(uri);
         if (item->owned_uri == NULL)
             return HF_NO_MEMORY;
         root->kind = HF_ROOT_CHECKPOINT;
+        root->object = hf_root_has_checkpoint(root) ? root->uri : "";
         root->uri = item->owned_uri;
         root->started_ms = started_ms;
-        if (root->checkpoint == 0)
+        if (!hf_root_has_checkpoint(root))
             root->state = HF_ROOT_DECLARED;
     }
-    if (r->options->on_root != NULL) {
+    if (r->options->on_root != NULL && root->uri[0] != '\0') {
         hf_concurrent_lock(r->reporting);
         r->options->on_root(r->options->on_root_arg, root);
         hf_concurrent_unlock(r->reporting);
@@ -72,7 +76,7 @@ struct job {
 
 static bool is_job_graph(const struct hf_root *root)
 {
-    return root->kind == HF_ROOT_HANDLE && root->checkpoint == 0;
+    return root->kind == HF_ROOT_HANDLE && !hf_root_has_checkpoint(root);
 }
 
 static bool is_named_in_scope(const struct hf_root_reader *r, const struct hf_root *root)
@@ -157,8 +161,8 @@ static void follow_vanished(struct hf_root_reader *r, struct job *job, const str
         if (writer->kind == HF_ROOT_WRITER && writer->uri[0] != '\0')
             outcome = hf_root_read_writer(r, root, writer->uri, root->checkpoint);
     }
-    if (outcome == HF_ROOT_GONE && root->checkpoint != 0 && root->state != HF_ROOT_IN_TRASH &&
-        home[0] != '\0')
+    if (outcome == HF_ROOT_GONE && hf_root_has_checkpoint(root) &&
+        root->state != HF_ROOT_IN_TRASH && home[0] != '\0')
         outcome = hf_root_read_later(r, root, home, root->checkpoint);
     if (outcome == HF_ROOT_READ) {
         job->latest = root->checkpoint + 1;
@@ -179,6 +183,25 @@ static void follow_vanished(struct hf_root_reader *r, struct job *job, const str
         report_missing_directory(r, root, home);
 }
 
+/* An object is deleted when its checkpoint is subsumed, and the next load has the successor. */
+static void settle_without_directory(struct hf_root_reader *r, const struct job *job,
+                                     const struct item *item)
+{
+    const struct hf_root *root = &item->root;
+
+    for (size_t i = 0; i < job->count; i++) {
+        const struct item *other = &job->items[i];
+        if (item->outcome == HF_ROOT_GONE && other->outcome == HF_ROOT_READ &&
+            other->root.kind == HF_ROOT_CHECKPOINT && other->root.checkpoint > root->checkpoint)
+            return;
+    }
+    if (item->outcome == HF_ROOT_GONE && root->state != HF_ROOT_ACTIVE)
+        return;
+    if (item->outcome == HF_ROOT_GONE)
+        r->vanished += hf_gc_ref_of(HF_BYTES_OF_STRING(root->object)).low;
+    add_unknown(r, root, item->cause);
+}
+
 /* Decides what a root that was not read means for the files. */
 static void settle(struct hf_root_reader *r, struct job *job, const struct item *item)
 {
@@ -187,6 +210,10 @@ static void settle(struct hf_root_reader *r, struct job *job, const struct item 
     char home[HF_GC_FILES_PATH_MAX];
     bool is_replaced = job->latest > root->checkpoint;
 
+    if (root->uri[0] == '\0') {
+        settle_without_directory(r, job, item);
+        return;
+    }
     if (item->outcome == HF_ROOT_GONE) {
         if (r->options->is_for_trash && !is_replaced && root->kind == HF_ROOT_CHECKPOINT &&
             hf_root_directory(root, directory) && !HF_MUTANT(purge_takes_missing_root))
@@ -246,7 +273,8 @@ static bool is_beside_first_scope(const struct hf_root_reader *r, const char *ur
     char parent[HF_GC_FILES_PATH_MAX];
     char own[HF_GC_FILES_PATH_MAX];
 
-    if (!r->options->skips_first_scope || !hf_location_spell(HF_BYTES_OF_STRING(uri), parent) ||
+    if (!r->options->skips_first_scope || r->options->finds_misplaced_files ||
+        !hf_location_spell(HF_BYTES_OF_STRING(uri), parent) ||
         !hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(parent))))
         return false;
     hf_location_parent(parent, parent);

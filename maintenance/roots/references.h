@@ -1,6 +1,6 @@
 /* maintenance/roots/references.h: answers "which root needs this file?". It resolves handle roots,
- * streams the _metadata of each checkpoint root, and records the references that lead into the
- * directories that a deletion is about. See docs/decisions/0026-one-rule-for-deletion.md.
+ * streams the object and the _metadata of each checkpoint root, and records the references that lead
+ * into the directories that a deletion is about. See docs/decisions/0026-one-rule-for-deletion.md.
  *
  * Two spellings count as one file unless they are known to be different files (locations.h).
  * A root that cannot be read is not an error: it makes the files that it may reference unknown.
@@ -22,8 +22,11 @@ struct hf_references_options {
     const char *const *scope;
     size_t scope_count;
     /* The caller reads the completed checkpoints in scope[0] itself, as a sweep does. Their
-     * directories are still reported as needed, but not the files that they reference. */
+     * directories are still reported as needed, and so are the files in their objects. */
     bool skips_first_scope;
+    /* The caller deletes whole checkpoints, so it must know which of them have a file that a later
+     * checkpoint uses. skips_first_scope then skips nothing that can show this. */
+    bool finds_misplaced_files;
     /* The questions are about files in a trash, which may have the very files that a root lacks. A
      * checkpoint that is gone is then still needed, unless its job has a later one, and the shared
      * state in its job's directory is unknown. */
@@ -74,7 +77,8 @@ struct hf_need {
 };
 
 /* `uri` is a file or directory in the scope: a URI, or an absolute path of a mounted file system.
- * Needed are: a checkpoint root's directory, its _metadata and the files that it references; a
+ * Needed are: a checkpoint root's directory, its object, its _metadata and the files that either
+ * references; the _metadata of another checkpoint whose directory has such a file; a
  * handle file; everything in an HF_ROOT_FILES directory; and everything in a directory of merged
  * files that a checkpoint of another job directory uses. (Within a job's own directory,
  * gc/sweep/plan.h decides by age which merged files are in use.)
@@ -89,6 +93,10 @@ struct hf_need hf_references_find_path(struct hf_references *references, const c
 /* The first root that could not be read and may reference files in the scope. HF_NOT_NEEDED: there
  * is none. */
 struct hf_need hf_references_unknown(const struct hf_references *references);
+
+/* Whether a file is known only by its name, because its root has no readable object. The _metadata
+ * beside such a file is not reported as needed. */
+bool hf_references_have_misplaced_files(const struct hf_references *references);
 
 /* The clusters with a root that was not read and that does not keep every file that it may need, as
  * a list for a "not checked" warning. "": none. */

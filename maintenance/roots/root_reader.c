@@ -3,7 +3,9 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/uri.h"
+#include "gc/formats/ha_files.h"
 #include "gc/formats/java.h"
+#include "gc/formats/misplaced_files.h"
 #include "maintenance/storage/file_source.h"
 #include "gc/sweep/checkpoints.h"
 #include "gc/sweep/linked_files.h"
@@ -204,14 +206,36 @@ static enum hf_root_outcome outcome_of(struct hf_root_reader *r, enum hf_status 
     return HF_ROOT_UNREACHABLE;
 }
 
-/* ---------------------------------------------------------------------------- _metadata */
+/* Opens a file in high-availability.storageDir. `uri` is a result of hf_location_spell. */
+static enum hf_root_outcome open_ha_file(struct hf_root_reader *r, const char *uri,
+                                         struct hf_file_source *file)
+{
+    char home[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    char resolved[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+
+    hf_location_parent(uri, home);
+    enum hf_status status = locate(r, home, &files, path);
+    if (status == HF_OK && !hf_uri_is_remote(uri)) {
+        status = hf_gc_path(resolved, &r->why, "%s/%s", path, hf_location_name(uri));
+        uri = resolved;
+    }
+    if (status == HF_OK)
+        status = hf_file_source_open(file, r->options->storages, uri, 0, &r->why);
+    return status == HF_OK ? HF_ROOT_READ : outcome_of(r, status, home);
+}
+
+/* ---------------------------------------------------------------------------- references */
 
 struct streaming {
     struct hf_root_reader *reading;
     const struct hf_root *root;
-    const char *directory;
+    const char *directory; /* "": the checkpoint has none */
     char home[HF_GC_FILES_PATH_MAX];
-    /* The referenced directories outside `home`, each with a NUL. */
+    /* The object has shown where the misplaced files of the _metadata are. */
+    bool has_object;
+    /* The referenced directories outside `home`, each with a NUL. It fails if one is unknown. */
     struct hf_buf *foreign;
     struct hf_gc_refs listed;
 };
@@ -220,7 +244,8 @@ static void note_directory(struct streaming *s, const char *directory)
 {
     struct hf_bytes text = {(const uint8_t *)directory, strlen(directory) + 1};
 
-    if (s->foreign->failed != HF_OK || hf_path_is_below(directory, s->home) ||
+    if (s->foreign->failed != HF_OK ||
+        (s->home[0] != '\0' && hf_path_is_below(directory, s->home)) ||
         hf_gc_refs_has(&s->listed, text))
         return;
     if (hf_gc_refs_add(&s->listed, text) != HF_OK)
@@ -253,6 +278,31 @@ static bool is_own_file(const struct streaming *s, const char *uri)
     return false;
 }
 
+/* Records the checkpoint's directory and its _metadata. */
+static void add_checkpoint(struct hf_root_reader *r, const struct hf_root *root,
+                           const char *directory)
+{
+    char metadata[HF_GC_FILES_PATH_MAX];
+
+    hf_reference_index_add_file(r->index, root, directory);
+    if (hf_gc_path(metadata, NULL, "%s/_metadata", directory) == HF_OK)
+        hf_reference_index_add_file(r->index, root, metadata);
+}
+
+/* Flink does not discard a checkpoint while a later one uses a file in its directory. */
+static void add_state_file(struct streaming *s, const char *uri)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+
+    hf_location_parent(uri, parent);
+    note_directory(s, parent);
+    if (s->root->kind == HF_ROOT_BORROWER && is_own_file(s, uri))
+        return;
+    hf_reference_index_add_file(s->reading->index, s->root, uri);
+    if (hf_root_is_checkpoint_name(hf_location_name(parent)) && strcmp(parent, s->directory) != 0)
+        add_checkpoint(s->reading, s->root, parent);
+}
+
 static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
 {
     struct streaming *s = arg;
@@ -272,10 +322,11 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
         return HF_INVALID;
     if (handle->kind != HF_METADATA_RELATIVE)
         note_origin(s->reading, uri);
-    if (s->root->kind != HF_ROOT_BORROWER || !is_own_file(s, uri))
-        hf_reference_index_add_file(s->reading->index, s->root, uri);
-    hf_location_parent(uri, uri);
-    note_directory(s, uri);
+    add_state_file(s, uri);
+    if (!s->has_object && hf_handle_may_be_misplaced(handle, s->directory)) {
+        hf_reference_index_add_name(s->reading->index, s->root, hf_location_name(uri));
+        s->foreign->failed = HF_UNKNOWN;
+    }
     return HF_OK;
 }
 
@@ -311,21 +362,70 @@ static enum hf_status on_merged_directory(void *arg, struct hf_bytes path, bool 
     return HF_OK;
 }
 
-/* Records the checkpoint's directory and its _metadata. */
-static void add_checkpoint(struct hf_root_reader *r, const struct hf_root *root,
-                           const char *directory)
+static enum hf_status on_object_file(void *arg, const struct hf_state_file *file,
+                                     struct hf_error *err)
 {
-    char metadata[HF_GC_FILES_PATH_MAX];
+    char uri[HF_GC_FILES_PATH_MAX];
 
-    hf_reference_index_add_file(r->index, root, directory);
-    if (hf_gc_path(metadata, NULL, "%s/_metadata", directory) == HF_OK)
-        hf_reference_index_add_file(r->index, root, metadata);
+    if (file->local_name.size > 0) /* it was already reported without that name */
+        return HF_OK;
+    if (!hf_location_spell(HF_BYTES_OF_STRING(file->uri), uri))
+        return hf_error_set(err, HF_TOO_LARGE, "a path in it is too long");
+    add_state_file(arg, uri);
+    return HF_OK;
+}
+
+/* The files of an object that belongs to another checkpoint are kept too, but prove nothing. */
+static enum hf_root_outcome stream_object(struct hf_root_reader *r, const struct hf_root *root,
+                                          const char *directory, struct hf_buf *foreign)
+{
+    struct streaming s = {.reading = r, .root = root, .directory = directory, .foreign = foreign};
+    struct hf_completed_file completed = {.file = on_object_file, .arg = &s};
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_file_source file;
+
+    if (!hf_location_spell(HF_BYTES_OF_STRING(root->object), uri)) {
+        hf_error_set(&r->why, HF_INVALID, "the path of its object is too long");
+        return HF_ROOT_UNREADABLE;
+    }
+    enum hf_root_outcome outcome = open_ha_file(r, uri, &file);
+    if (outcome != HF_ROOT_READ)
+        return outcome;
+    hf_root_home(directory, s.home);
+    hf_gc_refs_init(&s.listed, DIRECTORIES_BYTES_MAX);
+    enum hf_status status = hf_completed_file_read(&file.source, &completed, &r->why);
+    hf_gc_refs_release(&s.listed);
+    hf_file_source_close(&file);
+    if (status == HF_OK && (!completed.has_states || completed.id != root->checkpoint ||
+                            (completed.job[0] != '\0' && strcmp(completed.job, root->job) != 0)))
+        status = hf_error_set(&r->why, HF_INVALID, "it does not list the state of this checkpoint");
+    if (status == HF_OK)
+        return HF_ROOT_READ;
+    hf_error_wrap(&r->why, status, "%.300s", uri);
+    return HF_ROOT_UNREADABLE;
+}
+
+/* False: the _metadata has to do. No other server is contacted for a job that is known to use only
+ * its own directory. */
+static bool read_object(struct hf_root_reader *r, const struct hf_root *root, const char *directory,
+                        struct hf_buf *foreign)
+{
+    char storage[HF_GC_FILES_PATH_MAX];
+
+    return root->object[0] != '\0' && !HF_MUTANT(references_ignore_objects) &&
+           !(root->self_contained && other_storage(r, root->object, storage)) &&
+           stream_object(r, root, directory, foreign) == HF_ROOT_READ;
 }
 
 static enum hf_root_outcome stream_metadata(struct hf_root_reader *r, const struct hf_root *root,
-                                            const char *directory, struct hf_buf *foreign)
+                                            const char *directory, bool has_object,
+                                            struct hf_buf *foreign)
 {
-    struct streaming s = {.reading = r, .root = root, .directory = directory, .foreign = foreign};
+    struct streaming s = {.reading = r,
+                          .root = root,
+                          .directory = directory,
+                          .has_object = has_object,
+                          .foreign = foreign};
     const struct hf_metadata_visitor visitor = {
         .arg = &s, .handle = on_handle, .folder = on_merged_directory};
     char path[HF_GC_FILES_PATH_MAX];
@@ -400,7 +500,7 @@ static enum hf_root_outcome read_stand_in(struct hf_root_reader *r, const struct
             hf_gc_path(checkpoint, NULL, "%s%s", here, directory + strlen(home)) != HF_OK)
             continue;
         stand_in_begin(r, home);
-        if (stand_in_end(r, stream_metadata(r, root, checkpoint, &foreign), true))
+        if (stand_in_end(r, stream_metadata(r, root, checkpoint, false, &foreign), true))
             return HF_ROOT_READ;
     }
     r->why = why;
@@ -434,7 +534,7 @@ static bool identity_of(struct hf_root_reader *r, const struct hf_root *root, co
 static bool lineage_of(const struct hf_root *root, const char *directory, const char *home,
                        struct hf_gc_ref *out)
 {
-    if (root->run == 0 || root->state != HF_ROOT_ACTIVE || root->checkpoint == 0 ||
+    if (root->run == 0 || root->state != HF_ROOT_ACTIVE || !hf_root_has_checkpoint(root) ||
         !hf_root_is_checkpoint_name(hf_location_name(directory)))
         return false;
     *out = key_of("run %s %s %s %s %" PRIu64, home, root->source, root->cluster, root->job,
@@ -490,6 +590,36 @@ bool hf_root_is_read_by_caller(const struct hf_root_reader *r, const char *home)
     return r->options->skips_first_scope && hf_root_is_first_scope(r, home);
 }
 
+/* The caller reads the _metadata, and keeps misplaced files by their names. That does not show which
+ * discard has such a file. */
+static void read_for_caller(struct hf_root_reader *r, const struct hf_root *root,
+                            const char *directory)
+{
+    hf_auto_buf struct hf_buf foreign = HF_BUF(DIRECTORIES_BYTES_MAX);
+
+    add_checkpoint(r, root, directory);
+    if (!read_object(r, root, directory, &foreign) && r->options->finds_misplaced_files)
+        stream_metadata(r, root, directory, false, &foreign);
+}
+
+/* Without a directory there is no _metadata, and the state is in the object. It references files
+ * only after a restore, or with the changelog backend. */
+static enum hf_root_outcome read_without_directory(struct hf_root_reader *r,
+                                                   const struct hf_root *root)
+{
+    hf_auto_buf struct hf_buf foreign = HF_BUF(DIRECTORIES_BYTES_MAX);
+    const struct hf_gc_ref key = key_of("object %s", root->object);
+    char storage[HF_GC_FILES_PATH_MAX];
+
+    if (root->object[0] == '\0' || is_cached_outside(r, key, 0) ||
+        (root->self_contained && other_storage(r, root->object, storage)))
+        return HF_ROOT_READ;
+    enum hf_root_outcome outcome = stream_object(r, root, "", &foreign);
+    if (outcome == HF_ROOT_READ && foreign.failed == HF_OK)
+        hf_reference_cache_put(r->cache, key, 0, hf_buf_bytes(&foreign));
+    return root->self_contained ? HF_ROOT_READ : outcome;
+}
+
 enum hf_root_outcome hf_root_read_checkpoint(struct hf_root_reader *r, const struct hf_root *root)
 {
     hf_auto_buf struct hf_buf foreign = HF_BUF(DIRECTORIES_BYTES_MAX);
@@ -499,6 +629,8 @@ enum hf_root_outcome hf_root_read_checkpoint(struct hf_root_reader *r, const str
     struct hf_gc_ref lineage;
     struct hf_gc_ref identity;
 
+    if (root->uri[0] == '\0')
+        return read_without_directory(r, root);
     if (!hf_root_directory(root, directory)) {
         hf_error_set(&r->why, HF_INVALID, "its path is too long");
         return HF_ROOT_UNREADABLE;
@@ -507,7 +639,7 @@ enum hf_root_outcome hf_root_read_checkpoint(struct hf_root_reader *r, const str
     bool is_near = hf_reference_index_overlaps(r->index, home);
     if (is_near && root->state == HF_ROOT_ACTIVE && strcmp(home, directory) != 0 &&
         hf_root_is_read_by_caller(r, home)) {
-        add_checkpoint(r, root, directory);
+        read_for_caller(r, root, directory);
         return HF_ROOT_READ;
     }
     /* No other server is contacted for a job that is known to use only its own directory. */
@@ -521,7 +653,9 @@ enum hf_root_outcome hf_root_read_checkpoint(struct hf_root_reader *r, const str
         return HF_ROOT_READ;
     if (has_identity && root->state != HF_ROOT_ACTIVE && was_gone(r, identity))
         return HF_ROOT_GONE;
-    enum hf_root_outcome outcome = stream_metadata(r, root, directory, &foreign);
+    bool has_object =
+        (is_near || !root->self_contained) && read_object(r, root, directory, &foreign);
+    enum hf_root_outcome outcome = stream_metadata(r, root, directory, has_object, &foreign);
     if (!is_near && root->self_contained)
         outcome = HF_ROOT_READ;
     if (has_identity && outcome == HF_ROOT_GONE)
@@ -543,14 +677,15 @@ static enum hf_root_outcome parse_handle(struct hf_root_reader *r, const struct 
 {
     const struct hf_java *top =
         stream != NULL && hf_java_count(stream) == 1 ? hf_java_at(stream, 0) : NULL;
+    const bool is_checkpoint = hf_root_has_checkpoint(root);
     const struct hf_java *text =
-        root->checkpoint != 0
+        is_checkpoint
             ? hf_java_child(top, "externalPointer")
             : hf_java_child(hf_java_child(top, "savepointRestoreSettings"), "restorePath");
-    bool is_understood = top != NULL && root->checkpoint == 0;
+    bool is_understood = top != NULL && !is_checkpoint;
 
     out[0] = '\0';
-    *out_started_ms = root->checkpoint != 0 ? hf_java_number(top, "timestamp") : 0;
+    *out_started_ms = is_checkpoint ? hf_java_number(top, "timestamp") : 0;
     if (text != NULL)
         is_understood =
             text->kind == HF_JAVA_STRING && hf_bytes_text(text->text, out, HF_GC_FILES_PATH_MAX);
@@ -560,7 +695,7 @@ static enum hf_root_outcome parse_handle(struct hf_root_reader *r, const struct 
     if (is_understood)
         return HF_ROOT_READ;
     hf_error_set(&r->why, HF_INVALID, "%.300s is not a serialized %s", root->uri,
-                 root->checkpoint != 0 ? "checkpoint" : "job graph");
+                 is_checkpoint ? "checkpoint" : "job graph");
     return HF_ROOT_UNREADABLE;
 }
 
@@ -573,8 +708,6 @@ enum hf_root_outcome hf_root_read_handle(struct hf_root_reader *r, const struct 
         key_of("handle %s %s %" PRIu64, root->uri, root->job, root->checkpoint);
     char uri[HF_GC_FILES_PATH_MAX];
     char home[HF_GC_FILES_PATH_MAX];
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
     struct hf_bytes cached;
 
     if (!hf_location_spell(HF_BYTES_OF_STRING(root->uri), uri)) {
@@ -586,20 +719,16 @@ enum hf_root_outcome hf_root_read_handle(struct hf_root_reader *r, const struct 
         memcpy(out, cached.data, cached.size);
         return HF_ROOT_READ;
     }
+    enum hf_root_outcome outcome = open_ha_file(r, uri, &file);
+    if (outcome != HF_ROOT_READ)
+        return outcome;
     hf_location_parent(uri, home);
-    enum hf_status status = locate(r, home, &files, path);
-    if (status == HF_OK && !hf_uri_is_remote(uri))
-        status = hf_gc_path(uri, &r->why, "%s/%s", path, hf_location_name(root->uri));
-    if (status == HF_OK)
-        status = hf_file_source_open(&file, r->options->storages, uri, 0, &r->why);
-    if (status != HF_OK)
-        return outcome_of(r, status, home);
     struct hf_java_stream *stream = NULL;
-    status = hf_java_read_outline(&file.source, &stream, &r->why);
+    enum hf_status status = hf_java_read_outline(&file.source, &stream, &r->why);
     hf_file_source_close(&file);
     if (file.failed || (status != HF_OK && status != HF_INVALID))
         return outcome_of(r, hf_error_wrap(&r->why, status, "%.300s was not checked", uri), home);
-    enum hf_root_outcome outcome = parse_handle(r, root, stream, out, out_started_ms);
+    outcome = parse_handle(r, root, stream, out, out_started_ms);
     hf_java_stream_free(stream);
     if (outcome == HF_ROOT_READ)
         hf_reference_cache_put(r->cache, key, *out_started_ms,
@@ -637,10 +766,13 @@ static enum hf_root_outcome read_later(struct hf_root_reader *r, const struct hf
             if (of->kind != HF_ROOT_BORROWER) {
                 later.kind = HF_ROOT_CHECKPOINT;
                 later.uri = directory;
+                later.object = "";
                 later.checkpoint = there.list[i].id;
+                later.is_checkpoint_zero = false;
             }
-            enum hf_root_outcome one =
-                status == HF_OK ? stream_metadata(r, &later, directory, foreign) : HF_ROOT_GONE;
+            enum hf_root_outcome one = status == HF_OK
+                                           ? stream_metadata(r, &later, directory, false, foreign)
+                                           : HF_ROOT_GONE;
             if (one != HF_ROOT_GONE)
                 outcome = one;
         }

@@ -56,7 +56,7 @@ HF_MUST_USE enum hf_status hf_root_list_siblings(struct hf_root_reader *r, const
 enum hf_root_outcome hf_root_read_handle(struct hf_root_reader *r, const struct hf_root *root,
                                          char out[HF_GC_FILES_PATH_MAX], uint64_t *out_started_ms);
 /* Adds the references of a checkpoint root to the index, unless the cache shows that none is in the
- * scope. */
+ * scope. The outcome is that of the _metadata, or of the object if there is no directory. */
 enum hf_root_outcome hf_root_read_checkpoint(struct hf_root_reader *r, const struct hf_root *root);
 /* Reads the completed checkpoints in `home` that are later than `after`. One of them is enough, so
  * a job cannot outrun the reader for long. HF_ROOT_GONE: two listings in a row showed none. */

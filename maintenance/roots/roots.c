@@ -48,6 +48,8 @@ void hf_roots_append(struct hf_roots *roots, const struct hf_roots *more)
     for (size_t i = 0; i < more->count; i++)
         hf_roots_add(roots, &more->at[i]);
     roots->source_count += more->source_count;
+    if (more->objects > roots->objects)
+        roots->objects = more->objects;
     if (more->incomplete.status != HF_OK)
         hf_roots_fail(roots, more->incomplete.status, "%s", more->incomplete.text);
     if (more->not_checked[0] != '\0')

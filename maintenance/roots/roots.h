@@ -46,7 +46,7 @@ enum hf_root_state {
 struct hf_root {
     enum hf_root_kind kind;
     enum hf_root_state state;
-    /* As the source spells it. "" with HF_ROOT_CHECKPOINT: the state is stored in the daemon. */
+    /* As the source spells it. "" with HF_ROOT_CHECKPOINT: the checkpoint has no directory. */
     const char *uri;
     /* "holdfast", "kubernetes" or "zookeeper". */
     const char *source;
@@ -56,8 +56,8 @@ struct hf_root {
     /* With HF_ROOT_BORROWER: the directory that the job was restored from. "": any directory of the
      * job `job`. */
     const char *lender;
-    /* With HF_ROOT_CHECKPOINT: the file with Flink's serialized checkpoint (checkpoint_object.h). It
-     * is needed, with every file that it references. */
+    /* A file with Flink's serialized checkpoint (checkpoint_object.h). It is needed. With
+     * HF_ROOT_CHECKPOINT, so is every file that it references. */
     const char *object;
     /* 0: none, unless is_checkpoint_zero is set. See hf_root_has_checkpoint. */
     uint64_t checkpoint;
@@ -92,6 +92,8 @@ struct hf_roots {
     size_t count;
     /* How many sources were read. Without a source, only the storage itself is evidence. */
     size_t source_count;
+    /* Whether a daemon was read, and listed the objects of its entries. */
+    enum hf_root_objects { HF_OBJECTS_NO_DAEMON, HF_OBJECTS_LISTED, HF_OBJECTS_OMITTED } objects;
     /* Why a source that was named could not be read completely. Nothing may be deleted unless its
      * status is HF_OK. */
     struct hf_error incomplete;

@@ -64,6 +64,7 @@ static void add_pointer(const struct cluster *c, const struct hf_ev_pointer *poi
     root.uri = pointer->path;
     root.job = pointer->job;
     root.checkpoint = pointer->checkpoint;
+    root.is_checkpoint_zero = pointer->kind == HF_EV_CHECKPOINT && pointer->checkpoint == 0;
     root.started_ms = pointer->triggered_ms;
     hf_roots_add(c->roots, &root);
     if (root.kind != HF_ROOT_HANDLE)
@@ -146,8 +147,11 @@ void hf_roots_reduce_to_ha_files(struct hf_roots *roots)
     reduced.count = 0;
     for (size_t i = 0; i < roots->count; i++) {
         struct hf_root root = roots->at[i];
-        if (root.kind != HF_ROOT_HANDLE && root.kind != HF_ROOT_FILES)
-            continue;
+        if (root.kind != HF_ROOT_HANDLE && root.kind != HF_ROOT_FILES) {
+            if (root.object[0] == '\0')
+                continue;
+            root.uri = root.job = ""; /* a checkpoint does not keep the JARs of its job */
+        }
         root.kind = HF_ROOT_FILES;
         hf_roots_add(&reduced, &root);
     }

@@ -158,6 +158,40 @@ static struct hf_need sharers_find(const struct hf_gc_target *target, const char
 
 /* ---------------------------------------------------------------------------- discards */
 
+struct search {
+    const struct hf_gc_target *target;
+    const char *directory;
+    struct hf_need *need;
+};
+
+static enum hf_status stop_at_needed(void *arg, const struct hf_gc_entry *entry)
+{
+    const struct search *s = arg;
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (hf_gc_path(path, NULL, "%s/%s", s->directory, entry->path) != HF_OK)
+        return HF_OK;
+    *s->need = hf_references_find_path(s->target->needs->references, s->target->uri, path);
+    return s->need->kind == HF_NOT_NEEDED ? HF_OK : HF_EXISTS;
+}
+
+/* Sets *need if a root uses a file in chk-<id> that it knows only by name. */
+static enum hf_status find_misplaced(const struct hf_gc_target *target, uint64_t id,
+                                     struct hf_need *need, struct hf_error *err)
+{
+    struct hf_gc_files *files = target->sweep.files;
+    char directory[HF_GC_FILES_PATH_MAX];
+    struct search search = {target, directory, need};
+    struct hf_error why = {0};
+
+    enum hf_status status = hf_gc_path(directory, &why, "%s/chk-%" PRIu64, target->roots[0], id);
+    if (status == HF_OK)
+        status = files->ops->list(files, directory, false, stop_at_needed, &search, &why);
+    if (status == HF_OK || status == HF_EXISTS || status == HF_NOT_FOUND)
+        return HF_OK;
+    return hf_error_set(err, status, "%s", why.text);
+}
+
 enum hf_status hf_gc_target_add_discard(struct hf_gc_target *target, struct hf_gc_discard *discard,
                                         struct hf_error *err)
 {
@@ -177,6 +211,11 @@ enum hf_status hf_gc_target_add_discard(struct hf_gc_target *target, struct hf_g
     if (status != HF_OK)
         return status;
     discard->need = hf_references_find(needs->references, path);
+    if (discard->need.kind == HF_NOT_NEEDED &&
+        hf_references_have_misplaced_files(needs->references))
+        status = find_misplaced(target, id, &discard->need, err);
+    if (status != HF_OK)
+        return status;
     discard->result = HF_GC_DISCARD_HELD;
     if (discard->need.kind != HF_NOT_NEEDED && !HF_MUTANT(gc_discards_a_root))
         return HF_OK;
@@ -401,6 +440,7 @@ static enum hf_status read_references(struct filling *f)
         (f->facts->registered_uri != NULL &&
          !hf_location_init(&target->needs->registered, f->facts->registered_uri)))
         return no_memory(f->err);
+    options.finds_misplaced_files = f->facts->finds_misplaced_files;
     options.cache = f->facts->cache;
     options.on_root = on_root;
     options.on_root_arg = f;

@@ -45,6 +45,8 @@ struct hf_gc_target_facts {
     /* Only discards will be carried out, which is permitted in a directory that several clusters
      * write to. */
     bool discards_only;
+    /* See struct hf_references_options. It costs a second read of each _metadata without an object. */
+    bool finds_misplaced_files;
     /* Read when the first changelog file is about to be deleted. Its `arg` must outlive
      * target->needs. */
     struct hf_registrations registrations;

@@ -164,6 +164,8 @@ static bool find_ha(const struct segments *s, struct hf_layout *out)
 {
     if (hf_storage_dir_state_name(s->at[0]) > 0)
         return take(s, 1, HF_SURVEY_HA, true, out);
+    if (hf_storage_dir_is_object(s->at[1], s->at[0]))
+        return take(s, 2, HF_SURVEY_HA, true, out);
     return BEGINS(s->at[0], "blob_") && IS(s->at[2], "blob") &&
            (BEGINS(s->at[1], "job_") || BEGINS(s->at[1], "application_") ||
             IS(s->at[1], "no_job")) &&

@@ -6,6 +6,7 @@
 
 #include "base/mutant.h"
 #include "base/text.h"
+#include "gc/formats/misplaced_files.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/usage/layout.h"
 #include "maintenance/usage/problems.h"
@@ -22,6 +23,7 @@ struct hf_survey_links {
     struct hf_gc_refs files;
     struct hf_gc_refs folders;    /* of merged files */
     struct hf_gc_refs savepoints; /* names */
+    struct hf_gc_refs misplaced;  /* names of files, in any checkpoint or savepoint */
     bool has_expired_savepoint;
     /* Each `_metadata` that was read, by its path, size and time. */
     struct hf_gc_refs read;
@@ -39,6 +41,7 @@ enum hf_status hf_survey_links_open(struct hf_surveying *s, struct hf_error *err
     hf_gc_refs_init(&links->files, HF_GC_REFS_MAX);
     hf_gc_refs_init(&links->folders, HF_GC_REFS_MAX);
     hf_gc_refs_init(&links->savepoints, HF_GC_REFS_MAX);
+    hf_gc_refs_init(&links->misplaced, HF_GC_REFS_MAX);
     hf_gc_refs_init(&links->read, HF_GC_REFS_MAX);
     hf_gc_refs_init(&links->corrupt_parents, HF_GC_REFS_MAX);
     for (size_t i = 0; i < s->is.count; i++) {
@@ -59,6 +62,7 @@ void hf_survey_links_close(struct hf_surveying *s)
     hf_gc_refs_release(&links->files);
     hf_gc_refs_release(&links->folders);
     hf_gc_refs_release(&links->savepoints);
+    hf_gc_refs_release(&links->misplaced);
     hf_gc_refs_release(&links->read);
     hf_gc_refs_release(&links->corrupt_parents);
     hf_free(links);
@@ -151,6 +155,8 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
     if (r->links->has_expired_savepoint && handle->kind != HF_METADATA_INLINE &&
         handle->path.size > 0)
         status = note_savepoints(r, handle->path);
+    if (status == HF_OK && hf_handle_may_be_misplaced(handle, r->name))
+        status = hf_gc_refs_add(&r->links->misplaced, handle->path);
     if (status == HF_OK && r->wanted != NULL)
         status = hf_survey_wanted_add(r->wanted, handle);
     return status == HF_OK && r->plan.handle != NULL ? r->plan.handle(r->plan.arg, handle) : status;
@@ -524,6 +530,15 @@ static bool is_in(const struct applying *a, const struct hf_gc_refs *set, const 
                key_of(a->job, hf_gc_ref_of((struct hf_bytes){(const uint8_t *)path, size}), key));
 }
 
+static bool is_misplaced(const struct hf_survey_links *links, const struct hf_gc_entry *entry)
+{
+    const char *slash = strrchr(entry->path, '/');
+
+    return links->misplaced.count > 0 &&
+           hf_gc_refs_has(&links->misplaced,
+                          HF_BYTES_OF_STRING(slash != NULL ? slash + 1 : entry->path));
+}
+
 static enum hf_status apply_to_file(void *arg, const struct hf_gc_entry *entry,
                                     enum hf_gc_reason *reason)
 {
@@ -534,6 +549,8 @@ static enum hf_status apply_to_file(void *arg, const struct hf_gc_entry *entry,
 
     if (verdict == HF_GC_KEEP)
         return HF_OK;
+    if (is_misplaced(a->links, entry))
+        *reason = HF_GC_NAMED;
     if (a->is_lender &&
         hf_gc_path_canonical(HF_BYTES_OF_STRING(entry->path), path, sizeof path, &size)) {
         const char *slash = memrchr(path, '/', size);
@@ -560,17 +577,26 @@ void hf_survey_links_apply(struct hf_surveying *s, struct hf_surveyed *d)
                                       !HF_MUTANT(survey_ignores_links),
                          .is_blocked = is_blocked(s, d)};
 
-    if (a.is_lender || a.is_blocked)
+    if (a.is_lender || a.is_blocked || s->links->misplaced.count > 0)
         hf_records_each(&d->records, apply_to_file, &a);
     if (a.has_kept && d->is.note[0] == '\0')
         d->is.note = s->blocked != NULL ? s->blocked : "a checkpoint of a job beside it is corrupt";
 }
 
-bool hf_survey_links_use_savepoint(const struct hf_surveying *s, const struct hf_surveyed *d)
+static enum hf_status stop_at_misplaced(void *links, const struct hf_gc_entry *entry,
+                                        enum hf_gc_reason *reason)
+{
+    (void)reason;
+    return is_misplaced(links, entry) ? HF_EXISTS : HF_OK;
+}
+
+bool hf_survey_links_use_savepoint(const struct hf_surveying *s, struct hf_surveyed *d)
 {
     char path[HF_GC_FILES_PATH_MAX];
     const char *name = strrchr(hf_survey_path(&s->is, &d->is, path), '/') + 1;
 
-    return s->blocked != NULL || (hf_gc_refs_has(&s->links->savepoints, HF_BYTES_OF_STRING(name)) &&
-                                  !HF_MUTANT(survey_ignores_claimed_savepoints));
+    return s->blocked != NULL ||
+           hf_records_each(&d->records, stop_at_misplaced, s->links) != HF_OK ||
+           (hf_gc_refs_has(&s->links->savepoints, HF_BYTES_OF_STRING(name)) &&
+            !HF_MUTANT(survey_ignores_claimed_savepoints));
 }

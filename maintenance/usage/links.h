@@ -26,6 +26,6 @@ HF_MUST_USE enum hf_status hf_survey_links_complete(struct hf_surveying *s, stru
 /* Overrides the reasons of a job's files that other checkpoints reference or may reference. */
 void hf_survey_links_apply(struct hf_surveying *s, struct hf_surveyed *d);
 /* Whether a checkpoint references a file of this expired savepoint, or may do so. */
-bool hf_survey_links_use_savepoint(const struct hf_surveying *s, const struct hf_surveyed *d);
+bool hf_survey_links_use_savepoint(const struct hf_surveying *s, struct hf_surveyed *d);
 
 #endif

@@ -28,7 +28,9 @@ static enum hf_status ha_open(struct judging *j, struct hf_error *err)
         .now_ms = j->s->is.now_ms, .looked = given != NULL && given->source_count > 0});
     for (size_t i = 0; j->ha != NULL && status == HF_OK && i < roots->count; i++) {
         const struct hf_root *root = &roots->at[i];
-        if (root->kind != HF_ROOT_HANDLE && root->kind != HF_ROOT_FILES)
+        if (root->object[0] != '\0')
+            status = hf_storage_dir_name(j->ha, HF_BYTES_OF_STRING(root->object));
+        if (status != HF_OK || (root->kind != HF_ROOT_HANDLE && root->kind != HF_ROOT_FILES))
             continue;
         status = hf_storage_dir_name(j->ha, HF_BYTES_OF_STRING(root->uri));
         if (status == HF_OK && root->job[0] != '\0')

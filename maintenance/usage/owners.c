@@ -124,7 +124,7 @@ static void read_name(struct hf_surveying *s, struct hf_survey_owner *owner)
         char name[JOB_NAME_SIZE];
         struct hf_file_source file;
         struct hf_error ignored;
-        if (root->kind != HF_ROOT_HANDLE || root->checkpoint != 0 || root->uri[0] == '\0' ||
+        if (root->kind != HF_ROOT_HANDLE || hf_root_has_checkpoint(root) || root->uri[0] == '\0' ||
             hf_file_source_open(&file, s->options->storages, root->uri, 0, &ignored) != HF_OK)
             continue;
         if (hf_job_name_stream(&file.source, name, sizeof name) == HF_OK)
