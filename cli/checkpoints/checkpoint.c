@@ -90,8 +90,8 @@ enum hf_status hf_cli_checkpoint_job(struct hf_cli *cli, char out_path[HF_CLI_PA
 }
 
 /* The daemon lists checkpoints oldest first. */
-static enum hf_status uri_from_daemon(struct hf_cli *cli, char out[HF_GC_FILES_PATH_MAX],
-                                      char out_object[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+enum hf_status hf_cli_checkpoint_entry(struct hf_cli *cli, json_t **out_lists,
+                                       const json_t **out_entry, struct hf_error *err)
 {
     const char *wanted = cli->args[2];
     const json_t *found = NULL;
@@ -115,8 +115,22 @@ static enum hf_status uri_from_daemon(struct hf_cli *cli, char out[HF_GC_FILES_P
     if (found == NULL)
         return hf_error_set(err, HF_NOT_FOUND, "job %s of %s retains no checkpoint%s%s", job,
                             cli->args[0], wanted != NULL ? " " : "", wanted != NULL ? wanted : "");
-    snprintf(out_object, HF_GC_FILES_PATH_MAX, "%s", hf_checkpoint_object(found));
-    return hf_gc_path(out, err, "%s", hf_cli_text(found, "pointer", ""));
+    *out_lists = json_incref(answer);
+    *out_entry = found;
+    return HF_OK;
+}
+
+static enum hf_status uri_from_daemon(struct hf_cli *cli, char out[HF_GC_FILES_PATH_MAX],
+                                      char out_object[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+{
+    json_auto_t *lists = NULL;
+    const json_t *entry = NULL;
+    enum hf_status status = hf_cli_checkpoint_entry(cli, &lists, &entry, err);
+
+    if (status != HF_OK)
+        return status;
+    snprintf(out_object, HF_GC_FILES_PATH_MAX, "%s", hf_checkpoint_object(entry));
+    return hf_gc_path(out, err, "%s", hf_cli_text(entry, "pointer", ""));
 }
 
 enum hf_status hf_cli_checkpoint_to_read(struct hf_cli *cli, char out[HF_GC_FILES_PATH_MAX],

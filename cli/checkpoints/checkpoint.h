@@ -39,6 +39,10 @@ HF_MUST_USE enum hf_status hf_cli_checkpoint_to_read(struct hf_cli *cli,
                                                      char out[HF_GC_FILES_PATH_MAX],
                                                      char out_object[HF_GC_FILES_PATH_MAX],
                                                      struct hf_error *err);
+/* The daemon's entry for CLUSTER [JOB] [ID]. It is borrowed from *out_lists, a new reference to the
+ * job's "checkpoints" and "discards". */
+HF_MUST_USE enum hf_status hf_cli_checkpoint_entry(struct hf_cli *cli, json_t **out_lists,
+                                                   const json_t **out_entry, struct hf_error *err);
 /* Opens that checkpoint and returns the exit code of `run`. To keep the target, `run` sets
  * c->target to NULL. */
 int hf_cli_checkpoint_run(struct hf_cli *cli,

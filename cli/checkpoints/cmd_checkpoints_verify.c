@@ -73,12 +73,13 @@ static enum hf_status verify_directory(struct command *c, struct hf_error *err)
 static enum hf_status load_retained(void *arg, struct hf_job_recovery *job, struct hf_error *err)
 {
     struct command *c = arg;
-    char uri[HF_GC_FILES_PATH_MAX];
+    json_auto_t *lists = NULL;
+    const json_t *entry = NULL;
 
-    enum hf_status status = hf_cli_checkpoint_uri(c->cli, uri, err);
+    enum hf_status status = hf_cli_checkpoint_entry(c->cli, &lists, &entry, err);
     if (status == HF_OK) {
-        job->checkpoint_id = strtoull(c->cli->args[2], NULL, 10);
-        job->checkpoint = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(uri));
+        job->job = c->job_id;
+        hf_job_recovery_set_entry(job, entry, lists);
     }
     return status;
 }
@@ -93,7 +94,10 @@ static enum hf_status verify_in_daemon(struct command *c, struct hf_error *err)
                                  : load_retained(c, &c->job, err);
     if (status == HF_OK)
         status =
-            open_verifier(c, hf_text_or(c->job.checkpoint, hf_text_or(c->job.blob_dir, "")), err);
+            open_verifier(c,
+                          hf_text_or(c->job.checkpoint,
+                                     hf_text_or(c->job.object, hf_text_or(c->job.blob_dir, ""))),
+                          err);
     if (status == HF_OK && c->is_whole_job)
         hf_cli_verify_stored_job(c->cli, path, c->verifier, &c->job, &c->result);
     else if (status == HF_OK)
@@ -141,6 +145,7 @@ static enum hf_status take_observed(const struct command *c, const struct hf_evi
             continue;
         job->job = c->job_id;
         job->checkpoint_id = row->checkpoint;
+        job->is_checkpoint_zero = row->checkpoint == 0;
         job->handle_uri = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(row->path));
         return HF_OK;
     }
@@ -220,8 +225,8 @@ static void print_text(const struct command *c)
                      v->problem_count - json_array_size(v->problems));
     json_array_foreach(v->notes, i, item) hf_cli_print(out, "note: %s\n", json_string_value(item));
     if (c->is_whole_job)
-        hf_cli_print(out, "job %s%s", c->job_id, v->checkpoint_id != 0 ? ", " : ": ");
-    if (v->checkpoint_id != 0)
+        hf_cli_print(out, "job %s%s", c->job_id, v->has_checkpoint_id ? ", " : ": ");
+    if (v->has_checkpoint_id)
         hf_cli_print(out, "%s %" PRIu64 ": %" PRIu64 " reference(s), %s: ",
                      v->type[0] != '-' ? v->type : "checkpoint", v->checkpoint_id, v->references,
                      hf_cli_bytes((json_int_t)v->bytes, bytes));

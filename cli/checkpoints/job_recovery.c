@@ -14,7 +14,7 @@ static const char *keep(struct hf_job_recovery *out, const char *text)
 }
 
 /* The daemon lists checkpoints oldest first. */
-static void take_checkpoint(const json_t *checkpoints, struct hf_job_recovery *out)
+static void take_checkpoint(const json_t *lists, struct hf_job_recovery *out)
 {
     const json_t *sound = NULL;
     const json_t *unreadable = NULL;
@@ -22,7 +22,7 @@ static void take_checkpoint(const json_t *checkpoints, struct hf_job_recovery *o
     const char *reason = "";
     size_t i;
 
-    json_array_foreach(checkpoints, i, entry)
+    json_array_foreach(json_object_get(lists, "checkpoints"), i, entry)
     {
         reason = hf_json_text(entry, "quarantined");
         if (reason[0] == '\0')
@@ -35,8 +35,8 @@ static void take_checkpoint(const json_t *checkpoints, struct hf_job_recovery *o
     if (entry == NULL && reason[0] != '\0')
         hf_error_set(&out->obstacle, HF_CORRUPT, "all checkpoints of the job are quarantined: %s",
                      reason);
-    out->checkpoint_id = (uint64_t)hf_json_int(entry, "id");
-    out->checkpoint = keep(out, hf_json_text(entry, "pointer"));
+    if (entry != NULL)
+        hf_job_recovery_set_entry(out, entry, lists);
 }
 
 static enum hf_status take_graph(struct hf_cli *cli, const char *path, const char *query,
@@ -99,7 +99,7 @@ enum hf_status hf_cli_job_recovery(struct hf_cli *cli, const char *path, const c
         status = hf_cli_get_at(cli, &lists, err, "%s/jobs/%s/checkpoints", path, job);
     if (status != HF_OK)
         return status;
-    take_checkpoint(json_object_get(lists, "checkpoints"), out);
+    take_checkpoint(lists, out);
     take_blob_dir(cluster, out);
     return HF_OK;
 }
@@ -117,7 +117,7 @@ void hf_cli_trashed_job_recovery(struct hf_cli *cli, const char *path, const cha
     if (out->job != NULL && take_graph(cli, path, query, job, false, out, &why) != HF_OK)
         hf_error_set(&out->obstacle, why.status == HF_CORRUPT ? HF_CORRUPT : HF_UNAVAILABLE,
                      "the job graph could not be read: %s", why.text);
-    take_checkpoint(json_object_get(job, "checkpoints"), out);
+    take_checkpoint(job, out);
     take_blob_dir(answer, out);
 }
 

@@ -387,7 +387,8 @@ bool hf_restore_newer_pointers(const struct hf_evidence *e, const char *job, jso
         if (strcmp(p->job, job) != 0 || p->marked)
             continue;
         has_job = true;
-        if (p->kind == HF_EV_CHECKPOINT && p->checkpoint > known)
+        if (p->kind == HF_EV_CHECKPOINT &&
+            (p->checkpoint > known || json_array_size(recorded) == 0))
             record(recorded, e, p);
     }
     *out_is_led = is_led(e);

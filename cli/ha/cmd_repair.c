@@ -98,30 +98,27 @@ static int print_repairs(const struct command *c, const char *what, uint64_t obj
 /* ---------------------------------------------------------------------------- Holdfast */
 
 /* Finds the checkpoints of one job that cannot be restored, and the newest that
- * can ("keep"; checkpoints come in ascending order). One without a pointer is
- * stored in Holdfast itself, and whole. A storage that does not answer is an
+ * can ("keep"; checkpoints come in ascending order). A storage that does not answer is an
  * error, not a broken checkpoint. HF_CONFLICT: no checkpoint is whole; the job
  * is left alone. */
 static enum hf_status plan_daemon_job(struct hf_verifier *verifier, const char *job,
-                                      const json_t *checkpoints, json_t *repairs,
-                                      struct hf_error *err)
+                                      const json_t *lists, json_t *repairs, struct hf_error *err)
 {
-    json_auto_t *repair = json_pack("{s:s, s:i, s:[]}", "job", job, "keep", 0, "broken");
+    json_auto_t *repair = json_pack("{s:s, s:[]}", "job", job, "broken");
     json_t *broken = json_object_get(repair, "broken");
     const json_t *entry;
     size_t i;
     enum hf_status status = HF_OK;
 
-    json_array_foreach(checkpoints, i, entry)
+    json_array_foreach(json_object_get(lists, "checkpoints"), i, entry)
     {
-        const struct hf_job_recovery retained = {
-            .job = job,
-            .checkpoint_id = (uint64_t)hf_json_int(entry, "id"),
-            .checkpoint = hf_json_text(entry, "pointer")};
+        struct hf_job_recovery retained = {.job = job};
         struct hf_verification v;
         if (status != HF_OK || !json_is_null(json_object_get(entry, "quarantined")))
             continue;
+        hf_job_recovery_set_entry(&retained, entry, lists);
         hf_verify_job(verifier, &retained, &v);
+        hf_job_recovery_release(&retained);
         hf_verification_release(&v);
         if (v.verdict == HF_RESTORABLE)
             json_object_set(repair, "keep", json_object_get(entry, "id"));
@@ -133,7 +130,7 @@ static enum hf_status plan_daemon_job(struct hf_verifier *verifier, const char *
             status = hf_error_set(err, v.reason.status, "job %s: %s", job, v.reason.text);
     }
     if (status == HF_OK && json_array_size(broken) > 0) {
-        if (hf_json_int(repair, "keep") == 0)
+        if (json_object_get(repair, "keep") == NULL)
             status = hf_error_set(err, HF_CONFLICT, "job %s has no intact checkpoint: %s", job,
                                   hf_cli_text(json_array_get(broken, 0), "why", "?"));
         else
@@ -160,8 +157,7 @@ static enum hf_status plan_daemon(struct command *c, struct hf_error *err)
             status =
                 hf_cli_get_at(c->cli, &lists, err, "%s/jobs/%s/checkpoints", c->place.path, id);
         if (status == HF_OK)
-            status = plan_daemon_job(c->repair.verifier, id, json_object_get(lists, "checkpoints"),
-                                     c->repair.repairs, err);
+            status = plan_daemon_job(c->repair.verifier, id, lists, c->repair.repairs, err);
     }
     return status;
 }

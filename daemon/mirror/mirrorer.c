@@ -65,9 +65,9 @@ static void job_release(struct hf_mirrored_job *job)
 /* Takes over listed->cluster. */
 static void job_update(struct hf_mirrored_job *job, struct hf_listed_job *listed, uint64_t now)
 {
-    if (listed->newest == 0) {
+    if (listed->after_newest == 0) {
         job->behind_at = job->news_at = 0;
-    } else if (listed->newest != job->listed.newest ||
+    } else if (listed->after_newest != job->listed.after_newest ||
                listed->graph_revision != job->listed.graph_revision) {
         job->news_at = job->news_at != 0 ? job->news_at : now;
         job->behind_at = job->behind_at != 0 ? job->behind_at : now;
@@ -239,7 +239,7 @@ static struct hf_mirrored_job *job_pick(const struct hf_mirrorer *m, uint64_t no
     }
     for (size_t i = 0; i < m->count; i++) {
         struct hf_mirrored_job *job = &m->jobs[i];
-        if (job->due_at <= now && !job->is_busy && job->listed.newest != 0 &&
+        if (job->due_at <= now && !job->is_busy && job->listed.after_newest != 0 &&
             (!job->is_slow || slow < HF_MIRROR_SLOW_TASKS) &&
             (best == NULL || job->due_at < best->due_at))
             best = job;

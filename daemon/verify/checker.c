@@ -179,7 +179,7 @@ static void check_done(struct hf_job *done)
     /* The next listing then shows what has changed during the check as news. */
     if (job->listed.graph_revision != check->source.graph_revision)
         job->listed.graph_revision = 0;
-    job->listed.newest = check->source.job.recovery.checkpoint_id;
+    job->listed.after_newest = hf_stored_job_after_newest(&check->source);
     check_end(check, 0);
     job->due_at = hf_checker_next_due(c, job);
 }

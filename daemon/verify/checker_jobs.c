@@ -78,7 +78,8 @@ static bool is_news(const struct hf_checked_job *job, const struct hf_listed_job
     const struct hf_listed_job *before = &job->listed;
 
     return before->kind != now->kind || before->graph_revision != now->graph_revision ||
-           (before->newest != now->newest && (job->is_alerting || before->newest == 0));
+           (before->after_newest != now->after_newest &&
+            (job->is_alerting || before->after_newest == 0));
 }
 
 /* ---------------------------------------------------------------------------- the table */
@@ -145,7 +146,7 @@ static void job_update(const struct hf_checker *c, struct hf_checked_job *job,
         job->due_at = min_of(job->due_at, job->checked_at + NEWS_MS);
     if (job->listed.graph_revision != listed->graph_revision)
         job->had_checkpoints = false;
-    job->had_checkpoints = job->had_checkpoints || listed->newest != 0;
+    job->had_checkpoints = job->had_checkpoints || listed->after_newest != 0;
     hf_free(job->listed.cluster);
     job->listed = *listed;
     job->is_listed = true;

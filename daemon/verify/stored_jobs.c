@@ -14,6 +14,7 @@
 #include "daemon/gc/collect_zookeeper.h"
 #include "gc/formats/handle.h"
 #include "loop/background.h"
+#include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/verify/stock_flink.h"
 #include "rpc/patterns.h"
 #include "store/clusters.h"
@@ -32,6 +33,33 @@ static const char *const graph_parents[] = {"jobgraphs", "execution-plans"};
 
 /* ---------------------------------------------------------------------------- the catalog */
 
+static void catalog_entry_add(struct hf_running_job *job, const struct hf_checkpoint_info *info)
+{
+    hf_auto_free char *object = NULL;
+
+    if (hf_checkpoint_object_stored(info->properties, &object) != HF_OK)
+        hf_error_set(&job->recovery.obstacle, HF_NO_MEMORY, "out of memory");
+    else
+        hf_running_job_add_entry(job, info->id, info->completed_ms, info->pointer, object,
+                                 info->inline_.size > 0);
+}
+
+/* `list` is "discards" or "checkpoints". */
+static void catalog_snapshots_add(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                                  const char *list, struct hf_job_recovery *recovery)
+{
+    struct hf_checkpoint_info info;
+    struct hf_walk walk;
+    char suffix[64];
+
+    snprintf(suffix, sizeof suffix, "/jobs/%.32s/%s/", recovery->job, list);
+    hf_walk_init(&walk, ks, ref->path, suffix);
+    for (int i = 0; i < HF_VERIFY_SNAPSHOTS_MAX && hf_walk_step(&walk); i++) {
+        if (hf_checkpoint_decode(walk.entry.value, &info))
+            hf_job_recovery_add_snapshot(recovery, info.pointer);
+    }
+}
+
 static void catalog_checkpoints_add(struct hf_keyspace ks, const char *prefix, bool quarantined,
                                     struct hf_running_job *job)
 {
@@ -47,7 +75,7 @@ static void catalog_checkpoints_add(struct hf_keyspace ks, const char *prefix, b
         else if (quarantined ? hf_bytes_start_with(info.quarantined,
                                                    HF_BYTES_OF_STRING(HF_QUARANTINE_UNREADABLE))
                              : info.quarantined.size == 0)
-            hf_running_job_add(job, info.id, info.completed_ms, false, info.pointer);
+            catalog_entry_add(job, &info);
     }
 }
 
@@ -86,6 +114,8 @@ static bool catalog_read(struct hf_keyspace ks, const struct hf_cluster_ref *ref
         return false;
     out->kind = HF_SOURCE_PLUGIN;
     catalog_blob_dir(ks, ref, job);
+    catalog_snapshots_add(ks, ref, "discards", &job->recovery);
+    catalog_snapshots_add(ks, ref, "checkpoints", &job->recovery);
     catalog_checkpoints_add(ks, prefix, false, job);
     if (job->count == 0)
         catalog_checkpoints_add(ks, prefix, true, job);
@@ -270,6 +300,11 @@ bool hf_stored_job_read(struct hf_keyspace ks, const struct hf_config *config, c
 
 /* ---------------------------------------------------------------------------- the listing */
 
+uint64_t hf_stored_job_after_newest(const struct hf_stored_job *source)
+{
+    return source->job.count > 0 ? source->job.recovery.checkpoint_id + 1 : 0;
+}
+
 int hf_listed_job_order(const struct hf_listed_job *job, const char *cluster, const char *id)
 {
     int order = strcmp(job->cluster, cluster);
@@ -440,7 +475,7 @@ void hf_stored_jobs_list(struct hf_keyspace ks, const struct hf_config *config,
         }
         job.kind = source.kind;
         job.graph_revision = source.graph_revision;
-        job.newest = source.job.recovery.checkpoint_id;
+        job.after_newest = hf_stored_job_after_newest(&source);
         job.storage = storage_of(&source.job);
         hf_job_recovery_release(&source.job.recovery);
         out->at[kept++] = job;

@@ -20,14 +20,17 @@ struct hf_stored_job {
 bool hf_stored_job_read(struct hf_keyspace ks, const struct hf_config *config, const char *cluster,
                         const char *id, struct hf_stored_job *out);
 
+/* The ID of the newest checkpoint, plus one. 0: the job has no checkpoint. */
+uint64_t hf_stored_job_after_newest(const struct hf_stored_job *source);
+
 /* One job of a listing. */
 struct hf_listed_job {
     char *cluster; /* path */
     char id[HF_JOB_ID_SIZE];
     enum hf_job_source kind;
     uint64_t graph_revision;
-    uint64_t newest;  /* ID of the newest checkpoint; 0: none */
-    uint64_t storage; /* equal for jobs in one bucket or below one mount point */
+    uint64_t after_newest; /* see hf_stored_job_after_newest */
+    uint64_t storage;      /* equal for jobs in one bucket or below one mount point */
 };
 /* As strcmp: by cluster, then by ID. */
 int hf_listed_job_order(const struct hf_listed_job *job, const char *cluster, const char *id);

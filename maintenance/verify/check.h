@@ -24,6 +24,11 @@ struct hf_check {
     enum hf_verify_part part;
 };
 
+static inline bool hf_check_has_id(const struct hf_job_recovery *job)
+{
+    return job->checkpoint_id != 0 || job->is_checkpoint_zero;
+}
+
 /* ------------------------------------------------------------------------ verification.c */
 
 /* False: there is no verifier or no memory, and the verdict is set. */
@@ -81,11 +86,16 @@ struct hf_state_files {
     unsigned misses, failures, copy_probes;
     struct hf_error last_failure;
     bool has_copy;
+    /* {name: {size, local_name}} of the files for hf_misplaced_find. NULL: none is sought. */
+    json_t *misplaced;
+    /* Why the checkpoint's object, which may be intact, was not read. NULL: there is no such doubt. */
+    const struct hf_error *object_failure;
     uint64_t elsewhere; /* files outside the job directory that `outside` has no room for */
 };
 enum hf_state_flags {
     HF_STATE_RAW = 1,       /* written by user code, so any content is valid */
     HF_STATE_CHANGELOG = 2, /* may have one byte more than is recorded */
+    HF_STATE_MISPLACED = 4, /* see gc/formats/misplaced_files.h */
 };
 enum hf_status hf_state_files_add(struct hf_state_files *s, const struct hf_state_file *file,
                                   unsigned flags, struct hf_error *err);
@@ -95,10 +105,20 @@ void hf_state_files_release(struct hf_state_files *s);
 
 /* -------------------------------------------------------------------------- checkpoint.c */
 
-/* id: the ID that the HA metadata records, or 0. */
-void hf_check_checkpoint(struct hf_check *c, const char *uri, uint64_t id);
+/* A restore from a path. */
+void hf_check_restore_path(struct hf_check *c, const char *uri);
+/* A recovery from job->object or job->checkpoint. */
+void hf_check_entry(struct hf_check *c, const struct hf_job_recovery *job);
 void hf_check_handle(struct hf_check *c, const struct hf_job_recovery *job);
 void hf_check_older_handle(struct hf_check *c, const char *uri);
+
+/* --------------------------------------------------------------------------- misplaced.c */
+
+/* Adds a handle to files->misplaced. */
+enum hf_status hf_misplaced_defer(struct hf_state_files *files,
+                                  const struct hf_metadata_handle *handle);
+/* Adds each deferred file to `files`, at the path where it is. */
+void hf_misplaced_find(struct hf_state_files *files, const struct hf_job_recovery *job);
 
 /* ------------------------------------------------------------------------------- graph.c */
 

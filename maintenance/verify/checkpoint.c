@@ -1,6 +1,9 @@
-/* Checks a checkpoint in the two ways that Flink reads one. A restore from a path, and a recovery
- * with the plugin, read `_metadata`. A recovery with stock Flink's HA reads the completedCheckpoint
- * file, which has its own copy of all state handles. */
+/* Checks a checkpoint in the ways that Flink reads one. A restore from a path reads `_metadata`. A
+ * recovery reads the serialized CompletedCheckpoint, which has its own copy of all state handles:
+ * stock Flink's completedCheckpoint file, or the plugin's checkpoint object. Only the plugin falls
+ * back to `_metadata`. */
+#include "base/text.h"
+#include "gc/formats/misplaced_files.h"
 #include "maintenance/verify/check.h"
 
 #include <inttypes.h>
@@ -35,9 +38,15 @@ struct reading {
     struct hf_state_files *files; /* NULL: the state files are only counted */
 };
 
+static void set_id(struct hf_verification *out, uint64_t id)
+{
+    out->checkpoint_id = id;
+    out->has_checkpoint_id = true;
+}
+
 static enum hf_status on_head(void *arg, const struct hf_metadata_head *head)
 {
-    ((struct reading *)arg)->out->checkpoint_id = head->checkpoint_id;
+    set_id(((struct reading *)arg)->out, head->checkpoint_id);
     return HF_OK;
 }
 
@@ -68,6 +77,9 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
     r->out->bytes += handle->size;
     if (r->files == NULL)
         return HF_OK;
+    bool may_be_misplaced = hf_handle_may_be_misplaced(handle, r->out->directory);
+    if (may_be_misplaced && r->files->misplaced != NULL)
+        return hf_misplaced_defer(r->files, handle);
     if (hf_gc_path(uri, NULL, "%s%s%.*s", is_relative ? r->out->directory : "",
                    is_relative ? "/" : "", (int)handle->path.size, handle->path.data) != HF_OK) {
         hf_check_problem(
@@ -80,6 +92,7 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
     bool is_raw = handle->part == HF_METADATA_OPERATOR_RAW || handle->part == HF_METADATA_KEYED_RAW;
     return hf_state_files_add(r->files, &file,
                               (is_raw ? HF_STATE_RAW : 0u) |
+                                  (may_be_misplaced ? HF_STATE_MISPLACED : 0u) |
                                   (handle->role == HF_METADATA_SHARED ? HF_STATE_CHANGELOG : 0u),
                               NULL);
 }
@@ -95,6 +108,17 @@ static bool is_damaged(const struct hf_located *at)
     bool damaged = hf_metadata_is_damaged(&file.source, &ignored);
     hf_file_source_close(&file);
     return damaged && !file.failed;
+}
+
+/* A job does not need its `_metadata` if its object is intact. */
+static void report_unusable(struct hf_check *c, const struct hf_state_files *files,
+                            const char *metadata, const char *problem)
+{
+    if (files != NULL && files->object_failure != NULL)
+        hf_check_problem(c, HF_NOT_CHECKED, metadata, "%.200s, and %s", problem,
+                         files->object_failure->text);
+    else
+        hf_check_problem(c, HF_NOT_RESTORABLE, metadata, "%s", problem);
 }
 
 static bool read_metadata(struct hf_check *c, const char *uri, struct hf_state_files *files)
@@ -116,7 +140,10 @@ static bool read_metadata(struct hf_check *c, const char *uri, struct hf_state_f
     if (status == HF_OK)
         status = hf_check_open(&at, &file, &why);
     if (status != HF_OK) {
-        hf_check_failure(c, metadata, status, &why);
+        if (status == HF_NOT_FOUND)
+            report_unusable(c, files, metadata, "is missing");
+        else
+            hf_check_failure(c, metadata, status, &why);
         if ((status == HF_NOT_FOUND || status == HF_GONE || status == HF_INVALID) &&
             hf_files_by_uri_find(c->verifier->places, c->out->directory, &at.files, at.path,
                                  &why) == HF_OK)
@@ -129,29 +156,44 @@ static bool read_metadata(struct hf_check *c, const char *uri, struct hf_state_f
     status = hf_metadata_read(&file.source, &visitor, &why);
     hf_file_source_close(&file);
     if (status == HF_INVALID && !file.failed && at.entry.size == 0)
-        hf_check_problem(c, HF_NOT_RESTORABLE, metadata,
-                         "is corrupt: it is empty, so the checkpoint was not written completely");
-    else if (status == HF_INVALID && !file.failed && is_damaged(&at))
-        hf_check_problem(c, HF_NOT_RESTORABLE, metadata, "is corrupt: %s", why.text);
-    else if (status != HF_OK)
+        report_unusable(c, files, metadata,
+                        "is corrupt: it is empty, so the checkpoint was not written completely");
+    else if (status == HF_INVALID && !file.failed && is_damaged(&at)) {
+        hf_error_wrap(&why, status, "is corrupt");
+        report_unusable(c, files, metadata, why.text);
+    } else if (status != HF_OK)
         hf_check_failure(c, metadata, HF_UNAVAILABLE, &why);
     c->out->is_metadata_read = status == HF_OK;
     return status == HF_OK;
 }
 
-void hf_check_checkpoint(struct hf_check *c, const char *uri, uint64_t id)
+static void check_metadata(struct hf_check *c, const struct hf_job_recovery *job,
+                           const struct hf_error *object_failure)
 {
-    struct hf_state_files files = {.check = c};
+    json_auto_t *misplaced = job->snapshots != NULL ? json_object() : NULL;
+    struct hf_state_files files = {
+        .check = c, .misplaced = misplaced, .object_failure = object_failure};
+    char problem[128];
 
-    if (!read_metadata(c, uri, &files))
+    if (!read_metadata(c, job->checkpoint, &files)) {
         hf_state_files_release(&files);
-    else if (id != 0 && id != c->out->checkpoint_id)
-        hf_check_problem(c, HF_NOT_RESTORABLE, c->out->directory,
-                         "has the _metadata of checkpoint %" PRIu64 " instead of %" PRIu64,
-                         c->out->checkpoint_id, id);
+    } else if (hf_check_has_id(job) && job->checkpoint_id != c->out->checkpoint_id) {
+        snprintf(problem, sizeof problem,
+                 "has the _metadata of checkpoint %" PRIu64 " instead of %" PRIu64,
+                 c->out->checkpoint_id, job->checkpoint_id);
+        report_unusable(c, &files, c->out->directory, problem);
+        hf_state_files_release(&files);
+    } else if (json_object_size(misplaced) > 0) {
+        hf_misplaced_find(&files, job);
+    }
     hf_state_files_check(&files);
-    if (id != 0)
-        c->out->checkpoint_id = id;
+    if (hf_check_has_id(job))
+        set_id(c->out, job->checkpoint_id);
+}
+
+void hf_check_restore_path(struct hf_check *c, const char *uri)
+{
+    check_metadata(c, &(struct hf_job_recovery){.checkpoint = uri}, NULL);
 }
 
 void hf_verify_checkpoint(struct hf_verifier *verifier, const char *uri,
@@ -162,10 +204,10 @@ void hf_verify_checkpoint(struct hf_verifier *verifier, const char *uri,
 
     if (!hf_check_begin(&c, verifier, out))
         return;
-    hf_check_checkpoint(&c, uri, 0);
+    hf_check_restore_path(&c, uri);
     const char *name = strrchr(out->directory, '/');
     if (name != NULL && hf_gc_chk_parse(HF_BYTES_OF_STRING(name + 1), &id) &&
-        out->checkpoint_id != 0 && id != out->checkpoint_id)
+        out->has_checkpoint_id && id != out->checkpoint_id)
         hf_check_note(&c, "%s contains the _metadata of checkpoint %" PRIu64, name + 1,
                       out->checkpoint_id);
 }
@@ -236,7 +278,9 @@ static bool read_handle(struct hf_check *c, const char *uri, struct hf_completed
     return status == HF_OK;
 }
 
-static void note_metadata(struct hf_check *c, const char *metadata, uint64_t size)
+/* `reader` recovers the job. */
+static void note_metadata(struct hf_check *c, const char *metadata, uint64_t size,
+                          const char *reader)
 {
     struct hf_located at;
     struct hf_error ignored;
@@ -244,9 +288,15 @@ static void note_metadata(struct hf_check *c, const char *metadata, uint64_t siz
     enum hf_status status = hf_check_stat(c->verifier, metadata, &at, &ignored);
     if (status == HF_NOT_FOUND || (status == HF_OK && size != 0 && at.entry.size != size))
         hf_check_note(c,
-                      "%.300s %s. Flink's own HA recovers the job without it, but the checkpoint "
+                      "%.300s %s. %s recovers the job without it, but the checkpoint "
                       "cannot be used as a restore path",
-                      metadata, status == HF_OK ? "has the wrong size" : "is missing");
+                      metadata, status == HF_OK ? "has the wrong size" : "is missing", reader);
+}
+
+static void take_completed(struct hf_check *c, const struct hf_completed_file *completed)
+{
+    c->out->completed_ms = completed->completed_ms;
+    c->out->type = completed->is_savepoint ? "savepoint" : "checkpoint";
 }
 
 void hf_check_handle(struct hf_check *c, const struct hf_job_recovery *job)
@@ -255,7 +305,6 @@ void hf_check_handle(struct hf_check *c, const struct hf_job_recovery *job)
     struct hf_completed_file completed = {.file = on_state_file, .arg = &files};
     char metadata[HF_GC_FILES_PATH_MAX];
 
-    c->out->checkpoint_id = job->checkpoint_id;
     if (!read_handle(c, job->handle_uri, &completed)) {
         hf_state_files_release(&files);
         return;
@@ -264,18 +313,20 @@ void hf_check_handle(struct hf_check *c, const struct hf_job_recovery *job)
     if (job->job != NULL && completed.job[0] != '\0' && strcmp(completed.job, job->job) != 0)
         hf_check_problem(c, HF_NOT_RESTORABLE, job->handle_uri, "belongs to another job, %s",
                          completed.job);
-    else if (job->checkpoint_id != 0 && completed.id != job->checkpoint_id)
+    else if (hf_check_has_id(job) && completed.id != job->checkpoint_id)
         hf_check_problem(c, HF_NOT_RESTORABLE, job->handle_uri,
                          "contains checkpoint %" PRIu64 " instead of %" PRIu64, completed.id,
                          job->checkpoint_id);
-    if (job->checkpoint_id == 0)
-        c->out->checkpoint_id = completed.id;
-    c->out->completed_ms = completed.completed_ms;
-    c->out->type = completed.is_savepoint ? "savepoint" : "checkpoint";
+    if (!hf_check_has_id(job))
+        set_id(c->out, completed.id);
+    take_completed(c, &completed);
     if (completed.directory[0] != '\0' && !completed.has_states)
-        hf_check_checkpoint(c, completed.directory, c->out->checkpoint_id);
+        check_metadata(c,
+                       &(struct hf_job_recovery){.checkpoint_id = c->out->checkpoint_id,
+                                                 .checkpoint = completed.directory},
+                       NULL);
     else if (completed.directory[0] != '\0' && set_directory(c, completed.directory, metadata))
-        note_metadata(c, metadata, completed.metadata_size);
+        note_metadata(c, metadata, completed.metadata_size, "Flink's own HA");
     if (completed.has_states)
         hf_state_files_check(&files);
     hf_state_files_release(&files);
@@ -286,4 +337,88 @@ void hf_check_older_handle(struct hf_check *c, const char *uri)
     struct hf_completed_file completed = {.file = NULL};
 
     (void)read_handle(c, uri, &completed);
+}
+
+/* ------------------------------------------------------------------- the plugin's entries */
+
+static bool has_directory(const struct hf_job_recovery *job)
+{
+    return job->checkpoint != NULL && strchr(job->checkpoint, '/') != NULL;
+}
+
+/* HF_CORRUPT: the plugin cannot use the object. HF_UNAVAILABLE: that is unknown. The text of `why`
+ * continues a sentence that begins with the object's path. */
+static enum hf_status read_object(const struct hf_check *c, const struct hf_job_recovery *job,
+                                  struct hf_completed_file *completed, struct hf_error *why)
+{
+    struct hf_file_source file;
+    struct hf_located at;
+
+    enum hf_status status = hf_check_stat(c->verifier, job->object, &at, why);
+    if (status == HF_OK)
+        status = hf_check_open(&at, &file, why);
+    if (status == HF_NOT_FOUND || status == HF_CORRUPT)
+        return hf_error_set(why, HF_CORRUPT,
+                            status == HF_NOT_FOUND ? "is missing" : "is not a file");
+    if (status != HF_OK)
+        return hf_error_wrap(why, HF_UNAVAILABLE, "was not checked");
+    status = hf_completed_file_read(&file.source, completed, why);
+    hf_file_source_close(&file);
+    if (status == HF_CORRUPT)
+        return hf_error_wrap(why, HF_CORRUPT, "is truncated or corrupt");
+    if (status != HF_OK)
+        return hf_error_wrap(why, HF_UNAVAILABLE, "was not checked");
+    if ((job->job != NULL && completed->job[0] != '\0' && strcmp(completed->job, job->job) != 0) ||
+        completed->id != job->checkpoint_id ||
+        strcmp(completed->directory, has_directory(job) ? job->checkpoint : "") != 0)
+        return hf_error_set(why, HF_CORRUPT, "contains another checkpoint: %" PRIu64 " of job %s",
+                            completed->id, hf_text_or(completed->job, "(unknown)"));
+    return completed->has_states ? HF_OK
+                                 : hf_error_set(why, HF_UNAVAILABLE,
+                                                "was not checked: its state has an unknown form");
+}
+
+/* Returns the status of read_object. */
+static enum hf_status check_object(struct hf_check *c, const struct hf_job_recovery *job,
+                                   struct hf_error *why)
+{
+    struct hf_state_files files = {.check = c};
+    struct hf_completed_file completed = {.file = on_state_file, .arg = &files};
+    char metadata[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status = read_object(c, job, &completed, why);
+    if (status != HF_OK) {
+        hf_state_files_release(&files);
+        c->out->references = c->out->bytes = 0;
+        return status;
+    }
+    take_completed(c, &completed);
+    if (has_directory(job) && set_directory(c, job->checkpoint, metadata))
+        note_metadata(c, metadata, completed.metadata_size, "The plugin");
+    hf_state_files_check(&files);
+    return HF_OK;
+}
+
+/* An object that cannot be read from here does not prevent a recovery if `_metadata` is enough. */
+void hf_check_entry(struct hf_check *c, const struct hf_job_recovery *job)
+{
+    const bool has_object = job->object != NULL && job->object[0] != '\0';
+    struct hf_error why = {0};
+    struct hf_error doubt;
+
+    enum hf_status status = has_object ? check_object(c, job, &why) : HF_CORRUPT;
+    if (status == HF_OK)
+        return;
+    if (has_object && !has_directory(job) && job->lacks_metadata) {
+        hf_check_problem(c, status == HF_CORRUPT ? HF_NOT_RESTORABLE : HF_NOT_CHECKED, job->object,
+                         "%s", why.text);
+        return;
+    }
+    if (has_object)
+        hf_check_note(c, "%s from _metadata, because the checkpoint object %.200s %.200s",
+                      status == HF_CORRUPT ? "the plugin recovers the job" : "the verdict is",
+                      job->object, why.text);
+    hf_error_set(&doubt, HF_UNAVAILABLE, "the checkpoint object %.400s", why.text);
+    if (!has_object || has_directory(job))
+        check_metadata(c, job, status == HF_CORRUPT ? NULL : &doubt);
 }

@@ -1,4 +1,6 @@
 /* Checks everything that a JobManager reads to recover a job. */
+#include "backends/common/json_buf.h"
+#include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/verify/check.h"
 
 #include <string.h>
@@ -6,6 +8,7 @@
 void hf_job_recovery_release(struct hf_job_recovery *job)
 {
     json_decref(job->older_handles);
+    json_decref(job->snapshots);
     json_decref(job->memory);
     *job = (struct hf_job_recovery){0};
 }
@@ -20,6 +23,36 @@ const char *hf_job_recovery_keep(struct hf_job_recovery *job, struct hf_bytes by
         return json_string_value(copy);
     hf_error_set(&job->obstacle, HF_NO_MEMORY, "out of memory");
     return NULL;
+}
+
+void hf_job_recovery_add_snapshot(struct hf_job_recovery *job, struct hf_bytes pointer)
+{
+    if (job->snapshots == NULL)
+        job->snapshots = json_array();
+    if (pointer.size == 0 || memchr(pointer.data, '/', pointer.size) == NULL ||
+        json_array_size(job->snapshots) >= HF_VERIFY_SNAPSHOTS_MAX)
+        return;
+    if (json_array_append_new(job->snapshots,
+                              json_stringn_nocheck((const char *)pointer.data, pointer.size)) != 0)
+        hf_error_set(&job->obstacle, HF_NO_MEMORY, "out of memory");
+}
+
+void hf_job_recovery_set_entry(struct hf_job_recovery *job, const json_t *entry,
+                               const json_t *lists)
+{
+    static const char *const names[] = {"discards", "checkpoints"};
+    const json_t *other;
+    size_t i;
+
+    job->checkpoint_id = (uint64_t)hf_json_int(entry, "id");
+    job->is_checkpoint_zero = job->checkpoint_id == 0;
+    job->checkpoint = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(hf_json_text(entry, "pointer")));
+    job->object = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(hf_checkpoint_object(entry)));
+    job->lacks_metadata = hf_json_text(entry, "inline")[0] == '\0';
+    for (size_t k = 0; k < HF_COUNT_OF(names); k++) {
+        json_array_foreach(json_object_get(lists, names[k]), i, other)
+            hf_job_recovery_add_snapshot(job, HF_BYTES_OF_STRING(hf_json_text(other, "pointer")));
+    }
 }
 
 /* The plugin's reason begins with the cause and ends with the remedy, so its middle is omitted. */
@@ -57,7 +90,7 @@ static void check_start(struct hf_check *c, const struct hf_graph_file *graph)
     else if (graph->restore_path[0] == '\0')
         hf_check_note(c, "the job has no checkpoint, and would start with empty state");
     else
-        hf_check_checkpoint(c, graph->restore_path, 0);
+        hf_check_restore_path(c, graph->restore_path);
 }
 
 void hf_verify_job(struct hf_verifier *verifier, const struct hf_job_recovery *job,
@@ -65,7 +98,7 @@ void hf_verify_job(struct hf_verifier *verifier, const struct hf_job_recovery *j
 {
     bool has_graph = job->graph.size > 0 || is_given(job->graph_uri);
     bool has_checkpoint =
-        job->checkpoint_id != 0 || is_given(job->handle_uri) || is_given(job->checkpoint);
+        hf_check_has_id(job) || is_given(job->handle_uri) || is_given(job->checkpoint);
     struct hf_graph_file graph;
     struct hf_check c;
     const json_t *uri;
@@ -80,12 +113,12 @@ void hf_verify_job(struct hf_verifier *verifier, const struct hf_job_recovery *j
                          "", "%s", job->obstacle.text);
     /* The checkpoint comes first, because a running job soon replaces it. */
     c.part = HF_VERIFY_CHECKPOINT;
+    out->checkpoint_id = job->checkpoint_id;
+    out->has_checkpoint_id = hf_check_has_id(job);
     if (is_given(job->handle_uri))
         hf_check_handle(&c, job);
-    else if (is_given(job->checkpoint))
-        hf_check_checkpoint(&c, job->checkpoint, job->checkpoint_id);
-    else
-        out->checkpoint_id = job->checkpoint_id;
+    else if (is_given(job->object) || is_given(job->checkpoint))
+        hf_check_entry(&c, job);
     if (has_graph && hf_check_graph(&c, job, &graph) && !has_checkpoint) {
         c.part = HF_VERIFY_CHECKPOINT;
         check_start(&c, &graph);

@@ -53,12 +53,15 @@ const char *hf_check_translate(const struct hf_verifier *verifier, const char *u
  *
  *   CONFIGURED/<job>/shared/file
  *   CONFIGURED/<cluster-id>/blob/job_<job>/blob_p-…
+ *   CONFIGURED/<cluster-id>/checkpoints_<job>/checkpoint-…
  *   CONFIGURED/<cluster-id, or savepoint-…, chk-N or shared>/file */
 static size_t configured_size(const char *path)
 {
     const char *job = hf_check_job_segment(path);
     const char *end = strrchr(path, '/');
-    int levels = strncmp(end, "/blob_p-", 8) == 0 ? 3 : 1;
+    int levels = strncmp(end, "/blob_p-", 8) == 0        ? 3
+                 : strncmp(end, "/checkpoint-", 12) == 0 ? 2
+                                                         : 1;
 
     if (job != NULL && levels == 1)
         return (size_t)(job - 1 - path);

@@ -15,25 +15,49 @@ struct hf_suspect {
     uint64_t found_at; /* the end of the first attempt that found the fault */
 };
 
-void hf_running_job_add(struct hf_running_job *job, uint64_t id, uint64_t completed_ms,
-                        bool is_handle, struct hf_bytes uri)
+static void recovery_set(struct hf_job_recovery *recovery, const struct hf_retained *c)
 {
-    const char *copy = hf_job_recovery_keep(&job->recovery, uri);
+    recovery->checkpoint_id = c->id;
+    recovery->is_checkpoint_zero = c->id == 0;
+    recovery->handle_uri = c->is_handle ? c->uri : NULL;
+    recovery->checkpoint = c->is_handle ? NULL : c->uri;
+    recovery->object = c->object;
+    recovery->lacks_metadata = c->lacks_metadata;
+}
+
+static void retained_add(struct hf_running_job *job, const struct hf_retained *c)
+{
     struct hf_retained *list = job->retained;
 
-    if (copy == NULL || (job->count == HF_VERIFY_RETAINED_MAX && id < list[0].id))
+    if (c->uri == NULL || (job->count == HF_VERIFY_RETAINED_MAX && c->id < list[0].id))
         return;
     if (job->count == HF_VERIFY_RETAINED_MAX)
         memmove(list, list + 1, --job->count * sizeof *list);
     size_t at = job->count++;
-    for (; at > 0 && list[at - 1].id > id; at--)
+    for (; at > 0 && list[at - 1].id > c->id; at--)
         list[at] = list[at - 1];
-    list[at] = (struct hf_retained){id, completed_ms, is_handle, copy};
-    if (at + 1 == job->count) {
-        job->recovery.checkpoint_id = id;
-        job->recovery.handle_uri = is_handle ? copy : NULL;
-        job->recovery.checkpoint = is_handle ? NULL : copy;
-    }
+    list[at] = *c;
+    if (at + 1 == job->count)
+        recovery_set(&job->recovery, c);
+}
+
+void hf_running_job_add(struct hf_running_job *job, uint64_t id, uint64_t completed_ms,
+                        bool is_handle, struct hf_bytes uri)
+{
+    retained_add(job, &(struct hf_retained){.id = id,
+                                            .completed_ms = completed_ms,
+                                            .is_handle = is_handle,
+                                            .uri = hf_job_recovery_keep(&job->recovery, uri)});
+}
+
+void hf_running_job_add_entry(struct hf_running_job *job, uint64_t id, uint64_t completed_ms,
+                              struct hf_bytes pointer, const char *object, bool has_inline)
+{
+    struct hf_retained c = {.id = id, .completed_ms = completed_ms, .lacks_metadata = !has_inline};
+
+    c.uri = hf_job_recovery_keep(&job->recovery, pointer);
+    c.object = hf_job_recovery_keep(&job->recovery, HF_BYTES_OF_STRING(object));
+    retained_add(job, &c);
 }
 
 /* ---------------------------------------------------------------------------- verdicts */
@@ -172,10 +196,9 @@ static void restorable_find(struct hf_verifier *verifier, const struct hf_runnin
 
     while (count-- > 0 && out->path == NULL) {
         const struct hf_retained *c = &job->retained[count];
-        const struct hf_job_recovery one = {.job = job->recovery.job,
-                                            .checkpoint_id = c->id,
-                                            .handle_uri = c->is_handle ? c->uri : NULL,
-                                            .checkpoint = c->is_handle ? NULL : c->uri};
+        struct hf_job_recovery one = {.job = job->recovery.job,
+                                      .snapshots = job->recovery.snapshots};
+        recovery_set(&one, c);
         hf_verify_job(verifier, &one, &v);
         if (v.verdict == HF_RESTORABLE)
             checkpoint_set(out, c, &v);
@@ -223,6 +246,7 @@ static bool is_unchanged(const struct hf_job_recovery *a, const struct hf_job_re
 {
     return a->checkpoint_id == b->checkpoint_id && hf_bytes_equal(a->graph, b->graph) &&
            strcmp(hf_text_or(a->checkpoint, ""), hf_text_or(b->checkpoint, "")) == 0 &&
+           strcmp(hf_text_or(a->object, ""), hf_text_or(b->object, "")) == 0 &&
            strcmp(hf_text_or(a->handle_uri, ""), hf_text_or(b->handle_uri, "")) == 0 &&
            strcmp(hf_text_or(a->graph_uri, ""), hf_text_or(b->graph_uri, "")) == 0 &&
            json_array_size(a->older_handles) == json_array_size(b->older_handles);

@@ -28,7 +28,10 @@ struct hf_retained {
     uint64_t id;
     uint64_t completed_ms; /* 0: unknown */
     bool is_handle;        /* `uri` is a completedCheckpoint file, not an external pointer */
-    const char *uri;       /* in recovery.memory */
+    const char *uri;       /* in recovery.memory, as is `object` */
+    /* See struct hf_job_recovery. */
+    const char *object;
+    bool lacks_metadata;
 };
 
 /* Zero it before use, and release `recovery` afterwards. */
@@ -40,6 +43,9 @@ struct hf_running_job {
 /* Adds a retained checkpoint, in any order. The newest becomes that of job->recovery. */
 void hf_running_job_add(struct hf_running_job *job, uint64_t id, uint64_t completed_ms,
                         bool is_handle, struct hf_bytes uri);
+/* The same for an entry of the plugin. `object` is "" if it has none. */
+void hf_running_job_add_entry(struct hf_running_job *job, uint64_t id, uint64_t completed_ms,
+                              struct hf_bytes pointer, const char *object, bool has_inline);
 
 /* What earlier attempts have found out about a job. Zero it before use. */
 struct hf_job_history {

@@ -25,7 +25,7 @@ enum {
 };
 
 /* Beyond enum hf_state_flags. */
-enum { SEGMENT = 4, DATABASE_FILE = 8, FOUND = 16, UNLISTED = 32, UNREAD = 64 };
+enum { SEGMENT = 8, DATABASE_FILE = 16, FOUND = 32, UNLISTED = 64, UNREAD = 128 };
 
 struct hf_needed_file {
     char *uri;
@@ -197,6 +197,13 @@ static void report_absent(struct hf_state_files *s, const struct hf_needed_file 
 {
     bool may_be_copied = status == HF_NOT_FOUND || status == HF_GONE || status == HF_INVALID;
 
+    if (status == HF_NOT_FOUND && (file->flags & HF_STATE_MISPLACED) != 0) {
+        hf_check_problem(s->check, HF_NOT_RESTORABLE, file->uri,
+                         "is missing: Flink records this wrong path for a file that it reuses from "
+                         "an earlier snapshot (FLINK-39964). Restore from a savepoint, or from a "
+                         "copy made with `holdfast checkpoints copy`");
+        return;
+    }
     if (!may_be_copied || !is_beside_metadata(s, file)) {
         hf_check_failure(s->check, file->uri,
                          status == HF_GONE && s->has_copy ? HF_NOT_FOUND : status, why);

@@ -92,6 +92,7 @@ enum hf_status hf_job_recovery_of_evidence(const struct hf_evidence *evidence, c
         hf_job_recovery_set_graph_file(out, graph->path);
     if (newest != NULL) {
         out->checkpoint_id = newest->checkpoint;
+        out->is_checkpoint_zero = newest->checkpoint == 0;
         out->handle_uri = keep(out, newest->path);
         add_older_handles(evidence, newest, out);
     }

@@ -17,6 +17,8 @@ enum { HF_VERIFY_CONCURRENT_MAX = 16 };
 enum {
     /* Entries of `problems`. `problem_count` counts all. */
     HF_VERIFY_PROBLEMS_MAX = 1000,
+    /* Discards and retained checkpoints in which misplaced files are sought, oldest first. */
+    HF_VERIFY_SNAPSHOTS_MAX = 64,
     /* Entries of `outside`. */
     HF_VERIFY_OUTSIDE_MAX = 8,
     /* Files that are checked together, and files that a verifier remembers. */
@@ -56,6 +58,8 @@ struct hf_verification {
     json_t *outside;
     /* Of the checkpoint; 0 if there is none or it cannot be read. */
     uint64_t checkpoint_id, references, bytes, inline_bytes;
+    /* checkpoint_id is known. A savepoint of the State Processor API has the ID 0. */
+    bool has_checkpoint_id;
     /* "checkpoint", "savepoint", or "-" if it is not recorded. */
     const char *type;
     /* The checkpoint's directory; "" if there is none. */
@@ -113,12 +117,20 @@ struct hf_job_recovery {
     struct hf_bytes graph; /* the serialized job graph, if Holdfast stores it */
     const char *graph_uri; /* or its file, with stock Flink's HA */
     const char *blob_dir;  /* <storageDir>/<cluster-id>/blob */
-    /* The newest checkpoint. Stock Flink recovers from its completedCheckpoint file, `handle_uri`,
-     * and the plugin from the external pointer, `checkpoint`. With only an ID, the state is in the
-     * HA store. Without all three, the job starts from the graph's restore path, if it has one. */
+    /* The newest checkpoint. Stock Flink recovers from its completedCheckpoint file, `handle_uri`.
+     * The plugin recovers from `object`, or else from the _metadata in `checkpoint`, the external
+     * pointer. With only an ID, the state is in the HA store. Without any of them, the job starts
+     * from the graph's restore path, if it has one. */
     uint64_t checkpoint_id;
+    bool is_checkpoint_zero; /* otherwise the ID 0 means that none is given */
     const char *handle_uri;
+    const char *object;
     const char *checkpoint;
+    /* Without `checkpoint`: the HA store has no copy of the _metadata either. */
+    bool lacks_metadata;
+    /* [uri]: the pointers of the job's discards and retained checkpoints, where the plugin looks for
+     * the files that a _metadata misplaces. NULL: _metadata is taken as it is, as by Flink. */
+    json_t *snapshots;
     /* [uri]: the other retained completedCheckpoint files. Stock Flink fails if one is unreadable. */
     json_t *older_handles;
     /* What the HA store already shows: HF_CORRUPT if the job cannot be recovered, such as with a
@@ -127,10 +139,17 @@ struct hf_job_recovery {
     /* Owns the members above, if a function has filled the struct. */
     json_t *memory;
 };
-/* Releases `older_handles` and `memory`. */
+/* Releases `older_handles`, `snapshots` and `memory`. */
 void hf_job_recovery_release(struct hf_job_recovery *job);
 /* Copies bytes into job->memory, and appends a NUL. NULL: out of memory, which sets the obstacle. */
 const char *hf_job_recovery_keep(struct hf_job_recovery *job, struct hf_bytes bytes);
+
+/* Sets the checkpoint to an entry of the daemon, and `snapshots` to those in `lists`, which has the
+ * API's "checkpoints" and "discards". The texts are copied. */
+void hf_job_recovery_set_entry(struct hf_job_recovery *job, const json_t *entry,
+                               const json_t *lists);
+/* Appends to `snapshots`. A pointer that is not a path is skipped. */
+void hf_job_recovery_add_snapshot(struct hf_job_recovery *job, struct hf_bytes pointer);
 
 /* Sets the obstacle of a job whose graph is quarantined for this reason. */
 void hf_job_recovery_quarantine(struct hf_job_recovery *job, const char *reason);

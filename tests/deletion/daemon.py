@@ -221,9 +221,10 @@ class Session:
     def add_checkpoint(self, job: str, pointer: Pointer, started_ms: int, completed_ms: int, retained: int = 1, discarded: Sequence[int] = ()) -> list[int] | None:
         """Returns the numbers of the subsumed checkpoints, or None if the checkpoint was rejected."""
         properties = {"type": "SAVEPOINT" if "/savepoint-" in pointer.uri or pointer.is_legacy else "CHECKPOINT",
-                      "unclaimed": not (pointer.claimed or pointer.is_legacy), "discard_on": ["subsumed"] if pointer.claimed else []}
+                      "unclaimed": not (pointer.claimed or pointer.is_legacy), "discard_on": ["subsumed"] if pointer.claimed else [],
+                      **({"object": pointer.object} if pointer.object else {})}
         response = self.call("POST", f"/jobs/{job}/checkpoints", {
-            "id": pointer.number, "pointer": pointer.uri, "started_ms": started_ms, "completed_ms": completed_ms, "size": 1,
+            "id": pointer.number, "pointer": pointer.uri or None, "started_ms": started_ms, "completed_ms": completed_ms, "size": 1,
             "num_retained": retained, "discarded": list(discarded), "properties": properties})
         return list(response["subsumed"]) if response else None
 

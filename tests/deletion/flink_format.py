@@ -47,16 +47,20 @@ def _enum(name: str, value: str) -> bytes:
     return b"\x7e" + _class(name, uid=0, flags=0x12) + _string(value)
 
 
+def _serialized_file(uri: str, size: int) -> bytes:
+    return b"".join((
+        _object(_RUNTIME + "state.filesystem.FileStateHandle", ("stateSize", "J"), ("filePath", "LPath;")), _longs(size),
+        _object("org.apache.flink.core.fs.Path", ("uri", "Ljava/net/URI;")),
+        _object("java.net.URI", ("string", _STRING), uid=0xac01782e439e49ab, flags=3), _string(uri), b"\x78"))
+
+
 def state_handle(uri: str, size: int, delete_marker: bool) -> bytes:
     """The value of an HA entry. Kubernetes HA wraps the handle in a delete marker."""
     marker = _object("org.apache.flink.kubernetes.highavailability.KubernetesStateHandleStore$StateHandleWithDeleteMarker",
                      ("markedForDeletion", "Z"), ("inner", "LHandle;")) + b"\0"
     return b"".join((
         _STREAM, marker if delete_marker else b"",
-        _object(_RUNTIME + "state.RetrievableStreamStateHandle", ("wrappedStreamStateHandle", "LHandle;")),
-        _object(_RUNTIME + "state.filesystem.FileStateHandle", ("stateSize", "J"), ("filePath", "LPath;")), _longs(size),
-        _object("org.apache.flink.core.fs.Path", ("uri", "Ljava/net/URI;")),
-        _object("java.net.URI", ("string", _STRING), uid=0xac01782e439e49ab, flags=3), _string(uri), b"\x78"))
+        _object(_RUNTIME + "state.RetrievableStreamStateHandle", ("wrappedStreamStateHandle", "LHandle;")), _serialized_file(uri, size)))
 
 
 def _checkpoint_properties(claimed: bool) -> bytes:
@@ -70,12 +74,14 @@ def checkpoint_properties(claimed: bool) -> bytes:
         _string("Checkpoint"), _enum(_RUNTIME + "checkpoint.SnapshotType$SharingFilesStrategy", "FORWARD_BACKWARD")))
 
 
-def completed_checkpoint(number: int, pointer: str, started_ms: int, claimed: bool, inline_size: int = 0) -> bytes:
-    """A completedCheckpoint file. The caller appends `inline_size` bytes of inlined state."""
+def completed_checkpoint(number: int, pointer: str, started_ms: int, claimed: bool, inline_size: int = 0, files: Sequence[str] | None = None) -> bytes:
+    """A completedCheckpoint file or checkpoint object. The caller appends `inline_size` bytes of inlined state. Without `files`, it has no operator states."""
     fields = [("checkpointID", "J"), ("completionTimestamp", "J"), ("timestamp", "J"), ("externalPointer", _STRING), ("props", "LProperties;")]
+    states = b"" if files is None else b"\x75" + _class("[L") + _ints(len(files)) + b"".join(_serialized_file(uri, STATE_FILE_SIZE) for uri in files)
+    fields += [("operatorStates", "LMap;")] if states else []
     return b"".join((
         _STREAM, _object(_RUNTIME + "checkpoint.CompletedCheckpoint", *fields, *([("state", "[B")] if inline_size else [])),
-        _longs(number, started_ms + 1, started_ms), _string(pointer), checkpoint_properties(claimed),
+        _longs(number, started_ms + 1, started_ms), _string(pointer), checkpoint_properties(claimed), states,
         b"\x75" + _class("[B") + _ints(inline_size) if inline_size else b""))
 
 
@@ -114,7 +120,8 @@ def claims_restore_path(graph: bytes) -> bool:
 
 
 def _file_handle(uri: str) -> bytes:
-    return b"\2" + _longs(STATE_FILE_SIZE) + _utf(uri)
+    """A name without a directory is relative to the _metadata."""
+    return b"\2" + _longs(STATE_FILE_SIZE) + _utf(uri) if "/" in uri else b"\6" + _utf(uri) + _longs(STATE_FILE_SIZE)
 
 
 def _metadata_header(number: int) -> bytes:

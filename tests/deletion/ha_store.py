@@ -8,7 +8,7 @@ from tests.deletion import flink_format
 from tests.deletion.storage import Storage, read
 
 #: The key of an HA entry is (job ID, checkpoint number), or has one of these in place of the number.
-GRAPH, COUNTER = 0, -1
+GRAPH, COUNTER = -2, -1
 Entries = dict[tuple[str, int], bytes]
 
 
@@ -21,6 +21,7 @@ class Pointer:
     claimed: bool
     handle_file: str | None = None  # the completedCheckpoint file
     is_restore_path: bool = False
+    object: str = field(default="", compare=False)  # the URI of the plugin's checkpoint object
     is_legacy: bool = field(default=False, compare=False)  # restored in LEGACY mode, which Flink registers as a savepoint
 
 

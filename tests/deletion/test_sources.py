@@ -37,7 +37,7 @@ class Sources(Claimed):
         self.assert_only_garbage_is_swept()
 
     def test_checkpoint_in_the_memory_of_another_jobmanager(self):
-        handle = flink_format.completed_checkpoint(3, "<checkpoint-not-externally-addressable>", self.clock.now_ms(), True)
+        handle = flink_format.completed_checkpoint(3, "<checkpoint-not-externally-addressable>", self.clock.now_ms(), True, files=[])
         self.kubernetes.add("green", JOB_B, 3, handle, "0a1b2c3d4e5f")
         self.kubernetes.scale("green", 1)
         self.assert_only_garbage_is_swept()

@@ -2,14 +2,15 @@
 
 Before Flink starts, its cluster already holds results that no Flink can read. Two jobs run; on Flink 2.3 and later two
 applications as well. The stored graph (or plan) of the first job and the stored form of the first application are
-damaged on disk; an old retained checkpoint of the second job loses its _metadata. Then the leading JobManager is
-killed. Flink's own HA would end the next JobManager over any of these; here the sound ones come back from their newest
+damaged on disk; an old retained checkpoint of the second job loses its object and its _metadata. Then the leading
+JobManager is killed. Flink's own HA would end the next JobManager over any of these; here the sound ones come back from their newest
 checkpoints, and what cannot be read is set aside with a reason.
 """
 import http.client
 import json
 import urllib.request
 import uuid
+from pathlib import Path
 
 from tests.lib import flink, maven
 from tests.lib.failover import newest_before
@@ -123,8 +124,9 @@ def damage_and_kill(rig, cast, leader, result):
     oldest = at_rest(rig, sound)[0]
     result["removed_metadata_of"] = oldest["id"]
     (rig.flink.checkpoint_folder(sound) / f"chk-{oldest['id']}" / "_metadata").unlink()
+    Path(oldest["properties"]["object"].removeprefix("file:")).unlink()
     leader.kill()
-    rig.say(f"the _metadata of checkpoint {oldest['id']} of job {sound} is gone, {leader.name} is killed")
+    rig.say(f"the object and the _metadata of checkpoint {oldest['id']} of job {sound} are gone, {leader.name} is killed")
 
 
 def said(jm, pattern, since):

@@ -1,7 +1,7 @@
 """Asks each Holdfast command that applies to a case for its verdict, and compares the verdicts with what Flink did.
 
 Flink answers two different questions. A restore by path (`flink run -s`) reads _metadata and the state files, and accepts any job's state.
-A recovery from HA metadata also reads the job graph and the JARs, and must produce the job's own state.
+A recovery from HA metadata reads the serialized checkpoint, the state files, the job graph and the JARs, and must produce the job's own state.
 """
 from __future__ import annotations
 

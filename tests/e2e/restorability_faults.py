@@ -76,7 +76,10 @@ def _files(site: Site, cluster: Cluster) -> Iterator[tuple[str, Path, tuple[str,
         yield "state file of the older checkpoint", subsumed[0], ("missing", "truncated")
     jar = next(site.ha_directory(cluster).glob("blob/job_*/blob_p-*"))
     yield "JAR", jar, _ALL if cluster.backend == "heap" else ("missing",)
-    if cluster.ha == "zookeeper":
+    if cluster.ha == "holdfast":
+        yield "checkpoint object", site.object(cluster), _ALL if cluster.backend == "heap" else ("missing", "truncated")
+        yield "older checkpoint object", site.object(cluster, 1), ("missing",)
+    else:
         kinds = _ALL if cluster.backend != "changelog" else ("zero-filled",)
         yield "job graph", _handle(site, cluster, cluster.job), kinds
         yield "completedCheckpoint", _handle(site, cluster, f"{cluster.newest:019}"), kinds
@@ -87,7 +90,8 @@ def _wrong_job(site: Site, cluster: Cluster) -> Iterator[Case]:
     """A file of the job is replaced by the corresponding file of another job."""
     on_zookeeper = BY_NAME["zookeeper-changelog" if cluster.backend == "heap" else "zookeeper-heap"]
     theirs = {role: path for other in (on_zookeeper, BY_NAME[cluster.twin]) for role, path, _ in _files(site, other)}
-    roles = ["_metadata", "job graph", "completedCheckpoint"] + ["largest state file"] * (cluster.backend == "heap")
+    roles = ["_metadata", "job graph", "completedCheckpoint", "checkpoint object"] + ["largest state file"] * (cluster.backend == "heap")
+    theirs["checkpoint object"] = site.object(BY_NAME["holdfast-merged" if cluster.backend == "rocksdb" else "holdfast-rocksdb"])
     for role, path, _ in _files(site, cluster):
         if role in roles:
             yield Case(f"{cluster.name}: {role} of another job", cluster, partial(shutil.copyfile, theirs[role], path))
@@ -100,10 +104,17 @@ def _replace_tree(source: Path, target: Path) -> None:
     shutil.copytree(source, target)
 
 
+def _without(first: Path, damage: Callable[[Path], object], path: Path) -> None:
+    first.unlink()
+    damage(path)
+
+
 def _of_cluster(site: Site, cluster: Cluster) -> Iterator[Case]:
     for role, path, kinds in _files(site, cluster):
         for kind in kinds:
             yield Case(f"{cluster.name}: {role} {kind}", cluster, partial(_DAMAGE[kind], path))
+        for kind in ("missing", "truncated") if cluster.ha == "holdfast" and role in ("_metadata", "largest state file") else ():
+            yield Case(f"{cluster.name}: checkpoint object missing, {role} {kind}", cluster, partial(_without, site.object(cluster), _DAMAGE[kind], path))
     yield from _wrong_job(site, cluster)
     directory, moved = site.checkpoints / cluster.job, site.data / "moved"
     yield Case(f"{cluster.name}: unreferenced files of another job missing", cluster, partial(shutil.rmtree, site.checkpoints / BY_NAME[cluster.twin].job))

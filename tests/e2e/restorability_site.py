@@ -91,6 +91,10 @@ class Site:
         """age: 0 for the newest checkpoint, 1 for the one before."""
         return self.checkpoints / cluster.job / f"chk-{cluster.newest - age}"
 
+    def object(self, cluster: Cluster, age: int = 0) -> Path:
+        """The plugin's checkpoint object."""
+        return next(self.ha_directory(cluster).glob(f"checkpoints_{cluster.job}/checkpoint-{cluster.newest - age}-*"))
+
     def savepoint(self, form: str) -> Path:
         return next((self.data / "savepoints" / form).iterdir())
 

@@ -1,21 +1,24 @@
 """Checkpoints vanish, the leading JobManager is killed, and they come back: a volume that was not mounted yet.
 
-Each time the newest _metadata or the whole checkpoint folder of one job is moved away before kill -9, and brought back a
-random while later. Meanwhile that job waits and says for what, and the others run; then it goes on from its newest
-checkpoint, by itself. --mode application: the job's own process, which has nothing else to run, ends and is started again
+Each time files of one job are moved away before kill -9, and brought back a random while later: its whole checkpoint folder, or
+the object and the _metadata of its newest checkpoint. Meanwhile that job waits and reports why, and the others run; then it resumes
+from its newest checkpoint automatically. If only the object or only the _metadata is away, the job resumes at once.
+--mode application: the job's own process, which has nothing else to run, ends and is started again
 until the checkpoint is there. Finally it is redeployed with a new job ID while its JobManager is down: only the new job runs.
 """
 import os
 import random
 import shutil
 import time
+from pathlib import Path
 
 from tests.lib import flink, maven
 from tests.lib.failover import wait_checkpoints
 from tests.lib.failure import Failure, wait_until
 from tests.lib.rig import Parser, Rig, main_guard, reported
 
-HARMS = ("metadata", "folder", "nothing")
+BLOCKING = ("object and metadata", "folder")
+HARMS = (*BLOCKING, "metadata", "object", "nothing")
 AWAY_S = 15
 BAD = ("started_from_zero", "lost_jobs", "cluster_down_because_of_one_job", "wrong_checkpoint")
 APPLICATION = "org.apache.flink.container.entrypoint.StandaloneApplicationClusterEntryPoint"
@@ -33,19 +36,18 @@ def arguments():
 class Hidden:
     """What was moved away; back() undoes it. Tasks that still ran may have written into a folder that they made anew."""
 
-    def __init__(self, rig, job, harm, newest):
+    def __init__(self, rig, job, harm, entry):
         folder = rig.flink.checkpoint_folder(job)
-        self.place = {"metadata": folder / f"chk-{newest}" / "_metadata", "folder": folder, "nothing": None}[harm]
-        self.away = rig.work / "away"
-        if self.place:
-            self.place.rename(self.away)
+        places = {"metadata": folder / f"chk-{entry['id']}" / "_metadata", "object": Path(entry["properties"]["object"].removeprefix("file:")), "folder": folder}
+        self.moved = {place: place.rename(rig.work / f"away-{name}") for name, place in places.items() if name in harm}
 
     def back(self):
-        if self.place:
-            if self.place.is_dir():
-                shutil.rmtree(self.place)
-            self.place.parent.mkdir(exist_ok=True)
-            self.away.rename(self.place)
+        while self.moved:
+            place, away = self.moved.popitem()
+            if place.is_dir():
+                shutil.rmtree(place)
+            place.parent.mkdir(exist_ok=True)
+            away.rename(place)
 
 
 class Campaign:
@@ -53,7 +55,7 @@ class Campaign:
         self.rig, self.args, self.result = rig, args, result
         self.random = random.Random(result["seed"])
         self.jobs = []
-        self.harms = [*self.random.sample(HARMS[:2], 2), "nothing"]
+        self.harms = [*self.random.sample(BLOCKING, 2), *self.random.sample(HARMS[2:4], 2), "nothing"]
 
     # ------------------------------------------------------------------------------------------ what both modes have
 
@@ -65,16 +67,17 @@ class Campaign:
             seen.append(self.rig.ha.listed(self.rig.flink.cluster_id, job))
             return len(seen) > 1 and seen[-1] == seen[-2]
         wait_until(at_rest, flink.JOB_TIMEOUT, f"the list of job {job} to rest", poll=0.5)
-        return seen[-1][-1]["id"]
+        return seen[-1][-1]
 
     def strike(self, job):
         """Stops the leader, moves something away, kills. What each job has to go on from, and what is hidden."""
         leader = self.rig.flink.wait_leader()
         wait_checkpoints(leader, 2, leader.lines.mark())
         leader.pause()
-        newest = {each: self.newest(each) for each in self.jobs}
+        entries = {each: self.newest(each) for each in self.jobs}
+        newest = {each: entry["id"] for each, entry in entries.items()}
         harm = self.harms[self.result["kills"] % len(self.harms)]
-        hidden = Hidden(self.rig, job, harm, newest[job])
+        hidden = Hidden(self.rig, job, harm, entries[job])
         leader.kill()
         self.result["kills"] += 1
         self.result["harms"][harm] += 1
@@ -114,13 +117,13 @@ class Campaign:
         self.rig.flink.start_jobmanager()
         if not self.check_restored(bystander, newest[bystander], since):
             self.result["cluster_down_because_of_one_job"] += 1
-        if harm != "nothing":
+        if harm in BLOCKING:
             path = self.rig.ha.cluster_path(self.rig.flink.cluster_id) + f"/graphs/{victim}/info"
             reason = wait_until(lambda: (self.rig.ha.get(path) or {}).get("quarantined"), flink.JOB_TIMEOUT, "the victim to wait and say so")
             if f"newest checkpoint {newest[victim]}" not in reason:
                 raise Failure(f"the reason does not name checkpoint {newest[victim]}: {reason}")
             time.sleep(self.random.uniform(0, AWAY_S))
-        hidden.back()
+            hidden.back()
         self.result["lost_jobs"] += not self.check_restored(victim, newest[victim], since)
         self.count_zeros(since)
         self.rig.say(f"kill {number}/{self.args.kills}, {harm} away: both jobs go on from {newest[victim]} and {newest[bystander]}")
@@ -140,13 +143,13 @@ class Campaign:
     def kill_in_application(self, number):
         job = self.jobs[0]
         harm, newest, hidden, since = self.strike(job)
-        back_at = time.monotonic() + (self.random.uniform(0, AWAY_S) if harm != "nothing" else 0)
+        back_at = time.monotonic() + self.random.uniform(0, AWAY_S)
         starts = 0
 
         def supervise():
             """As Kubernetes does: a process that has ended is started again."""
             nonlocal starts
-            if hidden and time.monotonic() >= back_at and hidden.away.exists():
+            if harm in BLOCKING and time.monotonic() >= back_at:
                 hidden.back()
             if not self.rig.flink.living():
                 self.rig.flink.start_jobmanager()
