@@ -46,7 +46,7 @@ _CLUSTER_OPTIONS = {
     "taskmanager.memory.segment-size": "4 kb", "taskmanager.memory.network.min": "1m", "taskmanager.memory.network.max": "1m",
     "taskmanager.memory.managed.size": "160m", "taskmanager.network.sort-shuffle.min-buffers": "16", "rest.server.numThreads": "1",
     "execution.checkpointing.externalized-checkpoint-retention": "NO_EXTERNALIZED_CHECKPOINTS", "heartbeat.timeout": "300 s",
-    "cluster.registration.error-delay": "100 ms", "cluster.registration.refused-registration-delay": "100 ms"}
+    "task.cancellation.timeout": "20 s", "cluster.registration.error-delay": "100 ms", "cluster.registration.refused-registration-delay": "100 ms"}
 _ADAPTIVE = {"jobmanager.scheduler": "adaptive", **{f"jobmanager.adaptive-scheduler.{name}": "0 ms" for name in (
     "resource-stabilization-timeout", "scaling-interval.min", "max-delay-for-scale-trigger",  # Flink 1.20
     "submission.resource-stabilization-timeout", "executing.resource-stabilization-timeout", "executing.cooldown-after-rescaling",
@@ -213,7 +213,8 @@ class Run:
     def _expect(self, job: Job, status: str, expected: str) -> None:
         if status != expected:
             role = "the bystander" if job is self.bystander else "the job"
-            raise Problem("status", f"{role} is {status} instead of {expected} ({self._cause()})")
+            cause = self._call("failure", job)[:400] if status == "FAILED" else self._cause()
+            raise Problem("status", f"{role} is {status} instead of {expected} ({cause})")
 
     def _send(self, job: Job, commands: list[list[int]]) -> list[dict[str, Any]]:
         count = len(commands) * len(job.ledgers)

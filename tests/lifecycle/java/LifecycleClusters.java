@@ -57,7 +57,9 @@ public final class LifecycleClusters extends MiniClusters {
                 commands(request).forEach(Commands.channel(name)::send);
                 return JSON.writeValueAsString(replies(cluster, job, request.get("replies").asInt()));
             case "retained":
-                return JSON.writeValueAsString(cluster.retained(job));
+                return await(() -> cluster.isDeleting() ? null : JSON.writeValueAsString(cluster.retained(job)));
+            case "failure":
+                return rootCause(get(cluster.getArchivedExecutionGraph(job)).getFailureInfo().getException());
             case "rescale":
                 rescale(cluster, job, request.get("parallelism").asInt());
                 return "";
@@ -97,6 +99,10 @@ public final class LifecycleClusters extends MiniClusters {
     private static String submit(MiniCluster cluster, JobID job, StreamGraph graph) throws Exception {
         get(cluster.submitJob(graph.getJobGraph(Jobs.class.getClassLoader(), job)));
         return "";
+    }
+
+    private static String rootCause(Throwable failure) {
+        return failure.getCause() == null ? failure.toString() : rootCause(failure.getCause());
     }
 
     private static String ended(MiniCluster cluster, JobID job) {

@@ -26,38 +26,59 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** A MiniCluster that shows what its HA services give to Flink. It uses only Flink's interfaces, so it treats all services alike. */
 final class ObservedCluster extends MiniCluster {
     private final Map<JobID, CompletedCheckpointStore> stores = new ConcurrentHashMap<>();
     private final Map<JobID, CompletableFuture<?>> cleanups = new ConcurrentHashMap<>();
+    private final AtomicInteger deletions = new AtomicInteger();
 
     ObservedCluster(MiniClusterConfiguration configuration, RpcSystem rpc) {
         super(configuration, () -> Reference.borrowed(rpc));
     }
 
-    private interface Observer {
-        Object returned(String method, Object[] arguments, Object result);
-    }
-
-    private static <T> T observed(Class<T> type, Object target, Observer observer) {
+    private <T> T observed(Class<T> type, Object target) {
         return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (proxy, method, arguments) -> {
+            if (method.getName().equals("createRecoveredCompletedCheckpointStore")) {
+                arguments[3] = counted((Executor) arguments[3]);
+            }
             try {
-                return observer.returned(method.getName(), arguments, method.invoke(target, arguments));
+                return observe(method.getName(), arguments, method.invoke(target, arguments));
             } catch (InvocationTargetException e) {
                 throw e.getCause();
             }
         }));
     }
 
+    private Executor counted(Executor executor) {
+        return task -> executor.execute(counted(task));
+    }
+
+    private Runnable counted(Runnable task) {
+        deletions.incrementAndGet();
+        return () -> {
+            try {
+                task.run();
+            } finally {
+                deletions.decrementAndGet();
+            }
+        };
+    }
+
+    /** Whether a checkpoint store is still deleting files. */
+    boolean isDeleting() {
+        return deletions.get() > 0;
+    }
+
     @Override
     protected HighAvailabilityServices createHighAvailabilityServices(Configuration configuration, Executor executor) throws Exception {
-        return observed(HighAvailabilityServices.class, super.createHighAvailabilityServices(configuration, executor), this::observe);
+        return observed(HighAvailabilityServices.class, super.createHighAvailabilityServices(configuration, executor));
     }
 
     private Object observe(String method, Object[] arguments, Object result) {
         if (result instanceof CheckpointRecoveryFactory) {
-            return observed(CheckpointRecoveryFactory.class, result, this::observe);
+            return observed(CheckpointRecoveryFactory.class, result);
         }
         if (result instanceof CompletedCheckpointStore) {
             stores.put((JobID) arguments[0], (CompletedCheckpointStore) result);
@@ -72,7 +93,7 @@ final class ObservedCluster extends MiniCluster {
     }
 
     boolean hasCleanedUp(JobID job) throws Exception {
-        return cleanups.containsKey(job) && cleanups.get(job).isDone()
+        return cleanups.containsKey(job) && cleanups.get(job).isDone() && !isDeleting()
                 && getHaServices().getJobResultStore().getDirtyResults().stream().noneMatch(result -> result.getJobId().equals(job));
     }
 
