@@ -196,8 +196,10 @@ class Run:
             options["execution.checkpointing.externalized-checkpoint-retention"] = "RETAIN_ON_CANCELLATION"
         if restore:
             path, claim, state = restore
+            # With file merging, even a stateless operator has a state handle.
+            drops_state = not set(state) <= set(job.ledgers) or (self.history.change == "stateless-removed" and "merged" in self.history.backend_before)
             options |= {"execution.state-recovery.path": path, "execution.state-recovery.claim-mode": claim,
-                        "execution.state-recovery.ignore-unclaimed-state": str(not set(state) <= set(job.ledgers))}
+                        "execution.state-recovery.ignore-unclaimed-state": str(drops_state)}
             job.durable |= {ledger: state[ledger] for ledger in job.ledgers if ledger in state}
         self._log_start = self.flink.log.stat().st_size
         self._call("submit", job, operators=job.operators, options=options)
