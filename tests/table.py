@@ -761,7 +761,7 @@ SUITES = [
     *(Suite("plugin-upgrade", f"upgrade, {first} first", "full", "release", "exit", 900,
             script("tests/e2e/plugin_upgrade.py", "--order", f"{first}-first", "--json", f"{{logs}}/upgrade-{first}-first.json"),
             ["tests/e2e/plugin_upgrade.py", "tests/lib/older.py"],
-            "running jobs keep their state through an upgrade from 7e4af6a and back, and its sweeps delete no checkpoint object")
+            "running jobs keep their state through an upgrade from 7e4af6a and back, and no sweep deletes a referenced checkpoint object")
       for first in ("daemon", "plugin")),
     Suite("metadata-oracle", "metadata, Flink as oracle", "full", "release", "exit", 900,
           script("tests/e2e/metadata_oracle.py", "--flink", "{oracle_lines}", "--mode", "rocksdb", "--mode", "changelog",

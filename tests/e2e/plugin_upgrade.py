@@ -6,8 +6,8 @@ through the stages of each order in ORDERS. A change of the plugin is a failover
   * An incremental RocksDB job and a job without a checkpoint directory go through all stages.
   * Two jobs only go forward, because the old plugin cannot recover them. One was restored from a savepoint with a removed operator and
     has no checkpoint yet. The other has claimed a native savepoint. The new plugin recovers both from `_metadata`, and logs that.
-  * Whenever checkpoint objects are referenced, the old release's sweeps run with the smallest age. They must delete the garbage that
-    the test plants, and no object.
+  * Whenever checkpoint objects are referenced, the old daemon's collector and the sweeps of both CLIs run. They must delete the garbage
+    that the test plants, and no referenced object.
 """
 from __future__ import annotations
 
@@ -169,11 +169,12 @@ class Story:
             for name in self.jobs.keys() - {"no directory"}:
                 self.collect(name)
             check("the old daemon's collector", garbage)
-        for sole in (list[str](), ["--sole"]):
-            garbage = self.plant(self.data / "ha" / self.flink.cluster_id / f"completedCheckpoint{uuid.uuid4().hex[:12]}")
-            check(self.old_gc("--ha-folder", self.data / "ha", *sole), garbage)
-        garbage = self.plant(self.data / "checkpoints" / uuid.uuid4().hex / "shared" / str(uuid.uuid4()))
-        check(self.old_gc("--folder", self.data, "--older-than", "1s", "--savepoints-older-than", "1s"), garbage)
+        for cli in (OLD, NEW):
+            for sole in (list[str](), ["--sole"]):
+                garbage = self.plant(self.data / "ha" / self.flink.cluster_id / f"completedCheckpoint{uuid.uuid4().hex[:12]}")
+                check(self.gc(cli, "--ha-folder", self.data / "ha", *sole), garbage)
+            garbage = self.plant(self.data / "checkpoints" / uuid.uuid4().hex / "shared" / str(uuid.uuid4()))
+            check(self.gc(cli, "--folder", self.data, "--older-than", "1s", "--savepoints-older-than", "1s"), garbage)
 
     def collect(self, name: str) -> None:
         """Starts the daemon's sweep of a job, and waits for its outcome."""
@@ -193,14 +194,14 @@ class Story:
                     os.utime(Path(directory, name), (time.time() - AGE_S,) * 2)
         return garbage
 
-    def old_gc(self, *arguments: object) -> str:
-        """Runs `gc run` of the old CLI, and returns its description."""
+    def gc(self, cli: str, *arguments: object) -> str:
+        """Runs `gc run` of the old or the new CLI, and returns its description."""
         words = ["gc", "run", *map(str, arguments), "--holdfast", "--min-age", "0s", "--yes"]
-        done = subprocess.run([self.builds[OLD] / "cli" / "holdfast", "--endpoint", self.ha.endpoints, *words, "--state-dir", self.rig.work / "state"],
+        done = subprocess.run([self.builds[cli] / "cli" / "holdfast", "--endpoint", self.ha.endpoints, *words, "--state-dir", self.rig.work / "state"],
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, check=False)
-        with open(self.flink.logs / "old-cli.log", "a", encoding="utf-8") as log:
+        with open(self.flink.logs / f"{cli}-cli.log", "a", encoding="utf-8") as log:
             log.write(f"$ holdfast {' '.join(words)}\n{done.stdout}{done.stderr}exit code {done.returncode}\n\n")
-        description = f"the old `holdfast {' '.join(words)}`"
+        description = f"the {cli} `holdfast {' '.join(words)}`"
         require(done.returncode == 0, f"{description} exited with code {done.returncode}; see {log.name}")
         return description
 
@@ -232,7 +233,7 @@ def main() -> int:
                 story.enter(*stage)
                 result["stages"].append({"order": order, "daemon": stage[0], "plugin": stage[1], "jobs": list(story.jobs), "sweeps": story.sweeps})
                 rig.say(f"{order}: {stage[0]} daemon, {stage[1]} plugin: {len(story.jobs)} jobs have their state")
-    print("all jobs kept their state, and the old sweeps deleted no checkpoint object")
+    print("all jobs kept their state, and no sweep deleted a referenced checkpoint object")
     return 0
 
 
