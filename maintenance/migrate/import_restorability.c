@@ -49,6 +49,7 @@ static void verify_job(struct hf_import *m, struct hf_verifier *verifier, const 
         job.checkpoint = hf_archived_directory(checkpoint);
         unwritten_count = needs_entry(checkpoint);
         job.checkpoint_id = (uint64_t)hf_json_int(checkpoint, "id");
+        job.is_checkpoint_zero = job.checkpoint_id == 0;
     }
     if (graph_file != NULL || json_array_size(json_object_get(item, "checkpoints")) > 0) {
         struct hf_job_recovery unwritten = {.job = job.job};

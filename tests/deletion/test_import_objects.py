@@ -9,7 +9,7 @@ import shutil
 from urllib.parse import quote
 
 from tests.deletion import flink_format
-from tests.deletion.ha_store import GRAPH, FlinkHaStore
+from tests.deletion.ha_store import FlinkHaStore
 from tests.deletion.scenario import JOB_A, PluginJob
 from tests.deletion.serialized import SerializedScenario
 from tests.deletion.storage import read
@@ -23,7 +23,7 @@ class Objects(ImportScenario, SerializedScenario):
     def stored(self, store):
         """The paths of the job's serialized checkpoints, oldest first."""
         if isinstance(store, FlinkHaStore):
-            return [self.storage.path_of(flink_format.uris(value)[0]) for (_, number), value in sorted(store.entries("orders").items()) if number > GRAPH]
+            return [self.storage.path_of(flink_format.uris(value)[0]) for (_, number), value in sorted(store.entries("orders").items()) if number >= 0]
         return [self.storage.path_of(each["properties"]["object"]) for each in self.entries()]
 
     def retain_plain(self, store, number=3):
@@ -227,6 +227,10 @@ class WrongPaths(Objects):
         self.retain_wrong(self.kubernetes)
         self.check("not restorable" not in self.succeed(*self.import_archive(self.export(self.kubernetes), "--dry-run")).output, "the verdict is wrong")
 
+    def test_repair_keeps_the_checkpoint(self):
+        self.retain_wrong(self.daemon)
+        self.check("nothing to repair" in self.succeed("repair", "--from", "holdfast", "--cluster-id", "orders").output, "the checkpoint counts as broken")
+
 
 class CheckpointIds(Objects):
     def bootstrapped(self):
@@ -251,7 +255,7 @@ class CheckpointIds(Objects):
         self.assertEqual([*map(read, self.stored(self.daemon))], [data])
 
     def test_repair_falls_back_to_checkpoint_0(self):
-        for store in (self.zookeeper, self.kubernetes):
+        for store in (self.daemon, self.zookeeper, self.kubernetes):
             self.reset()
             (job, _), directory = self.bootstrapped(), self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
             self.commit_with_object(job, 1, directory, self.serialized(1, directory, self.state_of(directory)), retained=2)

@@ -1,6 +1,6 @@
 """`holdfast checkpoints copy`: stock Flink restores the copy after every original file has been deleted.
 
-A job also claims the copy, and must still be restorable after Flink has subsumed it. A job that has claimed a native savepoint is
+A job also claims the copy, and must still be restorable after Flink has subsumed it. A job that has claimed a savepoint is
 also mirrored and migrated, because Flink writes wrong paths into its _metadata (FLINK-39964).
 """
 from __future__ import annotations
@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 
 from tests.e2e.restorability_flink import Oracle
-from tests.e2e.restorability_site import CLUSTERS, SAVEPOINT_FORMATS, WITH_SAVEPOINTS, Cluster, Site
+from tests.e2e.restorability_site import BY_NAME, CLUSTERS, SAVEPOINT_FORMATS, WITH_SAVEPOINTS, Cluster, Site
 from tests.lib.failure import require
 from tests.lib.gc import holdfast
 from tests.lib.s3 import S3
@@ -92,10 +92,10 @@ class _Job:
         require(b"from _metadata" not in self.oracle.log.read_bytes()[log_start:], "the plugin did not use the imported checkpoint object")
 
 
-def _check_claimed(site: Site, oracle: Oracle, ha: str) -> None:
-    copies, options = _reset(site, WITH_SAVEPOINTS), WITH_SAVEPOINTS.job_options
+def _check_claimed(site: Site, oracle: Oracle, ha: str, form: str, options: dict[str, str]) -> None:
+    copies = _reset(site, WITH_SAVEPOINTS)
     job = _Job(site, oracle, ha, {**options, "execution.checkpointing.dir": site.checkpoints.as_uri()})
-    source = job.run(0, {"execution.state-recovery.path": str(site.savepoint("NATIVE")), "execution.state-recovery.claim-mode": "CLAIM"})
+    source = job.run(0, {"execution.state-recovery.path": str(site.savepoint(form)), "execution.state-recovery.claim-mode": "CLAIM"})
     named = ("--from", job.store(), *job.daemon)
     copy = json.loads(holdfast("checkpoints", "copy", source, copies / "copy", "-o", "json", *named))
     require(copy["paths_corrected"] > 0, f"{source} has no wrong path, so the check shows nothing")
@@ -125,6 +125,9 @@ def checks(site: Site, oracle: Oracle, s3: S3) -> Iterator[tuple[str, Callable[[
     for name, cluster, source in sources:
         yield f"{name}: copied", partial(_check, site, oracle, cluster, source, None)
         yield f"{name}: copied to S3 and back", partial(_check, site, oracle, cluster, source, s3)
+    changelog = {**BY_NAME["zookeeper-changelog"].job_options, "state.changelog.storage": "filesystem",
+                 "state.changelog.dstl.dfs.base-path": (site.data / "changelog").as_uri()}
+    yield "changelog, claimed canonical savepoint: copied, mirrored and migrated", partial(_check_claimed, site, oracle, "holdfast", "CANONICAL", changelog)
     for ha in ("holdfast", "zookeeper"):
-        yield f"{ha}, claimed native savepoint: copied, mirrored and migrated", partial(_check_claimed, site, oracle, ha)
+        yield f"{ha}, claimed native savepoint: copied, mirrored and migrated", partial(_check_claimed, site, oracle, ha, "NATIVE", WITH_SAVEPOINTS.job_options)
         yield f"{ha}, no checkpoint directory: migrated", partial(_check_without_directory, site, oracle, ha)
