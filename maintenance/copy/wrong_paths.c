@@ -313,6 +313,10 @@ static enum hf_status search_roots(struct search *s, const struct hf_roots_loade
         hf_error_set(&s->unread, status, "%s", why.text);
     else if (roots.incomplete.status != HF_OK)
         s->unread = roots.incomplete;
+    else if (roots.objects == HF_OBJECTS_OMITTED)
+        hf_error_set(&s->unread, HF_UNAVAILABLE,
+                     "this daemon does not list checkpoint objects; upgrade it, or copy from "
+                     "CLUSTER JOB ID");
     status = HF_OK;
     for (int is_exact = 1; is_exact >= 0; is_exact--) {
         for (size_t i = 0; status == HF_OK && is_searching(s) && i < roots.count; i++) {

@@ -30,6 +30,7 @@ void hf_mirror_deleter_init(struct hf_mirror_deleter *d, struct hf_executor_sour
                                      .uri = uri,
                                      .directories = &d->directory,
                                      .directory_count = 1,
+                                     .has_no_misplaced_files = true,
                                      .dry_run = dry_run};
 }
 

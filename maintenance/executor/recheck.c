@@ -79,6 +79,7 @@ static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
         .scope_count = r->directory_count,
         .is_for_trash = r->is_for_trash,
         .covers_many_jobs = r->covers_many_jobs,
+        .has_no_misplaced_files = r->has_no_misplaced_files,
         .cache = r->sources.cache,
     };
     hf_references_free(r->references);

@@ -40,6 +40,7 @@ struct hf_recheck {
     /* See hf_references_options. */
     bool is_for_trash;
     bool covers_many_jobs;
+    bool has_no_misplaced_files;
     /* Write nothing to the storage. */
     bool dry_run;
 

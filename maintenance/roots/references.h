@@ -27,6 +27,9 @@ struct hf_references_options {
     /* The caller deletes whole checkpoints, so it must know which of them have a file that a later
      * checkpoint uses. skips_first_scope then skips nothing that can show this. */
     bool finds_misplaced_files;
+    /* Every _metadata references the files in the scope by absolute paths, as in a mirror. A file that
+     * is known only by its name is then elsewhere, even if the scope has a copy of it. */
+    bool has_no_misplaced_files;
     /* The questions are about files in a trash, which may have the very files that a root lacks. A
      * checkpoint that is gone is then still needed, unless its job has a later one, and the shared
      * state in its job's directory is unknown. */

@@ -324,7 +324,8 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
         note_origin(s->reading, uri);
     add_state_file(s, uri);
     if (!s->has_object && hf_handle_may_be_misplaced(handle, s->directory)) {
-        hf_reference_index_add_name(s->reading->index, s->root, hf_location_name(uri));
+        if (!s->reading->options->has_no_misplaced_files)
+            hf_reference_index_add_name(s->reading->index, s->root, hf_location_name(uri));
         s->foreign->failed = HF_UNKNOWN;
     }
     return HF_OK;

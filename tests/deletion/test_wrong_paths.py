@@ -72,8 +72,9 @@ class WrongPaths(SerializedScenario):
             self.clock.advance(wall=60)
             directory, files = self.wrong_checkpoint(number, reused)
             self.commit_with_object(job, number, directory, self.serialized(number, directory, files))
-            result = self.mirror()
+            result = self.mirror("--keep", "1")
         self.check("1 file(s) reused" in result.output, "the file was copied again")
+        self.check(len(glob.glob(f"{self.to}/*/files/*/*")) == 2, "the mirror was not cleaned up")
         self.assert_independent(result, files)
 
     def test_without_ha_metadata_the_files_are_copied_into_the_directory(self):
