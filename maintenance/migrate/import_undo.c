@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "maintenance/migrate/import_record.h"
+#include "maintenance/roots/checkpoint_object.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -166,6 +167,25 @@ static json_t *storage_of(const struct hf_import *m, const char *uri)
     return NULL;
 }
 
+/* The daemon moves the checkpoints of an ended job to its trash, where they still need their objects. */
+static bool is_object_of_ended_job(const struct hf_import *m, const char *uri)
+{
+    const json_t *job;
+    const json_t *checkpoint;
+    size_t i;
+    size_t k;
+
+    json_array_foreach(json_object_get(m->plan, "jobs"), i, job)
+    {
+        json_array_foreach(json_object_get(job, "checkpoints"), k, checkpoint)
+        {
+            if (strcmp(hf_checkpoint_object(checkpoint), uri) == 0)
+                return hf_export_has_ended(m->plan, job, false);
+        }
+    }
+    return false;
+}
+
 static enum hf_status trash(const struct undo *u, struct hf_executor_file *files, size_t count,
                             struct hf_error *err)
 {
@@ -173,13 +193,22 @@ static enum hf_status trash(const struct undo *u, struct hf_executor_file *files
     enum hf_status status =
         count > 0 ? hf_executor_trash(&u->run, files, count, &result, err) : HF_OK;
     uint64_t changed = 0;
+    uint64_t objects = 0;
 
     for (size_t i = 0; i < count; i++) {
         u->import->created += files[i].outcome == HF_EXECUTOR_DONE;
         changed += files[i].outcome == HF_EXECUTOR_CHANGED;
+        objects += files[i].outcome == HF_EXECUTOR_NEEDED &&
+                   is_object_of_ended_job(u->import, files[i].uri);
     }
-    if (status == HF_OK && result.kept > changed)
+    if (status == HF_OK && result.kept > changed + objects)
         return still_needed(&result, err);
+    if (objects > 0 && !u->run.dry_run)
+        hf_import_warn(u->import,
+                       "%" PRIu64
+                       " checkpoint object(s) of ended jobs are kept for the daemon's trash; "
+                       "`holdfast gc run --ha-folder` deletes them later",
+                       objects);
     u->import->changed = changed;
     return status;
 }

@@ -214,6 +214,13 @@ class WrongPaths(Objects):
             self.assertEqual([*map(read, copied)], state)
             self.check(all(self.uri(path).encode() in read(self.stored(target)[0]) for path in copied), "the serialized checkpoint has other paths")
 
+    def test_undo_deletes_the_copied_state(self):
+        for source, target, _, files in self.pairs():
+            rule = f"{self.uri(self.storage.root)}/savepoints={self.uri(self.cp2)}/savepoints"
+            self.succeed("undo", self.undo_id(self.succeed(*self.import_(source, target, "--move", *self.copy_to_cp2(), "--rewrite", rule))))
+            self.check(not self.copies(), "a copy is left")
+            self.assert_exist(*files)
+
     def test_undo_is_refused_without_the_reused_file(self):
         for options in ((), ("--move",)):
             self.reset()
