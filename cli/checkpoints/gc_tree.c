@@ -48,12 +48,14 @@ static void add_checkpoints(const struct hf_survey *survey,
     hf_survey_uri(survey, directory, home);
     for (size_t i = 0; i < directory->checkpoint_count; i++) {
         const uint64_t id = directory->checkpoints[i].id;
+        const bool is_numbered = id != 0 || directory->kind == HF_SURVEY_JOB;
         snprintf(uri, sizeof uri, "%s/chk-%" PRIu64, home, id);
         hf_roots_add(roots, &(struct hf_root){.kind = HF_ROOT_CHECKPOINT,
-                                              .uri = id == 0 ? home : uri,
+                                              .uri = is_numbered ? uri : home,
                                               .source = "--also",
                                               .job = directory->job,
-                                              .checkpoint = id});
+                                              .checkpoint = id,
+                                              .is_checkpoint_zero = is_numbered && id == 0});
     }
 }
 

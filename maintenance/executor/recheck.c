@@ -39,7 +39,8 @@ static void add_pin(void *arg, const char *job_folder, uint64_t id, enum hf_pin_
                                                       .state = HF_ROOT_PINNED,
                                                       .uri = uri,
                                                       .job = strrchr(job_folder, '/') + 1,
-                                                      .checkpoint = id});
+                                                      .checkpoint = id,
+                                                      .is_checkpoint_zero = id == 0});
 }
 
 static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_error *err)

@@ -144,7 +144,7 @@ class ClaimedSavepoints(Objects):
                 latest = f"{self.cp2}/{JOB_B}/chk-8"
                 private, _ = self.snapshot(latest, 8, [table] if has_metadata_names else [])
                 store.add("green", JOB_B, 8, self.serialized(8, latest, [private, table]), "0" * 12)
-                self.expire_savepoints(*store.options)
+                self.expire_savepoints(*store.options, "--apply")
                 self.assert_exist(table)
 
     def test_flinks_own_ha_keeps_a_savepoint_with_the_id_0(self):
@@ -153,7 +153,7 @@ class ClaimedSavepoints(Objects):
             savepoint = f"{self.storage.root}/savepoints/{SAVEPOINT}"
             _, files = self.snapshot(savepoint, 0)
             store.add("green", JOB_B, 0, self.serialized(0, savepoint, files), "0" * 12)
-            self.expire_savepoints(*(["--holdfast"] if door else store.options))
+            self.expire_savepoints(*(["--holdfast"] if door else [*store.options, "--apply"]))
             self.assert_exist(*files)
 
 
@@ -215,6 +215,14 @@ class ReusedCheckpoints(Objects):
         self.holdfast("checkpoints", "delete", self.first)
         self.assert_exist(self.table, f"{self.first}/_metadata")
 
+    def test_also_keeps_the_files_of_checkpoint_0(self):
+        shared = self.state_file(f"{self.cp1}/{JOB_A}/shared")
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 1, [shared])
+        self.checkpoint(f"{self.cp2}/{JOB_B}", 0, [shared])
+        self.clock.advance(wall=40 * DAY)
+        self.prepare("gc", "run", "--folder", self.cp1, "--older-than", "30d", "--no-ha", "--also", f"{self.cp2}/{JOB_B}")
+        self.assert_exist(shared)
+
     def test_the_discard_of_checkpoint_0_is_finished(self):
         job = PluginJob(self, "green", JOB_B, self.cp1)
         zero = job.complete(0)
@@ -267,7 +275,7 @@ class StorageDirectory(Objects):
         self.claim_savepoint()
         self.zookeeper.add("green", JOB_A, GRAPH, flink_format.job_graph("green"), "0" * 12)
         imported = self.object_file(1, "c" * 32, token=0)
-        self.sweep(*self.zookeeper.options)
+        self.sweep(*self.zookeeper.options, "--apply")
         self.assert_exist(self.latest_object, imported)
 
     def test_an_object_proves_nothing_about_flinks_own_files(self):
