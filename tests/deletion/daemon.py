@@ -8,7 +8,7 @@ import select
 import signal
 import subprocess
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from tests.deletion import programs
@@ -34,7 +34,8 @@ class Daemon(HaStore):
     name = location = "holdfast"
     options = ["--holdfast"]
 
-    def __init__(self, work: str, port: int, clock: Clock, environment: Mapping[str, str]) -> None:
+    def __init__(self, work: str, port: int, clock: Clock, environment: Mapping[str, str], path_of: Callable[[str], str]) -> None:
+        self._path_of = path_of
         self.port = port
         self.settings: dict[str, str] = {}
         self.token = ""  # for a daemon with an access file
@@ -140,14 +141,18 @@ class Daemon(HaStore):
             self._cache[path] = self.get(path)
         return self._cache[path]
 
+    def _object_file(self, entry: Mapping[str, Any]) -> str | None:
+        uri = entry["properties"].get("object")
+        return self._path_of(uri) if uri else None
+
     def jobs(self, cluster: str) -> dict[str, StoredJob]:
         base, jobs = cluster_path(cluster), {}
         for entry in self.get_stored(base + "/jobs").get("jobs", []):
             listed = self.get_stored(f"{base}/jobs/{entry['id']}/checkpoints")
             job = StoredJob(has_graph=entry["state"] in ("running", "no leader", "stopped"), counter=listed["next_id"])
-            job.checkpoints = [Pointer(each["id"], each["pointer"], "subsumed" in each["properties"]["discard_on"])
+            job.checkpoints = [Pointer(each["id"], each["pointer"], "subsumed" in each["properties"]["discard_on"], self._object_file(each))
                                for each in listed["checkpoints"] if not each["quarantined"]]
-            job.discards = [Pointer(each["id"], each["pointer"], True) for each in listed["discards"]]
+            job.discards = [Pointer(each["id"], each["pointer"], True, self._object_file(each)) for each in listed["discards"]]
             if job.has_graph and not listed["checkpoints"]:
                 job.use_restore_path(self.get_stored(f"{base}/graphs/{entry['id']}") or b"")
             if job.has_graph or job.checkpoints:

@@ -19,7 +19,7 @@ class Pointer:
     number: int
     uri: str  # empty if the completedCheckpoint file is missing
     claimed: bool
-    handle_file: str | None = None  # the completedCheckpoint file
+    handle_file: str | None = None  # the completedCheckpoint file, or the checkpoint object
     is_restore_path: bool = False
     object: str = field(default="", compare=False)  # the URI of the plugin's checkpoint object
     is_legacy: bool = field(default=False, compare=False)  # restored in LEGACY mode, which Flink registers as a savepoint

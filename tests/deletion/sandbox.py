@@ -68,7 +68,7 @@ class Sandbox:
             self._zookeeper_port, self._door_port = self._start_zookeeper(cleanup), free_port()
             self.zookeeper = ZooKeeperHa(self.storage)
             cleanup.callback(self.zookeeper.close)
-            self.daemon = Daemon(self.work, port, self.clock, self._environment)
+            self.daemon = Daemon(self.work, port, self.clock, self._environment, self.storage.path_of)
             self.replicas = Replicas(self.daemon, self.kubernetes.api, self.kubeconfig, self.clock, self._environment)
             cleanup.callback(self.replicas.kill)
             self._fork_server = cleanup.enter_context(contextlib.closing(ForkServer(self._environment, self._top))) if forks else None

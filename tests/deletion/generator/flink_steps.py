@@ -6,6 +6,7 @@ import os
 import random
 import re
 import uuid
+import zlib
 
 from tests.deletion import flink_format
 from tests.deletion.generator.world import Cluster, Job, PendingCheckpoint, Quarantine, World, complete_checkpoints, job_directory, pick
@@ -16,6 +17,8 @@ from tests.deletion.storage import read
 MAX_CLUSTERS = 4
 FIXED_IDS = ("0" * 32, "0" * 32, "f" * 32)
 APPLICATION_ID = "a" * 32
+#: This cluster runs a plugin that writes no checkpoint objects.
+WITHOUT_OBJECTS = "c1x"
 #: How far a JobManager gets with a checkpoint.
 STARTED, METADATA_WRITTEN, REGISTERED, PARTLY_DISCARDED, DISCARDED, FINISHED = range(6)
 
@@ -74,15 +77,22 @@ def _shared_files(world: World, checkpoint_uri: str) -> list[str]:
 def _register(world: World, rng: random.Random, cluster: Cluster, job: Job, pointer: Pointer, started: float) -> list[Pointer] | None:
     """Adds a checkpoint to the HA store. Returns the subsumed checkpoints, or None if the store rejected it."""
     store, path_of = cluster.store, world.storage.path_of
+    files = flink_format.referenced_files(read(path_of(pointer.uri) + "/_metadata") or b"")
+    data = flink_format.completed_checkpoint(pointer.number, pointer.uri, int(started * 1000), pointer.claimed, files=files)
     if cluster.session:
-        numbers = cluster.session.add_checkpoint(job.id, pointer, int(started * 1000), world.clock.now_ms(), job.num_retained, job.unreported_discards)
+        if cluster.name != WITHOUT_OBJECTS:
+            name = f"checkpoint-{pointer.number}-{'0' * 12}-{cluster.starts}-{zlib.crc32(data):08x}"
+            pointer.handle_file = f"{world.storage.ha_directory}/{cluster.name}/checkpoints_{job.id}/{name}"
+            pointer.object = world.storage.uri(pointer.handle_file)
+            world.storage.write(pointer.handle_file, data)
+        completed_ms = world.clock.now_ms() if started else 0  # a restored snapshot has no times
+        numbers = cluster.session.add_checkpoint(job.id, pointer, int(started * 1000), completed_ms, job.num_retained, job.unreported_discards)
         if numbers is None:
             return None
         job.unreported_discards = []
         # The daemon can subsume more than Flink, because quarantined checkpoints count as retained.
         world.released |= {path_of(each.uri) for each in job.retained if each.number in numbers and each.claimed}
     elif isinstance(store, FlinkHaStore):
-        data = flink_format.completed_checkpoint(pointer.number, pointer.uri, int(started * 1000), pointer.claimed)
         pointer.handle_file = store.add(cluster.name, job.id, pointer.number, data, f"{rng.getrandbits(48):012x}")
         store.set_counter(cluster.name, job.id, job.counter)
     job.retained.append(pointer)

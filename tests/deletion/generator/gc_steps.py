@@ -384,9 +384,9 @@ def _garbage(world: World) -> list[str]:
             and not any(directory == tail(os.path.dirname(path)) and home != job_directory(path) for directory, home in merged)]
 
 
-def _kept_blob_directories(world: World) -> set[str]:
-    """Only quarantined jobs and applications still have HA data. Their IDs keep JARs in the directory of every cluster."""
-    kept = {f"job_{job_id}" for each in world.quarantines.values() for job_id in each.checkpoints}
+def _kept_ha_directories(world: World) -> set[str]:
+    """Only quarantined jobs and applications still have HA data. Their IDs keep JARs in the directory of every cluster, and their entries keep objects."""
+    kept = {f"{kind}_{job_id}" for each in world.quarantines.values() for job_id in each.checkpoints for kind in ("job", "checkpoints")}
     if any(cluster.is_application and world.daemon.get_stored(cluster_path(cluster.name)) for cluster in world.clusters):
         kept.add(f"application_{flink_steps.APPLICATION_ID}")
     return kept
@@ -394,7 +394,7 @@ def _kept_blob_directories(world: World) -> set[str]:
 
 def _trash_has_kept_jar(world: World, directory: str) -> bool:
     """A cluster that reuses an ID after the JAR was moved to the trash holds that trash."""
-    return any(path.split("/")[-2] in _kept_blob_directories(world) for path in world.storage.snapshot(f"{directory}/.holdfast/trash"))
+    return any(path.split("/")[-2] in _kept_ha_directories(world) for path in world.storage.snapshot(f"{directory}/.holdfast/trash"))
 
 
 def _trash_is_referenced(world: World, directory: str) -> bool:
@@ -407,7 +407,7 @@ def _trash_is_referenced(world: World, directory: str) -> bool:
 
 
 def _collect_ha_directory(world: World, rng: random.Random) -> None:
-    kept = _kept_blob_directories(world)
+    kept = _kept_ha_directories(world)
 
     def garbage() -> list[str]:
         return sorted(path for path in world.storage.snapshot(world.storage.ha_directory) if is_user_file(path) and path.split("/")[-2] not in kept)
