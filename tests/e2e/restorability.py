@@ -18,7 +18,7 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
-from tests.e2e import restorability_alert, restorability_commands, restorability_copy, restorability_faults
+from tests.e2e import restorability_alert, restorability_claim, restorability_commands, restorability_copy, restorability_faults
 from tests.e2e.restorability_commands import FlinkResults
 from tests.e2e.restorability_faults import Case
 from tests.e2e.restorability_flink import Oracle
@@ -110,6 +110,11 @@ class Run:
             if re.search(self.args.only, case.name):
                 self._limit(case)
         for name, check in self._sample(copies):
+            self._check(name, check)
+        claims: list[tuple[str, Callable[[], None]]] = [
+            (f"claimed native savepoint {name} objects", partial(restorability_claim.check, site.work / f"claim-{name}", self.oracle, name == "with"))
+            for name in ("with", "without")]
+        for name, check in self._sample(claims):
             self._check(name, check)
         self._check("alert and advice after a state file is deleted", partial(restorability_alert.check, site.work / "alert", self.oracle))
 

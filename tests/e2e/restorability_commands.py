@@ -59,7 +59,7 @@ def _run(*arguments: object) -> tuple[int, Any, str]:
     return done.returncode, json.loads(done.stdout or "null"), done.stderr.strip()
 
 
-def _verify(*arguments: object) -> Answer:
+def verify(*arguments: object) -> Answer:
     code, output, messages = _run("checkpoints", "verify", *arguments)
     if code == NOT_FOUND and isinstance(arguments[0], Path) and not arguments[0].exists():
         return Answer(NOT_RESTORABLE, messages)
@@ -82,7 +82,7 @@ def _job_verdict(job: str, *arguments: object) -> Answer:
     return Answer(entry["verdict"], entry["reason"]) if entry else Answer(f"no verdict, exit code {code}", messages)
 
 
-def _advice(job: str, *arguments: object) -> Answer:
+def advice_of(job: str, *arguments: object) -> Answer:
     code, output, messages = _run("checkpoints", "restore-advice", *arguments)
     entry = _entry(output, job)
     if not entry or (code == 0) != (entry["verdict"] == RESTORABLE):
@@ -94,7 +94,7 @@ def _advice(job: str, *arguments: object) -> Answer:
 
 def ask(site: Site, case: Case) -> Answers:
     """All commands are read-only."""
-    by_path = {path: _verify(path) for path in case.paths(site)}
+    by_path = {path: verify(path) for path in case.paths(site)}
     if case.path:
         return Answers(by_path, {}, {})
     name, job = case.cluster.name, case.cluster.job
@@ -104,12 +104,12 @@ def ask(site: Site, case: Case) -> Answers:
     stores = [f"zookeeper:{quorum}", "holdfast"][::1 if is_stock else -1]
     dry_run = ["--from", stores[0], "--cluster-id", name, "--state-dir", site.work / "state", "--dry-run"]
     recovery = {
-        "verify CLUSTER JOB": _verify(name, job, *source),
+        "verify CLUSTER JOB": verify(name, job, *source),
         "repair": _job_verdict(job, "repair", *dry_run, *([] if is_stock else daemon)),
         "import": _job_verdict(job, "import", *dry_run, "--to", stores[1], *daemon)}
     if is_stock:
         recovery["orphans explain"] = _job_verdict(job, "orphans", "explain", name, *source, "--standalone", "--no-rest", "--state-dir", site.work / "state")
-    advice = {"restore-advice CLUSTER JOB": _advice(job, name, job, *source), "restore-advice --folder": _advice(job, "--folder", site.checkpoints, job)}
+    advice = {"restore-advice CLUSTER JOB": advice_of(job, name, job, *source), "restore-advice --folder": advice_of(job, "--folder", site.checkpoints, job)}
     return Answers(by_path, advice, recovery)
 
 
