@@ -407,7 +407,8 @@ def _trash_is_referenced(world: World, directory: str) -> bool:
 
 
 def _collect_ha_directory(world: World, rng: random.Random) -> None:
-    kept = _kept_ha_directories(world)
+    # A discard keeps its object. It remains if its checkpoint is pinned, or if its grace period has begun only after the last step.
+    kept = _kept_ha_directories(world) | {f"checkpoints_{each['job']}" for each in world.daemon.get("/v1/gc/jobs")["jobs"] if each["discards"]}
 
     def garbage() -> list[str]:
         return sorted(path for path in world.storage.snapshot(world.storage.ha_directory) if is_user_file(path) and path.split("/")[-2] not in kept)
