@@ -80,7 +80,7 @@ class Campaign:
             try:
                 run.execute()
             except Problem as found:
-                problem = {"step": run.step, "kind": found.kind, "detail": found.detail, "directory": str(work)}
+                problem = {"step": run.steps[-1], "steps": len(run.steps), "kind": found.kind, "detail": found.detail, "directory": str(work)}
         if problem:
             with open(self._flink.log, "rb") as log:
                 log.seek(log_start)
@@ -98,7 +98,7 @@ def verdict(problems: dict[str, Record | None]) -> str:
         return FAULT
     if not plugin:
         return BETTER if zookeeper else PASSED
-    return BOTH_FAIL if zookeeper and (plugin["step"], plugin["kind"]) == (zookeeper["step"], zookeeper["kind"]) else WORSE
+    return BOTH_FAIL if zookeeper and plugin["kind"] == zookeeper["kind"] and plugin["steps"] >= zookeeper["steps"] else WORSE
 
 
 def _compare(campaign: Campaign, histories: dict[str, History], args: argparse.Namespace, results: Results) -> None:

@@ -91,8 +91,8 @@ def generate(seed: int, has_forst: bool) -> History:
     backend = rng.choice(backends)
     adaptive = rng.random() < 0.15
     parallelism = rng.choice((1, 1, 2))
-    # Flink can lose state if a changelog job scales up and then down while only some of its tasks have materialized their state.
-    rescales = adaptive and backend != "rocksdb-changelog"
+    # Flink can lose state if a changelog job scales up and then down before it has materialized its state.
+    rescales = adaptive and "changelog" not in backend
     common = History(_steps(rng, snapshot, rescales), snapshot, backend=backend, parallelism=parallelism, adaptive=adaptive,
                      retained=rng.choice((1, 1, 2, 3)), externalized=not snapshot.startswith("no-directory") and rng.random() < 0.5,
                      end=rng.choice(("cancel", *ENDS)),
@@ -103,8 +103,11 @@ def generate(seed: int, has_forst: bool) -> History:
     before = "heap" if snapshot == "state-processor" else rng.choice((backend, rng.choice(compatible)))
     # The changelog cannot take the full checkpoint that NO_CLAIM requires.
     claim = rng.choice(("CLAIM", "CLAIM", "LEGACY") if "changelog" in backend else ("CLAIM", "CLAIM", "NO_CLAIM", "NO_CLAIM", "LEGACY"))
-    return replace(common, claim=claim, change=rng.choice(("none", *CHANGES)), backend_before=before,
-                   parallelism_before=rng.choice((parallelism, parallelism, 3 - parallelism, 3)),
+    change = rng.choice(("none", *CHANGES))
+    parallelism_before = rng.choice((parallelism, parallelism, 3 - parallelism, 3))
+    if backend == "rocksdb-changelog":  # after a rescale, Flink fails or not, depending on when it materializes
+        parallelism_before = parallelism
+    return replace(common, claim=claim, change=change, backend_before=before, parallelism_before=parallelism_before,
                    same_job_id=snapshot != "state-processor" and rng.random() < 0.1)
 
 

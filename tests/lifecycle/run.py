@@ -36,9 +36,10 @@ _BACKENDS = {
     "rocksdb": _ROCKSDB,
     "rocksdb-merged": {**_ROCKSDB, **_MERGED},
     "rocksdb-changelog": {**_ROCKSDB, "state.changelog.enabled": "true", "state.changelog.periodic-materialize.interval": "100 ms"},
-    "forst": {"state.backend.type": "forst", "execution.checkpointing.incremental": "true", "execution.async-state.active-buffer-timeout": "5"}}
+    "forst": {"state.backend.type": "forst", "execution.checkpointing.incremental": "true", "execution.async-state.active-buffer-timeout": "5",
+              "state.backend.forst.compaction.style": "NONE"}}
 # The run triggers each checkpoint, and the first failure of a job is final.
-_JOB_OPTIONS = {"execution.checkpointing.interval": "300 d", "execution.checkpointing.min-pause": "300 d",
+_JOB_OPTIONS = {"execution.checkpointing.interval": "300 d", "execution.checkpointing.min-pause": "300 d", "execution.checkpointing.timeout": "60 s",
                 "execution.checkpointing.data-inline-threshold": "1 kb", "restart-strategy.type": "none",
                 "execution.buffer-timeout.interval": "0 ms", "state.backend.rocksdb.memory.managed": "false"}
 _CLUSTER_OPTIONS = {
@@ -46,7 +47,7 @@ _CLUSTER_OPTIONS = {
     "taskmanager.memory.segment-size": "4 kb", "taskmanager.memory.network.min": "1m", "taskmanager.memory.network.max": "1m",
     "taskmanager.memory.managed.size": "160m", "taskmanager.network.sort-shuffle.min-buffers": "16", "rest.server.numThreads": "1",
     "execution.checkpointing.externalized-checkpoint-retention": "NO_EXTERNALIZED_CHECKPOINTS", "heartbeat.timeout": "300 s",
-    "task.cancellation.timeout": "20 s", "cluster.registration.error-delay": "100 ms", "cluster.registration.refused-registration-delay": "100 ms"}
+    "cluster.registration.error-delay": "100 ms", "cluster.registration.refused-registration-delay": "100 ms"}
 _ADAPTIVE = {"jobmanager.scheduler": "adaptive", **{f"jobmanager.adaptive-scheduler.{name}": "0 ms" for name in (
     "resource-stabilization-timeout", "scaling-interval.min", "max-delay-for-scale-trigger",  # Flink 1.20
     "submission.resource-stabilization-timeout", "executing.resource-stabilization-timeout", "executing.cooldown-after-rescaling",
@@ -126,7 +127,7 @@ class Run:
         self.history, self.service, self.flink, self.cleans = history, service, flink, cleans
         self.data = service.work / "data"
         self.ha = service.work / "ha"
-        self.step = "start"
+        self.steps = ["start"]  # those that have begun
         self.counts: collections.Counter[str] = collections.Counter()  # evidence that the checks had something to check
         self._log_start = flink.log.stat().st_size
         self._round = 0
@@ -148,24 +149,28 @@ class Run:
             self._start_job()
             for number, step in enumerate(self.history.steps, 1):
                 self._take(f"{number} {step}", step)
-            self.step = "end"
+            self.steps.append("end")
             successor = self._end_job()
             for number, step in enumerate(self.history.after_end, 1):
                 self._take(f"end+{number} {step}", step)
             if successor:
-                self.step = "successor"
+                self.steps.append("successor")
                 self._restore_successor(*successor)
-            self.step = "last"
+            self.steps.append("last")
             self._check_state(self.bystander)
             self._cancel(self.bystander)
+            self._call("stop")
         except Failure as failure:
-            raise Problem("request", f"{str(failure).partition('; Flink')[0][:300]} ({self._cause()})") from failure
-        finally:
+            problem = Problem("request", f"{str(failure).partition('; Flink')[0][:300]} ({self._cause()})")
+            self.flink.restart()  # a task or the cluster may be stuck
+            raise problem from failure
+        except Problem:
             with contextlib.suppress(Failure):
                 self._call("stop")
+            raise
 
     def _take(self, label: str, step: str) -> None:
-        self.step = label
+        self.steps.append(label)
         if step in CLEANUPS:
             self._clean(step)
         elif step.startswith("failover"):
@@ -296,13 +301,13 @@ class Run:
         history, job = self.history, self.job
         restore = None
         if history.restores:
-            self.step = "predecessor"
+            self.steps.append("predecessor")
             path, state = self._bootstrap() if history.snapshot == "state-processor" else self._run_predecessor()
             restore = (path, history.claim, state)
             self._backdate()
             if history.same_job_id:
                 self._failover("")
-        self.step = "submission"
+        self.steps.append("submission")
         with self._verified([_local(restore[0])] if restore else None):
             self._submit(job, history.externalized, history.has_directory, restore)
         self._snapshot_files = job.files
