@@ -199,6 +199,9 @@ class Run:
             options["execution.checkpointing.dir"] = (self.data / "checkpoints").as_uri()
         if externalized:
             options["execution.checkpointing.externalized-checkpoint-retention"] = "RETAIN_ON_CANCELLATION"
+        if self.history.snapshot == "native" and job is self.job:
+            # If a materialization reuses files of a native savepoint before the first checkpoint, Flink never completes that checkpoint.
+            options["state.changelog.periodic-materialize.enabled"] = "false"
         if restore:
             path, claim, state = restore
             # With file merging, even a stateless operator has a state handle.
