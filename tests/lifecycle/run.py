@@ -498,7 +498,10 @@ class Run:
             self._call("send", job, commands=[[FAIL]], replies=0)
             self._await_end(job, "FAILED")
         else:
-            self._finish(job)
+            self._call("send", job, commands=[[FINISH]], replies=0)
+            if history.adaptive:
+                self._call("checkpoint-until-end", job)
+            self._await_end(job, "FINISHED")
         if history.externalized and history.end in ("cancel", "fail"):
             self._kept |= job.files
             if job.retained:
@@ -507,15 +510,6 @@ class Run:
             raise Problem("leak", f"{left[0]} remains although the job retains no checkpoint")
         self._check_files("files")
         return successor
-
-    def _finish(self, job: Job) -> None:
-        """The tasks wait for a last checkpoint, which the adaptive scheduler does not trigger."""
-        self._call("send", job, commands=[[FINISH]], replies=0)
-        deadline = time.monotonic() + 180
-        while self.history.adaptive and self._call("status", job) in ("RUNNING", "UNKNOWN") and time.monotonic() < deadline:
-            with contextlib.suppress(Failure):
-                self._call("checkpoint", job)
-        self._await_end(job, "FINISHED")
 
     def _restore_successor(self, path: str, state: State) -> None:
         successor = _new_job("successor", self.job.operators, self.job.backend, self.job.parallelism)

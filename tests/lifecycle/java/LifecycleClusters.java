@@ -51,6 +51,8 @@ public final class LifecycleClusters extends MiniClusters {
                 return await(() -> runningOrEnded(cluster, job, request.get("parallelism").asInt()));
             case "await-end":
                 return await(() -> ended(cluster, job));
+            case "checkpoint-until-end":
+                return checkpointUntilEnd(cluster, job);
             case "await-cleanup":
                 return await(() -> cluster.hasCleanedUp(job) ? "" : null);
             case "send":
@@ -108,6 +110,17 @@ public final class LifecycleClusters extends MiniClusters {
     private static String ended(MiniCluster cluster, JobID job) {
         String status = status(cluster, job);
         return ENDED.contains(status) ? status : null;
+    }
+
+    /** Finished tasks wait for a last checkpoint, which the adaptive scheduler may not trigger. A trigger can outlive the job. */
+    private static String checkpointUntilEnd(MiniCluster cluster, JobID job) throws Exception {
+        CompletableFuture<?>[] trigger = {CompletableFuture.completedFuture(null)};
+        return await(() -> {
+            if (trigger[0].isDone()) {
+                trigger[0] = cluster.triggerCheckpoint(job);
+            }
+            return ended(cluster, job);
+        });
     }
 
     /** RUNNING once all tasks have restored their state. */
