@@ -24,7 +24,7 @@ FALLBACKS = ("failover-objects-removed", "failover-objects-truncated", "failover
 class History:
     """A predecessor leaves a snapshot, the job starts from it, goes through the steps and ends. A bystander runs all the time."""
 
-    steps: tuple[str, ...]  # checkpoint, savepoint, rescale, recreate, failover, FALLBACKS, CLEANUPS
+    steps: tuple[str, ...]  # checkpoint, savepoint, rescale, recreate, failover, FALLBACKS, failover-objects-newest-removed, CLEANUPS
     snapshot: str = "none"
     claim: str = "NO_CLAIM"
     change: str = "none"
@@ -112,6 +112,7 @@ def generate(seed: int, has_forst: bool) -> History:
 
 
 _NATIVE_CLAIM = History(("checkpoint", "checkpoint", "failover", "checkpoint"), "native", "CLAIM", backend="rocksdb", backend_before="rocksdb")
+_CHANGELOG_CLAIM = History((), "canonical", "CLAIM", backend="heap-changelog")
 #: The smallest history of each fault that a release had.
 NAMED = {
     "removed-operator": History(("failover", "checkpoint"), "canonical", change="stateless-removed"),
@@ -122,4 +123,7 @@ NAMED = {
     "large-state-without-directory": History(("checkpoint", "failover", "checkpoint"), "no-directory-large"),
     "removed-operator-without-objects": History(("failover-objects-removed", "checkpoint"), "canonical", change="stateful-removed"),
     "claimed-native-savepoint-without-objects": replace(_NATIVE_CLAIM, steps=("checkpoint", "checkpoint", "failover-objects-truncated", "checkpoint")),
+    "changelog-on-savepoint-without-objects": replace(_CHANGELOG_CLAIM, steps=("checkpoint", "checkpoint", "failover-objects-removed", "checkpoint")),
+    "changelog-on-savepoint-without-newest-object": replace(
+        _CHANGELOG_CLAIM, retained=2, steps=("checkpoint", "checkpoint", "failover-objects-newest-removed", "checkpoint", "failover", "checkpoint", "checkpoint")),
 }

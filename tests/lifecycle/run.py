@@ -199,8 +199,8 @@ class Run:
             options["execution.checkpointing.dir"] = (self.data / "checkpoints").as_uri()
         if externalized:
             options["execution.checkpointing.externalized-checkpoint-retention"] = "RETAIN_ON_CANCELLATION"
-        if self.history.snapshot == "native" and job is self.job:
-            # If a materialization reuses files of a native savepoint before the first checkpoint, Flink never completes that checkpoint.
+        if self.history.snapshot in ("native", "state-processor") and job is self.job:
+            # After these savepoints, Flink fails or not on any HA service, depending on when it first materializes.
             options["state.changelog.periodic-materialize.enabled"] = "false"
         if restore:
             path, claim, state = restore
@@ -406,11 +406,12 @@ class Run:
 
     def _damage(self, job: Job, damage: str) -> None:
         self._has_damaged = True
-        if not any(path.name.startswith(f"checkpoint-{job.retained[-1]['id']}-") for path in self._objects(job)) and not self.counts["recoveries from _metadata"]:
+        newest = [path for path in self._objects(job) if path.name.startswith(f"checkpoint-{job.retained[-1]['id']}-")]
+        if not newest and not self.counts["recoveries from _metadata"]:
             raise Problem("objects", f"checkpoint {job.retained[-1]['id']} has no object")
-        for path in self._objects(job):
+        for path in newest if damage == "newest-removed" else self._objects(job):
             content = path.read_bytes()
-            if damage == "removed":
+            if damage.endswith("removed"):
                 path.unlink()
             else:
                 path.write_bytes(content[:len(content) // 2] if damage == "truncated" else bytes(len(content)))

@@ -48,7 +48,7 @@ final class CheckpointReader {
     CheckpointReader(Cluster cluster, JobID job) {
         this.cluster = cluster;
         this.job = job;
-        this.fallback = new MetadataFallback(cluster, job);
+        this.fallback = new MetadataFallback(cluster, job, this::fromObject);
     }
 
     /**

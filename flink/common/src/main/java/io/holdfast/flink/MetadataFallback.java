@@ -12,9 +12,11 @@ import org.apache.flink.runtime.jobgraph.OperatorID;
 import org.apache.flink.runtime.jobgraph.SavepointRestoreSettings;
 import org.apache.flink.runtime.state.CheckpointMetadataOutputStream;
 import org.apache.flink.runtime.state.CompletedCheckpointStorageLocation;
+import org.apache.flink.runtime.state.StateHandleID;
 import org.apache.flink.runtime.state.filesystem.AbstractFsCheckpointStorageAccess;
 import org.apache.flink.runtime.state.memory.NonPersistentMetadataCheckpointStorageLocation;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
+import org.apache.flink.util.function.FunctionWithException;
 
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
@@ -33,18 +35,21 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Rebuilds a checkpoint from its {@code _metadata} if it has no usable object. That file differs from Flink's object in two ways:
+ * Rebuilds a checkpoint from its {@code _metadata} if it has no usable object. That file differs from Flink's object in three ways:
  *
  * <ul>
  *   <li>A restored snapshot still has the operators that the job graph lacks. See {@link #isRestorePath}.
  *   <li>A checkpoint that reuses files of a claimed snapshot references them relative to its own directory (FLINK-39964).
+ *   <li>The keyed state of a canonical savepoint has no IDs. See {@link SavepointHandleIds}.
  * </ul>
  */
 final class MetadataFallback {
     private final Cluster cluster;
     private final JobID job;
+    private final FunctionWithException<JsonNode, CompletedCheckpoint, IOException> objects;
 
-    MetadataFallback(Cluster cluster, JobID job) {
+    MetadataFallback(Cluster cluster, JobID job, FunctionWithException<JsonNode, CompletedCheckpoint, IOException> objects) {
+        this.objects = objects;
         this.cluster = cluster;
         this.job = job;
     }
@@ -77,7 +82,7 @@ final class MetadataFallback {
         }
         boolean isRestored = CheckpointCodec.isRestored(entry);
         Map<OperatorID, OperatorState> operators = new HashMap<>();
-        for (OperatorState each : withCorrectPaths(metadata.getOperatorStates(), listed, mustBeComplete)) {
+        for (OperatorState each : withHandleIds(withCorrectPaths(metadata.getOperatorStates(), listed, mustBeComplete), listed)) {
             if (!isRestored || hasState(each)) { /* Flink rejects an unknown operator even if it has no state */
                 operators.put(each.getOperatorID(), each);
             }
@@ -115,6 +120,26 @@ final class MetadataFallback {
         } catch (NoSuchMethodError e) { /* Flink 1.15 has no restored properties */
             return new CompletedCheckpoint(job, id, started, completed, operators, metadata.getMasterStates(), properties, location, null);
         }
+    }
+
+    /** The objects of the job's other entries have the IDs that Flink already uses. */
+    private Collection<OperatorState> withHandleIds(Collection<OperatorState> operators, JsonNode listed) throws IOException {
+        if (SavepointHandleIds.of(operators).isEmpty()) {
+            return operators;
+        }
+        Map<String, StateHandleID> known = new HashMap<>();
+        for (String field : List.of("discards", "checkpoints")) {
+            for (JsonNode other : listed.path(field)) {
+                try {
+                    if (!CheckpointCodec.objectOf(other).isEmpty()) {
+                        known.putAll(SavepointHandleIds.of(objects.apply(other).getOperatorStates().values()));
+                    }
+                } catch (IOException e) {
+                    continue; /* that entry is rebuilt too */
+                }
+            }
+        }
+        return SavepointHandleIds.restored(operators, known);
     }
 
     /** State files have random names, so a file of the same name in another snapshot of the job is the same file. */

@@ -57,8 +57,7 @@ final class StateFiles {
 
     /** Returns a copy in which each relative handle whose file is a key of {@code moves} references that key's value. */
     static List<OperatorState> relocated(Collection<OperatorState> operators, Map<Path, Path> moves) throws IOException {
-        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-        visit(operators, bytes, each -> {
+        return copy(operators, each -> {
             if (!(each instanceof RelativeFileStateHandle)) {
                 return each;
             }
@@ -66,6 +65,11 @@ final class StateFiles {
             Path to = moves.get(handle.getFilePath());
             return to == null ? each : new RelativeFileStateHandle(to, handle.getRelativePath(), handle.getStateSize());
         });
+    }
+
+    static List<OperatorState> copy(Collection<OperatorState> operators, UnaryOperator<Object> replacement) throws IOException {
+        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+        visit(operators, bytes, replacement);
         try {
             return InstantiationUtil.deserializeObject(bytes.toByteArray(), Thread.currentThread().getContextClassLoader());
         } catch (ClassNotFoundException e) {
@@ -73,7 +77,7 @@ final class StateFiles {
         }
     }
 
-    private static void visit(Collection<OperatorState> operators, OutputStream to, UnaryOperator<Object> replacement) throws IOException {
+    static void visit(Collection<OperatorState> operators, OutputStream to, UnaryOperator<Object> replacement) throws IOException {
         class Visitor extends ObjectOutputStream {
             Visitor() throws IOException {
                 super(to);
