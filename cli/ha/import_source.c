@@ -39,7 +39,8 @@ enum hf_status hf_import_source_export(struct hf_import_source *source, struct h
 static enum hf_status on_state_file(void *arg, const struct hf_state_file *file,
                                     struct hf_error *err)
 {
-    json_int_t size = (json_int_t)(file->offset + file->size);
+    const uint64_t end = file->offset + file->size;
+    const json_int_t size = (json_int_t)end;
 
     if (size >= hf_json_int(arg, file->uri) &&
         json_object_set_new(arg, file->uri, json_integer(size)) != 0)
