@@ -12,6 +12,7 @@ import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 
@@ -37,6 +38,7 @@ final class JobState implements CheckpointIDCounter {
     private final ArrayDeque<long[]> blocks = new ArrayDeque<>();
     /** Softly: Flink holds all of it when it recovers the job, and if it does not, it can be read again. */
     private SoftReference<Seen> seen = new SoftReference<>(null);
+    private volatile CompletableFuture<Set<Long>> occupied = CompletableFuture.completedFuture(Set.of());
     private boolean isTaken;
     private long next = INITIAL_CHECKPOINT_ID;
 
@@ -145,8 +147,22 @@ final class JobState implements CheckpointIDCounter {
     @Override
     public void start() {}
 
+    /** The result is awaited by the first checkpoint, so the recovery does not wait for the storage. */
+    void skip(CompletableFuture<Set<Long>> ids) {
+        occupied = ids;
+    }
+
     @Override
-    public synchronized long getAndIncrement() throws Exception {
+    public long getAndIncrement() throws Exception {
+        Set<Long> skipped = occupied.get();
+        long id;
+        do {
+            id = takeId();
+        } while (skipped.contains(id));
+        return id;
+    }
+
+    private synchronized long takeId() throws IOException {
         if (blocks.isEmpty()) {
             add(call("POST", "/counter/reserve", Client.object().put("count", BLOCK), "reservation of checkpoint ids"));
         }

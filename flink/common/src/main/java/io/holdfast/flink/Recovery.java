@@ -117,6 +117,7 @@ public final class Recovery {
             loaded.forEach(each -> recovered.add(new OwnedCheckpoint(each.checkpoint, tracker, job)));
         }
         List<CompletedCheckpoint> leftovers = leftovers(job, seen, tracker);
+        job.skip(OccupiedIds.find(job, listed, io));
         io.execute(() -> job.objects.deleteUnreferenced(listed));
         LOG.info(
                 "Holdfast: recovered {} checkpoint(s) of job {}, newest {}",

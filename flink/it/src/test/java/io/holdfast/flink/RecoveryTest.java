@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import io.holdfast.flink.FakeDaemon.Fault;
 
 import org.apache.flink.api.common.JobID;
+import org.apache.flink.configuration.CheckpointingOptions;
+import org.apache.flink.runtime.checkpoint.CheckpointIDCounter;
 import org.apache.flink.runtime.checkpoint.CheckpointsCleaner;
 import org.apache.flink.runtime.checkpoint.CompletedCheckpointStore;
 import org.junit.jupiter.api.Test;
@@ -61,6 +63,20 @@ class RecoveryTest extends Leading {
         assertEquals("plan of " + name, plans.getAndLock(name).retrieveState());
         assertEquals(3, store(cluster, jobs.get(name)).getLatestCheckpoint().getCheckpointID());
         assertEquals(2, daemon.count("/jobs/" + name));
+    }
+
+    @Test
+    void ids_of_existing_directories_are_skipped_and_no_others() throws Exception {
+        Path own = folder.resolve("own");
+        store().addCheckpointAndSubsumeOldestOne(checkpoint(JOB, own, 1), new CheckpointsCleaner(), () -> {});
+        leadAgain(CheckpointingOptions.CHECKPOINTS_DIRECTORY.key(), folder.toUri().toString());
+        long next = ((JobState) cluster.recovery.counter(JOB)).list().path("next_id").asLong();
+        checkpoint(JOB, own, next + 1); /* retained by a cancelled run */
+        checkpoint(JOB, own, next + 2);
+        checkpoint(JOB, folder.resolve(JOB.toHexString()), next + 4);
+        store();
+        CheckpointIDCounter counter = cluster.recovery.counter(JOB);
+        assertEquals(List.of(next, next + 3, next + 5), List.of(counter.getAndIncrement(), counter.getAndIncrement(), counter.getAndIncrement()));
     }
 
     @Test
