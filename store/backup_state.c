@@ -151,6 +151,27 @@ static bool is_of_jobmanager(const struct hf_entry *entry, const struct parts *p
            (parts->in_cluster && strcmp(parts->above, "leaders") == 0);
 }
 
+/* A plugin that writes checkpoint objects skips the IDs of existing directories. Its counter is not
+ * raised, because KafkaSink opens a transaction for each skipped ID. The properties are compact
+ * JSON. */
+static bool plugin_skips_directories(struct hf_keyspace ks, const struct hf_entry *counter)
+{
+    static const char member[] = "\"object\":\"";
+    struct hf_checkpoint_info newest = {0};
+    struct hf_key data = {""};
+    struct hf_walk walk;
+
+    snprintf(data.text, sizeof data.text, "%.*s", (int)(counter->key.size - strlen("/counter")),
+             (const char *)counter->key.data);
+    hf_walk_init(&walk, ks, data.text, "/checkpoints/");
+    while (hf_walk_step(&walk)) {
+        if (!hf_checkpoint_decode(walk.entry.value, &newest))
+            return false;
+    }
+    return newest.properties.size > 0 && memmem(newest.properties.data, newest.properties.size,
+                                                member, sizeof member - 1) != NULL;
+}
+
 static bool entry_restore(struct restored *r, const struct hf_entry *entry)
 {
     struct parts parts = parts_of(entry);
@@ -158,7 +179,8 @@ static bool entry_restore(struct restored *r, const struct hf_entry *entry)
 
     if (is_of_jobmanager(entry, &parts))
         return true;
-    if (is_counter(&parts) && hf_value_read(entry->value, hf_counter_fields, &next))
+    if (is_counter(&parts) && hf_value_read(entry->value, hf_counter_fields, &next) &&
+        !plugin_skips_directories(r->old, entry))
         return counter_put(r, entry, next);
     if (strcmp(parts.above, "graphs") == 0 && hf_job_id_is_valid(parts.last) &&
         !first_counter_put(r, entry))

@@ -36,7 +36,8 @@ struct hf_restored_from hf_restored_from(uint64_t epoch, uint64_t revision, uint
 uint64_t hf_restored_checkpoint(const struct hf_restored_from *from, uint64_t next);
 
 /* The state to begin with: without sessions, leaderships and the addresses of leaders, and with the
- * counters of checkpoint ids raised. A job without a counter gets one. *out is a new reference, and
+ * counters of checkpoint IDs raised, unless the job's plugin skips existing directories. A job
+ * without a counter gets one. *out is a new reference, and
  * `old` stays the caller's. False: no memory. ZooKeeper's tree comes first: znode/restore.h. */
 HF_MUST_USE bool hf_restored_state(struct hf_keyspace old, const struct hf_restored_from *from,
                                    struct hf_keyspace *out);

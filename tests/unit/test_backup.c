@@ -226,6 +226,24 @@ HF_TEST(backup, sessions_and_leaders_do_not_come_back_and_ids_of_checkpoints_go_
     hf_keyspace_unref(old);
 }
 
+HF_TEST(backup, the_counter_of_a_job_with_checkpoint_objects_is_not_raised)
+{
+    const struct hf_checkpoint_info info = {
+        .id = 6, .properties = HF_BYTES_OF_STRING("{\"object\":\"s3://ha/c/checkpoint-6\"}")};
+    struct hf_restored_from from = hf_restored_from(1, 1, 1800000000000);
+    struct hf_keyspace old = old_state();
+    struct hf_keyspace ks;
+    hf_auto_buf struct hf_buf value = {0};
+
+    hf_value_encode(&value, hf_checkpoint_fields, &info);
+    put(&old, C "/jobs/" JOB "/checkpoints/0000000000000000006", hf_buf_bytes(&value), 0);
+    cr_assert(hf_restored_state(old, &from, &ks));
+    cr_assert_eq(counter_at(ks, C "/jobs/" JOB "/counter"), 7);
+    cr_assert_eq(counter_at(ks, "/trash/" ID "/job/counter"), 1800000000);
+    hf_keyspace_unref(ks);
+    hf_keyspace_unref(old);
+}
+
 static void apply(struct hf_keyspace *ks, struct hf_txn *txn)
 {
     size_t at;
