@@ -230,8 +230,20 @@ struct search {
     struct hf_error unread;
 };
 
-/* Only the files that are not in the directory remain wanted. */
-static enum hf_status drop_present(struct search *s, struct hf_error *err)
+static enum hf_status found_in(struct suspects *s, const char *key, const char *directory,
+                               struct hf_error *err)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status = hf_gc_path_in(uri, err, directory, name_in(key));
+    if (status == HF_OK &&
+        json_object_set_new_nocheck(s->found, key, json_string_nocheck(uri)) != 0)
+        return no_memory(err);
+    return status;
+}
+
+/* Only the files that are not in the snapshot's directory remain wanted. */
+static enum hf_status search_directory(struct search *s, const char *snapshot, struct hf_error *err)
 {
     json_auto_t *paths = json_object();
     hf_auto_free struct hf_gc_stat *items =
@@ -245,7 +257,7 @@ static enum hf_status drop_present(struct search *s, struct hf_error *err)
     if (items == NULL)
         return no_memory(err);
     enum hf_status status =
-        hf_files_by_uri_find_to_list(s->places, s->directory, &files, directory, err);
+        hf_files_by_uri_find_to_list(s->places, snapshot, &files, directory, err);
     json_object_foreach(s->suspects.wanted, key, value)
     {
         char path[HF_GC_FILES_PATH_MAX];
@@ -260,7 +272,10 @@ static enum hf_status drop_present(struct search *s, struct hf_error *err)
     const struct hf_gc_stat *item = items;
     json_object_foreach(paths, key, value)
     {
-        if (item->status != HF_NOT_FOUND || item->is_other)
+        bool is_own = snapshot == s->directory;
+        if (status == HF_OK && !is_own && item->status == HF_OK)
+            status = found_in(&s->suspects, key, snapshot, err);
+        if (is_own ? item->status != HF_NOT_FOUND || item->is_other : item->status == HF_OK)
             json_object_del(s->suspects.wanted, key);
         item++;
     }
@@ -327,6 +342,13 @@ static enum hf_status search_roots(struct search *s, const struct hf_roots_loade
                 status = search_object(s, uri, err);
         }
     }
+    /* Without an object, the plugin looks in the job's other snapshots, such as the claimed one. */
+    for (size_t i = 0; status == HF_OK && is_searching(s) && i < roots.count; i++) {
+        const struct hf_root *root = &roots.at[i];
+        if (root->kind == HF_ROOT_CHECKPOINT && root->uri[0] != '\0' && may_be_of_job(s, root) &&
+            search_directory(s, root->uri, &why) != HF_OK)
+            hf_error_set(&s->unread, HF_UNAVAILABLE, "cannot read %.150s: %s", root->uri, why.text);
+    }
     hf_roots_release(&roots);
     return status;
 }
@@ -344,10 +366,9 @@ static enum hf_status not_found(const struct search *s, struct hf_error *err)
     return hf_error_set(
         err, HF_CORRUPT,
         "%zu file(s), such as %.40s, are missing from the checkpoint's directory. Flink writes "
-        "wrong "
-        "paths for files that it reuses from a claimed savepoint or an earlier checkpoint "
-        "(FLINK-39964). Name the job's HA service with --from, or copy these files into the "
-        "directory",
+        "wrong paths for files that it reuses from a claimed savepoint or an earlier checkpoint "
+        "(FLINK-39964). If the job still has HA metadata, name its HA service with --from; "
+        "otherwise copy these files into the directory",
         count, name);
 }
 
@@ -365,7 +386,7 @@ enum hf_status hf_wrong_paths_search(struct hf_files_by_uri *places, const char 
     }
     enum hf_status status = suspects_read(&s.suspects, hf_buf_bytes(metadata), err);
     if (status == HF_OK && is_searching(&s))
-        status = drop_present(&s, err);
+        status = search_directory(&s, directory, err);
     if (status == HF_OK && is_searching(&s) && hf_text_or(sources->object, NULL) != NULL)
         status = search_object(&s, sources->object, err);
     if (status == HF_OK && is_searching(&s) && sources->roots != NULL)

@@ -96,6 +96,13 @@ class WrongPaths(SerializedScenario):
         os.remove(path)
         self.assert_refused(self.copy(directory), 10, "copy these files")
 
+    def test_without_objects_the_claimed_savepoint_has_the_file(self):
+        job, reused = PluginJob(self, "orders", JOB_A, self.cp1), self.savepoint_file()
+        self.commit_with_object(job, 2, os.path.dirname(reused), None)
+        directory, files = self.wrong_checkpoint(3, reused)
+        self.commit_with_object(job, 3, directory, None)
+        self.assert_independent(self.copy("orders"), files)
+
     def test_source_that_cannot_be_read(self):
         directory, _ = self.retain_wrong(self.daemon)
         self.sandbox.replicas.kill()
