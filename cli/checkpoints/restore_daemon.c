@@ -9,6 +9,7 @@
 #include "cli/common/list.h"
 #include "cli/common/output.h"
 #include "maintenance/orphans/archive.h"
+#include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/sources/job_graph.h"
 
 struct cluster {
@@ -179,8 +180,13 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
         return status;
     json_auto_t *recorded = json_array();
     json_auto_t *foreign = json_array();
+    uint64_t next_id = (uint64_t)hf_json_int(answer, "next_id");
+    bool skips_directories = false; /* as every plugin does that writes checkpoint objects */
     json_array_foreach(json_object_get(answer, "checkpoints"), i, checkpoint)
+    {
         json_array_insert_new(recorded, 0, stored_candidate(checkpoint));
+        skips_directories = hf_checkpoint_object(checkpoint)[0] != '\0';
+    }
     json_array_foreach(json_object_get(answer, "of_former_owners"), i, checkpoint)
         json_array_append(foreign, json_object_get(checkpoint, "pointer"));
     if (json_array_size(recorded) == 0 && json_is_object(json_object_get(stored, "graph")))
@@ -194,7 +200,7 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
                                              .start = start.directory,
                                              .directory = directory,
                                              .foreign = foreign,
-                                             .next_id = (uint64_t)hf_json_int(answer, "next_id"),
+                                             .next_id = skips_directories ? 0 : next_id,
                                              .runs = strcmp(state, "running") == 0},
                                  .entry = entry,
                                  .resource = resource};

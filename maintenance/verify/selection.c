@@ -17,6 +17,8 @@ enum {
     /* Times that differ by less do not order checkpoints of a random job ID, because clocks differ
      * and a copy writes files in any order. */
     TIME_TOLERANCE_MS = 60 * 1000,
+    /* Within that tolerance, a larger difference causes a warning. No redeployment is faster. */
+    SAME_TIME_MS = 2000,
     /* The search for a fallback ends after this many candidates that could not be checked. */
     UNCHECKED_MAX = 10,
 };
@@ -734,6 +736,20 @@ static void warn_about(const struct search *s, const json_t *chosen)
                               json_sprintf("the last recorded checkpoint is %lld, so a JobManager "
                                            "may recover the job from that older checkpoint",
                                            (long long)id_of(s->anchor)));
+    json_array_foreach(s->candidates, i, other)
+    {
+        if (s->anchor != NULL || !has_origin(other, "directory") ||
+            json_object_get(other, "verdict") != NULL || id_of(other) >= id_of(chosen) ||
+            time_of(other) <= time_of(chosen) + SAME_TIME_MS)
+            continue;
+        json_array_append_new(
+            warnings,
+            json_sprintf("%s has a lower ID but a newer _metadata. Restore from it if the "
+                         "job was started again with the same job ID; a copy of the "
+                         "directory also changes the file times",
+                         hf_json_text(other, "path")));
+        break;
+    }
     json_array_foreach(s->candidates, i, other)
     {
         if (s->anchor != NULL || time_of(other) >= time_of(chosen) ||

@@ -134,7 +134,7 @@ class Directory(Base):
     def test_a_copy_does_not_reorder_the_checkpoints_of_a_random_job_id(self):
         newest = self.checkpoint(JOB, 10, 5.1)
         self.checkpoint(JOB, 9, 5)
-        self.expect([self.dir / JOB], newest)
+        self.expect([self.dir / JOB], newest, warning="chk-9 has a lower ID but a newer _metadata")
 
     def test_a_copied_savepoint_does_not_replace_a_higher_id(self):
         newest, copied = self.savepoint(JOB, 73, 5), self.savepoint(JOB, 11, 1)
