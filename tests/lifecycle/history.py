@@ -107,6 +107,8 @@ def generate(seed: int, has_forst: bool) -> History:
     parallelism_before = rng.choice((parallelism, parallelism, 3 - parallelism, 3))
     if backend == "rocksdb-changelog":  # after a rescale, Flink fails or not, depending on when it materializes
         parallelism_before = parallelism
+        if snapshot == "native":  # if the changelog is new, Flink's registry rejects the savepoint's files at the first checkpoint
+            before = backend
     return replace(common, claim=claim, change=change, backend_before=before, parallelism_before=parallelism_before,
                    same_job_id=snapshot != "state-processor" and rng.random() < 0.1)
 
