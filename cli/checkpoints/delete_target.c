@@ -83,6 +83,24 @@ static enum hf_status check_newest(struct hf_cli *cli, struct hf_gc_evidence *ev
                         c->id, hf_cli_daemon_is_source(cli) ? "" : "--endpoint, ");
 }
 
+/* IDs start again when a job is submitted with the same job ID, so the checkpoint that was written
+ * last can have a lower ID than one of an earlier run. Its run continues with the next IDs. */
+static bool may_be_newest(const struct hf_gc_checkpoints *there, uint64_t id)
+{
+    const struct hf_gc_checkpoint *latest = NULL;
+    uint64_t highest = 0;
+
+    for (size_t i = 0; i < there->count; i++) {
+        const struct hf_gc_checkpoint *each = &there->list[i];
+        highest = each->id > highest ? each->id : highest;
+        if (latest == NULL || each->modified_ms > latest->modified_ms ||
+            (each->modified_ms == latest->modified_ms && each->id > latest->id))
+            latest = each;
+    }
+    return latest == NULL || id >= highest || id == latest->id ||
+           (id > latest->id && hf_gc_checkpoints_find(there, id) == NULL);
+}
+
 static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_written_ms,
                            bool *out_is_newest, struct hf_error *err)
 {
@@ -93,9 +111,7 @@ static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_writ
         hf_gc_checkpoints_list(c->files, c->target->roots[0], NULL, &there, err);
     const struct hf_gc_checkpoint *own = hf_gc_checkpoints_find(&there, c->id);
     *out_written_ms = own != NULL ? own->modified_ms : 0;
-    *out_is_newest = true;
-    for (size_t i = 0; i < there.count; i++)
-        *out_is_newest = *out_is_newest && there.list[i].id <= c->id;
+    *out_is_newest = may_be_newest(&there, c->id);
     if (status == HF_OK && own == NULL)
         status = c->files->ops->stat(c->files, c->folder, &entry, err);
     hf_free(there.list);

@@ -186,6 +186,17 @@ class CheckpointsDelete(Scenario):
         self.assert_intact(retained)
         self.check(result.code != 0, "the refusal exits with 0")
 
+    def test_delete_of_the_newest_checkpoint_beside_a_higher_id_of_an_earlier_run(self):
+        directory = f"{self.cp1}/{JOB_A}"
+        self.checkpoint(directory, 9)
+        self.clock.advance(wall=3 * 3600)
+        older, newest = self.checkpoint(directory, 1), self.checkpoint(directory, 2)
+        pending = self.state_file(f"{directory}/chk-3")
+        for path in (newest, os.path.dirname(pending)):
+            self.check(self.attempt("checkpoints", "delete", path).code == 5, f"{path} is not refused")
+        self.assert_intact(newest)
+        self.check(self.attempt("checkpoints", "delete", older).code == 0, "an older checkpoint is refused")
+
 
 class TwoNamesOfOneHdfs(Scenario):
     def test_a_claimer_does_not_borrow_its_own_merged_files(self):
