@@ -118,8 +118,15 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
 
     @Override
     public RetrievableStateHandle<T> addAndLock(String name, T state) throws Exception {
-        /* A quarantined payload counts as absent: submitting the job again is how people replace it. */
-        put(name, InstantiationUtil.serializeObject(state), info(path(name)).hasNonNull("quarantined") ? "any" : "absent");
+        JsonNode quarantined = info(path(name)).path("quarantined");
+        if (quarantined.isTextual() && setAside.containsKey(name)) {
+            /* The new graph would fail on the same checkpoint, which would end the job. */
+            throw new IOException("Holdfast: job " + name + " is quarantined, and resumes as soon as its checkpoint can be read. To "
+                    + "start from other state, submit it with a new job ID. Reason: " + quarantined.asText());
+        }
+        /* An unreadable payload counts as absent, so that a new submission replaces it. */
+        put(name, InstantiationUtil.serializeObject(state), quarantined.isTextual() ? "any" : "absent");
+        setAside.remove(name);
         if (kind.equals("graphs") && cluster.isApplication()) {
             cluster.recovery.submitted(name);
         }
@@ -340,6 +347,9 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
 
     @Override
     public boolean releaseAndTryRemove(String name) throws Exception {
+        if (setAside.containsKey(name)) {
+            return true; /* Flink cleans up after a rejected submission of the same job ID */
+        }
         read.remove(name);
         cluster.write(
                 new Client.Call("DELETE", path(name)).fenced(fence()), cluster.commitTimeout, "removal of " + kind + "/" + name);

@@ -79,6 +79,22 @@ class KeptDataTest extends Leading {
     }
 
     @Test
+    void second_submission_does_not_end_a_job_that_waits_for_its_checkpoint() throws Exception {
+        add(store(), 1);
+        PayloadStore<String> plans = plans();
+        plans.addAndLock(job(), "plan");
+        hide(1);
+        plans.getAllHandles();
+        assertTrue(assertThrows(IOException.class, () -> plans.addAndLock(job(), "new plan")).getMessage().contains("new job ID"));
+        plans.releaseAndTryRemove(job());
+        cluster.recovery.cleanUp(JOB);
+        bringBack(1);
+        leadAgain();
+        assertEquals(List.of(job()), List.copyOf(plans().getAllHandles()));
+        assertEquals("plan", plans().getAndLock(job()).retrieveState());
+    }
+
+    @Test
     void storage_of_one_job_that_cannot_be_opened_holds_up_no_other() throws Exception {
         add(store(), 1);
         String sound = new JobID(3, 4).toHexString();
