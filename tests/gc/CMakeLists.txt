@@ -1,6 +1,7 @@
 # The simulator of garbage collection: the readers, the plan and the sweep compiled once more, with the
 # mutants in them.
 add_executable(gc_sim sim.c world.c fake.c ${CMAKE_SOURCE_DIR}/gc/formats/java.c ${CMAKE_SOURCE_DIR}/gc/formats/metadata.c
+    ${CMAKE_SOURCE_DIR}/gc/formats/misplaced_files.c
     ${CMAKE_SOURCE_DIR}/gc/sweep/plan.c ${CMAKE_SOURCE_DIR}/gc/sweep/refs.c ${CMAKE_SOURCE_DIR}/gc/sweep/sweep.c
     ${CMAKE_SOURCE_DIR}/gc/sweep/sibling_jobs.c ${CMAKE_SOURCE_DIR}/gc/sweep/checkpoints.c ${CMAKE_SOURCE_DIR}/gc/sweep/cross_job_refs.c
     ${CMAKE_SOURCE_DIR}/gc/sweep/linked_files.c ${CMAKE_SOURCE_DIR}/gc/files.c ${CMAKE_SOURCE_DIR}/gc/paths.c)
