@@ -153,22 +153,42 @@ static bool shows_restore(struct hf_keyspace ks, const char *data, uint64_t next
            !hf_bytes_equal(parent_of(oldest.pointer), parent_of(checkpoint->pointer));
 }
 
-/* The pointer of the checkpoint before `id` in the list. Empty if there is no such checkpoint, or
- * if the job does not reuse its files. */
-static struct hf_bytes previous_pointer(struct hf_keyspace ks, const char *data, uint64_t id)
+/* Flink gives a restored snapshot no completion time. */
+static bool is_claimed_savepoint(const struct hf_checkpoint_info *info)
 {
-    struct hf_bytes pointer = {0};
+    struct hf_bytes directory;
+
+    return info->completed_ms == 0 && info->discard_on_subsume && info->pointer.size > 0 &&
+           !is_flat(info->pointer, &directory);
+}
+
+/* The directory whose files the checkpoint `id` may reuse: that of the snapshot before it in the
+ * list. Empty if there is no such snapshot, or if the job does not reuse its files. */
+static struct hf_bytes previous_directory(struct hf_keyspace ks, const char *data, uint64_t id)
+{
+    struct hf_bytes previous = {0};
     struct hf_bytes directory;
     struct hf_checkpoint_info info;
     struct hf_walk walk;
 
     hf_walk_init(&walk, ks, data, "/checkpoints/");
     while (hf_walk_step(&walk)) {
-        if (hf_checkpoint_decode(walk.entry.value, &info) && info.id < id &&
-            is_flat(info.pointer, &directory))
-            pointer = is_unclaimed(&info) ? (struct hf_bytes){0} : info.pointer;
+        if (!hf_checkpoint_decode(walk.entry.value, &info) || info.id >= id)
+            continue;
+        if (is_flat(info.pointer, &directory))
+            previous = is_unclaimed(&info) ? (struct hf_bytes){0} : directory;
+        else if (is_claimed_savepoint(&info))
+            previous = info.pointer;
     }
-    return pointer;
+    return previous;
+}
+
+void hf_restored_note_deletion(struct hf_keyspace ks, struct hf_bytes discard, struct hf_txn *txn)
+{
+    struct hf_checkpoint_info info;
+
+    if (hf_checkpoint_decode(discard, &info) && is_claimed_savepoint(&info))
+        hf_loans_end_of(ks, info.pointer, txn);
 }
 
 void hf_restored_note(struct hf_keyspace ks, const char *data, uint64_t next_id,
@@ -178,7 +198,7 @@ void hf_restored_note(struct hf_keyspace ks, const char *data, uint64_t next_id,
     struct hf_entry entry;
 
     if (!HF_MUTANT(loan_needs_job_directory))
-        hf_loans_note(ks, previous_pointer(ks, data, checkpoint->id), checkpoint->pointer, txn);
+        hf_loans_note(ks, previous_directory(ks, data, checkpoint->id), checkpoint->pointer, txn);
     if (shows_restore(ks, data, next_id, checkpoint) && !hf_key_get(ks, key.text, &entry) &&
         !HF_MUTANT(restore_not_recorded))
         hf_txn_put(txn, key.text, HF_BYTES_OF_STRING("1"));

@@ -23,6 +23,9 @@ void hf_borrowed_note(struct hf_keyspace ks, const char *job, struct hf_bytes po
  * `next_id` is the job's counter. */
 void hf_restored_note(struct hf_keyspace ks, const char *data, uint64_t next_id,
                       const struct hf_checkpoint_info *checkpoint, struct hf_txn *txn);
+/* Call when a JobManager reports that it has deleted the files of a discard, given as its stored
+ * value. */
+void hf_restored_note_deletion(struct hf_keyspace ks, struct hf_bytes discard, struct hf_txn *txn);
 /* Call when the job's counter is raised, which only a restore or an import does. Marks the job
  * unless the restored snapshot, which Flink has added to the list before, is unclaimed. */
 void hf_restored_note_raise(struct hf_keyspace ks, const char *data, uint64_t to,

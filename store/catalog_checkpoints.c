@@ -246,6 +246,20 @@ static bool is_restore(struct hf_edit e, const char *job, const struct hf_checkp
            !hf_any_below(e.ks, hf_key_of(e.ref->path, "/jobs/%s/checkpoints/", job).text);
 }
 
+/* The JobManager has deleted the files. The daemon also strikes off a claimed savepoint whose files
+ * it leaves. */
+static uint64_t discards_deleted(struct hf_edit e, const char *job, const uint64_t *ids,
+                                 size_t count)
+{
+    struct hf_entry entry;
+
+    for (size_t i = 0; i < count; i++) {
+        if (hf_key_get(e.ks, discard_key(e.ref, job, ids[i]).text, &entry))
+            hf_restored_note_deletion(e.ks, entry.value, e.txn);
+    }
+    return discards_strike(e.ks, discards_of(e.ref->path, job).text, ids, count, e.txn);
+}
+
 enum hf_status hf_catalog_commit(struct hf_edit e, const char *job, const struct hf_commit *commit,
                                  struct hf_commit_result *out)
 {
@@ -298,8 +312,7 @@ enum hf_status hf_catalog_commit(struct hf_edit e, const char *job, const struct
         if (status != HF_OK)
             return status;
     }
-    discards_strike(e.ks, discards_of(e.ref->path, job).text, commit->discarded,
-                    commit->discarded_count, e.txn);
+    discards_deleted(e, job, commit->discarded, commit->discarded_count);
     status = hf_counter_advance(e, job, id + 1, commit->reserve, &out->from, &out->to);
     return status == HF_OK ? hf_catalog_finish(e) : status;
 }
@@ -356,7 +369,7 @@ enum hf_status hf_catalog_discards_done(struct hf_edit e, const char *job, const
 {
     if (!hf_catalog_fence(e))
         return HF_FENCED;
-    *out_struck = discards_strike(e.ks, discards_of(e.ref->path, job).text, ids, count, e.txn);
+    *out_struck = discards_deleted(e, job, ids, count);
     return hf_catalog_finish(e);
 }
 

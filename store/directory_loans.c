@@ -67,10 +67,10 @@ static void loan_put(const char *lender, const char *borrower, const struct hf_l
     hf_txn_put(txn, key, HF_BYTES_OF_STRING("1"));
 }
 
-void hf_loans_note(struct hf_keyspace ks, struct hf_bytes previous, struct hf_bytes pointer,
+void hf_loans_note(struct hf_keyspace ks, struct hf_bytes lender_uri, struct hf_bytes pointer,
                    struct hf_txn *txn)
 {
-    struct hf_loan loan = {.lender = directory_of(previous), .borrower = directory_of(pointer)};
+    struct hf_loan loan = {.lender = lender_uri, .borrower = directory_of(pointer)};
     struct hf_loan earlier;
     struct hf_walk walk;
     char key[KEY_SIZE];
@@ -114,6 +114,18 @@ bool hf_loans_next(struct hf_walk *walk, struct hf_loan *out)
              (const char *)walk->entry.key.data + strlen(LOANS));
     out->revision = walk->entry.mod_revision;
     return true;
+}
+
+void hf_loans_end_of(struct hf_keyspace ks, struct hf_bytes lender, struct hf_txn *txn)
+{
+    char prefix[KEY_SIZE];
+    struct hf_loan loan;
+    struct hf_walk walk;
+
+    snprintf(prefix, sizeof prefix, LOANS "%s/", digest_of(lender).text);
+    hf_walk_init(&walk, ks, prefix, "");
+    while (hf_loans_next(&walk, &loan))
+        hf_loan_end(ks, loan.name, loan.revision, txn);
 }
 
 void hf_loan_end(struct hf_keyspace ks, const char *name, uint64_t revision, struct hf_txn *txn)

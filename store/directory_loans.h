@@ -19,11 +19,14 @@ struct hf_loan {
     uint64_t revision;
 };
 
-/* Call when the checkpoint at `pointer` follows the checkpoint at `previous` in a job's list. If
- * they are in different directories, the new directory borrows from the previous directory and
- * from all its lenders. Otherwise, or if a pointer is not "<directory>/chk-N", nothing is written. */
-void hf_loans_note(struct hf_keyspace ks, struct hf_bytes previous, struct hf_bytes pointer,
+/* Call when the checkpoint at `pointer` follows a snapshot in a job's list. `lender_uri` is the directory
+ * of a savepoint, or the parent of a chk-N. If the checkpoint is in another directory, that one borrows
+ * from the lender and from all its lenders. Otherwise, or if the pointer is not "<directory>/chk-N",
+ * nothing is written. */
+void hf_loans_note(struct hf_keyspace ks, struct hf_bytes lender_uri, struct hf_bytes pointer,
                    struct hf_txn *txn);
+/* Call when Flink has deleted a claimed savepoint. Ends all loans of its directory. */
+void hf_loans_end_of(struct hf_keyspace ks, struct hf_bytes lender, struct hf_txn *txn);
 
 /* Visits the loans of the directory `lender`, or all loans if `lender` is NULL. */
 void hf_loans_walk(struct hf_walk *walk, struct hf_keyspace ks, const char *lender);

@@ -90,6 +90,7 @@ class ClaimedSavepoints(Objects):
         self.assertEqual(roots(), [("declared", 0, True)])
         job.session.call("POST", f"/jobs/{job.id}/discards/done", {"ids": [0]})
         self.assertEqual(roots(), [])
+        self.assertEqual([each for each in self.daemon.get("/v1/roots")["roots"] if each["kind"] == "borrower"], [])
 
     def test_a_claimed_savepoint_is_no_failure_of_the_collector(self):
         self.claim_savepoint()
@@ -108,6 +109,15 @@ class ClaimedSavepoints(Objects):
         self.wait(40 * DAY)
         self.prepare("gc", "run", "--folder", self.uri(self.storage.root), "--savepoints-older-than", "30d", "--holdfast")
         self.assert_exist(*self.claimed_files)
+
+    def test_a_retained_checkpoint_in_another_directory_keeps_the_savepoint(self):
+        for in_bucket in (False, True):
+            self.reset(in_bucket=in_bucket)
+            self.claim_savepoint().cancel()
+            self.wait(2 * DAY)
+            self.run_daemon_for(HOUR)
+            self.check(self.expire_savepoints("--holdfast").code == 0, "the retention failed")
+            self.assert_exist(*self.claimed_files)
 
     def test_control_a_savepoint_that_is_no_longer_used_expires(self):
         job = self.claim_savepoint()
