@@ -84,6 +84,7 @@ class Job:
     state: State = field(default_factory=dict)
     durable: State = field(default_factory=dict)  # what a recovery must produce
     retained: list[dict[str, Any]] = field(default_factory=list)  # Flink's checkpoints when they were last read
+    is_from_metadata: bool = False  # the plugin has recovered its newest checkpoint from _metadata
 
     @property
     def ledgers(self) -> list[str]:
@@ -268,7 +269,7 @@ class Run:
         before = job.retained[-1]["files"] if job.retained else []
         self._write(job)
         pointer = self._call("checkpoint", job)
-        job.durable = copy.deepcopy(job.state)
+        job.durable, job.is_from_metadata = copy.deepcopy(job.state), False
         job.retained = json.loads(self._call("retained", job))
         if job is self.job:
             newest = job.retained[-1]
@@ -292,7 +293,7 @@ class Run:
         self._call("await-cleanup", job)
         if job in self._jobs:
             self._jobs.remove(job)
-        if left := self._objects(job):
+        if (left := self._objects(job)) and not (status == "FAILED" and job.is_from_metadata):
             raise Problem("objects", f"{len(left)} checkpoint objects remain after the job's end, such as {left[0]}")
 
     def _objects(self, job: Job) -> list[Path]:
@@ -395,6 +396,7 @@ class Run:
         self.counts["recoveries"] += runs
         fell_back = any(self._was_read_from_metadata(each, checkpoints) for each, checkpoints in retained)
         self.counts["recoveries from _metadata"] += fell_back
+        job.is_from_metadata = any(each is job and self._was_read_from_metadata(job, checkpoints[-1:]) for each, checkpoints in retained)
         if damaged != fell_back and (damaged or not self._has_damaged):
             raise Problem("fallback", f"the plugin logged {'a' if fell_back else 'no'} recovery from _metadata")
 
@@ -503,7 +505,10 @@ class Run:
             if history.adaptive:
                 self._call("checkpoint-until-end", job)
             self._await_end(job, "FINISHED")
-        if history.externalized and history.end in ("cancel", "fail"):
+        # The plugin cannot tell this failure from a failed recovery, which must not delete state.
+        is_kept = history.end == "fail" and job.is_from_metadata and history.has_directory
+        self.counts["failures that keep their checkpoints after a recovery from _metadata"] += is_kept
+        if is_kept or (history.externalized and history.end in ("cancel", "fail")):
             self._kept |= job.files
             if job.retained:
                 successor = (job.retained[-1]["pointer"], job.durable)
