@@ -206,7 +206,7 @@ class Run:
         if restore:
             path, claim, state = restore
             # With file merging, even a stateless operator has a state handle.
-            drops_state = not set(state) <= set(job.ledgers) or (self.history.change == "stateless-removed" and "merged" in self.history.backend_before)
+            drops_state = self.history.change == "stateful-removed" or (self.history.change == "stateless-removed" and "merged" in self.history.backend_before)
             options |= {"execution.state-recovery.path": path, "execution.state-recovery.claim-mode": claim,
                         "execution.state-recovery.ignore-unclaimed-state": str(drops_state)}
             job.durable |= {ledger: state[ledger] for ledger in job.ledgers if ledger in state}
