@@ -38,7 +38,7 @@ QUANTITIES = {
     "crash_step": Quantity(3, 1, "ci: power fails, or a call, at each third call to the file system, at others in the next run; long: at each"),
     "gc_seeds": Quantity(500, 20000, "ci: each defect of the collection is found; long: rare orders of failovers and deletions"),
     "deletion_seeds": Quantity(100, 5000, "ci: every step and feature of the generator occurs; long: faults that need several features"),
-    "lifecycle_seeds": Quantity(20, 1000, "ci: each snapshot kind, backend and end of a job occurs; long: their combinations"),
+    "lifecycle_seeds": Quantity(20, 1000, "ci: with the named cases, each snapshot kind, backend, claim mode and end of a job occurs; long: their combinations"),
     "restore_share": Quantity(0.1, 1, "ci: a tenth of the planted faults and copies, another sample in each run; long: all"),
     "disaster_kills": Quantity(1, 20, "ci: each kind of state restores from the mirror; long: after kills at any moment of a copy"),
     "names": Quantity(2000, 10000, "ci: listings of several pages; long: of many"),
