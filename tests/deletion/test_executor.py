@@ -117,6 +117,7 @@ class Pins(TrashScenario):
         checkpoint = self.pinned()
         shutil.rmtree(checkpoint)
         self.checkpoint(self.job_directory, 4)
+        self.checkpoint(self.job_directory, 6)  # The checkpoint that was written last is protected without a pin.
         self.check(self.holdfast("checkpoints", "delete", checkpoint).code == 0, "the deletion was refused")
         self.assert_deleted(f"{checkpoint}/_metadata")
 
