@@ -67,11 +67,13 @@ def metadata(number, state):
     return struct.pack(">IIqii", 0x4960672d, 3, number, 0, 1) + operator + managed + struct.pack(">i", 0) + b"\x00\x00" + struct.pack(">ii", 0, 0)
 
 
-def completed_checkpoint(number, external, since_ms=0):
+def completed_checkpoint(number, external, since_ms=0, state=None):
+    """With the file `state`, the object has operator states that reference it."""
     fields = [("J", "checkpointID"), ("J", "completionTimestamp"), ("J", "timestamp"), ("L", "externalPointer", TEXT),
-              ("L", "props", "Lorg/apache/flink/runtime/checkpoint/CheckpointProperties;")]
+              ("L", "props", "Lorg/apache/flink/runtime/checkpoint/CheckpointProperties;"), *([("L", "operatorStates", "LMap;")] if state else [])]
     return STREAM + _class("org.apache.flink.runtime.checkpoint.CompletedCheckpoint", fields, 0x8bfa6e933be66402) \
-        + struct.pack(">qqq", number, since_ms + 2000 + number, since_ms + 1000 + number) + string(external) + _sample("flink_properties")[4:]
+        + struct.pack(">qqq", number, since_ms + 2000 + number, since_ms + 1000 + number) + string(external) + _sample("flink_properties")[4:] \
+        + (flink_ha._file_handle(f"file:{state}", state.stat().st_size) if state else b"")
 
 
 def plan(name):
@@ -815,9 +817,14 @@ class Migration(World):
                 self.assertEqual(json.loads(self.repair(place, "--raise-counter"))["counters"], [])
 
     def test_in_holdfast_broken_checkpoints_go_into_quarantine(self):
+        for number, path in self.checkpoints.items():
+            folder = self.folder / f"chk-{number}"
+            path.write_bytes(completed_checkpoint(number, f"file:{folder}", state=folder / "state"))
         self.put("kubernetes")
         self.load(self.export("kubernetes"), "holdfast")
         (self.folder / "chk-8" / "_metadata").unlink()
+        self.assertIn("nothing to repair", self.cli("repair", *self.where("in", "holdfast"), "--dry-run"), "the plugin recovers from the object")
+        (self.folder / "chk-8" / "state").unlink()
         done = json.loads(self.repair("holdfast"))
         self.assertEqual([(each["keep"], [broken["id"] for broken in each["broken"]]) for each in done["repairs"]], [(7, [8])])
         self.assertEqual(self.newest("holdfast"), [6, 7])
