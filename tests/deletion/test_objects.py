@@ -211,6 +211,26 @@ class ReusedCheckpoints(Objects):
             self.check(self.holdfast("gc", "run", "green", JOB_B).code == 0, "the sweep failed")
             self.assert_exist(self.table)
 
+    def test_a_higher_id_of_an_earlier_run_does_not_replace_a_missing_metadata(self):
+        """The job still recovers from its object."""
+        for has_earlier_run in (False, True):
+            for command in (["--folder", self.cp2, "--holdfast"], ["--job-folder", f"{self.cp2}/{JOB_B}", "--holdfast"], ["green", JOB_B]):
+                with self.subTest(has_earlier_run=has_earlier_run, command=command):
+                    self.reset("off")
+                    directory = f"{self.cp2}/{JOB_B}"
+                    shared = self.state_file(f"{directory}/shared")
+                    self.clock.advance(wall=2 * DAY)
+                    if has_earlier_run:
+                        self.snapshot(f"{directory}/chk-9", 9)
+                    self.clock.advance(wall=2 * DAY)
+                    job = PluginJob(self, "green", JOB_B, self.cp2)
+                    files = [shared, self.state_file(f"{directory}/chk-2")]
+                    self.commit(job, 2, f"{directory}/chk-2", files)
+                    job.suspend()
+                    self.clock.advance(wall=2 * DAY)
+                    self.holdfast("gc", "run", *command)
+                    self.assert_exist(*files)
+
     def test_a_sweep_without_a_source_keeps_a_reused_file(self):
         job = self.own_history(has_object=False)
         job.cancel()
