@@ -311,13 +311,19 @@ static uint64_t newest_ms(const struct hf_gc_checkpoints *checkpoints)
     return newest;
 }
 
-static uint64_t highest_id(const struct hf_gc_checkpoints *checkpoints)
+/* A new checkpoint need not have the highest ID, because an earlier run may have left a higher one. */
+static enum hf_status look_for_new_checkpoint(const struct check *k, bool *out_found,
+                                              struct hf_error *err)
 {
-    uint64_t highest = 0;
+    struct hf_gc_checkpoints now = {0};
+    enum hf_status status =
+        hf_gc_checkpoints_list(k->c->files, k->c->target->roots[0], NULL, &now, err);
 
-    for (size_t i = 0; i < checkpoints->count; i++)
-        highest = checkpoints->list[i].id > highest ? checkpoints->list[i].id : highest;
-    return highest;
+    *out_found = false;
+    for (size_t i = 0; i < now.count; i++)
+        *out_found = *out_found || hf_gc_checkpoints_find(&k->there, now.list[i].id) == NULL;
+    hf_free(now.list);
+    return status;
 }
 
 /* Without HA metadata, only a new checkpoint proves that the job is running. A recent one does not:
@@ -325,7 +331,6 @@ static uint64_t highest_id(const struct hf_gc_checkpoints *checkpoints)
 static enum hf_status watch_directory(struct check *k, struct hf_error *err)
 {
     const uint64_t newest = newest_ms(&k->there);
-    const uint64_t highest = highest_id(&k->there);
     const uint64_t now_ms = hf_clock_wall_ms();
     const uint64_t age_ms = now_ms > newest ? now_ms - newest : 0;
     char age[32];
@@ -336,12 +341,12 @@ static enum hf_status watch_directory(struct check *k, struct hf_error *err)
                      "--ended skips this.\n",
                      WATCH_MS / 1000);
     for (uint64_t at_ms = age_ms; at_ms < WATCH_MS; at_ms += POLL_MS) {
+        bool has_new;
         usleep(POLL_MS * 1000);
-        enum hf_status status =
-            hf_gc_checkpoints_list(k->c->files, k->c->target->roots[0], NULL, &k->there, err);
+        enum hf_status status = look_for_new_checkpoint(k, &has_new, err);
         if (status != HF_OK)
             return status;
-        if (highest_id(&k->there) > highest)
+        if (has_new)
             return hf_error_set(err, HF_CONFLICT,
                                 "cannot pin chk-%" PRIu64
                                 ": its job has just completed another checkpoint, so it is running "

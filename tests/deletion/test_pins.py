@@ -87,8 +87,16 @@ class Pins(Scenario):
         self.assert_pinned(checkpoint, "--timeout", "200ms", result=LIMITED, warning="not checked: which jobs")
 
     def test_a_new_checkpoint_shows_a_running_job_without_a_source(self):
+        self.pin_while_the_job_runs()
+
+    def test_a_higher_id_of_an_earlier_run_does_not_hide_the_new_checkpoint(self):
+        self.pin_while_the_job_runs(earlier=9000)
+
+    def pin_while_the_job_runs(self, earlier=None):
         self.reset(in_bucket=True)
         directory, server = f"{self.cp1}/{JOB_A}", self.sandbox.bucket.server
+        if earlier:
+            self.checkpoint(directory, earlier)
         checkpoint = self.checkpoint(directory, 1)
 
         def run_job(request):
