@@ -140,7 +140,8 @@ def memory(pid):
 
 def bench_streams(count, seconds):
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    count = min(count, hard - 200)
+    # The daemon reserves two descriptors for each stream (its connection and the crash probe), and keeps a fifth for itself and other namespaces.
+    count = min(count, hard * 2 // 5)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, count + 200), hard))
     with Daemon() as daemon:
         before = memory(daemon.process.pid)
