@@ -127,7 +127,10 @@ def wait_led_to(rig, jobmanager, *lists):
 
 
 def task_count(rig, job):
-    return sum(vertex["parallelism"] for vertex in rig.flink.get(f"/jobs/{job}")["vertices"])
+    """Flink's REST API caches its response, and the response for an initializing job has no vertices."""
+    def count():
+        return sum(vertex["parallelism"] for vertex in rig.flink.get(f"/jobs/{job}")["vertices"])
+    return wait_until(count, flink.JOB_TIMEOUT, f"the vertices of job {job}", poll=0.1)
 
 
 def completed(jobmanager, start=0):
