@@ -55,15 +55,14 @@ def metadata(number, shared=(), private=(), relative=()):
 class Base(unittest.TestCase):
     def setUp(self):
         self.scratch = tempfile.TemporaryDirectory(prefix="holdfast-gc-")
+        # Cleanups run in reverse order, so a test's daemon stops before its files are removed.
+        self.addCleanup(self.scratch.cleanup)
         self.dir = Path(self.scratch.name) / "ck"
         self.job = self.dir / JOB
         self.job.mkdir(parents=True)
         kept = unittest.mock.patch.dict(os.environ, XDG_STATE_HOME=f"{self.scratch.name}/home")
         kept.start()
         self.addCleanup(kept.stop)
-
-    def tearDown(self):
-        self.scratch.cleanup()
 
     def file(self, place, size=10, age=30 * DAYS, name=None, job=None):
         """A file as Flink names them, `age` seconds old."""
