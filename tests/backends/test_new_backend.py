@@ -11,9 +11,9 @@ from unittest import mock
 from tests.doctor.cases import DoctorTest
 from tests.gc import test_gc_cli, test_gc_daemon
 from tests.gc.test_gc_buckets import InBucket
-from tests.lib import s3
-from tests.lib.fake_s3 import FakeS3
+from tests.lib import s3, s3_faults
 from tests.lib.paths import BUILD
+from tests.lib.s3_faults import FaultyS3
 from tests.rpc import harness
 
 CLI = BUILD / "tests" / "backends" / "holdfast_acme"
@@ -55,7 +55,7 @@ class Registry(unittest.TestCase):
 
 class InTheDaemon(unittest.TestCase):
     def setUp(self):
-        self.server = self.enterContext(FakeS3("none"))
+        self.server = self.enterContext(FaultyS3())
 
     def daemon(self, scheme=SCHEME, **more):
         daemon = harness.Daemon(**more)
@@ -107,22 +107,23 @@ class Doctor(DoctorTest):
         return self.doctor("--only", "store", "--config", path)
 
     def test_a_correct_server_passes(self):
-        with FakeS3("none") as server:
+        with FaultyS3() as server:
             self.fine(self.check(server), "store.open", "store.rights", "store.probe", "store.versions")
 
     def test_a_denied_operation_names_the_permission_of_the_backend(self):
-        for fault, permission in (("is_read_only", "create"), ("refuses_reads", "get"), ("refuses_lists", "list"), ("refuses_removals", "delete")):
-            with self.subTest(fault), FakeS3(fault) as server:
+        for fault, permission in ((s3_faults.is_read_only, "create"), (s3_faults.refuses_reads, "get"),
+                                  (s3_faults.refuses_lists, "list"), (s3_faults.refuses_removals, "delete")):
+            with self.subTest(fault.__name__), FaultyS3(fault) as server:
                 finding, = self.check(server).of("store.rights")
                 self.assertEqual(finding["state"], "FAIL")
                 self.assertIn(f"acme.objects.{permission}", finding["change"])
 
     def test_versioning_is_reported(self):
-        with FakeS3("keeps_versions") as server:
+        with FaultyS3(s3_faults.keeps_versions) as server:
             self.assertEqual(self.check(server).states("store.versions"), {"WARN"})
 
     def test_a_server_that_overwrites_old_objects_fails(self):
-        with FakeS3("none") as server:
+        with FaultyS3() as server:
             server.objects["store/meta/store"] = b"a mark"
             server.expand()
             finding, = self.check(server).of("store.probe")

@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 import pytest
 
+from tests.lib.fake_s3 import listing
 from tests.lib.paths import BUILD
 
 CLI = BUILD / "cli" / "holdfast"
@@ -73,7 +74,7 @@ def respond(seen):
         return 404, '{"RemoteException": {"exception": "FileNotFoundException"}}'
     if url.path.startswith("/api"):
         return 200, '{"items": [], "metadata": {}}'
-    return 200, "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"
+    return 200, listing().body.decode()
 
 
 class Handler(BaseHTTPRequestHandler):

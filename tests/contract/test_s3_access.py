@@ -13,7 +13,7 @@ import unittest
 import urllib.parse
 from pathlib import Path
 
-from tests.lib.fake_s3 import FakeS3
+from tests.lib.fake_s3 import FakeS3, MemoryStore
 from tests.lib.identities import AGENT_PATH, POD_TOKEN, ROLE_ARN, Identities
 from tests.lib.paths import BUILD
 from tests.lib.ports import free_port
@@ -231,23 +231,22 @@ class AccessTest(unittest.TestCase):
         self.refused(["s3.path.style.access: 'maybe'"], {**settings, "s3.path.style.access": "maybe"})
 
     def test_a_session_token_is_sent_and_signed(self):
-        with FakeS3("none") as fake:
+        with FakeS3(MemoryStore()) as fake:
             headers = []
-            fake.server.fault = lambda request, _key: headers.append(dict(request.headers.items()))
+            fake.server.before_request = lambda request: headers.append(request.headers)
             self.identities.session_token = "the-session-token=="
             self.served(self.settings(**{"s3.credentials": "instance", "s3.endpoint": fake.endpoint}))
             self.assertGreater(len(headers), 10)
             for sent in headers:
-                sent = {name.lower(): value for name, value in sent.items()}
                 self.assertEqual(sent["x-amz-security-token"], "the-session-token==")
                 self.assertIn("x-amz-security-token", sent["authorization"].split("SignedHeaders=")[1].split(",")[0].split(";"))
 
     def test_a_proxy(self):
         """The fake as proxy: it is asked for whole addresses, of a host that only a proxy could know. One that is named is
         used whatever no_proxy says."""
-        with FakeS3("none") as fake:
+        with FakeS3(MemoryStore()) as fake:
             seen = []
-            fake.server.fault = lambda request, _key: seen.append(request.path) and None
+            fake.server.before_request = lambda request: seen.append(request.path)
             settings = self.settings(**{"s3.access-key": "a", "s3.secret-key": "b", "s3.endpoint": "http://store.invalid",
                                         "s3.proxy": fake.endpoint})
             self.served(settings)

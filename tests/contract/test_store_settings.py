@@ -10,13 +10,13 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.lib import http, httpfs
-from tests.lib.fake_s3 import FakeS3
+from tests.lib import http, httpfs, s3_faults
 from tests.lib.hdfs import Hdfs
 from tests.lib.holdfastd import Holdfastd
 from tests.lib.paths import BUILD
 from tests.lib.ports import free_port
 from tests.lib.s3 import S3
+from tests.lib.s3_faults import FaultyS3
 from tests.rpc.harness import BOUND_S, Daemon, JobManager
 
 DAEMON = BUILD / "daemon" / "holdfastd"
@@ -167,39 +167,39 @@ class FakeTest(StoreTest):
 
 class BrokenPromises(FakeTest):
     def refused_with(self, fault, *expected):
-        with FakeS3(fault) as server:
+        with FaultyS3(fault) as server:
             return self.refused(self.settings(server), *expected)
 
     def test_the_fake_itself_is_taken(self):
-        with FakeS3("none") as server:
+        with FaultyS3() as server:
             self.check_metrics("s3", self.metrics(self.settings(server)))
 
     def test_a_server_that_ignores_the_condition(self):
-        self.refused_with("ignores_the_condition", "a second put of the same object was not rejected", "cannot use this store")
+        self.refused_with(s3_faults.ignores_the_condition, "a second put of the same object was not rejected", "cannot use this store")
 
     def test_a_server_that_lets_racers_through(self):
-        self.refused_with("checks_before_it_waits", "more than one concurrent put", "cannot use this store")
+        self.refused_with(s3_faults.checks_before_it_waits, "more than one concurrent put", "cannot use this store")
 
     def test_a_server_that_knows_no_conditions(self):
-        self.refused_with("knows_no_conditions", "does not support conditional puts")
+        self.refused_with(s3_faults.knows_no_conditions, "does not support conditional puts")
 
     def test_a_server_whose_lists_are_late(self):
-        self.refused_with("lists_late", "a listing did not show")
+        self.refused_with(s3_faults.lists_late, "a listing did not show")
 
     def test_a_wrong_clock(self):
-        self.refused_with("thinks_our_clock_is_wrong", "this host's clock is wrong")
+        self.refused_with(s3_faults.thinks_our_clock_is_wrong, "this host's clock is wrong")
 
     def test_a_bucket_of_another_region(self):
-        self.refused_with("is_another_region", "check s3.region and s3.endpoint", "region: eu-west-9")
+        self.refused_with(s3_faults.is_another_region, "check s3.region and s3.endpoint", "region: eu-west-9")
 
     def test_keys_that_may_only_read(self):
-        self.refused_with("is_read_only", "s3:PutObject")
+        self.refused_with(s3_faults.is_read_only, "s3:PutObject")
 
     def test_no_space(self):
-        self.refused_with("is_full", "Storage backend has reached its minimum free drive threshold")
+        self.refused_with(s3_faults.is_full, "Storage backend has reached its minimum free drive threshold")
 
     def test_a_bucket_with_versions_is_taken_with_a_warning(self):
-        with FakeS3("keeps_versions") as server, tempfile.TemporaryDirectory(dir=self.work) as work:
+        with FaultyS3(s3_faults.keeps_versions) as server, tempfile.TemporaryDirectory(dir=self.work) as work:
             daemon = Holdfastd(work, place=Settings(self.settings(server)))
             try:
                 daemon.start()
@@ -213,24 +213,24 @@ class Stops(FakeTest):
     """A daemon is told to stop while the store has something to do for it, and ends as ever."""
 
     def setUp(self):
-        self.fake = self.enterContext(FakeS3("takes_its_time"))
+        self.fake = self.enterContext(FaultyS3(s3_faults.writes_slowly))
         self.daemon = Daemon(**self.settings(self.fake))
         self.daemon.settings["store"] = "s3://bucket/store"
         self.addCleanup(self.daemon.remove)
 
     def test_amid_its_start(self):
         self.daemon.process = subprocess.Popen(self.daemon.command(), stderr=subprocess.DEVNULL)
-        self.assertTrue(self.fake.server.is_busy.wait(BOUND_S))
+        self.assertTrue(self.fake.is_busy.wait(BOUND_S))
         self.assertEqual(self.daemon.stop(), 0)
 
     def test_amid_an_upload(self):
         manager = JobManager(self.daemon.start()).wait_granted()
-        self.fake.server.is_busy.clear()
+        self.fake.is_busy.clear()
         link = self.daemon.link()
         self.addCleanup(link.close)
         link.sendall(f"PUT {manager.base}/graphs/{'a' * 32} HTTP/1.1\r\nHost: x\r\nHoldfast-Session: {manager.sid}\r\n"
                      f"Holdfast-Fence: {manager.fence}\r\nContent-Type: application/octet-stream\r\nContent-Length: 5\r\n\r\ngraph".encode())
-        self.assertTrue(self.fake.server.is_busy.wait(BOUND_S))
+        self.assertTrue(self.fake.is_busy.wait(BOUND_S))
         self.assertEqual(self.daemon.stop(), 0, self.daemon.log_text())
         self.assertEqual([name for name in self.fake.objects if "/payload/" in name], [])
 
@@ -241,7 +241,7 @@ class Expanded(FakeTest):
     FOUND = "store/meta/overwritten"
 
     def setUp(self):
-        self.server = self.enterContext(FakeS3("none"))
+        self.server = self.enterContext(FaultyS3())
 
     def daemon(self):
         daemon = Holdfastd(self.enterContext(tempfile.TemporaryDirectory(dir=self.work)), place=Settings(self.settings(self.server)))

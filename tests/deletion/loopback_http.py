@@ -84,9 +84,14 @@ class Connection:
 
 
 class Server:
-    """Serves one request at a time. `after_request`, if set, runs before the response is sent and may cause further requests."""
+    """Calls `handle` for one request at a time. The optional hooks run outside that lock, so they may block or cause further requests.
+
+    `before_request` may change the request's headers, or return a response that is sent instead of calling `handle`.
+    `after_request` runs before the response is sent.
+    """
 
     def __init__(self, handle: Callable[[Request], Response]) -> None:
+        self.before_request: Callable[[Request], Response | None] | None = None
         self.after_request: Callable[[Request], None] | None = None
         self.requests = self.response_bytes = 0
         self._handle = handle
@@ -112,8 +117,9 @@ class Server:
                     connection.sendall(b"HTTP/1.1 100 Continue\r\n\r\n")
                 path, _, query = first[1].partition("?")
                 request = Request(first[0], urllib.parse.unquote(path), dict(urllib.parse.parse_qsl(query, True)), headers, _read_body(stream, headers))
+                replacement = before(request) if (before := self.before_request) else None
                 with self._lock:
-                    response = self._handle(request)
+                    response = replacement or self._handle(request)
                     self.requests += 1
                     self.response_bytes += len(response.body)
                 if hook := self.after_request:

@@ -9,7 +9,7 @@ import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 
 from tests.deletion import programs
-from tests.deletion.bucket import Bucket
+from tests.deletion.bucket_store import BucketStore
 from tests.deletion.clock import Clock
 from tests.deletion.daemon import Daemon
 from tests.deletion.fork_server import ForkServer
@@ -20,6 +20,7 @@ from tests.deletion.storage import Storage
 from tests.deletion.webhdfs import WebHdfs
 from tests.deletion.zookeeper_ha import ZooKeeperHa
 from tests.lib.failure import require
+from tests.lib.fake_s3 import FakeS3
 from tests.lib.paths import IN_MEMORY
 from tests.lib.ports import free_port
 
@@ -44,8 +45,7 @@ class Sandbox:
             self.clock = Clock(f"{self._top}/control")
             self.storage = Storage(self.work, self.clock)
             cleanup.callback(self.storage.tree.close)
-            self.bucket = Bucket(self.storage)
-            cleanup.callback(self.bucket.server.close)
+            self.bucket = cleanup.enter_context(FakeS3(BucketStore(self.storage)))
             self.hdfs = WebHdfs(self.storage)
             cleanup.callback(self.hdfs.server.close)
             self.kubernetes = KubernetesHa(self.storage)
@@ -53,7 +53,7 @@ class Sandbox:
             self.kubeconfig = f"{self._top}/kubeconfig"
             with open(self.kubeconfig, "w", encoding="utf-8") as file:
                 file.write(self.kubernetes.api.kubeconfig())
-            self._storage_settings = {"s3.endpoint": self.bucket.server.url, "s3.path.style.access": "true",
+            self._storage_settings = {"s3.endpoint": self.bucket.endpoint, "s3.path.style.access": "true",
                                       "s3.credentials": "static", "s3.access-key": "key", "s3.secret-key": "secret", "hdfs.namenodes": self.hdfs.server.url}
             self._storage_config = f"{self._top}/storage.yaml"
             with open(os.open(self._storage_config, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
@@ -62,7 +62,7 @@ class Sandbox:
             # Every default of the programs (daemon, API server, S3 endpoint, credentials) resolves to this sandbox.
             self._isolation = {
                 "PATH": os.defpath, "HOME": f"{self.work}/home", "KUBECONFIG": self.kubeconfig, "HOLDFAST_ENDPOINT": f"http://127.0.0.1:{port}",
-                "AWS_ENDPOINT_URL": self.bucket.server.url, "AWS_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret",
+                "AWS_ENDPOINT_URL": self.bucket.endpoint, "AWS_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret",
                 "AWS_EC2_METADATA_DISABLED": "true", "ALIBABA_CLOUD_ECS_METADATA_DISABLED": "true"}
             self._environment = {**self._isolation, "LD_PRELOAD": programs.SHIM, "SHIM_CONTROL": self.clock.path}
             self._zookeeper_port, self._door_port = self._start_zookeeper(cleanup), free_port()
@@ -106,6 +106,7 @@ class Sandbox:
         self.storage.reset("s3" if in_bucket else "hdfs" if in_hdfs else "file")
         self.kubernetes.api.resources.clear()
         self.kubernetes.api.server.after_request = self.bucket.server.after_request = self.hdfs.server.after_request = None
+        self.bucket.server.before_request = None
         endpoint = {"door.listen": self.quorum(door), "door.flink-fence": "false", "door.session-timeout-max": "1d", "orphans.zookeeper.quorum": ""} if door else {}
         self.replicas.start(replicas, {"store": f"file://{self.work}/store", "gc.state-dir": self.state_directory("daemon"), **self._storage_settings, **endpoint,
                                        **(settings or {})})

@@ -12,11 +12,12 @@ import tempfile
 import threading
 import unittest.mock
 
-from tests.deletion.bucket import Bucket
+from tests.deletion.bucket_store import BucketStore
 from tests.deletion.clock import HOUR
 from tests.deletion.scenario import JOB_A, JOB_B, Scenario
 from tests.deletion.storage import REMOTE_ROOTS, Storage
 from tests.deletion.test_references import Claimed
+from tests.lib.fake_s3 import FakeS3
 
 
 def written_as(root):
@@ -145,12 +146,11 @@ class TwoServers(Scenario):
         storage = Storage(self.enterContext(tempfile.TemporaryDirectory()), self.clock)
         self.addCleanup(storage.tree.close)
         storage.reset("s3")
-        other = Bucket(storage).server
-        self.addCleanup(other.close)
+        other = self.enterContext(FakeS3(BucketStore(storage)))
         self.enterContext(unittest.mock.patch("tests.deletion.sandbox._CONFIGURED", ()))
-        self.enterContext(unittest.mock.patch.dict(self.sandbox._environment, AWS_ENDPOINT_URL=other.url))
-        self.own = self.access("own", self.sandbox.bucket.server.url)
-        self.renamed = self.access("renamed", self.sandbox.bucket.server.url.replace("127.0.0.1", "localhost"))
+        self.enterContext(unittest.mock.patch.dict(self.sandbox._environment, AWS_ENDPOINT_URL=other.endpoint))
+        self.own = self.access("own", self.sandbox.bucket.endpoint)
+        self.renamed = self.access("renamed", self.sandbox.bucket.endpoint.replace("127.0.0.1", "localhost"))
         self.folder = ("--job-folder", self.uri(f"{self.cp1}/{JOB_A}"))
 
     def access(self, name, url):

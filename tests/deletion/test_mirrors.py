@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 
 from tests.deletion import flink_format, mirror_format
-from tests.deletion.bucket import Bucket
+from tests.deletion.bucket_store import BucketStore
 from tests.deletion.clock import HOUR
 from tests.deletion.ha_store import Pointer
 from tests.deletion.programs import Fault
@@ -15,6 +15,7 @@ from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 from tests.deletion.storage import Storage, read
 from tests.gc.test_copy import merged_metadata
 from tests.lib.failure import require
+from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, operation_of, source_of, target_of
 
 
 class MirrorScenario(Scenario):
@@ -344,10 +345,9 @@ class TwoServers(MirrorScenario):
         self.other = Storage(f"{self.sandbox.work}/other", self.clock)
         self.addCleanup(self.other.tree.close)
         self.other.reset("s3")
-        server = Bucket(self.other).server
-        self.addCleanup(server.close)
+        server = self.enterContext(FakeS3(BucketStore(self.other)))
         config = Path(f"{self.sandbox.work}/other.yaml")
-        config.write_text(f"s3.endpoint: {server.url}\ns3.path.style.access: true\n", "utf-8")
+        config.write_text(f"s3.endpoint: {server.endpoint}\ns3.path.style.access: true\n", "utf-8")
         return str(config)
 
     def on_second_server(self, ending):
@@ -385,11 +385,12 @@ class TwoServers(MirrorScenario):
 class TwoBuckets(MirrorScenario):
     """One server. The bucket `second` is the subdirectory with that name."""
 
-    def mirror(self):
+    def mirror(self, before_request=None):
         """Returns whether each state file was copied by the server."""
         self.reset(in_bucket=True)
         self.complete(1, self.shared())
         requests = []
+        self.sandbox.bucket.server.before_request = before_request
         self.sandbox.bucket.server.after_request = requests.append
         self.prepare("checkpoints", "mirror", self.uri(self.cp1), "s3://second/mirror")
         self.to = f"{self.storage.root}/second/mirror"
@@ -402,9 +403,9 @@ class TwoBuckets(MirrorScenario):
         self.check(self.mirror() == [True, True], "a file passed through the host")
 
     def test_files_are_streamed_if_the_server_refuses_a_copy_between_buckets(self):
-        self.sandbox.bucket.copies_across = False
-        self.addCleanup(setattr, self.sandbox.bucket, "copies_across", True)
-        self.check(self.mirror() == [False, False], "the server copied a file")
+        def refuse(request):
+            return ACCESS_DENIED if operation_of(request) == "copy" and source_of(request)[0] != target_of(request)[0] else None
+        self.check(self.mirror(refuse) == [False, False], "the server copied a file")
 
 
 class OpenFiles(MirrorScenario):

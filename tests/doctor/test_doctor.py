@@ -15,15 +15,16 @@ import unittest
 
 from tests.doctor.cases import BROKEN, CLI, DoctorTest, Fake, breaks
 from tests.doctor.manifests import Manifests
+from tests.lib import s3_faults
 from tests.lib.door import SecuredDoor
 from tests.lib.failure import wait_until
-from tests.lib.fake_s3 import FakeS3
 from tests.lib.gcs_strict import StrictGcs
 from tests.lib.holdfastd import Holdfastd
 from tests.lib.kube import Kube
 from tests.lib.paths import BUILD, ROOT
 from tests.lib.ports import free_port
 from tests.lib.s3 import S3
+from tests.lib.s3_faults import FaultyS3
 from tests.lib.zookeeper import Ensemble, ZooKeeper
 from tests.rpc.harness import Daemon, JobManager
 
@@ -233,10 +234,10 @@ class Storage(DoctorTest):
         found = self.doctor("--only", "store", "--no-write", "--config", self.config())
         self.assertEqual(found.states("store.probe") | found.states("store.rights"), {"SKIPPED"})
         self.assertEqual(store.stat().st_mtime_ns, before)
-        with FakeS3("none") as server:
+        with FaultyS3() as server:
             found = self.doctor("--only", "store", "--no-write", "--config", self.bucket(server.endpoint))
             self.assertEqual(found.states("store.rights"), {"SKIPPED"})
-            self.assertEqual(server.server.objects, {})
+            self.assertEqual(server.objects, {})
 
     @breaks("store.space", "store.inodes")
     @unittest.skipIf(os.geteuid() != 0, "needs root to mount")
@@ -272,15 +273,15 @@ class Storage(DoctorTest):
     @breaks("store.rights", "store.probe", "store.versions", "store.clock")
     def test_buckets_that_are_not_as_they_should_be(self):
         for fault, check, words, state in (
-                ("is_read_only", "store.rights", "create: ", "FAIL"), ("refuses_reads", "store.rights", "read: ", "FAIL"),
-                ("refuses_lists", "store.rights", "list: ", "FAIL"), ("refuses_removals", "store.rights", "remove: ", "FAIL"),
-                ("ignores_the_condition", "store.probe", "", "FAIL"), ("checks_before_it_waits", "store.probe", "", "FAIL"),
-                ("keeps_versions", "store.versions", "", "WARN"), ("has_another_clock", "store.clock", "s behind the local clock", "FAIL")):
-            with FakeS3(fault) as server:
+                (s3_faults.is_read_only, "store.rights", "create: ", "FAIL"), (s3_faults.refuses_reads, "store.rights", "read: ", "FAIL"),
+                (s3_faults.refuses_lists, "store.rights", "list: ", "FAIL"), (s3_faults.refuses_removals, "store.rights", "remove: ", "FAIL"),
+                (s3_faults.ignores_the_condition, "store.probe", "", "FAIL"), (s3_faults.checks_before_it_waits, "store.probe", "", "FAIL"),
+                (s3_faults.keeps_versions, "store.versions", "", "WARN"), (s3_faults.has_another_clock, "store.clock", "s behind the local clock", "FAIL")):
+            with FaultyS3(fault) as server:
                 self.bad(self.doctor("--only", "store", "--config", self.bucket(server.endpoint)), check, words, state)
 
     def test_a_store_whose_server_got_more_drives(self):
-        with FakeS3("none") as server:
+        with FaultyS3() as server:
             server.objects["doctor/meta/store"] = b"a mark"
             config = self.bucket(server.endpoint)
             self.fine(self.doctor("--only", "store", "--config", config), "store.probe")

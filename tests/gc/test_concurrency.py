@@ -10,29 +10,76 @@ import tempfile
 import threading
 import unittest
 import uuid
+from collections.abc import Callable
 
 from tests.deletion import flink_format
-from tests.deletion.loopback_http import Response
+from tests.deletion.loopback_http import Request, Response
 from tests.deletion.programs import HOLDFAST
-from tests.gc.memory_bucket import BUCKET, MemoryBucket, Overlap, kind_of
+from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, MemoryStore, Operation, operation_of
 
+BUCKET = "bucket"
 JOB = "a" * 32
 BOUND_S = 120
+OVERLAP_TIMEOUT_S = 20
+MODIFIED = 1577836800  # 2020-01-01, so that every object is old enough to be deleted
 STATE = b"x" * flink_format.STATE_FILE_SIZE
 ERASE = b"\r\x1b[K"
-DENIED = Response(403, b"<Error><Code>AccessDenied</Code></Error>")
 
 
 def uri(key):
     return f"s3://{BUCKET}/{key}"
 
 
+class Overlap:
+    """Withholds the responses to matching requests, after the first `skip`, until `count` of them are open at once."""
+
+    def __init__(self, matches: Callable[[Request], object], count: int, skip: int = 0) -> None:
+        self.was_reached = False
+        self._matches, self._count, self._open = matches, count, -skip
+        self._lock, self._over = threading.Lock(), threading.Event()
+
+    def hold(self, request: Request) -> None:
+        if self._over.is_set() or not self._matches(request):
+            return
+        with self._lock:
+            self._open += 1
+            if self._open <= 0:
+                return
+            if self._open == self._count:
+                self.was_reached = True
+                self._over.set()
+        self._over.wait(OVERLAP_TIMEOUT_S)
+        self._over.set()
+
+
+class MeasuredS3(FakeS3[MemoryStore]):
+    """Records requests and measures their overlap. Like many servers, it ignores the condition of a copy."""
+
+    def __init__(self) -> None:
+        super().__init__(MemoryStore(clock=lambda: MODIFIED))
+        self.requests: list[Request] = []
+        self.overlaps: list[Overlap] = []
+        self.server.after_request = self._hold
+
+    def handle(self, request: Request) -> Response:
+        self.requests.append(request)
+        if operation_of(request) == "copy":
+            request.headers.pop("if-none-match", None)
+        return super().handle(request)
+
+    def count(self, operation: Operation) -> int:
+        return sum(operation_of(request) == operation for request in self.requests)
+
+    def _hold(self, request: Request) -> None:
+        for overlap in self.overlaps:
+            overlap.hold(request)
+
+
 class Base(unittest.TestCase):
     def setUp(self):
-        self.bucket = MemoryBucket()
-        self.addCleanup(self.bucket.server.close)
+        self.bucket = self.enterContext(MeasuredS3())
         self.home = self.enterContext(tempfile.TemporaryDirectory())
-        self.environment = {"HOME": self.home, "AWS_ENDPOINT_URL": self.bucket.server.url, "AWS_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "key",
+        self.environment = {"HOME": self.home, "AWS_ENDPOINT_URL": self.bucket.endpoint, "AWS_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "key",
                             "AWS_SECRET_ACCESS_KEY": "secret", "AWS_EC2_METADATA_DISABLED": "true"}
         self.random = random.Random(1)
         self.job = f"cp/{JOB}"
@@ -41,7 +88,7 @@ class Base(unittest.TestCase):
         return [f"{directory}/{uuid.UUID(int=self.random.getrandbits(128))}" for _ in range(count)]
 
     def files(self, keys):
-        self.bucket.put(dict.fromkeys(keys, STATE))
+        self.bucket.objects.update(dict.fromkeys(keys, STATE))
         return keys
 
     def checkpoint(self, job, number=1, shared=()):
@@ -55,7 +102,7 @@ class Base(unittest.TestCase):
             job = f"cp/{self.random.getrandbits(128):032x}"
             files = self.names(f"{job}/shared", shared)
             objects.update({**self.checkpoint(job, 1, files), **dict.fromkeys(files, STATE)})
-        self.bucket.put(objects)
+        self.bucket.objects.update(objects)
 
     def holdfast(self, *arguments, code=0, overlaps=()):
         self.bucket.requests.clear()
@@ -73,7 +120,7 @@ class Base(unittest.TestCase):
 
 
 def of_kind(kind, text=""):
-    return lambda request: kind_of(request) == kind and text in request.path + request.query.get("prefix", "")
+    return lambda request: operation_of(request) == kind and text in request.path + request.query.get("prefix", "")
 
 
 def restored_metadata(request):
@@ -100,7 +147,7 @@ class Listing(Base):
 
     def test_a_failure_in_one_directory_fails_the_listing(self):
         self.files([key for name in "abcdefgh" for key in self.names(f"{self.job}/{name}", 1500)])
-        self.bucket.intercept = lambda request: DENIED if request.query.get("prefix", "").endswith("/g/") else None
+        self.bucket.server.before_request = lambda request: ACCESS_DENIED if request.query.get("prefix", "").endswith("/g/") else None
         self.assertIn("AccessDenied", self.gc("plan", code=8))
 
 
@@ -108,7 +155,7 @@ class Reading(Base):
     def test_the_jobs_beside_a_job_are_read_concurrently(self):
         self.jobs(150)
         borrowed, garbage = self.files(self.names(f"{self.job}/shared", 2))
-        self.bucket.put({**self.checkpoint(self.job), **self.checkpoint("cp/" + "7" * 32, 2, [borrowed])})
+        self.bucket.objects.update({**self.checkpoint(self.job), **self.checkpoint("cp/" + "7" * 32, 2, [borrowed])})
         self.gc("run", "--yes", overlaps=[Overlap(of_kind("list", "/chk-"), 16, skip=5)])
         self.assertEqual((borrowed in self.bucket.objects, garbage in self.bucket.objects), (True, False))
 
@@ -120,7 +167,7 @@ class Reading(Base):
 
     def test_one_connection_serves_all_tasks(self):
         self.jobs(80)
-        self.bucket.put(self.checkpoint(self.job))
+        self.bucket.objects.update(self.checkpoint(self.job))
         with open(f"{self.home}/settings", "w") as file:
             file.write("s3.connections: 1\n")
         self.gc("plan", "--config", file.name)
@@ -128,7 +175,7 @@ class Reading(Base):
 
     def large_checkpoint(self):
         shared = self.files(self.names(f"{self.job}/shared/{'d' * 200}/{'e' * 200}", 9000))
-        self.bucket.put(self.checkpoint(self.job, 1, shared))
+        self.bucket.objects.update(self.checkpoint(self.job, 1, shared))
         self.assertGreater(len(self.bucket.objects[f"{self.job}/chk-1/_metadata"]), 4 << 20)
         return shared
 
@@ -139,12 +186,11 @@ class Reading(Base):
                                          Overlap(lambda request: "/shared/" in request.query.get("prefix", ""), 4)])
         self.assertLess(self.bucket.count("list"), 30)
         del self.bucket.objects[shared[4321]]
-        self.bucket.put({})
         self.assertIn(shared[4321][-36:], self.holdfast(*verify, "-o", "json", code=10))
 
     def test_a_failed_piece_is_not_skipped(self):
         self.large_checkpoint()
-        self.bucket.intercept = lambda request: DENIED if request.headers.get("range", "").startswith(f"bytes={2 << 20}-") else None
+        self.bucket.server.before_request = lambda request: ACCESS_DENIED if request.headers.get("range", "").startswith(f"bytes={2 << 20}-") else None
         before = self.live()
         self.assertIn("AccessDenied", self.gc("run", "--yes", code=8))
         self.assertEqual(self.live(), before)
@@ -154,7 +200,7 @@ class Trash(Base):
     def sweep(self, count, *arguments):
         """The garbage lies among files that stay."""
         needed = self.files(self.names(f"{self.job}/shared", count))
-        self.bucket.put(self.checkpoint(self.job, 1, needed))
+        self.bucket.objects.update(self.checkpoint(self.job, 1, needed))
         garbage = self.files(self.names(f"{self.job}/shared", count))
         self.before = self.live()
         return garbage, json.loads(self.gc("run", "--yes", "-o", "json", *arguments))
@@ -186,7 +232,7 @@ class Trash(Base):
     def test_an_undo_overwrites_none_of_many_files(self):
         garbage, run = self.sweep(1100)
         taken = dict.fromkeys([min(garbage), garbage[0], max(garbage)], b"other")
-        self.bucket.put(taken)
+        self.bucket.objects.update(taken)
         self.assertIn("3 file(s) remain in the trash", self.gc("undo", run["plan"], "--yes", code=5))
         self.assertEqual(self.live(), {**self.before, **taken})
 
@@ -197,7 +243,6 @@ class Trash(Base):
         self.files(self.names(f"{self.job}/shared", 2))
         self.assertRegex(self.gc("run", "--yes"), r"\nFreed 0 B\. The trash holds 72 B until .*gc purge.* \d{4}-.*\nto undo")
         del self.bucket.objects[next(key for key in self.bucket.objects if key.endswith(garbage[0][-36:]))]
-        self.bucket.put({})
         self.assertRegex(self.gc("purge", first["plan"], "--yes"), r"deleted 9 file\(s\) of 1 run\(s\)\nFreed 324 B\. The trash holds 72 B until")
 
     def test_a_bucket_with_versions_frees_nothing(self):
@@ -217,9 +262,9 @@ class Progress(Base):
     def on_terminal(self, *arguments, until=None):
         """What `gc run` writes to a terminal. With `until`, the first read is withheld until the terminal shows that text."""
         self.files(self.names(f"{self.job}/shared", 3))
-        self.bucket.put(self.checkpoint(self.job))
+        self.bucket.objects.update(self.checkpoint(self.job))
         is_shown, shown = threading.Event(), b""
-        self.bucket.server.after_request = lambda request: until and kind_of(request) == "read" and is_shown.wait(BOUND_S)
+        self.bucket.server.after_request = lambda request: until and operation_of(request) == "read" and is_shown.wait(BOUND_S)
         screen, terminal = pty.openpty()
         self.addCleanup(os.close, screen)
         with subprocess.Popen([HOLDFAST, "gc", "run", "--yes", "--job-folder", uri(self.job), *arguments], env=self.environment, stdout=terminal,

@@ -1,240 +1,218 @@
-"""A server that speaks enough S3 for holdfastd's start, and breaks one promise. Beside a real server, never instead.
+"""An in-process S3 server for tests that must observe, delay or falsify requests. Other tests use the real server in s3.py.
 
-Signatures are not checked: what is tested is what holdfastd makes of the answers.
+It implements path-style GetObject, HeadObject, PutObject, CopyObject, DeleteObject, DeleteObjects and ListObjectsV2, with
+ranges, If-Match and If-None-Match. It does not check signatures, and has no multipart uploads or continuation tokens.
+
+To adapt it, pass another `Store`, or set `server.before_request` or `server.after_request`. s3_faults.py has the known faults.
 """
+from __future__ import annotations
+
+import bisect
+import hashlib
 import re
-import threading
 import time
 import urllib.parse
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from collections import UserDict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Generic, Literal, NamedTuple, Protocol, Self, TypeVar
+from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
-#: What it does wrong. A function (request, key) -> True when it has answered itself.
-FAULTS = {}
+from tests.deletion.loopback_http import Request, Response, Server
+
+Operation = Literal["list", "read", "write", "copy", "delete"]
+_PAGE_KEYS_MAX = 1000
+#: A request to a proxy starts with the scheme and the host.
+_PATH = re.compile(r"(?:https?://[^/]*)?/?([^/]*)/?(.*)", re.DOTALL)
 
 
-def fault(function):
-    FAULTS[function.__name__] = function
-    return function
+class Stat(NamedTuple):
+    size: int
+    modified: float
 
 
-@fault
-def none(_request, _key):
-    """Keeps every promise."""
+class Store(Protocol):
+    """The storage behind the server. `read` and `stat` return None for a missing object."""
+
+    def read(self, bucket: str, key: str) -> bytes | None: ...
+
+    def stat(self, bucket: str, key: str) -> Stat | None: ...
+
+    def write(self, bucket: str, key: str, data: bytes) -> None: ...
+
+    def remove(self, bucket: str, key: str) -> None:
+        """Ignores a missing object."""
+
+    def sorted_keys(self, bucket: str, prefix: str) -> Sequence[str]:
+        """The result may include keys without the prefix."""
 
 
-@fault
-def ignores_the_condition(request, _key):
-    request.conditional = False
+class MemoryStore(UserDict[str, bytes]):
+    """One bucket that is served under every name. Tests access the objects as a dictionary."""
+
+    def __init__(self, clock: Callable[[], float] = time.time) -> None:
+        super().__init__()
+        self.clock = clock  # the source of modification times
+        self._modified: dict[str, float] = {}
+        self._keys: list[str] = []
+
+    def __setitem__(self, key: str, data: bytes) -> None:
+        if key not in self.data:
+            bisect.insort(self._keys, key)
+        self._modified[key], self.data[key] = self.clock(), data
+
+    def __delitem__(self, key: str) -> None:
+        del self.data[key], self._modified[key], self._keys[bisect.bisect_left(self._keys, key)]
+
+    def read(self, bucket: str, key: str) -> bytes | None:
+        return self.data.get(key)
+
+    def stat(self, bucket: str, key: str) -> Stat | None:
+        return Stat(len(self.data[key]), self._modified[key]) if key in self.data else None
+
+    def write(self, bucket: str, key: str, data: bytes) -> None:
+        self[key] = data
+
+    def remove(self, bucket: str, key: str) -> None:
+        self.pop(key, None)
+
+    def sorted_keys(self, bucket: str, prefix: str) -> Sequence[str]:
+        return self._keys
 
 
-@fault
-def checks_before_it_waits(request, key):
-    """Looks whether the name is free, and writes later: two racers pass."""
-    if request.conditional and key not in request.server.objects:
-        request.conditional = False
-        if "race" in key:
-            with request.server.lock:
-                request.server.racers += 1
-                if request.server.racers > 1:
-                    request.server.two_race.set()
-            request.server.two_race.wait(30)
+def _split(path: str) -> tuple[str, str]:
+    match = _PATH.fullmatch(path)
+    assert match
+    return match[1], match[2]
 
 
-@fault
-def knows_no_conditions(request, _key):
-    if request.conditional:
-        return request.refuse(501, "NotImplemented", "A header you provided implies functionality that is not implemented")
+def target_of(request: Request) -> tuple[str, str]:
+    """The bucket and the key. The key of a listing or a batch deletion is empty."""
+    return _split(request.path)
 
 
-@fault
-def was_expanded(request, key):
-    """A second pool of drives joined a full one: all puts go there, and the condition is looked at there alone."""
-    if request.command == "PUT" and key in request.server.first_pool:
-        request.server.first_pool.discard(key)
-        request.conditional = False
-        request.server.overwritten.append(key)
+def source_of(request: Request) -> tuple[str, str]:
+    """The bucket and the key that a copy reads."""
+    return _split(urllib.parse.unquote(request.headers["x-amz-copy-source"]))
 
 
-@fault
-def lists_late(request, _key):
-    """A list shows what was there before it was started."""
-    if request.command == "GET" and request.query.get("list-type") and request.server.objects:
-        return request.answer(200, request.list_of([]))
+def operation_of(request: Request) -> Operation | None:
+    """None for a request that the server does not implement."""
+    if "uploads" in request.query or "uploadId" in request.query:
+        return None
+    if request.method in ("GET", "HEAD"):
+        return "list" if "list-type" in request.query else "read"
+    if request.method == "PUT":
+        return "copy" if "x-amz-copy-source" in request.headers else "write"
+    return "delete" if request.method == "DELETE" or "delete" in request.query else None
 
 
-@fault
-def takes_its_time(request, key):
-    """With the probe's objects and with payloads."""
-    if request.command == "PUT" and ("/probe/" in key or "/payload/" in key):
-        request.server.is_busy.set()
-        time.sleep(0.2)
+def error(status: int, code: str, message: str = "", headers: Mapping[str, str] | None = None) -> Response:
+    return Response(status, f"<Error><Code>{code}</Code><Message>{escape(message or code)}</Message></Error>".encode(), headers or {})
 
 
-@fault
-def is_full(request, _key):
-    if request.command == "PUT":
-        return request.refuse(507, "XMinioStorageFull", "Storage backend has reached its minimum free drive threshold.")
+def listing(objects: Iterable[tuple[str, Stat]] = (), prefixes: Iterable[str] = (), is_truncated: bool = False) -> Response:
+    rows = [f"<Contents><Key>{escape(key)}</Key><Size>{stat.size}</Size>"
+            f"<LastModified>{time.strftime('%Y-%m-%dT%H:%M:%S.000Z', time.gmtime(stat.modified))}</LastModified></Contents>" for key, stat in objects]
+    rows += [f"<CommonPrefixes><Prefix>{escape(prefix)}</Prefix></CommonPrefixes>" for prefix in prefixes]
+    return Response(200, f"<ListBucketResult><IsTruncated>{str(is_truncated).lower()}</IsTruncated>{''.join(rows)}</ListBucketResult>".encode())
 
 
-@fault
-def thinks_our_clock_is_wrong(request, _key):
-    return request.refuse(403, "RequestTimeTooSkewed", "The difference between the request time and the server's time is "
-                                                       "too large.")
+def _etag(data: bytes) -> str:
+    return f'"{hashlib.md5(data, usedforsecurity=False).hexdigest()}"'
 
 
-@fault
-def is_another_region(request, _key):
-    return request.refuse(301, "PermanentRedirect", "The bucket is in another region.", {"x-amz-bucket-region": "eu-west-9"})
+ACCESS_DENIED = error(403, "AccessDenied", "Access Denied.")
+_NO_SUCH_KEY = error(404, "NoSuchKey", "The specified key does not exist.")
+_PRECONDITION_FAILED = error(412, "PreconditionFailed", "At least one of the pre-conditions you specified did not hold.")
+_StoreT = TypeVar("_StoreT", bound=Store)
 
 
-@fault
-def is_read_only(request, _key):
-    if request.command == "PUT":
-        return request.refuse(403, "AccessDenied", "Access Denied.")
+class FakeS3(Generic[_StoreT]):
+    """Serves `objects` at `endpoint` from its construction until close(), or until the end of a `with` block."""
 
+    def __init__(self, objects: _StoreT) -> None:
+        self.objects = objects
+        self.is_versioned = False  # only adds a version ID to the responses to writes
+        self.server = Server(self.handle)
+        self.endpoint = self.server.url
 
-@fault
-def keeps_versions(request, _key):
-    if request.command == "PUT":
-        request.more["x-amz-version-id"] = "3HL4kqtJvjVBH40Nrjfkd"
+    def close(self) -> None:
+        self.server.close()
 
-
-@fault
-def has_another_clock(request, _key):
-    """Objects that were written just now are ten minutes old."""
-    request.modified = time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(time.time() - 600))
-
-
-@fault
-def refuses_reads(request, key):
-    if request.command == "GET" and key:
-        return request.refuse(403, "AccessDenied", "Access Denied.")
-
-
-@fault
-def refuses_lists(request, _key):
-    if request.query.get("list-type"):
-        return request.refuse(403, "AccessDenied", "Access Denied.")
-
-
-@fault
-def refuses_removals(request, _key):
-    if request.command == "DELETE" or "delete" in request.query:
-        return request.refuse(403, "AccessDenied", "Access Denied.")
-
-
-class Handler(BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-
-    def log_message(self, *_):
-        pass
-
-    def answer(self, code, body=b"", headers=None):
-        self.send_response(code)
-        for name, value in {**self.more, **(headers or {})}.items():
-            self.send_header(name, value)
-        if "Content-Length" not in (headers or {}):
-            self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        if self.command != "HEAD":
-            self.wfile.write(body)
-        return True
-
-    def refuse(self, code, name, message, headers=None):
-        return self.answer(code, f"<Error><Code>{name}</Code><Message>{message}</Message></Error>".encode(), headers)
-
-    def list_of(self, keys):
-        when = f"<LastModified>{self.modified}</LastModified>" if self.modified else ""
-        rows = "".join(f"<Contents><Key>{escape(key)}</Key>{when}<Size>{len(self.server.objects[key])}</Size></Contents>"
-                       for key in keys)
-        return f"<ListBucketResult><IsTruncated>false</IsTruncated>{rows}</ListBucketResult>".encode()
-
-    def handle_one(self):
-        url = urllib.parse.urlsplit(self.path)
-        self.query = dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True))
-        key = urllib.parse.unquote(url.path).lstrip("/").partition("/")[2]
-        self.body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-        self.conditional = self.headers.get("If-None-Match") == "*"
-        self.more = {}
-        self.modified = None
-        server = self.server
-        if server.fault(self, key):
-            return
-        with server.lock:
-            if self.command == "PUT":
-                if self.conditional and key in server.objects:
-                    self.refuse(412, "PreconditionFailed", "At least one of the pre-conditions did not hold")
-                    return
-                server.objects[key] = self.body
-                self.answer(200, headers={"ETag": '"e"'})
-            elif self.command == "POST" and "delete" in self.query:
-                for name in re.findall(rb"<Key>(.*?)</Key>", self.body):
-                    server.objects.pop(name.decode(), None)
-                self.answer(200, b"<DeleteResult/>")
-            elif self.command == "DELETE":
-                server.objects.pop(key, None)
-                self.answer(204)
-            elif self.query.get("list-type"):
-                found = sorted(name for name in server.objects if name.startswith(self.query.get("prefix", "")) and
-                               name > self.query.get("start-after", ""))
-                self.answer(200, self.list_of(found))
-            elif key not in server.objects:
-                self.refuse(404, "NoSuchKey", "The specified key does not exist.")
-            else:
-                data = server.objects[key]
-                self.answer(200, data)
-
-    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = handle_one
-
-
-class Server(ThreadingHTTPServer):
-    daemon_threads = True
-    request_queue_size = 128
-
-
-class FakeS3:
-    """with FakeS3("ignores_the_condition") as server: server.endpoint"""
-
-    def __init__(self, name):
-        self.server = Server(("127.0.0.1", 0), Handler)
-        self.server.objects = {}
-        self.server.lock = threading.Lock()
-        self.server.racers = 0
-        self.server.two_race = threading.Event()
-        self.server.is_busy = threading.Event()
-        self.server.first_pool = set()  # names that lie nowhere else
-        self.server.overwritten = []
-        self.server.fault = FAULTS[name]
-        self.thread = threading.Thread(target=self.server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
-
-    @property
-    def endpoint(self):
-        return f"http://127.0.0.1:{self.server.server_port}"
-
-    @property
-    def objects(self):
-        return self.server.objects
-
-    @property
-    def overwritten(self):
-        """Names that were put with the condition, and were there."""
-        return self.server.overwritten
-
-    def expand(self):
-        with self.server.lock:
-            self.server.first_pool = set(self.server.objects)
-            self.server.fault = was_expanded
-
-    def repair(self):
-        with self.server.lock:
-            self.server.fault = none
-
-    def __enter__(self):
-        self.thread.start()
+    def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_):
-        self.server.shutdown()
-        self.server.server_close()
-        self.thread.join()
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def handle(self, request: Request) -> Response:
+        """The server calls this for one request at a time, so a condition and its write are atomic."""
+        operation, (bucket, key) = operation_of(request), target_of(request)
+        if operation is None:
+            return error(501, "NotImplemented")
+        if operation == "list":
+            return self._list(bucket, request.query)
+        if request.method == "POST":
+            return self._delete_batch(bucket, request.body)
+        if failure := self._check_conditions(bucket, key, request):
+            return failure
+        if operation == "read":
+            return self._read(bucket, key, request.headers.get("range", ""))
+        if operation == "delete":
+            self.objects.remove(bucket, key)
+            return Response(204)
+        data = self.objects.read(*source_of(request)) if operation == "copy" else request.body
+        if data is None:
+            return _NO_SUCH_KEY
+        self.objects.write(bucket, key, data)
+        etag = _etag(data)
+        return Response(200, f"<CopyObjectResult><ETag>{etag}</ETag></CopyObjectResult>".encode() if operation == "copy" else b"",
+                        {"ETag": etag, **({"x-amz-version-id": "1"} if self.is_versioned else {})})
+
+    def _check_conditions(self, bucket: str, key: str, request: Request) -> Response | None:
+        if "if-match" in request.headers:
+            if (data := self.objects.read(bucket, key)) is None:
+                return _NO_SUCH_KEY
+            if request.headers["if-match"] != _etag(data):
+                return _PRECONDITION_FAILED
+        if request.method == "PUT" and request.headers.get("if-none-match") == "*" and self.objects.stat(bucket, key):
+            return _PRECONDITION_FAILED
+        return None
+
+    def _read(self, bucket: str, key: str, byte_range: str) -> Response:
+        data, stat = self.objects.read(bucket, key), self.objects.stat(bucket, key)
+        if data is None or stat is None:
+            return _NO_SUCH_KEY
+        headers = {"ETag": _etag(data), "Last-Modified": time.strftime("%a, %d %b %Y %H:%M:%S GMT", time.gmtime(stat.modified))}
+        wanted = re.match(r"bytes=(\d+)-(\d*)", byte_range)
+        if not data or not wanted:
+            return Response(200, data, headers)
+        first, last = int(wanted[1]), min(int(wanted[2] or len(data)), len(data) - 1)
+        if first > last:
+            return error(416, "InvalidRange")
+        return Response(206, data[first:last + 1], {**headers, "Content-Range": f"bytes {first}-{last}/{len(data)}"})
+
+    def _delete_batch(self, bucket: str, document: bytes) -> Response:
+        keys = [element.text or "" for element in ElementTree.fromstring(document).iterfind("{*}Object/{*}Key")]
+        for key in keys:
+            self.objects.remove(bucket, key)
+        return Response(200, f"<DeleteResult>{''.join(f'<Deleted><Key>{escape(key)}</Key></Deleted>' for key in keys)}</DeleteResult>".encode())
+
+    def _list(self, bucket: str, query: Mapping[str, str]) -> Response:
+        """The only supported delimiter is the slash."""
+        prefix = query.get("prefix", "")
+        keys = self.objects.sorted_keys(bucket, prefix)
+        at = max(bisect.bisect_left(keys, prefix), bisect.bisect_right(keys, query.get("start-after", "")))
+        objects: list[tuple[str, Stat]] = []
+        prefixes: list[str] = []
+        while (has_more := at < len(keys) and keys[at].startswith(prefix)) and len(objects) + len(prefixes) < _PAGE_KEYS_MAX:
+            key = keys[at]
+            if query.get("delimiter") and (end := key.find("/", len(prefix))) >= 0:
+                prefixes.append(key[:end + 1])
+                at = bisect.bisect_left(keys, key[:end] + "0")  # "0" is the character after "/"
+            else:
+                if stat := self.objects.stat(bucket, key):  # the test may have removed the object in the meantime
+                    objects.append((key, stat))
+                at += 1
+        return listing(objects, prefixes, has_more)

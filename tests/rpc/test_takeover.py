@@ -5,7 +5,7 @@ import socket
 import threading
 import unittest
 
-from tests.lib.fake_s3 import FakeS3
+from tests.lib.fake_s3 import FakeS3, MemoryStore
 from tests.rpc.harness import BOUND_S, Daemon, JobManager, request
 
 JOB = "a" * 32
@@ -20,7 +20,7 @@ class Takeover(unittest.TestCase):
     """The bucket delays the seal of a restarted daemon until `may_seal` is set."""
 
     def setUp(self):
-        bucket = self.enterContext(FakeS3("none"))
+        bucket = self.enterContext(FakeS3(MemoryStore()))
         self.may_seal = threading.Event()
         self.daemon = Starting()
         self.addCleanup(self.daemon.remove)
@@ -29,10 +29,10 @@ class Takeover(unittest.TestCase):
         self.manager = JobManager(self.daemon.start()).wait_granted()
         self.daemon.kill()
 
-        def delay(message, key):
-            if message.command == "PUT" and "/log/" in key:
+        def delay(message):
+            if message.method == "PUT" and "/log/" in message.path:
                 self.may_seal.wait(BOUND_S)
-        bucket.server.fault = delay
+        bucket.server.before_request = delay
         self.addCleanup(self.may_seal.set)
         self.daemon.start()
         self.renewal = f"{self.manager.base}/sessions/{self.manager.sid}/renew"
