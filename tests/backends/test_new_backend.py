@@ -19,6 +19,8 @@ from tests.rpc import harness
 CLI = BUILD / "tests" / "backends" / "holdfast_acme"
 DAEMON = BUILD / "tests" / "backends" / "holdfastd_acme"
 SCHEME, ALIAS = "acme", "cloudfs"
+#: Only the report of an overwrite names both this object and this page.
+OVERWRITE_REPORT = r"meta/store\b.*docs/concepts/stores\.md"
 PROGRAMS = (mock.patch.object(test_gc_cli, "CLI", CLI), mock.patch.object(harness, "DAEMON", str(DAEMON)))
 
 
@@ -45,8 +47,11 @@ class Registry(unittest.TestCase):
 
     def test_the_released_programs_do_not_have_the_backend(self):
         for scheme in (SCHEME, ALIAS):
-            self.assertIn("is not a store URI", self.refusal(BUILD / "daemon" / "holdfastd", "--check", "-D", f"store={scheme}://bucket/x"))
-            self.assertIn("mount other storage", self.refusal(BUILD / "cli" / "holdfast", "checkpoints", "verify", f"{scheme}://bucket/x/chk-1"))
+            daemon = self.refusal(BUILD / "daemon" / "holdfastd", "--check", "-D", f"store={scheme}://bucket/x")
+            cli = self.refusal(BUILD / "cli" / "holdfast", "checkpoints", "verify", f"{scheme}://bucket/x/chk-1")
+            self.assertRegex(daemon, f"store: '{scheme}://bucket/x' .*s3://bucket/prefix")
+            self.assertRegex(cli, rf"'{scheme}://bucket/x/chk-1' .*s3://bucket/prefix.*s3\.schemes")
+            self.assertNotIn("acme://bucket/prefix", daemon + cli)
 
     def test_messages_list_the_backend(self):
         self.assertIn("acme://bucket/prefix", self.refusal(DAEMON, "--check", "-D", "store=ftp://x"))
@@ -80,7 +85,7 @@ class InTheDaemon(unittest.TestCase):
         self.server.expand()
         code, log = self.daemon().start(expect_failure=True)
         self.assertNotEqual(code, 0)
-        self.assertIn("overwrite the existing object meta/store", log)
+        self.assertRegex(log, OVERWRITE_REPORT)
         self.assertEqual(self.server.overwritten, ["store/meta/store"])
         self.assertIn("store/meta/overwritten", self.server.objects)
 
@@ -128,7 +133,7 @@ class Doctor(DoctorTest):
             server.expand()
             finding, = self.check(server).of("store.probe")
         self.assertEqual(finding["state"], "FAIL")
-        self.assertIn("overwrite the existing object meta/store", finding["seen"])
+        self.assertRegex(finding["seen"], OVERWRITE_REPORT)
 
 
 class GarbageCollection(InBucket):

@@ -425,7 +425,7 @@ def test_other_options_of_flink(world, uri, text, target, header):
 
 @pytest.mark.parametrize(("text", "expected"), [
     (DEPLOYMENT + "---\n" + DEPLOYMENT.replace("FLINK", "OTHER").replace("name: a", "name: b"), "FlinkDeployment a and FlinkDeployment b access storage"),
-    (FLAT + f"s3.secret-key: {SECRET}\n", "is set twice"),
+    (FLAT + f"s3.secret-key: {SECRET}\n", "line 6: 's3.secret-key'"),
     (FLAT.replace(SECRET, SECRET * 50), "s3.secret-key: '***'"),
     (FLAT + f"s3.encryption.algorithm: SSE-C\ns3.encryption.key: {SECRET}\n", "SSE-C is not supported"),
     (FLAT + "s3.encryption.algorithm: CSE-KMS\n", "config.yaml: the S3 encryption CSE-KMS is not supported"),

@@ -4,6 +4,7 @@
 A real S3 server and a real HDFS; and a small fake for what no real server can be made to do: to break its promises.
 """
 import os
+import re
 import subprocess
 import tempfile
 import time
@@ -50,6 +51,10 @@ class StoreTest(unittest.TestCase):
         for words in expected:
             self.assertIn(words, text[0])
         return text[0]
+
+    def assert_remedy(self, message: str, *settings: str) -> None:
+        """The remedy, which follows the cause after a semicolon, names exactly these S3 settings."""
+        self.assertEqual(re.findall(r"\bs3\.[a-z-]+", message.partition("; ")[2]), list(settings), message)
 
     def metrics(self, settings):
         """{line without its value: value} of a daemon that has started on this store."""
@@ -103,10 +108,10 @@ class S3Test(StoreTest):
         self.assertEqual(metrics['holdfast_store_throttled_total{store="s3"}'], 0)
 
     def test_a_wrong_endpoint(self):
-        self.refused(self.settings(s3_endpoint=f"http://127.0.0.1:{free_port()}"), "check s3.endpoint")
+        self.assert_remedy(self.refused(self.settings(s3_endpoint=f"http://127.0.0.1:{free_port()}")), "s3.endpoint")
 
     def test_an_endpoint_that_has_no_name(self):
-        self.refused(self.settings(s3_endpoint="http://no-such-host.invalid"), "check s3.endpoint")
+        self.assert_remedy(self.refused(self.settings(s3_endpoint="http://no-such-host.invalid")), "s3.endpoint")
 
     def test_tls_where_there_is_none(self):
         self.refused(self.settings(s3_endpoint=self.server.endpoint.replace("http:", "https:")), "s3.endpoint")
@@ -118,14 +123,14 @@ class S3Test(StoreTest):
         self.refused(self.settings(store="s3://nosuchbucket/x"), "NoSuchBucket", "check the bucket's name in the URI")
 
     def test_a_wrong_access_key(self):
-        self.refused(self.settings(s3_access__key="nobody"), "check s3.access-key")
+        self.assert_remedy(self.refused(self.settings(s3_access__key="nobody")), "s3.access-key", "s3.credentials")
 
     def test_a_wrong_secret_key(self):
         said = self.refused(self.settings(s3_secret__key="wrong-secret"), "check s3.secret-key")
         self.assertNotIn("wrong-secret", said)
 
     def test_a_wrong_region(self):
-        self.refused(self.settings(s3_region="eu-west-9"), "check s3.region")
+        self.assert_remedy(self.refused(self.settings(s3_region="eu-west-9")), "s3.region")
 
     def test_no_credentials(self):
         settings = self.settings(s3_credentials="environment")
@@ -178,7 +183,7 @@ class BrokenPromises(FakeTest):
         self.refused_with(s3_faults.ignores_the_condition, "a second put of the same object was not rejected", "cannot use this store")
 
     def test_a_server_that_lets_racers_through(self):
-        self.refused_with(s3_faults.checks_before_it_waits, "more than one concurrent put", "cannot use this store")
+        self.refused_with(s3_faults.checks_before_it_waits, "more than one concurrent put")
 
     def test_a_server_that_knows_no_conditions(self):
         self.refused_with(s3_faults.knows_no_conditions, "does not support conditional puts")

@@ -278,8 +278,9 @@ class JobsFromMirrors(MirrorScenario):
         damaged = self.mirrored(3, base, keep=3)
         for path in self.storage.checkpoint_files(claimed):
             self.storage.remove(path)
-        advice = self.prepare("checkpoints", "restore-advice", "--folder", self.to).output
-        self.check(f"from      {self.points()[0]}" in advice and "skipped   checkpoint 3, not restorable" in advice, "the advice was not verified")
+        advice, = json.loads(self.prepare("checkpoints", "restore-advice", "--folder", self.to, "-o", "json").output)["jobs"]
+        skipped = [(each["id"], each["verdict"]) for each in advice["skipped"]]
+        self.check(advice["restore"]["from"]["path"] == self.points()[0] and (3, "not restorable") in skipped, "the advice was not verified")
         self.prepare(*self.line(3))
         self.check(self.numbers() == [1, 3] and damaged not in self.points(), "the restore point was not replaced")
         self.assert_tidy()
@@ -415,5 +416,6 @@ class OpenFiles(MirrorScenario):
             merged, changelog = f"{self.job}/taskowned/job_{JOB_A}_tm_1/merged", self.state_file(f"{self.job}/dstl")
             self.storage.write(merged, os.urandom(120))
             self.storage.write(f"{self.job}/chk-7/_metadata", merged_metadata([(Path(merged), 0, 100), (Path(merged), 100, 50)], (Path(changelog), len(read(changelog))), self.uri))
-            output = self.sandbox.run(["checkpoints", "verify", self.uri(f"{self.job}/chk-7")]).output
-            self.check(verdict in output and "120" in output, output)
+            output = self.sandbox.run(["checkpoints", "verify", self.uri(f"{self.job}/chk-7"), "-o", "json"]).output
+            report, _ = json.JSONDecoder().raw_decode(output, output.index("{"))  # the output includes stderr
+            self.check(report["verdict"] == verdict and "120" in report["reason"], output)

@@ -77,9 +77,9 @@ class Settings(DoctorTest):
     def test_settings_that_do_not_fit(self):
         for settings, check, words, state in (
                 ({"session_ttl__min": "10min", "session_ttl__max": "1min"}, "config.relations", "session.ttl-min", "FAIL"),
-                ({"listen_tls_key__file": "/k"}, "config.relations", "must be set together", "FAIL"),
+                ({"listen_tls_key__file": "/k"}, "config.relations", "listen.tls.certificate-file and listen.tls.key-file", "FAIL"),
                 ({"election": "zookeeper"}, "config.election", "quorum is not set", "FAIL"),
-                ({"election": "raft"}, "config.election", "is not supported", "FAIL"),
+                ({"election": "raft"}, "config.election", "election: 'raft'", "FAIL"),
                 ({"listen": "0.0.0.0:7070"}, "config.exposure", "not a loopback address", "FAIL"),
                 ({"listen": "0.0.0.0:7070", "security_allow__unprotected": "true"}, "config.exposure", "not a loopback address", "WARN"),
                 ({"store": "memory:"}, "config.store", "loses all data", "FAIL"),
@@ -286,8 +286,11 @@ class Storage(DoctorTest):
             config = self.bucket(server.endpoint)
             self.fine(self.doctor("--only", "store", "--config", config), "store.probe")
             server.expand()
-            for words in ("overwrite the existing object meta/store", "meta/overwritten exists"):
-                self.bad(self.doctor("--only", "store", "--config", config), "store.probe", words, "FAIL")
+            for name in ("meta/store", "meta/overwritten"):  # the second run finds the marker that the first has written
+                found = self.doctor("--only", "store", "--config", config)
+                self.bad(found, "store.probe", name, "FAIL")
+                self.assertRegex(found.of("store.probe")[0]["seen"], rf"{name}\b.*docs/concepts/stores\.md")
+                self.assertEqual(server.overwritten, ["doctor/meta/store"])
 
 
 class Zookeeper(DoctorTest):
@@ -463,18 +466,19 @@ class Daemons(DoctorTest):
             self.assertEqual(leader.call("PUT", "/leader/dispatcher", {"leader_session": leader.leader_session, "address": address})[0], 200)
             self.addCleanup(leader.stream.close)
 
-        def wait_for(daemon, words):
+        def wait_for(daemon, pattern):
             def finding():
                 entry, = self.look(f"http://127.0.0.1:{daemon.port}").of("daemon.probes")
-                return words in entry["seen"] and entry
-            return wait_until(finding, 60, words)["state"]
+                return re.search(pattern, entry["seen"]) and entry
+            return wait_until(finding, 60, pattern)["state"]
         with Daemon() as daemon, socket.create_server(("127.0.0.1", 0)) as listening, socket.socket() as refusing:
             refusing.bind(("127.0.0.1", 0))
-            self.assertEqual(wait_for(daemon, "no JobManager is connected"), "SKIPPED")
+            # The other reasons to skip this check name the endpoint.
+            self.assertEqual(wait_for(daemon, f"^(?!.*:{daemon.port}).*JobManager"), "SKIPPED")
             lead(daemon, "open", listening.getsockname()[1])
             self.assertEqual(wait_for(daemon, "can probe 1 of 1"), "OK")
             lead(daemon, "blocked", refusing.getsockname()[1])
-            self.assertEqual(wait_for(daemon, "cannot probe 1 of 2"), "WARN")
+            self.assertEqual(wait_for(daemon, " 1 of 2 "), "WARN")
         with Daemon(session_proof__of__death="false") as daemon:
             self.assertEqual(wait_for(daemon, "probing is disabled"), "SKIPPED")
 
@@ -537,7 +541,7 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
                 (HOLDFAST + "holdfast.session.timeout: 2 min", "flink.failed-checkpoints", "for 40 s", "WARN"),
                 ("execution.checkpointing.timeout: 2 h", "flink.checkpoint-timeout", "gc.min-age", "FAIL"),
                 ("recovery.mode: zookeeper", "flink.old-keys", "recovery.mode", "WARN"),
-                ("a: b\na: c", "flink.file", "set twice", "FAIL"),
+                ("a: b\na: c", "flink.file", "line 2: 'a'", "FAIL"),
                 ("a: b\n---\na: c", "flink.file", "second YAML document", "FAIL"),
                 ("high-availability:\n\ttype: kubernetes", "flink.file", "line 2", "FAIL"),
                 ("high-availability: {type: kubernetes, storage-dir: 's3://b/ha'}", "flink.storage-dir", "no JobManager can start", "FAIL"),
@@ -556,8 +560,8 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
 
     def test_the_daemon_s_settings_count(self):
         retains = self.good + "execution.checkpointing.externalized-checkpoint-retention: RETAIN_ON_CANCELLATION\n"
-        self.bad(self.look(retains), "flink.retention", "nothing deletes")
-        self.bad(self.look(retains, config=self.config(gc_policy="clean")), "flink.retention", "only unreferenced files")
+        self.bad(self.look(retains), "flink.retention", "gc.policy: clean", "WARN")
+        self.bad(self.look(retains, config=self.config(gc_policy="clean")), "flink.retention", "gc.policy: clean", "WARN")
         for directory, state in (("s3a://bucket/flink/", "OK"), ("s3://bucket/fl", "WARN")):
             config = self.config(gc_policy="clean", retention_directories=directory, retention_older__than="30d", retention_ha__services="holdfast")
             found = self.look("state.checkpoints.dir: s3://bucket/flink/orders\n" + retains.splitlines()[-1], config=config)
@@ -820,8 +824,9 @@ class Output(DoctorTest):
         self.assertNotIn("\033[32m", self.on_terminal(*arguments, env={"TERM": "dumb"}))
 
     def test_text_says_why_and_what_to_change(self):
-        text = self.run_text("--only", "config.store", "--config", self.config(store="memory:")).stdout
-        for words in ("FAIL", "config.store", "loses all data", "why ", "change  store: file:///var/lib/holdfast", "1 failed"):
+        arguments = ("--only", "config.store", "--config", self.config(store="memory:"))
+        text, (finding,) = self.run_text(*arguments).stdout, self.doctor(*arguments).of("config.store")
+        for words in ("FAIL", "config.store", finding["seen"], "why ", "change  store: file:///var/lib/holdfast", "1 failed"):
             self.assertIn(words, text)
 
     def test_what_comes_from_files_does_not_reach_the_terminal_as_control_characters(self):
