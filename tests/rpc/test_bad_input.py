@@ -203,14 +203,6 @@ class Stores(unittest.TestCase):
         with Daemon() as daemon:
             self.refused(f"process {daemon.process.pid}", daemon.store)
 
-    def test_a_taken_port_is_named(self):
-        with Daemon() as daemon:
-            other = Daemon(listen=f"127.0.0.1:{daemon.port}")
-            code, text = other.start(expect_failure=True)
-            shutil.rmtree(other.folder, ignore_errors=True)
-            self.assertNotEqual(code, 0)
-            self.assertIn("another program is using this port", text)
-
     @unittest.skipIf(os.geteuid() != 0, "needs root to mount")
     def test_a_full_disk_refuses_writes_loses_nothing_and_recovers(self):
         disk = os.path.join(self.folder, "disk")

@@ -486,7 +486,9 @@ class Service(unittest.TestCase):
     def test_a_busy_port_leaves_no_store_behind(self):
         with Daemon() as first:
             second = self.daemon(listen=f"127.0.0.1:{first.port}")
-            self.assertIn("another program is using this port", second.start(expect_failure=True)[1])
+            code, text = second.start(expect_failure=True)
+            self.assertNotEqual(code, 0)
+            self.assertIn("another program is using this port", text)
             self.assertFalse(Path(second.store).exists())
 
     def test_a_reload_takes_the_log_s_level_and_names_the_rest(self):
