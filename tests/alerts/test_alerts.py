@@ -12,6 +12,7 @@ import urllib.parse
 from pathlib import Path
 
 from tests.alerts import services
+from tests.lib import messages
 from tests.lib.kube import Authority
 from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
@@ -102,7 +103,7 @@ class Channels(Case):
             self.assertEqual(message.status, "firing")
             text = message.text.replace("＜", "<")
             self.assertTrue(text.startswith(f"[CRITICAL] Holdfast: default/{ODD}: A cluster with jobs has no leader\n"), text)
-            self.assertIn("The cluster has 1 unfinished job(s) and no leading JobManager", text)
+            self.assertIn(messages.NO_LEADER.format(jobs=1), text)
             self.assertIn("holdfast clusters delete", text)
         first = mail.wait(lambda mails: mails and mails[0], "a mail")
         headers = dict(first["headers"])

@@ -3,6 +3,7 @@ import contextlib
 import functools
 
 from tests.cli import lines, rows
+from tests.lib import messages
 
 LETTERS = {"-n": "--namespace", "-A": "--all-namespaces", "-o": "--output", "-f": "--file"}
 
@@ -32,7 +33,7 @@ class Line:
     @functools.cached_property
     def outcome(self):
         outcome = self.run(self.words)
-        assert outcome.code == self.baseline.code and "does not use" not in outcome.err, f"the baseline does not work:\n{outcome}"
+        assert outcome.code == self.baseline.code and messages.UNUSED_OPTION not in outcome.err, f"the baseline does not work:\n{outcome}"
         return outcome
 
     @functools.cached_property

@@ -8,6 +8,7 @@ import pytest
 from tests.cli import rows
 from tests.cli.runs import lines_of, typed
 from tests.cli.world import UNUSED
+from tests.lib import messages
 
 RELEASED = json.loads(Path(__file__).with_name("released.json").read_text("utf-8"))
 each_row = pytest.mark.parametrize("row", rows.ROWS, ids=lambda row: row.name)
@@ -93,7 +94,7 @@ def test_the_rules_of_the_row_are_enforced(world, row):
         if row.changes:  # it stops at the first rule that the line breaks, which may be another one
             assert outcome.code == 2 and UNUSED.search(outcome.err), f"{message} is not rejected:\n{outcome}"
         else:
-            assert f"does not use {message}\n" in outcome.err, f"no warning about {message}:\n{outcome}"
+            assert f"{messages.UNUSED_OPTION} {message}\n" in outcome.err, f"no warning about {message}:\n{outcome}"
     changes = world.revert()
     assert not (row.changes and changes), f"a rejected command line changed {changes}"
 

@@ -7,6 +7,7 @@ from tests.cli import rows
 from tests.cli.runs import lines_of
 from tests.cli.scene import Scene
 from tests.cli.world import UNUSED
+from tests.lib import messages
 from tests.lib.zookeeper_client import Client
 
 ZOOKEEPER = "--zookeeper {zookeeper}"
@@ -157,7 +158,7 @@ def test_a_cluster_id_in_two_namespaces_is_ambiguous(world):
 
 def test_the_confirmation_of_a_clean_up_shows_its_files(world):
     outcome = run(world, f"orphans clean legacy {PROVEN}")
-    assert re.search(r"Archive and delete: 2 objects and 3 files \([\d.]+ \w+\) in cluster default/legacy", outcome.err), str(outcome)
+    assert re.search(rf"{messages.CLEAN_UP_PLAN} 2 objects and 3 files \([\d.]+ \w+\) in cluster default/legacy", outcome.err), str(outcome)
 
 
 @pytest.mark.parametrize("line", ["checkpoints unpin {dir}/checkpoints/{job}/chk-99", "backup missing/new.backup", "undo nope", "clusters undo nope"])

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.cli import places
-from tests.lib import kube
+from tests.lib import kube, messages
 from tests.lib.ports import free_port
 from tests.lib.s3 import S3
 from tests.lib.zookeeper import QUICK, ZooKeeper
@@ -31,7 +31,7 @@ from tests.observed.fake_jobmanager import FakeJobManager
 from tests.rpc.harness import BOUND_S, CLI, Daemon
 
 TOKEN = "the-token-of-the-administrator"
-UNUSED = re.compile(r"(?m)^holdfast: .*' does not use .*\n")
+UNUSED = re.compile(rf"(?m)^holdfast: .*' {messages.UNUSED_OPTION} .*\n")
 
 # What differs between two runs of the same command line.
 _VOLATILE = [(re.compile(pattern), token) for pattern, token in (

@@ -14,7 +14,7 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.lib import oss_sdk
+from tests.lib import messages, oss_sdk
 from tests.lib.failure import wait_until
 from tests.lib.identities import Identities
 from tests.lib.oss import Account, OssServer, Refusal
@@ -22,6 +22,7 @@ from tests.rpc import harness
 
 NAMES = ("plain", "a/b/c", "sp ace", "ü/☃", "plus+and%25", "tilde~", "a=b&c;d", "quote'\"<>", "dots..", "colon:*?")
 TOKEN = "CAIS-token+of/STS=="
+HAS_VERSIONING = "has versioning, so put-if-absent is not enforced: use a bucket on which versioning was never enabled"
 
 
 class TheServer(unittest.TestCase):
@@ -381,7 +382,7 @@ class TheDaemon(unittest.TestCase):
     def test_a_bucket_with_versions_is_refused(self):
         for status in ("Enabled", "Suspended"):
             self.server.buckets["holdfast"].versioning = status
-            self.refused("has versioning|versioning was never enabled", {})
+            self.refused(HAS_VERSIONING, {})
 
     def test_a_bucket_that_gets_versions_is_not_written_to_any_more(self):
         daemon = self.daemon().start()
@@ -407,14 +408,14 @@ class TheDaemon(unittest.TestCase):
         daemon = self.daemon()
         code, log = daemon.start(expect_failure=True)
         self.assertNotEqual(code, 0)
-        self.assertIn("put-if-absent is not enforced", log)
+        self.assertIn(HAS_VERSIONING, log)
 
     def test_a_server_that_ignores_the_condition_is_refused(self):
         self.server.ignores_condition = True
         daemon = self.daemon()
         code, log = daemon.start(expect_failure=True)
         self.assertNotEqual(code, 0)
-        self.assertIn("a second put of the same object was not rejected", log)
+        self.assertIn(messages.SECOND_PUT_ACCEPTED, log)
 
     def test_a_wrong_setting_is_named(self):
         with socket.create_server(("127.0.0.1", 0)) as free:
@@ -428,7 +429,7 @@ class TheDaemon(unittest.TestCase):
             ("oss.endpoint", {"endpoint": self.server.endpoint.replace("http:", "https:")}),
             ("oss.address-style", {"address_style": "s3"}),
             ("oss.signature", {"signature": "v3"}),
-            ("bucket's name in the URI", {"store": "oss://another/ha"}),
+            (messages.WRONG_BUCKET, {"store": "oss://another/ha"}),
             ("oss://bucket/prefix", {"store": "oss:holdfast"}),
         ]
         self.server.accounts["STS.1"] = Account("s", TOKEN)
@@ -436,7 +437,7 @@ class TheDaemon(unittest.TestCase):
             with self.subTest(settings=settings):
                 self.refused(words, settings)
         self.server.clock_ahead_s = 3600
-        self.refused("clock is wrong", {})
+        self.refused(messages.WRONG_CLOCK, {})
         self.server.clock_ahead_s = 0
         self.server.accounts[self.server.access_key].denied = {"PutObject"}
         self.refused("oss:PutObject|AccessDenied", {})

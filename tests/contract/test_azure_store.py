@@ -10,7 +10,7 @@ import unittest.mock
 from pathlib import Path
 
 from tests.guides.neighbours import AzureDirectory
-from tests.lib import azure
+from tests.lib import azure, messages
 from tests.lib.azure import AzureServer, Refusal
 from tests.lib.failure import wait_until
 from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
@@ -71,7 +71,7 @@ class OnAzure(unittest.TestCase):
 
     def test_missing_and_expired_credentials_name_the_sources(self):
         self.assertRegex(self.refusal(environment={"AZURE_CLIENT_ID": "unknown"}),
-                         r"none found; tried managed-identity \(not configured: account-key, sas, file, workload-identity, client-secret, "
+                         rf"{messages.NO_CREDENTIALS} managed-identity \(not configured: account-key, sas, file, workload-identity, client-secret, "
                          r"environment\).*Identity not found")
         self.token_file.write_text("expired")
         self.assertRegex(self.refusal(environment=self.workload), r"credentials from workload-identity \(not configured: account-key, sas, file\).*AADSTS700024")
@@ -114,7 +114,7 @@ class OnAzure(unittest.TestCase):
 
     def test_the_probe_rejects_a_server_that_ignores_the_condition(self):
         self.server.ignores_conditions = True
-        self.assertIn("a second put of the same object was not rejected", self.refusal(self.server.settings()))
+        self.assertIn(messages.SECOND_PUT_ACCEPTED, self.refusal(self.server.settings()))
         self.assertEqual([name for name in self.server.blobs if "/log/" in name], [])
 
     def cli(self, *arguments):
@@ -177,8 +177,8 @@ class OnAzure(unittest.TestCase):
         settings.write_text(json.dumps({**self.server.settings(), "s3.endpoint": self.server.url, "s3.credentials": "anonymous"}))
         source, local = self.server.uri("holdfast"), self.scratch.as_uri()
         for one, other, text in ((source, self.server.uri("holdfast", "wasbs"), "are both"), (source, source + "/", "are both"),
-                                 (source, self.server.uri("holdfast/sub", "wasb"), "inside the source"),
-                                 ("s3://bucket/a", "s3://bucket/a/b", "inside the source"), (local, local + "//b", "inside the source")):
+                                 (source, self.server.uri("holdfast/sub", "wasb"), messages.INSIDE_THE_SOURCE),
+                                 ("s3://bucket/a", "s3://bucket/a/b", messages.INSIDE_THE_SOURCE), (local, local + "//b", messages.INSIDE_THE_SOURCE)):
             self.assertIn(text, self.rejected("store", "copy", "--from", one, "--to", other, "--config", settings, "--to-config", settings, "--yes"))
         self.assertEqual(set(self.server.blobs), before)
         self.cli("store", "copy", "--from", source, "--to", source + "-2", "--config", settings, "--to-config", settings, "--yes")

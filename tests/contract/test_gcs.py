@@ -6,6 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from tests.lib import messages
 from tests.lib.failure import wait_until
 from tests.lib.gcs_identities import GoogleIdentities
 from tests.lib.gcs_strict import Refusal, StrictGcs
@@ -104,8 +105,8 @@ class Credentials(Base):
         self.assertIn("STORAGE_EMULATOR_HOST", self.error(settings={"gcs.endpoint": ""}, STORAGE_EMULATOR_HOST="ftp://127.0.0.1"))
 
     def test_missing_credentials_name_the_sources(self):
-        self.assertIn("none found; tried metadata (not configured: file, gcloud)", self.error(GCE_METADATA_HOST=f"127.0.0.1:{free_port()}"))
-        self.assertIn("none found; tried file, gcloud, metadata", self.error(NO_GCE_CHECK="true"))
+        self.assertIn(f"{messages.NO_CREDENTIALS} metadata (not configured: file, gcloud)", self.error(GCE_METADATA_HOST=f"127.0.0.1:{free_port()}"))
+        self.assertIn(f"{messages.NO_CREDENTIALS} file, gcloud, metadata", self.error(NO_GCE_CHECK="true"))
         self.assertRegex(self.error(settings={"gcs.credentials": "anonymous"}), "401 authError.*credentials from anonymous")
 
     def test_expired_credentials_name_the_source_and_the_remedy(self):
@@ -117,7 +118,7 @@ class Credentials(Base):
     def test_an_unusable_file_is_not_skipped(self):
         google = self.google
         for document, expected in (
-                ('{"refresh_token": "refresh-secret', "not a JSON object"), ({"type": "gdch_service_account"}, "is not supported"),
+                ('{"refresh_token": "refresh-secret', "not a JSON object"), ({"type": "gdch_service_account"}, "service_account, external_account, authorized_user"),
                 ({**google.user(), "client_id": ""}, "client_id is missing"), ({**google.service_account(), "private_key": "x"}, "not an RSA key"),
                 ({**google.user(), "token_uri": "file:///token"}, "not an HTTP or HTTPS URL"),
                 (google.external_account(executable={"command": "true"}), "must be a file or a URL"),
@@ -167,7 +168,7 @@ class TheDaemon(Base):
         for self.server.write_interval_s in (0, 0.2):
             code, log = self.daemon().start(expect_failure=True)
             self.assertNotEqual(code, 0)
-            self.assertIn("a second put of the same object was not rejected", log)
+            self.assertIn(messages.SECOND_PUT_ACCEPTED, log)
 
     def test_the_probe_and_the_guard_accept_throttled_losers(self):
         """At this rate, 16 racers that all retried would need longer than gcs.retry-time."""

@@ -11,7 +11,7 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.lib import http, httpfs, s3_faults
+from tests.lib import http, httpfs, messages, s3_faults
 from tests.lib.hdfs import Hdfs
 from tests.lib.holdfastd import Holdfastd
 from tests.lib.paths import BUILD
@@ -120,7 +120,7 @@ class S3Test(StoreTest):
         self.refused(self.settings(s3_endpoint="ftp://x"), "s3.endpoint: 'ftp://x'")
 
     def test_a_bucket_that_is_not_there(self):
-        self.refused(self.settings(store="s3://nosuchbucket/x"), "NoSuchBucket", "check the bucket's name in the URI")
+        self.refused(self.settings(store="s3://nosuchbucket/x"), "NoSuchBucket", messages.WRONG_BUCKET)
 
     def test_a_wrong_access_key(self):
         self.assert_remedy(self.refused(self.settings(s3_access__key="nobody")), "s3.access-key", "s3.credentials")
@@ -180,7 +180,7 @@ class BrokenPromises(FakeTest):
             self.check_metrics("s3", self.metrics(self.settings(server)))
 
     def test_a_server_that_ignores_the_condition(self):
-        self.refused_with(s3_faults.ignores_the_condition, "a second put of the same object was not rejected", "cannot use this store")
+        self.refused_with(s3_faults.ignores_the_condition, messages.SECOND_PUT_ACCEPTED, "cannot use this store")
 
     def test_a_server_that_lets_racers_through(self):
         self.refused_with(s3_faults.checks_before_it_waits, "more than one concurrent put")
@@ -192,7 +192,7 @@ class BrokenPromises(FakeTest):
         self.refused_with(s3_faults.lists_late, "a listing did not show")
 
     def test_a_wrong_clock(self):
-        self.refused_with(s3_faults.thinks_our_clock_is_wrong, "this host's clock is wrong")
+        self.refused_with(s3_faults.thinks_our_clock_is_wrong, messages.WRONG_CLOCK)
 
     def test_a_bucket_of_another_region(self):
         self.refused_with(s3_faults.is_another_region, "check s3.region and s3.endpoint", "region: eu-west-9")

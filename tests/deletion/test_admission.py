@@ -8,10 +8,12 @@ from tests.deletion import flink_format
 from tests.deletion.clock import HOUR
 from tests.deletion.loopback_http import Connection
 from tests.deletion.scenario import JOB_A, Scenario
+from tests.lib import messages
 from tests.lib.failure import require, wait_until
 
 PLUGIN = "org.apache.flink.kubernetes.highavailability.KubernetesHAServicesFactory"
 FIXED = {"$internal.pipeline.job-id": JOB_A}
+CHECKPOINT_UNUSED = "will not be used"
 
 
 def resource(settings=None, job=None, version="v1_20", name="orders", kind="FlinkDeployment"):
@@ -60,7 +62,7 @@ class Admission(Scenario):
 
     def test_what_each_object_would_do(self):
         self.confirm()
-        revived = f"job {JOB_A} would be revived from checkpoint 5"
+        revived = f"job {JOB_A} {messages.WOULD_BE_REVIVED} 5"
         unused = f"set initialSavepointPath to {self.uri(self.retained)}"
         for outcome, text, submitted in (
                 ("warned", unused, resource(job={})),
@@ -109,8 +111,8 @@ class Admission(Scenario):
                 ("admitted", pod(f"{old}kubernetes.namespace: other", "jobmanager"))):
             self.expect(outcome, "", submitted)
         self.expect("refused", "default/orders", pod(f"{old}kubernetes.namespace: default", "jobmanager"), "CREATE", "other")
-        self.expect("warned", "has not checked", pod(key + ": ${UNSET}", "jobmanager"))
-        self.expect("warned", "has not checked", pod(old + "kubernetes.namespace: $(UNSET)", "jobmanager"))
+        self.expect("warned", messages.ADMISSION_NOT_CHECKED, pod(key + ": ${UNSET}", "jobmanager"))
+        self.expect("warned", messages.ADMISSION_NOT_CHECKED, pod(old + "kubernetes.namespace: $(UNSET)", "jobmanager"))
         self.expect("warned", "FlinkSessionJob", resource({"high-availability.type": "zookeeper"}))
 
     def test_checkpoints_without_a_job_graph_override_only_their_own_job_id(self):
@@ -125,7 +127,7 @@ class Admission(Scenario):
         data[f"application-{'c' * 32}"] = data[f"jobGraph-{JOB_A}"]
         self.confirm()
         self.expect("refused", "would be run again", resource(job={}, version="v2_3"))
-        self.expect("warned", "will not be used", resource(job={}, version="v2_2"))
+        self.expect("warned", CHECKPOINT_UNUSED, resource(job={}, version="v2_2"))
 
     def test_blue_green_covers_both_deployments(self):
         self.store_job(self.kubernetes, "pay-green", JOB_A, self.retained)
@@ -139,7 +141,7 @@ class Admission(Scenario):
         os.unlink(self.kubernetes.jobs("orders")[JOB_A].graph_file)
         self.confirm()
         self.expect("refused", "would fail", resource())
-        self.expect("warned", "will not be used", resource(job={}))
+        self.expect("warned", CHECKPOINT_UNUSED, resource(job={}))
 
     def test_each_request_sees_the_present_state(self):
         self.expect("warned", "not confirmed", resource())
@@ -158,7 +160,7 @@ class Admission(Scenario):
         self.confirm()
         self.kubernetes.api.forbidden_methods.add("GET")
         self.addCleanup(self.kubernetes.api.forbidden_methods.clear)
-        self.expect("warned", "has not checked", resource())
+        self.expect("warned", messages.ADMISSION_NOT_CHECKED, resource())
 
     def test_slow_scans_are_bounded_and_block_nothing(self):
         release = threading.Event()
@@ -176,6 +178,6 @@ class Admission(Scenario):
         for connection in set(waiting) - {answered}:
             response = json.loads(connection.receive().body)["response"]
             self.assertTrue(response["allowed"])
-            self.assertIn("has not checked", response["warnings"][0])
+            self.assertIn(messages.ADMISSION_NOT_CHECKED, response["warnings"][0])
         release.set()
         self.daemon.shut_down()

@@ -10,10 +10,12 @@ from tests.deletion.clock import DAY, HOUR, MINUTE
 from tests.deletion.ha_store import COUNTER
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import Scenario
+from tests.lib import messages
 from tests.lib.failure import require
 
 NAMES = ("a", "b", "c")
 NOT_FOUND, CONFLICT, CORRUPT = 4, 5, 10
+HALF_DELETED = "default/a is half deleted"
 
 
 def is_deletion(request):
@@ -85,7 +87,7 @@ class Batches(Scenario):
             self.assert_code(result, 0)
             self.assert_cleaned(*NAMES)
             self.assert_kept("running")
-            self.check(len(result.undo_ids) == 1 and result.output.count("Archive and delete: 3 clusters and 6 files") == 1, "not one plan and one ID")
+            self.check(len(result.undo_ids) == 1 and result.output.count(f"{messages.CLEAN_UP_PLAN} 3 clusters and 6 files") == 1, "not one plan and one ID")
             listed = self.undo_list()
             self.check([(each["id"], each["clusters"]) for each in listed] == [(result.undo_ids[0], 3)], "the batch is not one entry")
             self.assert_code(self.holdfast("undo", result.undo_ids[0], "--dry-run"), 0)
@@ -272,7 +274,7 @@ class Batches(Scenario):
             result = self.clean(second)
             self.assert_exist(*self.files["a"])
             self.check(self.kubernetes.entries("a") == remaining, "more HA metadata was deleted")
-            self.check("default/a is half deleted" in result.output and result.undo_ids == [archive], "not reported")
+            self.check(HALF_DELETED in result.output and result.undo_ids == [archive], "not reported")
             self.assert_code(result, CONFLICT if second == "a" else 0)
             self.assert_code(self.holdfast("undo", archive), 0)
             self.assert_kept("a")
@@ -312,7 +314,7 @@ class Batches(Scenario):
             self.once(self.kubernetes.api.server, is_deletion, lambda: self.kubernetes.api.forbidden_methods.add("DELETE"))
             result = self.clean(name)
             self.kubernetes.api.forbidden_methods.clear()
-            self.check(result.code != 0 and "default/a is half deleted" in result.output, "not reported")
+            self.check(result.code != 0 and HALF_DELETED in result.output, "not reported")
             self.assert_code(self.holdfast("undo", result.undo_ids[0]), 0)
             self.assert_kept("a")
 
@@ -360,7 +362,7 @@ class Batches(Scenario):
         shutil.rmtree(self.checkpoints["c"])
         os.remove(f"{self.sandbox.state_directory('alice')}/orphans/archives/{batch}-000001/manifest.json")
         result = self.holdfast("undo", batch)
-        for text in (f"failed {batch}-000001", "skipped default/b", "warning for default/c: the HA metadata was restored, but"):
+        for text in (f"failed {batch}-000001", "skipped default/b", f"warning for default/c: {messages.METADATA_RESTORED_BUT}"):
             self.check(text in result.output, f"missing: {text}")
         self.assert_code(result, CORRUPT)
         self.assert_kept("c", "d")

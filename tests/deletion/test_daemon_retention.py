@@ -10,6 +10,7 @@ from tests.deletion.programs import HOLDFASTD, TIMEOUT_S
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.storage import read
 from tests.deletion.test_retention import JOB_C, MONTH, Retention
+from tests.lib import messages
 from tests.lib.failure import require, wait_until
 
 
@@ -122,7 +123,7 @@ class DaemonRetention(Retention):
         self.sandbox.restart_daemon({"orphans.zookeeper.path.root": "/mistyped"})
         report = self.turn()
         self.assert_intact(suspended)
-        self.assertIn("does not exist", report["retention"]["error"])
+        self.assertIn(f"/mistyped {messages.ROOT_IS_MISSING}", report["retention"]["error"])
 
     def test_the_daemons_retention_keeps_a_job_without_roots(self):
         job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)

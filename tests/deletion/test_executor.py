@@ -8,6 +8,7 @@ from tests.deletion.programs import Fault
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob
 from tests.deletion.storage import read
 from tests.deletion.test_trash import TrashScenario
+from tests.lib import messages
 from tests.lib.failure import require
 
 
@@ -178,7 +179,7 @@ class Undo(TrashScenario):
         os.rename(lost, elsewhere)
         for _ in range(2):
             result = self.holdfast("undo", run)
-            self.check(result.code == 5 and "1 file(s) cannot be restored" in result.output, "the missing file was not reported")
+            self.check(result.code == 5 and f"1 {messages.MISSING_FROM_TRASH}" in result.output, "the missing file was not reported")
         os.rename(elsewhere, lost)
         self.prepare("undo", run)
         self.assert_exist(*garbage)

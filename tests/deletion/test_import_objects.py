@@ -14,6 +14,7 @@ from tests.deletion.scenario import JOB_A, PluginJob
 from tests.deletion.serialized import SerializedScenario
 from tests.deletion.storage import read
 from tests.deletion.test_imports import ImportScenario
+from tests.lib import messages
 
 
 class Objects(ImportScenario, SerializedScenario):
@@ -121,13 +122,13 @@ class Directions(Objects):
         archive = self.export(self.daemon, "--with-files")
         shutil.rmtree(self.cp1)
         result = self.succeed("import", archive, "--to", self.zookeeper.location, "--cluster-id", "orders")
-        self.check("cannot be used as a restore path" in result.output, "the missing _metadata is not reported")
+        self.check(messages.NOT_A_RESTORE_PATH in result.output, "the missing _metadata is not reported")
         self.assert_exist(*files)
 
     def test_state_file_that_only_the_object_references_is_missing(self):
         directory = self.checkpoint(f"{self.cp1}/{JOB_A}", 3)
         self.retain(self.daemon, 3, directory, self.serialized(3, directory, [f"{directory}/lost"]))
-        self.refuse("is not restorable", *self.import_(self.daemon, self.zookeeper, "--move"))
+        self.refuse(messages.NOT_RESTORABLE, *self.import_(self.daemon, self.zookeeper, "--move"))
         self.check(self.daemon.jobs("orders") and not self.zookeeper.jobs("orders"), "the job was moved")
 
 
@@ -228,7 +229,7 @@ class WrongPaths(Objects):
             rule = f"{self.uri(os.path.dirname(reused))}={self.uri(self.cp2)}/savepoint-aaaaaa-000000000001"
             note = self.undo_id(self.succeed(*self.import_(self.daemon, self.zookeeper, *options, "--with-files", "--rewrite", rule)))
             os.remove(reused)
-            self.refuse("cannot be restored", "undo", note)
+            self.refuse(messages.CANNOT_BE_RESTORED, "undo", note)
 
     def test_dry_run_of_an_archive_does_not_blame_the_checkpoint(self):
         self.retain_wrong(self.kubernetes)
@@ -236,7 +237,8 @@ class WrongPaths(Objects):
 
     def test_repair_keeps_the_checkpoint(self):
         self.retain_wrong(self.daemon)
-        self.check("nothing to repair" in self.succeed("repair", "--from", "holdfast", "--cluster-id", "orders").output, "the checkpoint counts as broken")
+        plan = json.loads(self.succeed("repair", "--from", "holdfast", "--cluster-id", "orders", "-o", "json").output)
+        self.check(plan["repairs"] == [], "the checkpoint counts as broken")
 
 
 class CheckpointIds(Objects):

@@ -11,10 +11,12 @@ from tests.deletion.ha_store import GRAPH, Pointer
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.deletion.storage import read
+from tests.lib import messages
 from tests.lib.failure import require
 
 #: Set HOLDFAST_KILL_STRIDE=1 to kill at every call.
 KILL_STRIDE = int(os.environ.get("HOLDFAST_KILL_STRIDE", "11"))
+HAS_RUN_SINCE = "has run since"
 
 
 def is_write(request):
@@ -175,7 +177,7 @@ class RoundTrips(ImportScenario):
     def test_restore_path_that_is_rewritten_without_its_files(self):
         self.suspended_on_holdfast()
         self.prepare(*self.import_(self.daemon, self.kubernetes, "--move"))
-        self.refuse("is not restorable", *self.import_(self.kubernetes, self.zookeeper, "--move", *self.copy_to_cp2()[1:]))
+        self.refuse(messages.NOT_RESTORABLE, *self.import_(self.kubernetes, self.zookeeper, "--move", *self.copy_to_cp2()[1:]))
         self.assert_recoverable(self.kubernetes)
 
     def test_unknown_version_is_asked_for(self):
@@ -489,14 +491,14 @@ class Undo(ImportScenario):
         self.suspended_on_kubernetes_ha()
         moved = self.prepare(*self.import_(self.kubernetes, self.daemon, "--move", *self.copy_to_cp2()))
         shutil.rmtree(self.cp1)
-        self.refuse("cannot be restored", "undo", self.undo_id(moved))
+        self.refuse(messages.CANNOT_BE_RESTORED, "undo", self.undo_id(moved))
         self.assert_recoverable(self.daemon)
 
     def test_undo_of_a_move_whose_source_is_in_use_again(self):
         self.suspended_on_holdfast()
         moved = self.prepare(*self.import_(self.daemon, self.kubernetes, "--move"))
         PluginJob(self, "orders", JOB_B, self.cp2).suspend()
-        self.refuse("cannot be restored", "undo", self.undo_id(moved))
+        self.refuse(messages.CANNOT_BE_RESTORED, "undo", self.undo_id(moved))
         self.assert_recoverable(self.kubernetes)
 
     def test_undo_of_a_move_whose_metadata_another_import_needs(self):
@@ -521,7 +523,7 @@ class Undo(ImportScenario):
         self.store_job(self.kubernetes, "orders", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
         moved = self.prepare(*self.import_(self.kubernetes, self.daemon, "--move"))
         PluginJob(self, "orders", JOB_B, self.cp1, submit=False).cancel()
-        self.refuse("has run since", "undo", self.undo_id(moved))
+        self.refuse(HAS_RUN_SINCE, "undo", self.undo_id(moved))
         self.check(not self.kubernetes.jobs("orders"), "the cancelled job would be recovered")
 
     def test_undo_of_a_move_after_one_of_two_jobs_was_cancelled(self):
@@ -530,7 +532,7 @@ class Undo(ImportScenario):
         moved = self.prepare(*self.import_(self.kubernetes, self.zookeeper, "--move"))
         self.zookeeper.drop("orders", JOB_B)
         self.zookeeper.put("orders", JOB_B, GRAPH, None)
-        self.refuse("has run since", "undo", self.undo_id(moved))
+        self.refuse(HAS_RUN_SINCE, "undo", self.undo_id(moved))
         self.check(not self.kubernetes.jobs("orders"), "the cancelled job would be recovered")
 
     def test_undo_of_a_killed_import_after_the_job_has_run(self):
@@ -575,7 +577,7 @@ class Undo(ImportScenario):
     def test_undo_fails_without_the_previous_metadata(self):
         _, _, note = self.import_of_a_moved_directory()
         shutil.rmtree(f"{self.cp2}/.holdfast/replaced")
-        self.refuse("cannot be restored", "undo", note)
+        self.refuse(messages.CANNOT_BE_RESTORED, "undo", note)
         self.assert_recoverable(self.daemon)
 
     def test_a_purge_expires_the_previous_metadata(self):

@@ -9,6 +9,7 @@ from tests.deletion.clock import DAY, HOUR
 from tests.deletion.ha_store import GRAPH, Pointer
 from tests.deletion.loopback_http import Response, Server
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib import messages
 from tests.lib.failure import require
 
 SAVEPOINT = "savepoint-aaaaaa-000000000001"
@@ -360,7 +361,7 @@ class Verdicts(Objects):
     def test_a_job_recovers_without_its_metadata(self):
         self.claim_savepoint().suspend()
         os.unlink(f"{self.latest}/_metadata")
-        self.verify(expected=RESTORABLE, says="cannot be used as a restore path")
+        self.verify(expected=RESTORABLE, says=messages.NOT_A_RESTORE_PATH)
         self.check("chk-8" not in self.prepare("repair", "--from", "holdfast", "--cluster-id", "green", "--dry-run").output, "repair drops the checkpoint")
         os.unlink(self.latest_object)
         self.verify(expected=NOT_RESTORABLE, says="_metadata is missing")

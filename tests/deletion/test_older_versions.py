@@ -6,6 +6,7 @@ import os
 from tests.deletion.record_older_version import FIXTURES
 from tests.deletion.scenario import JOB_A, Scenario
 from tests.deletion.storage import read
+from tests.lib import messages
 from tests.lib.failure import require
 
 
@@ -45,7 +46,7 @@ class Cases:
     def test_undo_counts_against_the_audit_log(self):
         run = self.load("directory")
         os.unlink(min(self.storage.snapshot(f"{self.cp1}/.holdfast/trash")))
-        self.check("1 file(s) cannot be restored" in self.holdfast("gc", "undo", run, "--folder", self.cp1).output, "the missing file was not reported")
+        self.check(f"1 {messages.MISSING_FROM_TRASH}" in self.holdfast("gc", "undo", run, "--folder", self.cp1).output, "the missing file was not reported")
 
     def test_purge(self):
         self.prepare("gc", "purge", self.load("directory"), "--folder", self.cp1)

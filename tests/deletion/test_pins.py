@@ -7,8 +7,8 @@ import shutil
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib import messages
 
-HOLDS = "is pinned; Holdfast keeps it until it is unpinned"
 LIMITED = "is pinned against deletion by Holdfast only"
 
 
@@ -18,7 +18,7 @@ class Pins(Scenario):
         self.check(result.code == code and text in result.output, "the pin was not refused with a remedy")
         self.check(not glob.glob(f"{self.storage.root}/*/.holdfast/pins/*"), "a pin was left")
 
-    def assert_pinned(self, *arguments, result=HOLDS, warning=""):
+    def assert_pinned(self, *arguments, result=messages.PIN_HOLDS, warning=""):
         output = self.prepare("checkpoints", "pin", *arguments).output
         self.check(result in output and warning in output, "the result is worded wrongly")
 

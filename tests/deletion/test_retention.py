@@ -9,6 +9,7 @@ from tests.deletion.clock import DAY
 from tests.deletion.programs import USAGE_ERROR, Fault
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 from tests.gc.test_gc_cli import metadata
+from tests.lib import messages
 from tests.lib.failure import require
 
 JOB_C = "c" * 32
@@ -302,9 +303,9 @@ class Afterwards(Retention):
             self.assertNotIn("gc purge", self.usage())
             self.follow(self.usage(), "undo")
             self.assert_intact(claimer)
-            self.assertNotIn("not restorable", self.usage())
+            self.assertNotIn(messages.NOT_RESTORABLE, self.usage())
             os.remove(own)
-            self.assertRegex(self.usage(), f"{JOB_B}/chk-1 is not restorable: .*{os.path.basename(own)}")
+            self.assertRegex(self.usage(), f"{JOB_B}/chk-1 {messages.NOT_RESTORABLE}: .*{os.path.basename(own)}")
 
     def test_status_and_purge_find_the_trash_at_any_depth(self):
         for storage in ({}, {"in_bucket": True}, {"in_hdfs": True}):
@@ -316,8 +317,8 @@ class Afterwards(Retention):
             self.clock.advance(wall=DAY)
             runs = json.loads(self.prepare("gc", "status", "--folder", top, "-o", "json").output)["plans"]
             self.assertCountEqual([run["id"] for run in runs if run["folder"]], map(self.undo_id, outputs))
-            self.assertIn("3 file(s) of 1 run(s)", self.follow(outputs[1].output, "purge", "--older-than", "0s").output)
-            self.assertIn("3 file(s) of 1 run(s)", self.prepare("gc", "purge", self.undo_id(outputs[0]), "--folder", top).output)
+            self.assertIn(messages.PURGED.format(files=3, runs=1), self.follow(outputs[1].output, "purge", "--older-than", "0s").output)
+            self.assertIn(messages.PURGED.format(files=3, runs=1), self.prepare("gc", "purge", self.undo_id(outputs[0]), "--folder", top).output)
             purged = self.follow(self.usage(), "purge")
             self.follow(purged.output, "purge", "--older-than", "0s")
             self.assertEqual([path for path in self.storage.snapshot() if "/trash/" in path], [])

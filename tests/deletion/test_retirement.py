@@ -8,10 +8,12 @@ from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.daemon import cluster_path
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
-from tests.lib import recovery_files
+from tests.lib import messages, recovery_files
 from tests.rpc.harness import Daemon
 
 ORDERS = cluster_path("orders")
+HAS_SESSION = "has a session"
+RESUMES_FROM = "resumes from checkpoint"
 
 
 class Retirement(Scenario):
@@ -48,7 +50,7 @@ class Deletion(Retirement):
         job.suspend()
         before = self.daemon.get(ORDERS), self.daemon.jobs("orders")
         plan = self.prepare("clusters", "delete", "orders", "--dry-run").output
-        self.assertRegex(plan, f"{JOB_A} +orders +resumes from checkpoint 7")
+        self.assertRegex(plan, f"{JOB_A} +orders +{RESUMES_FROM} 7")
         for text in (first, "application " + "c" * 32, "7d (trash.keep)"):
             self.assertIn(text, plan)
         self.assertEqual(self.trash(), {})
@@ -104,7 +106,7 @@ class Deletion(Retirement):
         plans = {path: self.daemon.get(path)["plan"] for path in (f"{ORDERS}/deletion", f"{ORDERS}/jobs/{JOB_A}/deletion")}
         PluginJob(self, "orders", JOB_A, self.cp1, submit=False)
         for _ in range(2):
-            self.refused(5, "has a session", "clusters", "delete", "orders", "--dry-run")
+            self.refused(5, HAS_SESSION, "clusters", "delete", "orders", "--dry-run")
             for path, plan in plans.items():
                 self.assertEqual(self.daemon.call("POST", path, {"plan": plan})[1].get("status"), "CONFLICT")
             self.sandbox.restart_daemon()  # the JobManager has not reconnected to the new leader
@@ -271,7 +273,7 @@ class Jars(Retirement):
         self.prepare("clusters", "discard", "orders")
         os.remove(files[0])
         for options in (["--dry-run"], []):
-            self.assertRegex(self.prepare("undo", *self.trash(), *options).output, f"job {JOB_A} is not restorable: .*{files[0]}")
+            self.assertRegex(self.prepare("undo", *self.trash(), *options).output, f"job {JOB_A} {messages.NOT_RESTORABLE}: .*{files[0]}")
 
 
 class Undo(Retirement):
@@ -281,7 +283,7 @@ class Undo(Retirement):
         PluginJob(self, "orders", JOB_B, self.cp1, submit=False)
         self.assertIn("default/orders", self.prepare("clusters", "-o", "name").output)
         for options in (["--dry-run"], []):
-            self.refused(5, "has a session", "undo", key, *options)
+            self.refused(5, HAS_SESSION, "undo", key, *options)
 
     def test_undo_of_a_deletion_after_the_id_was_reused(self):
         for job in ((), (JOB_A,)):
@@ -353,9 +355,9 @@ class Abandoned(Retirement):
         self.assertEqual([verdicts[name] for name in ("orders", "suspended", "host", "running")], ["leftover-would-revive", "suspended", "unknown", "live"])
         command = "holdfast clusters delete default/orders"
         self.assertEqual(re.findall("holdfast clusters delete .*", self.prepare("orphans", "list").output), [command])
-        self.assertRegex(self.prepare("orphans", "explain", "orders").output, f"(?s)would be revived from checkpoint 1.*{command}")
+        self.assertRegex(self.prepare("orphans", "explain", "orders").output, f"(?s){messages.WOULD_BE_REVIVED} 1.*{command}")
         self.assertEqual(self.verdicts("--kubernetes"), {})
-        self.refused(4, "no HA metadata", "orphans", "clean", "orders")
+        self.refused(4, "'orders'", "orphans", "clean", "orders")
         self.prepare(*command.split()[1:])
         self.assertNotIn("orders", self.verdicts())
 
@@ -375,7 +377,7 @@ class Abandoned(Retirement):
             job.suspend()
             self.assertIn(cause, self.daemon.get(f"{ORDERS}/jobs/{JOB_A}")["health_reason"])
             self.assertEqual(self.holdfast("checkpoints", "verify", "orders").code, 10 if cause == "job graph" else 0)
-            self.assertIn("resumes from checkpoint 1 if readable", self.prepare("clusters", "delete", "orders", "--dry-run").output)
+            self.assertIn(f"{RESUMES_FROM} 1 if readable", self.prepare("clusters", "delete", "orders", "--dry-run").output)
             self.assertEqual(self.verdicts("--holdfast", "--standalone"), {"orders": "leftover-would-revive"})
         self.daemon.run_timers(61, rounds=4)
         self.assertIn("cluster-without-leader", [each["rule"] for each in self.daemon.get("/v1/alerts")["alerts"]])

@@ -3,6 +3,9 @@ from tests.deletion.clock import DAY, HOUR
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_imports import ImportScenario
 from tests.deletion.zookeeper_ha import ROOT
+from tests.lib import messages
+
+OTHER_NAMESPACES = "namespaces other than"
 
 
 class BothStores(ImportScenario):
@@ -23,7 +26,8 @@ class BothStores(ImportScenario):
     def test_leading_slash_selects_zookeeper(self):
         self.succeed("orphans", "clean", "/orders", *self.options)
         self.check(JOB_A not in self.zookeeper.jobs("orders"), "the znodes were not deleted")
-        self.refuse("no HA metadata", "orphans", "clean", "/orders", *self.options)
+        again = self.attempt("orphans", "clean", "/orders", *self.options)
+        self.check(again.code == 4 and "'orders'" in again.output, "the cluster was found again")
         self.assert_recoverable(self.kubernetes)
 
 
@@ -49,7 +53,7 @@ class Namespaces(ImportScenario):
     def test_job_in_another_namespace(self):
         self.store_job(self.kubernetes, "green", JOB_B, self.retained)
         self.move_to_another_namespace()
-        self.check("namespaces other than" not in self.sweep().output, "namespaces that were read are reported as not checked")
+        self.check(OTHER_NAMESPACES not in self.sweep().output, "namespaces that were read are reported as not checked")
         self.holdfast("checkpoints", "delete", self.retained, "--ended", "--kubernetes", "--apply")
         self.assert_intact(self.retained)
 
@@ -72,7 +76,7 @@ class Namespaces(ImportScenario):
         job = "--job-folder", f"{self.cp1}/{JOB_A}"
         for command in ("gc", "plan", *job), ("gc", "run", *job, "--apply"), ("checkpoints", "delete", unneeded, "--ended", "--apply"):
             self.check(self.holdfast(*command, "--kubernetes", "-A").code != 0, "-A has fallen back to one namespace")
-        self.check("namespaces other than default (no permission" in self.sweep().output, "the fallback is not reported")
+        self.check(f"{OTHER_NAMESPACES} default (no permission" in self.sweep().output, "the fallback is not reported")
 
     def test_only_the_operators_resources_are_forbidden(self):
         self.kubernetes.api.store("flinkdeployments", {"metadata": {"name": "green"}, "spec": {"job": {"state": "suspended"}},
@@ -86,14 +90,14 @@ class ZooKeeperRoot(ImportScenario):
         retained = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
         self.store_job(self.zookeeper, "orders", JOB_A, retained)
         for source in (*self.zookeeper.options, "--zookeeper-root", "/flnk"), ("--from", f"{self.zookeeper.location}/flnk"):
-            self.refuse("/flnk does not exist", "checkpoints", "delete", retained, "--ended", "--apply", *source)
+            self.refuse(f"/flnk {messages.ROOT_IS_MISSING}", "checkpoints", "delete", retained, "--ended", "--apply", *source)
             self.assert_intact(retained)
 
     def test_missing_default_root(self):
         checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
         self.zookeeper._remove(ROOT)
         result = self.succeed("checkpoints", "delete", checkpoint, "--ended", "--apply", *self.zookeeper.options)
-        self.check("not checked" in result.output and "/flink does not exist" in result.output, "the missing root is not reported")
+        self.check("not checked" in result.output and f"/flink {messages.ROOT_IS_MISSING}" in result.output, "the missing root is not reported")
 
 
 class UndoOfCopy(ImportScenario):

@@ -7,6 +7,7 @@ import time
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.daemon import cluster_path
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib import messages
 from tests.lib.failure import require
 
 UNAVAILABLE = 8
@@ -123,7 +124,7 @@ class UnrelatedOption(Sweeps):
     def test_the_message_names_the_option_that_permits_the_sweep(self):
         self.unreadable_job()
         self.check("--unrelated default/other" in self.assert_kept().output, "the message does not name the option")
-        self.check("has no effect" in self.assert_kept("--unrelated", "default/typo").output, "there is no warning")
+        self.check("--unrelated default/typo" in self.assert_kept("--unrelated", "default/typo").output, "there is no warning")
         result = self.assert_swept("--unrelated", "default/typo", "--unrelated", "default/other")
         self.check("not checked: cluster default/other" in result.output, "there is no warning")
 
@@ -177,7 +178,7 @@ class DeletedBorrower(Sweeps):
         job.claim(self.checkpoint(self.directory, 1, [self.garbage]), self.garbage)
         job.cancel(delete_cluster=True)
         shutil.rmtree(job.directory)
-        self.check("create it as an empty directory" in self.assert_kept().output, "the message names no remedy")
+        self.check(messages.CREATE_EMPTY_DIRECTORY in self.assert_kept().output, "the message names no remedy")
         os.mkdir(job.directory)
         self.assert_swept()
 
@@ -198,7 +199,7 @@ class DeletedBorrower(Sweeps):
             for selection in ([run], ["--folder", self.storage.root, "--older-than", "0s"]):
                 result = self.holdfast("gc", "purge", *selection)
                 self.assert_exist(trashed)
-                self.check(result.code == UNAVAILABLE and "create it as an empty directory" in result.output, "the message names no remedy")
+                self.check(result.code == UNAVAILABLE and messages.CREATE_EMPTY_DIRECTORY in result.output, "the message names no remedy")
             os.mkdir(directory)
             self.check(self.holdfast("gc", "purge", run).code == 0, "the purge failed")
             self.assert_deleted(trashed)

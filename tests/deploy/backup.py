@@ -34,6 +34,8 @@ GRAPH = random.Random(1).randbytes(300_000)
 BACKUPS = HERE.parent / "fixtures" / "backups"
 #: What a restored store says differently; the job without a checkpoint has an id for its first one.
 CHANGED = ("/holder", "/leader", "/session", "/state", "/next_id", "/jobs: 2 is 3")
+HAS_A_STORE = "already contains a store"
+STORE_IN_USE = "in use by another holdfastd"
 
 
 def holdfast(*arguments, code=0):
@@ -387,11 +389,11 @@ class Places(Case):
         self.backup(self.source)
         used, new = f"file://{self.source.store}", f"file://{self.work}/new"
         restore, copy = ["restore", self.file, "--dry-run", "--to"], ["store", "copy", "--from", used, "--dry-run", "--to"]
-        self.assertIn("in use by another holdfastd", holdfast(*restore, used, code=5))
-        self.assertIn("in use by another holdfastd", holdfast(*copy, new, code=5))
+        self.assertIn(STORE_IN_USE, holdfast(*restore, used, code=5))
+        self.assertIn(STORE_IN_USE, holdfast(*copy, new, code=5))
         self.source.stop()
         before = files_of(self.work), files_of(Path(self.source.store))
-        self.assertIn("already contains a store", holdfast(*restore, used, code=5))
+        self.assertIn(HAS_A_STORE, holdfast(*restore, used, code=5))
         for command in (restore, copy):
             holdfast(*command, f"{new}/below", code=8)
             holdfast(*command, f"file://{self.work}", code=5)
@@ -419,9 +421,9 @@ class Places(Case):
     def test_only_into_an_empty_place(self):
         self.backup(self.source)
         used = f"file://{self.source.store}"
-        self.assertIn("in use by another holdfastd", holdfast("restore", self.file, "--to", used, code=5))
+        self.assertIn(STORE_IN_USE, holdfast("restore", self.file, "--to", used, code=5))
         self.source.stop()
-        self.assertIn("already contains a store", holdfast("restore", self.file, "--to", used, code=5))
+        self.assertIn(HAS_A_STORE, holdfast("restore", self.file, "--to", used, code=5))
         other = self.work / "other"
         other.mkdir()
         (other / "photo.jpg").write_text("not ours")

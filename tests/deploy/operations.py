@@ -22,6 +22,7 @@ JOBS = [f"{number:032x}" for number in range(20)]
 GRAPH = os.urandom(9 * 1024 * 1024)  # more than is copied in one piece
 OCTETS = {"Content-Type": "application/octet-stream"}
 BOUND_S = 300
+MARKER_LOST = "its marker was lost"
 
 
 class Meanwhile(Plan):
@@ -162,7 +163,7 @@ class StoreCopy(unittest.TestCase):
             try:
                 code, log = daemon.start(expect_failure=True)
                 self.assertNotEqual(code, 0)
-                self.assertIn("its marker was lost", log)
+                self.assertIn(MARKER_LOST, log)
             finally:
                 daemon.remove()
         self.copy(*command[3:])
@@ -274,7 +275,7 @@ class StoreCopy(unittest.TestCase):
         try:
             code, log = daemon.start(expect_failure=True)
             self.assertNotEqual(code, 0)
-            self.assertIn("its marker was lost", log)
+            self.assertIn(MARKER_LOST, log)
         finally:
             daemon.remove()
         done = self.copy("--yes", "--from", f"file://{self.first}", "--to-config", config)

@@ -15,7 +15,7 @@ import unittest
 
 from tests.doctor.cases import BROKEN, CLI, DoctorTest, Fake, breaks
 from tests.doctor.manifests import Manifests
-from tests.lib import s3_faults
+from tests.lib import messages, s3_faults
 from tests.lib.door import SecuredDoor
 from tests.lib.failure import wait_until
 from tests.lib.gcs_strict import StrictGcs
@@ -29,6 +29,7 @@ from tests.lib.zookeeper import Ensemble, ZooKeeper
 from tests.rpc.harness import Daemon, JobManager
 
 HOLDFAST = "high-availability.type: io.holdfast.flink.HoldfastHaServicesFactory\n"
+CLOCK_OFFSET = "s {} the local clock"
 
 
 def version():
@@ -69,7 +70,7 @@ class Settings(DoctorTest):
             access.write_text(text + "\n", "utf-8")
             found = self.doctor("--only", "config", "--config", config, env=path)
             self.assertEqual(found.states("config.start"), {state}, found.checks)
-        self.bad(found, "config.start", f"{access}:1: the role must be", "FAIL")
+        self.bad(found, "config.start", f"{access}:1: {messages.UNKNOWN_ROLE}", "FAIL")
         config.write_text("# nothing\n", "utf-8")
         self.bad(self.doctor("--only", "config.file", "--config", config), "config.file", "no setting", "WARN")
 
@@ -80,8 +81,8 @@ class Settings(DoctorTest):
                 ({"listen_tls_key__file": "/k"}, "config.relations", "listen.tls.certificate-file and listen.tls.key-file", "FAIL"),
                 ({"election": "zookeeper"}, "config.election", "quorum is not set", "FAIL"),
                 ({"election": "raft"}, "config.election", "election: 'raft'", "FAIL"),
-                ({"listen": "0.0.0.0:7070"}, "config.exposure", "not a loopback address", "FAIL"),
-                ({"listen": "0.0.0.0:7070", "security_allow__unprotected": "true"}, "config.exposure", "not a loopback address", "WARN"),
+                ({"listen": "0.0.0.0:7070"}, "config.exposure", "0.0.0.0:7070", "FAIL"),
+                ({"listen": "0.0.0.0:7070", "security_allow__unprotected": "true"}, "config.exposure", "0.0.0.0:7070", "WARN"),
                 ({"store": "memory:"}, "config.store", "loses all data", "FAIL"),
                 ({"store": "file:///tmp/holdfast"}, "config.store", "temporary directory", "WARN"),
                 ({"door_listen": "127.0.0.1:1", "door_path_root": "/apps"}, "config.relations", "orphans.zookeeper.path.root is /flink", "WARN"),
@@ -276,7 +277,7 @@ class Storage(DoctorTest):
                 (s3_faults.is_read_only, "store.rights", "create: ", "FAIL"), (s3_faults.refuses_reads, "store.rights", "read: ", "FAIL"),
                 (s3_faults.refuses_lists, "store.rights", "list: ", "FAIL"), (s3_faults.refuses_removals, "store.rights", "remove: ", "FAIL"),
                 (s3_faults.ignores_the_condition, "store.probe", "", "FAIL"), (s3_faults.checks_before_it_waits, "store.probe", "", "FAIL"),
-                (s3_faults.keeps_versions, "store.versions", "", "WARN"), (s3_faults.has_another_clock, "store.clock", "s behind the local clock", "FAIL")):
+                (s3_faults.keeps_versions, "store.versions", "", "WARN"), (s3_faults.has_another_clock, "store.clock", CLOCK_OFFSET.format("behind"), "FAIL")):
             with FaultyS3(fault) as server:
                 self.bad(self.doctor("--only", "store", "--config", self.bucket(server.endpoint)), check, words, state)
 
@@ -395,7 +396,7 @@ contexts: [{{name: c, context: {{cluster: c, user: u, namespace: n}}}}]
                 if minor == "13":
                     self.bad(found, "election.version", "v1.13")
         with fake("36", time.time() + 3600) as server:
-            self.bad(self.look(kubeconfig(server.url)), "election.clock", "ahead of the local clock", "FAIL")
+            self.bad(self.look(kubeconfig(server.url)), "election.clock", CLOCK_OFFSET.format("ahead of"), "FAIL")
         found = self.doctor("--only", "election", "--timeout", 2, "--config", self.config(
             election="kubernetes", election_kubernetes_kubeconfig=str(kubeconfig(f"https://127.0.0.1:{free_port()}"))))
         self.bad(found, "election.api", "", "FAIL")
@@ -444,7 +445,7 @@ class Daemons(DoctorTest):
         with self.fake(store_error="no permission") as other:
             self.bad(self.look(other.url), "daemon.store", "no permission", "WARN")
         with self.fake(now_ms=lambda: int(time.time() * 1000) - 5000) as other:
-            self.bad(self.look(other.url), "daemon.clock", "behind the local clock")
+            self.bad(self.look(other.url), "daemon.clock", CLOCK_OFFSET.format("behind"))
 
     @breaks("daemon.probes")
     def test_jobmanager_ports_that_cannot_be_probed(self):

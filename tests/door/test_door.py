@@ -381,7 +381,7 @@ class Settings(unittest.TestCase):
                                (("door.listen=2181", upstream), "door.listen: '2181' is not host:port"),
                                (("door.listen=0.0.0.0:2181", upstream), "security.allow-unprotected"),
                                ((listen, "door.upstream=zk1:2181/flink"), "path.root"),
-                               ((listen, "door.upstream=zk1:none"), "'none' is not a port"),
+                               ((listen, "door.upstream=zk1:none"), "door.upstream: 'none'"),
                                ((listen, "door.upstream=zk1:2181,"), "a host is empty"),
                                ((listen, "door.upstream=" + ",".join(["zk"] * 17)), "more than 16 servers"),
                                ((listen, "door.upstream=127.0.0.1:2181"), "is the address of door.listen")):

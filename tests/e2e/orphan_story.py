@@ -17,7 +17,7 @@ import json
 import ssl
 from pathlib import Path
 
-from tests.lib import flink, kube, maven
+from tests.lib import flink, kube, maven, messages
 from tests.lib.failover import wait_checkpoints
 from tests.lib.failure import Failure, wait_until
 from tests.lib.gc import holdfast
@@ -200,7 +200,7 @@ class Story:
                 self.api.call("DELETE", f"{DEPLOYMENTS}/{CLUSTER}")
                 return None
             text = str(wait_until(refused, 60, "the API server to refuse the Deployment", poll=0.5))
-            if "would be revived" not in text or f"holdfast orphans explain {kube.NAMESPACE}/{CLUSTER}" not in text:
+            if messages.WOULD_BE_REVIVED not in text or f"holdfast orphans explain {kube.NAMESPACE}/{CLUSTER}" not in text:
                 raise Failure(f"the refusal does not say why: {text}")
             self.result["refused"] = text
             self.rig.say(f"the webhook: {text}")

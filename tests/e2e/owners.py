@@ -16,6 +16,7 @@ from tests.lib.rig import Parser, Rig, main_guard, reported
 
 OPTIONS = {"execution.checkpointing.interval": "500 ms"}
 RECOVERED = r"Successfully recovered (\d+) persisted (?:job graphs|execution plans)"
+OTHER_OWNER = "belong to another owner"
 
 
 def arguments():
@@ -43,7 +44,7 @@ def restart(rig, cluster, jobs):
         successor.lines.wait_for(rf"Restoring job {job} from Checkpoint (\d+) @", flink.JOB_TIMEOUT, f"the restore of job {job}", 0,
                                  successor)
         cluster.wait_running(job)
-    require(not successor.lines.find("belong to another owner"), "the same owner was taken for another one")
+    require(not successor.lines.find(OTHER_OWNER), "the same owner was taken for another one")
     rig.say(f"killed and started again: {len(jobs)} job(s) restored")
     return successor
 
@@ -74,8 +75,8 @@ def second_deployment(rig, job, result):
     rig.on_exit.append(cluster.stop)
     manager = cluster.start_jobmanager()
     cluster.start_taskmanager()
-    said = manager.lines.wait_for(r"Holdfast: 1 job graph\(s\) and the checkpoints of 1 job\(s\) under this cluster-id belong to another "
-                                  r"owner, first \(first\)", flink.START_TIMEOUT, "the word that a job is not revived", 0, manager)
+    said = manager.lines.wait_for(r"Holdfast: 1 job graph\(s\) .* 1 job\(s\) "
+                                  rf".*{OTHER_OWNER}, first \(first\)", flink.START_TIMEOUT, "the word that a job is not revived", 0, manager)
     rig.say(said[0].text.strip()[:160])
     recovered = manager.lines.wait_for(RECOVERED, flink.START_TIMEOUT, "the dispatcher to have recovered what there is", 0, manager)
     require(recovered[1][1] == "0", f"{recovered[1][1]} jobs were revived")

@@ -18,7 +18,7 @@ import threading
 import time
 from pathlib import Path
 
-from tests.lib import azurite, gcs, hdfs, oss, s3
+from tests.lib import azurite, gcs, hdfs, messages, oss, s3
 from tests.lib.failure import Failure, wait_until
 from tests.lib.fault_proxy import AzureDialect, FaultProxy, GcsDialect, HdfsDialect, OssDialect, Plan, S3Dialect, rewrite_ports
 from tests.lib.load import Connection, Job, Manager, Refused
@@ -403,7 +403,7 @@ def require_refusal(replicas):
     """The daemon does not lead without records that have others behind them. It ends, and names the first that is missing."""
     daemon = replicas.all[0]
     wait_until(lambda: not daemon.process.alive(), SETTLE_S, "the daemon to refuse to start")
-    told = replicas.logged(r'event=store\.damaged .*log/[0-9a-f]{16}/[0-9a-f]{16}: missing, although the later object log/')
+    told = replicas.logged(r'event=store\.damaged .*log/[0-9a-f]{16}/[0-9a-f]{16}: ' + messages.LOG_HAS_A_GAP)
     if not told:
         raise Failure(f"records were thrown away; exit code {daemon.process.child.returncode}, and no word of them in {daemon.log}")
     print(f"found: {told[-1]}")

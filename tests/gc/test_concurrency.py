@@ -15,6 +15,7 @@ from collections.abc import Callable
 from tests.deletion import flink_format
 from tests.deletion.loopback_http import Request, Response
 from tests.deletion.programs import HOLDFAST
+from tests.lib import messages
 from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, MemoryStore, Operation, operation_of
 
 BUCKET = "bucket"
@@ -233,7 +234,7 @@ class Trash(Base):
         garbage, run = self.sweep(1100)
         taken = dict.fromkeys([min(garbage), garbage[0], max(garbage)], b"other")
         self.bucket.objects.update(taken)
-        self.assertIn("3 file(s) remain in the trash", self.gc("undo", run["plan"], "--yes", code=5))
+        self.assertIn(f"3 {messages.ORIGINAL_PATHS_TAKEN}", self.gc("undo", run["plan"], "--yes", code=5))
         self.assertEqual(self.live(), {**self.before, **taken})
 
     def test_a_run_reports_the_trash_and_a_purge_what_it_frees(self):

@@ -10,6 +10,7 @@ import subprocess
 from pathlib import Path
 
 from tests.gc.test_gc_cli import CLI, JOB, OTHER, Base, java, metadata, stream, utf
+from tests.lib import messages
 
 MARKER = "_copy-in-progress"
 
@@ -194,7 +195,7 @@ class Copies(Base):
         os.mkfifo(pipe)
         link.symlink_to(self.top / "absent")
         for to in (pipe, pipe / "x", link, self.file("elsewhere") / "x" / "y"):
-            self.assertIn("not a directory", self.copy(source, "--dry-run", to=to, code=5).stderr)
+            self.assertIn(messages.NOT_A_DIRECTORY, self.copy(source, "--dry-run", to=to, code=5).stderr)
 
     def test_a_target_with_other_content_is_refused(self):
         source, other = self.incremental(), self.checkpoint(8, shared=[self.file("shared")])

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from tests.gc import test_gc_buckets as buckets
 from tests.gc.test_gc_cli import DAYS, JOB, OTHER, metadata
+from tests.lib import messages
 from tests.lib.azure import AzureServer, Blob, Refusal
 
 
@@ -93,8 +94,8 @@ class Peculiarities:
         self.assertEqual(self.cli("checkpoints", "restore-advice", "--folder", self.uri(self.dir), "--config", self.settings, "-q").splitlines(),
                          [self.uri(intact)])
         self.assertRegex(self.cli("checkpoints", "restore-advice", "--folder", self.uri(self.dir), "--config", self.settings),
-                         "skipped +checkpoint 8, .*_metadata is corrupt: it is empty")
-        self.assertIn("it is empty", self.output("checkpoints", "verify", self.uri(placeholder.parent), *self.options(), code=10))
+                         f"skipped +checkpoint 8, .*_metadata {messages.EMPTY_METADATA}")
+        self.assertIn(messages.EMPTY_METADATA, self.output("checkpoints", "verify", self.uri(placeholder.parent), *self.options(), code=10))
 
     def test_the_trash_keeps_the_encryption_scope(self):
         """The large file takes two blocks."""

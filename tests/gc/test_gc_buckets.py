@@ -12,7 +12,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from tests.gc.test_gc_cli import BOUND_S, CLI, DAYS, JOB, OTHER, Base, java, metadata
-from tests.lib import fault_proxy, gcs_strict, hdfs, http, oss, s3
+from tests.lib import fault_proxy, gcs_strict, hdfs, http, messages, oss, s3
 from tests.lib.failure import wait_until
 from tests.rpc.harness import Daemon, JobManager
 
@@ -180,7 +180,7 @@ class Tests:
         plan = self.run_gc()["plan"]
         self.file("shared", name=garbage.name, size=11)
         other = self.tree()
-        self.assertIn("other files exist at their original paths", self.gc("undo", plan, code=5))
+        self.assertIn(f"1 {messages.ORIGINAL_PATHS_TAKEN}", self.gc("undo", plan, code=5))
         self.assertEqual(self.tree(), other)
         self.assertEqual(len(self.trash()), 1)
 
@@ -208,7 +208,7 @@ class Tests:
         run = self.run_gc()
         folder = "--folder", self.uri(self.dir), *self.options()
         self.assertIn("0 file(s)", self.cli("gc", "purge", "--yes", *folder))
-        self.assertIn("1 file(s) of 1 run(s)", self.cli("gc", "purge", "--yes", "--older-than", "0s", *folder))
+        self.assertIn(messages.PURGED.format(files=1, runs=1), self.cli("gc", "purge", "--yes", "--older-than", "0s", *folder))
         self.assertEqual(self.trash(), [])
         self.gc("undo", run["plan"], code=5)
 
@@ -304,7 +304,7 @@ class Tests:
         listed = json.loads(self.cli("checkpoints", "list", "--folder", self.uri(self.dir), "-o", "json", *self.options()))
         self.assertEqual({entry["folder"]: entry["state"] for entry in listed["checkpoints"]},
                          {uri: "whole", self.uri(new): "whole"})
-        self.assertIn("all files exist", self.cli("checkpoints", "verify", uri, *self.options()))
+        self.assert_restorable(uri, *self.options())
         self.assertIn("checkpoint", self.cli("checkpoints", "show", uri, *self.options()))
         self.cli("checkpoints", "pin", uri, *self.options())
         self.assertIn("pinned", self.cli("checkpoints", "delete", uri, "--yes", *self.options(), code=5))
@@ -358,7 +358,7 @@ class OnS3(Tests, InBucket):
     def test_all_of_flinks_schemes_name_one_bucket(self):
         folder = self.checkpoint(7, shared=[self.file("shared")])
         for scheme in ("s3", "s3a", "s3n", "s3p"):
-            self.assertIn("all files exist", self.cli("checkpoints", "verify", self.uri(folder, scheme), *self.options()))
+            self.assert_restorable(self.uri(folder, scheme), *self.options())
 
     def test_a_plan_of_all_jobs_reads_each_job_once(self):
         plan = fault_proxy.Counting()

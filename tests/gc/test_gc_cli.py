@@ -13,12 +13,14 @@ import uuid
 from pathlib import Path
 
 from tests.deletion import flink_format
+from tests.lib import messages
 from tests.lib.ports import free_port
 from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
 OTHER = "fedcba9876543210" * 2
 DAYS = 86400
+TRASH_IS_EMPTIED = "only from backups"
 
 
 def java(text):
@@ -86,6 +88,9 @@ class Base(unittest.TestCase):
         done = subprocess.run([CLI, *map(str, arguments)], capture_output=True, text=True, stdin=subprocess.DEVNULL)
         self.assertEqual(done.returncode, code, (arguments, done.stdout, done.stderr))
         return done.stdout if code == 0 else done.stderr
+
+    def assert_restorable(self, *arguments):
+        self.assertEqual(json.loads(self.cli("checkpoints", "verify", *arguments, "-o", "json"))["verdict"], "restorable")
 
     def declined(self, *arguments):
         """Answers "n" on a terminal, and returns stderr."""
@@ -209,7 +214,7 @@ class Folders(Base):
         self.assertEqual(listed(), [])
         gone = self.run_gc("--delete")["plan"]
         self.assertEqual(listed(), [])
-        self.assertIn("only from backups", self.cli("undo", gone, *closed, code=5))
+        self.assertIn(TRASH_IS_EMPTIED, self.cli("undo", gone, *closed, code=5))
         self.assertIn("--job-folder", self.cli("undo", "20200101T000000Z-0000", *closed, code=4))
 
     def test_undo_writes_over_nothing(self):
@@ -228,7 +233,7 @@ class Folders(Base):
         self.file("shared")
         gone = self.run_gc("--delete")["plan"]
         self.assertFalse((self.dir / ".holdfast" / "trash").exists())
-        self.assertIn("only from backups", self.gc("undo", gone, code=5))
+        self.assertIn(TRASH_IS_EMPTIED, self.gc("undo", gone, code=5))
         self.assertEqual({each["id"]: each["state"] for each in json.loads(self.gc("status", "-o", "json"))["plans"]}, {gone: "done"})
         self.file("shared")
         plan = self.run_gc()["plan"]
@@ -248,7 +253,7 @@ class Folders(Base):
             (plans / f"20260101T000000Z-{number:04x}").mkdir()
             (plans / f"20260102T000000Z-{number:04x}").mkdir()
             (plans / f"20260102T000000Z-{number:04x}" / "plan").write_bytes(whole[:-9])
-        self.assertIn("1 file(s) of 1 run(s)", self.gc("purge", "--yes", "--older-than", "0s"))
+        self.assertIn(messages.PURGED.format(files=1, runs=1), self.gc("purge", "--yes", "--older-than", "0s"))
 
     def test_a_no_has_one_exit_code(self):
         self.assertIn("Use --yes", self.gc("purge", code=2))
@@ -315,10 +320,10 @@ class Folders(Base):
         for path in empty:
             path.write_bytes(b"")
         done = subprocess.run([CLI, "checkpoints", "verify", empty[0].parent], capture_output=True, text=True)
-        self.assertEqual((done.returncode, "is corrupt: it is empty" in done.stdout), (10, True))
-        self.assertIn("all files exist", self.cli("checkpoints", "verify", self.job / "chk-7" / "_metadata"))
+        self.assertEqual((done.returncode, messages.EMPTY_METADATA in done.stdout), (10, True))
+        self.assert_restorable(self.job / "chk-7" / "_metadata")
         said = self.gc("run", "--ended", "--yes", code=10)
-        self.assertIn("NOTHING IS DELETED", said)
+        self.assertRegex(said, "chk-[89]/_metadata")
         self.assertIn("checkpoints delete", said)
         for path in empty:
             self.cli("checkpoints", "delete", path.parent, "--ended", "--yes")
@@ -338,7 +343,7 @@ class Folders(Base):
                 handle = (f"{scheme}/{self.job.name}/shared/{named.name}", named.stat().st_size)
                 (folder / "_metadata").write_bytes(metadata(7, shared=[handle]))
                 self.cli("checkpoints", "verify", folder, code=8)
-                self.assertIn("all files exist", self.cli("checkpoints", "verify", folder, "--job-folder", self.job))
+                self.assert_restorable(folder, "--job-folder", self.job)
                 reasons, _ = self.plan()
                 self.assertEqual((reasons[self.relative(named)], reasons[self.relative(garbage)]), ("NAMED", "UNNAMED"))
 
@@ -401,7 +406,7 @@ class Folders(Base):
         self.file("chk-8")  # the newest folder, and no checkpoint: it has no _metadata
         listed = json.loads(self.cli("checkpoints", "list", "--folder", self.dir, "-o", "json"))["checkpoints"]
         self.assertEqual([(entry["job"], entry["id"], entry["state"]) for entry in listed],
-                         [(OTHER, 7, "files missing or of another size"), (JOB, 6, "files missing or of another size"),
+                         [(OTHER, 7, messages.STATE_INCOMPLETE), (JOB, 6, messages.STATE_INCOMPLETE),
                           (JOB, 5, "whole")])
         self.assertIn("all files exist", self.cli("checkpoints", "verify", self.job / "chk-5"))
         self.assertIn("all files exist", self.cli("checkpoints", "verify", self.checkpoint(
@@ -470,7 +475,7 @@ class Scopes(Base):
             self.cli("gc", "purge", unknown, "--folder", self.dir, "--older-than", "0s", "--yes", code=4)
             self.cli("gc", "status", unknown, "--folder", self.dir, code=4)
         self.assertIn("0 file(s)", self.cli("gc", "purge", first, "--older-than", "1d", "--yes"))
-        self.assertIn("1 file(s) of 1 run(s)", self.cli("gc", "purge", first, "--yes"))
+        self.assertIn(messages.PURGED.format(files=1, runs=1), self.cli("gc", "purge", first, "--yes"))
         self.assertEqual(self.states(self.dir), {first: "purged", second: "done"})
         self.assertEqual(self.states(second), {second: "done"})
         self.assertIn("1 file(s) restored", self.cli("gc", "undo", second))
@@ -519,8 +524,8 @@ class Scopes(Base):
         self.checkpoint(7)
         garbage = self.file("shared")
         for option in (["--sole"], ["-n", "flink"], ["--folder", self.dir]):
-            self.assertIn("does not use", self.gc("run", "--yes", *option, code=2))
-        self.assertIn("does not use", self.gc("purge", "--yes", "--min-age", "30d", code=2))
+            self.assertIn(messages.UNUSED_OPTION, self.gc("run", "--yes", *option, code=2))
+        self.assertIn(messages.UNUSED_OPTION, self.gc("purge", "--yes", "--min-age", "30d", code=2))
         self.assertTrue(garbage.exists())
 
     def test_the_claim_mode_warning_is_printed_with_yes(self):
@@ -670,7 +675,7 @@ class WithDaemon(Base):
         self.commit(7, age=10)
         self.file("shared")
         self.managed("run", "--yes")
-        self.assertIn("1 file(s) of 1 run(s)", self.managed("purge", "--older-than", "0s", "--yes"))
+        self.assertIn(messages.PURGED.format(files=1, runs=1), self.managed("purge", "--older-than", "0s", "--yes"))
 
 
 if __name__ == "__main__":

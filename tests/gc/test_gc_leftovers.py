@@ -8,6 +8,7 @@ import uuid
 from pathlib import Path
 
 from tests.gc.test_gc_cli import DAYS, JOB, OTHER, Base
+from tests.lib import messages
 from tests.rpc.harness import Daemon, JobManager
 
 
@@ -111,7 +112,7 @@ class WithHoldfast(Leftovers):
                      f"job-result-store/c2/{OTHER}_DIRTY.json", f"application-result-store/c2/{OTHER}.json"):
             self.put(path)
         kept = self.state(age=60)
-        self.assertIn("has a leader", self.ha("plan", "--ended-cluster", "c1", code=5))
+        self.assertIn(messages.CLUSTER_HAS_LEADER, self.ha("plan", "--ended-cluster", "c1", code=5))
         self.assertEqual(self.run_ha("--ended-cluster", "/c2", "--min-age", "1h")["files"], 5)
         left = sorted(str(path.relative_to(self.dir)) for path in self.dir.rglob("*") if ".holdfast" not in path.parts)
         self.assertEqual(left, ["application-result-store", "c1", str(kept.relative_to(self.dir)), "job-result-store"])

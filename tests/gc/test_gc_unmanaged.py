@@ -7,10 +7,12 @@ from pathlib import Path
 
 from tests.gc.test_gc_cli import DAYS, JOB, OTHER, Base, Daemon, JobManager
 from tests.gc.test_gc_leftovers import Leftovers
-from tests.lib import flink_ha, kube, zookeeper
+from tests.lib import flink_ha, kube, messages, zookeeper
 from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.zookeeper_client import Client
+
+IN_BOTH = "not swept while both exist"
 
 
 class Scene(Leftovers):
@@ -78,7 +80,7 @@ class WithZooKeeper(Scene):
         self.znodes.checkpoint(JOB, 7, f"file:{newest}")
         self.kept, self.left = [plan, newest], [self.state(), self.state(kind="submittedJobGraph")]
         self.check_leftovers()
-        self.assertIn("has a leader", self.ha("plan", "--ended-cluster", "c1", code=5))
+        self.assertIn(messages.CLUSTER_HAS_LEADER, self.ha("plan", "--ended-cluster", "c1", code=5))
 
     def test_a_cluster_that_has_ended_keeps_what_would_revive_its_job(self):
         plan, left = self.state(kind="submittedExecutionPlan"), self.state()
@@ -128,7 +130,7 @@ class WithZooKeeper(Scene):
         found = json.loads(self.cli("checkpoints", "list", "c1", *self.sources, "-o", "json"))["checkpoints"]
         self.assertEqual([(entry["folder"], entry["job"], entry["id"], entry["state"]) for entry in found], [
             (str(savepoint), "", 1, "whole"), (f"{self.checkpoints}/{OTHER}/chk-2", OTHER, 2, "whole"),
-            (f"{self.job}/chk-7", JOB, 7, "files missing or of another size")])
+            (f"{self.job}/chk-7", JOB, 7, messages.STATE_INCOMPLETE)])
         self.cli("checkpoints", "list", "c2", *self.sources, code=4)
 
     def test_a_cluster_that_is_not_there_and_an_ensemble_that_does_not_answer(self):
@@ -223,7 +225,7 @@ class OnTheDoor(Scene):
         plugin = JobManager(daemon, "c1").wait_granted()
         self.assertEqual(plugin.commit(JOB, 5, pointer=f"file:{self.job}/chk-5")[0], 200)
         seen = wait_until(lambda: (now := self.ask("run"))["status"] != "OK" and now, 60, "the daemon to know of both")
-        self.assertIn("not swept while both exist", seen["message"])
+        self.assertIn(IN_BOTH, seen["message"])
         self.assertEqual(plugin.daemon.call("DELETE", f"{plugin.base}/sessions/{plugin.sid}")[0], 200)
         done = wait_until(lambda: (now := self.ask("run"))["status"] == "OK" and now, 60, "the daemon to know that it has gone")
         self.assertLessEqual(done["files"], 1)
@@ -243,7 +245,7 @@ class OnTheDoor(Scene):
         self.assertEqual(plugin.daemon.call("DELETE", f"{plugin.base}/sessions/{plugin.sid}")[0], 200)
         (self.job / "chk-7" / "_metadata").unlink()
         there = self.there()
-        seen = wait_until(lambda: "has a leading JobManager" not in str((now := self.ask("run"))["message"]) and now, 60, "the daemon to know of its end")
+        seen = wait_until(lambda: IN_BOTH not in str((now := self.ask("run"))["message"]) and now, 60, "the daemon to know of its end")
         self.assertIn("no longer exists", str(seen["message"]))
         self.assertEqual(self.there(), there)
 

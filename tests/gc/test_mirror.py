@@ -11,6 +11,7 @@ from pathlib import Path
 
 from tests.gc.test_copy import contents, merged_metadata, paths_in
 from tests.gc.test_gc_cli import CLI, DAYS, JOB, OTHER, Base, metadata
+from tests.lib import messages
 from tests.rpc.harness import BOUND_S
 
 HOUR = 3600
@@ -65,7 +66,7 @@ class Mirrors(Base):
         self.dated(3, 60)
         self.dated(1, 30)
         code, _, errors = self.run_cli("mirror", self.dir, self.to)
-        self.assertTrue(code == 0 and "chk-3 has a higher ID" in errors, errors)
+        self.assertTrue(code == 0 and f"chk-3 {messages.HIGHER_ID}" in errors, errors)
         self.dated(500, -HOUR)
         self.mirror()
         self.dated(2, -1)
@@ -169,7 +170,7 @@ class Mirrors(Base):
         self.checkpoint(1, age=2 * DAYS, shared=[self.file("shared")])
         newest = self.checkpoint(2, age=DAYS, shared=[lost])
         lost.unlink()
-        self.assertRegex(self.cli("checkpoints", "mirror", self.dir, self.to, code=10), f"chk-2 is not restorable.*{lost.name}")
+        self.assertRegex(self.cli("checkpoints", "mirror", self.dir, self.to, code=10), f"chk-2 {messages.NOT_RESTORABLE}.*{lost.name}")
         os.truncate(newest / "_metadata", 30)
         self.assertIn("chk-2/_metadata", self.cli("checkpoints", "mirror", self.dir, self.to, code=10))
         self.assertEqual(self.numbers(), [1])
@@ -208,8 +209,9 @@ class Mirrors(Base):
         source = self.checkpoint(1, shared=[self.file("shared")])
         (self.top / "link").symlink_to(self.dir)
         (self.top / "file").write_text("")
-        for target, text in ((self.dir, "inside the source"), (self.top / "link" / "a" / "b", "inside the source"), (source, "inside the checkpoint"),
-                             (self.top / OTHER / "shared" / "m", "may delete"), (self.top / OTHER / "chk-3", "may delete"), (self.top / "file", "not a directory")):
+        for target, text in ((self.dir, messages.INSIDE_THE_SOURCE), (self.top / "link" / "a" / "b", messages.INSIDE_THE_SOURCE),
+                             (source, "inside the checkpoint"),
+                             (self.top / OTHER / "shared" / "m", "may delete"), (self.top / OTHER / "chk-3", "may delete"), (self.top / "file", messages.NOT_A_DIRECTORY)):
             self.assertIn(text, self.cli("checkpoints", "mirror", self.dir, target, code=2))
         for options in ("--keep 0", "--keep 1001", "--keep-every 1s --keep-for 1d", "--keep-every 1d --keep-for 1h", "--keep-for 1d",
                         "--bandwidth fast", "--interval 1s"):

@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 
 from tests.gc.test_gc_cli import metadata
-from tests.lib import flink_ha
+from tests.lib import flink_ha, messages
 from tests.lib.leftovers import Storage
 from tests.orphans.base import BOUND_S, CLI
 from tests.orphans.test_migration import completed_checkpoint, plan
@@ -19,6 +19,8 @@ from tests.rpc.harness import Daemon, JobManager
 
 JOB, OTHER, ZERO, HASHED = "a1b2c3" + "d" * 26, "b" * 32, "0" * 32, "000000006e6b13320000000000000000"
 INVALID, NOT_FOUND, NOT_CHECKED, NOT_RESTORABLE = 2, 4, 8, 10
+OTHER_CLUSTER = "may belong to cluster"
+RESUBMIT = "must be resubmitted with its JAR"
 
 
 class Base(unittest.TestCase):
@@ -129,7 +131,7 @@ class Directory(Base):
     def test_a_higher_id_of_an_earlier_deployment_is_not_newer(self):
         for job in (ZERO, JOB):
             self.checkpoint(job, 900, 600)
-            self.expect([self.dir / job], self.checkpoint(job, 3, 5), warning="chk-900 has a higher ID")
+            self.expect([self.dir / job], self.checkpoint(job, 3, 5), warning=f"chk-900 {messages.HIGHER_ID}")
 
     def test_a_copy_does_not_reorder_the_checkpoints_of_a_random_job_id(self):
         newest = self.checkpoint(JOB, 10, 5.1)
@@ -147,7 +149,7 @@ class Directory(Base):
 
     def test_an_older_savepoint_with_a_higher_id_is_named(self):
         earlier = self.savepoint(JOB, 900, 600)
-        self.expect([self.root, JOB], self.checkpoint(JOB, 3, 5), warning=f"{earlier} has a higher ID")
+        self.expect([self.root, JOB], self.checkpoint(JOB, 3, 5), warning=f"{earlier} {messages.HIGHER_ID}")
 
     def test_a_job_id_in_two_directories_does_not_identify_a_savepoint(self):
         own = [self.write(self.root / name / JOB / "chk-1", 1, 9) for name in "ab"]
@@ -188,7 +190,7 @@ class OnHoldfast(Base):
         own, = self.cluster("orders", JOB, {1: 9})
         self.savepoint(JOB, 3, 1)
         self.ended("billing", JOB, self.root / "elsewhere")
-        self.expect(["orders", "--folder", self.root / "savepoints"], own, [3], warning="may belong to cluster default/billing", code=NOT_CHECKED)
+        self.expect(["orders", "--folder", self.root / "savepoints"], own, [3], warning=f"{OTHER_CLUSTER} default/billing", code=NOT_CHECKED)
 
     def test_a_copied_savepoint_does_not_replace_a_recorded_checkpoint(self):
         own, = self.cluster("orders", JOB, {4: 9})
@@ -199,7 +201,7 @@ class OnHoldfast(Base):
         own, = self.cluster("orders", JOB, {31: 9})
         self.checkpoint(JOB, 41, 1)
         self.ended("billing", JOB)
-        self.expect(["orders"], own, [41], warning="may belong to cluster default/billing", code=NOT_CHECKED)
+        self.expect(["orders"], own, [41], warning=f"{OTHER_CLUSTER} default/billing", code=NOT_CHECKED)
 
     def test_two_ended_jobs_share_a_directory_but_a_third_does_not(self):
         self.checkpoint(JOB, 41, 1)
@@ -232,7 +234,7 @@ class OnHoldfast(Base):
         manager = JobManager(self.daemon, "orders").wait_granted()
         self.assertEqual(manager.call("DELETE", f"/graphs/{JOB}")[0], 200)
         self.assertEqual(manager.call("PUT", f"/graphs/{JOB}", bytes(200), {"Content-Type": "application/octet-stream"})[0], 200)
-        self.assertIn("must be resubmitted with its JAR", self.expect(["orders"], own)["notes"][0])
+        self.assertIn(RESUBMIT, self.expect(["orders"], own)["notes"][0])
 
     def test_a_relative_path_is_a_directory_unless_it_is_a_cluster(self):
         own, = self.cluster("orders", JOB, {5: 9})
@@ -265,7 +267,7 @@ class OnHoldfast(Base):
         self.expect(["orders"], own, warning="chk-900 has a higher ID but is older")
         self.expect(["orders"], self.checkpoint(HASHED, 6, 8), warning="other deployments can write")
         self.cluster("billing", HASHED, {41: 1})
-        job = self.expect(["orders"], own, [41, 6], warning="may belong to cluster default/billing", code=NOT_CHECKED)
+        job = self.expect(["orders"], own, [41, 6], warning=f"{OTHER_CLUSTER} default/billing", code=NOT_CHECKED)
         self.assertEqual(job["skipped"][0]["verdict"], "not checked")
 
     def test_the_zero_job_id_is_assumed_to_be_shared(self):
@@ -321,7 +323,7 @@ class OnKubernetes(Base):
     def test_another_cluster_with_the_same_job_id(self):
         own = self.checkpoint(JOB, 5, 9)
         self.save(*self.maps("orders", JOB, own), *self.maps("billing", JOB, self.checkpoint(JOB, 8, 1)))
-        self.expect(["flink/orders"], own, [8], warning="may belong to cluster flink/billing", code=NOT_CHECKED)
+        self.expect(["flink/orders"], own, [8], warning=f"{OTHER_CLUSTER} flink/billing", code=NOT_CHECKED)
 
     def test_two_flinkdeployments_with_the_same_job_id(self):
         own, orders = self.checkpoint(JOB, 1, 9), self.resource("orders", {"jobId": JOB})
@@ -330,7 +332,7 @@ class OnKubernetes(Base):
         for namespace in ("flink", "prod"):
             billing["metadata"]["namespace"] = namespace
             self.save(orders, billing)
-            self.expect(["flink/orders"], own, [3], warning=f"may belong to cluster {namespace}/billing", code=NOT_CHECKED)
+            self.expect(["flink/orders"], own, [3], warning=f"{OTHER_CLUSTER} {namespace}/billing", code=NOT_CHECKED)
         self.save(orders, self.resource("billing", {"jobId": JOB}))
         self.expect(["flink/orders"], None, [3, 1], code=NOT_CHECKED)
         self.save(self.resource("orders", {"jobId": JOB, "upgradeSavepointPath": f"file:{savepoint}"}), billing)
@@ -340,7 +342,7 @@ class OnKubernetes(Base):
         initial = self.savepoint("c" * 32, 1, 900)
         (initial / "_metadata").unlink()
         self.save(self.resource("orders", {"jobId": JOB}, job={"initialSavepointPath": f"file:{initial}"}))
-        self.assertIn("has no checkpoint left", self.expect(["flink/orders"], None, [0], code=NOT_FOUND)["reason"])
+        self.assertIn(messages.NO_CHECKPOINT_LEFT, self.expect(["flink/orders"], None, [0], code=NOT_FOUND)["reason"])
 
     def test_a_job_without_its_graph_must_be_resubmitted(self):
         own, graph = self.checkpoint(JOB, 7, 9), self.storage.file("orders", "submittedJobGraph", plan("orders"))
@@ -348,7 +350,7 @@ class OnKubernetes(Base):
         self.save(*flink_ha.config_maps("orders", {JOB: f"file:{graph}"}, {JOB: {7: f"file:{self.handles[7]}"}}, namespace="flink"))
         self.assertNotIn("resubmitted", str(self.expect(["flink/orders"], own)["notes"]))
         graph.unlink()
-        self.assertIn("must be resubmitted with its JAR", self.expect(["flink/orders"], own)["notes"][0])
+        self.assertIn(RESUBMIT, self.expect(["flink/orders"], own)["notes"][0])
 
     def test_a_flinkdeployment_without_ha_metadata(self):
         older, newest = self.checkpoint(JOB, 7, 9), self.checkpoint(JOB, 8, 3)

@@ -12,7 +12,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from tests.gc.test_gc_cli import JOB, OTHER, Base, metadata, stream, utf
-from tests.lib import fault_proxy, flink_ha, pytest_main, recovery_files, s3
+from tests.lib import fault_proxy, flink_ha, messages, pytest_main, recovery_files, s3
 from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
 SETTINGS = {"files": 10000}
@@ -129,7 +129,7 @@ class Directories(Verifying):
     def test_a_deleted_job_directory_is_not_a_missing_mount(self):
         other = Path(self.scratch.name) / "other"
         (self.folder / "_metadata").write_bytes(metadata(7, shared=[(f"file:{other}/{OTHER}/shared/a", 50)]))
-        self.assertIn("not mounted here, or it was deleted", self.verify(NOT_CHECKED, self.folder)["reason"])
+        self.assertIn(messages.NOT_MOUNTED, self.verify(NOT_CHECKED, self.folder)["reason"])
         other.mkdir()
         self.verify(NOT_CHECKED, self.folder)
         (other / JOB).mkdir()

@@ -7,6 +7,7 @@ import copy
 import hashlib
 import json
 import os
+import re
 import time
 import uuid
 from collections.abc import Iterable, Iterator
@@ -16,6 +17,7 @@ from typing import Any
 
 from tests.e2e.restorability_flink import Oracle
 from tests.lib.failure import Failure
+from tests.lib.holdfastd import Holdfastd
 from tests.lifecycle.history import CHANGES, CLEANUPS, History
 from tests.lifecycle.services import CLUSTER, Service
 
@@ -403,8 +405,8 @@ class Run:
     def _was_read_from_metadata(self, job: Job, checkpoints: list[dict[str, Any]]) -> bool:
         with open(self.flink.log, "rb") as log:
             log.seek(self._log_start)
-            text = log.read()
-        return any(f"checkpoint {checkpoint['id']} of job {job.id} is read from _metadata".encode() in text for checkpoint in checkpoints)
+            found = re.findall(Holdfastd.from_metadata, log.read().decode("utf-8", "replace"))
+        return any((str(checkpoint["id"]), job.id) in found for checkpoint in checkpoints)
 
     def _damage(self, job: Job, damage: str) -> None:
         self._has_damaged = True

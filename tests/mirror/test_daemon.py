@@ -9,7 +9,7 @@ import tempfile
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.serialized import SerializedScenario
 from tests.deletion.storage import read
-from tests.lib import http, recovery_files
+from tests.lib import http, messages, recovery_files
 from tests.lib.failure import wait_until
 from tests.lib.paths import BUILD
 from tests.observed.fake_jobmanager import FakeJobManager, Job
@@ -182,7 +182,7 @@ class Copies(Mirror):
         lost = job.shared_file()
         os.unlink(lost)
         job.complete(1, [lost])
-        alert = self.wait_for(lambda: next((each for each in self.alerts() if "is not restorable" in each["text"]), None), "the alert")
+        alert = self.wait_for(lambda: next((each for each in self.alerts() if messages.NOT_RESTORABLE in each["text"]), None), "the alert")
         self.assertEqual((alert["cluster"], alert["job"]), ("blue", JOB_A))
         job.complete(2)
         self.assertIsNone(self.copied(2)["error"])

@@ -8,6 +8,7 @@ import unittest
 import urllib.parse
 
 from tests.gc.test_gc_cli import metadata
+from tests.lib import messages
 from tests.observed.fake_jobmanager import FakeJobManager, Job
 from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
@@ -116,7 +117,7 @@ class Observed(unittest.TestCase):
         seen = self.wait_job(daemon, job, lambda seen: seen["final"], "the job's last word")
         self.assertEqual(seen["recorded"], 4)
         self.assertEqual(seen["restore"]["from"]["path"], "file://" + place)
-        self.assertIn("stopped with this savepoint", seen["restore"]["why"])
+        self.assertIn(messages.STOPPED_WITH_SAVEPOINT, seen["restore"]["why"])
         # It is not asked again.
         looks = self.flink.asked[f"/jobs/{job.id}/checkpoints"]
         lists = self.flink.asked["/jobs/overview"]
@@ -125,7 +126,7 @@ class Observed(unittest.TestCase):
         # It is not there: the advice says so, and its code.
         said = self.cli(daemon, "checkpoints", "restore-advice", "orders", job.id)
         self.assertEqual(said.returncode, 8, said.stderr)
-        self.assertIn("not mounted here, or it was deleted", said.stdout)
+        self.assertIn(messages.NOT_MOUNTED, said.stdout)
         os.makedirs(place)
         with open(os.path.join(place, "_metadata"), "wb") as file:
             file.write(metadata(1))

@@ -47,6 +47,10 @@ class Base(unittest.TestCase):
         done = self.done(verb, *arguments, code=code)
         return done.stdout if code == 0 else done.stderr
 
+    def assert_not_cleaned(self, cluster, verdict):
+        """`clean` refuses the cluster because of this verdict."""
+        self.assertIn(f"({verdict})", self.run_cli("clean", cluster, "--yes", code=CONFLICT))
+
     def undo(self, *arguments, access=None):
         """By `holdfast undo`, which finds out by itself what is undone."""
         access = self.access_for_undo() if access is None else access

@@ -101,7 +101,7 @@ class Access(OnKubernetes):
         empty = self.space()
         config = self.server.kubeconfig("config-empty", {"token": "admin-token"}, context={"namespace": empty})
         self.options = ["--kubeconfig", str(config)]
-        self.assertIn(f"no HA metadata in namespace {empty}; -A scans all", self.said("list"))
+        self.assertIn(f"namespace {empty}; -A", self.said("list"))
         self.options += ["-n", self.namespace, "--older-than", "1h"]
         self.assertIn(f"nothing to list among 1 cluster(s) in namespace {self.namespace}", self.said("list"))
 

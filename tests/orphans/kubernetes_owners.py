@@ -5,7 +5,7 @@ from typing import Any
 from tests.lib.failure import wait_until
 from tests.lib.kube import Refused
 from tests.lib.leftovers import Leftovers
-from tests.orphans.base import CONFLICT, NOT_FOUND
+from tests.orphans.base import NOT_FOUND
 from tests.orphans.on_kubernetes import OnKubernetes, rules_to
 
 Json = dict[str, Any]
@@ -53,7 +53,7 @@ class Resting(Manifests):
             self.leftovers(cluster)
         self.assertEqual(self.verdicts("--all"), dict.fromkeys(clusters, "suspended"))
         for cluster in clusters:
-            self.assertIn("Nothing was changed", self.run_cli("clean", cluster, "--yes", code=CONFLICT))
+            self.assert_not_cleaned(cluster, "suspended")
 
     def test_settings_that_cannot_be_read_keep_what_may_be_theirs(self) -> None:
         flink_conf = {"volumes": [{"name": "conf", "configMap": {"name": "conf"}}]}
@@ -61,7 +61,7 @@ class Resting(Manifests):
                 ("Secret hidden", {}, {"envFrom": [{"secretRef": {"name": "hidden"}}]}),
                 ("Secret hidden", {}, {"env": [{"name": "FLINK_PROPERTIES", "valueFrom": {"secretKeyRef": {"name": "hidden", "key": "a"}}}]}),
                 ("variable NAME", {}, {"args": ["jobmanager", "-Dkubernetes.cluster-id=$(NAME)"]}),
-                ("ConfigMap gone does not exist", {}, {"envFrom": [{"configMapRef": {"name": "gone"}}]}),
+                ("ConfigMap gone", {}, {"envFrom": [{"configMapRef": {"name": "gone"}}]}),
                 ("volume conf is not read", {"volumes": [{"name": "conf", "secret": {"secretName": "hidden"}}]}, {}),
                 ("not in a ConfigMap", {}, {"args": []}),
                 (None, flink_conf, {}),  # all of it was read, and says nothing of high availability
@@ -78,7 +78,7 @@ class Resting(Manifests):
                 self.assertEqual(verdict, "unknown", reasons)
                 for part in ("settings-not-read", f"Deployment {self.namespace}/rests may own it", why):
                     self.assertIn(part, reasons)
-                self.assertIn("Nothing was changed", self.run_cli("clean", "my-app", "--yes", code=CONFLICT))
+                self.assert_not_cleaned("my-app", "unknown")
 
     def test_a_person_can_say_whose_a_workload_is(self) -> None:
         for said, expected in (("my-app", "suspended"), ("another", "leftover-would-revive")):

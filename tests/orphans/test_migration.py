@@ -18,7 +18,7 @@ import time
 import uuid
 from pathlib import Path
 
-from tests.lib import flink_ha, kube, pytest_main
+from tests.lib import flink_ha, kube, messages, pytest_main
 from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.flink_ha import _class, _utf
@@ -368,7 +368,7 @@ class Migration(World):
         archive = self.export("kubernetes")
         (self.folder / "chk-7" / "state").unlink()
         said = self.cli(*self.way(archive, "holdfast"), code=CONFLICT)
-        self.assertIn("chk-7 is not restorable", said)
+        self.assertIn(f"chk-7 {messages.NOT_RESTORABLE}", said)
         self.assertEqual(self.daemon().call("GET", "/v1/clusters")[1]["clusters"], [])
 
     def test_an_archive_from_elsewhere_is_not_believed(self):
@@ -463,8 +463,8 @@ class Migration(World):
         archive = self.export("kubernetes", "--with-files")
         moved = f"file:{self.scratch}/checkpoints=file:{self.scratch}/moved"
         note = self.load(archive, "kubernetes", "--rewrite", moved, cluster="there")["undo"]
-        self.assertIn("but the options select", self.cli("import", note, "--undo", *self.where("to", "kubernetes", "elsewhere"), "--yes", code=CONFLICT))
-        self.assertIn("but the options select", self.cli("import", note, "--undo", *self.where("to", "holdfast", "there"), "--yes", code=CONFLICT))
+        self.assertIn(messages.OPTIONS_SELECT_OTHER, self.cli("import", note, "--undo", *self.where("to", "kubernetes", "elsewhere"), "--yes", code=CONFLICT))
+        self.assertIn(messages.OPTIONS_SELECT_OTHER, self.cli("import", note, "--undo", *self.where("to", "holdfast", "there"), "--yes", code=CONFLICT))
         self.assertTrue((self.scratch / "moved" / self.job / "chk-8" / "state").exists())
 
     def elsewhere(self, target):
@@ -519,7 +519,7 @@ class Migration(World):
             self.load(archive, target, *more, cluster="there")
         there = self.files_of("both", "state-of-both")
         done = self.load(archive, "kubernetes", *more, "--undo", cluster="there")
-        self.assertIn("another import needs them", done["plan"]["warnings"][-1])
+        self.assertIn(messages.FILES_OF_OTHER_IMPORT, done["plan"]["warnings"][-1])
         self.assertEqual(self.files_of("both", "state-of-both"), there)
         self.assertEqual(self.told(self.export("zookeeper", cluster="there"))["counter"], COUNTER)
         self.load(archive, "zookeeper", *more, "--undo", cluster="there")
@@ -552,7 +552,7 @@ class Migration(World):
             wait_until(lambda: daemon.log_text().count("event=orphans.cleaned") == 2, BOUND_S, daemon.log_text, poll=0.2)
             self.assertIn("files=4 files_left=0", daemon.log_text(), "Flink's own go")
             # The second reason is given when this cluster is cleaned before Flink's own.
-            self.assertRegex(daemon.log_text(), 'files=0 files_left=4 why="(an import created them|the HA metadata of another cluster references them)')
+            self.assertRegex(daemon.log_text(), f'files=0 files_left=4 why="(an import created them|{messages.FILES_OF_OTHER_CLUSTER})')
         self.assertNotEqual(maps, self.maps())
         self.assertEqual(self.files_of("both"), there)
         self.assertEqual(self.told(self.export("zookeeper", cluster="there"))["counter"], COUNTER)
@@ -591,7 +591,7 @@ class Migration(World):
             before[name]["counter"] = "900"
             self.api.call("PATCH", f"/api/v1/namespaces/{self.namespace}/configmaps/{name}", {"data": {"counter": "900"}}, "application/merge-patch+json")
         seen = hooked.at("PUT", "configmaps", 4, change)
-        self.assertIn("has changed since", self.cli("repair", *self.where("in", "kubernetes"), *way, "--yes", code=CONFLICT))
+        self.assertIn(messages.CHANGED_SINCE, self.cli("repair", *self.where("in", "kubernetes"), *way, "--yes", code=CONFLICT))
         self.assertEqual((len(seen), self.maps()), (5, before))  # two dry runs, two writes, and the first one taken back
         hooked.hook = None
         self.assertEqual(len(json.loads(self.repair("kubernetes"))["repairs"]), 2)
@@ -823,7 +823,7 @@ class Migration(World):
         self.put("kubernetes")
         self.load(self.export("kubernetes"), "holdfast")
         (self.folder / "chk-8" / "_metadata").unlink()
-        self.assertIn("nothing to repair", self.cli("repair", *self.where("in", "holdfast"), "--dry-run"), "the plugin recovers from the object")
+        self.assertEqual(json.loads(self.cli("repair", *self.where("in", "holdfast"), "--dry-run", "-o", "json"))["repairs"], [], "the plugin recovers from the object")
         (self.folder / "chk-8" / "state").unlink()
         done = json.loads(self.repair("holdfast"))
         self.assertEqual([(each["keep"], [broken["id"] for broken in each["broken"]]) for each in done["repairs"]], [(7, [8])])
@@ -845,7 +845,7 @@ class Options(World):
                                 (CLUSTER, ["--zookeeper", hosts, "--zookeeper-root", self.root])):
             with self.subTest(source=source):
                 self.assertIn(self.job, self.cli("orphans", "explain", cluster, *source, *state, "--no-rest", "-o", "json"))
-                self.assertIn("nothing to repair", self.cli("repair", "--cluster-id", cluster, *source, *state))
+                self.assertEqual(json.loads(self.cli("repair", "--cluster-id", cluster, *source, *state, "-o", "json"))["repairs"], [])
                 self.assertIn("3 checkpoint(s)", self.cli("export", self.scratch / "a", "--cluster-id", cluster, *source, "--dry-run"))
         daemon = self.reach("holdfast")
         self.cli("import", "--kubernetes", *config, "--to", "holdfast", "--cluster-id", name, *daemon, "--yes")
@@ -859,14 +859,14 @@ class Options(World):
         hosts = f"127.0.0.1:{SERVER['zookeeper'].port}"
         source, before = self.where("from", "kubernetes"), self.snapshot()
         for line, text in ((["export", self.scratch / "a", *source, "--zookeeper", hosts], "--zookeeper contradicts --from kubernetes"),
-                           (["repair", "--kubernetes", *source[2:], "--zookeeper", hosts, "--yes"], "does not use --zookeeper"),
-                           (["repair", *overridden(source, "--cluster-id", "a/b"), "-n", "c", "--yes"], "does not use --namespace"),
-                           (self.way(archive, "holdfast", "--zookeeper", hosts), "does not use --zookeeper"),
-                           (self.way(archive, "holdfast", "--with-files"), "does not use --with-files"),
-                           (["orphans", "clean", CLUSTER, *self.reach("kubernetes"), "--all", "--yes"], "does not use --all"),
-                           (["undo", note, *self.reach("holdfast"), "--job-folder", self.folder, "--yes"], "does not use --job-folder for an import"),
-                           (["undo", note, *self.reach("holdfast"), "--rewrite", "file:/a=file:/b", "--yes"], "does not use --rewrite"),
-                           (["undo", self.job, *self.reach("holdfast")[2:], "--cluster-id", CLUSTER], "does not use --cluster-id")):
+                           (["repair", "--kubernetes", *source[2:], "--zookeeper", hosts, "--yes"], f"{messages.UNUSED_OPTION} --zookeeper"),
+                           (["repair", *overridden(source, "--cluster-id", "a/b"), "-n", "c", "--yes"], f"{messages.UNUSED_OPTION} --namespace"),
+                           (self.way(archive, "holdfast", "--zookeeper", hosts), f"{messages.UNUSED_OPTION} --zookeeper"),
+                           (self.way(archive, "holdfast", "--with-files"), f"{messages.UNUSED_OPTION} --with-files"),
+                           (["orphans", "clean", CLUSTER, *self.reach("kubernetes"), "--all", "--yes"], f"{messages.UNUSED_OPTION} --all"),
+                           (["undo", note, *self.reach("holdfast"), "--job-folder", self.folder, "--yes"], f"{messages.UNUSED_OPTION} --job-folder for an import"),
+                           (["undo", note, *self.reach("holdfast"), "--rewrite", "file:/a=file:/b", "--yes"], f"{messages.UNUSED_OPTION} --rewrite"),
+                           (["undo", self.job, *self.reach("holdfast")[2:], "--cluster-id", CLUSTER], f"{messages.UNUSED_OPTION} --cluster-id")):
             with self.subTest(line=line):
                 self.assertIn(text, self.cli(*line, code=INVALID))
                 self.assertEqual(self.snapshot(), before)

@@ -8,7 +8,7 @@ import unittest
 from typing import Any
 
 from tests.gc.test_gc_cli import metadata
-from tests.lib import flink_ha
+from tests.lib import flink_ha, messages
 from tests.lib.leftovers import Leftovers, Storage, moment
 from tests.orphans.base import BOUND_S, CLI, Base
 
@@ -220,13 +220,13 @@ class Files(Base):
         self.assertRegex(advice(job).stdout, f"(?m)^from +file:{folders[811]}\nwhich is +checkpoint 811, [0-9]+d old\nbecause +the newer checkpoints were skipped")
         files[811].unlink()
         files[812].unlink()
-        self.assertIn("the job has no checkpoint left", advice(job, code=NOT_FOUND).stdout)
+        self.assertIn(messages.NO_CHECKPOINT_LEFT, advice(job, code=NOT_FOUND).stdout)
         self.save()
         self.assertIn("no HA metadata of a cluster 'app'", advice(code=NOT_FOUND).stderr)
 
     def test_nothing_is_changed(self) -> None:
         self.save(*self.maps())
-        for arguments, words in ((("clean", "flink/app", "--yes"), "does not use --file"), (("list", "--wait"), "omit --wait"),
+        for arguments, words in ((("clean", "flink/app", "--yes"), f"{messages.UNUSED_OPTION} --file"), (("list", "--wait"), "omit --wait"),
                                  (("list", "--zookeeper", "127.0.0.1:1"), "ZooKeeper")):
             self.assertIn(words, self.done(*arguments, code=INVALID).stderr)
         self.run_cli("list", "--complete")

@@ -10,7 +10,7 @@ import threading
 import unittest
 from pathlib import Path
 
-from tests.lib import kube
+from tests.lib import kube, messages
 from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.leftovers import Leftovers
@@ -71,8 +71,8 @@ class Looking(OnKubernetes):
         verdicts = self.verdicts("--all")
         self.assertEqual(verdicts, {"by-name": "starting", "at-rest": "suspended", "by-argument": "starting",
                                     "by-file": "starting"})
-        for cluster in verdicts:
-            self.assertIn("Nothing was changed", self.run_cli("clean", cluster, "--yes", code=CONFLICT))
+        for cluster, verdict in verdicts.items():
+            self.assert_not_cleaned(cluster, verdict)
 
     def test_a_fresh_lease_lives(self):
         self.leftovers("alive", renewed_s=0, lease_s=15)
@@ -88,7 +88,7 @@ class Looking(OnKubernetes):
         why = json.dumps(found["reasons"])
         for part in ("deployments", "pods", "403"):
             self.assertIn(part, why)
-        self.assertIn("Nothing was changed", self.run_cli("clean", "my-app", "--yes", code=CONFLICT))
+        self.assert_not_cleaned("my-app", "unknown")
         self.assertEqual(len(self.maps()), 3)
 
     def test_all_namespaces_and_one(self):
@@ -126,7 +126,7 @@ class Cleaning(OnKubernetes):
                 manifest = self.assert_archived(archive, contents)
                 self.assertEqual(manifest["verdict"], "leftover-would-revive")
                 self.assertIn(f"{self.namespace}/{cluster}", {line["cluster"] for line in self.audit()})
-                self.assertIn("no HA metadata", self.run_cli("clean", cluster, "--yes", code=NOT_FOUND))
+                self.assertIn(f"'{cluster}'", self.run_cli("clean", cluster, "--yes", code=NOT_FOUND))
                 for _ in range(2):  # the second time nothing is left to do
                     self.run_cli("undo", archive.name, "--yes")
                     self.assertEqual(self.maps(), before)
@@ -198,7 +198,7 @@ class Cleaning(OnKubernetes):
         name = left.names()[-1]
         self.api.call("POST", self.path(), {"metadata": {"name": name}, "data": {"counter": "7"}})
         before = self.maps()
-        self.assertIn("already exists with different content", self.run_cli("undo", archive, "--yes", code=CONFLICT))
+        self.assertIn(messages.DIFFERENT_CONTENT, self.run_cli("undo", archive, "--yes", code=CONFLICT))
         self.assertEqual(self.maps(), before)
         self.assertFalse([path for path in left.files if path.exists()])
         self.api.call("DELETE", self.path(name))
@@ -249,7 +249,7 @@ class FilesOfOthers(OnKubernetes):
         left = self.leftovers()
         left.put(self.api, self.space())
         done = self.json("clean", "my-app", "--wait", "--yes")
-        self.assert_left(done, left, "another cluster references them")
+        self.assert_left(done, left, messages.FILES_OF_OTHER_CLUSTER)
         self.assertEqual({line["what"] for line in self.audit() if line["action"] == "left file"}, {f"file:{path}" for path in left.files})
         self.run_cli("undo", done["archive"], "--yes")
         self.assertEqual(len(self.maps()), 3)
@@ -264,7 +264,7 @@ class FilesOfOthers(OnKubernetes):
                     orphans_interval="1s", orphans_min__age="1s", orphans_policy="clean", orphans_state__dir=self.state) as daemon:
             wait_until(lambda: any((path / "cleaned").exists() for path in self.archives()), 60, "the clean-up to end", poll=0.2)
             wait_until(lambda: "event=orphans.cleaned" in daemon.log_text(), 60, "a word about it", poll=0.1)
-            self.assertIn('files=0 files_left=3 why="the HA metadata of another cluster references them"', daemon.log_text())
+            self.assertIn(f'files=0 files_left=3 why="{messages.FILES_OF_OTHER_CLUSTER}"', daemon.log_text())
         self.assertTrue(all(path.exists() for path in left.files))
 
     def test_who_sees_one_namespace_alone_removes_no_files(self):
@@ -364,7 +364,7 @@ class Changes(OnKubernetes):
         job = left.names()[1]
         self.run_cli("list", "--wait")
         seen = self.hooked.at("GET", f"configmaps/{job}", 1, lambda: self.change(job))
-        before = self.refused(left, "has changed since")
+        before = self.refused(left, messages.CHANGED_SINCE)
         self.assertTrue(seen)
         self.assertEqual(set(self.maps()), set(before))
 

@@ -6,6 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from tests.lib import messages
 from tests.lib.azure import AzureServer, Blob
 from tests.lib.gcs_strict import StrictGcs
 from tests.lib.leftovers import Leftovers, connection_info
@@ -86,7 +87,7 @@ class OnZooKeeper(Base):
         self.client.create(f"{self.root}/locked/jobgraphs/{left.job}/locks/x", ephemeral=True)
         self.assertEqual(self.verdicts("--all"), {name: "live" for name in ("addressed", "latched", "locked")})
         before = self.tree("locked")
-        self.assertIn("Nothing was changed", self.run_cli("clean", "locked", "--yes", code=CONFLICT))
+        self.assert_not_cleaned("locked", "live")
         self.assertEqual(self.tree("locked"), before)
 
     def test_ids_with_slashes_and_folders_that_are_none(self):
@@ -118,7 +119,7 @@ class OnZooKeeper(Base):
         self.leftovers()
         self.client.create(f"{self.root}/my-app/notes", "mine")
         self.assertEqual(self.verdicts(), {"my-app": "unknown"})
-        self.assertIn("Nothing was changed", self.run_cli("clean", "my-app", "--yes", code=CONFLICT))
+        self.assert_not_cleaned("my-app", "unknown")
 
     def test_clean_and_undo(self):
         for layout in LAYOUTS:
@@ -134,7 +135,7 @@ class OnZooKeeper(Base):
                 self.assertFalse([path for path in left.files if path.exists()])
                 archive = Path(done["archive"])
                 self.assert_archived(archive, contents)
-                self.assertIn("no HA metadata", self.run_cli("clean", cluster, "--yes", code=NOT_FOUND))
+                self.assertIn(f"'{cluster}'", self.run_cli("clean", cluster, "--yes", code=NOT_FOUND))
                 for _ in range(2):
                     self.run_cli("undo", archive.name, "--yes")
                     self.assertEqual(self.tree(cluster), before)
@@ -231,7 +232,7 @@ class OnZooKeeper(Base):
             self.client.create(path.replace(f"{self.root}/my-app", f"{self.root}/copy", 1), data)
         done = self.json("clean", "my-app", "--wait", "--yes")
         self.assertEqual((done["files"], done["files_left"]), (0, len(left.files)))
-        self.assertIn("another cluster references them", done["files_left_why"])
+        self.assertIn(messages.FILES_OF_OTHER_CLUSTER, done["files_left_why"])
         self.assertTrue(all(path.exists() for path in left.files))
 
     def test_what_is_kept_is_for_its_owner_alone(self):
@@ -276,7 +277,7 @@ class OnZooKeeper(Base):
         archive = self.json("clean", "my-app", "--wait", "--yes")["archive"]
         for path in (f"{self.root}/my-app", f"{self.root}/my-app/jobs"):
             self.client.create(path, "other")
-        self.assertIn("already exists with different content", self.run_cli("undo", archive, "--yes", code=CONFLICT))
+        self.assertIn(messages.DIFFERENT_CONTENT, self.run_cli("undo", archive, "--yes", code=CONFLICT))
         self.assertEqual(len(self.tree()), 2)
 
     def test_an_archive_goes_back_to_where_it_is_from(self):
@@ -285,7 +286,7 @@ class OnZooKeeper(Base):
         manifest = json.loads((archive / "manifest.json").read_text("utf-8"))
         self.assertEqual((manifest["backend"], manifest["cluster"]), ("zookeeper", "my-app"))
         root, self.root = self.root, "/elsewhere"
-        self.assertIn(f"{root}, but the options select", self.run_cli("undo", archive, "--yes", code=CONFLICT))
+        self.assertIn(f"{root}, {messages.OPTIONS_SELECT_OTHER}", self.run_cli("undo", archive, "--yes", code=CONFLICT))
         self.root = root
         self.assertEqual(self.tree(), {})
 

@@ -1,6 +1,7 @@
 """The admission webhook and GET /v1/orphans, without anything to look at; with a real API server: tests/e2e/orphan_story.py."""
 import unittest
 
+from tests.lib import messages
 from tests.rpc.harness import Daemon
 
 
@@ -37,7 +38,7 @@ class Webhook(unittest.TestCase):
             self.assertIn("/nowhere", daemon.call("GET", "/v1/orphans")[1]["error"])
             answer = daemon.call("POST", "/admission", review(object={"metadata": {"name": "c", "labels": {"component": "jobmanager"}}}))[1]
             self.assertTrue(answer["response"]["allowed"])
-            self.assertRegex(answer["response"]["warnings"][0], "has not checked.*/nowhere")
+            self.assertRegex(answer["response"]["warnings"][0], f"{messages.ADMISSION_NOT_CHECKED}.*/nowhere")
             metrics = daemon.call("GET", "/metrics")[1].decode()
             self.assertIn('holdfast_admissions_total{answer="warned"} 1\n', metrics)
             self.assertNotIn("holdfast_orphans_failures_total 0\n", metrics)

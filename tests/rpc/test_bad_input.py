@@ -9,6 +9,7 @@ import time
 import unittest
 from pathlib import Path
 
+from tests.lib import messages
 from tests.rpc.harness import BOUND_S, CLI, DAEMON, ROOT, Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
@@ -106,15 +107,15 @@ class Settings(unittest.TestCase):
         self.assertIn(expected, text)
 
     def test_an_unknown_key_names_the_nearest(self):
-        self.refused("did you mean 'session.close-grace'", "-D", "session.close-grce=1s")
+        self.refused(f"{messages.DID_YOU_MEAN} 'session.close-grace'", "-D", "session.close-grce=1s")
 
     def test_impossible_values_say_what_is_possible(self):
         self.refused("'0' is not a number from 1 to 64", "-D", "store.workers=0")
         self.refused("'soon' is not a time from 50ms to 1min", "-D", "session.heartbeat=soon")
         self.refused("'1x' is not a size", "-D", "limit.body=1x")
         self.refused("session.ttl-min is greater", "-D", "session.ttl-min=20s", "-D", "session.ttl-max=10s")
-        self.refused("is not a store URI that this build supports", "-D", "store=ftp://x")
-        self.refused("is not supported by this build", "-D", "election=raft")
+        self.refused(messages.NOT_A_STORE_URI, "-D", "store=ftp://x")
+        self.refused(messages.UNSUPPORTED_ELECTION, "-D", "election=raft")
         self.refused("not one of debug, info, warn, error", "-D", "log.level=loud")
         self.refused("is not key=value", "-D", "listen")
         self.refused("unknown option", "--nonsense")
@@ -171,7 +172,7 @@ class Stores(unittest.TestCase):
     def test_a_file_is_no_folder(self):
         path = os.path.join(self.folder, "file")
         open(path, "w").close()
-        self.refused("is not a directory", path)
+        self.refused(messages.NOT_A_DIRECTORY, path)
 
     def test_a_store_of_another_format_or_damaged_or_with_a_hole_is_named(self):
         with Daemon(store=os.path.join(self.folder, "s")) as daemon:
@@ -194,7 +195,7 @@ class Stores(unittest.TestCase):
         self.refused("see docs/operations/README.md", os.path.join(self.folder, "s"), 10)
         record.unlink()
         left = sorted(record.parent.parent.glob("*/*"))
-        self.refused("log/0000000000000001/0000000000000002: missing, although the later object log/", os.path.join(self.folder, "s"), 10)
+        self.refused(f"log/0000000000000001/0000000000000002: {messages.LOG_HAS_A_GAP}", os.path.join(self.folder, "s"), 10)
         self.assertEqual(sorted(record.parent.parent.glob("*/*")), left, "the hole was filled")
         record.write_bytes(good)
         Daemon(store=os.path.join(self.folder, "s")).start().remove()

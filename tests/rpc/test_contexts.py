@@ -8,6 +8,7 @@ import threading
 import unittest
 from pathlib import Path
 
+from tests.lib import messages
 from tests.rpc.harness import BOUND_S, CLI
 
 
@@ -103,7 +104,7 @@ class Contexts(unittest.TestCase):
         for verb in ("use", "delete"):
             self.assertIn(str(self.file), self.cli("context", verb, "test", "--dry-run"))
             self.cli("context", verb, "nosuch", "--dry-run", code=4)
-            self.assertIn("does not use --namespace", self.cli("context", verb, "test", "-n", "flink", code=2))
+            self.assertIn(f"{messages.UNUSED_OPTION} --namespace", self.cli("context", verb, "test", "-n", "flink", code=2))
         self.assertEqual(self.file.read_bytes(), before)
 
     def test_files_as_people_write_them(self):

@@ -7,6 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from tests.lib import messages
 from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.flink_ha import Znodes
@@ -176,10 +177,10 @@ class Plugin(unittest.TestCase):
         leader = self.manager("first").wait_granted()
         for selector in ("reason=crash", "job_name=x", "type=job-resumed,source=none"):
             self.assertEqual(select(selector), (0, "", ""))
-        self.assertIn("unknown reason 'crashed'; use one of: crash, ", select("reason=crashed")[2])
+        self.assertIn(f"unknown reason 'crashed'; {messages.USE_ONE_OF}crash, ", select("reason=crashed")[2])
         code, _, message = select("type=leader-lost,rason=crash")
         self.assertEqual(code, 2)
-        known = re.search("unknown key 'rason'; use one of: ([a-z_, ]+)", message)[1].split(", ")
+        known = re.search(f"unknown key 'rason'; {messages.USE_ONE_OF}([a-z_, ]+)", message)[1].split(", ")
         leader.submit(ORDERS)
         self.fail_over(leader).start(ORDERS)
         self.assertEqual(select("reason=closed"), (0, "first\n", ""))

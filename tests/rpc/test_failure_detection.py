@@ -16,6 +16,8 @@ from tests.rpc.harness import BOUND_S, Daemon, Stream
 
 BASE = "/v1/clusters/default/c"
 NEVER = "60s"  # a grace that no test waits for
+#: The reason code of an event -> the reason in the log.
+LOGGED_REASONS = {"crash": "its process is dead", "disconnected": "its connection was closed", "lost-node": "its host answers neither"}
 
 
 class Contender:
@@ -63,10 +65,9 @@ class Sessions(unittest.TestCase):
 
     def assert_replaced(self, reason):
         self.standby.stream.next("granted", timeout=30)
-        self.assertRegex(self.daemon.log_text(), rf"session\.ended .*session={self.leader.sid} .*{reason}")
+        self.assertRegex(self.daemon.log_text(), rf"session\.ended .*session={self.leader.sid} .*{LOGGED_REASONS[reason]}")
         lost = self.daemon.call("GET", BASE + "/events")[1]["events"][-2]
-        word = "crash" if "dead" in reason else "lost-node" if "host" in reason else "disconnected"
-        self.assertEqual((lost["holder"], lost["reason"]), (self.leader.sid, word))
+        self.assertEqual((lost["holder"], lost["reason"]), (self.leader.sid, reason))
 
     def assert_kept(self, seconds=1.5, meanwhile=lambda: None):
         end = time.monotonic() + seconds
@@ -82,7 +83,7 @@ class Sessions(unittest.TestCase):
         self.port.close()
         self.assert_kept(0.3)  # a port may close in an orderly shutdown
         self.leader.stream.close()
-        self.assert_replaced("its process is dead")
+        self.assert_replaced("crash")
 
     def test_an_older_plugin_is_probed_at_its_published_rpc_port(self):
         self.begin()
@@ -95,7 +96,7 @@ class Sessions(unittest.TestCase):
         wait_until(lambda: self.port.probes, BOUND_S, "a probe")
         self.port.close()
         self.leader.stream.close()
-        self.assert_replaced("its process is dead")
+        self.assert_replaced("crash")
 
     def test_a_kill_behind_a_sidecar_is_proven(self):
         self.begin()
@@ -103,7 +104,7 @@ class Sessions(unittest.TestCase):
         self.wait_probes(2)
         self.port.close()
         self.leader.stream.close()
-        self.assert_replaced("its process is dead")
+        self.assert_replaced("crash")
 
     def test_a_live_or_paused_leader_outlasts_the_grace(self):
         self.begin(grace="200ms")
@@ -133,7 +134,7 @@ class Sessions(unittest.TestCase):
         self.pair(None)
         self.leader.stream.close()
         self.assert_kept(4, self.leader.renew)
-        self.assert_replaced("its connection was closed")
+        self.assert_replaced("disconnected")
 
     def test_a_grace_of_zero_ends_no_session_early(self):
         self.begin(grace="0")
@@ -151,7 +152,7 @@ class Sessions(unittest.TestCase):
         self.standby.renew(peer=self.leader.sid, probe="replied")
         self.leader.stream.close()
         wait_until(lambda: self.standby.renew(peer=self.leader.sid, probe="refused") and self.standby.leads(), 30, "the failover")
-        self.assert_replaced("its process is dead")
+        self.assert_replaced("crash")
         self.assertEqual(self.port.probes, 0)
 
     def lose_the_leader(self, armed=True, **settings):
@@ -168,7 +169,7 @@ class Sessions(unittest.TestCase):
         begin = time.monotonic()
         wait_until(lambda: report() and self.standby.leads(), 30, "the failover")
         self.assertGreater(time.monotonic() - begin, 2)
-        self.assert_replaced("its host answers neither")
+        self.assert_replaced("lost-node")
 
     def test_a_leader_that_is_not_armed_is_not_lost(self):
         self.assert_kept(3, self.lose_the_leader(armed=False, session_proof__of__death="false"))

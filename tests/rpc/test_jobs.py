@@ -10,6 +10,7 @@ import urllib.parse
 from pathlib import Path
 
 from tests.deletion.flink_format import job_graph
+from tests.lib import messages
 from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.flink_ha import Znodes, handle
@@ -122,7 +123,7 @@ class Jobs(unittest.TestCase):
             done = subprocess.run([CLI, "--endpoint", f"http://127.0.0.1:{self.daemon.port}", "jobs", "-q", "-l", f"cluster=left,{key}{typed}"],
                                   capture_output=True, text=True, timeout=BOUND_S, check=True)
             self.assertEqual(done.stdout, names)
-            self.assertCountEqual(done.stderr.strip().partition("use one of: ")[2].split(", "), summary[key])
+            self.assertCountEqual(done.stderr.strip().partition(messages.USE_ONE_OF)[2].split(", "), summary[key])
 
     def test_a_team_counts_only_its_own_clusters(self):
         folder = tempfile.TemporaryDirectory()
@@ -194,7 +195,7 @@ class Jobs(unittest.TestCase):
         self.cluster("default", "left", {A: "billing", **{f"b{number:031x}": CHINESE for number in range(4)}}, leads=False)
         self.cluster("default", "slow", {A: "xy" + CHINESE, B: "new"}).commit(A, 1)
         self.named()
-        expected = {"cluster-without-leader": f"The cluster has 5 unfinished job(s) and no leading JobManager: billing{2 * f', {CHINESE[:33]}...'} and 2 more. If",
+        expected = {"cluster-without-leader": f"{messages.NO_LEADER.format(jobs=5)}: billing{2 * f', {CHINESE[:33]}...'} and 2 more. If",
                     "job-failed": f"x{CHINESE[:33]}...: the job has failed and will not restart",
                     "checkpoint-old": f"xy{CHINESE[:32]}...: Checkpoint 1 completed"}
 

@@ -73,6 +73,8 @@ class OpenApi(unittest.TestCase):
         self.assertEqual(self.described(), routes_of_source())
 
     def test_the_daemon_knows_each_path_and_no_other_method_on_it(self):
+        unrouted = self.daemon.call("GET", "/v1/nowhere")[1]["message"]
+        self.assertEqual(self.daemon.call("PUT", "/v1/clusters/n/c/elsewhere")[1]["message"], unrouted)
         for path, methods in self.paths.items():
             concrete = path.format(ns="n", cluster="c", sid="a" * 32, component="x", job=JOB, id=JOB)
             for method in METHODS:
@@ -81,7 +83,7 @@ class OpenApi(unittest.TestCase):
                 code, answer, _ = self.daemon.call(method, concrete)
                 message = answer.get("message", "") if isinstance(answer, dict) else ""
                 if method.lower() in methods:
-                    self.assertNotIn("no such path", message, f"{method} {path}")
+                    self.assertNotEqual(message, unrouted, f"{method} {path}")
                     self.assertNotEqual(code, 405, f"{method} {path}")
                 elif not path.endswith("/leader/watch"):  # also a component's name
                     self.assertEqual(code, 405, f"{method} {path} is not described and answered {code}")

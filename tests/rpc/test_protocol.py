@@ -204,9 +204,9 @@ class Protocol(unittest.TestCase):
         self.expect(jm.call("PUT", f"/graphs/{JOB}", b"other", dict(OCTETS, **{"Holdfast-If": "revision=1"})), 409, "CONFLICT")
         self.expect(jm.call("PUT", f"/graphs/{JOB}", b"other", dict(OCTETS, **{"Holdfast-If": f"revision={revision}"})), 200)
         self.assertEqual(self.daemon.call("GET", f"{jm.base}/graphs/{JOB}")[1], b"other")
-        self.expect(jm.call("POST", f"/graphs/{JOB}/quarantine", {"reason": "cannot be read"}), 200)
+        self.expect(jm.call("POST", f"/graphs/{JOB}/quarantine", {"reason": "a reason from the plugin"}), 200)
         listed = self.expect(self.daemon.call("GET", jm.base + "/graphs"), 200)["graphs"]
-        self.assertEqual([g["quarantined"] for g in listed], ["cannot be read"])
+        self.assertEqual([g["quarantined"] for g in listed], ["a reason from the plugin"])
         self.assertTrue(self.expect(jm.call("DELETE", f"/graphs/{JOB}"), 200)["removed"])
         self.assertFalse(self.expect(jm.call("DELETE", f"/graphs/{JOB}"), 200)["removed"])
         self.expect(self.daemon.call("GET", f"{jm.base}/graphs/{JOB}"), 404, "NOT_FOUND")

@@ -16,6 +16,7 @@ import unittest
 from pathlib import Path
 
 from tests.gc.test_gc_cli import metadata
+from tests.lib import messages
 from tests.rpc.harness import BOUND_S, CLI, DAEMON, Daemon, JobManager
 from tests.rpc.test_contexts import Contexts  # noqa: F401
 
@@ -119,14 +120,14 @@ class Typed(unittest.TestCase):
         for option, wrong, right in (("--timeout", "soon", "5"), ("--output", "xml", "json"), ("--endpoint", "ftp://x", self.address), ("-n", "", "x")):
             self.cli("leaders", option, wrong, option, right, code=2)
         self.assertIn("--keep", self.cli("backup", tempfile.gettempdir(), "--keep", "1e1", code=2))
-        self.assertIn("did you mean 'jobs'?", self.cli("jbos", code=2))
-        self.assertIn("did you mean 'clusters'?", self.cli("clutsers", code=2))
-        self.assertIn("did you mean 'clusters'?", self.cli("get", "clusters", code=2))
-        self.assertNotIn("did you mean", self.cli("xyz", code=2))
-        self.assertIn("did you mean '--output'?", self.cli("jobs", "--outptu", "json", code=2))
+        self.assertIn(f"{messages.DID_YOU_MEAN} 'jobs'?", self.cli("jbos", code=2))
+        self.assertIn(f"{messages.DID_YOU_MEAN} 'clusters'?", self.cli("clutsers", code=2))
+        self.assertIn(f"{messages.DID_YOU_MEAN} 'clusters'?", self.cli("get", "clusters", code=2))
+        self.assertNotIn(messages.DID_YOU_MEAN, self.cli("xyz", code=2))
+        self.assertIn(f"{messages.DID_YOU_MEAN} '--output'?", self.cli("jobs", "--outptu", "json", code=2))
         self.assertIn("'--min-age' needs a value", self.cli("gc", "plan", "--min-age", code=2))
         self.assertIn("'--yes' takes no value", self.cli("gc", "plan", "--yes=1", code=2))
-        self.assertIn("use one of: list, show,", self.cli("clusters", "ls", code=2))
+        self.assertIn(f"{messages.USE_ONE_OF}list, show,", self.cli("clusters", "ls", code=2))
         for words, told in ((["gc"], "needs a subcommand: "), (["backup"], "usage: `holdfast backup FILE"), (["jobs", "a", "b"], "usage: `holdfast jobs [CLUSTER]`"),
                             (["checkpoints", "verify"], "holdfast checkpoints verify DIR|CLUSTER")):
             self.assertIn(told, self.cli(*words, code=2))
@@ -177,8 +178,8 @@ class Typed(unittest.TestCase):
         managers = [JobManager(self.daemon, cluster=name, ns="growth").wait_granted() for name in ("pipeline-02", "pipeline-020")]
         for words in (["jobs"], ["leaders"], ["clusters", "show"], ["clusters", "adopt"], ["drill"]):
             with self.subTest(words=words):
-                self.assertIn("(did you mean growth/pipeline-02?)", self.cli(*words, "pipeline-02", code=4))
-        self.assertNotIn("did you mean", self.cli("jobs", "pipeline", code=4))
+                self.assertIn(f"({messages.DID_YOU_MEAN} growth/pipeline-02?)", self.cli(*words, "pipeline-02", code=4))
+        self.assertNotIn(messages.DID_YOU_MEAN, self.cli("jobs", "pipeline", code=4))
         for manager in managers:
             manager.stream.close()
 
@@ -240,7 +241,7 @@ class Typed(unittest.TestCase):
         self.assertRegex(self.cli("clusters", "-n", "lists", "--no-headers"), r"^lists +订单      -        .*\nlists +first     1\.20\.5   ")
         for cluster, line in (("lists/first", "lists/first, Flink 1.20.5"), ("lists/订单", "lists/订单")):
             self.assertRegex(self.cli("clusters", "show", cluster), rf"(?m)^cluster +{line}$")
-        self.assertIn("use one of: namespace, cluster,", self.cli("clusters", "-A", "-l", "nmae=x", code=2))
+        self.assertIn(f"{messages.USE_ONE_OF}namespace, cluster,", self.cli("clusters", "-A", "-l", "nmae=x", code=2))
         self.assertIn("is not KEY=VALUE", self.cli("clusters", "-l", "x", code=2))
         self.assertIn("not registered", self.cli("leaders", "nosuch", code=4))
         for words in (["clusters", "adopt", "first", "-w"], ["alerts", "test", "-w"], ["observed", "forget", "x", "-l", "a=b"]):
@@ -477,11 +478,11 @@ class Service(unittest.TestCase):
 
     def test_a_start_that_fails_says_so_once(self):
         code, text = self.daemon(store="/dev/null").start(expect_failure=True)
-        self.assertEqual((code, text.count("is not a directory")), (2, 1), text)
+        self.assertEqual((code, text.count(messages.NOT_A_DIRECTORY)), (2, 1), text)
         self.assertRegex(text, "(?m)^holdfastd: start: ")
         code, text = self.daemon(store="/dev/null", log_format="json").start(expect_failure=True)
         failed, = [entry for entry in map(json.loads, text.splitlines()) if entry["level"] == "error"]
-        self.assertIn("is not a directory", failed["error"])
+        self.assertIn(messages.NOT_A_DIRECTORY, failed["error"])
 
     def test_a_busy_port_leaves_no_store_behind(self):
         with Daemon() as first:
@@ -689,10 +690,10 @@ class Settings(unittest.TestCase):
                                   ("listen=127.0.0.1", "for example 127.0.0.1"), ("listen=127.0.0.1:70700", "is not a port"),
                                   ("listen=hf-0:7070", "for example 127.0.0.1"), ("listen=0.0.0.0:0", "is not a loopback address"),
                                   ("listen=:7070", "0.0.0.0:7070 is not a loopback address"),
-                                  ("store=ftp://x", "is not a store URI"), ("election=raft", "is not supported"),
+                                  ("store=ftp://x", messages.NOT_A_STORE_URI), ("election=raft", messages.UNSUPPORTED_ELECTION),
                                   ("store=s3:/bucket", "is not s3://bucket/prefix"), ("store=hdfs://cluster/path", "hdfs.namenodes"),
                                   ("election=zookeeper", "election.zookeeper.quorum"),
-                                  (f"security.access-file={access}", f"{access}:1"), ("listen.tls.certificate-file=/none", "must be set together")):
+                                  (f"security.access-file={access}", f"{access}:1"), ("listen.tls.certificate-file=/none", "listen.tls.certificate-file and listen.tls.key-file")):
                 with self.subTest(setting=setting):
                     command = [DAEMON, "-D", f"store=file://{folder}/s", "-D", "listen=127.0.0.1:0", "-D", setting]
                     for more in ([], ["--check"]):

@@ -9,6 +9,7 @@ import time
 import unittest
 from pathlib import Path
 
+from tests.lib import messages
 from tests.rpc.harness import CLI, DAEMON, ROOT, Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
@@ -219,7 +220,7 @@ class File(Case):
         self.assertEqual(daemon.call("GET", "/v1/status")[0], 200)
         self.file.write_text("ops admin *\n")
         self.wait("it says what is wrong", lambda: "access.reload_failed" in daemon.log_text())
-        self.assertIn(f"{self.file}:1: expected the columns", daemon.log_text())
+        self.assertIn(f"{self.file}:1: {messages.ACCESS_COLUMNS}", daemon.log_text())
         self.assertEqual(daemon.call("GET", "/v1/status")[0], 200)
         self.file.unlink()
         self.wait("it says that it is gone", lambda: "No such file" in daemon.log_text())
@@ -229,7 +230,7 @@ class File(Case):
 
     def test_wrong_lines_are_named_and_their_secrets_are_not(self):
         cases = {"ops admin * token 0123456789abcde\n": ":1: a token must have at least 16",
-                 "\n# x\nops root * token 0123456789abcdef\n": ":3: the role must be",
+                 "\n# x\nops root * token 0123456789abcdef\n": f":3: {messages.UNKNOWN_ROLE}",
                  "ops admin default token 0123456789abcdef\n": ":1: the clusters must be",
                  "ops admin a/b/ token 0123456789abcdef\n": ":1: the clusters must be",
                  "ops admin a/*/c token 0123456789abcdef\n": ":1: the clusters must be",

@@ -8,6 +8,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from tests.gc.test_gc_cli import JOB, Base
+from tests.lib import messages
 from tests.lib.failure import wait_until
 from tests.lib.flink_ha import Znodes
 from tests.lib.ports import free_port
@@ -251,7 +252,7 @@ class Folders(Teams):
 
     def test_a_line_that_is_wrong_is_named(self):
         for line, said in (("folder a/* relative/path", "absolute path"), ("folder a/* s3://b/../c", "'..'"), ("folder a s3://b", "NAMESPACE/CLUSTER"),
-                           ("folder a/*", "folder CLUSTERS FOLDER")):
+                           ("folder a/*", messages.ACCESS_COLUMNS)):
             with self.subTest(line):
                 access = Path(self.scratch.name) / "access"
                 access.write_text(RULES + line + "\n")

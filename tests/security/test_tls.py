@@ -20,6 +20,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 JOB = "0123456789abcdef" * 2
 NAMES = "DNS:localhost,IP:127.0.0.1"
 HEALTH = b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n"
+NO_CERTIFICATE = "contains no certificate in PEM"
+NO_PRIVATE_KEY = "contains no private key in PEM"
 
 
 def openssl(*arguments, data=b"", timeout=60):
@@ -231,13 +233,13 @@ class Files(Case):
         empty.write_text("nothing\n")
         openssl("ec", "-in", self.key, "-aes256", "-passout", "pass:x", "-out", locked)
         self.refused("listen.tls.certificate-file: /nowhere: No such file", listen_tls_certificate__file="/nowhere")
-        self.refused("contains no certificate in PEM", listen_tls_certificate__file=empty)
+        self.refused(NO_CERTIFICATE, listen_tls_certificate__file=empty)
         self.refused("listen.tls.key-file: /nowhere: No such file", listen_tls_key__file="/nowhere")
-        self.refused("contains no private key in PEM", listen_tls_key__file=empty)
+        self.refused(NO_PRIVATE_KEY, listen_tls_key__file=empty)
         self.refused("the key does not match", listen_tls_key__file=other)
         self.refused("the key is encrypted", listen_tls_key__file=locked)
         self.refused("listen.tls.client-ca-file: /nowhere: No such file", listen_tls_client__ca__file="/nowhere")
-        self.refused("contains no certificate in PEM", listen_tls_client__ca__file=empty)
+        self.refused(NO_CERTIFICATE, listen_tls_client__ca__file=empty)
         self.refused("must be set together", listen_tls_key__file="")
         self.refused("needs listen.tls.client-ca-file", listen_tls_client__certificate__required="true")
 
@@ -249,7 +251,7 @@ class Files(Case):
         self.wait("the new certificate is served", lambda: self.served(daemon) == second)
         self.key.write_text("rubbish")
         self.wait("it says what is wrong", lambda: "tls.reload_failed" in daemon.log_text())
-        self.assertIn("contains no private key in PEM", daemon.log_text())
+        self.assertIn(NO_PRIVATE_KEY, daemon.log_text())
         self.assertEqual(self.served(daemon), second)
         self.certificate.unlink()
         self.wait("it says that one is gone", lambda: "No such file" in daemon.log_text())
@@ -404,8 +406,8 @@ class Plugin(Case):
                     self.assertEqual(ask("GET /healthz 10000"), "OK")
         self.assertEqual(ask("STREAM /v1/clusters/default/c1/leader/watch"), "leader")
         self.assertIn("contains no certificate for the private key", configure(certificate_file=certificate, key_file=issuer[1]))
-        self.assertIn("contains no private key", configure(certificate_file=certificate))
-        self.assertIn("contains no certificate in PEM", configure(certificate_file=key))
+        self.assertIn(NO_PRIVATE_KEY, configure(certificate_file=certificate))
+        self.assertIn(NO_CERTIFICATE, configure(certificate_file=key))
         self.assertIn("requires holdfast.security.certificate-file", configure(key_file=key))
         self.assertEqual(configure(certificate_file=combined, ca_file=Authority(self.folder / "stranger").certificate), "OK")
         self.assertRegex(ask("GET /healthz 1000"), "PKIX|certificate_unknown")

@@ -17,6 +17,8 @@ from tests.observed.fake_jobmanager import FakeJobManager, Job
 BOUND_S = 60
 OFTEN = {"verify.interval": "300ms"}
 RARELY = {"verify.interval": "1d"}
+RESUBMIT = "resubmit the job with its JAR"
+TAKE_SAVEPOINT = "take a savepoint now"
 
 
 class Checks(Scenario):
@@ -81,7 +83,7 @@ class Alert(Checks):
         os.unlink(shared)
         [alert] = self.wait_for(self.alerts, "the alert")
         self.assertEqual((alert["severity"], alert["cluster"], alert["job"]), ("critical", "blue", JOB_A))
-        for part in (f"{shared} is missing", f"holdfast checkpoints restore-advice default/blue {JOB_A}", "take a savepoint now", "--folder"):
+        for part in (f"{shared} is missing", f"holdfast checkpoints restore-advice default/blue {JOB_A}", TAKE_SAVEPOINT, "--folder"):
             self.assertIn(part, alert["text"])
         self.assertNotRegex(alert["text"], "full checkpoint|resubmit")
         self.assertEqual(self.metric("holdfast_job_not_restorable"), 1)
@@ -151,7 +153,7 @@ class Alert(Checks):
         code, jobs = self.fleet()
         self.assertEqual((code, jobs[JOB_A]["last_restorable"]["id"]), (10, 1))
         self.assertIn("the job graph is missing", jobs[JOB_A]["reason"])
-        self.assertIn("resubmit the job with its JAR", self.alerts()[0]["text"])
+        self.assertIn(RESUBMIT, self.alerts()[0]["text"])
 
     def test_a_missing_jar_requires_a_new_submission(self):
         self.start(RARELY)
@@ -160,7 +162,7 @@ class Alert(Checks):
         self.jar("blue", f"job_{JOB_A}")
         job.complete(1)
         self.assertEqual(self.fleet()[0], 10)
-        self.assertRegex(self.alerts()[0]["text"], r"is missing\. .* take a savepoint now\. Then resubmit the job with its JAR, .*`$")
+        self.assertRegex(self.alerts()[0]["text"], rf"is missing\. .* {TAKE_SAVEPOINT}\. Then {RESUBMIT}, .*`$")
 
     def test_a_long_quarantine_reason_keeps_its_cause_and_its_remedy(self):
         self.start(RARELY)
@@ -297,7 +299,7 @@ class StockFlink(Checks):
         manager.fault = 503
         self.wait_for(lambda: self.metric("holdfast_observed_clusters_silent"), "a failed poll")
         os.unlink(shared)
-        self.assertIn("does not respond", self.recovery("not checked", job.id)["reason"])
+        self.assertIn("the JobManager does not respond", self.recovery("not checked", job.id)["reason"])
         self.assertEqual(self.alerts(), [])
         manager.fault = None
         self.wait_for(self.alerts, "the alert")

@@ -19,6 +19,7 @@ import uuid
 from pathlib import Path
 
 from tests.deletion.flink_format import job_graph, metadata
+from tests.lib import messages
 from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.flink_ha import Znodes
@@ -37,6 +38,8 @@ FILES = {"/": "text/html", "/ui/app.js": "text/javascript", "/ui/style.css": "te
 MANY = int(os.environ.get("HF_MANY_CLUSTERS", "2000"))
 MANY_JOBS = int(os.environ.get("HF_MANY_JOBS", "300"))
 WORLD = {}
+ONE_LEADERLESS = "1 without a leader"
+DOWNTIME_UNKNOWN = "resumed, downtime unknown"
 
 
 def fill_storage(directory, third):
@@ -245,7 +248,7 @@ class Jobs(Case):
         self.open()
         self.heading("Jobs")
         self.browser.run("location.hash = '#/?health=bogus'")
-        self.browser.wait_text("must be one of", "#banner")
+        self.browser.wait_text("critical, warning", "#banner")
         self.assertEqual(self.browser.text("main"), "")
         for path, rows in (("?page=99&offset=500", "#jobs"), ("clusters?after=zz", "#clusters"), ("observed?after=zz", "#observed")):
             self.open(path)
@@ -329,8 +332,8 @@ class Timeline(Case):
         self.command("clusters", "delete", "c", "-y")
         self.command("undo", self.daemon.call("GET", "/v1/trash")[1]["trash"][0]["id"], code=10)  # the job has no real files
         self.elect(self.A, after=self.elect()).checkpoint(self.A)
-        self.assertEqual(self.outcomes(self.A)[0], ":resumed, downtime unknown")
-        self.assertEqual(self.outcomes()[0], ":1 job resumed, downtime unknown")
+        self.assertEqual(self.outcomes(self.A)[0], f":{DOWNTIME_UNKNOWN}")
+        self.assertEqual(self.outcomes()[0], f":1 job {DOWNTIME_UNKNOWN}")
 
     def test_an_election_after_a_restore_is_not_part_of_the_previous_failover(self):
         self.elect(self.A, after=self.first(self.A)).checkpoint(self.A)
@@ -342,7 +345,7 @@ class Timeline(Case):
         self.assertEqual(self.outcomes(self.A), [":new leader|:no resume recorded", "good:resumed after T"])
         self.assertIn("gap in the history", self.browser.text("#failovers summary"))
         leader.start(self.A)
-        self.assertEqual(self.outcomes(self.A), [":resumed, downtime unknown|warn:no checkpoint followed", "good:resumed after T"])
+        self.assertEqual(self.outcomes(self.A), [f":{DOWNTIME_UNKNOWN}|warn:no checkpoint followed", "good:resumed after T"])
 
 
 class Content(Case):
@@ -368,7 +371,7 @@ class Content(Case):
         text = self.browser.text("#alerts")
         for expected in (alert["title"], alert["text"], "orders/returns"):
             self.assertIn(expected, text)
-        self.assertIn("1 without a leader", self.browser.text("#facts"))
+        self.assertIn(ONE_LEADERLESS, self.browser.text("#facts"))
         scene.manager("orders", "returns", "jm-returns-1:6123")
         self.browser.wait_text("no alerts")
         self.assertEqual(self.browser.text("#alerts"), "")
@@ -418,7 +421,7 @@ class Content(Case):
         for expected in ("daily-aggregates", "late-events", HOSTILE, "running", "finished", "failed", "Flink 1.20.5"):
             self.assertIn(expected, text)
         self.open(f"observed/batch/reports/{2:032x}")
-        text = self.browser.wait_text("the job was stopped with this savepoint")
+        text = self.browser.wait_text(messages.STOPPED_WITH_SAVEPOINT)
         for expected in ("late-events", "s3://flink-state/savepoints/savepoint-0002-7d1f0c", "sync savepoint"):
             self.assertIn(expected, text)
         self.open(f"observed/batch/reports/{1:032x}")
@@ -871,7 +874,7 @@ class Credentials(Case):
         self.click("Service", "nav a")
         self.click("Sign out", "button")
         self.sign_in("a-token-of-a-reader")
-        self.browser.wait_text("4 1 without a leader", "#facts")
+        self.browser.wait_text(f"4 {ONE_LEADERLESS}", "#facts")
         self.assertEqual(self.browser.text("#scope"), "")
 
     def test_under_a_path_prefix_with_and_without_a_slash(self):

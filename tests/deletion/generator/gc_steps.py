@@ -17,6 +17,7 @@ from tests.deletion.generator.oracle import Actor, Change, Need
 from tests.deletion.generator.world import Quarantine, World, complete_checkpoints, is_of_copy, is_user_file, job_directory, pick
 from tests.deletion.ha_store import FlinkHaStore, HaStore
 from tests.deletion.storage import read
+from tests.lib import messages
 
 
 @dataclass
@@ -187,7 +188,7 @@ def pin(world: World, rng: random.Random) -> None:
     outcome = commands.run(world, rng, Actor(f"checkpoints {verb}"), arguments, dry_run=.1, other_host=other_host)
     if verb == "pin" and outcome.succeeded:
         world.pins.add(checkpoint)
-        if "keeps it until it is unpinned" in outcome.result.output and any(
+        if messages.PIN_HOLDS in outcome.result.output and any(
                 set(world.references(checkpoint)) & set(world.references(world.storage.path_of(pointer.uri)))
                 for *_, job in world.stored_jobs() for pointer in job.checkpoints if pointer.uri):
             world.report("EXIT 0, NOT DONE: a job can delete the pinned checkpoint", checkpoint)
@@ -423,7 +424,7 @@ def _collect_ha_directory(world: World, rng: random.Random) -> None:
 
 def _recreate_deleted_directory(world: World, output: str) -> bool:
     """Follows the advice for a job whose deleted directory cannot be told from one that is not mounted. False: there is none."""
-    found = re.search(r"(\S+) is not mounted here.*create it as an empty directory", output)
+    found = re.search(rf"(\S+) is not mounted here.*{messages.CREATE_EMPTY_DIRECTORY}", output)
     if not found or os.path.exists(directory := world.storage.path_of(found[1])):
         return False
     world.log(f"the administrator creates {directory}")

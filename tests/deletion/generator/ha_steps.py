@@ -13,6 +13,7 @@ from tests.deletion.generator.oracle import Actor, Need
 from tests.deletion.generator.world import Cluster, Record, World, pick
 from tests.deletion.ha_store import Entries, FlinkHaStore, HaStore, StoredJob
 from tests.deletion.storage import REMOTE_ROOTS, read
+from tests.lib import messages
 
 
 def _job_states(world: World, store: HaStore, cluster: Cluster) -> dict[str, tuple[bool, list[bytes] | None]]:
@@ -147,7 +148,7 @@ def _undo_import(world: World, record: Record, rng: random.Random) -> None:
     outcome = commands.run(world, rng, actor, ["undo", record.path], calls=50, dry_run=.15, user=record.user)
     if foreign := [path for path in outcome.change.removed_user_files if path not in imported]:
         world.report("LOST by undo of import: a file that no import had written", foreign[:3])
-    is_handed_over = "another import needs them" in outcome.result.output
+    is_handed_over = messages.FILES_OF_OTHER_IMPORT in outcome.result.output
     if outcome.succeeded_undisturbed and not record.is_undone and cluster.starts == record.starts and not is_handed_over:
         if changed := [path for path, data in record.old_files.items() if path.endswith("/_metadata") and read(path) != data]:
             world.report("EXIT 0, NOT DONE: undo of import leaves a rewritten _metadata", changed[:3])

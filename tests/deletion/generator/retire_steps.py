@@ -7,6 +7,7 @@ import random
 from tests.deletion.generator import commands, flink_steps, oracle
 from tests.deletion.generator.oracle import Actor, Need
 from tests.deletion.generator.world import Cluster, Quarantine, World, pick
+from tests.lib import messages
 
 
 def _checkpoints(world: World, cluster: Cluster, only: str | None) -> dict[str, list[str]]:
@@ -58,7 +59,7 @@ def _undo(world: World, cluster: Cluster, job_id: str | None, key: str, rng: ran
         return
     was_in_trash = any(each["id"] == key for each in world.daemon.get("/v1/trash")["trash"])
     outcome = commands.run(world, rng, Actor("undo of a deletion"), ["undo", key], dry_run=.15)
-    if not outcome.succeeded and "the HA metadata was restored" not in outcome.result.output:
+    if not outcome.succeeded and messages.METADATA_RESTORED_BUT not in outcome.result.output:
         return
     if not was_in_trash or _has_session(cluster):
         world.fail("REVIVED by the undo of a deletion")
