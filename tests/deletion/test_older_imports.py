@@ -1,95 +1,102 @@
-"""Exports and import notes of released versions can still be imported and undone.
-
-    python3 -m tests.deletion.test_older_imports COMMIT PROGRAM
-
-records a fixture with `holdfast` of that commit. The fixture contains absolute paths, so its job has no checkpoint.
-"""
+"""The exports and import notes that earlier releases wrote can still be imported, resumed and undone."""
 import glob
 import json
 import os
-import sys
-from unittest import mock
 
-from tests.deletion import flink_format, programs
-from tests.deletion.ha_store import GRAPH
-from tests.deletion.record_older_version import FIXTURES
-from tests.deletion.scenario import JOB_A, Scenario
+from tests.compat import matrix
+from tests.deletion.older_data import FIRST_FIXTURES, OlderData
+from tests.deletion.scenario import JOB_A
+from tests.lib.failure import require
 
 
-class OlderImport(Scenario):
-    def import_command(self):
-        return ("import", f"{self.sandbox.work}/export", "--to", "holdfast", "--cluster-id", "orders", "--storage-dir", self.uri(f"{self.storage.root}/ha2"))
+class Imports(OlderData):
+    def each(self, name, only=""):
+        """Loads this case of each release in turn. `only` selects files by their prefix, and omits the HA stores."""
+        cases = {release: fixture[name] for release, fixture in matrix.load_all("imports").items() if name in fixture}
+        require(cases, f"no fixture has {name}")
+        for release, case in cases.items():
+            if only:
+                case = {**case, "config_maps": {}, "written": {path: text for path, text in case["written"].items() if path.startswith(only)}}
+            self.load(case, f"{release}, {name}")
+            yield release
+
+    def notes(self):
+        return glob.glob(f"{self.sandbox.state_directory('alice')}/orphans/imports/*")
 
     def imported_jars(self):
         return glob.glob(f"{self.storage.root}/ha2/orders/blob/*/*")
 
-    def variables(self):
-        return {"$WORK": self.sandbox.work, "$ENDPOINT": f"http://127.0.0.1:{self.daemon.port}"}
+    def assert_recoverable(self, store, directory):
+        job = store.jobs("orders").get(JOB_A)
+        self.check(job and job.has_graph and [each.uri for each in job.checkpoints] == [self.uri(f"{directory}/{JOB_A}/chk-1")], f"{store.name} has {job}")
+        self.assert_intact(f"{directory}/{JOB_A}/chk-1")
 
+    def assert_undone(self, store, *command):
+        self.succeed(*command)
+        self.check(not store.jobs("orders") and not self.imported_jars(), "the job or its jar is still there")
 
-class Cases:
-    commit: str
+    def test_an_export_is_imported(self):
+        for _ in self.each("holdfast", only=("export/", "data/cp1/")):
+            self.succeed(*self.import_command())
+            self.assert_recoverable(self.daemon, self.cp1)
+            self.check(self.imported_jars(), "the jar was not imported")
 
-    def unpack(self, prefix):
-        for path, text in json.loads((FIXTURES / f"import-{self.commit}.json").read_text("utf-8")).items():
-            for name, value in self.variables().items():
-                text = text.replace(name, value)
-            if path.startswith(prefix):
-                self.storage.write(f"{self.sandbox.work}/{path}", text.encode("latin-1"))
+    def test_an_import_is_undone(self):
+        for store in (self.daemon, self.kubernetes):
+            for release in self.each(store.location):
+                self.assert_recoverable(store, self.cp1)
+                if matrix.includes(release, "524e789"):
+                    note, = self.notes()
+                    self.assert_undone(store, "undo", os.path.basename(note))
+                else:  # cbeb592 wrote no notes
+                    self.assert_undone(store, *self.import_command(store.location), "--undo")
+                self.assert_intact(f"{self.cp1}/{JOB_A}/chk-1")
 
-    def import_the_archive(self, user="alice"):
-        self.unpack("export/")
+    def test_a_move_is_undone(self):
+        for _ in self.each("move"):
+            self.assert_recoverable(self.daemon, self.cp2)
+            note, = self.notes()
+            self.assert_undone(self.daemon, "undo", os.path.basename(note))
+            self.assert_recoverable(self.kubernetes, self.cp1)
+
+    def resume(self):
+        """Returns the recorded note and the note of the completed move. They differ if the present release plans additional files."""
+        recorded, = self.notes()
+        self.succeed(*self.move_command())
+        self.assert_recoverable(self.daemon, self.cp2)
+        self.check(not self.kubernetes.jobs("orders"), "the source was not deleted")
+        return recorded, max(self.notes())
+
+    def test_an_interrupted_move_is_resumed_and_undone(self):
+        for _ in self.each("interrupted"):
+            self.assert_undone(self.daemon, "undo", self.resume()[1])
+            self.assert_recoverable(self.kubernetes, self.cp1)
+            self.check(not glob.glob(f"{self.cp2}/{JOB_A}/*/*"), "copies of the interrupted move are left")
+
+    def test_the_note_of_an_interrupted_move_cannot_lose_the_resumed_job(self):
+        for _ in self.each("interrupted"):
+            self.holdfast("undo", self.resume()[0])
+            self.assert_recoverable(*((self.daemon, self.cp2) if self.daemon.jobs("orders") else (self.kubernetes, self.cp1)))
+
+    # The first fixtures are on a file system, and have neither a checkpoint nor the daemon's store.
+
+    def unpack_first(self, release, prefix):
+        files = json.loads((FIRST_FIXTURES / f"import-{release}.json").read_text("utf-8"))
+        self.unpack({path: text for path, text in files.items() if path.startswith(prefix)})
+
+    def import_first(self, release, user="alice"):
+        self.unpack_first(release, "export/")
         self.check(self.attempt(*self.import_command(), user=user).code == 0, "the import failed")
         self.check(self.daemon.jobs("orders")[JOB_A].has_graph and self.imported_jars(), "the job or its jar was not imported")
 
-    def assert_undone(self, *command):
-        self.check(self.holdfast(*command).code == 0, "the undo failed")
-        self.check(not self.daemon.jobs("orders") and not self.imported_jars(), "the job or its jar is still there")
+    def test_import_and_undo_of_a_first_export(self):
+        for release in ("cbeb592", "524e789"):
+            self.reset()
+            self.import_first(release)
+            self.assert_undone(self.daemon, *self.import_command(), "--undo")
 
-    def test_import_and_undo_of_an_archive(self):
-        self.import_the_archive()
-        self.assert_undone(*self.import_command(), "--undo")
-
-
-class CommitCbeb592(Cases, OlderImport):
-    """This version wrote no notes."""
-
-    commit = "cbeb592"
-
-
-class Commit524e789(Cases, OlderImport):
-    commit = "524e789"
-
-    def test_undo_of_a_note(self):
+    def test_undo_of_a_first_note(self):
         """Another user repeats the recorded import, so that only the recorded note is in this user's --state-dir."""
-        self.import_the_archive(user="bob")
-        self.unpack("state/")
-        note, = glob.glob(f"{self.sandbox.state_directory('alice')}/orphans/imports/*")
-        self.assert_undone("undo", note)
-
-
-def record(commit, program):
-    OlderImport.setUpClass()
-    try:
-        case = OlderImport()
-        case.setUp()
-        case.kubernetes.add("orders", JOB_A, GRAPH, flink_format.job_graph("orders"), "0" * 12)
-        case.jar("orders", f"job_{JOB_A}")
-        with mock.patch.object(programs, "HOLDFAST", os.path.abspath(program)):
-            case.prepare("export", f"{case.sandbox.work}/export", "--from", "kubernetes", "--cluster-id", "orders")
-            files = case.storage.snapshot(f"{case.sandbox.work}/export")
-            case.prepare(*case.import_command())
-        files.update(case.storage.snapshot(f"{case.sandbox.state_directory('alice')}/orphans/imports"))
-        texts = {os.path.relpath(path, case.sandbox.work): data.decode("latin-1") for path, data in files.items()}
-        for name, value in case.variables().items():
-            texts = {path: text.replace(value, name) for path, text in texts.items()}
-    finally:
-        OlderImport.doClassCleanups()
-    with open(FIXTURES / f"import-{commit}.json", "x", encoding="utf-8") as file:
-        file.write(json.dumps(texts, indent=1, sort_keys=True) + "\n")
-
-
-if __name__ == "__main__":
-    if len(sys.argv) != 3:
-        sys.exit(__doc__)
-    record(*sys.argv[1:])
+        self.import_first("524e789", user="bob")
+        self.unpack_first("524e789", "state/")
+        self.assert_undone(self.daemon, "undo", *self.notes())

@@ -1,8 +1,8 @@
 """`holdfast backup` beside clients that commit, and `holdfast restore`: what was acknowledged before a backup is in it, what is not
 whole is never taken for a backup, and nobody who led at that time does afterwards.
 
-tests/fixtures/backups/NAME.json holds a backup that an earlier version took, and what that version answered. --write NAME makes one of
-this version; those that are there are never made again."""
+tests/fixtures/backups/NAME.json holds a backup that an earlier version took, and what that version answered.
+`python3 -m tests.compat.record` records them."""
 import base64
 import http.client
 import json
@@ -12,26 +12,22 @@ import random
 import signal
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 import unittest
 from pathlib import Path
 
-from tests.deploy.stored import INLINE, OCTETS, RUNNING, ask, fill, lost, must, paths_of
+from tests.compat import matrix
+from tests.deploy.stored import INLINE, OCTETS, RUNNING, ask, connect, fill, lost, must, paths_of, settled, znodes_of
 from tests.lib.failure import wait_until
 from tests.lib.ports import free_port
-from tests.lib.rig import write_json
 from tests.lib.zookeeper import four_letters
 from tests.lib.zookeeper_client import Client
 from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
-HERE = Path(__file__).resolve().parent
-
 JOBS = [f"{number:032x}" for number in range(6)]
 GRAPH = random.Random(1).randbytes(300_000)
-BACKUPS = HERE.parent / "fixtures" / "backups"
 #: What a restored store says differently; the job without a checkpoint has an id for its first one.
 CHANGED = ("/holder", "/leader", "/session", "/state", "/next_id", "/jobs: 2 is 3")
 HAS_A_STORE = "already contains a store"
@@ -52,20 +48,8 @@ def files_of(directory):
 
 def differences(before, after):
     found = [each for path, answer in before.items() for each in lost(answer, after[path], path)]
-    return [each for each in found if not any(field in each for field in CHANGED)]
-
-
-def write(name):
-    target = BACKUPS / f"{name}.json"
-    if target.exists():
-        raise SystemExit(f"{target} is there already; stored bytes are never made again")
-    with Daemon(store_snapshot__records=10, session_ttl__max="1d") as daemon, tempfile.TemporaryDirectory() as work:
-        paths = [path for path in paths_of(fill(daemon)) if "leader" not in path]
-        holdfast("backup", "--endpoint", f"http://127.0.0.1:{daemon.port}", f"{work}/backup")
-        content = base64.b64encode(Path(work, "backup").read_bytes()).decode()
-        BACKUPS.mkdir(exist_ok=True)
-        write_json(target, {"version": holdfast("--version").strip(), "answers": ask(daemon, paths), "backup": content})
-    print(f"{target.name}: {target.stat().st_size} bytes")
+    # A restore raises the checkpoint counters, which begins a new run of each job.
+    return [each for each in found if not any(field in each for field in CHANGED) and not (each.startswith("/v1/roots/") and "/run: " in each)]
 
 
 class Case(unittest.TestCase):
@@ -112,13 +96,18 @@ class Whole(Case):
             self.assertEqual((leader["leader_session"], leader["components"]), (None, {}))
 
     def test_backups_of_earlier_versions_are_restored(self):
-        kept = {path.stem: json.loads(path.read_text("utf-8")) for path in sorted(BACKUPS.glob("*.json"))}
+        kept = matrix.load_all("backups")
         self.assertIn("first", kept)
         for name, backup in kept.items():
             with self.subTest(name):
                 self.file.write_bytes(base64.b64decode(backup["backup"]))
-                restored = self.restored(name=name)
-                self.assertEqual(differences(backup["answers"], ask(restored, backup["answers"])), [])
+                self.assertEqual(self.show()["unusable"], 0)
+                port = free_port()
+                restored = self.restored(name=name, door_listen=f"127.0.0.1:{port}")
+                self.assertEqual(settled(lambda: differences(backup["answers"], ask(restored, backup["answers"]))), [])
+                if recorded := backup.get("zookeeper"):
+                    with connect(port) as client:
+                        self.assertEqual(znodes_of(client), {path: node for path, node in recorded["nodes"].items() if path != recorded["ephemeral"]})
 
     def test_a_jobmanager_of_that_time_leads_no_more_and_comes_again(self):
         daemon = self.daemon()
@@ -458,6 +447,4 @@ class Places(Case):
 
 
 if __name__ == "__main__":
-    if sys.argv[1:2] == ["--write"]:
-        sys.exit(write(sys.argv[2]))
     unittest.main()

@@ -1,42 +1,31 @@
 """Stores that earlier versions wrote, kept as bytes, are opened by this one with everything in them.
 
 tests/fixtures/stores/NAME.json holds the files of a folder store as a version left them when it was killed, and what that
-version itself answered about them. --write NAME [--from COMMIT] makes one, of this version or of a commit; those that are
-there are never made again.
+version itself answered about them. `python3 -m tests.compat.record` records them.
 """
-import argparse
 import base64
-import json
-import subprocess
-import sys
+import re
+import time
 import unittest
 from pathlib import Path
 
-from tests.lib import older
-from tests.lib.rig import main_guard, write_json
-from tests.rpc.harness import DAEMON, Daemon, JobManager, Stream
+from tests.compat import keyspace, matrix
+from tests.lib.failure import wait_until
+from tests.lib.ports import free_port
+from tests.lib.zookeeper import four_letters
+from tests.lib.zookeeper_client import Client
+from tests.rpc.harness import BOUND_S, Daemon, JobManager, Stream
 
-HERE = Path(__file__).resolve().parent
-
-STORES = HERE.parent / "fixtures" / "stores"
 OCTETS = {"Content-Type": "application/octet-stream"}
 RUNNING, INLINE, ENDED, DELETED, QUARANTINED = (digit * 32 for digit in "12345")
+#: With these settings, an alert is sent as soon as its condition holds.
+ALERTING = {"alerts.patience": "0", "alerts.group-wait": "0", "alerts.group-interval": "0", "alerts.rate": "6000", "alerts.repeat": "30d"}
+#: The keys that a new leader rewrites or deletes in the background.
+TRANSIENT = ("/meta/epoch", "/deleting/", "/alerts/told", "/verify/failures")
 #: What each clock and each start of a daemon changes.
 CHANGES = {"revision", "epoch", "remaining_ms", "expires_ms", "expires_in_ms", "next", "waiting",
+           "why", "live",  # English text, and the latest poll of an observed cluster
            "name_unread", "recovery", "health", "health_reason"}  # the last four follow from the daemon's background checks
-
-
-class Version(Daemon):
-    """A daemon of any version on a store of its own."""
-
-    def __init__(self, program=DAEMON, **settings):
-        super().__init__(**settings)
-        self.program = program
-
-    def command(self):
-        words = super().command()[1:]
-        at = words.index("verify.interval=0")  # older versions reject this setting
-        return [str(self.program), *words[:at - 1], *words[at + 1:]]
 
 
 def must(answer):
@@ -79,6 +68,14 @@ def ask(daemon, paths):
     return answers
 
 
+def settled(differences):
+    """The result of differences() once it is empty, or after some seconds. The daemon reads job names in the background."""
+    deadline = time.monotonic() + 5
+    while (found := differences()) and time.monotonic() < deadline:
+        time.sleep(0.05)
+    return found
+
+
 def paths_of(managers):
     found = ["/v1/clusters", "/v1/leaders", "/v1/trash"]
     for base in (manager["base"] for manager in managers):
@@ -89,25 +86,21 @@ def paths_of(managers):
     return found
 
 
-def write(name, commit):
-    target = STORES / f"{name}.json"
-    if target.exists():
-        raise older.Failure(f"{target} is there already; stored bytes are never made again")
-    program, commit = older.holdfastd(commit) if commit else (DAEMON, older.commit_of("HEAD"))
-    with Version(program, store_snapshot__records=10, session_ttl__max="1d") as daemon:
-        managers = fill(daemon)
-        answers = {path: answer for path, answer in ask(daemon, paths_of(managers)).items()
-                   if answer[0] == 200 or QUARANTINED in path or DELETED in path}
-        daemon.kill()
-        root = Path(daemon.store)
-        files = {str(path.relative_to(root)): base64.b64encode(path.read_bytes()).decode() for path in sorted(root.rglob("*"))
-                 if path.is_file() and path.name != "ballast"}
-    version = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout.strip()
-    for manager in managers:
-        manager.pop("stream").stream.close()
-    STORES.mkdir(exist_ok=True)
-    write_json(target, {"version": version, "commit": commit, "managers": managers, "answers": answers, "files": files})
-    print(f"{target.name}: {version}, {len(files)} files, {target.stat().st_size} bytes")
+def files_of(kept):
+    return {name: base64.b64decode(content) for name, content in kept["files"].items()}
+
+
+def keys_of(daemon):
+    return keyspace.of_backup(must(daemon.call("POST", "/v1/backup")))
+
+
+def connect(port, *session, **options):
+    wait_until(lambda: "Mode:" in four_letters(port, "srvr"), BOUND_S, "holdfastd to serve ZooKeeper clients")
+    return Client(port, *session, **options)
+
+
+def znodes_of(client):
+    return {path: [base64.b64encode(each).decode() for each in (data, client.access(path))] for path, data in client.tree("/app").items()}
 
 
 def lost(old, new, where=""):
@@ -121,28 +114,50 @@ def lost(old, new, where=""):
     return [] if old == new else [f"{where}: {old!r} is {new!r}"]
 
 
+class Matrix(unittest.TestCase):
+    def test_each_release_has_each_fixture(self):
+        self.assertLessEqual({"cbeb592", "53aaac3", "524e789", "37d1b83", "2c764cc", "7e4af6a"}, set(matrix.MATRIX))
+        missing = [f"{kind}/{commit}" for commit, kinds in matrix.MATRIX.items() for kind in kinds
+                   if not matrix.path(kind, commit).exists() or not matrix.load(kind, commit)]
+        self.assertEqual(missing, [], "run python3 -m tests.compat.record COMMIT")
+
+    def test_stores_and_backups_have_each_kind_of_key_that_their_release_documents(self):
+        for kind in ("stores", "backups"):
+            for commit in matrix.commits(kind):
+                kept = matrix.load(kind, commit)
+                keys = keyspace.of_store(files_of(kept)) if kind == "stores" else keyspace.of_backup(base64.b64decode(kept["backup"]))
+                self.assertGreater(len(kept["key_kinds"]), 20)
+                self.assertEqual(keyspace.missing_kinds(kept["key_kinds"], keys), [], f"{kind}/{commit}")
+
+
 class Opened(unittest.TestCase):
     """Each store, by this version."""
 
+    maxDiff = None
+
     def unpacked(self, kept):
         # Deletions that nobody finished are as old as the store: here nobody does anything about them.
-        daemon = Version(gc_policy="off", trash_keep="3650d", session_ttl__max="1d", store_snapshot__records=10)
+        self.port = free_port()
+        daemon = Daemon(gc_policy="off", trash_keep="3650d", session_ttl__max="1d", session_close__grace="1min", store_snapshot__records=10,
+                        door_listen=f"127.0.0.1:{self.port}", door_session__timeout__max="1d")
         self.addCleanup(daemon.remove)
-        for name, content in kept["files"].items():
+        for name, content in files_of(kept).items():
             path = Path(daemon.store) / name
             path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_bytes(base64.b64decode(content))
+            path.write_bytes(content)
         return daemon
 
     @classmethod
     def setUpClass(cls):
-        cls.stores = {name.stem: json.loads(name.read_text("utf-8")) for name in sorted(STORES.glob("*.json"))}
-        if len(cls.stores) < 2:
-            raise AssertionError(f"only {list(cls.stores)} in {STORES}")
+        cls.stores = matrix.load_all("stores")
 
     def compare(self, kept, daemon):
-        now = ask(daemon, kept["answers"])
-        self.assertEqual([each for path in kept["answers"] for each in lost(kept["answers"][path], now[path], path)], [])
+        def differences():
+            now = ask(daemon, kept["answers"])
+            found = [each for path in kept["answers"] for each in lost(kept["answers"][path], now[path], path)]
+            # Up to 524e789, the jobs of a cluster without a leader were reported as running. The state is derived, not stored.
+            return [each for each in found if not re.search(r"/(owned|upgraded)/.*/state: 'running' is 'no leader'", each)]
+        self.assertEqual(settled(differences), [])
 
     def test_everything_is_there_before_and_after_another_start(self):
         for name, kept in self.stores.items():
@@ -177,7 +192,7 @@ class Opened(unittest.TestCase):
                         "properties": {"type": "CHECKPOINT", "sharing": "FORWARD_BACKWARD", "format": None, "post_action": None,
                                        "forced": False, "unclaimed": False, "discard_on": ["subsumed"]}}
                 must(daemon.call("POST", f"{jobs}/checkpoints", body, head[0]))
-                trash, = must(daemon.call("GET", "/v1/trash"))["trash"]
+                trash, = (each for each in must(daemon.call("GET", "/v1/trash"))["trash"] if each["job"] == DELETED)
                 must(daemon.call("POST", f"/v1/trash/{trash['id']}/restore", {}))
                 deleted = f"{second['base']}/jobs/{DELETED}/checkpoints"
                 self.assertEqual([entry["id"] for entry in must(daemon.call("GET", deleted))["checkpoints"]], [4])
@@ -189,6 +204,25 @@ class Opened(unittest.TestCase):
                 self.assertEqual(listed, [number])
                 for stream in streams:
                     stream.close()
+
+    def test_each_key_keeps_its_value_and_each_trash_entry_is_restored(self):
+        for name in matrix.commits("stores"):
+            with self.subTest(name):
+                kept = self.stores[name]
+                daemon = self.unpacked(kept).start()
+                keys = keys_of(daemon)
+                self.assertEqual([key for key, value in keyspace.of_store(files_of(kept)).items() if keys.get(key) != value and not key.startswith(TRANSIENT)], [])
+                if recorded := kept.get("zookeeper"):
+                    with connect(self.port, recorded["session"], password=base64.b64decode(recorded["password"])) as client:
+                        self.assertEqual(znodes_of(client), recorded["nodes"])
+                        self.assertEqual((client.session, client.owner(recorded["ephemeral"])), (recorded["session"],) * 2)
+                entries = kept["answers"]["/v1/trash"][1]["trash"]
+                self.assertGreater(len(entries), 1)
+                for entry in entries:
+                    must(daemon.call("POST", f"/v1/trash/{entry['id']}/restore", {}))
+                self.assertEqual(must(daemon.call("GET", "/v1/trash"))["trash"], [])
+                owned = must(daemon.call("GET", "/v1/clusters/default/owned/quarantines"))["quarantines"]
+                self.assertEqual(sorted((each["owner"], len(each["graphs"])) for each in owned), [("first", 1), ("second", 1)])
 
     def test_a_difference_would_be_found(self):
         old = {"a": [{"b": 1, "c": None}], "revision": 4}
@@ -209,16 +243,5 @@ class Opened(unittest.TestCase):
                 self.assertIn(str(damaged.relative_to(daemon.store)), text)
 
 
-def main():
-    parser = argparse.ArgumentParser(prog="stored", description=__doc__.splitlines()[0])
-    parser.add_argument("--write", metavar="NAME", required=True, help="make tests/fixtures/stores/NAME.json")
-    parser.add_argument("--from", dest="commit", metavar="COMMIT", help="of that commit; default: of what is built")
-    args = parser.parse_args()
-    write(args.write, args.commit)
-
-
 if __name__ == "__main__":
-    if "--write" in sys.argv:
-        main_guard("stored", main)
-    else:
-        unittest.main()
+    unittest.main()

@@ -1,20 +1,22 @@
 """Archives that earlier versions wrote, kept as bytes, are undone by this one with everything in them.
 
 tests/fixtures/archives/NAME.json holds what a version has written below --state-dir, and the cluster's objects before and after it.
---write NAME makes one with the program in $HOLDFAST_CLI; those that are there are never made again.
+`python3 -m tests.compat.record` records them.
 """
-import argparse
 import base64
+import itertools
 import json
-import sys
-import unittest
+import shutil
 from pathlib import Path
+from unittest import mock
 
-from tests.lib.paths import ROOT
-from tests.lib.rig import write_json
+from tests.compat import matrix
+from tests.compat.release import require_portable
+from tests.orphans import test_migration
 from tests.orphans.test_migration import CLUSTER, SERVER, World, setUpModule, tearDownModule  # noqa: F401
 
-ARCHIVES = ROOT / "tests" / "fixtures" / "archives"
+#: The directory of a recording. Its name is fixed, because it becomes part of Flink's serialized handles.
+RECORDING = Path("/tmp/holdfast-fixture")
 COMMANDS = ("clean-up", "repair")
 PLACES = ("kubernetes", "zookeeper")
 
@@ -38,7 +40,7 @@ class Archived(World):
     def run_command(self, place, command):
         if command == "repair":
             self.checkpoints[8].unlink()
-            self.repair(place)
+            self.repair(place, *(["-n", self.namespace] if place == "kubernetes" else []))
         else:
             alone = ["--standalone"] if place == "zookeeper" else ["-n", self.namespace]
             self.cli("orphans", "clean", CLUSTER, *self.reach(place), *alone, "--no-rest", "--min-age", "1s", "--wait", "--yes")
@@ -64,6 +66,10 @@ class Archived(World):
         manifest = json.loads((archive / "manifest.json").read_text("utf-8").replace(kept["scratch"], str(self.scratch)))
         manifest["store"] = SERVER["kube"].url if kept["place"] == "kubernetes" else f"zookeeper:127.0.0.1:{SERVER['zookeeper'].port}{kept['root']}"
         (archive / "manifest.json").write_text(json.dumps(manifest), "utf-8")
+        for jar in manifest.get("jars", []):  # a cleanup leaves them, and the undo checks that they still exist
+            path = Path(jar["uri"].removeprefix("file:"))
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(b"a user's jar")
         return manifest
 
     def put_after(self, kept):
@@ -78,7 +84,7 @@ class Archived(World):
             self.api.call("POST", f"/api/v1/namespaces/{self.namespace}/configmaps", {"metadata": {"name": name, "labels": labels}, "data": data})
 
     def test_archives_of_earlier_versions_are_undone(self):
-        kept = [(path.stem, each) for path in sorted(ARCHIVES.glob("*.json")) for each in json.loads(path.read_text("utf-8"))]
+        kept = [(name, each) for name, archives in matrix.load_all("archives").items() for each in archives]
         self.assertTrue(kept)
         for version, each in kept:
             with self.subTest(version=version, place=each["place"], command=each["command"]):
@@ -91,30 +97,25 @@ class Archived(World):
                         self.assertEqual(text(Path(file["uri"].removeprefix("file:")).read_bytes()), each["files"][file["kept_as"]])
 
 
-def write(name):
-    """Makes a fixture, each of its archives in a world of its own."""
+def record(release):
+    """Returns the fixture of a release. Each archive is recorded with a new cluster."""
     made = []
     setUpModule()
     try:
-        for place in PLACES:
-            for command in COMMANDS:
-                world = Archived()
-                world.setUp()
-                try:
+        for place, command in itertools.product(PLACES, COMMANDS):
+            world = Archived()
+            RECORDING.mkdir(mode=0o700)
+            world.addCleanup(shutil.rmtree, RECORDING)
+            try:
+                with mock.patch("tempfile.TemporaryDirectory") as directory:
+                    directory.return_value.name = str(RECORDING)
+                    world.setUp()
+                with mock.patch.object(test_migration, "CLI", release.cli):
                     made.append(world.written(place, command))
-                finally:
-                    world.doCleanups()
+            finally:
+                world.doCleanups()
     finally:
         tearDownModule()
-    ARCHIVES.mkdir(exist_ok=True)
-    write_json(ARCHIVES / f"{name}.json", made)
-
-
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--write", metavar="NAME", help="make tests/fixtures/archives/NAME.json")
-    options, rest = parser.parse_known_args()
-    if options.write:
-        write(options.write)
-    else:
-        unittest.main(argv=[sys.argv[0], *rest], verbosity=2)
+    for each in made:
+        require_portable({name: base64.b64decode(content).replace(bytes(RECORDING), b"") for name, content in each["files"].items()})
+    return made
