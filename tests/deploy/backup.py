@@ -19,7 +19,7 @@ import unittest
 from pathlib import Path
 
 from tests.compat import matrix
-from tests.deploy.stored import INLINE, OCTETS, RUNNING, ask, connect, fill, lost, must, paths_of, settled, znodes_of
+from tests.deploy.stored import INLINE, OCTETS, RUNNING, ask, connect, fill, lost, must, paths_of, set_recorded_time, settled, znodes_of
 from tests.lib.failure import wait_until
 from tests.lib.ports import free_port
 from tests.lib.zookeeper import four_letters
@@ -62,9 +62,11 @@ class Case(unittest.TestCase):
         self.work.chmod(0o755)
         self.file = self.work / "holdfast.backup"
 
-    def daemon(self, **more):
+    def daemon(self, recorded=None, **more):
         daemon = Daemon(**{"store_snapshot__records": 10, "session_ttl__max": "1d", "gc_policy": "off", "trash_keep": "3650d", **more})
         self.addCleanup(daemon.remove)
+        if recorded:
+            set_recorded_time(daemon, recorded)
         return daemon.start()
 
     def backup(self, daemon, *arguments, code=0):
@@ -103,7 +105,7 @@ class Whole(Case):
                 self.file.write_bytes(base64.b64decode(backup["backup"]))
                 self.assertEqual(self.show()["unusable"], 0)
                 port = free_port()
-                restored = self.restored(name=name, door_listen=f"127.0.0.1:{port}")
+                restored = self.restored(name=name, recorded=backup, door_listen=f"127.0.0.1:{port}")
                 self.assertEqual(settled(lambda: differences(backup["answers"], ask(restored, backup["answers"]))), [])
                 if recorded := backup.get("zookeeper"):
                     with connect(port) as client:

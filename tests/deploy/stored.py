@@ -10,6 +10,8 @@ import unittest
 from pathlib import Path
 
 from tests.compat import keyspace, matrix
+from tests.deletion.clock import HOUR, Clock
+from tests.deletion.programs import SHIM
 from tests.lib.failure import wait_until
 from tests.lib.ports import free_port
 from tests.lib.zookeeper import four_letters
@@ -90,6 +92,15 @@ def files_of(kept):
     return {name: base64.b64decode(content) for name, content in kept["files"].items()}
 
 
+def set_recorded_time(daemon, kept):
+    """Sets the daemon's clock to an hour after the recording, because events expire."""
+    clock = Clock(f"{daemon.folder}/clock")
+    clock.first_simulated = 0  # modification times stay as they are
+    recorded = max(entry["deleted_ms"] for entry in kept["answers"]["/v1/trash"][1]["trash"]) / 1000
+    clock.advance(wall=round(recorded + HOUR - clock.now()))
+    daemon.environment = {"LD_PRELOAD": SHIM, "SHIM_CONTROL": clock.path}
+
+
 def keys_of(daemon):
     return keyspace.of_backup(must(daemon.call("POST", "/v1/backup")))
 
@@ -141,6 +152,7 @@ class Opened(unittest.TestCase):
         daemon = Daemon(gc_policy="off", trash_keep="3650d", session_ttl__max="1d", session_close__grace="1min", store_snapshot__records=10,
                         door_listen=f"127.0.0.1:{self.port}", door_session__timeout__max="1d")
         self.addCleanup(daemon.remove)
+        set_recorded_time(daemon, kept)
         for name, content in files_of(kept).items():
             path = Path(daemon.store) / name
             path.parent.mkdir(parents=True, exist_ok=True)
