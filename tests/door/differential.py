@@ -7,7 +7,6 @@ Each round has a node of its own and new sessions. Several clients take turns; e
 it has its answers, the others are asked for their events. Left out is what differs on purpose (docs/concepts/zookeeper-endpoint.md).
 """
 import argparse
-import os
 import random
 import socket
 import struct
@@ -19,6 +18,7 @@ from pathlib import Path
 
 from tests.door import random_requests as ask
 from tests.door.answers import Side
+from tests.lib import seeds
 from tests.lib.door import Door
 from tests.lib.junit import Results
 from tests.lib.zookeeper import Ensemble
@@ -318,7 +318,7 @@ def compare(ports, options):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--requests", type=int, default=10000)
-    parser.add_argument("--seed", type=int, default=int.from_bytes(os.urandom(4), "big"))
+    parser.add_argument("--seed", type=int, default=seeds.default())
     parser.add_argument("--round", type=int)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="holdfast-differential-") as folder:

@@ -7,13 +7,12 @@ checkpoint is lost, and after the job is cancelled no file is left that an ackno
 --target daemon: kill -9 of holdfastd, which is started again at once. What it had confirmed must be there, and since
 the outage is shorter than the JobManagers' sessions live, no leadership and no job may be disturbed.
 """
-import os
 import random
 import statistics
 import time
 from collections import Counter
 
-from tests.lib import checkpoints, flink, maven, places
+from tests.lib import checkpoints, flink, maven, places, seeds
 from tests.lib.failover import Takeover, completed, task_count, wait_checkpoints, wait_led_to
 from tests.lib.failure import Failure
 from tests.lib.holdfastd import History
@@ -30,7 +29,7 @@ def arguments():
     parser.add_argument("--kills", type=int, default=50, help="default 50")
     parser.add_argument("--target", choices=("jobmanager", "daemon"), default="jobmanager")
     parser.add_argument("--interval-ms", type=int, help="checkpoint interval; default 200, or 500 where the test observes the storage through its API")
-    parser.add_argument("--seed", type=int, help="of the random moments; default: a new one, printed")
+    parser.add_argument("--seed", type=int, default=seeds.default(), help="of the random moments; default: a new one, printed")
     parser.add_argument("--ha", choices=("holdfast", "zookeeper", "door", "alone"), default="holdfast",
                         help="an unmodified Flink; door: on ZooKeeper, through holdfastd; alone: on holdfastd, without ZooKeeper "
                              "(docs/concepts/zookeeper-endpoint.md)")
@@ -204,7 +203,7 @@ def main():
     args = arguments()
     result = {"flink_version": maven.flink_version(args.flink), "ha": args.ha, "store": args.store, "target": args.target,
               "interval_ms": args.interval_ms,
-              "seed": args.seed if args.seed is not None else int.from_bytes(os.urandom(4), "big"),
+              "seed": args.seed,
               "kills": 0, "recovered": 0, "wrong_checkpoint": 0}
     with reported(args.json, result):
         try:

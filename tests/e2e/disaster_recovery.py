@@ -26,7 +26,7 @@ from typing import Any
 
 from tests.deletion import flink_format
 from tests.e2e.restorability_flink import Oracle
-from tests.lib import junit, maven
+from tests.lib import junit, maven, seeds
 from tests.lib.failure import Failure, require, wait_until
 from tests.lib.flink import JOB_TIMEOUT
 from tests.lib.gc import holdfast
@@ -294,7 +294,7 @@ def main() -> int:
     parser.add_argument("--variants", default=",".join(VARIANTS))
     parser.add_argument("--kills", type=int, default=20)
     parser.add_argument("--interval", type=int, default=1, help="seconds between checkpoints")
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    parser.add_argument("--seed", type=int, default=seeds.default())
     parser.add_argument("--measure", action="store_true", help="also check the lag and the commit latency, which needs an idle machine")
     args = parser.parse_args()
     results, work = junit.Results("disaster recovery"), Path(tempfile.mkdtemp(prefix="holdfast-disaster-"))

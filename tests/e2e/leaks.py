@@ -17,7 +17,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.lib import checkpoints, gc, maven
+from tests.lib import checkpoints, gc, maven, seeds
 from tests.lib.failover import Takeover, task_count, wait_checkpoints
 from tests.lib.failure import Failure, require, wait_until
 from tests.lib.kubernetes_ha import KubernetesHa
@@ -50,7 +50,7 @@ def arguments():
     parser.add_argument("--beside", choices=OWN, nargs="+", default=[], help="Flink's own HA, killed and counted after Holdfast's")
     parser.add_argument("--beside-kills", type=int, metavar="N", help="of JobManagers there; default as many as --kills")
     parser.add_argument("--interval-ms", type=int, default=200, help="checkpoint interval; default 200")
-    parser.add_argument("--seed", type=int, help="of the random moments; default: a new one, printed")
+    parser.add_argument("--seed", type=int, default=seeds.default(), help="of the random moments; default: a new one, printed")
     args = parser.parse_args()
     if args.kills < 1:
         parser.error("--kills must be at least 1")
@@ -248,8 +248,6 @@ def run_beside(args, kind):
 
 def main():
     args = arguments()
-    if args.seed is None:
-        args.seed = int.from_bytes(os.urandom(4), "big")
     result = fresh(args)
     with reported(args.json, result):
         run(args, result)

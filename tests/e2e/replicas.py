@@ -17,6 +17,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from tests.lib import seeds
 from tests.lib.bystander import Bystander
 from tests.lib.failure import Failure, wait_until
 from tests.lib.installation import ELECTIONS, STORES, Installation, ReplicatedHoldfast
@@ -40,7 +41,7 @@ def arguments():
     parser.add_argument("--clusters", type=int, default=8, help="that the jobs belong to; default 8")
     parser.add_argument("--no-proof-of-death", action="store_true", help="a leader is replaced when its lease ends")
     parser.add_argument("--session-ms", type=int, default=6000, help="of the election; default 6000")
-    parser.add_argument("--seed", type=int, help="of the random moments; default: a new one, printed")
+    parser.add_argument("--seed", type=int, default=seeds.default(), help="of the random moments; default: a new one, printed")
     parser.add_argument("--json", metavar="FILE", help="write the counts to FILE")
     parser.add_argument("--work", metavar="DIR", help="work in DIR and keep it; default: a temporary folder")
     args = parser.parse_args()
@@ -175,7 +176,7 @@ def run(args, work, result):
 def main():
     args = arguments()
     result = {"how": args.how, "election": args.election, "store": args.store, "replicas": args.replicas, "jobs": args.jobs, "kills": 0,
-              "seed": args.seed if args.seed is not None else random.SystemRandom().randrange(2 ** 31)}
+              "seed": args.seed}
     print(f"seed {result['seed']}", flush=True)
     with tempfile.TemporaryDirectory(prefix="holdfast-replicas-") as temporary:
         work = Path(args.work or temporary)

@@ -18,7 +18,7 @@ import threading
 import time
 from pathlib import Path
 
-from tests.lib import azurite, gcs, hdfs, messages, oss, s3
+from tests.lib import azurite, gcs, hdfs, messages, oss, s3, seeds
 from tests.lib.failure import Failure, wait_until
 from tests.lib.fault_proxy import AzureDialect, FaultProxy, GcsDialect, HdfsDialect, OssDialect, Plan, S3Dialect, rewrite_ports
 from tests.lib.load import Connection, Job, Manager, Refused
@@ -39,7 +39,7 @@ def arguments():
     parser.add_argument("--jobs", type=int, default=8, help="default 8")
     parser.add_argument("--share", type=float, help="of the requests that are harmed; default 0.1, 0.05 for hdfs (it needs three each)")
     parser.add_argument("--lie", action="store_true", help="the proxy throws records away and says that they were put: the next start must refuse")
-    parser.add_argument("--seed", type=int, help="default: a new one, printed")
+    parser.add_argument("--seed", type=int, default=seeds.default(), help="default: a new one, printed")
     parser.add_argument("--json", metavar="FILE", help="write the counts to FILE")
     parser.add_argument("--work", metavar="DIR", help="work in DIR and keep it; default: a temporary folder")
     args = parser.parse_args()
@@ -482,7 +482,7 @@ def main():
     args = arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     result = {"store": args.store, "seconds": args.seconds,
-              "seed": args.seed if args.seed is not None else random.SystemRandom().randrange(2 ** 31)}
+              "seed": args.seed}
     print(f"seed {result['seed']}", flush=True)
     os.environ["NO_PROXY"] = "127.0.0.1"
     with tempfile.TemporaryDirectory(prefix="holdfast-store-faults-") as temporary:

@@ -14,6 +14,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from tests.lib import seeds
 from tests.lib.failure import Failure, wait_until
 from tests.lib.hdfs import Hdfs
 from tests.lib.holdfastd import Holdfastd
@@ -83,7 +84,7 @@ def arguments():
     parser.add_argument("--what", choices=sorted(VICTIMS), default="s3")
     parser.add_argument("--kills", type=int, default=5, help="default 5")
     parser.add_argument("--jobs", type=int, default=16)
-    parser.add_argument("--seed", type=int, help="of the random moments; default: a new one, printed")
+    parser.add_argument("--seed", type=int, default=seeds.default(), help="of the random moments; default: a new one, printed")
     parser.add_argument("--json", metavar="FILE", help="write the figures to FILE")
     return parser.parse_args()
 
@@ -151,7 +152,7 @@ def run(args, work, result):
 def main():
     args = arguments()
     result = {"what": args.what, "jobs": args.jobs, "kills": 0,
-              "seed": args.seed if args.seed is not None else random.SystemRandom().randrange(2 ** 31)}
+              "seed": args.seed}
     print(f"seed {result['seed']}", flush=True)
     with tempfile.TemporaryDirectory(prefix="holdfast-outage-") as work:
         run(args, Path(work), result)

@@ -12,7 +12,7 @@ import shutil
 import time
 from pathlib import Path
 
-from tests.lib import flink, maven
+from tests.lib import flink, maven, seeds
 from tests.lib.failover import wait_checkpoints
 from tests.lib.failure import Failure, wait_until
 from tests.lib.rig import Parser, Rig, main_guard, reported
@@ -29,7 +29,7 @@ def arguments():
     parser = Parser("vanishing", __doc__, "the counts")
     parser.add_argument("--kills", type=int, default=50, help="default 50")
     parser.add_argument("--mode", choices=("session", "application"), default="session")
-    parser.add_argument("--seed", type=int, help="of the random choices; default: a new one, printed")
+    parser.add_argument("--seed", type=int, default=seeds.default(), help="of the random choices; default: a new one, printed")
     return parser.parse_args()
 
 
@@ -196,7 +196,7 @@ def run(args, result):
 def main():
     args = arguments()
     result = {"flink_version": maven.flink_version(args.flink), "mode": args.mode, "kills": 0, "harms": dict.fromkeys(HARMS, 0),
-              "seed": args.seed if args.seed is not None else int.from_bytes(os.urandom(4), "big"), **dict.fromkeys(BAD, 0)}
+              "seed": args.seed, **dict.fromkeys(BAD, 0)}
     with reported(args.json, result):
         run(args, result)
     print("vanishing: everything held")

@@ -12,7 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tests.lib import fault_proxy, programs, s3, zookeeper
+from tests.lib import fault_proxy, programs, s3, seeds, zookeeper
 from tests.lib.failure import Failure
 from tests.lib.paths import BUILD
 from tests.lib.rig import main_guard, write_json
@@ -30,7 +30,7 @@ def arguments():
     parser.add_argument("--clusters", type=int, default=4, help="Flink clusters at a time; default 4")
     parser.add_argument("--faults", type=float, default=0.03, help="share of the requests that the proxy harms; default 0.03")
     parser.add_argument("--harm", type=float, default=0, help="with s3: share of the store's requests that a proxy harms; default 0")
-    parser.add_argument("--seed", type=int, help="default: a new one, printed")
+    parser.add_argument("--seed", type=int, default=seeds.default(), help="default: a new one, printed")
     parser.add_argument("--calm", action="store_true", help="no faults at all")
     parser.add_argument("--replay", metavar="FILE", help="check a history that an earlier run dumped, and nothing else")
     parser.add_argument("--self-test", action="store_true", help="check that planted errors are found, and nothing else")
@@ -77,8 +77,7 @@ def run(args, work, servers):
     if not binary.exists():
         raise Failure(f"{binary} is not built: run cmake --build {BUILD}")
     command += ["-daemon", shutil.copy(binary, work / "holdfastd")]  # somebody may build while a long run runs
-    if args.seed is not None:
-        command += ["-seed", args.seed]
+    command += ["-seed", args.seed]
     if args.calm:
         command += ["-calm"]
     settings, pids, around, plans = [], [], [], []

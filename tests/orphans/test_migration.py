@@ -18,7 +18,7 @@ import time
 import uuid
 from pathlib import Path
 
-from tests.lib import flink_ha, kube, messages, pytest_main
+from tests.lib import flink_ha, kube, messages, pytest_main, seeds
 from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.flink_ha import _class, _utf
@@ -918,7 +918,7 @@ class Options(World):
 if __name__ == "__main__":
     parser = argparse.ArgumentParser()
     parser.add_argument("--kills", type=int, default=SETTINGS["kills"], help="for each store")
-    parser.add_argument("--seed", type=int, default=SETTINGS["seed"])
+    parser.add_argument("--seed", type=int, default=seeds.default())
     options, rest = parser.parse_known_args()
     SETTINGS.update(vars(options))
     sys.exit(pytest_main.run(__name__, rest))

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 
-from tests.lib import pytest_main
+from tests.lib import pytest_main, seeds
 from tests.orphans import test_orphans_zookeeper
 from tests.orphans.base import BOUND_S
 from tests.orphans.on_kubernetes import OnKubernetes
@@ -126,7 +126,7 @@ class KillsOnZooKeeper(Kills, OnZooKeeper):
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--kills", type=int, default=SETTINGS["kills"], help="on each of the two; default 10")
-    parser.add_argument("--seed", type=int, default=int(time.time()))
+    parser.add_argument("--seed", type=int, default=seeds.default())
     options, rest = parser.parse_known_args()
     SETTINGS.update(kills=options.kills, seed=options.seed)
     print(f"seed {options.seed}")
