@@ -14,7 +14,7 @@ from typing import Any
 from tests.deletion import programs
 from tests.deletion.clock import DAY, Clock
 from tests.deletion.ha_store import HaStore, Pointer, StoredJob
-from tests.deletion.loopback_http import Connection, Response
+from tests.lib.loopback_http import Connection, Response
 from tests.lib.failure import Failure, require
 
 _SETTINGS = {"store.ballast": "0", "session.ttl-max": "1d", "session.proof-of-death": "false", "session.close-grace": "0", "gc.rate": "0",

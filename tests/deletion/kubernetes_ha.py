@@ -7,7 +7,7 @@ import re
 from typing import Any
 
 from tests.deletion.ha_store import COUNTER, GRAPH, Entries, FlinkHaStore
-from tests.deletion.loopback_http import Request, Response, Server
+from tests.lib.loopback_http import Request, Response, Server
 from tests.deletion.storage import Storage
 
 Resource = dict[str, Any]

@@ -11,7 +11,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple
 
-from tests.deletion.loopback_http import Connection
+from tests.lib.loopback_http import Connection
 from tests.deletion.storage import read
 from tests.lib.failure import Failure
 from tests.lib.paths import BUILD

@@ -18,7 +18,7 @@ from tests.deletion import programs
 from tests.deletion.clock import Clock
 from tests.deletion.daemon import Daemon
 from tests.deletion.kubernetes_ha import ApiServer
-from tests.deletion.loopback_http import Connection, Response
+from tests.lib.loopback_http import Connection, Response
 from tests.deletion.storage import read
 from tests.lib.failure import require
 from tests.lib.ports import free_port

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from tests.deletion import flink_format
 from tests.deletion.clock import HOUR, MINUTE
 from tests.deletion.ha_store import GRAPH, FlinkHaStore, Pointer
-from tests.deletion.loopback_http import Request, Server
+from tests.lib.loopback_http import Request, Server
 from tests.deletion.programs import USAGE_ERROR, Fault, Result
 from tests.deletion.sandbox import Sandbox
 from tests.lib.failure import Failure, require

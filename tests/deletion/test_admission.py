@@ -6,7 +6,7 @@ import threading
 
 from tests.deletion import flink_format
 from tests.deletion.clock import HOUR
-from tests.deletion.loopback_http import Connection
+from tests.lib.loopback_http import Connection
 from tests.deletion.scenario import JOB_A, Scenario
 from tests.lib import messages
 from tests.lib.failure import require, wait_until

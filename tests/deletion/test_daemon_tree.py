@@ -5,7 +5,7 @@ import shutil
 
 from tests.deletion.clock import DAY
 from tests.deletion.ha_store import COUNTER
-from tests.deletion.loopback_http import Response, Server
+from tests.lib.loopback_http import Response, Server
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_imports import ImportScenario
 

@@ -7,7 +7,7 @@ import uuid
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.ha_store import GRAPH, Pointer
-from tests.deletion.loopback_http import Response, Server
+from tests.lib.loopback_http import Response, Server
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib import messages
 from tests.lib.failure import require

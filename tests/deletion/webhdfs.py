@@ -7,7 +7,7 @@ import os
 import shutil
 import urllib.parse
 
-from tests.deletion.loopback_http import Request, Response, Server
+from tests.lib.loopback_http import Request, Response, Server
 from tests.deletion.storage import Storage, read
 
 _PREFIX = "/webhdfs/v1"

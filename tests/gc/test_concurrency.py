@@ -13,7 +13,7 @@ import uuid
 from collections.abc import Callable
 
 from tests.deletion import flink_format
-from tests.deletion.loopback_http import Request, Response
+from tests.lib.loopback_http import Request, Response
 from tests.deletion.programs import HOLDFAST
 from tests.lib import messages
 from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, MemoryStore, Operation, operation_of

@@ -18,7 +18,7 @@ from typing import Generic, Literal, NamedTuple, Protocol, Self, TypeVar
 from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
-from tests.deletion.loopback_http import Request, Response, Server
+from tests.lib.loopback_http import Request, Response, Server
 
 Operation = Literal["list", "read", "write", "copy", "delete"]
 _PAGE_KEYS_MAX = 1000

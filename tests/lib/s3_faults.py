@@ -5,7 +5,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from tests.deletion.loopback_http import Request, Response
+from tests.lib.loopback_http import Request, Response
 from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, MemoryStore, error, listing, operation_of, target_of
 
 #: Runs before each request, concurrently with other requests. A response replaces the normal one.

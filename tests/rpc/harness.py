@@ -10,10 +10,12 @@ import subprocess
 import tempfile
 import time
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-DAEMON = os.environ.get("HOLDFASTD", os.path.join(ROOT, "build/release/daemon/holdfastd"))
+from tests.lib.paths import BUILD, ROOT as SOURCE
+
+ROOT = str(SOURCE)
+DAEMON = os.environ.get("HOLDFASTD", str(BUILD / "daemon" / "holdfastd"))
 BOUND_S = 60  # for what takes milliseconds, on a machine that does other things as well
-CLI = os.environ.get("HOLDFAST_CLI", os.path.join(ROOT, "build/release/cli/holdfast"))
+CLI = os.environ.get("HOLDFAST_CLI", str(BUILD / "cli" / "holdfast"))
 
 
 def request(method, path, body=None, headers=None):

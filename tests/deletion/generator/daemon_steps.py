@@ -13,7 +13,7 @@ from tests.deletion.generator import commands, daemon_mirror, daemon_retention, 
 from tests.deletion.generator.oracle import Actor, Change, Need, Snapshot
 from tests.deletion.generator.retention_policy import is_given_up
 from tests.deletion.generator.world import World, job_directory, pick
-from tests.deletion.loopback_http import Request
+from tests.lib.loopback_http import Request
 from tests.deletion.programs import Fault
 from tests.deletion.sandbox import Sandbox
 from tests.deletion.storage import REMOTE_ROOTS
