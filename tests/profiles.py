@@ -1,61 +1,141 @@
-"""The profiles `ci` and `long`: the values of the placeholders in the commands of table.py."""
+"""How much of each suite runs: the `ci` profile of ./test and ./test integration, and the `long` profile of ./test long.
+
+A profile gives values to the placeholders in table.py. In the `ci` profile, the commit selects the variants and seeds.
+"""
 from __future__ import annotations
 
 import os
-import random
-from collections.abc import Mapping
-from pathlib import Path
+from typing import NamedTuple
 
 from tests import table
-from tests.lib.paths import CACHE
-from tests.runner import long_run
+from tests.lib.failure import require
+from tests.lib.paths import ROOT
+from tests.runner import long_run, revision
 
-LONG_RUN = Path(__file__).resolve().parents[1] / "docs/internals/long-run.md"
+LONG_RUN = ROOT / "docs/internals/long-run.md"
+#: Multiplies the timeout of each suite.
+TIMEOUT_FACTOR = {"ci": 1, "long": 8}
+#: The ci profile samples the simulator's seeds up to this number.
+SIM_SEEDS = 40000
 
-ROTATION_FILE = CACHE / "rotation"
-#: How many times its `timeout` a suite may take.
-TIMEOUT_FACTOR = {"ci": 1, "long": 24}
-SEEDS_KNOWN = 40000  # worlds of the simulator that were seen to hold; the ci profile goes through them
+
+class Quantity(NamedTuple):
+    """A number of repetitions in each profile."""
+
+    ci: float | str
+    long: float | str
+    proves: str
 
 
-def next_rotation() -> int:
-    """A counter that increases with each run on this machine, and selects the variants and seeds of the ci profile.
-    HF_ROTATION=N, or its older name HF_TURN, repeats a run."""
+# Both profiles run every store and every planted defect. They differ in these repetitions, in ROTATIONS and in ALTERNATIVES.
+QUANTITIES = {
+    "fuzz": Quantity("--effort=2", "--effort=40", "ci: each decoder takes its seed inputs and their nearest mutations; long: deeper paths"),
+    "detector_seeds": Quantity(30000, 1000000, "ci: each fault meets each configuration; long: rare timings of overlapping faults"),
+    "sim_seeds": Quantity(10000, 200000, "ci: each kind of fault meets each state often; long: what needs three of them in one order"),
+    "crash_step": Quantity(3, 1, "ci: power fails, or a call, at each third call to the file system, from an offset that the commit selects; long: at each"),
+    "gc_seeds": Quantity(500, 5000, "ci: each defect of the collection is found; long: rare orders of failovers and deletions"),
+    "deletion_seeds": Quantity(100, 2000, "ci: every step and feature of the generator occurs; long: faults that need several features"),
+    "lifecycle_seeds": Quantity(20, 150, "ci: with the named cases, each snapshot kind, backend, claim mode and end of a job occurs; long: their combinations"),
+    "restore_share": Quantity(0.1, 1, "ci: a tenth of the planted faults and copies, which the commit selects; long: all"),
+    "disaster_kills": Quantity(1, 10, "ci: each kind of state restores from the mirror; long: after kills at any moment of a copy"),
+    "names": Quantity(2000, 10000, "ci: listings of several pages; long: of many"),
+    "hdfs_lists": Quantity("--no-lists", "", "ci: an HDFS with a standby, with Kerberos or behind a gateway lists as the others do; long: each kind is made to"),
+    "gcs_lists": Quantity("--no-lists", "", "ci: the strict GCS server covers long listings; long: also the emulator, which is slow with many objects"),
+    "azurite_lists": Quantity("--no-lists", "", "ci: the strict Azure server covers listings; long: Azurite too, which is slow with many blobs"),
+    "itcases": Quantity("--sample", "--tests=3", "ci: a few of Flink's ITCases that restore a savepoint or commit checkpoints; long: some of every class"),
+    "kills": Quantity(3, 25, "ci: a failover works and loses nothing; long: at moments that one kill in twenty meets"),
+    "campaign_places": Quantity("1.20", "1.20,1.20:gcs,2.3:azure", "ci: on directories; long: also on emulators, with Flink's own file systems"),
+    "door_kills": Quantity(2, 15, "ci: a standby of an unmodified Flink leads at once; long: whatever the killed one was doing"),
+    "door_requests": Quantity(10000, 1000000, "ci: each kind of request in some hundred states; long: what takes a rare order of several clients"),
+    "replica_kills": Quantity(3, 25, "the same for the leading replica of holdfastd"),
+    "leak_kills": Quantity(3, 15, "the same while Flink deletes files"),
+    "breaks": Quantity(50, 1000, "a connection that breaks is told from a death; long: at moments that one break in some hundred meets"),
+    "vanish_kills": Quantity(1, 15, "ci: a checkpoint that is away at a failover is waited for; long: at moments and for times of each kind"),
+    "clean_up_kills": Quantity(5, 40, "ci: a clean-up cut off is untouched or completable; long: between any two of its steps"),
+    "import_kills": Quantity(4, 20, "the same for imports of HA state"),
+    "verified_files": Quantity(10000, 100000, "ci: a listing of several pages replaces the requests for single files; long: the documented count"),
+    "minutes_alone": Quantity(0.4, 10, "ci: a history of some thousand calls with kills in it has an order; long: of 200,000"),
+    "minutes_replicas": Quantity(0.7, 28, "the same for three replicas"),
+    "fault_seconds": Quantity(20, 300, "ci: each fault of a store a few times; long: faults on top of faults"),
+    "flood_seconds": Quantity(6, 60, "ci: a hundred JobManagers renew their sessions some times under floods; long: for longer than any session lives without"),
+    "fault_matrix": Quantity("", "--cells=all/all/all", "ci: some Holdfast cells have their expected outcome; long: all cells, compared with Flink's own HA"),
+    "soak_resets": Quantity(100, 1000, "ci: a reset of a live leader's connections causes no failover; long: whenever it arrives"),
+    "soak_losses": Quantity("12", "4,6,8,10,12,14,16,18", "the same for packet loss of so many seconds"),
+    "soak_probes": Quantity("blocked", "allowed,blocked", "ci: without the evidence of probes; long: also with it"),
+    "guides": Quantity("", "--all", "ci: the short guides; long: also those for a standalone cluster, native Kubernetes and the operator"),
+    "guide_needs": Quantity("", "helm,operator,kube-apiserver,kubectl,flink-kubernetes-1.20", "the supplies that only the long guides use"),
+    "fault_needs": Quantity("", "kube-apiserver,flink-kubernetes-1.20", "the supplies of the Kubernetes HA column"),
+    "campaign_needs": Quantity("", "flink-2.3,flink-gcs-1.20,fake-gcs-server,flink-azure-2.3,azurite", "the supplies of campaign_places"),
+    "model_again": Quantity("", "--again", "ci: models and rules that changed are searched whole; long: all of them"),
+}
+
+
+class Rotation(NamedTuple):
+    """Variants of one suite. In the ci profile, the commit selects one of them. The long profile runs all."""
+
+    of: tuple[str, ...]
+    proves: str
+
+
+# Cells of the fault matrix, as ROW+ROW/COLUMN/RESTARTS. Each entry runs on one or two clusters.
+FAULT_CELLS = (
+    "leader-reset+taskmanager-reset+orderly-close/proxy/no-restarts", "kill+lost-node/plugin/no-restarts", "lost-response/server/restarts",
+    "packet-loss-no-probes/plugin/no-restarts", "leader-reset+taskmanager-reset+orderly-close/server/no-restarts", "redeploy+bad-gateway/plugin/restarts",
+    "sidecar/proxy/restarts", "leader-reset+orderly-close+jvm-pause/plugin/no-restarts", "packet-loss+service-restart/server/no-restarts",
+    "lost-response/plugin/no-restarts", "kill+sigterm/server/no-restarts", "packet-loss+service-restart/proxy/no-restarts",
+    "partition-in/plugin/no-restarts", "sidecar/plugin/restarts", "partition-out/server/restarts")
+
+ROTATIONS = {
+    "plugin_lines": Rotation(("1.15", "1.19", "2.1", "1.16", "1.17", "1.20", "2.2", "1.18", "2.0", "2.3"), "the Flink versions that the plugin supports"),
+    "campaign_lines": Rotation(("1.18", "2.1", "1.15", "1.19", "2.2", "1.16", "2.0", "1.17"), "the Flink versions on which no other suite fails over"),
+    "door_lines": Rotation(("2.3", "1.20"), "the Flink versions that use the ZooKeeper-compatible endpoint"),
+    "silent": Rotation(("jobmanager", "network", "holdfastd"), "what is silent for less than a session timeout"),
+    "java_suites": Rotation(("flink", "zookeeper"), "the projects whose own tests run with holdfastd as ZooKeeper"),
+    "fault_cells": Rotation(FAULT_CELLS, "the faults that Holdfast must survive"),
+    "restore_lines": Rotation(("2.3", "1.20"), "the Flink versions that are the oracle for restorability"),
+    "oracle_lines": Rotation(("1.20", "2.3"), "the Flink versions that are the oracle for the _metadata reader"),
+}
+
+# Suites that repeat one scenario in several setups. In ./test integration, the commit selects one suite of each row. ./test long and
+# ./test GROUP run all of them. A suite here must not use a rotation, because the same number selects both, and it would miss variants.
+ALTERNATIVES = (
+    ("contract, HDFS", "contract, HDFS pair", "contract, HDFS with Kerberos", "contract, HttpFS"),
+    ("HDFS, stale NameNodes", "NameNode killed"),
+    ("run, S3", "run, HDFS", "run, Azure"),
+    ("quarantine, Flink 1.20", "quarantine, Flink 2.3"),
+    ("checkpoints vanish, session", "checkpoints vanish, application"),
+    ("disaster recovery, S3", "disaster recovery, HDFS"),
+    ("election service away", "election, ZooKeeper secured"),
+    ("faults of OSS", "faults of GCS", "faults of Azure", "faults of HDFS"),
+    ("life cycles, Flink 1.20", "life cycles, Flink 2.3"),
+    ("upgrade, daemon first", "upgrade, plugin first"),
+    tuple(table.OPERATOR_RUNS),
+)
+
+
+def rotation() -> int:
+    """The number that selects the variants and seeds: the first six digits of the commit ID, or HF_ROTATION (older name: HF_TURN)."""
     if fixed := os.environ.get("HF_ROTATION") or os.environ.get("HF_TURN"):
+        require(fixed.isascii() and fixed.isdigit() and int(fixed) < 2 ** 31, f"HF_ROTATION is {fixed!r}; use the number that a run printed")
         return int(fixed)
-    try:
-        rotation = int(ROTATION_FILE.read_text("ascii")) + 1
-    except (OSError, ValueError):
-        rotation = random.randrange(1000)
-    CACHE.mkdir(parents=True, exist_ok=True)
-    ROTATION_FILE.write_text(f"{rotation}\n", "ascii")
-    return rotation
+    return int(revision.commit(ROOT)[:6] or "0", 16)
 
 
 def values(profile: str, rotation: int) -> dict[str, str]:
-    chosen = {name: _text(getattr(quantity, profile)) for name, quantity in table.QUANTITIES.items()}
-    for name, variants in table.ROTATIONS.items():
-        first, count = (rotation * variants.each_run, variants.each_run) if profile == "ci" else (0, len(variants.of))
-        chosen[name] = ",".join(variants.of[at % len(variants.of)] for at in range(first, first + count))
+    chosen = {name: str(getattr(quantity, profile)) for name, quantity in QUANTITIES.items()}
+    for name, variants in ROTATIONS.items():
+        chosen[name] = variants.of[rotation % len(variants.of)] if profile == "ci" else ",".join(variants.of)
     chosen["rotation"] = str(rotation)
-    chosen["sim_from"] = str(1 + rotation * int(chosen["sim_seeds"]) % SEEDS_KNOWN if profile == "ci" else 1)
+    chosen["sim_from"] = str(1 + rotation * int(chosen["sim_seeds"]) % SIM_SEEDS if profile == "ci" else 1)
     # What clang-tidy found clean in a long run is clean until it changes.
-    commit = long_run.commit_of(LONG_RUN, "clang-tidy")
+    commit = long_run.passed_at(LONG_RUN, "clang-tidy")
     chosen["tidy_since"] = f"--since={commit.removesuffix('-dirty')}" if commit and profile == "ci" else ""
     chosen["tidy_rotation"] = f"--rotation={rotation}" if chosen["tidy_since"] else ""
     if "HF_FUZZ_SECONDS" in os.environ:
-        chosen["fuzz_seconds"] = os.environ["HF_FUZZ_SECONDS"]
+        chosen["fuzz"] = f"--seconds={os.environ['HF_FUZZ_SECONDS']}"
     return chosen
 
 
 def left_out(profile: str, rotation: int) -> set[str]:
-    """The suites of ALTERNATIVES that a run of all suites leaves to later runs."""
-    return {name for row in table.ALTERNATIVES for at, name in enumerate(row) if profile == "ci" and at != rotation % len(row)}
-
-
-def _text(value: float | str) -> str:
-    return value if isinstance(value, str) else f"{value:g}"
-
-
-def about(profile: str, chosen: Mapping[str, str]) -> str:
-    return f"the {profile} profile: " + ", ".join(f"{name} {chosen[name]}" for name in (*table.QUANTITIES, *table.ROTATIONS) if chosen[name]) + f"; rotation {chosen['rotation']}"
+    """The suites of ALTERNATIVES that this rotation does not run."""
+    return {name for row in ALTERNATIVES for at, name in enumerate(row) if profile == "ci" and at != rotation % len(row)}

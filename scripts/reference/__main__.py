@@ -15,7 +15,7 @@ def main() -> int:
     parser.add_argument("--build", type=Path, default=ROOT / "build" / "release", metavar="DIR", help="the CMake build directory (default: build/release)")
     build: Path = parser.parse_args().build
     if not (build / "CMakeCache.txt").exists():
-        parser.error(f"{build} is not a CMake build directory. Run ./test quick first, or pass --build.")
+        parser.error(f"{build} is not a CMake build directory. Run ./test first, or pass --build.")
     try:
         subprocess.run(["cmake", "--build", build, "--target", "holdfast", "holdfastd"], check=True)
         texts = {name: pages.render(name, build) for name in pages.NAMES}

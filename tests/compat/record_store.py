@@ -16,7 +16,7 @@ from tests.compat import keyspace
 from tests.compat.release import require_portable
 from tests.deletion import flink_format
 from tests.deletion.clock import HOUR, MINUTE, Clock
-from tests.deletion.loopback_http import Response, Server
+from tests.lib.loopback_http import Response, Server
 from tests.deletion.programs import SHIM
 from tests.deploy.stored import ALERTING, DELETED, OCTETS, QUARANTINED, ask, fill, must, paths_of
 from tests.door import test_kerberos

@@ -128,9 +128,7 @@ def life(machine, debs):
 
 
 def main():
-    if os.geteuid() != 0 or not Path("/lib/systemd/systemd").exists() or not shutil.which("dpkg"):
-        print("left out: it takes root and a Debian with systemd")
-        return
+    require(os.geteuid() == 0 and Path("/lib/systemd/systemd").exists() and shutil.which("dpkg"), "this test requires root and a Debian with systemd")
     with tempfile.TemporaryDirectory(prefix="holdfast-booted-") as work:
         made = packages.make(work)
         debs = [made["holdfastd"], made["holdfast"]]

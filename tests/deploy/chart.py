@@ -404,7 +404,8 @@ class Monitoring(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        with Daemon(orphans_kubernetes="true", orphans_kubernetes_kubeconfig="/nowhere") as daemon:
+        with (tempfile.TemporaryDirectory() as mirror,
+              Daemon(orphans_kubernetes="true", orphans_kubernetes_kubeconfig="/nowhere", mirror_target=f"file://{mirror}") as daemon):
             cls.metrics = daemon.call("GET", "/metrics")[1].decode()
         cls.rules = yaml.safe_load((MONITORING / "rules.yaml").read_text("utf-8"))
         cls.dashboard = json.loads((MONITORING / "grafana.json").read_text("utf-8"))

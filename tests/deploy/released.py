@@ -147,6 +147,7 @@ def main():
     parser = argparse.ArgumentParser(prog="released", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", metavar="PART", nargs="*", help="only these; default: all")
     parser.add_argument("--dist", metavar="DIR", type=Path, default=ROOT / "build" / "dist", help="where the release is; default build/dist")
+    parser.add_argument("--build", action="store_true", help="first run ./release, in a clone of the current commit")
     parser.add_argument("--json", metavar="FILE", help="write what was seen to FILE")
     args = parser.parse_args()
     parts = args.parts or list(PARTS)
@@ -154,12 +155,15 @@ def main():
         parser.error(f"parts are {', '.join(PARTS)}")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     require(os.geteuid() == 0, "it takes root to make systems of its own")
-    if "rpm" in parts and not args.parts and not shutil.which("micromamba"):
-        print("rpm: left out, because micromamba, the client of conda-forge, is missing")
-        parts.remove("rpm")
+    require("rpm" not in parts or shutil.which("micromamba"), "the part rpm requires micromamba; install it, or name the other parts")
     result = {}
     with reported(args.json, result), tempfile.TemporaryDirectory(prefix="holdfast-released-", ignore_cleanup_errors=True) as scratch:
         Path(scratch).chmod(0o755)
+        if args.build:
+            clone = Path(scratch) / "clone"
+            run(["git", "clone", "--quiet", ROOT, clone])
+            require(subprocess.run([clone / "release"], stdin=subprocess.DEVNULL, check=False).returncode == 0, "./release failed")
+            args.dist = clone / "build" / "dist"
         for part in parts:
             files = sorted(args.dist.glob(FILES[part]))
             if not files:

@@ -58,10 +58,15 @@ def test_options_add_their_packages(options, packages, monkeypatch):
     assert listed("--demo", *quick_start.extras(run.arguments(options.split()))) == listed("--demo") + packages
 
 
-@pytest.mark.parametrize("words", [["--biuld"], ["--demo", "nginx"], ["--build", "go"]])
+@pytest.mark.parametrize("words", [["--biuld"], ["--demo", "nginx"], ["--build", "go"], ["--for", "java", "jvaa"]])
 def test_unknown_argument_is_rejected(words, tmp_path):
     done = install(tmp_path, words, [], 1000)
     assert (done.returncode, f"unexpected argument '{words[-1]}'" in done.stderr) == (2, True)
+
+
+def test_a_group_has_only_its_packages():
+    assert listed("--for", "browser", "go") == ["chromium", "chromium-driver", "golang-go"]
+    assert not {"chromium", "golang-go", "nodejs", "clang", "libzookeeper-java"} & set(listed("--for", "python", "build", "java"))
 
 
 def test_root_is_required_only_for_missing_packages(tmp_path):
@@ -73,7 +78,7 @@ def test_root_is_required_only_for_missing_packages(tmp_path):
 
 
 def test_installation_starts_no_service_and_avoids_upgrades(tmp_path):
-    done = install(tmp_path, [], ["libssl-dev", "nginx"], 0)
+    done = install(tmp_path, ["--for", "build", "proxies"], ["libssl-dev", "nginx"], 0)
     assert done.returncode == 0, done.stderr
     assert done.stderr.startswith("install: missing packages: libssl-dev nginx")
     assert "upgrading none" in done.stderr

@@ -5,8 +5,8 @@
 Their classes come from Maven. Those that would start a server in the test's own process have a namesake of ours before them
 (servers/), which starts one as a process. What is to fail stands in DIFFERS, with the reason.
 
-Some 30 of Curator's tests start a client, then begin to listen, and wait to hear that it is connected: on any server they fail when it is
-connected by then. So tests that fail run again, each by itself and up to three times. The report names those that pass only then.
+Some 30 of Curator's tests start a client, register a listener, and wait for the connection event. They fail on any server that responds
+before the listener exists, so their clients pause before they connect (servers/org/apache/zookeeper/DelayedSocket.java).
 """
 import argparse
 import collections
@@ -88,8 +88,6 @@ _REASONS = {
         "TestGzipCompressionProvider.smokeTestRandomDataWithJdk()"),
 }
 DIFFERS = {test: reason for reason, tests in _REASONS.items() for test in tests}
-#: How often a test that failed is run by itself, and how many of a suite at most: more have another reason than chance.
-MORE_TRIES, MOST_UNSTEADY = 3, 10
 HOLDFASTD = """#!/bin/sh
 exec {program} -D store=file://"$2"/store -D store.ballast=0 -D listen=127.0.0.1:0 -D door.listen=127.0.0.1:"$1" \\
     -D door.session-timeout-min=1s -D door.session-timeout-max=60s
@@ -104,8 +102,8 @@ exec {java} -Xmx128m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dzookeeper.extend
 
 def classes(profile, lib):
     """The folder with our namesakes, compiled for these suites."""
-    other = "curator" if profile == "zookeeper" else "zookeeper"
-    sources = [path for path in sorted((HERE / "servers").rglob("*.java")) if f"org/apache/{other}/" not in str(path)]
+    others = {"zookeeper": ("apache/curator/",), "curator": ("apache/zookeeper/test/",), "flink": ("apache/zookeeper/",)}[profile]
+    sources = [path for path in sorted((HERE / "servers").rglob("*.java")) if not any(other in str(path) for other in others)]
 
     def make(scratch):
         done = subprocess.run(["javac", "--release", "11", "-cp", f"{lib}/*:{probes.junit()}", "-d", scratch / "classes", *sources],
@@ -113,7 +111,7 @@ def classes(profile, lib):
         if done.returncode:
             raise Failure(f"the servers for {profile}'s tests cannot be compiled: {(done.stderr.strip().splitlines() or ['no message'])[0]}")
         return scratch / "classes"
-    return cache.kept(f"suite-servers-{profile}-{cache.digest(sources)}", make)
+    return cache.derived(f"suite-servers-{profile}-{cache.digest(sources)}", make)
 
 
 def run(suite, server, work, selected):
@@ -126,19 +124,11 @@ def run(suite, server, work, selected):
     reports = Path(tempfile.mkdtemp(prefix="reports-", dir=work))
     (work / "tmp").mkdir(exist_ok=True)
     argv = [java(), "-Xmx700m", *JAVA_OPTIONS, f"-Djava.io.tmpdir={work / 'tmp'}", f"-Dserver.command={command}", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+            *(["-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.DelayedSocket"] if profile == "curator" else []),
             "-Dzookeeper.sasl.client=false", "-cp", f"{classes(profile, lib)}:{lib}/*:{probes.junit()}", "org.junit.platform.console.ConsoleLauncher", "execute",
             "--disable-banner", "--disable-ansi-colors", "--details=none", f"--reports-dir={reports}", *selected]
     subprocess.run([str(word) for word in argv], env={**os.environ, "TMPDIR": str(work / "tmp")}, stdin=subprocess.DEVNULL, check=False)
     return read_java_reports(reports)
-
-
-def passes_alone(case, suite, server, work):
-    """Whether this test passes when no other runs beside it."""
-    for _ in range(MORE_TRIES):
-        outcomes = {each.outcome for each in run(suite, server, work, [f"--select-method={case.classname}#{case.name.partition('(')[0]}"])}
-        if "passed" in outcomes and "failed" not in outcomes:
-            return True
-    return False
 
 
 def main():
@@ -156,16 +146,12 @@ def main():
     for suite in suites:
         with tempfile.TemporaryDirectory(prefix=f"holdfast-{suite}-", dir=IN_MEMORY) as work:
             cases = run(suite, server, Path(work), SUITES[suite])
-            unexpected = [case for case in cases if case.outcome == "failed" and case.title not in DIFFERS]
-            unsteady = [case for case in unexpected if len(unexpected) <= MOST_UNSTEADY and passes_alone(case, suite, server, Path(work))]
+        unexpected = [case for case in cases if case.outcome == "failed" and case.title not in DIFFERS]
         counts = collections.Counter(case.outcome for case in cases)
         if not counts["passed"]:
             results.add(suite, False, "no test passed")
         for case in cases:
-            if case in unsteady:
-                print(f"unsteady, passed by itself: {suite}: {case.title}: {case.reason}")
-                case = case._replace(outcome="passed")
-            elif case in unexpected:
+            if case in unexpected:
                 print(f"FAILED: {suite}: {case.title}: {case.reason}")
             elif case.outcome == "failed":
                 print(f"{case.title} differs: {DIFFERS[case.title]}")

@@ -67,7 +67,7 @@ def job_jar() -> Path:
         library = maven.flink_lib(maven.flink_version("1.20"))
         classes = javac.classes("LedgerJob", [HERE / "LedgerJob.java"], f"{library}/*", scratch / "classes")
         return javac.jar(scratch / "made.jar", classes, main_class="LedgerJob")
-    return cache.kept(f"flink-ledger-job-{cache.digest([HERE / 'LedgerJob.java'])}.jar", make)
+    return cache.derived(f"flink-ledger-job-{cache.digest([HERE / 'LedgerJob.java'])}.jar", make)
 
 
 class Oracle:
@@ -83,7 +83,7 @@ class Oracle:
         (work / "tmp").mkdir(parents=True, exist_ok=True)
         (work / "log4j.properties").write_text(_LOGGING, "utf-8")
         library, source = f"{maven.flink_lib(version)}/*", HERE / "MiniClusters.java"
-        classes = cache.kept(f"mini-clusters-{cache.digest([source], version)}.jar",
+        classes = cache.derived(f"mini-clusters-{cache.digest([source], version)}.jar",
                              lambda scratch: javac.jar(scratch / "made.jar", javac.classes("MiniClusters", [source], library, scratch / "classes")))
         class_path = ":".join(map(str, [classes, library, *([maven.plugin_jar()] if jars is None else jars)]))
         self._command = [java(), "-Xms256m", "-Xmx768m", *JAVA_OPTIONS, f"-Djava.io.tmpdir={work / 'tmp'}",

@@ -38,7 +38,7 @@ def directory() -> Path:
         require(all((scratch / "archives" / f"{role}.jsa").exists() for role in ROLES), "the JVM wrote no class archive (Java 13 or later is required)")
         return scratch / "archives"
     java = subprocess.run([flink.java(), "-version"], capture_output=True, text=True, check=True).stderr
-    return cache.kept(f"flink-classes-{cache.digest([], java, str(maven.flink_lib(VERSION)))}", make)
+    return cache.derived(f"flink-classes-{cache.digest([], java, str(maven.flink_lib(VERSION)))}", make)
 
 
 def jvm_options() -> dict[str, list[str]]:

@@ -1,8 +1,7 @@
-"""What a person sees who clones Holdfast on a fresh Debian 12: root, git, nothing else.
+"""Runs ./run and ./test as a newcomer does, on a minimal Debian 12 that has only git, and reports their times.
 
-A minimal Debian is made with debootstrap, the repository is cloned inside it, and in a mount and process namespace of
-its own `./run --once` and `./test quick` have to succeed; or, with --ci, all tests. The quick ones and a second run have nothing but
-a loopback network. Where packages come from is read from this machine's own settings of apt.
+Each command gets its own copy of a system from debootstrap, with empty caches. Each command then runs a second time with a loopback-only
+network, and ./test does so without root. With --ci, only .ci/run runs. The package sources are those of this machine.
 """
 import argparse
 import json
@@ -15,7 +14,6 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests import table
 from tests.lib.debian import Machine, debian_sources, machine_settings, require_tools, run
 from tests.lib.failure import Failure
 from tests.lib.paths import ROOT
@@ -23,6 +21,7 @@ from tests.lib.rig import main_guard, write_json
 
 RELEASE = "bookworm"
 DISK_GB = 8
+USER = "newcomer"
 NEEDED = {"debootstrap": "debootstrap", "unshare": "util-linux", "ip": "iproute2"}
 
 
@@ -61,27 +60,17 @@ def used_mb(path):
     return int(run(["du", "-sxm", path]).split()[0])
 
 
+def totals(lines):
+    return [line for _, line in lines if re.match(r"\d+ passed, \d+ failed", line)]
+
+
 def prove_ci(machine, work, figures):
-    """The whole run, from the first package to the last test."""
     say(".ci/run")
     lines = machine.run(work / "ci.log", "/srv/holdfast", "host", "bash", ".ci/run")
-    figures["ci_s"] = round(lines[-1][0], 1)
-    figures["ci"] = next(line for _, line in reversed(lines) if re.match(r"\d+ passed, \d+ failed", line))
+    figures.update({"ci_s": round(lines[-1][0], 1), "ci": totals(lines)})
 
 
-def prove(work, figures, is_ci):
-    root = work / "root"
-    say(f"a minimal Debian {RELEASE} in {root}")
-    begin = time.monotonic()
-    make_system(root)
-    figures["debootstrap_s"] = round(time.monotonic() - begin, 1)
-    figures["system_mb"], figures["packages_before"] = used_mb(root), installed(root)
-
-    machine = Machine(root, ROOT / ".git")
-    machine.run(work / "clone.log", "/srv", "host", "git", "clone", "--quiet", "/mnt", "holdfast")
-    if is_ci:
-        prove_ci(machine, work, figures)
-        return
+def prove_run(machine, work, figures):
     say("./run --once --json")
     lines = machine.run(work / "run.log", "/srv/holdfast", "host", "./run", "--once", "--json", "/srv/run.json")
     installed_at, running_at = at(lines, r"^run: preparing"), at(lines, r"^\[ +0\.\d s\]")
@@ -89,20 +78,38 @@ def prove(work, figures, is_ci):
         "install_s": round(installed_at, 1), "build_s": round(at(lines, r"^run: .* finished building") - installed_at, 1),
         "jars_s": round(at(lines, r"^run: .* finished preparing Flink") - installed_at, 1),  # concurrent with the build
         "first_run_s": round(lines[-1][0] - running_at, 1),
-        "run_total_s": round(lines[-1][0], 1), "packages_after": installed(root),
-        "run": json.loads((root / "srv/run.json").read_text("utf-8")),
+        "run_total_s": round(lines[-1][0], 1), "packages_after": installed(machine.root),
+        "run": json.loads((machine.root / "srv/run.json").read_text("utf-8")),
     })
     say("./run --once again, with a loopback network only")
     lines = machine.run(work / "again.log", "/srv/holdfast", "loopback", "./run", "--once", "--json", "/srv/again.json")
     figures["second_run_total_s"] = round(lines[-1][0], 1)
-    machine.run(work / "install.log", "/srv/holdfast", "host", "scripts/install")
-    machine.run(work / "fetch.log", "/srv/holdfast", "host", *table.script("tests/fetch.py", *table.FETCHES["fetch, plugin"]))
-    say("./test quick, with a loopback network only")
-    lines = machine.run(work / "quick.log", "/srv/holdfast", "loopback", "./test", "quick")
-    figures["test_quick_s"] = round(lines[-1][0], 1)
-    figures["test_quick_build_s"] = float(next(found[1] for _, line in lines if (found := re.match(r"<== build \w+: done; (\d+) s", line))))
-    figures["test_quick"] = next(line for _, line in reversed(lines) if re.match(r"\d+ passed, \d+ failed", line))
-    figures["disk_mb"] = used_mb(root)
+
+
+def prove_test(machine, work, figures):
+    say("./test")
+    lines = machine.run(work / "test.log", "/srv/holdfast", "host", "./test")
+    figures.update({"test_s": round(lines[-1][0], 1), "test": totals(lines)[-1], "test_packages": installed(machine.root), "disk_mb": used_mb(machine.root)})
+    say("./test again, without root and with a loopback network only")
+    machine.run(work / "user.log", "/", "loopback", "sh", "-ec",
+                f"useradd -m {USER}; mv ~/.cache /home/{USER}; rm -rf /tmp/holdfast-*; chown -R {USER}: /home/{USER} /srv/holdfast")
+    lines = machine.run(work / "test-again.log", "/srv/holdfast", "loopback",
+                        "setpriv", f"--reuid={USER}", f"--regid={USER}", "--init-groups", "--reset-env", "./test")
+    figures.update({"second_test_s": round(lines[-1][0], 1), "second_test": totals(lines)[-1]})
+
+
+def prove(work, figures, is_ci):
+    base = work / "base"
+    say(f"a minimal Debian {RELEASE} in {base}")
+    begin = time.monotonic()
+    make_system(base)
+    figures["debootstrap_s"] = round(time.monotonic() - begin, 1)
+    figures["system_mb"], figures["packages_before"] = used_mb(base), installed(base)
+    git = Path(run(["git", "-C", ROOT, "rev-parse", "--absolute-git-dir"]).strip())
+    Machine(base, git).run(work / "clone.log", "/srv", "host", "git", "clone", "--quiet", "/mnt", "holdfast")
+    for name, step in {"ci": prove_ci}.items() if is_ci else {"run": prove_run, "test": prove_test}.items():
+        run(["cp", "-a", base, work / name])
+        step(Machine(work / name), work, figures)
 
 
 def main():

@@ -50,7 +50,7 @@ def unpacked_tests() -> Path:
             with zipfile.ZipFile(next(lib.glob(f"{artifact}-*-tests.jar"))) as jar:
                 jar.extractall(scratch / "tests")
         return scratch / "tests"
-    return cache.kept(f"{lib.name}-tests", make)
+    return cache.derived(f"{lib.name}-tests", make)
 
 
 def class_names() -> list[str]:
@@ -66,7 +66,7 @@ def agent(plugin: Path) -> Path:
         sources = [path for path in files if path.suffix == ".java"]
         classes = javac.classes("the agent of the ITCases", sources, f"{plugin}:{probes.junit()}:{maven.itcases_lib()}/*", scratch / "classes")
         return javac.jar(scratch / "agent.jar", classes, HERE / "resources", agent_class="io.holdfast.itcases.Agent")
-    return cache.kept(f"itcases-agent-{cache.digest([*files, plugin], maven.itcases_lib().name)}.jar", make)
+    return cache.derived(f"itcases-agent-{cache.digest([*files, plugin], maven.itcases_lib().name)}.jar", make)
 
 
 class Worker:

@@ -12,7 +12,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.lib import cache
+from tests.lib import cache, system
 from tests.lib.failure import Failure
 from tests.lib.paths import CACHE
 
@@ -94,9 +94,9 @@ def version(command):
 
 def go(minimum=(1, 19)):
     """(command, what its environment needs beside ours) of a Go that is at least that new."""
+    if not shutil.which("go"):
+        system.install(["go"])
     command = shutil.which("go")
-    if not command:
-        raise Failure("there is no go: run scripts/install, or apt-get install golang-go")
     have = version(command)
     if have >= minimum:
         return command, {}

@@ -37,7 +37,7 @@ def broker_jar() -> Path:
 def _jar(name: str, sources: list[Path], class_path: str) -> Path:
     def make(scratch: Path) -> Path:
         return javac.jar(scratch / "made.jar", javac.classes(name, sources, class_path, scratch / "classes"))
-    return cache.kept(f"{name}-{cache.digest(sources, class_path)}.jar", make)
+    return cache.derived(f"{name}-{cache.digest(sources, class_path)}.jar", make)
 
 
 class Kafka:

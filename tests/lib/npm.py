@@ -5,7 +5,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from tests.lib import cache
+from tests.lib import cache, system
 from tests.lib.failure import Failure
 from tests.lib.paths import CACHE, ROOT
 
@@ -16,7 +16,7 @@ def installed(name: str) -> Path:
 
     def install(scratch: Path) -> Path:
         if shutil.which("npm") is None:
-            raise Failure(f"{name} requires npm; run scripts/install")
+            system.install(["node"])
         for file in files:
             shutil.copy(file, scratch)
         log = CACHE / f"{name}.log"

@@ -7,6 +7,8 @@ from tests.lib import cache, maven
 from tests.lib.failure import Failure
 from tests.lib.paths import CACHE, ROOT
 
+#: The releases whose behaviour and stored data must keep working, oldest first.
+RELEASES = ("cbeb592", "524e789", "7e4af6a")
 #: The last release whose plugin writes no checkpoint objects.
 WITHOUT_OBJECTS = "7e4af6a"
 PROGRAMS = ("daemon/holdfastd", "cli/holdfast")

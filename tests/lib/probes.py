@@ -22,7 +22,7 @@ def compiled(source: Path) -> Path:
 
     def make(scratch: Path) -> Path:
         return javac.classes(str(source), [source], jars, scratch / "classes")
-    return cache.kept(f"{source.stem}-{cache.digest([source, maven.plugin_jar()])}", make)
+    return cache.derived(f"{source.stem}-{cache.digest([source, maven.plugin_jar()])}", make)
 
 
 def plugin_tests(jar: Path, version: str) -> Path:

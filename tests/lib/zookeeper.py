@@ -3,6 +3,7 @@ import re
 import socket
 from pathlib import Path
 
+from tests.lib import system
 from tests.lib.failure import Failure, wait_until
 from tests.lib.ports import free_port
 from tests.lib.process import Process
@@ -26,7 +27,7 @@ QUICK = ("-XX:TieredStopAtLevel=1", "-Dzookeeper.forceSync=no",
 def library():
     """The class path of its server and its client: the jars of the Debian package."""
     if not _JAR.exists():
-        raise Failure("ZooKeeper is not installed: run scripts/install, or apt-get install zookeeper")
+        system.install(["java", "zookeeper"])
     names = ("zookeeper-jute", "slf4j-api", "slf4j-log4j12", "log4j-1.2", "metrics-core", "snappy-java", "netty-buffer",
              "netty-common", "netty-handler", "netty-transport", "netty-transport-native-epoll", "netty-transport-native-unix-common",
              "netty-codec", "netty-resolver", "commons-cli", "commons-io")

@@ -25,7 +25,7 @@ def jobs_jar(version: str) -> Path:
     directories = ["java", "java2"] if has_forst(version) else ["java"]
     sources = [ROOT / "tests" / "e2e" / "MiniClusters.java", *sorted(path for name in directories for path in (HERE / name).glob("*.java"))]
     class_path = ":".join(map(str, [f"{maven.flink_lib(version)}/*", *libraries(version)]))
-    return cache.kept(f"lifecycle-{cache.digest(sources, version)}.jar",
+    return cache.derived(f"lifecycle-{cache.digest(sources, version)}.jar",
                       lambda scratch: javac.jar(scratch / "made.jar", javac.classes("The life-cycle jobs", sources, class_path, scratch / "classes")))
 
 

@@ -1,7 +1,7 @@
 """Runs one suite of tests by itself: enclose.py [--offline] --report FILE -- COMMAND...
 
-With --offline, as root, the suite gets a network of its own that holds nothing but loopback: its ports are its own, and no
-test reaches another machine. Processes that the suite leaves behind are ended and named. FILE tells what the suite took, as JSON.
+With --offline, the suite runs in a network namespace that has only loopback, so that its ports are private and no test reaches
+another machine. Processes that the suite leaves behind are stopped and reported. FILE receives its time and memory use, as JSON.
 The exit code is the command's; 143 when the suite was told to stop.
 """
 from __future__ import annotations
@@ -9,10 +9,13 @@ from __future__ import annotations
 import argparse
 import contextlib
 import ctypes
+import fcntl
 import json
 import os
 import resource
 import signal
+import socket
+import struct
 import subprocess
 import sys
 import threading
@@ -20,18 +23,41 @@ import time
 from pathlib import Path
 
 PR_SET_CHILD_SUBREAPER, PR_SET_PDEATHSIG = 36, 1
-CLONE_NEWNET = 0x40000000
+CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
+SIOCSIFFLAGS, IFF_UP = 0x8914, 1
 SAMPLE_S = 4.0  # looking costs some milliseconds for each process
 PATIENCE_S = 20.0  # for a suite that is told to stop: it has servers of its own to end
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 
+def _enter_network() -> None:
+    """An unprivileged user needs a user namespace for this, and keeps the user ID there."""
+    uid, gid = os.geteuid(), os.getegid()
+    if LIBC.unshare(CLONE_NEWNET | (CLONE_NEWUSER if uid else 0)) != 0:
+        raise OSError(ctypes.get_errno(), "unshare")
+    if uid:
+        for name, text in (("setgroups", "deny"), ("uid_map", f"{uid} {uid} 1"), ("gid_map", f"{gid} {gid} 1")):
+            Path("/proc/self", name).write_text(text, "ascii")
+    with socket.socket() as handle:
+        fcntl.ioctl(handle, SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", IFF_UP))
+
+
 def own_network() -> bool:
-    """A network namespace with loopback alone; False where that is not allowed."""
-    if os.geteuid() != 0 or LIBC.unshare(CLONE_NEWNET) != 0:
+    """Enters a loopback-only network namespace, if the system allows it. A child tries first: some systems create the namespace
+    but forbid configuring it."""
+    child = os.fork()
+    if child == 0:
+        code = 1
+        try:
+            _enter_network()
+            code = 0
+        finally:
+            os._exit(code)
+    if os.waitpid(child, 0)[1] != 0:
         return False
-    return subprocess.run(["ip", "link", "set", "lo", "up"], check=False).returncode == 0
+    _enter_network()
+    return True
 
 
 def parents() -> dict[int, int]:

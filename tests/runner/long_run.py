@@ -1,4 +1,4 @@
-"""docs/internals/long-run.md: what `./test long` found, suite by suite, written by it. A run of single suites renews just those."""
+"""docs/internals/long-run.md: the latest result of each suite in `./test long`. An interrupted run resumes from this page."""
 from __future__ import annotations
 
 import re
@@ -8,39 +8,48 @@ from typing import NamedTuple
 
 HEAD = """# The long run
 
-`./test long` runs the suites of [`./test`](../../CONTRIBUTING.md#tests) with more repetitions, and generates this page. `QUANTITIES` in
-`tests/table.py` lists the repetitions. A full run takes hours; `./test long NAME ...` runs selected suites.
+`./test long` is the [release gate](../../CONTRIBUTING.md#tests). It records each suite on this page when the suite ends.
+`tests/profiles.py` explains the parameters.
 """
-TITLES = ("suite", "passed", "minutes", "processor minutes", "with", "commit", "day")
+TITLES = ("Suite", "Passed", "Failed", "Minutes", "CPU minutes", "Parameters", "Commit", "Date")
 
 
 class Entry(NamedTuple):
     suite: str
     passed: str
+    failed: str
     minutes: str
     processor_minutes: str
-    quantities: str
+    parameters: str
     commit: str
     day: str
 
 
 def read(path: Path) -> dict[str, Entry]:
-    """By suite. A page that is not there has none."""
+    """The entries by suite. A missing page has none."""
     if not path.exists():
         return {}
-    lines = (re.split(r" *\| *", line.strip().strip("|").strip()) for line in path.read_text("utf-8").splitlines() if line.startswith("|"))
-    return {cells[0]: Entry(*cells) for cells in lines if len(cells) == len(TITLES) and cells[0] != TITLES[0] and set(cells[0]) != {"-"}}
+    lines = (re.split(r" *\| *", line.strip()[1:-1].strip()) for line in path.read_text("utf-8").splitlines() if line.startswith("|"))
+    return {cells[0]: Entry(*cells) for cells in lines if len(cells) == len(TITLES) and cells[1].isdigit()}
 
 
 def write(path: Path, found: Mapping[str, Entry], order: Sequence[str]) -> None:
-    """Adds what was found to what stands there; a suite that table.py no longer has goes."""
+    """Replaces the entries of these suites, and drops those of suites that are not in `order`."""
     entries = {**read(path), **found}
     table = ["| " + " | ".join(TITLES) + " |", "|" + "---|" * len(TITLES)]
     table += ["| " + " | ".join(entries[suite]) + " |" for suite in order if suite in entries]
-    path.write_text(HEAD + "\n" + "\n".join(table) + "\n", "utf-8")
+    scratch = path.with_suffix(".new")
+    scratch.write_text(HEAD + "\n" + "\n".join(table) + "\n", "utf-8")
+    scratch.replace(path)
 
 
-def commit_of(path: Path, suite: str) -> str | None:
-    """The commit at which a suite last passed its long profile."""
+def finished_at(path: Path, commit: str) -> dict[str, Entry]:
+    """The suites that already have a result for this commit. Failures are included, so that resuming never retries them.
+    A modified tree has no results, because its name does not identify its content."""
+    return {name: entry for name, entry in read(path).items() if entry.commit == commit and not commit.endswith("-dirty")}
+
+
+def passed_at(path: Path, suite: str) -> str | None:
+    """The commit of the suite's latest result, if the suite passed."""
     entry = read(path).get(suite)
-    return entry.commit if entry else None
+    return entry.commit if entry and entry.failed == "0" else None

@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -106,9 +106,9 @@ class WorkerPool:
             return None
         return task
 
-    def drop_followers(self, name: str) -> list[Step]:
-        """Takes back what can't start without the task, and returns it."""
-        dropped = [step for task, step in self._waiting.items() if name in task.after]
+    def drop(self, is_blocked: Callable[[Task], bool]) -> list[Step]:
+        """Removes these waiting steps, and returns them."""
+        dropped = [step for task, step in self._waiting.items() if is_blocked(task)]
         for step in dropped:
             del self._waiting[step.task]
         return dropped

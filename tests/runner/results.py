@@ -1,7 +1,7 @@
 """Decides whether a suite passed, from its JUnit XML files and its exit code."""
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -15,10 +15,14 @@ class Outcome:
     passed: int
     failures: list[junit.Case]  # the tests that failed
     problem: str = ""  # why the suite failed as a whole
+    skipped: int = 0
 
     @property
     def failed(self) -> int:
         return len(self.failures) or int(bool(self.problem))
+
+    def with_problem(self, problem: str) -> Outcome:
+        return replace(self, problem="; ".join(filter(None, (self.problem, problem))))
 
     def excerpt(self, log: str) -> list[str]:
         """The first failure messages and the end of the log, for a CI report that does not include the log files."""
@@ -47,4 +51,4 @@ def from_junit(directory: Path, code: int | None) -> Outcome:
     passed = sum(case.outcome == "passed" for case in cases)
     failures = [case for case in cases if case.outcome == "failed"]
     problem = "no result file" if not paths else "all tests were skipped" if not passed and not failures else ""
-    return Outcome(passed, failures, _exit_problem(code) or problem)
+    return Outcome(passed, failures, _exit_problem(code) or problem, len(cases) - passed - len(failures))

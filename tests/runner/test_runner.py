@@ -15,11 +15,10 @@ import unittest
 import unittest.mock
 from pathlib import Path
 
-from tests import profiles, suites, table
 from tests.bench import disk
 from tests.lib import junit
 from tests.lib.paths import CRITERION, ROOT
-from tests.runner import long_run, results, times
+from tests.runner import results, times
 from tests.runner.pool import ENCLOSE, Ended, Step, WorkerPool
 from tests.runner.scheduler import UNKNOWN, Machine, Task, Weight, forecast, next_task, urgency
 
@@ -227,70 +226,17 @@ class RecordedTimes(unittest.TestCase):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.enterContext(unittest.mock.patch.multiple(times, OWN=folder / "build" / "own.json", KEPT=folder / "kept.json"))
 
-    def test_what_became_slower_is_told_once(self) -> None:
-        for took_s, expected in ((20, []), (20, []), (40, ["suite"]), (40, [])):
-            now = times.Times("ci")
-            now.note("suite", Weight(60, took_s, 100))
-            self.assertEqual([suite for suite, _, _ in now.slower()], expected, took_s)
-            now.keep()
-        self.assertEqual(times.Times("ci").weight("suite"), Weight(60, 40, 100))
-        self.assertEqual(times.Times("long").weight("suite"), UNKNOWN)
+    def test_the_figures_of_a_run_reach_the_next_run_and_the_long_profile(self) -> None:
+        now = times.Times("ci")
+        now.note("suite", Weight(60, 40, 100))
+        now.keep()
+        self.assertEqual([times.Times(profile).weight("suite") for profile in ("ci", "long")], [Weight(60, 40, 100)] * 2)
+        self.assertEqual(times.Times("ci").weight("other"), UNKNOWN)
 
     def test_a_file_cut_short_is_no_obstacle(self) -> None:
         times.OWN.parent.mkdir()
         times.OWN.write_text('{"ci": {', "utf-8")
         self.assertEqual(times.Times("ci").weight("suite"), UNKNOWN)
-
-
-class Table(unittest.TestCase):
-    def test_the_table_is_consistent(self) -> None:
-        suites.check_table()
-
-    def test_every_recorded_time_belongs_to_a_step(self) -> None:
-        steps = {suite.name for suite in (*table.SUITES, *table.TOOLS.values())} | {f"build {name}" for name in table.BUILDS} | set(table.FETCHES)
-        for profile, recorded in json.loads(times.KEPT.read_text("utf-8")).items():
-            self.assertIn(profile, profiles.TIMEOUT_FACTOR)
-            self.assertEqual(set(recorded) - steps, set())
-
-    def test_a_rotation_can_be_repeated(self) -> None:
-        for variable in ("HF_ROTATION", "HF_TURN"):
-            with unittest.mock.patch.dict(os.environ, {variable: "0"}, clear=True):
-                self.assertEqual(profiles.next_rotation(), 0)
-
-    def test_every_module_in_a_command_exists(self) -> None:
-        for suite in (*table.SUITES, *table.TOOLS.values()):
-            if suite.command[:3] == table.pytest():
-                self.assertTrue((ROOT / suite.command[3].partition("::")[0]).exists(), suite.command)
-            elif suite.command[:2] == ["python3", "-m"]:
-                self.assertTrue((ROOT / (suite.command[2].replace(".", "/") + ".py")).is_file(), suite.command)
-
-    def test_every_command_can_be_written_out_in_both_profiles(self) -> None:
-        for profile in ("ci", "long"):
-            known = {"root": "", "build": "", "logs": "", "results": "", "jobs": "2", **profiles.values(profile, 7)}
-            for suite in table.SUITES:
-                for part in suite.command:
-                    part.format(**known)
-
-    def test_the_long_profile_does_more(self) -> None:
-        for name, quantity in table.QUANTITIES.items():
-            if name != "tidy_since":  # a commit, which depends on the last long run
-                self.assertNotEqual(quantity.long, quantity.ci, name)
-
-    def test_every_alternative_runs_within_a_few_runs(self) -> None:
-        commands = {suite.name: " ".join(suite.command) for suite in table.SUITES}
-        self.assertEqual(profiles.left_out("long", 5), set())
-        for row in table.ALTERNATIVES:
-            taken = [name for rotation in range(5, 5 + len(row)) for name in row if name not in profiles.left_out("ci", rotation)]
-            self.assertCountEqual(taken, row)
-            for name in row:
-                self.assertEqual([each for each in table.ROTATIONS if "{" + each + "}" in commands[name]], [], name)
-
-    def test_every_variant_of_a_rotation_is_covered_within_a_few_runs(self) -> None:
-        for name, variants in table.ROTATIONS.items():
-            runs = -(-len(variants.of) // variants.each_run)
-            taken = {each for rotation in range(5, 5 + runs) for each in profiles.values("ci", rotation)[name].split(",")}
-            self.assertEqual(taken, set(variants.of), name)
-            self.assertEqual(profiles.values("long", 5)[name], ",".join(variants.of))
 
 
 class Disks(unittest.TestCase):
@@ -307,20 +253,3 @@ class Disks(unittest.TestCase):
             done = subprocess.run([sys.executable, "-m", f"tests.bench.{name}"], env={**os.environ, "TMPDIR": "/dev/shm"},
                                   capture_output=True, text=True, timeout=60, check=False)
             self.assertEqual((done.returncode, "say --any-disk" in done.stderr), (1, True), done.stderr)
-
-
-class LongRun(unittest.TestCase):
-    def test_a_run_of_one_suite_renews_that_suite_alone(self) -> None:
-        with tempfile.TemporaryDirectory() as folder:
-            page = Path(folder) / "long-run.md"
-            suites = {name: long_run.Entry(name, "5", "1.0", "2.0", "kills 25", "abc", "2026-01-02") for name in ("a, b", "c", "gone")}
-            long_run.write(page, suites, ["c", "a, b", "gone"])
-            self.assertEqual(long_run.read(page), suites)
-            again = suites["c"]._replace(commit="def")
-            long_run.write(page, {"c": again}, ["c", "a, b"])
-            self.assertEqual(long_run.read(page), {"a, b": suites["a, b"], "c": again})
-            self.assertEqual(long_run.commit_of(page, "c"), "def")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,0 +1,29 @@
+"""The commit under test, which selects the variants and seeds of a run."""
+from __future__ import annotations
+
+import re
+import subprocess
+from collections.abc import Sequence
+from pathlib import Path
+
+
+def _git(root: Path, *arguments: str) -> str:
+    try:
+        return subprocess.run(["git", "-c", "safe.directory=*", "--no-optional-locks", *arguments], cwd=root, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, check=False).stdout.strip()
+    except FileNotFoundError:
+        return ""
+
+
+def commit(root: Path) -> str:
+    """The ID of the commit, in a clone or in a `git archive`. Empty if the tree does not record it."""
+    if (root / ".git").exists():
+        return _git(root, "rev-parse", "--verify", "--quiet", "HEAD")
+    found = re.search(r'set\(commit "([0-9a-f]+)"\)', (root / "base" / "version.cmake").read_text("utf-8"))
+    return found[1] if found else ""
+
+
+def describe(root: Path, ignored: Sequence[Path] = ()) -> str:
+    """The short ID, with -dirty if a tracked file other than `ignored` has changed, or if the tree is no clone."""
+    is_dirty = not (root / ".git").exists() or _git(root, "status", "--porcelain", "--untracked-files=no", "--", ".", *(f":(exclude){path}" for path in ignored))
+    return (commit(root)[:8] or "unknown") + ("-dirty" if is_dirty else "")
