@@ -146,8 +146,9 @@ PARTS = {"debian12": debian12, "debian13": debian13, "image": image, "rpm": rpm}
 def main():
     parser = argparse.ArgumentParser(prog="released", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", metavar="PART", nargs="*", help="only these; default: all")
-    parser.add_argument("--dist", metavar="DIR", type=Path, default=ROOT / "build" / "dist", help="where the release is; default build/dist")
-    parser.add_argument("--build", action="store_true", help="first run ./release, in a clone of the current commit")
+    source = parser.add_mutually_exclusive_group()
+    source.add_argument("--dist", metavar="DIR", type=Path, default=ROOT / "build" / "dist", help="where the release is; default build/dist")
+    source.add_argument("--build", action="store_true", help="first run ./release, in a clone of the current commit")
     parser.add_argument("--json", metavar="FILE", help="write what was seen to FILE")
     args = parser.parse_args()
     parts = args.parts or list(PARTS)
