@@ -390,6 +390,7 @@ static void read_answer(struct hf_znode_client *client, const struct hf_znode_re
         watches_answer(client, request);
         return;
     }
+    client->role = hf_znode_role_after_read(core->shown, request, client->role);
     enum hf_znode_watch watch =
         hf_znode_read(core->shown, request, &caller, core->zxid, &client->out);
     unsigned kind = watch == HF_ZNODE_WATCH_DATA ? HF_WATCH_DATA : HF_WATCH_CHILDREN;
@@ -438,14 +439,14 @@ static enum hf_znode_error fence_check(struct hf_znode_client *client,
                                        const struct hf_znode_write *write)
 {
     struct hf_znode_core *core = client->core;
-    struct hf_znode_asker asker = {client->session, client->waits, hf_znode_session_is_connected,
+    struct hf_znode_asker asker = {client->session, client->role, hf_znode_session_is_connected,
                                    core};
 
     if (!core->options.config->door_fence || request->error != HF_ZNODE_OK || HF_MUTANT(no_fence))
         return HF_ZNODE_OK;
     struct hf_keyspace pending = hf_znode_core_pending(core);
     uint64_t leader = hf_znode_fence(pending, request, &asker);
-    client->waits = asker.waits;
+    client->role = asker.role;
     enum hf_znode_error error =
         leader == 0 ? HF_ZNODE_OK : hf_znode_fence_error(pending, request, write);
     if (error == HF_ZNODE_OK)

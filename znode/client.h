@@ -14,6 +14,7 @@
 
 #include "election/sessions.h"
 #include "znode/edit.h"
+#include "znode/fence.h"
 #include "znode/tree.h"
 #include "znode/watch.h"
 
@@ -99,8 +100,8 @@ struct hf_znode_client {
     /* A ping waits for its answer, since the last proof that this replica leads is too old to
      * promise the session its time. */
     bool owes_ping;
-    bool is_fenced;              /* see hf_znode_shell.fenced */
-    bool waits;                  /* see struct hf_znode_asker */
+    bool is_fenced; /* see hf_znode_shell.fenced */
+    enum hf_znode_role role;
     bool is_unread;              /* the shell was told not to read */
     struct hf_znode_calls queue; /* looked at, in order */
     struct hf_znode_calls held;  /* not looked at */

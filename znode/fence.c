@@ -86,6 +86,53 @@ static bool is_of_election(struct hf_bytes below)
            hf_bytes_start_with(below, HF_BYTES_OF_STRING("/leaderlatch/"));
 }
 
+/* Whether one of the forms, filled in for this cluster and job, is an existing node. */
+static bool has_node(struct hf_keyspace ks, const struct hf_flink_path *job,
+                     const char *const *forms, size_t count)
+{
+    char text[HF_ZNODE_PATH_MAX + 1];
+    struct hf_znode_node node;
+
+    for (size_t i = 0; i < count; i++) {
+        if (job->id.size == 0 && strchr(forms[i], '*') != NULL)
+            continue;
+        struct hf_bytes path = hf_flink_path_make(job, forms[i], text);
+        if (path.size > 0 && hf_znode_node_get(ks, path, &node))
+            return true;
+    }
+    return false;
+}
+
+enum hf_znode_role hf_znode_role_after_read(struct hf_keyspace ks,
+                                            const struct hf_znode_request *request,
+                                            enum hf_znode_role role)
+{
+    const struct hf_flink_path listed = {.cluster = request->path};
+    bool lists =
+        request->type == HF_ZNODE_OP_GET_CHILDREN || request->type == HF_ZNODE_OP_GET_CHILDREN2;
+
+    /* A listing with a watch comes from one of a JobManager's caches, not from a deletion. */
+    return role == HF_ZNODE_ROLE_UNKNOWN && lists && !request->watch &&
+                   has_node(ks, &listed, hf_flink_latches, HF_COUNT_OF(hf_flink_latches))
+               ? HF_ZNODE_ROLE_OWNER
+               : role;
+}
+
+/* Whether the node is part of the checkpoint store or the counter of a job that has a job graph. */
+static bool is_state_of_stored_job(struct hf_keyspace ks, struct hf_bytes path)
+{
+    struct hf_flink_path job;
+
+    for (; path.size > 0; path = hf_znode_parent(path)) {
+        for (size_t i = 0; i < HF_COUNT_OF(hf_flink_counters); i++) {
+            if (hf_flink_path_match(path, hf_flink_checkpoint_stores[i], &job) ||
+                hf_flink_path_match(path, hf_flink_counters[i], &job))
+                return has_node(ks, &job, hf_flink_job_graphs, HF_COUNT_OF(hf_flink_job_graphs));
+        }
+    }
+    return false;
+}
+
 /* For a node that is deleted. */
 static uint64_t deletion_fence(struct hf_keyspace pending, struct hf_bytes path,
                                struct hf_znode_asker *asker)
@@ -95,14 +142,17 @@ static uint64_t deletion_fence(struct hf_keyspace pending, struct hf_bytes path,
     if (!hf_znode_node_get(pending, path, &node))
         return 0;
     struct place place = place_of(pending, path, asker->session);
-    if (place.first == asker->session)
-        asker->waits = false;
-    else if (place.waits)
-        asker->waits = true;
-    if (!asker->waits || place.first == 0 || is_of_election(place.below))
+    if (place.first == asker->session) {
+        asker->role = HF_ZNODE_ROLE_OWNER;
         return 0;
-    bool is_needed = node.owner == 0 || node.owner == place.first;
-    return is_needed && asker->is_connected(asker->arg, place.first) ? place.first : 0;
+    }
+    bool has_leader = place.first != 0 && asker->is_connected(asker->arg, place.first);
+    if (place.waits || (has_leader && asker->role == HF_ZNODE_ROLE_UNKNOWN &&
+                        is_state_of_stored_job(pending, path)))
+        asker->role = HF_ZNODE_ROLE_FOLLOWER;
+    if (asker->role != HF_ZNODE_ROLE_FOLLOWER || !has_leader || is_of_election(place.below))
+        return 0;
+    return node.owner == 0 || node.owner == place.first ? place.first : 0;
 }
 
 uint64_t hf_znode_fence(struct hf_keyspace pending, const struct hf_znode_request *request,

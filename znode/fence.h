@@ -1,60 +1,64 @@
-/* znode/fence.h: refuses what a JobManager that leads no more would spoil for its successor. Pure.
+/* znode/fence.h: rejects writes of a replaced JobManager that would damage the new leader's job.
+ * Pure.
  *
- * Flink on ZooKeeper has no fence:
+ * Flink on ZooKeeper has no fencing. A leader that is paused past its session timeout gets a new
+ * session when it resumes, and writes before it learns of its replacement:
  *
- *   JobManager A leads, and its machine falls asleep when it is about to add checkpoint 17
- *   A's session ends, B leads, and its job goes on from 16
- *   A wakes, has a new session at once, and adds 17, before it hears about B
+ *   a checkpoint  If the new leader's job fails before its next checkpoint, it restores a state
+ *                 that it never had.
+ *   a clean-up    The old leader has lost its tasks and considers the job failed. It deletes the
+ *                 job's HA data, or in application mode that of the cluster. The new leader then
+ *                 completes no checkpoint, and the next leader starts without state.
  *
- * ZooKeeper accepts that. If B's job fails before its next checkpoint, it restores from 17, a
- * state that it never had. Here it is known who leads: each JobManager has an ephemeral node in the
- * same folder, the latch (Curator's LeaderLatch), and leads while its own has the lowest number. So
- * a checkpoint that comes from one session while another one leads is refused, and so is a change
- * of the counter that hands out their numbers.
+ * The leader is the session with the lowest node in the cluster's latch (Curator's LeaderLatch).
+ * Other sessions cannot add a checkpoint or set the checkpoint ID counter. What a session may
+ * delete depends on its role. The decision uses the pending state, on which the write is prepared
+ * in the same step, so it needs no compare (znode/tree.h).
  *
- * It may also clean up. While A slept, its job lost its tasks; on waking A takes the job for
- * failed, and deletes its HA data, or in application mode those of the whole cluster. Then B
- * completes no checkpoint any more, and who leads next begins without any. So a JobManager that
- * waits in line deletes nothing of the cluster but what concerns the election, and the nodes of its
- * own session.
+ * A leader that is rejected cannot complete checkpoints, so a write passes in case of doubt:
  *
- * The answer is that of the pending state, on which the write is prepared in the same step. So it
- * holds at the moment of the write, without a compare (znode/tree.h).
+ *   there is no leader       Tools that repair, import or clean up have no node in a latch.
+ *   it has no connection     Its session may be an earlier one of the writing process. Curator 5.4
+ *                            (Flink 1.18 to 2.2) keeps leading with the old node after an outage.
+ *   there are several        Up to 1.14, each component and each job has a latch. The leader of
+ *                            the job or of the dispatcher may write, because Flink 1.12 adds the
+ *                            savepoint of a new job before it leads the job.
  *
- * In case of doubt a write passes, since a leader that is refused cannot complete checkpoints:
- *
- *   nobody leads               whoever repairs, imports or cleans up a cluster that rests has no
- *                              node in a latch
- *   the first is not connected its session may be an earlier one of the process that writes.
- *                              Curator 5.4 (Flink 1.18 to 2.2) goes on to lead with the old node
- *                              when it is still there after an outage
- *   several latches            up to 1.14 each component and each job has one. It is enough to be
- *                              the first in that of the job or of the dispatcher: Flink 1.12 makes
- *                              a job from a savepoint, and adds that, before it leads the job
- *
- * Deletions pass in more cases, since what should have gone would revive its job:
- *
- *   it never stood in line     an operator or a person deletes a cluster, whose JobManager may have
- *                              died without a word
- *   it led when it left it     a JobManager that ends its cluster gives its latch back first
- *
- * All else that Flink writes passes. A job graph that a deposed JobManager adds is one that a
- * client has submitted, and the leader takes it up. */
+ * All other writes pass. A job graph that a replaced JobManager adds was submitted by a client, and
+ * the leader recovers it. */
 #ifndef HF_ZNODE_FENCE_H
 #define HF_ZNODE_FENCE_H
 
 #include "znode/tree.h"
 
+/* What the earlier requests of a connection show about its client. */
+enum hf_znode_role {
+    /* A tool, or a replaced JobManager whose new session has not joined the latch yet. It cannot
+     * delete the checkpoints or the counter of a job that has a job graph. Flink's clean-up starts
+     * with these, so an attempt makes the client a follower. */
+    HF_ZNODE_ROLE_UNKNOWN,
+    /* It deletes only the nodes of the election and those of other followers' sessions. */
+    HF_ZNODE_ROLE_FOLLOWER,
+    /* It deletes anything, because leftovers would revive a job. It has led when it last deleted a
+     * node, as a JobManager that leaves the latch and then deletes its cluster. Or it has listed
+     * the cluster's node, as the operator does to delete a cluster whose leader has vanished. */
+    HF_ZNODE_ROLE_OWNER,
+};
+
 /* The client that sends a request. */
 struct hf_znode_asker {
     uint64_t session;
-    /* Kept for it from one request to the next: it stood in line behind another one when it last
-     * deleted a node. A latch is given back by deleting one. */
-    bool waits;
+    enum hf_znode_role role; /* the caller keeps it from one request to the next */
     /* Whether a session has a connection now. */
     bool (*is_connected)(void *arg, uint64_t session);
     void *arg;
 };
+
+/* The role of a client after this read. */
+enum hf_znode_role hf_znode_role_after_read(struct hf_keyspace ks,
+                                            const struct hf_znode_request *request,
+                                            enum hf_znode_role role);
+
 /* The session that leads instead of the one that asks, if this request is not to be carried out;
  * else 0. */
 uint64_t hf_znode_fence(struct hf_keyspace pending, const struct hf_znode_request *request,

@@ -15,6 +15,14 @@ const char *const hf_flink_checkpoints[] = {
     "/jobs/*/checkpoints/#", /* since 1.14 */
     "/checkpoints/*/#",
 };
+const char *const hf_flink_checkpoint_stores[] = {
+    "/jobs/*/checkpoints", /* since 1.14 */
+    "/checkpoints/*",
+};
+const char *const hf_flink_job_graphs[] = {
+    "/execution-plans/*", /* since 2.0 */
+    "/jobgraphs/*",
+};
 const char *const hf_flink_counters[] = {
     "/jobs/*/checkpoint_id_counter", /* since 1.14 */
     "/checkpoint-counter/*",

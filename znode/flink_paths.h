@@ -10,7 +10,9 @@
 
 /* The forms of all Flink versions, newest first. */
 extern const char *const hf_flink_checkpoints[2];
+extern const char *const hf_flink_checkpoint_stores[2];
 extern const char *const hf_flink_counters[2];
+extern const char *const hf_flink_job_graphs[2];
 /* Those without `*` elect the cluster's leader, the others the leader of one job. */
 extern const char *const hf_flink_latches[5];
 

@@ -100,6 +100,7 @@ class Alone(Bare):
         unfenced = Door(self.work, name="unfenced", settings={"door.flink-fence": False}).start()
         self.addCleanup(unfenced.stop)
         unfenced.wait_serves()
+        before = self.door.metric("holdfast_door_fenced_total")
         for door in (self.door, unfenced):
             with Client(door.door_port) as leader, Client(door.door_port) as other:
                 for folder in (self.path, f"{self.path}/leader", latch, f"{self.path}/jobs", job, f"{job}/checkpoints"):
@@ -109,10 +110,25 @@ class Alone(Bare):
                     with self.assertRaisesRegex(Refused, "-102"):
                         other.create(f"{job}/checkpoints/{1:019}")
                     self.assertRegex(door.log_text(), f"event=door.fenced client=[0-9.:]+ session={other.session:#x} leader={leader.session:#x}")
-                    self.assertEqual(door.metric("holdfast_door_fenced_total"), 1)
+                    self.assertEqual(door.metric("holdfast_door_fenced_total"), before + 1)
                     leader.create(f"{job}/checkpoints/{1:019}")
                     leader.delete(f"{latch}/_c_1-latch-0000000000")
                 other.create(f"{job}/checkpoints/{2:019}")
+
+    def test_a_new_session_deletes_a_running_jobs_checkpoints_only_as_part_of_the_whole_cluster(self):
+        job = f"{self.path}/jobs/{'a' * 32}"
+        port = self.door.door_port
+        with Client(port) as leader, Client(port) as replaced, Client(port) as operator:
+            for node in ("", "/leader", "/leader/latch", "/jobgraphs", f"/jobgraphs/{'a' * 32}", "/jobs"):
+                leader.create(self.path + node)
+            leader.create(f"{self.path}/leader/latch/_c_1-latch-0000000000", ephemeral=True)
+            leader.create(job)
+            leader.create(f"{job}/checkpoints")
+            with self.assertRaisesRegex(Refused, "-102"):
+                replaced.delete(f"{job}/checkpoints")
+            operator.children(self.path)
+            operator.delete(f"{job}/checkpoints")
+            self.assertEqual(leader.children(job), [])
 
     def test_administrators_commands(self):
         self.assertEqual(four_letters(self.door.door_port, "ruok"), "imok")

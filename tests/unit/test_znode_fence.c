@@ -291,16 +291,87 @@ HF_TEST(znode_fence, who_left_the_line_as_its_first_cleans_up_and_who_waited_doe
     hf_znode_world_close(&world);
 }
 
-/* An operator deletes the data of a cluster whose machine has lost its power. */
-HF_TEST(znode_fence, who_never_stood_in_line_deletes_what_it_likes)
+static void reads(struct hf_znode_asker *asker, const char *words)
 {
-    struct hf_znode_asker b = {.session = B, .is_connected = is_connected};
+    struct hf_znode_request request;
+    struct hf_buf frame;
+
+    hf_buf_init(&frame, 4096);
+    hf_znode_world_encode(words, 1, &frame);
+    cr_assert(hf_znode_decode(hf_buf_bytes(&frame), &request));
+    asker->role = hf_znode_role_after_read(world.ks, &request, asker->role);
+    hf_buf_release(&frame);
+}
+
+static struct hf_znode_asker new_session(void)
+{
+    return (struct hf_znode_asker){.session = A_AGAIN, .is_connected = is_connected};
+}
+
+/* B leads the cluster, and its job has one checkpoint. Returns the checkpoint's path. */
+static const char *led_by_b(size_t line, const char *graph)
+{
+    static const char *const dispatchers[] = {"/leaderlatch/dispatcher_lock",
+                                              "/leader/dispatcher/latch", "/leader/latch"};
+    static char checkpoint[256];
 
     open_with_sessions();
-    folder("/jobs/" JOB);
-    latch("/leader/latch", "a", A);
-    for (size_t i = 0; i < 2; i++)
-        cr_assert_eq(deletes(&b, owned[i]), 0);
+    snprintf(checkpoint, sizeof checkpoint, "%s/" NUMBER, lines[line].checkpoints);
+    folder(checkpoint);
+    folder(lines[line].counter);
+    folder(graph);
+    latch(dispatchers[line], "b", B);
+    return checkpoint;
+}
+
+/* After a pause, Flink's clean-up and Curator's return to the latch run in different threads. */
+HF_TEST(znode_fence, a_replaced_leader_cannot_clean_up_before_it_has_joined_the_latch_again)
+{
+    static const char *const graphs[] = {"/jobgraphs/" JOB, "/execution-plans/" JOB};
+    char words[512];
+
+    for (size_t i = 0; i < HF_COUNT_OF(lines) * HF_COUNT_OF(graphs); i++) {
+        const struct line *line = &lines[i / 2];
+        const char *first[] = {led_by_b(i / 2, graphs[i % 2]), line->checkpoints, line->counter};
+        for (size_t j = 0; j < HF_COUNT_OF(first); j++) {
+            struct hf_znode_asker old = new_session();
+            snprintf(words, sizeof words, "children " CLUSTER "%s", line->checkpoints);
+            reads(&old, words);
+            reads(&old, "children " CLUSTER " w");
+            cr_assert_eq(deletes(&old, first[j]), B, "%s: %s", line->flink, first[j]);
+            reads(&old, "children " CLUSTER);
+            cr_assert_eq(deletes(&old, graphs[i % 2]), B, "%s: the job graph", line->flink);
+            cr_assert_eq(deletes(&old, ""), B, "%s: the cluster", line->flink);
+        }
+        hf_znode_world_close(&world);
+    }
+}
+
+/* The leader's machine has lost power, so its connection still appears to be open. */
+HF_TEST(znode_fence, the_operator_deletes_a_whole_cluster_despite_its_leader)
+{
+    for (size_t i = 0; i < HF_COUNT_OF(lines); i++) {
+        struct hf_znode_asker tool = new_session();
+        const char *checkpoint = led_by_b(i, "/jobgraphs/" JOB);
+        reads(&tool, "children " CLUSTER);
+        cr_assert_eq(deletes(&tool, checkpoint), 0, "%s", lines[i].flink);
+        cr_assert_eq(deletes(&tool, lines[i].counter), 0, "%s", lines[i].flink);
+        cr_assert_eq(deletes(&tool, ""), 0, "%s", lines[i].flink);
+        hf_znode_world_close(&world);
+    }
+}
+
+HF_TEST(znode_fence, a_tool_deletes_a_job_graph_and_then_the_checkpoints_of_that_job)
+{
+    struct hf_znode_asker tool = new_session();
+    const char *checkpoint = led_by_b(2, "/jobgraphs/" JOB);
+
+    away = B;
+    cr_assert_eq(deletes(&tool, checkpoint), 0, "the leader may be dead");
+    away = 0;
+    leave(&tool, "/jobgraphs/" JOB);
+    cr_assert_eq(deletes(&tool, checkpoint), 0);
+    cr_assert_eq(deletes(&tool, lines[2].counter), 0);
     hf_znode_world_close(&world);
 }
 
