@@ -1,11 +1,13 @@
-/* The parts of a start that need nothing but the machine's own files, on a loop of their own. */
+/* Validation of the settings and the local files that they name, for --check and for a start. */
 #include "daemon/check.h"
 
 #include "backends/registry.h"
 #include "backends/tools/doctor_checks.h"
 #include "daemon/mirror/mirrorer.h"
-#include "daemon/zookeeper_port.h"
+#include "daemon/monitor/alerts.h"
+#include "daemon/monitor/observer.h"
 #include "daemon/security.h"
+#include "daemon/zookeeper_port.h"
 #include "loop/listen.h"
 
 #include <errno.h>
@@ -13,10 +15,25 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Settings for a pod are checked elsewhere as well, where its service account is not. */
+/* --check also runs outside the pod, where the service account is missing. */
 static bool is_for_a_pod(const struct hf_config *config)
 {
     return strcmp(config->election, "kubernetes") == 0 && config->kubernetes_kubeconfig[0] == '\0';
+}
+
+/* The parts that a start builds after it has opened the store. */
+static enum hf_status late_parts_check(const struct hf_config *config, bool with_election,
+                                       struct hf_error *err)
+{
+    enum hf_status status = hf_registry_check(config, err);
+
+    if (status == HF_OK && with_election)
+        status = hf_trial_election(config, err);
+    if (status == HF_OK)
+        status = hf_alerts_check(config, err);
+    if (status == HF_OK)
+        status = hf_observer_check(config, err);
+    return status == HF_OK ? hf_mirrorer_check(config, err) : status;
 }
 
 enum hf_status hf_settings_check(const struct hf_config *config, struct hf_error *err)
@@ -24,15 +41,11 @@ enum hf_status hf_settings_check(const struct hf_config *config, struct hf_error
     struct hf_security *security = NULL;
     uv_loop_t loop;
 
-    enum hf_status status = hf_registry_check(config, err);
-    if (status == HF_OK && !is_for_a_pod(config))
-        status = hf_trial_election(config, err);
+    enum hf_status status = late_parts_check(config, !is_for_a_pod(config), err);
     if (status == HF_OK)
         status = hf_trial_store_settings(config, err);
     if (status == HF_OK)
         status = hf_zookeeper_port_check(config, err);
-    if (status == HF_OK)
-        status = hf_mirrorer_check(config, err);
     if (status != HF_OK)
         return status;
     uv_loop_init(&loop);
@@ -44,7 +57,7 @@ enum hf_status hf_settings_check(const struct hf_config *config, struct hf_error
     return status;
 }
 
-enum hf_status hf_port_check(const char *listen_on, struct hf_error *err)
+static enum hf_status port_check(const char *listen_on, struct hf_error *err)
 {
     struct sockaddr_storage address = {0};
     struct hf_error ignored;
@@ -64,4 +77,11 @@ enum hf_status hf_port_check(const char *listen_on, struct hf_error *err)
                        "listen on %s: another program is using this port: stop it, or set `listen`",
                        listen_on)
                  : HF_OK;
+}
+
+enum hf_status hf_start_check(const struct hf_config *config, struct hf_error *err)
+{
+    enum hf_status status = late_parts_check(config, true, err);
+
+    return status == HF_OK ? port_check(config->listen, err) : status;
 }

@@ -1,4 +1,4 @@
-/* daemon/check.h: `holdfastd --check`. */
+/* daemon/check.h: validation of the settings, for `holdfastd --check` and for a start. */
 #ifndef HF_DAEMON_CHECK_H
 #define HF_DAEMON_CHECK_H
 
@@ -10,9 +10,8 @@
  * must have passed hf_config_check. Runs a loop of its own, and blocks until that has ended. */
 HF_MUST_USE enum hf_status hf_settings_check(const struct hf_config *config, struct hf_error *err);
 
-/* Whether the port of `listen` can be had. Asked before the store is opened, so that a start beside
- * a running daemon leaves nothing behind. HF_UNAVAILABLE: another program has it. HF_OK holds for
- * this moment only, and also for a text that is no address: hf_http_listen refuses that one. */
-HF_MUST_USE enum hf_status hf_port_check(const char *listen, struct hf_error *err);
+/* Runs before the store is opened, so that a start that cannot succeed does not create or change
+ * it. Validates the parts that are built later. HF_UNAVAILABLE: the port of `listen` is in use. */
+HF_MUST_USE enum hf_status hf_start_check(const struct hf_config *config, struct hf_error *err);
 
 #endif

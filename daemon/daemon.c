@@ -298,7 +298,7 @@ static enum hf_status start_store(struct hf_daemon *d, struct hf_error *err)
 
     enum hf_status status = hf_security_new(&d->security, &d->loop, config, err);
     if (status == HF_OK)
-        status = hf_port_check(config->listen, err);
+        status = hf_start_check(config, err);
     if (status == HF_OK)
         status = hf_zookeeper_port_open(&d->door, &d->loop, config, hf_security_tls(d->security),
                                         &d->service, err);

@@ -631,6 +631,16 @@ static enum hf_status client_make_pools(struct hf_http_client *client,
     return HF_OK;
 }
 
+enum hf_status hf_http_client_check(const struct hf_http_client_options *options,
+                                    struct hf_error *err)
+{
+    struct hf_http_settings settings = {0};
+    enum hf_status status = hf_http_settings_take(&settings, options, err);
+
+    hf_http_settings_release(&settings);
+    return status;
+}
+
 enum hf_status hf_http_client_new(struct hf_http_client **out_client, uv_loop_t *loop,
                                   const struct hf_http_client_options *options,
                                   struct hf_error *err)

@@ -188,6 +188,9 @@ struct hf_http_request {
     int state;
 };
 
+/* Validates the files that the options name, as hf_http_client_new does. */
+HF_MUST_USE enum hf_status hf_http_client_check(const struct hf_http_client_options *options,
+                                                struct hf_error *err);
 /* HF_INVALID: a certificate or key cannot be read, or a setting is out of bounds. HF_NO_MEMORY. */
 HF_MUST_USE enum hf_status hf_http_client_new(struct hf_http_client **out_client, uv_loop_t *loop,
                                               const struct hf_http_client_options *options,

@@ -380,8 +380,6 @@ void hf_alert_send(struct hf_alert_sender *sender, enum hf_alert_channel channel
 
 /* ---------------------------------------------------------------------------- life cycle */
 
-/* At the start: reads every file once and forgets it, to find mistakes before an alert needs
- * it. */
 static enum hf_status files_check(const struct hf_config *config, struct hf_error *err)
 {
     hf_auto_free char *line = hf_malloc(FILE_LINE_MAX);
@@ -404,20 +402,31 @@ static enum hf_status files_check(const struct hf_config *config, struct hf_erro
     return status == HF_OK ? template_read(config, &template_, err) : status;
 }
 
-enum hf_status hf_alert_sender_new(struct hf_alert_sender **out_sender, uv_loop_t *loop,
-                                   const struct hf_config *config, struct hf_error *err)
+static struct hf_http_client_options client_options(const struct hf_config *config)
 {
-    struct hf_http_client_options options = {
+    return (struct hf_http_client_options){
         .connections_max = CONNECTIONS,
         .queue_max = CONNECTIONS,
         .ca_file = config->alerts_ca_file[0] != '\0' ? config->alerts_ca_file : NULL,
         .proxy = config->alerts_proxy[0] != '\0' ? config->alerts_proxy : NULL,
     };
-    enum hf_status status = files_check(config, err);
+}
 
-    if (status != HF_OK)
-        return status;
+enum hf_status hf_alert_sender_check(const struct hf_config *config, struct hf_error *err)
+{
+    const struct hf_http_client_options options = client_options(config);
+    enum hf_status status = hf_http_client_check(&options, err);
+
+    return status == HF_OK ? files_check(config, err)
+                           : hf_error_wrap(err, status, "alerts.ca-file");
+}
+
+enum hf_status hf_alert_sender_new(struct hf_alert_sender **out_sender, uv_loop_t *loop,
+                                   const struct hf_config *config, struct hf_error *err)
+{
+    const struct hf_http_client_options options = client_options(config);
     struct hf_alert_sender *sender = hf_calloc(1, sizeof *sender);
+
     if (sender == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "no memory");
     sender->config = config;
@@ -426,11 +435,9 @@ enum hf_status hf_alert_sender_new(struct hf_alert_sender **out_sender, uv_loop_
         hf_free(sender);
         return hf_error_set(err, HF_NO_MEMORY, "out of memory or threads");
     }
-    status = hf_http_client_new(&sender->client, loop, &options, err);
-    if (status != HF_OK) {
-        hf_error_wrap(err, status, "alerts.ca-file or alerts.proxy");
+    enum hf_status status = hf_http_client_new(&sender->client, loop, &options, err);
+    if (status != HF_OK)
         sender->client = NULL;
-    }
     *out_sender = sender; /* to be closed also when it failed */
     return status;
 }

@@ -29,9 +29,11 @@ typedef void (*hf_alert_sent_cb)(void *arg, enum hf_alert_channel channel,
                                  const struct hf_alert_outcome *outcome);
 
 /* Reads every file that the settings name, so that a mistake stops the start of the daemon
- * and not the first alert. HF_INVALID: a setting or a file is wrong, err names it.
- * HF_NO_MEMORY: no memory or no threads. After a failure *out_sender may be set all the same;
- * then the caller has to close the sender. config must outlive the sender. */
+ * and not the first alert. HF_INVALID: a setting or a file is wrong, err names it. */
+HF_MUST_USE enum hf_status hf_alert_sender_check(const struct hf_config *config,
+                                                 struct hf_error *err);
+/* config has passed hf_alert_sender_check and must outlive the sender. HF_NO_MEMORY: no memory or
+ * no threads. After a failure *out_sender may be set; then the caller has to close the sender. */
 HF_MUST_USE enum hf_status hf_alert_sender_new(struct hf_alert_sender **out_sender, uv_loop_t *loop,
                                                const struct hf_config *config,
                                                struct hf_error *err);

@@ -405,15 +405,19 @@ void hf_alerts_test(struct hf_alerts *alerts, struct hf_alert_test *test)
 /* ---------------------------------------------------------------------------- life cycle */
 
 /* The sender comes last: when its files are wrong, the struct exists and has to be closed. */
+enum hf_status hf_alerts_check(const struct hf_config *config, struct hf_error *err)
+{
+    enum hf_status status = hf_alert_silence_check(config->alerts_silence, err);
+
+    return status == HF_OK ? hf_alert_sender_check(config, err) : status;
+}
+
 enum hf_status hf_alerts_new(struct hf_alerts **out_alerts, uv_loop_t *loop,
                              const struct hf_config *config, struct hf_service *service,
                              struct hf_error *err)
 {
-    enum hf_status status = hf_alert_silence_check(config->alerts_silence, err);
-
-    if (status != HF_OK)
-        return status;
     struct hf_alerts *alerts = hf_calloc(1, sizeof *alerts);
+
     if (alerts == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "no memory");
     alerts->config = config;

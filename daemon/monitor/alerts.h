@@ -61,9 +61,10 @@ const struct hf_alert *hf_alerts_find(const struct hf_alerts *alerts, enum hf_al
 const struct hf_alert *hf_alerts_worst(const struct hf_alerts *alerts, const char *ns,
                                        const char *cluster, const char *job, bool or_cluster);
 
-/* HF_INVALID: a setting of alerts.* is wrong, err names it. After a failure *out_alerts may
- * be set all the same, and has to be closed. config and service must outlive the alerts; the
- * service is not called before hf_alerts_start. */
+/* HF_INVALID: a setting of alerts.* or one of its files is wrong, err names it. */
+HF_MUST_USE enum hf_status hf_alerts_check(const struct hf_config *config, struct hf_error *err);
+/* config has passed hf_alerts_check. After a failure *out_alerts may be set, and has to be closed.
+ * config and service must outlive the alerts; the service is not called before hf_alerts_start. */
 HF_MUST_USE enum hf_status hf_alerts_new(struct hf_alerts **out_alerts, uv_loop_t *loop,
                                          const struct hf_config *config, struct hf_service *service,
                                          struct hf_error *err);

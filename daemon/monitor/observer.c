@@ -986,11 +986,9 @@ static void timer_cb(uv_timer_t *timer)
 
 /* ------------------------------------------------------------------------- life */
 
-enum hf_status hf_observer_new(struct hf_observer **out_observer, uv_loop_t *loop,
-                               const struct hf_config *config, struct hf_service *service,
-                               struct hf_alerts *alerts, struct hf_error *err)
+static struct hf_http_client_options client_options(const struct hf_config *config)
 {
-    const struct hf_http_client_options options = {
+    return (struct hf_http_client_options){
         .connections_max = CHAINS_MAX,
         .queue_max = 2 * CHAINS_MAX,
         .ca_file = config->observe_ca_file[0] != '\0' ? config->observe_ca_file : NULL,
@@ -999,11 +997,24 @@ enum hf_status hf_observer_new(struct hf_observer **out_observer, uv_loop_t *loo
         .proxy = "", /* none, also not from the environment: JobManagers are in our own network */
         .is_background = true,
     };
+}
 
-    enum hf_status status = hf_observer_setting_check(config->observe_clusters, err);
-    if (status != HF_OK)
-        return status;
+enum hf_status hf_observer_check(const struct hf_config *config, struct hf_error *err)
+{
+    const struct hf_http_client_options options = client_options(config);
+    enum hf_status status = hf_http_client_check(&options, err);
+
+    return status == HF_OK ? hf_observer_setting_check(config->observe_clusters, err)
+                           : hf_error_wrap(err, status, "observe");
+}
+
+enum hf_status hf_observer_new(struct hf_observer **out_observer, uv_loop_t *loop,
+                               const struct hf_config *config, struct hf_service *service,
+                               struct hf_alerts *alerts, struct hf_error *err)
+{
+    const struct hf_http_client_options options = client_options(config);
     struct hf_observer *o = hf_calloc(1, sizeof *o);
+
     if (o == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "no memory to observe clusters");
     o->config = config;
@@ -1011,7 +1022,7 @@ enum hf_status hf_observer_new(struct hf_observer **out_observer, uv_loop_t *loo
     o->alerts = alerts;
     o->polling.step = polling_step;
     o->discovering.step = discovering_step;
-    status = hf_http_client_new(&o->http, loop, &options, err);
+    enum hf_status status = hf_http_client_new(&o->http, loop, &options, err);
     if (status != HF_OK) {
         hf_free(o);
         return status;

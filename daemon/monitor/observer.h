@@ -22,8 +22,9 @@
 
 struct hf_observer;
 
-/* HF_INVALID: observe.clusters or a certificate is wrong, err says which. HF_NO_MEMORY.
- * Everything that is passed in must outlive the observer. */
+/* HF_INVALID: observe.clusters or a certificate is wrong, err says which. */
+HF_MUST_USE enum hf_status hf_observer_check(const struct hf_config *config, struct hf_error *err);
+/* config has passed hf_observer_check. Every argument must outlive the observer. */
 HF_MUST_USE enum hf_status hf_observer_new(struct hf_observer **out_observer, uv_loop_t *loop,
                                            const struct hf_config *config,
                                            struct hf_service *service, struct hf_alerts *alerts,

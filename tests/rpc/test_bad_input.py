@@ -114,8 +114,6 @@ class Settings(unittest.TestCase):
         self.refused("'soon' is not a time from 50ms to 1min", "-D", "session.heartbeat=soon")
         self.refused("'1x' is not a size", "-D", "limit.body=1x")
         self.refused("session.ttl-min is greater", "-D", "session.ttl-min=20s", "-D", "session.ttl-max=10s")
-        self.refused(messages.NOT_A_STORE_URI, "-D", "store=ftp://x")
-        self.refused(messages.UNSUPPORTED_ELECTION, "-D", "election=raft")
         self.refused("not one of debug, info, warn, error", "-D", "log.level=loud")
         self.refused("is not key=value", "-D", "listen")
         self.refused("unknown option", "--nonsense")

@@ -692,7 +692,10 @@ class Settings(unittest.TestCase):
                                   ("listen=:7070", "0.0.0.0:7070 is not a loopback address"),
                                   ("store=ftp://x", messages.NOT_A_STORE_URI), ("election=raft", messages.UNSUPPORTED_ELECTION),
                                   ("store=s3:/bucket", "is not s3://bucket/prefix"), ("store=hdfs://cluster/path", "hdfs.namenodes"),
-                                  ("election=zookeeper", "election.zookeeper.quorum"),
+                                  ("election=zookeeper", "election.zookeeper.quorum"), ("alerts.silence=no-such-rule", "alerts.silence"),
+                                  ("alerts.slack.url-file=/none", "alerts.slack.url-file"), ("alerts.ca-file=/none", "alerts.ca-file"),
+                                  ("alerts.email.password-file=/none", "alerts.email.password-file"), ("observe.clusters=a", "observe.clusters"),
+                                  ("observe.key-file=/none", "/none"), ("mirror.target=ftp://x", "mirror.target"),
                                   (f"security.access-file={access}", f"{access}:1"), ("listen.tls.certificate-file=/none", "listen.tls.certificate-file and listen.tls.key-file")):
                 with self.subTest(setting=setting):
                     command = [DAEMON, "-D", f"store=file://{folder}/s", "-D", "listen=127.0.0.1:0", "-D", setting]
@@ -700,6 +703,7 @@ class Settings(unittest.TestCase):
                         done = subprocess.run([*command, *more], capture_output=True, text=True, timeout=BOUND_S, check=False)
                         self.assertEqual(done.returncode, 2, done.stderr)
                         self.assertIn(word, done.stderr)
+                        self.assertFalse(Path(folder, "s").exists(), "the refused start created a store")
             done = subprocess.run([DAEMON, "--check", "-D", f"store=file://{folder}/never"], capture_output=True, text=True, timeout=BOUND_S, check=False)
             self.assertEqual((done.returncode, done.stderr), (0, ""))
             self.assertFalse(Path(folder, "never").exists())
