@@ -23,6 +23,8 @@ BUILD = ROOT / "build"
 LOGS = BUILD / "test-logs"
 BUILD_TIMEOUT_S = 1800
 FETCH_TIMEOUT_S = 3600
+#: The summary repeats the end of each failure, because CI systems often keep only the end of the output.
+REPEATED_LINES = 12
 
 
 @dataclass
@@ -34,6 +36,7 @@ class Result:
     note: str = ""
     skipped: int = 0
     names: Sequence[str] = ()  # of the tests that failed
+    excerpt: Sequence[str] = ()  # of a failed step's output
 
 
 def say(text: str) -> None:
@@ -127,11 +130,12 @@ class Run:
         outcome = self.outcome(suite, end.code) if suite else results.from_exit_code(end.code)
         passed, failed = outcome.passed if suite else 0, outcome.failed  # a build or a download is not a test
         names = list(dict.fromkeys(case.title for case in outcome.failures))
+        excerpt = list(outcome.excerpt(end.text())) if failed else []
         took = f"{end.weight.seconds:.0f} s, {end.weight.processor_s:.0f} s of CPU time"
         if failed:
             say(f"<== {name}: FAILED: {': '.join(filter(None, (outcome.problem, ', '.join(names[:8]))))}; {took}")
             say(f"    longest stall of the machine: {self.stalls.take():.1f} s")
-            for line in outcome.excerpt(end.text()):
+            for line in excerpt:
                 say("    | " + line)
             say(f"    log: {end.step.log}")
         else:
@@ -139,7 +143,7 @@ class Run:
             self.times.note(name, end.weight)
         if end.left:
             say(f"    {name} left running: {'; '.join(end.left[:5])}")
-        return Result(name, passed, failed, end.weight, str(end.step.log) if failed else "", outcome.skipped, names)
+        return Result(name, passed, failed, end.weight, str(end.step.log) if failed else "", outcome.skipped, names, excerpt)
 
     def record(self, suite: table.Suite, result: Result) -> None:
         parameters = [f"{name} {self.values[name]}" for name in (*profiles.QUANTITIES, *profiles.ROTATIONS)
@@ -202,6 +206,8 @@ class Run:
         for result in self.results:
             if result.failed:
                 say(f"FAILED: {result.name}{': ' if result.names else ''}{', '.join(result.names[:8])}")
+                for line in result.excerpt[-REPEATED_LINES:]:
+                    say("    | " + line[:300])
         if again := [result.name for result in self.results if result.failed and result.name in order]:
             say(f"To repeat: HF_ROTATION={self.values['rotation']} {shlex.join(['./test', *(['long'] if self.profile == 'long' else []), *again])}")
         say(f"{passed} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""))

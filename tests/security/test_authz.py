@@ -320,7 +320,9 @@ class Process(Case):
 
     def test_it_leaves_no_core_dump_unless_told_to(self):
         """The files in /proc of a process that leaves none belong to root instead of the user whose process it is."""
-        for settings, owner in (({}, 0), ({"security_core__dumps": "true"}, self.USER)):
+        root = os.stat("/proc/version").st_uid  # not 0 inside a user namespace
+        self.assertNotEqual(root, self.USER)
+        for settings, owner in (({}, root), ({"security_core__dumps": "true"}, self.USER)):
             with self.started(**settings) as (process, _):
                 self.assertEqual(os.stat(f"/proc/{process.pid}/environ").st_uid, owner)
 

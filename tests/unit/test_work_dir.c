@@ -10,6 +10,8 @@
 
 HF_TEST(work_dir, a_killed_process_of_the_same_id_is_not_in_the_way)
 {
+    if (geteuid() != 0)
+        cr_skip_test("changing the owner of a directory requires root");
     const char *scratch = hf_test_folder();
     struct hf_gc_store store;
     struct hf_error err = {0};
@@ -20,7 +22,7 @@ HF_TEST(work_dir, a_killed_process_of_the_same_id_is_not_in_the_way)
     store.guarded = true;
     cr_assert_eq(mkdir(store.folder, 0755), 0);
     /* Only a folder of another user makes the store find out its own user's number. */
-    cr_assert_eq(chown(store.folder, 1234, 1234), 0, "this test needs root");
+    cr_assert_eq(chown(store.folder, 1234, 1234), 0);
     snprintf(path, sizeof path, "%s/owner.%ld.tmp", store.folder, (long)getpid());
     FILE *left = fopen(path, "we");
     cr_assert_not_null(left);
