@@ -7,12 +7,17 @@
 #include "daemon/monitor/alerts.h"
 #include "daemon/monitor/observer.h"
 #include "daemon/security.h"
+#include "daemon/store_start.h"
 #include "daemon/zookeeper_port.h"
 #include "loop/listen.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <libgen.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* --check also runs outside the pod, where the service account is missing. */
@@ -79,9 +84,47 @@ static enum hf_status port_check(const char *listen_on, struct hf_error *err)
                  : HF_OK;
 }
 
+static enum hf_status port_file_check(const char *path, struct hf_error *err)
+{
+    char copy[HF_CONFIG_TEXT_MAX + 1];
+    struct stat found;
+
+    if (path[0] == '\0')
+        return HF_OK;
+    snprintf(copy, sizeof copy, "%s", path);
+    bool exists = stat(path, &found) == 0;
+    if (exists && S_ISDIR(found.st_mode))
+        errno = EISDIR;
+    else if (access(exists ? path : dirname(copy), W_OK) == 0)
+        return HF_OK;
+    return hf_error_set(err, HF_INVALID, "listen.port-file: %.200s cannot be written: %s", path,
+                        strerror(errno));
+}
+
+/* Opening a directory as a store creates it, with a lock and the ballast file. */
+static bool is_missing_or_empty(const char *directory)
+{
+    DIR *dir = opendir(directory);
+    int entries = 0;
+
+    if (dir == NULL)
+        return errno == ENOENT;
+    while (entries <= 2 && readdir(dir) != NULL)
+        entries++;
+    closedir(dir);
+    return entries <= 2; /* "." and ".." */
+}
+
 enum hf_status hf_start_check(const struct hf_config *config, struct hf_error *err)
 {
     enum hf_status status = late_parts_check(config, true, err);
 
-    return status == HF_OK ? port_check(config->listen, err) : status;
+    if (status == HF_OK)
+        status = port_file_check(config->listen_port_file, err);
+    if (status != HF_OK)
+        return status;
+    const char *directory = hf_trial_folder(config);
+    if (!config->store_create && directory != NULL && is_missing_or_empty(directory))
+        return hf_error_set(err, HF_NOT_FOUND, HF_STORE_MISSING, config->store);
+    return port_check(config->listen, err);
 }

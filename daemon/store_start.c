@@ -114,11 +114,7 @@ static void all_listed(struct hf_blob_req *req, enum hf_status status)
             "its marker was lost; use an empty directory, or restore the marker from a backup",
             s->url, req->entries[0].name, HF_STORE_META_NAME);
     } else if (!s->may_create) {
-        start_failed(
-            s, HF_NOT_FOUND,
-            "there is no store at %s, and store.create is false: check the path and that its disk "
-            "is mounted; to create a new store, start once with store.create: true",
-            s->url);
+        start_failed(s, HF_NOT_FOUND, HF_STORE_MISSING, s->url);
     } else {
         hf_random_bytes(s->id.bytes, sizeof s->id.bytes);
         hf_buf_clear(&s->mark);

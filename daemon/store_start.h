@@ -16,6 +16,11 @@
 
 enum { HF_STORE_START_TEXT_MAX = 1024 };
 
+/* A format that takes the store's URL. */
+#define HF_STORE_MISSING                                                                       \
+    "there is no store at %s, and store.create is false: check the path and that its disk is " \
+    "mounted; to create a new store, start once with store.create: true"
+
 /* In the caller's memory until released. */
 struct hf_store_start {
     struct hf_id id;                     /* of the store, after HF_OK */
