@@ -1,6 +1,8 @@
 """Makes pytest report to the runner, and run the test classes as unittest does."""
+import inspect
 import os
 import signal
+import threading
 import unittest.case
 
 import pytest
@@ -19,7 +21,27 @@ def pytest_configure(config):
 
 def pytest_collection_modifyitems(items):
     """Classes run in alphabetical order. Some depend on it, such as the last class of test_doctor.py."""
+    for item in items:
+        function = getattr(item, "function", None)
+        if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function):
+            raise pytest.UsageError(f"{item.nodeid} is a coroutine or a generator, so its body would never run")
     items.sort(key=lambda item: (item.path, item.parent.name))
+
+
+@pytest.fixture(autouse=True)
+def assertions_in_threads(monkeypatch):
+    """An assertion that fails in another thread fails the test. Other exceptions there are only printed, as when a fake server stops."""
+    failed = []
+    report = threading.excepthook
+
+    def note(raised):
+        report(raised)
+        if isinstance(raised.exc_value, AssertionError):
+            failed.append(raised.exc_value)
+    monkeypatch.setattr(threading, "excepthook", note)
+    yield
+    if failed:
+        raise failed[0]
 
 
 @pytest.fixture(scope="module", autouse=True)

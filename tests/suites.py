@@ -1,15 +1,17 @@
 """The command line of ./test: selects suites from table.py or a tool from tools.py, and runs them."""
 from __future__ import annotations
 
+import contextlib
+import fcntl
 import os
 import signal
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from tests import profiles, table, tools
 from tests.lib.failure import Failure, require
-from tests.runner.run import Run, say
+from tests.runner.run import BUILD, Run, say
 
 USAGE = """Usage:
   ./test                   Run unit tests, simulators, RPC and CLI tests, and one failover of real Flink. Alias: ./test quick.
@@ -29,6 +31,7 @@ Environment:
   HOLDFAST_CACHE=DIR       Keep downloads in DIR. Default: ~/.cache/holdfast.
 
 Logs and JUnit XML files are written to build/test-logs."""
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 
 class Selection(NamedTuple):
@@ -54,6 +57,7 @@ def _named(name: str, profile: str) -> list[table.Suite]:
     group = [suite for suite in table.SUITES if suite.group == name]
     found = [suite for suite in group if profile == "long" or suite.level != "long"] or group or [suite for suite in table.SUITES if suite.name == name]
     require(name not in tools.TOOLS or found, f"{name} is a tool, which runs alone: ./test {name} [ARGS]")
+    require(name != "--list", "--list takes no other arguments")
     require(found, f"there is no group, suite or tool named {name!r}; ./test --list shows them")
     return found
 
@@ -87,6 +91,31 @@ def listing() -> str:
     return "\n".join(f"{group:19} {level:12} {name:38} {purpose}" for group, level, name, purpose in rows)
 
 
+@contextlib.contextmanager
+def _alone_in_checkout() -> Iterator[None]:
+    """Runs of one checkout share its builds and result files."""
+    BUILD.mkdir(exist_ok=True)
+    descriptor = os.open(BUILD, os.O_RDONLY)
+    try:
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            say("Waiting for another ./test in this checkout to end.")
+            fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)
+
+
+def _interrupt(number: int, _frame: object) -> None:
+    """A second signal must not interrupt the runner while it stops the suites."""
+    for each in STOP_SIGNALS:
+        signal.signal(each, signal.SIG_IGN)
+    with contextlib.suppress(OSError):  # the terminal may be gone
+        os.write(2, b"test: interrupted\n")
+    sys.exit(128 + number)
+
+
 def run(arguments: Sequence[str]) -> int:
     rotation = profiles.rotation()
     selection = select(arguments, rotation)
@@ -97,7 +126,11 @@ def run(arguments: Sequence[str]) -> int:
     require(not privileged or os.geteuid() == 0, f"these suites require root: {'; '.join(privileged)}. Use sudo, or name other suites.")
     if selection.left_out:
         say(f"Left to other commits and to ./test long: {'; '.join(selection.left_out)}")
-    return this.all()
+    if selection.profile == "long" and this.commit.endswith("-dirty"):
+        say("This tree is modified or is no clone, so an interrupted long run cannot resume.")
+    is_tool = selection.suites[0].level == "tool"  # a benchmark may run for hours
+    with contextlib.nullcontext() if is_tool else _alone_in_checkout():
+        return this.all()
 
 
 def main() -> int:
@@ -107,15 +140,14 @@ def main() -> int:
         signal.signal(signal.SIGPIPE, signal.SIG_DFL)
         say(USAGE if wants_help else listing())
         return 0
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    for number in STOP_SIGNALS:
+        if signal.getsignal(number) != signal.SIG_IGN:  # as under nohup
+            signal.signal(number, _interrupt)
     try:
         return run(arguments)
     except Failure as failure:
         print(f"test: FAILED: {failure}", file=sys.stderr)
         return 1
-    except KeyboardInterrupt:
-        say("test: interrupted")
-        return 130
 
 
 if __name__ == "__main__":

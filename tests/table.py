@@ -430,7 +430,7 @@ SUITES = [
           script("tests/fresh/debian12.py", "--json", "{logs}/fresh.json"), "bootstrap network root",
           "./run and ./test pass on a minimal Debian 12, and again without root and without a network"),
     Suite("coverage", "coverage", "long", "coverage", "exit", 1800,
-          script("tests/coverage/coverage.py", "--build", "{build}/coverage"), "",
+          script("tests/coverage/coverage.py", "--build", "{build}/coverage"), "hadoop versitygw",
           "the tests reach the lines and branches of store/ and election/, except the listed ones"),
     Suite("release", "package lists", "quick", None, "junit", 120,
           pytest("tests/deploy/test_install.py"), "",

@@ -1,4 +1,6 @@
 """The table of suites: every test has a level, and the commit alone selects the variants."""
+import collections
+import fnmatch
 import json
 import re
 import subprocess
@@ -6,6 +8,7 @@ import subprocess
 import pytest
 
 from tests import fetch, profiles, suites, table, tools
+from tests.fuzz import seeds
 from tests.lib.failure import Failure
 from tests.lib.paths import ROOT
 from tests.runner import needs, revision, times
@@ -18,6 +21,11 @@ SUPPORT = ("tests/runner/enclose.py", "tests/suites.py", "tests/fetch.py", "test
            "tests/e2e/quick_start.py", "tests/guides/kubectl.py", "tests/plugin/takeover_classes.py", "tests/compat/record.py",
            "tests/orphans/kubernetes_access.py", "tests/orphans/kubernetes_owners.py", "tests/contract/kubernetes.py",
            "tests/doctor/manifests.py", "tests/guides/kubelet.py")
+SOURCES = (".c", ".go", ".java", ".js", ".py", ".sh")
+#: Files that a build or pytest collects by pattern.
+COLLECTED = ("tests/unit/test_*.c", "tests/crash/test_*.c", "tests/sim/*.c", "tests/contract/instances_*.c",
+             "tests/fuzz/fuzz_*.c", "tests/fixtures/*", "tests/bench/*/*.go", "tests/linearizability/*.go",
+             "tests/itcases/java/*", "tests/door/servers/*", "tests/lifecycle/java*/*", "*/__init__.py", "*/conftest.py")
 
 
 def files_of(suite):
@@ -46,12 +54,26 @@ def test_the_table_is_consistent():
     assert [path for suite in EVERYTHING for path in files_of(suite) if not (ROOT / path).is_file()] == []
 
 
-def test_every_test_belongs_to_a_level():
-    runnable = re.compile(r'^(if __name__ == "__main__"| *def test_)', re.M)
-    tests = {str(path.relative_to(ROOT)) for path in (ROOT / "tests").rglob("*.py") if runnable.search(path.read_text("utf-8"))}
+def test_every_python_test_belongs_to_a_level():
+    texts = {str(path.relative_to(ROOT)): path.read_text("utf-8") for path in (ROOT / "tests").rglob("*.py")}
     in_levels = {path for suite in table.SUITES for path in files_of(suite)}
-    assert sorted(path for path in tests - in_levels if not path.startswith(BENCHMARKS + SUPPORT)) == []
-    assert "tests/bench/test_page.py" in in_levels
+    programs = {path for path, text in texts.items() if re.search(r'^if __name__ == "__main__"', text, re.M) and not path.startswith(BENCHMARKS + SUPPORT)}
+    cases = {path for path, text in texts.items() if re.search(r"^ *(async )?def test_", text, re.M) and path not in SUPPORT}
+    assert programs | cases <= in_levels, f"add a suite to tests/table.py for {sorted((programs | cases) - in_levels)}"
+
+
+def test_every_source_file_is_used():
+    """A file that is in no pattern of the builds, and that no other file names, runs at no level."""
+    files = [path for path in (ROOT / "tests").rglob("*") if path.suffix in SOURCES and "target" not in path.parts]
+    named = collections.Counter(word for path in (*files, *(ROOT / "tests").rglob("CMakeLists.txt"))
+                                for word in set(re.findall(r"\w+", path.read_text("utf-8"))) - {path.stem})
+    run = {path for suite in EVERYTHING for path in files_of(suite)}
+    fuzzers = set(re.search(r"foreach\(name ([^)]*)", (ROOT / "tests/fuzz/CMakeLists.txt").read_text("utf-8"))[1].split())
+    written = {path.stem.removeprefix("fuzz_") for path in (ROOT / "tests/fuzz").glob("fuzz_*.c")}
+    assert written == fuzzers == set(seeds.SEEDS), "each fuzzer needs an entry in tests/fuzz/CMakeLists.txt and in tests/fuzz/seeds.py"
+    unused = [name for path in files if not named[path.stem] and (name := str(path.relative_to(ROOT))) not in run
+              and not any(fnmatch.fnmatch(name, pattern) for pattern in COLLECTED)]
+    assert not unused, f"no suite or build uses {unused}"
 
 
 def test_every_ctest_label_belongs_to_a_level():

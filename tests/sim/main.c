@@ -332,6 +332,8 @@ static void value_parse(struct arguments *a, const char *name, const char *value
         a->seed = number_parse(value);
     } else if (strcmp(name, "--seeds") == 0) {
         a->seeds = number_parse(value);
+        if (a->seeds == 0)
+            usage("--seeds must be at least 1");
     } else if (strcmp(name, "--from") == 0) {
         a->from = number_parse(value);
     } else if (strcmp(name, "--jobs") == 0) {
@@ -372,7 +374,7 @@ int main(int argc, char **argv)
         if (flag_parse(&a, argv[i]))
             continue;
         if (i + 1 == argc)
-            usage("a value is missing");
+            usage("the last argument is unknown, or lacks its value");
         value_parse(&a, argv[i], argv[i + 1]);
         i++;
     }
