@@ -78,10 +78,6 @@ _REASONS = {
         *(f"TestEnabledSessionExpiredState.{name}()" for name in (
             "testResetCausesLost", "testInjectedWatchedEvent", "testKillSession", "testReconnectWithoutExpiration",
             "testSessionExpirationFromTimeout", "testSessionExpirationFromTimeoutWithRestart")),
-        # The watch is added in the background, while the test creates the node.
-        "TestPersistentWatcher.testConnectionLost()", "TestPersistentWatcher.testConnectionLostRecursive()",
-        "TestTreeCache.testKilledSession()",  # the client must reconnect before its old session of 2.5 s expires
-        "TestDistributedDelayQueue.testSimple()",  # the consumer may take an item before an earlier one is added
         "TestSharedCount.testMultiClients()",  # Curator reads the value once more when it hears that it is connected
         "TestInterProcessMutex.testReentrantSingleLock()"),  # gives its lock back before it takes its mark away
     "does not fit the released jars of Curator, Mockito or Java, before it asks a server: so it is on ZooKeeper": (
