@@ -26,6 +26,23 @@ static bool is_for_a_pod(const struct hf_config *config)
     return strcmp(config->election, "kubernetes") == 0 && config->kubernetes_kubeconfig[0] == '\0';
 }
 
+static enum hf_status port_file_check(const char *path, struct hf_error *err)
+{
+    char copy[HF_CONFIG_TEXT_MAX + 1];
+    struct stat found;
+
+    if (path[0] == '\0')
+        return HF_OK;
+    snprintf(copy, sizeof copy, "%s", path);
+    bool exists = stat(path, &found) == 0;
+    if (exists && S_ISDIR(found.st_mode))
+        errno = EISDIR;
+    else if (access(exists ? path : dirname(copy), W_OK) == 0)
+        return HF_OK;
+    return hf_error_set(err, HF_INVALID, "listen.port-file: %.200s cannot be written: %s", path,
+                        strerror(errno));
+}
+
 /* The parts that a start builds after it has opened the store. */
 static enum hf_status late_parts_check(const struct hf_config *config, bool with_election,
                                        struct hf_error *err)
@@ -38,6 +55,8 @@ static enum hf_status late_parts_check(const struct hf_config *config, bool with
         status = hf_alerts_check(config, err);
     if (status == HF_OK)
         status = hf_observer_check(config, err);
+    if (status == HF_OK)
+        status = port_file_check(config->listen_port_file, err);
     return status == HF_OK ? hf_mirrorer_check(config, err) : status;
 }
 
@@ -84,23 +103,6 @@ static enum hf_status port_check(const char *listen_on, struct hf_error *err)
                  : HF_OK;
 }
 
-static enum hf_status port_file_check(const char *path, struct hf_error *err)
-{
-    char copy[HF_CONFIG_TEXT_MAX + 1];
-    struct stat found;
-
-    if (path[0] == '\0')
-        return HF_OK;
-    snprintf(copy, sizeof copy, "%s", path);
-    bool exists = stat(path, &found) == 0;
-    if (exists && S_ISDIR(found.st_mode))
-        errno = EISDIR;
-    else if (access(exists ? path : dirname(copy), W_OK) == 0)
-        return HF_OK;
-    return hf_error_set(err, HF_INVALID, "listen.port-file: %.200s cannot be written: %s", path,
-                        strerror(errno));
-}
-
 /* Opening a directory as a store creates it, with a lock and the ballast file. */
 static bool is_missing_or_empty(const char *directory)
 {
@@ -119,8 +121,6 @@ enum hf_status hf_start_check(const struct hf_config *config, struct hf_error *e
 {
     enum hf_status status = late_parts_check(config, true, err);
 
-    if (status == HF_OK)
-        status = port_file_check(config->listen_port_file, err);
     if (status != HF_OK)
         return status;
     const char *directory = hf_trial_folder(config);

@@ -404,7 +404,6 @@ void hf_alerts_test(struct hf_alerts *alerts, struct hf_alert_test *test)
 
 /* ---------------------------------------------------------------------------- life cycle */
 
-/* The sender comes last: when its files are wrong, the struct exists and has to be closed. */
 enum hf_status hf_alerts_check(const struct hf_config *config, struct hf_error *err)
 {
     enum hf_status status = hf_alert_silence_check(config->alerts_silence, err);

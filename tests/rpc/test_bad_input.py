@@ -99,9 +99,6 @@ class NewStore(unittest.TestCase):
             self.assertNotEqual(code, 0)
             self.assertIn("store.create is false: check the path and that its disk is mounted", text)
             self.assertFalse(Path(folder, "prdo").exists())
-            for port_file in (folder, f"{folder}/none/port"):
-                code, text = run("-D", f"store=file://{folder}/prdo", "-D", f"listen.port-file={port_file}", "-D", "listen=127.0.0.1:0")
-                self.assertEqual((code, Path(folder, "prdo").exists()), (2, False), text)
 
 
 class Settings(unittest.TestCase):

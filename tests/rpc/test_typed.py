@@ -696,6 +696,7 @@ class Settings(unittest.TestCase):
                                   ("alerts.slack.url-file=/none", "alerts.slack.url-file"), ("alerts.ca-file=/none", "alerts.ca-file"),
                                   ("alerts.email.password-file=/none", "alerts.email.password-file"), ("observe.clusters=a", "observe.clusters"),
                                   ("observe.key-file=/none", "/none"), ("mirror.target=ftp://x", "mirror."),
+                                  (f"listen.port-file={folder}", "listen.port-file"), (f"listen.port-file={folder}/none/port", "listen.port-file"),
                                   (f"security.access-file={access}", f"{access}:1"), ("listen.tls.certificate-file=/none", "listen.tls.certificate-file and listen.tls.key-file")):
                 with self.subTest(setting=setting):
                     command = [DAEMON, "-D", f"store=file://{folder}/s", "-D", "listen=127.0.0.1:0", "-D", setting]
