@@ -398,9 +398,9 @@ enum hf_status hf_catalog_job_clean(struct hf_edit e, const char *job, bool keep
                                     const char *trash_id, uint64_t wall_ms, bool *out_removed,
                                     bool *out_trash);
 /* Removes all jobs, graphs and results of a cluster after its application has ended. Jobs with a
- * quarantined graph, and jobs without a graph that still have checkpoints, go to the trash:
- * *out_trashed of them, under ids that begin like `trash_id`. Registration, sessions and leadership
- * stay: the JobManager that asks for this is still running. */
+ * quarantined graph, and jobs without a graph that still have checkpoints, move to the trash:
+ * *out_trashed of them, under ids that begin like `trash_id`. If `trash_id` is NULL, they are
+ * removed too. Registration, sessions and leadership remain, because the caller is still running. */
 enum hf_status hf_catalog_cluster_delete(struct hf_edit e, const char *trash_id, uint64_t wall_ms,
                                          bool *out_removed, uint64_t *out_trashed);
 /* Puts an entry of the trash back where it was. HF_NOT_FOUND. HF_EXISTS: the job has newer data.

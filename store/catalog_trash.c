@@ -114,6 +114,18 @@ static void payloads_drop(struct hf_keyspace ks, const char *path, bool quaranti
     }
 }
 
+/* `set`: the path of a cluster, or of the data that a former owner of the cluster left. */
+static void jobs_of_set_outlive(struct hf_keyspace ks, const char *set, const char *cluster_path,
+                                struct hf_txn *txn)
+{
+    struct hf_walk walk;
+    char job[HF_JOB_ID_SIZE] = "";
+
+    hf_walk_init(&walk, ks, set, "/jobs/");
+    while (hf_walk_next_job(&walk, job))
+        job_outlives(ks, hf_key_of(set, "/jobs/%s", job).text, cluster_path, job, txn);
+}
+
 /* The deletion of a cluster on its way through several functions. */
 struct cluster_end {
     const char *trash_id;
@@ -165,8 +177,11 @@ enum hf_status hf_catalog_cluster_delete(struct hf_edit e, const char *trash_id,
 
     if (!hf_catalog_fence(e))
         return HF_FENCED;
-    keep_what_was_promised(e, &end);
-    payloads_drop(e.ks, e.ref->path, false, e.txn);
+    if (trash_id != NULL)
+        keep_what_was_promised(e, &end);
+    else
+        jobs_of_set_outlive(e.ks, e.ref->path, e.ref->path, e.txn);
+    payloads_drop(e.ks, e.ref->path, trash_id == NULL, e.txn);
     *out_removed = false;
     for (size_t i = 0; i < HF_COUNT_OF(hf_owned_parts); i++) {
         struct hf_key below = hf_key_of(e.ref->path, "%s", hf_owned_parts[i]);
@@ -214,18 +229,6 @@ enum hf_status hf_catalog_trash_restore(struct hf_edit e, const char *trash_id)
     }
     hf_txn_delete(e.txn, trash.text);
     return hf_catalog_finish(e);
-}
-
-/* `former`: the whole set that a former owner of the cluster left. */
-static void jobs_of_set_outlive(struct hf_keyspace ks, const char *former, const char *cluster_path,
-                                struct hf_txn *txn)
-{
-    struct hf_walk walk;
-    char job[HF_JOB_ID_SIZE] = "";
-
-    hf_walk_init(&walk, ks, former, "/jobs/");
-    while (hf_walk_next_job(&walk, job))
-        job_outlives(ks, hf_key_of(former, "/jobs/%s", job).text, cluster_path, job, txn);
 }
 
 void hf_catalog_trash_purge(struct hf_keyspace ks, const char *trash_id, struct hf_txn *txn)

@@ -364,9 +364,9 @@ enum hf_status hf_probe_leave(struct hf_probe *p, enum hf_status status, struct 
 
 /* The cluster first: that call needs the leadership, which ends with the
  * session. */
-enum hf_status hf_probe_close(struct hf_probe *p, struct hf_error *err)
+enum hf_status hf_probe_close(struct hf_probe *p, bool purges, struct hf_error *err)
 {
-    const struct hf_cli_request request = {.method = "DELETE", .path = ""};
+    const struct hf_cli_request request = {.method = "DELETE", .path = purges ? "?purge=true" : ""};
     enum hf_status status = call_do(p, request, GRANT_MS, err);
 
     if (status == HF_OK)

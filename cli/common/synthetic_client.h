@@ -64,9 +64,9 @@ HF_MUST_USE enum hf_status hf_probe_put(struct hf_probe *probe, const char *path
 HF_MUST_USE enum hf_status hf_probe_leave(struct hf_probe *probe, enum hf_status status,
                                           struct hf_error *err);
 
-/* Removes the cluster with all its state, ends the session, and frees the
- * probe. After a failure the cluster stays in the lists, err says why, and the
- * session ends by its time-to-live. */
-enum hf_status hf_probe_close(struct hf_probe *probe, struct hf_error *err);
+/* Removes the cluster with all its state, ends the session, and frees the probe. With `purges`, the
+ * daemon keeps no job in its trash. After a failure the cluster stays in the lists, and the session
+ * ends by its time-to-live. */
+enum hf_status hf_probe_close(struct hf_probe *probe, bool purges, struct hf_error *err);
 
 #endif

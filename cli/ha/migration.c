@@ -173,5 +173,7 @@ enum hf_status hf_cli_daemon_remove(struct hf_cli *cli, const char *path, struct
     if (status != HF_OK)
         return hf_probe_leave(c.probe, status, err);
     m->created++;
-    return hf_probe_close(c.probe, err);
+    /* The target has only what the import's archive has. A trash entry would keep the imported files
+     * in use, so the undo could not revert them. */
+    return hf_probe_close(c.probe, removal != HF_REMOVE_SOURCE, err);
 }

@@ -257,7 +257,7 @@ static int replicas_run(struct hf_cli *cli, const json_t *before)
     } else {
         code = replicas_judge(cli, before, leaders, &tally);
     }
-    if (hf_probe_close(probe, &left) != HF_OK)
+    if (hf_probe_close(probe, false, &left) != HF_OK)
         hf_cli_print(
             stderr, "holdfast: cannot delete the temporary cluster in " HF_PROBE_NAMESPACE ": %s\n",
             left.text);

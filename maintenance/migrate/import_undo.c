@@ -167,7 +167,8 @@ static json_t *storage_of(const struct hf_import *m, const char *uri)
     return NULL;
 }
 
-/* The daemon moves the checkpoints of an ended job to its trash, where they still need their objects. */
+/* Daemons up to 0.7.0 move the checkpoints of an ended job to their trash, where the checkpoints
+ * still need their objects. */
 static bool is_object_of_ended_job(const struct hf_import *m, const char *uri)
 {
     const json_t *job;

@@ -548,16 +548,18 @@ void hf_handler_job_clean(struct hf_call *call)
                    json_pack("{s:b, s:s?}", "removed", removed, "trash", trashed ? trash : NULL));
 }
 
-/* After the application has ended gracefully: removes all HA data of the cluster. */
+/* Removes all HA data of the cluster, after its application has ended or to undo an import. */
 void hf_handler_cluster_delete(struct hf_call *call)
 {
     char trash[33];
+    bool purges = hf_call_query_true(call, "purge");
     bool removed = false;
     uint64_t trashed = 0;
 
     hf_call_trash_id(call, trash);
-    enum hf_status status = hf_catalog_cluster_delete(
-        hf_call_edit(call), trash, call->service->ops->wall_ms(call->service), &removed, &trashed);
+    enum hf_status status =
+        hf_catalog_cluster_delete(hf_call_edit(call), purges ? NULL : trash,
+                                  call->service->ops->wall_ms(call->service), &removed, &trashed);
     hf_call_commit(call, status,
                    json_pack("{s:b, s:I}", "removed", removed, "trashed", (json_int_t)trashed));
 }

@@ -435,6 +435,20 @@ class Migration(World):
             self.assertTrue(self.plan.exists() and (self.folder / "chk-8" / "state").exists())
             self.cli("export", self.scratch / "none", *self.where("from", target, "there"), code=4)
 
+    def test_the_undo_deletes_the_files_of_an_ended_job(self):
+        self.put("kubernetes")
+        self.load(self.export("kubernetes"), "holdfast")
+        leader = JobManager(self.daemon(), CLUSTER).wait_granted()
+        self.assertEqual(leader.call("PUT", f"/results/{self.job}", {"result": {}})[0], 200)
+        self.assertEqual(leader.call("DELETE", f"/graphs/{self.job}")[0], 200)
+        self.assertEqual(leader.daemon.call("DELETE", f"{leader.base}/sessions/{leader.sid}")[0], 200)
+        archive = self.export("holdfast", "--with-files")
+        more = ["--storage-dir", f"file:{self.scratch}/other", "--rewrite", f"file:{self.scratch}/checkpoints=file:{self.scratch}/copies"]
+        self.load(archive, "holdfast", *more, cluster="there")
+        self.assertTrue(self.files_of("other"))
+        self.load(archive, "holdfast", *more, "--undo", cluster="there")
+        self.assertEqual(self.files_of("other", "copies"), [])
+        self.assertTrue((self.folder / "chk-8" / "state").exists())
 
     def test_an_id_is_enough_to_undo_an_import(self):
         self.put("kubernetes")
@@ -644,6 +658,30 @@ class Migration(World):
         self.assertIn("the leadership of the cluster was lost", self.cli(*self.way(archive, "holdfast", *self.through(before)), code=6))
         self.load(archive, "holdfast")
 
+    def test_an_import_that_ends_before_any_of_its_writes_is_undone_completely(self):
+        self.put("kubernetes")
+        archive = self.export("kubernetes", "--with-files")
+        for number, write in enumerate(("/counter/raise", "/checkpoints", "/checkpoints", "/graphs/" + self.job)):
+            with self.subTest(write=write, number=number):
+                there, sessions, writes = f"there-{number}", [], []
+
+                def before(method, path, body, number=number, there=there, sessions=sessions, writes=writes):
+                    if path.endswith("/sessions"):
+                        sessions.append(json.loads(body)["session"])
+                    elif method != "GET" and self.job in path:
+                        writes.append(path)
+                        if len(writes) == (1, 2, 3, 5)[number]:
+                            self.daemon().call("DELETE", f"/v1/clusters/default/{there}/sessions/{sessions[0]}")
+                    return body
+                more = ["--storage-dir", f"file:{self.scratch}/{there}", "--rewrite", f"file:{self.scratch}/checkpoints=file:{self.scratch}/c-{there}"]
+                way = self.way(archive, "holdfast", *self.through(before), *more, cluster=there)
+                self.cli(*way, code=6)
+                self.assertTrue(writes[-1].endswith(write), writes)
+                self.cli(*way, "--undo")
+                self.assertEqual(self.files_of(there, f"c-{there}"), [])
+                self.assertEqual(self.daemon().call("GET", "/v1/trash")[1]["trash"], [])
+                self.assertTrue(self.plan.exists() and (self.folder / "chk-6" / "state").exists())
+
     def test_a_jobmanager_that_comes_meanwhile_waits_and_finds_all(self):
         self.put("kubernetes")
         archive = self.export("kubernetes")
@@ -697,9 +735,9 @@ class Migration(World):
                 if number % 2:  # half of it goes away again, killed as well
                     killed["undo"] += self.run_killed([*way, "--undo"], took, (0, 4))  # 4: the import was killed before it had begun
                     undone = subprocess.run([str(CLI), *map(str, way), "--undo"], capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=BOUND_S)
-                    self.assertIn(undone.returncode, (0, 4), undone)
+                    self.assertIn(undone.returncode, (0, 4), undone.stderr)
                     # Where a file system has no unnamed files, a write that was killed leaves its temporary one, which nobody reads.
-                    left = [path for path in self.files_of(there) if path.suffix != ".tmp"]
+                    left = [path for path in self.files_of(there, f"c-{there}") if path.suffix != ".tmp"]
                     self.assertEqual(left, [])
                 self.cli(*way)
                 arrived = self.told(self.export(target, "--storage-dir", f"file:{self.scratch}/{there}", cluster=there))

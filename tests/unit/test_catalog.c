@@ -803,6 +803,24 @@ HF_TEST(catalog, what_was_to_be_kept_outlives_the_end_of_its_cluster)
     end();
 }
 
+HF_TEST(catalog, a_purged_cluster_leaves_nothing_in_the_trash)
+{
+    for (int has_graph = 0; has_graph < 2; has_graph++) {
+        begin();
+        if (has_graph) {
+            apply(graph_put(HF_IF_ABSENT, 0, 'a'));
+            apply(hf_catalog_payload_quarantine(EDIT, "graphs", JOB, "set aside"));
+        }
+        commit_id(1);
+        apply(hf_catalog_cluster_delete(EDIT, NULL, 42, &removed, &trashed_jobs));
+        cr_assert(removed);
+        cr_assert_eq(trashed_jobs, 0);
+        cr_assert_eq(count_in_job("checkpoints"), 0);
+        cr_assert_eq(count_at("/trash/"), 0);
+        end();
+    }
+}
+
 HF_TEST(catalog, the_audit_trail_keeps_the_newest_without_a_gap)
 {
     struct hf_audit_info info = {.at_ms = 1, .who = "ops", .method = "POST", .path = "/v1/x"};
