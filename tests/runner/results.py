@@ -8,6 +8,7 @@ from xml.etree import ElementTree
 from tests.lib import junit
 
 EXCERPT_LINES = 60
+EXCERPT_COLUMNS = 240  # CI reports cut off longer lines, and the cause is usually at the end
 
 
 @dataclass(frozen=True)
@@ -27,7 +28,8 @@ class Outcome:
     def excerpt(self, log: str) -> list[str]:
         """The first failure messages and the end of the log, for a CI report that does not include the log files."""
         messages = [line for case in self.failures for line in f"{case.title}: {case.details.strip() or case.message}".splitlines()]
-        return messages[:EXCERPT_LINES] + log.splitlines()[-EXCERPT_LINES:]
+        folded = [line[at:at + EXCERPT_COLUMNS] for line in messages for at in range(0, len(line), EXCERPT_COLUMNS)]
+        return folded[:EXCERPT_LINES] + log.splitlines()[-EXCERPT_LINES:]
 
 
 def _exit_problem(code: int | None) -> str:

@@ -115,6 +115,11 @@ class Results(unittest.TestCase):
         self.write(junit.Case("x.A", "a", "passed"), junit.Case("x.A", "b", "failed", "<1> != \x002"))
         self.assertEqual(results.from_junit(self.directory, 1).excerpt("last line"), ["A.b: <1> != ?2", "last line"])
 
+    def test_an_excerpt_folds_a_long_message(self) -> None:
+        lines = results.Outcome(0, [junit.Case("A", "b", "failed", "x" * 1000 + "cause")]).excerpt("")
+        self.assertEqual(max(map(len, lines)), results.EXCERPT_COLUMNS)
+        self.assertEqual("".join(lines), "A.b: " + "x" * 1000 + "cause")
+
     def test_pytest_reports_failures_errors_and_skips(self) -> None:
         done = self.pytest("""
             class A(unittest.TestCase):
