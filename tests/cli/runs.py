@@ -38,10 +38,17 @@ class Line:
 
     @functools.cached_property
     def stable_outcome(self):
-        """A difference from the baseline proves something only if the baseline does not differ from itself."""
-        difference = self.outcome.difference(self.run(self.words))
+        """A difference from the baseline proves something only if two consecutive runs of the baseline do not differ."""
+        outcome = self.run(self.words)
+        difference = outcome.difference(self.outcome) and outcome.difference(self.run(self.words))
         assert not difference, f"two runs of the baseline differ:\n{difference}"
-        return self.outcome
+        return outcome
+
+    def difference(self, outcome):
+        """Empty if the outcome of the latest run equals that of the baseline before or after it.
+
+        The world ages while the tests run. For example, `orphans list` gives another reason once the HA metadata is 15 minutes old."""
+        return outcome.difference(self.outcome) and outcome.difference(self.run(self.words))
 
 
 _LINES = {}

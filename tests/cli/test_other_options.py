@@ -51,7 +51,8 @@ def test_other_options_are_rejected_or_draw_a_warning(world, row):
     warnings = "".join(UNUSED.findall(outcome.err))
     silent = [option for option in warned if not names(warnings, option)]
     assert not silent, f"no warning about {silent}:\n{outcome}"
-    assert not outcome.difference(line.outcome), f"an option has an effect despite its warning:\n{outcome.difference(line.outcome)}"
+    difference = line.difference(outcome)
+    assert not difference, f"an option has an effect despite its warning:\n{difference}"
 
 
 @each_row
@@ -64,7 +65,7 @@ def test_other_output_formats_are_rejected_or_draw_a_warning(world, row):
         else:
             assert UNUSED.search(outcome.err), f"no warning:\n{outcome}"
             # A command may omit its text when a script expects another format.
-            difference = outcome._replace(out=outcome.out or line.outcome.out).difference(line.outcome)
+            difference = line.difference(outcome._replace(out=outcome.out or line.outcome.out))
             assert not difference, f"-o {form} has an effect despite its warning:\n{difference}"
 
 
