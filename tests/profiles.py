@@ -32,7 +32,7 @@ QUANTITIES = {
     "fuzz": Quantity("--effort=2", "--effort=40", "ci: each decoder takes its seed inputs and their nearest mutations; long: deeper paths"),
     "detector_seeds": Quantity(30000, 1000000, "ci: each fault meets each configuration; long: rare timings of overlapping faults"),
     "sim_seeds": Quantity(10000, 200000, "ci: each kind of fault meets each state often; long: what needs three of them in one order"),
-    "crash_step": Quantity(3, 1, "ci: power fails, or a call, at each third call to the file system, from an offset that the commit selects; long: at each"),
+    "stride": Quantity(5, 1, "ci: every fifth case of a sweep, such as over failing calls, options or alert rules, from an offset that the commit selects; long: all"),
     "gc_seeds": Quantity(500, 5000, "ci: each defect of the collection is found; long: rare orders of failovers and deletions"),
     "deletion_seeds": Quantity(100, 2000, "ci: every step and feature of the generator occurs; long: faults that need several features"),
     "lifecycle_seeds": Quantity(20, 150, "ci: with the named cases, each snapshot kind, backend, claim mode and end of a job occurs; long: their combinations"),

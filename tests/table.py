@@ -51,6 +51,11 @@ def ctest(folder: str, label: str) -> list[str]:
     return ["ctest", "--test-dir", "{build}/" + folder, "-L", label, "--no-tests=error", "-V", "-j", "{jobs}"]
 
 
+def sampled(command: list[str]) -> list[str]:
+    """In the ci profile, the sweeps of this command visit only a part of their cases. See seeds.sample()."""
+    return ["env", "HF_STRIDE={stride}", *command]
+
+
 def pytest(*arguments: str) -> list[str]:
     return ["python3", "-m", "pytest", *arguments]
 
@@ -83,7 +88,7 @@ SUITES = [
           ctest("release", "contract"), "",
           "every backend keeps what its port promises"),
     Suite("crash", "crash", "integration", "release", "junit", 600,
-          ["env", "HF_CRASH_STEP={crash_step}", "HF_TURN={rotation}", *ctest("release", "crash")], "",
+          sampled(ctest("release", "crash")), "",
           "power lost, a kill or a failed call at every call to the file system: what was acknowledged is found again"),
     Suite("contract", "contract, S3", "integration", "release", "junit", 300,
           script("tests/contract/store.py", "--store", "s3"), "versitygw",
@@ -259,7 +264,7 @@ SUITES = [
           pytest("tests/security/test_token_review.py"), "kube-apiserver",
           "service accounts on a real API server: audience, memory, the server away, no byte of a request lost meanwhile"),
     Suite("status-page", "status page", "integration", "release", "junit", 900,
-          pytest("tests/web/test_status_page.py"), "browser java proxies zookeeper",
+          sampled(pytest("tests/web/test_status_page.py")), "browser java proxies zookeeper",
           "in a real Chromium: content, live, keyboard, light and dark, phone, hostile names, a strict policy; a daemon that goes and comes back"),
     Suite("tls", "TLS", "integration", "release", "junit", 600,
           pytest("tests/security/test_tls.py"), "fips flink-1.20 plugin sslscan",
@@ -334,7 +339,7 @@ SUITES = [
           pytest("tests/gc/test_gc_unmanaged.py"), "kube-apiserver java zookeeper",
           "what jobs retain and what HA metadata names is read from a real ZooKeeper and a real API server; a dry run first"),
     Suite("cli", "commands and options", "integration", "release", "junit", 1500,
-          pytest("tests/cli"), "kube-apiserver versitygw java zookeeper",
+          sampled(pytest("tests/cli")), "kube-apiserver versitygw java zookeeper",
           "every option of every command has an effect, is rejected or draws a warning; --dry-run writes nothing; no released option is lost"),
     Suite("orphans-kubernetes", "orphans on Kubernetes", "integration", "release", "junit", 600,
           pytest("tests/orphans/test_orphans_kubernetes.py"), "kube-apiserver",
@@ -381,8 +386,10 @@ SUITES = [
     Suite("gc", "gc, worlds from a seed", "quick", "release", "junit", 600,
           script("tests/gc/simulate.py", "{build}/release/tests/gc/gc_sim", "--seeds", "{gc_seeds}"), "",
           "beside checkpoints, failovers and deletions no file goes that is needed, none stays that is not; each defect is found"),
+    Suite("deletion", "deletion, named migrations", "quick", "release", "junit", 600,
+          pytest("tests/deletion/test_imports.py"), "", "an import, a move and their undo lose no state, also when they are killed"),
     Suite("deletion", "deletion, named cases", "quick", "release", "junit", 600,
-          pytest("tests/deletion"), "",
+          pytest("tests/deletion", "--ignore=tests/deletion/test_imports.py"), "",
           "no command or daemon task deletes what a job needs, in the smallest history of each fault"),
     Suite("deletion", "deletion, planted defects", "integration", "release", "junit", 600,
           script("tests/deletion/mutants.py"), "",
@@ -412,7 +419,7 @@ SUITES = [
           pytest("tests/deploy/archive.py"), "kube-apiserver kubectl zookeeper-client java zookeeper root",
           "the archive runs gc plan and orphans list in an empty root directory, on a real API server, on ZooKeeper over TLS, and through kubectl"),
     Suite("chart", "Helm chart", "integration", "release", "junit", 900,
-          script("tests/deploy/chart.py"), "helm promtool kube-apiserver versitygw root",
+          sampled(script("tests/deploy/chart.py")), "helm promtool kube-apiserver versitygw root",
           "each variant of the chart renders and applies to a real API server, and the daemon runs with the chart's permissions and mounts"),
     *(Suite("upgrade", f"rolling upgrade from {commit}", "integration" if commit == RELEASES[-1] else "long", "release", "exit", 600,
             script("tests/deploy/upgrade.py", "--from", commit, "--json", f"{{logs}}/upgrade-{commit}.json"), f"release-{commit} java zookeeper",
@@ -452,7 +459,7 @@ SUITES = [
           script("tests/gc/simulate.py", "{build}/release/tests/gc/verdict_sim", "--seeds", "20000"), "",
           "no row dropped, added or moved turns what may live into an orphan; each deliberate defect is found"),
     Suite("sanitize", "unit, ASan+UBSan", "integration", "asan", "junit", 900,
-          ctest("asan", "unit"), "",
+          sampled(ctest("asan", "unit")), "",
           "no bad access, no undefined behaviour, no leak in the unit tests"),
     Suite("sanitize", "contract, ASan+UBSan", "integration", "asan", "junit", 900,
           ctest("asan", "contract"), "",

@@ -12,6 +12,7 @@ import yaml
 from tests.cli import lines, rows
 from tests.cli.runs import lines_of, typed
 from tests.cli.world import UNUSED, normalised
+from tests.lib import seeds
 
 DEFAULT_TIMEOUT_S = 10
 # The clients of ZooKeeper and S3 report these with exit code 2 when they log in with the settings of --config.
@@ -87,7 +88,7 @@ def pairs():
             yield pytest.param(row, pair, id=f"{row.name} --{pair}")
 
 
-@pytest.mark.parametrize(("row", "pair"), pairs())
+@pytest.mark.parametrize(("row", "pair"), seeds.sample(pairs()))
 def test_the_option_has_an_effect(world, row, pair):
     if reason := lines.UNPROVEN.get((row.name, pair)):
         pytest.skip(reason)

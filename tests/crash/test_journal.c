@@ -7,6 +7,7 @@
  * (member.h); and every payload that is referred to must be there. */
 #include "tests/crash/calls.h"
 #include "tests/crash/trial.h"
+#include "tests/lib/stride.h"
 #include "tests/lib/hf_test.h"
 
 #include <errno.h>
@@ -106,7 +107,7 @@ HF_TEST(crash_journal, a_second_loss_of_power_during_the_recovery_takes_nothing_
     disk_states(0, last, DISK_BRIEFLY, keep_state, &second, &first);
     trial_end();
     cr_assert_gt(second.count, 20);
-    for (size_t i = trial_first(); i < second.count; i += trial_step()) {
+    for (size_t i = stride_first(); i < second.count; i += stride_step()) {
         trial_begin(0);
         hf_test_folder_remove(trial.folder);
         cr_assert_eq(rename(second.folders[i], trial.folder), 0);
@@ -128,11 +129,11 @@ HF_TEST(crash_journal, a_second_loss_of_power_during_the_recovery_takes_nothing_
 /* The process is killed at call k; the next one recovers, goes on, and the power fails at any call. */
 static bool sweep_kills(unsigned defects, struct disk_counts *counts, size_t *recovered)
 {
-    size_t step = defects == 0 ? trial_step() : 1;
+    size_t step = defects == 0 ? stride_step() : 1;
     bool was_killed = true;
     unsigned kills = 0;
 
-    for (size_t k = defects == 0 ? trial_first() : 0; was_killed && trial.wrong[0] == '\0';
+    for (size_t k = defects == 0 ? stride_first() : 0; was_killed && trial.wrong[0] == '\0';
          k += step) {
         struct member m;
         trial_begin(defects);
@@ -177,9 +178,9 @@ static void sweep_faults(const char *name, int fault, unsigned more)
     size_t recovered = 0;
     unsigned refused = 0;
     unsigned unknown = 0;
-    size_t k = trial_first();
+    size_t k = stride_first();
 
-    for (bool happened = true; happened; k += trial_step()) {
+    for (bool happened = true; happened; k += stride_step()) {
         struct member m;
         trial_begin(0);
         disk_fault_at(k, more, fault);
@@ -199,7 +200,7 @@ static void sweep_faults(const char *name, int fault, unsigned more)
         recovered += history_recoveries();
         trial_end();
     }
-    printf("%s, each %zu. of %zu calls: transactions refused %u, unknown %u\n", name, trial_step(),
+    printf("%s, each %zu. of %zu calls: transactions refused %u, unknown %u\n", name, stride_step(),
            k, refused, unknown);
     trial_print(name, &counts, recovered);
     cr_assert_gt(k, 12);

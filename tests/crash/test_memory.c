@@ -3,6 +3,7 @@
  * process finds what was acknowledged. Leaks are found by HF_TEST. */
 #include "tests/crash/calls.h"
 #include "tests/crash/trial.h"
+#include "tests/lib/stride.h"
 #include "tests/lib/hf_test.h"
 
 #include "backends/folder/blob_file.h"
@@ -73,10 +74,10 @@ static bool reign_without(long k, const struct member_options *options, unsigned
 HF_TEST(crash_memory, any_allocation_of_a_takeover_and_a_reign_can_fail)
 {
     unsigned refused = 0;
-    long k = (long)trial_first();
+    long k = (long)stride_first();
 
     while (reign_without(k, &alone, &refused))
-        k += (long)trial_step();
+        k += (long)stride_step();
     cr_assert_gt(k, 300);
     printf("failed allocations: %ld, transactions refused: %u\n", k, refused);
 }

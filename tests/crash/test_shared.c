@@ -5,6 +5,7 @@
  * The sleeper wakes when its records are truncated: what it has under way must not count any more. */
 #include "tests/crash/calls.h"
 #include "tests/crash/trial.h"
+#include "tests/lib/stride.h"
 #include "tests/lib/hf_test.h"
 
 #include <stdio.h>
@@ -19,7 +20,7 @@ HF_TEST(crash_shared, a_leader_killed_at_any_call_loses_nothing_to_its_standby)
     bool was_killed = true;
     unsigned kills = 0;
 
-    for (size_t k = trial_first(); was_killed; k += trial_step()) {
+    for (size_t k = stride_first(); was_killed; k += stride_step()) {
         struct member first;
         struct member second;
         trial_begin(0);
@@ -39,7 +40,7 @@ HF_TEST(crash_shared, a_leader_killed_at_any_call_loses_nothing_to_its_standby)
         kills += was_killed;
         trial_end();
     }
-    cr_assert_gt(kills * trial_step(), 60);
+    cr_assert_gt(kills * stride_step(), 60);
     printf("kills with a standby: %u\n", kills);
     trial_print("kill, standby, loss of power", &counts, recovered);
 }
@@ -120,10 +121,10 @@ HF_TEST(crash_shared, a_leader_asleep_at_any_call_changes_nothing_when_it_wakes)
 {
     struct sleeps sleeps = {0};
 
-    for (size_t k = trial_first(); sleep_at(k, k % 2 == 0, &sleeps); k += trial_step())
+    for (size_t k = stride_first(); sleep_at(k, k % 2 == 0, &sleeps); k += stride_step())
         ;
-    cr_assert_gt(sleeps.asleep * trial_step(), 80);
-    cr_assert_gt(sleeps.took_over * trial_step(), 2);
+    cr_assert_gt(sleeps.asleep * stride_step(), 80);
+    cr_assert_gt(sleeps.took_over * stride_step(), 2);
     printf("sleeps: %u, of a leader: %u, that took over in their turn: %u\n", sleeps.asleep,
            sleeps.leads_on, sleeps.took_over);
     trial_print("sleep, takeover, waking, loss of power", &sleeps.counts, sleeps.recovered);

@@ -4,26 +4,8 @@
 #include "tests/lib/hf_test.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 struct trial trial;
-
-static size_t number_of(const char *variable, size_t otherwise)
-{
-    const char *text = getenv(variable);
-    return text == NULL || text[0] == '\0' ? otherwise : strtoul(text, NULL, 10);
-}
-
-size_t trial_step(void)
-{
-    size_t step = number_of("HF_CRASH_STEP", 1);
-    return step == 0 ? 1 : step;
-}
-
-size_t trial_first(void)
-{
-    return number_of("HF_TURN", 0) % trial_step();
-}
 
 void trial_begin(unsigned defects)
 {

@@ -26,11 +26,6 @@ bool trial_reign_on(struct member *m, unsigned singles);
 /* All members have been stopped. Stops at the first wrong state. */
 void trial_examine(size_t from, enum disk_depth depth, struct disk_counts *counts);
 
-/* A sweep visits call trial_first(), then each trial_step()th one: all of them, or with HF_CRASH_STEP=N
- * each Nth, where HF_TURN says which, so that N runs visit all. */
-size_t trial_step(void);
-size_t trial_first(void);
-
 /* recovered: history_recoveries(), of all trials in counts. */
 void trial_print(const char *what, const struct disk_counts *counts, size_t recovered);
 

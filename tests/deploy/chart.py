@@ -20,7 +20,7 @@ from pathlib import Path
 
 import yaml
 
-from tests.lib import kube, programs, pytest_main
+from tests.lib import kube, programs, pytest_main, seeds
 from tests.lib.failure import Failure, wait_until
 from tests.lib.leftovers import Leftovers, Storage
 from tests.lib.paths import BUILD, ROOT
@@ -453,14 +453,13 @@ class Monitoring(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             tests = yaml.safe_load(RULE_TESTS.read_text("utf-8"))
             (Path(folder) / "tests.yaml").write_text(yaml.safe_dump({**tests, "rule_files": ["rules.yaml"]}), "utf-8")
-            for group in range(len(self.rules["groups"])):
-                for at, rule in enumerate(self.rules["groups"][group]["rules"]):
-                    less = copy.deepcopy(self.rules)
-                    less["groups"][group]["rules"][at] = {**rule, "expr": "vector(0) > 1"}
-                    (Path(folder) / "rules.yaml").write_text(yaml.safe_dump(less), "utf-8")
-                    code, said = promtool("test", "rules", Path(folder) / "tests.yaml")
-                    self.assertNotEqual(code, 0, f"{rule['alert']} never fires, and nobody minds")
-                    self.assertIn(rule["alert"], said)
+            for group, at, rule in seeds.sample((group, at, rule) for group, each in enumerate(self.rules["groups"]) for at, rule in enumerate(each["rules"])):
+                less = copy.deepcopy(self.rules)
+                less["groups"][group]["rules"][at] = {**rule, "expr": "vector(0) > 1"}
+                (Path(folder) / "rules.yaml").write_text(yaml.safe_dump(less), "utf-8")
+                code, said = promtool("test", "rules", Path(folder) / "tests.yaml")
+                self.assertNotEqual(code, 0, f"no test fails when {rule['alert']} never fires")
+                self.assertIn(rule["alert"], said)
 
 
 # --------------------------------------------------------------------------------------------- an API server

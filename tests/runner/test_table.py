@@ -11,6 +11,7 @@ from tests import fetch, profiles, suites, table, tools
 from tests.fuzz import seeds
 from tests.lib.failure import Failure
 from tests.lib.paths import ROOT
+from tests.lib.seeds import sample
 from tests.runner import needs, revision, times
 
 EVERYTHING = (*table.SUITES, *tools.TOOLS.values())
@@ -30,12 +31,13 @@ COLLECTED = ("tests/unit/test_*.c", "tests/crash/test_*.c", "tests/sim/*.c", "te
 
 def files_of(suite):
     """The Python files that a command names."""
-    if suite.command[:3] == table.pytest():
-        paths = [ROOT / word for word in suite.command[3:] if word.startswith("tests/")]
+    command = suite.command[len(table.sampled([])):] if suite.command[:2] == table.sampled([]) else suite.command
+    if command[:3] == table.pytest():
+        paths = [ROOT / word for word in command[3:] if word.startswith("tests/")]
         found = [file for path in paths for file in (path.glob("test_*.py") if path.is_dir() else [path])]
-    elif suite.command[:2] == ["python3", "-m"]:
-        found = [ROOT / (suite.command[2].replace(".", "/") + ".py")]
-        found += [ROOT / "tests" / "e2e" / f"{suite.command[4]}.py"] if suite.command[2] == "tests.e2e.on_lines" else []
+    elif command[:2] == ["python3", "-m"]:
+        found = [ROOT / (command[2].replace(".", "/") + ".py")]
+        found += [ROOT / "tests" / "e2e" / f"{command[4]}.py"] if command[2] == "tests.e2e.on_lines" else []
     else:
         found = []
     return {str(path.relative_to(ROOT)) for path in found}
@@ -103,6 +105,19 @@ def test_every_recorded_time_belongs_to_a_step():
     for profile, recorded in json.loads(times.KEPT.read_text("utf-8")).items():
         assert profile in profiles.TIMEOUT_FACTOR
         assert set(recorded) - steps == set()
+
+
+@pytest.mark.parametrize("count", [1, 2, 5, 23])
+def test_consecutive_seeds_sample_every_case(monkeypatch, count):
+    monkeypatch.setenv("HF_STRIDE", "5")
+    samples = []
+    for seed in range(7, 12):
+        monkeypatch.setenv("HF_SEED", str(seed))
+        samples.append(sample(range(count)))
+    assert all(0 < len(each) <= (count + 4) // 5 for each in samples)
+    assert {case for each in samples for case in each} == set(range(count))
+    monkeypatch.delenv("HF_STRIDE")
+    assert sample(range(count)) == list(range(count))
 
 
 def test_the_long_profile_does_more():

@@ -1,6 +1,7 @@
 /* Java object streams: those of Flink's stores, and broken ones. */
 #include "tests/lib/flink_bytes.h"
 #include "tests/lib/hf_test.h"
+#include "tests/lib/stride.h"
 
 #include "base/memory.h"
 #include "gc/formats/java.h"
@@ -139,7 +140,7 @@ HF_TEST(java, any_byte_may_be_another_one)
 {
     for (size_t i = 0; i < sizeof samples / sizeof samples[0]; i++) {
         size_t size = load(samples[i]);
-        for (size_t at = 0; at < size; at++) {
+        for (size_t at = stride_first(); at < size; at += stride_step()) {
             uint8_t before = bytes[at];
             for (int value = 0; value < 256; value += 5) {
                 bytes[at] = (uint8_t)(before ^ value);

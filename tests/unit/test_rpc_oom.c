@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "loop/clock.h"
 #include "tests/lib/rpc_world.h"
+#include "tests/lib/stride.h"
 #include "rpc/routes/table.h"
 
 #include <stdio.h>
@@ -323,7 +324,7 @@ static void sweep(const struct scenario *scenario, bool all)
     if (scenario->once)
         request_play(scenario->row->request, &repeated);
     world_close();
-    for (long nth = 0; failed > 0; nth++) {
+    for (long nth = (long)stride_first(); failed > 0; nth += (long)stride_step()) {
         struct result got = {0};
 
         snprintf(where, sizeof where, "%s, %s, allocation %ld%s", scenario->row->request,

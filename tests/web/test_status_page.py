@@ -19,7 +19,7 @@ import uuid
 from pathlib import Path
 
 from tests.deletion.flink_format import job_graph, metadata
-from tests.lib import messages
+from tests.lib import messages, seeds
 from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.flink_ha import Znodes
@@ -679,7 +679,7 @@ class Looks(Case):
         self.browser.wait_text("critical", "#alerts")
 
     def test_a_phone_scrolls_in_one_direction_only(self):
-        for width in (360, 375, 768):
+        for width in seeds.sample((360, 375, 768)):
             self.browser.screen(width, 740, phone=True)
             for path in (*self.PATHS, self.one_job()[2]):
                 self.open(path)
@@ -708,7 +708,7 @@ class Looks(Case):
 
     def test_texts_can_be_read_in_both(self):
         """Contrast of every text that is seen, as WCAG 2 counts it, is at least 4.5."""
-        for dark in (False, True):
+        for dark in seeds.sample((False, True)):
             self.browser.screen(1280, 900, dark=dark)
             for path in (*self.PATHS, self.one_job()[2]):
                 self.open(path)
