@@ -13,7 +13,7 @@ from tests.guides.neighbours import AzureDirectory
 from tests.lib import azure, messages
 from tests.lib.azure import AzureServer, Refusal
 from tests.lib.failure import wait_until
-from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
+from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager, is_startup_read
 
 JOB = "0123456789abcdef" * 2
 APPLICATION = {"AZURE_TENANT_ID": azure.TENANT, "AZURE_CLIENT_ID": azure.CLIENT_ID}
@@ -98,9 +98,10 @@ class OnAzure(unittest.TestCase):
         daemon = self.daemon(self.server.settings()).start()
         manager = JobManager(daemon).wait_granted()
         self.assertEqual(manager.commit(JOB, 1)[0], 200)
-        self.server.calls.clear()
+        requests = []
+        self.server.fault = requests.append
         self.assertEqual([manager.commit(JOB, number)[0] for number in range(2, 22)], [200] * 20)
-        self.assertEqual(self.server.calls, {"PUT": 20})
+        self.assertEqual([each.method for each in requests if not is_startup_read(each)], ["PUT"] * 20)
 
         refusals = [Refusal(503, "ServerBusy"), Refusal(500, "OperationTimedOut"), Refusal(503, "ServerBusy")]
 

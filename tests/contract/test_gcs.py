@@ -155,10 +155,11 @@ class TheDaemon(Base):
         daemon = self.daemon().start()
         manager = self.manager(daemon)
         self.commit(manager, 1)
-        self.server.counts.clear()
+        requests = []
+        self.server.observe = lambda call, request: requests.append((call, request))
         for number in range(2, 22):
             self.commit(manager, number)
-        self.assertEqual(+self.server.counts, {"insert": 20})
+        self.assertEqual([call for call, request in requests if not harness.is_startup_read(request)], ["insert"] * 20)
         daemon.kill()
         daemon.start()
         self.assertEqual(self.ids(manager), list(range(1, 22)))

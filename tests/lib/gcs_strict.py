@@ -140,6 +140,7 @@ class StrictGcs(LoopbackServer):
         super().__init__()
         self.objects, self.uploads, self.violations = {}, {}, []
         self.counts = collections.Counter()  # HTTP requests by call
+        self.observe = lambda call, request: None
         self.tokens = {"metadata-token"}
         self.denied = set()  # calls that the credentials may not make
         self.faults = collections.defaultdict(list)  # call: the Refusals of its next requests
@@ -187,6 +188,7 @@ class StrictGcs(LoopbackServer):
         try:
             call, parts = self._route(request)
             self.counts[call] += not is_part
+            self.observe(call, request)
             if request.headers.get("authorization", "").removeprefix("Bearer ") not in self.tokens:
                 raise Refusal(401, "authError", "Invalid Credentials")
             if self.faults[call]:

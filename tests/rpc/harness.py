@@ -25,6 +25,11 @@ def request(method, path, body=None, headers=None):
     return (f"{method} {path} HTTP/1.1\r\n" + "".join(f"{k}: {v}\r\n" for k, v in head.items()) + "\r\n").encode() + text
 
 
+def is_startup_read(request):
+    """A daemon on a new store reads ahead in the log of epoch 0. It does not wait for all of these reads, so one may arrive at any time."""
+    return request.method == "GET" and f"/log/{0:016x}/" in request.path.replace("%2F", "/")
+
+
 class Daemon:
     tls = None  # an ssl.SSLContext: how its clients here connect
     headers = {}  # what they send with every request
