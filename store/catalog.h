@@ -499,10 +499,29 @@ struct hf_former_info {
  * name. */
 bool hf_former_next(struct hf_keyspace ks, const struct hf_cluster_ref *ref, char id[33],
                     struct hf_former_info *out);
-/* Gives the set back to the cluster; the next JobManager that leads recovers the jobs.
- * HF_EXISTS: a job or application of the same id has data of the present owner: it has not
- * ended, or is not cleaned up yet. HF_NOT_FOUND. The result of one that is, is deleted. */
-enum hf_status hf_catalog_former_adopt(struct hf_edit e, const char *id);
+/* Lets an adoption move the current owner's conflicting jobs to a new quarantine. */
+struct hf_replacement {
+    char id[33]; /* of that quarantine */
+    uint64_t wall_ms;
+    /* Results. A leader that was fenced still has its session, which the caller must end. */
+    bool has_replaced;
+    bool has_fenced;
+    struct hf_session_id fenced;
+};
+/* Returns the quarantine's data to the cluster; the next leading JobManager recovers the jobs.
+ * HF_NOT_FOUND. HF_EXISTS, if `replacement` is NULL: the current owner has a job or application with
+ * the same ID that has not ended or is not cleaned up. The result of a cleaned-up job is deleted. */
+enum hf_status hf_catalog_former_adopt(struct hf_edit e, const char *id,
+                                       struct hf_replacement *replacement);
+
+/* A forgotten bequest must not revive the jobs in a much later deployment. */
+#define HF_BEQUEST_MS (24ull * 3600 * 1000)
+/* Makes the next owner adopt the cluster's data if it arrives within HF_BEQUEST_MS. A restart of the
+ * current owner cancels this. False: no owner is recorded, so any JobManager recovers the data. */
+bool hf_catalog_bequeath(struct hf_edit e, uint64_t wall_ms);
+/* The same as a transaction of its own. HF_NOT_FOUND: the cluster has no jobs. */
+enum hf_status hf_catalog_current_adopt(struct hf_edit e, uint64_t wall_ms);
+
 /* Moves the set to the trash under the same id; hf_catalog_trash_restore sets it aside again. */
 enum hf_status hf_catalog_former_discard(struct hf_edit e, const char *id, uint64_t wall_ms);
 /* Finds all data that former owners of a cluster left, also those in the trash: "/jobs/…" and

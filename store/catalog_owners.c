@@ -5,7 +5,7 @@
  * The way of the data, each step one transaction that moves whole prefixes:
  *
  *   <c>/graphs/… and so on           the present owner's
- *   <c>/former/<id>/graphs/…         set aside; hf_catalog_former_adopt moves it back
+ *   <c>/former/<id>/graphs/…         set aside; store/catalog_adoption.c moves it back
  *   /trash/<id>/former/graphs/…      discarded, or the oldest of too many sets
  *
  * "<c>/trashed/<id>" marks a set in the trash. Its checkpoints can still be restored, so
@@ -53,7 +53,7 @@ bool hf_cluster_owner_get(struct hf_keyspace ks, const struct hf_cluster_ref *re
     return hf_value_get(ks, hf_key_of(ref->path, "/owner").text, hf_owner_fields, out);
 }
 
-static struct hf_key former_key(const struct hf_cluster_ref *ref, const char *id)
+struct hf_key hf_former_key(const struct hf_cluster_ref *ref, const char *id)
 {
     return hf_key_of(ref->path, "/former/%s", id);
 }
@@ -63,15 +63,15 @@ bool hf_former_next(struct hf_keyspace ks, const struct hf_cluster_ref *ref, cha
 {
     struct hf_entry entry;
 
-    return hf_named_next(ks, former_key(ref, "").text, id, &entry) &&
+    return hf_named_next(ks, hf_former_key(ref, "").text, id, &entry) &&
            hf_value_read(entry.value, hf_former_fields, out);
 }
 
-static bool former_get(struct hf_edit e, const char *id)
+bool hf_former_exists(struct hf_edit e, const char *id)
 {
     struct hf_entry entry;
 
-    if (hf_job_id_is_valid(id) && hf_key_get(e.ks, former_key(e.ref, id).text, &entry))
+    if (hf_job_id_is_valid(id) && hf_key_get(e.ks, hf_former_key(e.ref, id).text, &entry))
         return true;
     hf_error_set(e.err, HF_NOT_FOUND, "this cluster has no quarantine '%s'", id);
     return false;
@@ -115,7 +115,7 @@ static void former_to_trash(struct hf_edit e, const char *id, uint64_t wall_ms)
 {
     struct hf_key set = trash_set_begin(e, id, wall_ms);
 
-    hf_txn_move_prefix(e.txn, former_key(e.ref, id).text, set.text);
+    hf_txn_move_prefix(e.txn, hf_former_key(e.ref, id).text, set.text);
 }
 
 /* A cluster keeps at most HF_FORMERS_MAX sets of former owners' data. Moves the oldest to the
@@ -170,15 +170,17 @@ static bool set_aside(struct hf_edit e, const char *set, struct hf_owner_report 
     return any;
 }
 
-/* The marker was deleted together with the previous owner, which does not discard adopted data. */
-static void marker_forget(struct hf_edit e)
+/* The marker was deleted together with the previous owner, which does not discard adopted data.
+ * After a bequest, an application resumes with the graph that its own main() submits. */
+static void deployment_inherit(struct hf_edit e, bool is_bequeathed)
 {
     struct hf_deployment_info deployment;
 
     if (!hf_value_get(e.ks, deployment_key(e.ref).text, hf_deployment_fields, &deployment) ||
-        !deployment.flags.has_marker)
+        (!deployment.flags.has_marker && !is_bequeathed))
         return;
     deployment.flags.has_marker = false;
+    deployment.flags.has_adopted |= is_bequeathed;
     hf_value_put(e.txn, deployment_key(e.ref).text, hf_deployment_fields, &deployment, hf_nobody);
 }
 
@@ -192,8 +194,12 @@ enum hf_status hf_catalog_owner_comes(struct hf_edit e, const struct hf_cluster_
     if (owner->id[0] == '\0')
         return HF_OK;
     bool known = hf_cluster_owner_get(e.ks, e.ref, &out->before);
-    if (known && strcmp(out->before.id, owner->id) == 0)
-        return HF_OK;
+    if (known && strcmp(out->before.id, owner->id) == 0) {
+        /* The owner has started again, so no redeployment is under way. */
+        if (living == NULL)
+            hf_bequest_take(e, owner->id, owner->since_ms);
+        return hf_catalog_finish(e);
+    }
     /* A session that lives is the recorded owner's, or of a JobManager that named no owner. */
     if (known && !adopts && living != NULL && hf_session_get(e.ks, *living, &session))
         return hf_error_set(
@@ -204,45 +210,17 @@ enum hf_status hf_catalog_owner_comes(struct hf_edit e, const struct hf_cluster_
             out->before.name, out->before.id, session.holder, owner->name, owner->id);
     hf_value_put(e.txn, hf_key_of(e.ref->path, "/owner").text, hf_owner_fields, owner, hf_nobody);
     out->change = known ? HF_OWNER_REPLACED : HF_OWNER_FIRST;
-    if (known && adopts) {
+    bool is_bequeathed = hf_bequest_take(e, out->before.id, owner->since_ms);
+    if (known && (adopts || is_bequeathed)) {
         out->change = HF_OWNER_ADOPTED;
-        marker_forget(e);
-    } else if (known && set_aside(e, former_key(e.ref, id).text, out)) {
+        deployment_inherit(e, is_bequeathed);
+    } else if (known && set_aside(e, hf_former_key(e.ref, id).text, out)) {
         struct hf_former_info former = {.owner = out->before, .next = *owner};
         out->change = HF_OWNER_QUARANTINED;
         oldest_to_trash(e, owner->since_ms, out);
-        hf_value_put(e.txn, former_key(e.ref, id).text, hf_former_fields, &former, hf_nobody);
+        hf_value_put(e.txn, hf_former_key(e.ref, id).text, hf_former_fields, &former, hf_nobody);
     }
     return hf_catalog_finish(e);
-}
-
-/* Whether a job or application of the set can come back. `kind` is that of its payload:
- * "graphs" or "applications". */
-static enum hf_status adopt_one(struct hf_edit e, const char *kind, const char *id)
-{
-    struct hf_payload_info payload;
-    struct hf_result_info result;
-    bool is_job = strcmp(kind, "graphs") == 0;
-    struct hf_key ended = hf_kind_key(e.ref, hf_result_kind_of(kind), id);
-    bool has_result = hf_result_get(e.ks, e.ref, hf_result_kind_of(kind), id, &result);
-    bool has_payload = hf_payload_get(e.ks, e.ref, kind, id, &payload);
-
-    if (has_payload ||
-        (is_job && hf_any_below(e.ks, hf_key_of(e.ref->path, "/jobs/%s/", id).text)) ||
-        (has_result && result.state == HF_RESULT_DIRTY)) {
-        bool has_ended =
-            has_result && (!has_payload || hf_payload_is_ended(e.ks, e.ref, kind, id, &payload));
-        return hf_error_set(e.err, HF_EXISTS,
-                            "%s %s also exists under the cluster's current owner, and %s",
-                            is_job ? "job" : "application", id,
-                            has_ended ? "has ended but is not cleaned up yet: retry after the "
-                                        "leading JobManager has cleaned it up"
-                                      : "has not ended: cancel it first");
-    }
-    /* The result of a run that has ended could keep the adopted job from being recovered. */
-    if (has_result)
-        hf_txn_delete(e.txn, ended.text);
-    return HF_OK;
 }
 
 void hf_counters_resume(struct hf_edit e, const char *former)
@@ -265,40 +243,9 @@ void hf_deployment_note_adoption(struct hf_edit e)
     hf_value_put(e.txn, deployment_key(e.ref).text, hf_deployment_fields, &deployment, hf_nobody);
 }
 
-enum hf_status hf_catalog_former_adopt(struct hf_edit e, const char *id)
-{
-    struct hf_walk walk;
-    char last[HF_JOB_ID_SIZE] = "";
-    struct hf_key former = former_key(e.ref, id);
-
-    if (!former_get(e, id))
-        return HF_NOT_FOUND;
-    for (size_t i = 0; i < HF_COUNT_OF(hf_owned_parts); i++) {
-        const char *kind =
-            strncmp(hf_owned_parts[i], "/application", 12) == 0 ? "applications" : "graphs";
-        last[0] = '\0';
-        hf_walk_init(&walk, e.ks, former.text, hf_owned_parts[i]);
-        while (hf_walk_next_job(&walk, last)) {
-            enum hf_status status = adopt_one(e, kind, last);
-            if (status != HF_OK)
-                return status;
-        }
-    }
-    for (size_t i = 0; i < HF_COUNT_OF(hf_owned_parts); i++) {
-        struct hf_key from = hf_key_of(former.text, "%s", hf_owned_parts[i]);
-        if (hf_any_below(e.ks, from.text))
-            hf_txn_move_prefix(e.txn, from.text,
-                               hf_key_of(e.ref->path, "%s", hf_owned_parts[i]).text);
-    }
-    hf_counters_resume(e, former.text);
-    hf_txn_delete(e.txn, former.text);
-    hf_deployment_note_adoption(e);
-    return hf_catalog_finish(e);
-}
-
 enum hf_status hf_catalog_former_discard(struct hf_edit e, const char *id, uint64_t wall_ms)
 {
-    if (!former_get(e, id))
+    if (!hf_former_exists(e, id))
         return HF_NOT_FOUND;
     former_to_trash(e, id, wall_ms);
     return hf_catalog_finish(e);
@@ -382,8 +329,8 @@ static bool earlier_set_next(struct hf_edit e, const char *job, char id[33], uin
     struct hf_former_info info;
     struct hf_entry entry;
 
-    while (hf_named_next(e.ks, former_key(e.ref, "").text, id, &entry)) {
-        struct hf_key set = former_key(e.ref, id);
+    while (hf_named_next(e.ks, hf_former_key(e.ref, "").text, id, &entry)) {
+        struct hf_key set = hf_former_key(e.ref, id);
         if (!hf_value_read(entry.value, hf_former_fields, &info) ||
             strcmp(info.owner.id, owner.id) != 0 || strcmp(info.next.id, owner.id) != 0)
             continue;
@@ -493,7 +440,7 @@ enum hf_status hf_catalog_deployment_declare(struct hf_edit e,
     if (decides && marker == HF_MARKER_MISSING) {
         marked_data_to_trash(e, &before, deployment, quarantine_id, wall_ms, out);
     } else if (has_earlier_work(e, known ? &before : NULL, deployment)) {
-        earlier_set_put(e, former_key(e.ref, quarantine_id).text, deployment, wall_ms, out);
+        earlier_set_put(e, hf_former_key(e.ref, quarantine_id).text, deployment, wall_ms, out);
         out->change = HF_OWNER_QUARANTINED;
         oldest_to_trash(e, wall_ms, out);
         snprintf(deployment->quarantine, sizeof deployment->quarantine, "%s", quarantine_id);
@@ -516,7 +463,7 @@ static bool earlier_set_find(struct hf_edit e, const char *job, struct hf_cluste
             continue;
         newest = revision;
         snprintf(out->path, sizeof out->path, "%.*s", (int)sizeof out->path - 1,
-                 former_key(e.ref, id).text);
+                 hf_former_key(e.ref, id).text);
     }
     return newest > 0;
 }

@@ -65,6 +65,12 @@ void hf_ended_payload_drop(struct hf_edit e, const char *kind, const char *id,
 void hf_trash_put(struct hf_txn *txn, const char *trash_id, const char *cluster_path,
                   const char *job, uint64_t wall_ms);
 
+struct hf_key hf_former_key(const struct hf_cluster_ref *ref, const char *id);
+/* False: the cluster has no such quarantine, and e.err says so. */
+bool hf_former_exists(struct hf_edit e, const char *id);
+/* Deletes the cluster's bequest (hf_catalog_bequeath). True: it was valid for this owner's data. */
+bool hf_bequest_take(struct hf_edit e, const char *owner, uint64_t wall_ms);
+
 /* Call before the graph of `job` is stored: see hf_catalog_deployment_declare. */
 void hf_deployment_graph_stored(struct hf_edit e, const char *job);
 /* Call when jobs return to the cluster: an application must not recover them next to its own. */

@@ -54,14 +54,15 @@ bool hf_cluster_next(struct hf_keyspace ks, struct hf_cluster_ref *ref)
 
 bool hf_cluster_is_empty(struct hf_keyspace ks, const struct hf_cluster_ref *ref)
 {
+    static const char *const notes[] = {"/owner", "/deployment", "/bequest"};
     struct hf_key below = hf_key_of(ref->path, "/");
     struct hf_entry entry;
     uint64_t bytes = hf_keyspace_weight(ks, HF_BYTES_OF_STRING(below.text)).bytes;
 
-    if (hf_key_get(ks, hf_key_of(ref->path, "/owner").text, &entry))
-        bytes -= entry.key.size + entry.value.size;
-    if (hf_key_get(ks, hf_key_of(ref->path, "/deployment").text, &entry))
-        bytes -= entry.key.size + entry.value.size;
+    for (size_t i = 0; i < HF_COUNT_OF(notes); i++) {
+        if (hf_key_get(ks, hf_key_of(ref->path, "%s", notes[i]).text, &entry))
+            bytes -= entry.key.size + entry.value.size;
+    }
     return bytes == 0;
 }
 

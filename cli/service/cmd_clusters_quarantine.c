@@ -11,6 +11,9 @@
 
 #include <string.h>
 
+/* In place of a quarantine's ID: the jobs of the current owner. */
+#define CURRENT "current"
+
 /* Gets the path and the quarantines of the cluster in the first argument. */
 static enum hf_status get_quarantines(struct hf_cli *cli, char path[HF_CLI_PATH_MAX],
                                       json_t **out_answer, struct hf_error *err)
@@ -135,8 +138,8 @@ static int clusters_show(struct hf_cli *cli)
 
 /* Selects the quarantine with the given ID, or the only quarantine. It never guesses, because
  * adopting the wrong quarantine would run old jobs. */
-static enum hf_status quarantine_pick(struct hf_cli *cli, const json_t *answer, const json_t **out,
-                                      struct hf_error *err)
+static enum hf_status quarantine_pick(struct hf_cli *cli, const json_t *answer, bool adopts,
+                                      const json_t **out, struct hf_error *err)
 {
     const json_t *list = json_object_get(answer, "quarantines");
     const char *name = cli->args[0];
@@ -151,9 +154,15 @@ static enum hf_status quarantine_pick(struct hf_cli *cli, const json_t *answer, 
     }
     if (count == 0 && hf_cli_get_cluster(cli, name, &cluster, err) != HF_OK)
         return err->status;
-    if (id != NULL || count == 0)
-        return hf_error_set(err, HF_NOT_FOUND, "%s has no quarantine%s%s", name,
-                            id != NULL ? " " : "", id != NULL ? id : "");
+    if (id != NULL)
+        return hf_error_set(err, HF_NOT_FOUND, "%s has no quarantine %s", name, id);
+    if (count == 0 && adopts && hf_json_int(cluster, "jobs") > 0)
+        return hf_error_set(err, HF_NOT_FOUND,
+                            "%s has no quarantine. To let the next Deployment resume the cluster's "
+                            "current jobs, repeat the command with the ID " CURRENT,
+                            name);
+    if (count == 0)
+        return hf_error_set(err, HF_NOT_FOUND, "%s has no quarantine", name);
     return hf_error_set(err, HF_INVALID,
                         "%s has %zu quarantines; specify an ID from `holdfast clusters show %s`",
                         name, count, name);
@@ -176,6 +185,7 @@ static enum hf_status recover_now(struct hf_cli *cli, const char *path, struct h
                        err);
 }
 
+/* HF_EXISTS: the current owner has a job with the ID of a quarantined job. */
 static enum hf_status adoption_check(struct hf_cli *cli, const char *path, const json_t *quarantine,
                                      struct hf_error *err)
 {
@@ -206,21 +216,31 @@ static const char *application_warning(struct hf_cli *cli, const char *path)
 
 static void print_adopted(struct hf_cli *cli, const json_t *done)
 {
-    bool now = cli->opt.recover_now;
+    bool is_application = json_is_true(json_object_get(done, "application"));
+    const char *replaced = hf_cli_text(done, "replaced", NULL);
 
-    if (json_is_true(json_object_get(done, "application")))
+    if (json_object_get(done, "next_owner_until_ms") != NULL)
         hf_cli_print(cli->out,
-                     "adopted. This is an application cluster: a job resumes from its checkpoints "
-                     "when main() submits its job ID. %s. If the application has another job ID, "
-                     "redeploy it with $internal.pipeline.job-id set to the adopted job's ID. Jobs "
-                     "that are not submitted return to quarantine\n",
-                     now ? "The JobManager runs main() again now" : "Restart the JobManager");
-    else if (now)
+                     "adopted; the next Deployment that starts this cluster within 24 "
+                     "hours resumes the jobs\n");
+    else if (cli->opt.recover_now)
         hf_cli_print(cli->out, "adopted; the jobs are being recovered\n");
     else
         hf_cli_print(cli->out,
-                     "adopted; the next leader recovers the jobs (restart the JobManager, or adopt "
-                     "with --recover-now)\n");
+                     "adopted; the next leader recovers the jobs (restart the JobManager)\n");
+    if (is_application)
+        hf_cli_print(cli->out,
+                     "This is an application cluster: a job resumes from its checkpoints when "
+                     "main() submits its job ID. If the application has another job ID, redeploy "
+                     "it with $internal.pipeline.job-id set to the adopted job's ID. Jobs that are "
+                     "not submitted return to quarantine\n");
+    if (replaced == NULL)
+        return;
+    hf_cli_print(cli->out,
+                 "the replaced jobs are in quarantine; to undo, run: holdfast clusters adopt %s %s "
+                 "--recover-now",
+                 hf_cli_cluster_name(cli, cli->args[0], (char[HF_CLI_CELL_SIZE]){0}), replaced);
+    hf_cli_access_print(cli, HF_ACCESS_DAEMON, cli->out);
 }
 
 /* If --recover-now fails, the quarantine has still been adopted or discarded. */
@@ -238,8 +258,14 @@ static int quarantine_decide(struct hf_cli *cli, bool adopts)
     int code;
 
     if (get_quarantines(cli, path, &answer, &err) != HF_OK ||
-        quarantine_pick(cli, answer, &quarantine, &err) != HF_OK ||
-        (adopts && cli->opt.dry_run && adoption_check(cli, path, quarantine, &err) != HF_OK))
+        quarantine_pick(cli, answer, adopts, &quarantine, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    enum hf_status conflict =
+        adopts && (now || cli->opt.dry_run) ? adoption_check(cli, path, quarantine, &err) : HF_OK;
+    bool replaces = now && conflict == HF_EXISTS;
+    if (conflict == HF_EXISTS && !now)
+        hf_error_wrap(&err, HF_EXISTS, "without --recover-now");
+    if (conflict != HF_OK && !replaces)
         return hf_cli_fail(&err);
     if (is_text)
         show_quarantine(cli, quarantine);
@@ -251,16 +277,23 @@ static int quarantine_decide(struct hf_cli *cli, bool adopts)
         .warnings = {now ? "the leading JobManager loses its leadership, and all jobs of the "
                            "cluster restart from their latest checkpoints"
                          : NULL,
-                     now && adopts ? application_warning(cli, path) : NULL}};
+                     now && adopts ? application_warning(cli, path) : NULL,
+                     replaces ? "the cluster has newer data under the same job ID, which moves to "
+                                "a new quarantine. The job returns to its older state"
+                              : NULL}};
     if (!hf_cli_confirm(cli, &change, &code))
         return code != 0 || is_text ? code
                                     : hf_cli_end_json(cli, json_pack("{s:b, s:O}", "dry_run", true,
                                                                      "quarantine", quarantine));
     const char *id = hf_cli_text(quarantine, "id", "");
-    snprintf(full, sizeof full, "%s/quarantines/%s/%s", path, id, adopts ? "adopt" : "discard");
+    snprintf(full, sizeof full, "%s/quarantines/%s/%s", path, id,
+             !adopts ? "discard"
+             : now   ? "adopt?replace=true"
+                     : "adopt");
     struct hf_cli_request request = {.method = "POST", .path = full};
     if (hf_cli_send(cli, &request, &done, &err) != HF_OK ||
-        (now && recover_now(cli, path, &err) != HF_OK))
+        (now && !json_is_true(json_object_get(done, "revoked")) &&
+         recover_now(cli, path, &err) != HF_OK))
         return hf_cli_fail(&err);
     if (!is_text)
         return hf_cli_print_json(cli, done);
@@ -273,9 +306,51 @@ static int quarantine_decide(struct hf_cli *cli, bool adopts)
     return 0;
 }
 
+static int current_adopt(struct hf_cli *cli)
+{
+    char path[HF_CLI_PATH_MAX];
+    char full[HF_CLI_PATH_MAX + 128];
+    char name[HF_CLI_CELL_SIZE];
+    struct hf_error err;
+    json_auto_t *answer = NULL;
+    json_auto_t *cluster = NULL;
+    json_auto_t *done = NULL;
+    bool is_text = cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE;
+    int code;
+
+    if (cli->opt.recover_now)
+        return hf_cli_refuse(HF_INVALID, "--recover-now does not apply to " CURRENT
+                                         ": the next Deployment recovers the jobs");
+    if (get_quarantines(cli, path, &answer, &err) != HF_OK ||
+        hf_cli_get_cluster(cli, cli->args[0], &cluster, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    const struct hf_cli_change change = {.action = "Pass to the next owner",
+                                         .count = (uint64_t)hf_json_int(cluster, "jobs"),
+                                         .unit = "job",
+                                         .scope = hf_cli_cluster_name(cli, cli->args[0], name)};
+    if (change.count == 0)
+        return hf_cli_refuse(
+            HF_NOT_FOUND, "%s has no current jobs; `holdfast clusters show` lists its quarantines",
+            name);
+    if (!hf_cli_confirm(cli, &change, &code))
+        return code != 0 || is_text ? code
+                                    : hf_cli_end_json(cli, json_pack("{s:b, s:O}", "dry_run", true,
+                                                                     "cluster", cluster));
+    snprintf(full, sizeof full, "%s/quarantines/" CURRENT "/adopt", path);
+    if (hf_cli_send(cli, &(struct hf_cli_request){.method = "POST", .path = full}, &done, &err) !=
+        HF_OK)
+        return hf_cli_fail(&err);
+    if (!is_text)
+        return hf_cli_print_json(cli, done);
+    print_adopted(cli, done);
+    return 0;
+}
+
 static int clusters_adopt(struct hf_cli *cli)
 {
-    return quarantine_decide(cli, true);
+    return cli->args[1] != NULL && strcmp(cli->args[1], CURRENT) == 0
+               ? current_adopt(cli)
+               : quarantine_decide(cli, true);
 }
 
 static int clusters_discard(struct hf_cli *cli)
@@ -298,18 +373,27 @@ const struct hf_cli_command hf_command_clusters_show = {
 const struct hf_cli_command hf_command_clusters_adopt = {
     .name = "clusters adopt",
     .args = "CLUSTER [ID]",
-    .summary = "Give a previous owner's quarantined jobs to the cluster",
+    .summary = "Resume a previous owner's jobs, before or after a redeployment",
     .description =
         "When a new Deployment reuses a cluster-id, the jobs of the previous owner are "
         "quarantined. After the adoption, the next leading JobManager recovers them. ID is "
-        "required if the cluster has several quarantines.",
+        "required if the cluster has several quarantines. Before a redeployment, use the ID "
+        "`current` for the jobs that the cluster has now. In that case, or if no JobManager is "
+        "running, the next "
+        "Deployment that starts within 24 hours keeps the jobs.",
     .run = clusters_adopt,
     .options = HF_CLI_DAEMON "namespace recover-now",
     .outputs = "json name",
     .changes = true,
     .confirms = true,
-    .rules = {{"quiet", .help = "print only warnings, and the result as JSON"}},
-    .examples = {{"clusters adopt orders --recover-now", "Adopt the jobs and recover them now"}},
+    .rules = {{"quiet", .help = "print only warnings, and the result as JSON"},
+              {"recover-now",
+               .help = "force a new election, so that the JobManager recovers the jobs now. A "
+                       "current job with the same ID moves to a new quarantine"}},
+    .examples = {{"clusters adopt orders --recover-now",
+                  "After a redeployment: resume the old jobs now"},
+                 {"clusters adopt orders current",
+                  "Before a redeployment: let the next Deployment resume the jobs"}},
     .exits = {{4, "the cluster or the quarantine does not exist"},
               {5, "the quarantined jobs conflict with the cluster's current data"}},
 };

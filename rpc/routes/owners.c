@@ -12,6 +12,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* In place of a quarantine's ID: the data of the current owner. */
+#define CURRENT "current"
+
 /* The last part of every key below path/suffix, which is the id of a graph or an application. */
 static json_t *ids_below(struct hf_keyspace ks, const char *path, const char *suffix)
 {
@@ -57,24 +60,65 @@ void hf_handler_quarantines(struct hf_call *call)
 
 static void quarantine_adopted(struct hf_call *call)
 {
-    call->rpc->stats.owner_adoptions++;
-    hf_log_info("owner.adopted", "cluster=%s quarantine=%s who=%s",
-                hf_cluster_label(call->ref.path).text, call->params[2],
-                hf_log_quote(call->who.name).text);
+    struct hf_service *service = call->service;
+    struct hf_rpc *rpc = call->rpc;
+    struct hf_cluster_ref ref = call->ref;
+    struct hf_session_id fenced = call->fence.session;
+    bool has_fenced = json_is_true(json_object_get(call->answer, "revoked"));
+
+    /* A bequest is counted when the next owner arrives. */
+    rpc->stats.owner_adoptions += strcmp(call->params[2], CURRENT) != 0;
+    hf_log_info("owner.adopted", "cluster=%s quarantine=%s who=%s", hf_cluster_label(ref.path).text,
+                call->params[2], hf_log_quote(call->who.name).text);
     hf_call_answer(call, json_incref(call->answer));
+    if (!has_fenced)
+        return;
+    hf_rpc_leader_changed(rpc, ref.path);
+    hf_sessions_revoke(service->sessions, fenced);
+    service->ops->sessions_kick(service);
 }
 
-/* Gives the jobs back to the cluster. The JobManager that leads at the moment does not look for
- * them; the next one does. */
+static enum hf_status quarantine_adopt(struct hf_call *call, uint64_t now_ms, json_t *answer)
+{
+    struct hf_replacement replacement = {.wall_ms = now_ms};
+    bool replaces = hf_call_query_true(call, "replace");
+
+    if (replaces)
+        hf_call_trash_id(call, replacement.id);
+    enum hf_status status = hf_catalog_former_adopt(hf_call_edit(call), call->params[2],
+                                                    replaces ? &replacement : NULL);
+    if (replacement.has_replaced) {
+        json_object_set_new(answer, "replaced", json_string(replacement.id));
+        snprintf(call->note, sizeof call->note, " quarantine %s", replacement.id);
+    }
+    if (replacement.has_fenced) {
+        json_object_set_new(answer, "revoked", json_true());
+        call->fence.session = replacement.fenced;
+    }
+    return status;
+}
+
+/* The next leading JobManager recovers the jobs. Without a running JobManager, that leader may
+ * belong to a new owner. */
 void hf_handler_quarantine_adopt(struct hf_call *call)
 {
+    uint64_t now_ms = call->service->ops->wall_ms(call->service);
+    bool is_current = strcmp(call->params[2], CURRENT) == 0;
     struct hf_deployment_info deployment;
+    struct hf_session_id living;
     json_t *answer = json_pack("{s:b}", "adopted", 1);
 
     if (hf_deployment_get(hf_call_pending(call), &call->ref, &deployment))
         json_object_set_new(answer, "application", json_true());
+    enum hf_status status = is_current ? hf_catalog_current_adopt(hf_call_edit(call), now_ms)
+                                       : quarantine_adopt(call, now_ms, answer);
+    if (is_current ||
+        (status == HF_OK && !hf_sessions_living(call->service->sessions, call->ref.path, &living) &&
+         hf_catalog_bequeath(hf_call_edit(call), now_ms)))
+        json_object_set_new(answer, "next_owner_until_ms",
+                            json_integer((json_int_t)(now_ms + HF_BEQUEST_MS)));
     call->then = quarantine_adopted;
-    hf_call_commit(call, hf_catalog_former_adopt(hf_call_edit(call), call->params[2]), answer);
+    hf_call_commit(call, status != HF_OK ? status : hf_txn_status(&call->txn), answer);
 }
 
 /* Moves the quarantine to the trash, under the same id. */

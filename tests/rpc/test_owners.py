@@ -1,6 +1,7 @@
 """Owners of a cluster against a real daemon: docs/reference/http-api.md, section 2, Owners; and `holdfast clusters`."""
 import json
 import os
+import re
 import subprocess
 import sys
 import time
@@ -239,6 +240,67 @@ class Deployments(Case):
         self.submit()
         self.assertEqual(self.checkpoints(), [2])
 
+    def redeploy(self, owner):
+        """Returns the checkpoints from which the job of a new Deployment resumes."""
+        self.deploy(owner)
+        self.submit()
+        return self.checkpoints()
+
+    def test_an_adoption_before_the_redeployment_applies_to_one_new_owner(self):
+        self.first()
+        self.assertIn("with the ID current", self.cli("clusters", "adopt", self.cluster, "--yes", code=4))
+        self.cli("clusters", "adopt", self.cluster, "current", "--recover-now", "--yes", code=2)
+        self.cli("clusters", "adopt", self.cluster, "current", "--yes")
+        body = {"session": "c" * 32, "holder": "x", "ttl_ms": 300000, "owner": "second"}
+        self.assertEqual(self.call("POST", "/sessions", body, code=409)["status"], "CONFLICT")
+        self.assertEqual(self.redeploy("second"), [2])
+        self.assert_no_quarantine()
+        self.assertEqual(self.redeploy("third"), [])
+
+    def test_a_dry_run_or_a_restart_of_the_owner_leaves_no_adoption_behind(self):
+        self.first()
+        self.cli("clusters", "adopt", self.cluster, "current", "--yes")
+        self.deploy()
+        self.cli("clusters", "adopt", self.cluster, "current", "--dry-run")
+        self.assertEqual(self.redeploy("second"), [])
+
+    def test_an_adoption_without_a_jobmanager_applies_to_the_next_owner(self):
+        """The user cancels the empty job, which ends the application, and deploys once more."""
+        self.first()
+        self.assertEqual(self.redeploy("second"), [])
+        self.do(self.current, "DELETE", "")
+        self.leave(self.current)
+        self.current = None
+        self.cli("clusters", "adopt", self.cluster, "current", "--yes", code=4)
+        self.cli("clusters", "adopt", self.cluster, "--yes")
+        self.assertEqual(self.redeploy("third"), [2])
+
+    def test_recover_now_replaces_the_running_job_and_its_undo_works(self):
+        self.first()
+        self.redeploy("second")
+        self.submit(checkpoints=(7,))
+        self.cli("clusters", "adopt", self.cluster, "--yes", code=5)
+        command = ["clusters", "adopt", self.cluster, "--recover-now"]
+        for resumed, replaced in ((2, 7), (7, 2)):
+            printed = self.cli(*command, "--yes")
+            self.assertEqual(self.current.commit(JOB, 99)[1]["status"], "FENCED")
+            self.current.stream.next("ended")
+            self.current = None
+            self.assertEqual(self.redeploy("second"), [resumed])
+            self.assertEqual(self.quarantine()["jobs"][0]["latest"], replaced)
+            command = re.search(r"holdfast (clusters adopt .*--recover-now)", printed)[1].split()
+
+    def test_a_replaced_job_does_not_return_when_the_job_is_submitted_again(self):
+        self.first()
+        self.redeploy("second")
+        self.submit(checkpoints=(7,))
+        self.cli("clusters", "adopt", self.cluster, "--recover-now", "--yes")
+        self.current.stream.next("ended")
+        self.current = None
+        self.redeploy("second")
+        self.do(self.current, "DELETE", "")
+        self.assertEqual(self.redeploy("second"), [])
+
     def test_adoption_does_not_start_a_second_job(self):
         self.first(job=JOB)
         self.deploy(job=OTHER)
@@ -438,7 +500,7 @@ class Owners(Case):
         place = f"/quarantines/{self.quarantine()['id']}"
         next_id = self.quarantine()["jobs"][0]["next_id"]
         self.run_job(second, checkpoints=(30,))
-        self.assertIn("cancel it first", self.call("POST", place + "/adopt", code=409)["message"])
+        self.assertIn("has not ended", self.call("POST", place + "/adopt", code=409)["message"])
         self.do(second, "PUT", f"/results/{JOB}", {"result": {"state": "CANCELED"}})
         self.assertIn("is not cleaned up yet", self.call("POST", place + "/adopt", code=409)["message"])
         self.do(second, "POST", f"/results/{JOB}/clean", {"keep": False})
@@ -456,6 +518,16 @@ class Owners(Case):
         self.leave(second)
         self.assertNotIn("quarantine", self.manager("second").opened)
         self.assertEqual(self.graphs(), [JOB, OTHER])
+
+    def test_a_replacement_moves_only_the_job_with_the_same_id(self):
+        self.left()
+        second = self.manager("second")
+        self.run_job(second, checkpoints=(3,))
+        self.run_job(second, job=OTHER)
+        answer = self.call("POST", f"/quarantines/{self.quarantine()['id']}/adopt?replace=true")
+        self.assertEqual((self.quarantine()["id"], self.quarantine()["graphs"], self.graphs()), (answer["replaced"], [JOB], [JOB, OTHER]))
+        second.stream.next("ended")
+        self.assertEqual([event["reason"] for event in self.call("GET", "/events")["events"] if event["type"] == "leader-lost"][-1], "manual")
 
     def test_discarded_and_taken_back(self):
         self.left()

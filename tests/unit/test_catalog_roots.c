@@ -192,7 +192,7 @@ static enum hf_status random_edit(unsigned step)
     case 2:
         return hf_catalog_former_discard(EDIT, earlier, step);
     case 3:
-        return hf_catalog_former_adopt(EDIT, earlier);
+        return hf_catalog_former_adopt(EDIT, earlier, NULL);
     case 4:
         return hf_catalog_trash_restore(EDIT, earlier);
     case 5:

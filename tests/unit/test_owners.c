@@ -302,17 +302,17 @@ HF_TEST(owners, adopted_it_is_what_it_was)
     comes(&second, ID, HF_OWNER_QUARANTINED);
     lead(2);
     put("graphs", ENDED, 'n'); /* a job of the new owner under an id that has ended before */
-    refused(hf_catalog_former_adopt(EDIT, "0123"), HF_NOT_FOUND, "0123");
-    refused(hf_catalog_former_adopt(EDIT, ENDED), HF_NOT_FOUND, ENDED);
-    refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, "cancel it first");
+    refused(hf_catalog_former_adopt(EDIT, "0123", NULL), HF_NOT_FOUND, "0123");
+    refused(hf_catalog_former_adopt(EDIT, ENDED, NULL), HF_NOT_FOUND, ENDED);
+    refused(hf_catalog_former_adopt(EDIT, ID, NULL), HF_EXISTS, "has not ended");
     cr_assert_eq(own("graphs/"), 1);
     result_put(ENDED, false);
-    refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, "has ended but");
+    refused(hf_catalog_former_adopt(EDIT, ID, NULL), HF_EXISTS, "has ended but");
     bool removed;
     apply(hf_catalog_payload_delete(EDIT, "graphs", ENDED, &removed));
-    refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, "has ended but");
+    refused(hf_catalog_former_adopt(EDIT, ID, NULL), HF_EXISTS, "has ended but");
     apply(hf_catalog_result_clean(EDIT, "results", ENDED, true));
-    apply(hf_catalog_former_adopt(EDIT, ID));
+    apply(hf_catalog_former_adopt(EDIT, ID, NULL));
     cr_assert_eq(own("former/"), 0);
     cr_assert_eq(own("graphs/"), 1);
     cr_assert_eq(own("applications/"), 1);
@@ -486,10 +486,10 @@ HF_TEST(owners, an_adopted_run_keeps_its_position_and_skips_what_a_later_run_hol
     second_run();
     restores(32);
     completes(34);
-    refused(hf_catalog_former_adopt(EDIT, ID), HF_EXISTS, JOB);
+    refused(hf_catalog_former_adopt(EDIT, ID, NULL), HF_EXISTS, JOB);
     leave();
     comes(&third, "ffffffffffffffffffffffffffffff02", HF_OWNER_QUARANTINED);
-    apply(hf_catalog_former_adopt(EDIT, ID));
+    apply(hf_catalog_former_adopt(EDIT, ID, NULL));
     cr_assert_eq(released_counter(), 35);
     lead(3);
     reserves(5, 31, 31);
@@ -515,7 +515,7 @@ HF_TEST(owners, a_run_that_has_ended_holds_only_its_unfinished_discards)
             apply(hf_catalog_job_clean(EDIT, JOB, false, APP, 42, &removed, &trash));
         if (!all)
             apply(hf_catalog_result_clean(EDIT, "results", JOB, false));
-        apply(hf_catalog_former_adopt(EDIT, ID));
+        apply(hf_catalog_former_adopt(EDIT, ID, NULL));
         reserves(5, 31, 32);
         reserves(5, 34, 38);
         end();
@@ -620,7 +620,7 @@ HF_TEST(owners, the_cluster_s_end_takes_nothing_that_is_set_aside)
     cr_assert(removed);
     cr_assert_eq(own("graphs/"), 0);
     cr_assert_eq(set_aside("graphs/"), 1);
-    apply(hf_catalog_former_adopt(EDIT, ID));
+    apply(hf_catalog_former_adopt(EDIT, ID, NULL));
     cr_assert_eq(own("graphs/"), 1);
     end();
 }
@@ -716,7 +716,7 @@ HF_TEST(owners, the_longest_names_have_room)
     comes(&second, ID, HF_OWNER_QUARANTINED);
     cr_assert(hf_former_walk_next(ks, ref.path, &walk));
     cr_assert_eq(set_aside("jobs/" JOB "/checkpoints/"), 1);
-    apply(hf_catalog_former_adopt(EDIT, ID));
+    apply(hf_catalog_former_adopt(EDIT, ID, NULL));
     cr_assert_eq(hf_counter_get(ks, &ref, JOB), 10);
     cr_assert_eq(own("jobs/" JOB "/checkpoints/"), 1);
     end();
