@@ -41,6 +41,7 @@ struct hf_candidate {
     /* This replica's address, and the leader's as the election last showed it; "": none. */
     char address[HF_LEASE_ADDRESS_MAX + 1];
     char leader[HF_LEASE_ADDRESS_MAX + 1];
+    char leader_ip[HF_LEASE_IP_MAX + 1];
     bool stands; /* from hf_candidate_start to hf_candidate_stop */
     bool holds;  /* the lease, as the backend has told */
     /* Whether holding the lease proves that no other replica leads. True when it was held as
@@ -172,6 +173,8 @@ static void monitor_start(struct hf_candidate *c)
 
     if (!c->probes || c->monitor != NULL || !hf_probe_target_of_replica(c->leader, &target))
         return;
+    if (c->leader_ip[0] != '\0')
+        snprintf(target.host, sizeof target.host, "%s", c->leader_ip);
     c->monitor = hf_monitor_new(c->pause.loop, &options);
     if (c->monitor == NULL)
         return;
@@ -247,14 +250,16 @@ static void lost_cb(void *arg, const struct hf_error *reason)
 static void leader_changed_cb(void *arg, const char *address)
 {
     struct hf_candidate *c = arg;
+    const char *ip = c->lease != NULL ? hf_lease_leader_ip(c->lease) : "";
 
-    if (strcmp(address, c->leader) != 0) {
+    if (strcmp(address, c->leader) != 0 || strcmp(ip, c->leader_ip) != 0) {
         hf_log_info("election.leader", "address=%s", address[0] != '\0' ? address : "none");
         monitor_stop(c);
         bool is_other = address[0] != '\0' && strcmp(address, c->address) != 0;
         c->election_until_ms = is_other ? 0 : hf_clock_now_ms() + ELECTION_MS;
     }
     snprintf(c->leader, sizeof c->leader, "%s", address);
+    snprintf(c->leader_ip, sizeof c->leader_ip, "%s", ip);
     if (!c->stands || c->holds || c->pauses)
         return;
     bool own = strcmp(address, c->address) == 0;
@@ -285,6 +290,11 @@ void hf_candidate_stepped_down(struct hf_candidate *c)
 const char *hf_candidate_leader(const struct hf_candidate *c)
 {
     return c->leader[0] != '\0' && strcmp(c->leader, c->address) != 0 ? c->leader : NULL;
+}
+
+const char *hf_candidate_leader_ip(const struct hf_candidate *c)
+{
+    return hf_candidate_leader(c) != NULL && c->leader_ip[0] != '\0' ? c->leader_ip : NULL;
 }
 
 enum hf_succession hf_candidate_succession(const struct hf_candidate *c)

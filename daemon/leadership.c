@@ -30,6 +30,7 @@ static void on_became_leader(void *arg)
     hf_cpu_budget_hold(hf_journal_confirmed(hf_replica_journal(d->replica), NULL).count);
     hf_scanner_lead(d->scanner, true);
     hf_daemon_sessions_load(d);
+    hf_rpc_sessions_inherited(d->rpc);
     hf_log_info("daemon.serving", "replica=%s address=%s epoch=%" PRIu64, d->config->replica_name,
                 d->address, at.epoch);
     hf_systemd_notify("READY=1\nSTATUS=leader");

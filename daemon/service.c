@@ -30,6 +30,13 @@ static const char *service_leader(struct hf_service *service)
     return d->candidate != NULL ? hf_candidate_leader(d->candidate) : NULL;
 }
 
+static const char *service_leader_ip(struct hf_service *service)
+{
+    struct hf_daemon *d = hf_daemon_of(service);
+
+    return !d->leads && d->candidate != NULL ? hf_candidate_leader_ip(d->candidate) : NULL;
+}
+
 static enum hf_succession service_succession(struct hf_service *service)
 {
     struct hf_daemon *d = hf_daemon_of(service);
@@ -265,6 +272,7 @@ static json_t *service_mirror_jobs(struct hf_service *service, const char *clust
 const struct hf_service_ops hf_daemon_service_ops = {
     .leads = service_leads,
     .leader = service_leader,
+    .leader_ip = service_leader_ip,
     .succession = service_succession,
     .pending = service_pending,
     .confirmed = service_confirmed,

@@ -94,6 +94,13 @@ static const char *journal_leader(void *arg)
     return door->service->ops->leader(door->service);
 }
 
+static const char *journal_leader_ip(void *arg)
+{
+    struct hf_zookeeper_port *door = arg;
+
+    return hf_service_leader_ip(door->service);
+}
+
 static bool journal_expects_leader(void *arg)
 {
     struct hf_zookeeper_port *door = arg;
@@ -200,6 +207,7 @@ static enum hf_status door_serve(struct hf_zookeeper_port *door, uv_loop_t *loop
         .journal = {door, journal_pending, journal_confirmed, journal_submit},
         .proof_ms = journal_proof,
         .leader = journal_leader,
+        .leader_ip = journal_leader_ip,
         .expects_leader = journal_expects_leader,
         .admission = &door->service->admission};
 

@@ -2980,6 +2980,10 @@ paths:
         in: path
         required: true
         schema: {type: string}
+      - name: replace
+        in: query
+        required: false
+        schema: {type: boolean}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -2990,6 +2994,9 @@ paths:
                 required: [adopted]
                 properties:
                   adopted: {type: boolean}
+                  next_owner_until_ms: {type: integer}
+                  replaced: {type: string}
+                  revoked: {type: boolean}
                   application: {type: boolean}
                 additionalProperties: true
         default:
@@ -3753,6 +3760,7 @@ components:
         message: {type: string}
         retry: {type: boolean}
         leader: {type: string}
+        leader_ip: {type: string}
       additionalProperties: true
   parameters:
     Session:

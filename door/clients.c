@@ -14,6 +14,15 @@ static const struct {
 #define ROW(name, word, text) {word, text},
     HF_GONE_TABLE(ROW)};
 
+/* A standby replica's own probe of a relayed client is the urgent one. */
+enum { RELAYED_PROBE_DELAY_MS = 1000 };
+
+bool hf_door_probes(const struct hf_config *config)
+{
+    return config->door_ends_sessions && config->session_proof_of_death &&
+           config->session_close_grace > 0;
+}
+
 void hf_door_refused(struct hf_door_clients *clients, const char *address, const char *why)
 {
     uint64_t now = hf_clock_now_ms();
@@ -73,6 +82,8 @@ static void verdict_cb(void *arg, enum hf_liveness verdict)
     struct hf_door_process *process = arg;
     void (*judged)(struct hf_door_process *, bool) = process->judged;
 
+    if (judged == NULL && process->stepped != NULL)
+        process->stepped(process);
     if (judged == NULL || (verdict != HF_LIVENESS_DEAD && verdict != HF_LIVENESS_ALIVE &&
                            hf_clock_now_ms() < process->until_ms))
         return;
@@ -87,23 +98,27 @@ static void verdict_cb(void *arg, enum hf_liveness verdict)
 void hf_door_process_response(struct hf_door_process *process, uint64_t session,
                               struct hf_bytes frame)
 {
-    const struct hf_config *config = process->config;
     struct hf_probe_target target;
     char address[HF_FRAME_HEAD_MAX];
 
-    if (!config->door_ends_sessions || !config->session_proof_of_death ||
-        config->session_close_grace == 0 ||
+    if (!hf_door_probes(process->config) ||
         !hf_frame_own_address(frame, session, address, sizeof address) ||
-        !hf_probe_target_of_jobmanager(address, process->connection, &target))
+        !(process->is_relayed ? hf_probe_target_of_relayed : hf_probe_target_of_jobmanager)(
+            address, process->connection, &target))
         return;
-    struct hf_monitor_options options = {.name = process->address,
-                                         .counts = &process->clients->probes,
-                                         .arg = process,
-                                         .verdict = verdict_cb};
+    struct hf_monitor_options options = {
+        .name = process->address,
+        .counts = process->is_relayed ? NULL : &process->clients->probes,
+        .arg = process,
+        .verdict = verdict_cb};
     if (process->monitor == NULL)
         process->monitor = hf_monitor_new(process->connection->loop, &options);
-    if (process->monitor != NULL)
-        hf_monitor_target(process->monitor, &target);
+    if (process->monitor == NULL)
+        return;
+    hf_monitor_target(process->monitor, &target);
+    if (process->is_relayed)
+        hf_detector_postpone(hf_monitor_event(process->monitor),
+                             hf_clock_now_ms() + RELAYED_PROBE_DELAY_MS);
 }
 
 void hf_door_process_heard(struct hf_door_process *process)

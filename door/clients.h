@@ -4,7 +4,8 @@
  * ZooKeeper promises that a session lasts for its timeout, and Flink's safety depends on that. So a
  * session ends early only if its process is proven dead (election/detector.h). Only a JobManager
  * that has published its address in an ephemeral node can be probed; TaskManagers, standbys and
- * other clients always keep their sessions. The replica that a client is connected to probes it.
+ * other clients always keep their sessions. The replica that a client is connected to probes it;
+ * door/server/absent_leaders.h covers the loss of that replica.
  */
 #ifndef HF_DOOR_CLIENTS_H
 #define HF_DOOR_CLIENTS_H
@@ -55,6 +56,8 @@ struct hf_door_clients {
 #define HF_DOOR_EVICTED HF_DOOR_FULL ", and a JobManager needs the place"
 #define HF_DOOR_SILENT HF_DOOR_FULL ", and the client sent no ZooKeeper handshake"
 
+/* Whether the settings allow the probes that end ZooKeeper sessions early. */
+bool hf_door_probes(const struct hf_config *config);
 /* Counts and logs a client that is rejected. */
 void hf_door_refused(struct hf_door_clients *clients, const char *address, const char *why);
 /* Appends the metrics of both modes. Call it once for each scrape. */
@@ -66,12 +69,17 @@ struct hf_door_session {
     bool leaves; /* the client has asked to close it */
 };
 
-/* The process behind one connection. The owner sets the first four fields, and zeroes the rest. */
+/* The process behind one connection. The owner sets the first group of fields, and zeroes the rest. */
 struct hf_door_process {
     struct hf_door_clients *clients;
     const struct hf_config *config;
     const uv_tcp_t *connection;
     const char *address; /* of the client, for the log */
+    /* A standby replica forwards the connection and judges the process. This replica's probes only
+     * gather evidence, and are not counted. */
+    bool is_relayed;
+    /* Called after each step of the monitor while the client is connected. May be NULL. */
+    void (*stepped)(struct hf_door_process *process);
 
     struct hf_monitor *monitor;                                    /* NULL: its port is not known */
     void (*judged)(struct hf_door_process *process, bool is_dead); /* NULL: it is connected */

@@ -12,6 +12,8 @@ enum {
      * up to HF_DETECTOR_RECHECK_MS while it is connected. */
     PAUSE_MIN_MS = 5,
     PAUSE_MS = 1000,
+    /* A replica that takes over probes all leaders of a fleet, most of which soon reconnect. */
+    INHERITED_PAUSE_MS = 4000,
     /* Steps are at most this far apart while the grace runs, so that a stall is noticed. */
     TICK_MS = 250,
     /* A request can arrive this long after its sender has died. */
@@ -110,11 +112,50 @@ void hf_detector_target(struct hf_detector *d, uint64_t now_ms)
 {
     d->can_probe = true;
     d->own = (struct hf_probe_history){0};
+    d->has_inherited_baseline = false;
     probe_now(d, now_ms);
+}
+
+static enum hf_probe_result baseline_of(unsigned stored)
+{
+    return stored == HF_PROBE_REPLIED || stored == HF_PROBE_ACCEPTED ? (enum hf_probe_result)stored
+                                                                     : HF_PROBE_NONE;
+}
+
+void hf_detector_inherited(struct hf_detector *d, const struct hf_probe_record *record,
+                           bool is_closed, uint64_t now_ms)
+{
+    d->own.best = d->can_probe ? baseline_of(record->own) : HF_PROBE_NONE;
+    d->standby.best = baseline_of(record->standby_result);
+    d->lost_node_ms = record->lost_node_ms;
+    d->is_inherited = true;
+    d->has_inherited_baseline = d->own.best != HF_PROBE_NONE;
+    d->trusted_at_ms = now_ms + HF_DETECTOR_INHERITED_MS;
+    d->is_closed = is_closed;
+    d->heard_ms = now_ms;
+    quiet_restart(d, now_ms);
+}
+
+void hf_detector_postpone(struct hf_detector *d, uint64_t until_ms)
+{
+    if (d->probe_at_ms < until_ms)
+        d->probe_at_ms = until_ms;
+    if (d->trusted_at_ms < until_ms)
+        d->trusted_at_ms = until_ms;
+}
+
+void hf_detector_displaced(struct hf_detector *d, enum hf_displacement by)
+{
+    if (d->own.best != HF_PROBE_NONE && by > d->displaced)
+        d->displaced = by;
 }
 
 void hf_detector_heard(struct hf_detector *d, uint64_t now_ms)
 {
+    d->is_inherited = false;
+    d->displaced = HF_DISPLACED_NO;
+    if (d->has_inherited_baseline)
+        hf_detector_target(d, now_ms);
     if (!HF_MUTANT(requests_are_no_sign_of_life)) {
         d->heard_ms = now_ms;
         quiet_restart(d, now_ms);
@@ -164,10 +205,17 @@ void hf_detector_probed(struct hf_detector *d, enum hf_probe_result result, uint
 
     if (result != HF_PROBE_NONE)
         history_add(&d->own, result, d->is_closed, now_ms);
-    if (is_present(result) && !HF_MUTANT(grace_despite_probe))
+    if (is_present(result))
+        d->has_inherited_baseline = false;
+    if (is_present(result) && d->displaced == HF_DISPLACED_NO && !HF_MUTANT(grace_despite_probe))
         quiet_restart(d, now_ms);
+    /* The evidence is kept until it counts, because a deleted pod's address soon stops refusing. */
+    if (d->has_inherited_baseline && d->own.evidence >= EVIDENCE_NEEDED)
+        return;
     if (d->own.evidence > 0 && result != HF_PROBE_NONE)
         d->pause_ms = PAUSE_MIN_MS;
+    else if (d->is_inherited && !is_suspected(d, now_ms))
+        d->pause_ms = doubled(d->pause_ms, PAUSE_MS, INHERITED_PAUSE_MS);
     else if (d->is_closed || is_suspected(d, now_ms))
         d->pause_ms = doubled(d->pause_ms, PAUSE_MIN_MS, PAUSE_MS);
     else if (result == HF_PROBE_REPLIED)
@@ -193,7 +241,8 @@ void hf_detector_armed(struct hf_detector *d, uint64_t lost_node_ms)
 
 static bool grace_runs(const struct hf_detector *d)
 {
-    return d->is_closed && d->is_closed_by_peer && (d->grace_ms > 0 || HF_MUTANT(grace_for_all));
+    return d->is_closed && (d->is_closed_by_peer || d->displaced != HF_DISPLACED_NO) &&
+           (d->grace_ms > 0 || HF_MUTANT(grace_for_all));
 }
 
 /* Contact with another JobManager shows that this daemon is not cut off at this moment. It says
@@ -233,11 +282,14 @@ void hf_detector_reported(struct hf_detector *d, enum hf_probe_result result, ui
 
 /* ------------------------------------------------------------------------------ verdicts */
 
-static bool is_dead(const struct hf_detector *d)
+static bool is_dead(const struct hf_detector *d, uint64_t now_ms)
 {
     unsigned needed = HF_MUTANT(one_refusal_is_proof) ? 1 : EVIDENCE_NEEDED;
+    bool trusts_own =
+        !d->has_inherited_baseline || (now_ms >= d->trusted_at_ms && !is_present(d->standby.last));
 
-    return d->own.evidence >= needed ||
+    return (d->own.evidence >= needed && trusts_own) ||
+           (d->is_closed && d->displaced == HF_DISPLACED_BY_SAME_CLUSTER) ||
            (d->standby.evidence >= needed && !HF_MUTANT(standby_proof_ignored)) ||
            (d->is_closed && d->is_closed_by_peer && HF_MUTANT(close_is_proof));
 }
@@ -252,6 +304,8 @@ static bool is_lost(const struct hf_detector *d, uint64_t now_ms)
     uint64_t wait_ms = periods * PEER_PERIOD_MS + HF_DETECTOR_LOST_MARGIN_MS;
     uint64_t until_ms = d->confirmed_ms;
 
+    if (d->is_inherited)
+        wait_ms += HF_DETECTOR_INHERITED_MARGIN_MS;
     if (HF_MUTANT(lost_before_step_down))
         wait_ms = d->lost_node_ms / 2;
     if (HF_MUTANT(lost_without_arming) && d->lost_node_ms == 0)
@@ -271,6 +325,8 @@ static bool is_abandoned(const struct hf_detector *d, uint64_t now_ms)
 {
     if (!grace_runs(d) || HF_MUTANT(grace_never_ends))
         return false;
+    if (d->displaced != HF_DISPLACED_NO)
+        return now_ms >= d->quiet_since_ms + d->grace_ms;
     if ((is_present(d->own.last) || is_present(d->standby.last)) && !HF_MUTANT(grace_despite_probe))
         return false;
     if (d->own.best != HF_PROBE_NONE &&
@@ -281,7 +337,7 @@ static bool is_abandoned(const struct hf_detector *d, uint64_t now_ms)
 
 static enum hf_liveness verdict_of(const struct hf_detector *d, uint64_t now_ms)
 {
-    if (is_dead(d))
+    if (is_dead(d, now_ms))
         return HF_LIVENESS_DEAD;
     if (is_lost(d, now_ms))
         return HF_LIVENESS_LOST;
@@ -316,6 +372,8 @@ struct hf_detector_step hf_detector_step(struct hf_detector *d, uint64_t now_ms)
         d->probe_at_ms = UINT64_MAX;
     if (d->can_probe)
         step.next_ms = d->probe_at_ms;
+    if (d->has_inherited_baseline && now_ms < d->trusted_at_ms && d->trusted_at_ms < step.next_ms)
+        step.next_ms = d->trusted_at_ms;
     if (grace_runs(d)) {
         uint64_t end_ms = d->quiet_since_ms + d->grace_ms;
         uint64_t tick_ms = end_ms > now_ms && end_ms < now_ms + TICK_MS ? end_ms : now_ms + TICK_MS;

@@ -10,6 +10,7 @@
  *   the host answers neither this daemon nor the standby             LOST, if the leader is armed
  *   the host accepts, but the process does not reply                 SILENT; wait for the timeout
  *   closed, and no probe gives evidence                              ABANDONED after grace_ms
+ *   closed, and another JobManager connects from the same address    DEAD or ABANDONED
  *
  * Probes come from two observers: this daemon and, for a leading JobManager with the plugin, its
  * standby. A probe counts only against what the same observer saw while the process was alive.
@@ -17,9 +18,16 @@
  * A leader is "armed" once it has promised to step down when it reaches neither a replica nor its
  * standby for lost_node_ms. LOST comes slightly later, so the two leaders do not overlap.
  *
+ * A replica that takes over inherits what its predecessor's probes and the standby's had seen, and
+ * the leader's promise. The session counts as closed until the process connects. This replica may be
+ * behind a firewall that its predecessor was not, so its own refusals count only after
+ * HF_DETECTOR_INHERITED_MS, and only if the standby does not reach the process.
+ *
  * Call hf_detector_step after every event and at the time that the last step returned. */
 #ifndef HF_ELECTION_DETECTOR_H
 #define HF_ELECTION_DETECTOR_H
+
+#include "base/probe_record.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -33,9 +41,14 @@ enum {
     HF_DETECTOR_STALL_MS = 1000,
     /* A working probe is repeated at this interval, since firewall rules change. */
     HF_DETECTOR_RECHECK_MS = 60 * 1000,
+    /* A live process has found the new leading replica by then, unless that replica is busy. */
+    HF_DETECTOR_INHERITED_MS = 2000,
+    /* Added to an inherited lost_node_ms. The previous replica may acknowledge one more renewal. */
+    HF_DETECTOR_INHERITED_MARGIN_MS = 1000,
 };
 
-/* The words are part of the protocol (docs/reference/http-api.md section 2). */
+/* The words are part of the protocol (docs/reference/http-api.md section 2), and the numbers are
+ * stored (base/probe_record.h). */
 enum hf_probe_result {
     HF_PROBE_NONE,        /* no result yet, or a local error such as a lack of memory */
     HF_PROBE_REPLIED,     /* the process itself replied */
@@ -68,6 +81,13 @@ static inline bool hf_liveness_is_final(enum hf_liveness verdict)
 /* Whether this daemon's probe works. */
 enum hf_probe_reach { HF_REACH_UNKNOWN, HF_REACH_YES, HF_REACH_NO };
 
+/* Whether another JobManager has connected with the address of this one. */
+enum hf_displacement {
+    HF_DISPLACED_NO,
+    HF_DISPLACED_BY_OTHER_CLUSTER, /* probes prove no life, but its claim proves no death either */
+    HF_DISPLACED_BY_SAME_CLUSTER,
+};
+
 /* What one observer has seen. */
 struct hf_probe_history {
     enum hf_probe_result best; /* REPLIED, ACCEPTED, or NONE if the probe does not work */
@@ -88,7 +108,11 @@ struct hf_detector {
     bool can_probe;
     bool is_closed;
     bool is_closed_by_peer;
-    bool has_successor; /* another JobManager was in contact after the grace was over */
+    bool has_successor;          /* another JobManager was in contact after the grace was over */
+    bool is_inherited;           /* the process has not been heard since hf_detector_inherited */
+    bool has_inherited_baseline; /* own.best is the result of another replica */
+    enum hf_displacement displaced;
+    uint64_t trusted_at_ms; /* from then on, an inherited baseline counts */
     uint64_t heard_ms;
     uint64_t quiet_since_ms; /* the last sign of life, the close or the end of a stall */
     uint64_t probe_at_ms;    /* UINT64_MAX while a probe runs */
@@ -113,6 +137,16 @@ void hf_detector_heard(struct hf_detector *detector, uint64_t now_ms);
 void hf_detector_closed(struct hf_detector *detector, bool by_peer, uint64_t now_ms);
 /* The result of the probe that the last step requested. */
 void hf_detector_probed(struct hf_detector *detector, enum hf_probe_result result, uint64_t now_ms);
+
+/* Continues from another replica's evidence. Call after hf_detector_target, if there is a target.
+ * is_closed: false if closed connections are not to be judged. */
+void hf_detector_inherited(struct hf_detector *detector, const struct hf_probe_record *record,
+                           bool is_closed, uint64_t now_ms);
+/* Starts no probe and trusts no inherited baseline before until_ms. */
+void hf_detector_postpone(struct hf_detector *detector, uint64_t until_ms);
+/* Another JobManager has connected from the probed address. This holds until the process is heard
+ * again. It has no effect if the probe has never worked. */
+void hf_detector_displaced(struct hf_detector *detector, enum hf_displacement by);
 
 /* For a leading JobManager with the plugin: it has a different standby, or none. Disarms it. */
 void hf_detector_standby_changed(struct hf_detector *detector);

@@ -14,7 +14,7 @@
 
 /* Bytes of the address under which the other replicas and clients reach this one, like
  * hf-1:9123. */
-enum { HF_LEASE_ADDRESS_MAX = 255 };
+enum { HF_LEASE_ADDRESS_MAX = 255, HF_LEASE_IP_MAX = 45 };
 
 /* The right to lead, for some time. It is opened by hf_registry_election_open, stands for election,
  * is granted and lost in turn, and is closed. After it was resigned and `lost` has come, it may
@@ -59,6 +59,10 @@ struct hf_lease_ops {
      * harm to data: the leader that lives is fenced by the log. */
     void (*depose)(struct hf_lease *lease, const char *address);
 
+    /* The IP address that the leader has published beside its name, or "". A change of it causes
+     * `leader_changed` too. NULL: the backend publishes none. */
+    const char *(*leader_ip)(const struct hf_lease *lease);
+
     /* Resigns without telling the listener, frees the lease, then calls its `closed` once. That may
      * take a moment, since the lease is given back first. */
     void (*close)(struct hf_lease *lease);
@@ -92,6 +96,11 @@ static inline void hf_lease_depose(struct hf_lease *lease, const char *address)
 {
     if (lease->ops->depose != NULL)
         lease->ops->depose(lease, address);
+}
+
+static inline const char *hf_lease_leader_ip(const struct hf_lease *lease)
+{
+    return lease->ops->leader_ip != NULL ? lease->ops->leader_ip(lease) : "";
 }
 
 static inline void hf_lease_close(struct hf_lease *lease, void (*closed)(void *arg), void *arg)

@@ -485,6 +485,11 @@ void hf_sessions_postpone(struct hf_sessions *s, uint64_t now_ms)
     s->postponed_until_ms = now_ms + POSTPONE_MS;
 }
 
+bool hf_sessions_are_postponed(const struct hf_sessions *s, uint64_t now_ms)
+{
+    return now_ms < s->postponed_until_ms;
+}
+
 void hf_sessions_heard(struct hf_sessions *s, struct hf_session_id id, uint64_t now_ms)
 {
     struct hf_session *session = session_find(s, id);
@@ -515,7 +520,7 @@ static struct hf_session *session_first_due(struct hf_sessions *s, uint64_t now_
 {
     for (;;) {
         struct hf_session *session = (struct hf_session *)hf_heap_first(&s->due);
-        if (session == NULL || now_ms >= s->postponed_until_ms || due_ms(session) > now_ms ||
+        if (session == NULL || !hf_sessions_are_postponed(s, now_ms) || due_ms(session) > now_ms ||
             session->closing || session->stream != NULL || session->postponed_ms >= session->ttl_ms)
             return session;
         session->postponed_ms += s->postponed_until_ms - session->end_ms;

@@ -86,6 +86,7 @@ void hf_sessions_revoke(struct hf_sessions *sessions, struct hf_session_id id);
 /* Clients are waiting for the daemon to accept their connections. For the next 2 s, no session
  * without a stream times out, unless it has been given a whole time-to-live in this way. */
 void hf_sessions_postpone(struct hf_sessions *sessions, uint64_t now_ms);
+bool hf_sessions_are_postponed(const struct hf_sessions *sessions, uint64_t now_ms);
 
 /* A request of the session's client has arrived. Only for hf_sessions_effect.silent_ms. */
 void hf_sessions_heard(struct hf_sessions *sessions, struct hf_session_id id, uint64_t now_ms);

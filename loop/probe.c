@@ -95,8 +95,8 @@ static bool source_of(const uv_tcp_t *tcp, char *out, size_t size, bool *out_is_
     return true;
 }
 
-bool hf_probe_target_of_jobmanager(const char *address, const uv_tcp_t *connection,
-                                   struct hf_probe_target *out)
+static bool jobmanager_target(const char *address, const uv_tcp_t *connection, bool is_relayed,
+                              struct hf_probe_target *out)
 {
     struct sockaddr_storage published = {0};
     char authority[sizeof out->host + 8];
@@ -118,12 +118,29 @@ bool hf_probe_target_of_jobmanager(const char *address, const uv_tcp_t *connecti
         !host_and_port(authority, out) ||
         !source_of(connection, out->fallback, sizeof out->fallback, &is_local))
         return false;
-    if (!is_local || !ip_parse(out->host, out->port, &published) ||
-        hf_address_is_near((struct sockaddr *)&published)) {
+    bool is_usable = ip_parse(out->host, out->port, &published) &&
+                     !hf_address_is_near((struct sockaddr *)&published);
+    if (is_relayed && !is_local) {
+        out->fallback[0] = '\0';
+        return is_usable;
+    }
+    if (!is_local || !is_usable) {
         memcpy(out->host, out->fallback, sizeof out->fallback);
         out->fallback[0] = '\0';
     }
     return true;
+}
+
+bool hf_probe_target_of_jobmanager(const char *address, const uv_tcp_t *connection,
+                                   struct hf_probe_target *out)
+{
+    return jobmanager_target(address, connection, false, out);
+}
+
+bool hf_probe_target_of_relayed(const char *address, const uv_tcp_t *connection,
+                                struct hf_probe_target *out)
+{
+    return jobmanager_target(address, connection, true, out);
 }
 
 /* ------------------------------------------------------------------------ one connection */

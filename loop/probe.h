@@ -15,6 +15,7 @@
  * too. */
 #define HF_PROBE_REPLICA_REQUEST "GET /healthz HTTP/1.1\r\nUser-Agent: holdfast-probe\r\n"
 
+/* The numbers are stored (base/probe_record.h). */
 enum hf_probe_protocol {
     HF_PROBE_CONNECT, /* sends nothing: for TLS and unknown protocols */
     HF_PROBE_PEKKO,   /* Flink's RPC port, on Pekko or Akka */
@@ -37,6 +38,10 @@ struct hf_probe_target {
  * address is tried first, unless it is one of loop/near_address.h. False: no port is named. */
 bool hf_probe_target_of_jobmanager(const char *address, const uv_tcp_t *connection,
                                    struct hf_probe_target *out_target);
+/* The same for a JobManager whose connection a standby replica forwards. The source is that replica,
+ * so the published IP address is probed. False: also if no such address is published. */
+bool hf_probe_target_of_relayed(const char *address, const uv_tcp_t *connection,
+                                struct hf_probe_target *out_target);
 /* The target for a replica at "host:port". False: that is not its form. */
 bool hf_probe_target_of_replica(const char *address, struct hf_probe_target *out_target);
 

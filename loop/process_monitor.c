@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "loop/clock.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* A proxy that closes every connection after one reply must not cause a busy loop. */
@@ -59,8 +60,13 @@ static void reach_report(struct hf_monitor *monitor)
 static void step_cb(uv_timer_t *timer)
 {
     struct hf_monitor *monitor = timer->data;
-    struct hf_detector_step step = hf_detector_step(&monitor->detector, hf_clock_now_ms());
+    const struct hf_monitor_options *options = &monitor->options;
+    uint64_t now = hf_clock_now_ms();
 
+    if (monitor->detector.is_inherited && options->is_busy != NULL &&
+        options->is_busy(options->arg))
+        hf_detector_postpone(&monitor->detector, now + HF_DETECTOR_INHERITED_MS);
+    struct hf_detector_step step = hf_detector_step(&monitor->detector, now);
     if (step.probe)
         hf_probe_start(monitor->probe);
     hf_timer_at(timer, step_cb, step.next_ms);
@@ -99,10 +105,14 @@ static void disconnected_cb(void *arg)
     hf_detector_closed(hf_monitor_event(monitor), true, now);
 }
 
+const struct hf_probe_target *hf_monitor_current_target(const struct hf_monitor *monitor)
+{
+    return monitor->probe != NULL ? hf_probe_target(monitor->probe) : NULL;
+}
+
 void hf_monitor_target(struct hf_monitor *monitor, const struct hf_probe_target *target)
 {
-    const struct hf_probe_target *old =
-        monitor->probe != NULL ? hf_probe_target(monitor->probe) : NULL;
+    const struct hf_probe_target *old = hf_monitor_current_target(monitor);
 
     if (old != NULL && ((old->is_rpc && !target->is_rpc) ||
                         (old->port == target->port && strcmp(old->host, target->host) == 0)))
@@ -115,6 +125,43 @@ void hf_monitor_target(struct hf_monitor *monitor, const struct hf_probe_target 
     hf_probe_close(monitor->probe);
     monitor->probe = probe;
     hf_detector_target(hf_monitor_event(monitor), hf_clock_now_ms());
+}
+
+void hf_monitor_record(const struct hf_monitor *monitor, struct hf_probe_record *record)
+{
+    static const struct hf_probe_target none;
+    const struct hf_detector *detector = &monitor->detector;
+    const struct hf_probe_target *target = hf_monitor_current_target(monitor);
+
+    if (target == NULL)
+        target = &none;
+    if (hf_detector_reach(detector) != HF_REACH_UNKNOWN || record->port != (uint64_t)target->port ||
+        strcmp(record->host, target->host) != 0)
+        record->own = detector->own.best;
+    memcpy(record->host, target->host, sizeof record->host);
+    memcpy(record->fallback, target->fallback, sizeof record->fallback);
+    record->port = (uint64_t)target->port;
+    record->protocol = target->protocol;
+    record->flags.is_rpc = target->is_rpc;
+    record->standby_result = detector->standby.best;
+    record->lost_node_ms = detector->lost_node_ms;
+}
+
+void hf_monitor_inherit(struct hf_monitor *monitor, const struct hf_probe_record *record,
+                        bool is_closed, uint64_t delay_ms)
+{
+    struct hf_probe_target target = {
+        .protocol = record->protocol == HF_PROBE_PEKKO ? HF_PROBE_PEKKO : HF_PROBE_CONNECT,
+        .is_rpc = record->flags.is_rpc,
+        .port = (int)(record->port & UINT16_MAX)};
+    uint64_t now = hf_clock_now_ms();
+
+    snprintf(target.host, sizeof target.host, "%s", record->host);
+    snprintf(target.fallback, sizeof target.fallback, "%s", record->fallback);
+    if (target.host[0] != '\0')
+        hf_monitor_target(monitor, &target);
+    hf_detector_inherited(hf_monitor_event(monitor), record, is_closed, now);
+    hf_detector_postpone(&monitor->detector, now + delay_ms);
 }
 
 struct hf_monitor *hf_monitor_new(uv_loop_t *loop, const struct hf_monitor_options *options)

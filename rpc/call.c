@@ -96,17 +96,26 @@ void hf_call_answer(struct hf_call *call, json_t *object)
     answer_json(rpc, req, HF_OK, object, in_doubt);
 }
 
+json_t *hf_leader_add(struct hf_service *service, json_t *object)
+{
+    const char *leader = service->ops->leader(service);
+    const char *ip = hf_service_leader_ip(service);
+
+    if (object != NULL && leader != NULL)
+        json_object_set_new(object, "leader", json_string(leader));
+    if (object != NULL && ip != NULL)
+        json_object_set_new(object, "leader_ip", json_string(ip));
+    return object;
+}
+
 /* The body of every error: docs/reference/http-api.md section 1. */
 static json_t *error_object(struct hf_service *service, enum hf_status status, const char *text)
 {
     json_t *object = json_pack("{s:s, s:s, s:b}", "status", hf_status_name(status), "message",
                                text[0] != '\0' ? text : hf_status_text(status), "retry",
                                hf_status_retry(status) ? 1 : 0);
-    const char *leader = service->ops->leader(service);
 
-    if (object != NULL && status == HF_NOT_LEADER && leader != NULL)
-        json_object_set_new(object, "leader", json_string(leader));
-    return object;
+    return status == HF_NOT_LEADER ? hf_leader_add(service, object) : object;
 }
 
 void hf_call_fail(struct hf_call *call, enum hf_status status)

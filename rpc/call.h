@@ -191,6 +191,9 @@ bool hf_call_sees(const struct hf_call *call, const json_t *object);
 /* Whether the caller's rule is for some clusters only. */
 bool hf_call_is_scoped(const struct hf_call *call);
 
+/* Adds "leader" and "leader_ip" as far as they are known. Returns `object`, which may be NULL. */
+json_t *hf_leader_add(struct hf_service *service, json_t *object);
+
 /* Writes "sha256=" and 64 hex digits: the format of Holdfast-Digest. */
 void hf_digest_text(const struct hf_hash *hash, char out[80]);
 /* Parses a session id: 32 lower-case hex digits. False: something else. */

@@ -4,6 +4,10 @@
  * session ends. The leader of a cluster and its first standby receive each other's RPC address in a
  * "peer" event, probe each other, and report the results with their renewals (docs/reference/http-api.md
  * section 2).
+ *
+ * A leader's evidence is stored (store/probe_records.h), so the next leading replica monitors it
+ * too. That includes the leader's promise to exit when it is cut off. The next replica relies on
+ * the stored promise, so the leader is released from it only when its removal is durable.
  */
 #ifndef HF_RPC_LIVENESS_H
 #define HF_RPC_LIVENESS_H
@@ -27,6 +31,11 @@ void hf_liveness_published(struct hf_rpc *rpc, struct hf_session_id sid,
 /* The call renews the session in call->fence. False: its report is malformed, and the call has been
  * refused. */
 bool hf_liveness_renewal(struct hf_call *call);
+
+/* Whether the renewal withdraws a promise that may still be stored. Its removal has been submitted,
+ * and the renewal must not be acknowledged before hf_liveness_is_promise_stored is false. */
+bool hf_liveness_withdraws(struct hf_call *call);
+bool hf_liveness_is_promise_stored(struct hf_call *call);
 
 /* The session has ended. */
 void hf_liveness_forget(struct hf_rpc *rpc, struct hf_session_id sid);

@@ -38,6 +38,9 @@ void hf_rpc_session_ended(struct hf_rpc *rpc, struct hf_session_id sid, void *ar
 /* The cluster has another leader or other contenders: its leader and the first standby receive
  * "peer" events (rpc/liveness.h). */
 void hf_rpc_line_changed(struct hf_rpc *rpc, const char *cluster_path);
+/* This replica has taken over and loaded the sessions: monitors the leading JobManagers from their
+ * stored probe records. */
+void hf_rpc_sessions_inherited(struct hf_rpc *rpc);
 /* This replica leads no more: ends every stream within a few turns, so that clients look for the new leader, and
  * forgets the recent checkpoints. Calls under way are answered when the journal gives them back. */
 void hf_rpc_lost_lead(struct hf_rpc *rpc);

@@ -30,8 +30,9 @@ struct hf_rpc {
     uint64_t lead_number; /* grows when the leadership is lost */
     /* The rate of POST /v1/verify, by a hash of the caller's name: rpc/routes/verify.c. */
     uint64_t verify_paid_ms[UINT8_MAX + 1];
-    /* Sessions that have attached a stream, by id: rpc/liveness.c. */
+    /* Monitored sessions, by id and by RPC address: rpc/liveness.c. */
     struct hf_jobmanager *jobmanagers;
+    struct hf_jobmanager *jobmanager_addresses;
     struct hf_recent *recent;
     struct hf_rpc_stats stats;
     /* Refused callers since the start, and when the log last told of them: at most one line a

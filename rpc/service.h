@@ -125,6 +125,8 @@ struct hf_service_ops {
     bool (*leads)(struct hf_service *service);
     /* "host:port" of the replica that leads, for clients to go to; NULL: not known. */
     const char *(*leader)(struct hf_service *service);
+    /* The IP address of another replica that leads; NULL: it has published none. May be NULL. */
+    const char *(*leader_ip)(struct hf_service *service);
     /* May be NULL: see hf_service_succession. */
     enum hf_succession (*succession)(struct hf_service *service);
     /* The state after everything submitted, durable or not. Transactions are built on it: they
@@ -247,6 +249,11 @@ static inline enum hf_succession hf_service_succession(struct hf_service *servic
 {
     return service->ops->succession != NULL ? service->ops->succession(service)
                                             : HF_SUCCESSION_NONE;
+}
+
+static inline const char *hf_service_leader_ip(struct hf_service *service)
+{
+    return service->ops->leader_ip != NULL ? service->ops->leader_ip(service) : NULL;
 }
 
 /* Embedded by the caller and pointed to by submission->arg; `done` is called when the submission

@@ -7,6 +7,7 @@
 #include "store/catalog_parts.h"
 
 #include "base/mutant.h"
+#include "store/probe_records.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -61,6 +62,7 @@ void hf_catalog_session_end(struct hf_keyspace ks, struct hf_session_id sid, str
     if (!hf_session_get(ks, sid, &session))
         return;
     hf_txn_delete(txn, hf_session_key(sid).text);
+    hf_probe_record_put(ks, hf_probe_key(sid).text, NULL, txn);
     /* The addresses go with the leadership, so that no client is sent to a JobManager that is
      * gone. */
     if (hf_leader_get(ks, session.cluster, &leader) &&

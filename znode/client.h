@@ -32,7 +32,8 @@ enum hf_znode_call_kind {
     HF_ZNODE_CALL_END,     /* of a session; the frame is a struct hf_sessions_effect */
     HF_ZNODE_CALL_ROOT,
     HF_ZNODE_CALL_CONTAINER,
-    HF_ZNODE_CALL_EDIT, /* see znode/edit.h */
+    HF_ZNODE_CALL_PROBE, /* see hf_znode_core_probe_put */
+    HF_ZNODE_CALL_EDIT,  /* see znode/edit.h */
 };
 
 /* A request in a client's queue, or a transaction of the core's own. Freed when it has been

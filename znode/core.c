@@ -79,7 +79,9 @@ void hf_znode_call_submit(struct hf_znode_core *core, struct hf_znode_call *call
             call->is_barrier && !HF_MUTANT(refused_by_a_later_state) &&
             (call->kind == HF_ZNODE_CALL_WRITE || call->kind == HF_ZNODE_CALL_AGAIN ||
              call->kind == HF_ZNODE_CALL_EDIT),
-        .is_routine = call->kind == HF_ZNODE_CALL_WRITE && hf_flink_write_is_routine(&call->write),
+        .is_routine =
+            call->kind == HF_ZNODE_CALL_PROBE ||
+            (call->kind == HF_ZNODE_CALL_WRITE && hf_flink_write_is_routine(&call->write)),
         .writer = call->client != NULL ? call->client->session : 0,
         .scope = HF_ZNODE_SCOPE,
     };
@@ -363,6 +365,48 @@ void hf_znode_core_lost(struct hf_znode_core *core)
 void hf_znode_core_postpone(struct hf_znode_core *core, uint64_t now_ms)
 {
     hf_sessions_postpone(core->sessions, now_ms);
+}
+
+bool hf_znode_core_is_postponed(const struct hf_znode_core *core, uint64_t now_ms)
+{
+    return hf_sessions_are_postponed(core->sessions, now_ms);
+}
+
+bool hf_znode_core_is_absent(const struct hf_znode_core *core, uint64_t session)
+{
+    struct hf_session_view view;
+
+    return hf_sessions_view(core->sessions, hf_znode_session_id(session), &view) &&
+           view.stream == NULL;
+}
+
+void hf_znode_core_session_dead(struct hf_znode_core *core, uint64_t session)
+{
+    hf_znode_core_enter(core);
+    hf_sessions_give_up(core->sessions, hf_znode_session_id(session), HF_LIVENESS_DEAD);
+    hf_znode_core_leave(core);
+}
+
+void hf_znode_core_probe_put(struct hf_znode_core *core, uint64_t session,
+                             const struct hf_probe_record *record)
+{
+    struct hf_znode_call *call = hf_znode_call_new(NULL, HF_ZNODE_CALL_PROBE, (struct hf_bytes){0});
+    struct hf_keyspace ks = hf_znode_core_pending(core);
+    struct hf_znode_session stored;
+
+    if (call == NULL)
+        return;
+    hf_probe_record_put(ks, hf_znode_key_session('j', session).text,
+                        hf_znode_session_get(ks, session, &stored) ? record : NULL,
+                        &call->write.txn);
+    if (call->write.txn.op_count == 0 || hf_txn_status(&call->write.txn) != HF_OK) {
+        hf_znode_call_free(call);
+        return;
+    }
+    call->write.makes_room = true; /* the sessions bound the number of records */
+    hf_znode_core_enter(core);
+    hf_znode_call_submit(core, call);
+    hf_znode_core_leave(core);
 }
 
 void hf_znode_core_tick(struct hf_znode_core *core)

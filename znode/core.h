@@ -19,6 +19,7 @@
 #define HF_ZNODE_CORE_H
 
 #include "base/config.h"
+#include "base/probe_record.h"
 #include "store/journal.h"
 #include "znode/login.h"
 
@@ -93,6 +94,15 @@ void hf_znode_core_lost(struct hf_znode_core *core);
 void hf_znode_core_done(struct hf_znode_core *core, struct hf_submission *submission);
 /* Clients are waiting to connect: see hf_sessions_postpone. */
 void hf_znode_core_postpone(struct hf_znode_core *core, uint64_t now_ms);
+bool hf_znode_core_is_postponed(const struct hf_znode_core *core, uint64_t now_ms);
+/* Whether the session exists and has no connection. */
+bool hf_znode_core_is_absent(const struct hf_znode_core *core, uint64_t session);
+/* Ends an absent session whose process is proven dead. */
+void hf_znode_core_session_dead(struct hf_znode_core *core, uint64_t session);
+/* Stores the session's probe record if it has changed; see hf_probe_record_put. A failed write is
+ * not retried. */
+void hf_znode_core_probe_put(struct hf_znode_core *core, uint64_t session,
+                             const struct hf_probe_record *record);
 /* Looks for what is due. */
 void hf_znode_core_tick(struct hf_znode_core *core);
 /* When to call it, on the clock of now_ms; UINT64_MAX: never. Ask again after each call. */

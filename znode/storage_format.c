@@ -344,3 +344,26 @@ bool hf_znode_session_next(struct hf_keyspace ks, uint64_t after,
     }
     return false;
 }
+
+bool hf_znode_probe_get(struct hf_keyspace ks, uint64_t session, struct hf_probe_record *out)
+{
+    return hf_probe_record_get(ks, hf_znode_key_session('j', session).text, out);
+}
+
+bool hf_znode_probe_next(struct hf_keyspace ks, uint64_t *session)
+{
+    static const char prefix[] = "/zk/j/";
+    struct hf_znode_key key = hf_znode_key_session('j', *session + 1);
+    struct hf_keyspace_iter iter;
+    struct hf_entry entry;
+    struct hf_session_id id;
+
+    hf_keyspace_seek(&iter, ks, HF_BYTES_OF_STRING(key.text));
+    if (*session == UINT64_MAX || !hf_keyspace_next(&iter, &entry) ||
+        !hf_bytes_start_with(entry.key, HF_BYTES_OF_STRING(prefix)) ||
+        !hf_hex_decode((const char *)entry.key.data + strlen(prefix),
+                       entry.key.size - strlen(prefix), id.bytes, 8))
+        return false;
+    *session = hf_znode_session_of(&id);
+    return true;
+}

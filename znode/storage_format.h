@@ -5,6 +5,7 @@
  *   /zk/c<path>                 how many children it has, and has had
  *   /zk/a<path>                 its ACL, if that is not the usual one
  *   /zk/s/<session>             a session; 16 hex digits
+ *   /zk/j/<session>             the probe record of a leading JobManager (store/probe_records.h)
  *   /zk/e/<session><path>       an ephemeral node, found by its session
  *
  * No name has a slash, so "//" stands only between a parent and its child, and the children of a
@@ -16,6 +17,7 @@
 #ifndef HF_ZNODE_STORAGE_FORMAT_H
 #define HF_ZNODE_STORAGE_FORMAT_H
 
+#include "store/probe_records.h"
 #include "store/value.h"
 #include "znode/tree.h"
 
@@ -27,8 +29,8 @@ struct hf_znode_key {
 struct hf_znode_key hf_znode_key_node(struct hf_bytes path);
 struct hf_znode_key hf_znode_key_counts(struct hf_bytes path);
 struct hf_znode_key hf_znode_key_acl(struct hf_bytes path);
-/* `kind` is 's' for the session itself, 'w' for its last write (znode/last_write.h), and 'p' for
- * whom it has proven to be. */
+/* `kind` is 's' for the session itself, 'w' for its last write (znode/last_write.h), 'p' for its
+ * Kerberos principal, and 'j' for its probe record. */
 struct hf_znode_key hf_znode_key_session(char kind, uint64_t session);
 /* An ephemeral node's entry below its session; an empty path gives what all of them begin with, but
  * for the slash. */
@@ -98,6 +100,11 @@ void hf_znode_proven_put(struct hf_txn *txn, uint64_t session, uint64_t relay,
                          struct hf_bytes principal);
 /* Empty: nobody on that connection. */
 struct hf_bytes hf_znode_proven_get(struct hf_keyspace ks, uint64_t session, uint64_t relay);
+
+/* As hf_probe_record_get. */
+bool hf_znode_probe_get(struct hf_keyspace ks, uint64_t session, struct hf_probe_record *out);
+/* Advances *session to the next session ID that has a probe record. Begin with 0. */
+bool hf_znode_probe_next(struct hf_keyspace ks, uint64_t *session);
 
 /* Put together from the node, its counts and its ACL, all of this state. */
 struct hf_znode_stat hf_znode_stat_of(struct hf_keyspace ks, struct hf_bytes path,

@@ -263,7 +263,8 @@ enum hf_status hf_znode_prepare_end(struct hf_znode_write *write, struct hf_keys
     if (hf_znode_session_get(pending, session, &stored)) {
         struct hf_znode_key marks = hf_znode_key_ephemeral(session, (struct hf_bytes){0});
         const struct hf_znode_key rare[] = {hf_znode_key_session('w', session),
-                                            hf_znode_key_session('p', session)};
+                                            hf_znode_key_session('p', session),
+                                            hf_znode_key_session('j', session)};
         struct hf_entry entry;
         if (!HF_MUTANT(ephemerals_outlive_session))
             delete_ephemerals(&work, session);

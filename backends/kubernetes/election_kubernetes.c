@@ -103,6 +103,8 @@ struct election {
     char address[HF_LEASE_ADDRESS_MAX + 1];
     char identity[HF_KUBE_HOLDER_MAX + 1];      /* holderIdentity of this process */
     char leader_told[HF_LEASE_ADDRESS_MAX + 1]; /* last reported; "": no leader */
+    char leader_ip[HF_LEASE_IP_MAX + 1];        /* of leader_told */
+    char own_ip[HF_LEASE_IP_MAX + 1];           /* $HOLDFAST_POD_IP, or "" */
     uint64_t valid_until_ms; /* last confirmed renewal: when it was sent + renew deadline */
     uint64_t leave_until_ms; /* a resignation that is not confirmed by then is given up */
     uint64_t claim_us;       /* renewTime of the last claim, microseconds since 1970 */
@@ -213,8 +215,10 @@ static void tell_leader_as(struct election *e, bool leads)
      * leader is told then, so that clients do not come here. */
     if (e->stands && e->seen.object != NULL && (leads || !is_ours(e)))
         hf_kube_holder_address(e->seen.holder, address, sizeof address);
-    if (strcmp(address, e->leader_told) == 0)
+    const char *ip = address[0] != '\0' ? e->seen.ip : "";
+    if (strcmp(address, e->leader_told) == 0 && strcmp(ip, e->leader_ip) == 0)
         return;
+    snprintf(e->leader_ip, sizeof e->leader_ip, "%s", ip);
     memcpy(e->leader_told, address, sizeof address);
     e->base.listener.leader_changed(e->base.listener.arg, address);
 }
@@ -402,6 +406,7 @@ static bool claim_write(struct election *e, enum call call, uint64_t now)
         .lease_namespace = e->lease_namespace,
         .lease_name = e->lease_name,
         .holder = call == CALL_RELEASE ? "" : e->identity,
+        .ip = e->own_ip,
         .duration_s = call == CALL_RELEASE ? 1 : (e->lease_duration_ms + 999) / 1000,
         .now_us = us,
     };
@@ -974,6 +979,11 @@ static void kubernetes_depose(struct hf_lease *lease, const char *address)
     election_step_soon(e);
 }
 
+static const char *kubernetes_leader_ip(const struct hf_lease *lease)
+{
+    return HF_CONTAINER_OF((uintptr_t)lease, struct election, base)->leader_ip;
+}
+
 static void election_free(struct election *e)
 {
     hf_kube_lease_release(&e->seen);
@@ -1014,6 +1024,7 @@ static const struct hf_lease_ops kubernetes_ops = {
     .valid_until_ms = kubernetes_valid_until_ms,
     .resign = kubernetes_resign,
     .depose = kubernetes_depose,
+    .leader_ip = kubernetes_leader_ip,
     .close = kubernetes_close,
 };
 
@@ -1024,6 +1035,7 @@ static enum hf_status names_take(struct election *e, const struct hf_config *con
                                  struct hf_error *err)
 {
     const char *name = config->kubernetes_lease;
+    const char *ip = hf_text_or(getenv("HOLDFAST_POD_IP"), "");
     const char *space =
         hf_text_or(config->kubernetes_namespace, hf_text_or(e->access.lease_namespace, "default"));
 
@@ -1031,6 +1043,13 @@ static enum hf_status names_take(struct election *e, const struct hf_config *con
         return hf_error_set(err, HF_INVALID, "'%.100s' is not a valid namespace name", space);
     if (!hf_kube_is_name(name))
         return hf_error_set(err, HF_INVALID, "'%.100s' is not a valid Lease name", name);
+    if (ip[0] != '\0' && !hf_kube_is_ip(ip))
+        return hf_error_set(
+            err, HF_INVALID,
+            "$HOLDFAST_POD_IP: '%.100s' is not an IP address; set the variable from "
+            "the pod's field status.podIP",
+            ip);
+    snprintf(e->own_ip, sizeof e->own_ip, "%s", ip);
     snprintf(e->lease_namespace, sizeof e->lease_namespace, "%s", space);
     snprintf(e->lease_name, sizeof e->lease_name, "%s", name);
     snprintf(e->replica_name, sizeof e->replica_name, "%s", config->replica_name);

@@ -7,9 +7,36 @@
 #include "backends/common/json_buf.h"
 #include "base/date.h"
 
+#include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+
+/* "<IP address> <holderIdentity>". Versions up to 0.7.0 keep the annotation when they take the
+ * Lease, so it counts only for the holder that it names. */
+#define IP_ANNOTATION "holdfast.io/holder-ip"
+
+bool hf_kube_is_ip(const char *text)
+{
+    struct in6_addr address;
+
+    return strlen(text) <= HF_LEASE_IP_MAX &&
+           (inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1);
+}
+
+static void ip_take(struct hf_kube_lease *lease, const json_t *metadata)
+{
+    const char *text =
+        json_string_value(json_object_get(json_object_get(metadata, "annotations"), IP_ANNOTATION));
+    size_t size = text != NULL ? strcspn(text, " ") : 0;
+
+    if (size == 0 || size >= sizeof lease->ip || text[size] == '\0' ||
+        strcmp(text + size + 1, lease->holder) != 0)
+        return;
+    memcpy(lease->ip, text, size);
+    if (!hf_kube_is_ip(lease->ip))
+        lease->ip[0] = '\0';
+}
 
 /* False: no text, or too long for `out`. A version that was cut would never match again. */
 static bool text_copy(char *out, size_t size, const json_t *value)
@@ -43,6 +70,7 @@ enum hf_status hf_kube_lease_take(struct hf_kube_lease *out_lease, json_t *objec
         snprintf(lease.holder, sizeof lease.holder, "%s", json_string_value(holder));
     if (json_integer_value(seconds) > 0 && json_integer_value(seconds) <= INT32_MAX)
         lease.duration_ms = (uint64_t)json_integer_value(seconds) * 1000;
+    ip_take(&lease, metadata);
     lease.transitions = json_integer_value(json_object_get(spec, "leaseTransitions"));
     lease.object = json_incref(object);
     *out_lease = lease;
@@ -107,6 +135,11 @@ static bool claim_metadata(json_t *object, const struct hf_kube_claim *claim)
     /* managedFields is the API server's own record of who wrote which field. It keeps what is
      * not sent. */
     json_object_del(metadata, "managedFields");
+    if (claim->ip == NULL || claim->ip[0] == '\0' || claim->holder[0] == '\0')
+        json_object_del(json_object_get(metadata, "annotations"), IP_ANNOTATION);
+    else if (json_object_set_new(hf_json_member(metadata, "annotations"), IP_ANNOTATION,
+                                 json_sprintf("%s %s", claim->ip, claim->holder)) != 0)
+        return false;
     return json_object_update_new(
                metadata, json_pack("{s:s, s:s}", "namespace", claim->lease_namespace, "name",
                                    claim->lease_name)) == 0;

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
+#include "election/lease.h"
 
 #include <jansson.h>
 
@@ -27,6 +28,7 @@ struct hf_kube_lease {
     char uid[HF_KUBE_VERSION_MAX + 1];
     char version[HF_KUBE_VERSION_MAX + 1]; /* resourceVersion */
     char holder[HF_KUBE_HOLDER_MAX + 1];   /* holderIdentity; "": the Lease was given up */
+    char ip[HF_LEASE_IP_MAX + 1];          /* that the holder has published, or "" */
     uint64_t duration_ms;                  /* leaseDurationSeconds; 0: not stated */
     int64_t transitions;                   /* leaseTransitions: how often the holder has changed */
 };
@@ -50,6 +52,7 @@ struct hf_kube_claim {
     const char *lease_namespace;
     const char *lease_name;
     const char *holder;  /* "" gives it up */
+    const char *ip;      /* of the holder's pod; NULL or "": none */
     uint64_t duration_s; /* must not be 0: the API server refuses it */
     /* since 1970; must differ from the last claim, or the version stays the same */
     uint64_t now_us;
@@ -63,6 +66,9 @@ struct hf_kube_claim {
 HF_MUST_USE enum hf_status hf_kube_lease_claim(const struct hf_kube_lease *seen,
                                                const struct hf_kube_claim *claim,
                                                struct hf_buf *out);
+
+/* Whether the text is an IPv4 or IPv6 address. */
+bool hf_kube_is_ip(const char *text);
 
 /* Formats holderIdentity: "name/address/incarnation". '/' and blanks in the name become '_'. False:
  * a part is too long, or the incarnation has not HF_KUBE_INCARNATION_SIZE digits. */

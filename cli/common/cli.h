@@ -80,6 +80,8 @@ struct hf_cli {
     long timeout_ms;
     /* The endpoint that answered hf_cli_send last, where the next call goes first. */
     char answered[512];
+    /* "host:port:ip:port": where the leading replica is, according to a standby; "": use DNS. */
+    char leader_route[384];
     /* The last hf_cli_send repeated a write that may have been carried out already. */
     bool was_repeated;
     /* A handle of libcurl (a CURL *) whose connection is kept from one call to the

@@ -45,6 +45,8 @@ enum {
     /* Without a byte for so long a stream is given up. The daemon may wait for its storage
      * meanwhile. */
     SILENCE_S = 60,
+    /* A pod's IP address may be unreachable from outside its cluster; DNS is tried next. */
+    ROUTE_CONNECT_MS = 3000,
 };
 
 /* The search for a leader while a read waits for its answer. */
@@ -168,6 +170,28 @@ void hf_cli_leader_url(const char *endpoint, const char *leader, char *out, size
              leader);
 }
 
+/* DNS may be down, or may still return the address of a replaced pod. The certificate is verified
+ * against the name in any case. */
+static void route_set(struct hf_cli *cli, const char *leader, const char *ip)
+{
+    const char *port = strrchr(leader, ':');
+    bool is_ipv6 = strchr(ip, ':') != NULL;
+
+    cli->leader_route[0] = '\0';
+    if (port != NULL && ip[0] != '\0' && ip[strspn(ip, "0123456789abcdefABCDEF.:")] == '\0')
+        snprintf(cli->leader_route, sizeof cli->leader_route, "%.255s:%s%.45s%s%.6s", leader,
+                 is_ipv6 ? "[" : "", ip, is_ipv6 ? "]" : "", port);
+}
+
+static bool is_routed(const struct hf_cli *cli, const char *endpoint)
+{
+    const char *authority = strstr(endpoint, "://");
+    size_t size = authority != NULL ? strlen(authority + 3) : 0;
+
+    return size > 0 && strncmp(cli->leader_route, authority + 3, size) == 0 &&
+           cli->leader_route[size] == ':';
+}
+
 static enum hf_status client_one(struct hf_cli *cli, const char *endpoint,
                                  const struct hf_cli_request *request, struct lookout *lookout,
                                  struct attempt *attempt, json_t **out_object,
@@ -278,6 +302,11 @@ static enum hf_status client_call(struct hf_cli *cli, const char *endpoint,
     enum hf_status status = hf_cli_curl_prepare(cli, curl, err);
     snprintf(url, sizeof url, "%s%s", endpoint, request->path);
     curl_easy_setopt(curl, CURLOPT_URL, url);
+    struct curl_slist *route =
+        is_routed(cli, endpoint) ? curl_slist_append(NULL, cli->leader_route) : NULL;
+    curl_easy_setopt(curl, CURLOPT_CONNECT_TO, route);
+    if (route != NULL && cli->timeout_ms > ROUTE_CONNECT_MS)
+        curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)ROUTE_CONNECT_MS);
     if (request->stream != NULL) {
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
@@ -326,6 +355,7 @@ static enum hf_status client_call(struct hf_cli *cli, const char *endpoint,
     else
         curl_easy_cleanup(curl);
     curl_slist_free_all(headers);
+    curl_slist_free_all(route);
     return status;
 }
 
@@ -411,12 +441,16 @@ static enum hf_status client_follow(struct hf_cli *cli, const char *first,
             doubt->status = writes ? HF_UNKNOWN : HF_UNAVAILABLE;
         }
         const char *leader = hf_cli_text(*out_object, "leader", "");
-        if (status == HF_NOT_LEADER && leader[0] != '\0')
+        if (status == HF_NOT_LEADER && leader[0] != '\0') {
             hf_cli_leader_url(url, leader, url, sizeof url);
-        else if (status == HF_UNAVAILABLE && lookout.leader != NULL)
+            route_set(cli, leader, hf_cli_text(*out_object, "leader_ip", ""));
+        } else if (status == HF_UNAVAILABLE && lookout.leader != NULL) {
             snprintf(url, sizeof url, "%s", lookout.leader);
-        else
+        } else if (status == HF_UNAVAILABLE && !attempt.is_sent && is_routed(cli, url)) {
+            cli->leader_route[0] = '\0';
+        } else {
             hops = FOLLOW_MAX;
+        }
         json_decref(*out_object);
         *out_object = NULL;
     } while (hops++ < FOLLOW_MAX);

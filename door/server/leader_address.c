@@ -27,10 +27,24 @@ bool hf_door_leader_is_at(const struct hf_door_leader *leader, const struct sock
 static void leader_set(struct hf_door_leader *leader, const char *address, const void *at,
                        size_t size)
 {
-    if (strcmp(leader->address, address) != 0)
+    struct sockaddr_storage next = {0};
+
+    memcpy(&next, at, size);
+    /* A replaced pod keeps its name. Links that still wait for the old address must start again. */
+    if (strcmp(leader->address, address) != 0 || !hf_door_leader_is_at(leader, &next))
         leader->version++;
     snprintf(leader->address, sizeof leader->address, "%s", address);
-    memcpy(&leader->at, at, size);
+    leader->at = next;
+}
+
+void hf_door_leader_set_ip(struct hf_door_leader *leader, const char *address, const char *ip,
+                           int port)
+{
+    struct sockaddr_storage at = {0};
+
+    if (uv_ip4_addr(ip, port, (struct sockaddr_in *)(void *)&at) == 0 ||
+        uv_ip6_addr(ip, port, (struct sockaddr_in6 *)(void *)&at) == 0)
+        leader_set(leader, address, &at, sizeof at);
 }
 
 static void lookup_cb(uv_getaddrinfo_t *lookup, int error, struct addrinfo *found)

@@ -33,6 +33,9 @@ bool hf_door_leader_is_at(const struct hf_door_leader *leader, const struct sock
  * whatever was found. Does nothing while it looks. */
 void hf_door_leader_look(struct hf_door_leader *leader, uv_loop_t *loop, const char *address,
                          int port, void (*done)(struct hf_door_leader *leader));
+/* Sets the leader without a lookup, at the IP address that it has published. */
+void hf_door_leader_set_ip(struct hf_door_leader *leader, const char *address, const char *ip,
+                           int port);
 /* The leader is this process, at its own listener. */
 void hf_door_leader_own(struct hf_door_leader *leader, const struct sockaddr_storage *at);
 bool hf_door_leader_is_own(const struct hf_door_leader *leader);

@@ -1,6 +1,7 @@
 /* What the core of znode/ asks of the world, the listener, and the timers. What happens on a
  * connection is in server_conn.c.
  */
+#include "door/server/absent_leaders.h"
 #include "door/server/kerberos.h"
 #include "door/server/leader_link.h"
 #include "door/server/relay_conn.h"
@@ -215,12 +216,15 @@ static void leader_follow(struct hf_door_server *server)
     struct sockaddr_storage own;
     struct hf_error err;
     const char *address = server->leads ? NULL : server->daemon.leader(server->daemon.journal.arg);
+    const char *ip = address != NULL ? server->daemon.leader_ip(server->daemon.journal.arg) : NULL;
 
     if (!server->relays ||
         hf_listen_address("door.listen", server->config->door_listen, &own, &err) != HF_OK)
         return;
     if (server->serves)
         hf_door_leader_own(&server->leader, &own);
+    else if (ip != NULL)
+        hf_door_leader_set_ip(&server->leader, address, ip, server->port);
     else if (address != NULL &&
              (server->is_leader_lost || !hf_door_leader_is(&server->leader, address)))
         hf_door_leader_look(&server->leader, server->loop, address, server->port, leader_looked_cb);
@@ -343,6 +347,7 @@ void hf_door_server_lead(struct hf_door_server *server)
 {
     server->leads = true;
     hf_znode_core_lead(server->core);
+    hf_absent_leaders_load(server);
     hf_door_server_due(server);
 }
 
@@ -354,6 +359,7 @@ void hf_door_server_drain(struct hf_door_server *server)
     server->serves = false;
     server->wants = false;
     listener_close(server);
+    hf_absent_leaders_clear(server);
     LIST_FOREACH(conn, &server->conns, entry)
         hf_server_conn_flow(conn);
 }

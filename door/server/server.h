@@ -20,6 +20,8 @@ struct hf_door_journal {
     uint64_t (*proof_ms)(void *arg); /* as in struct hf_znode_times */
     /* "host:port" of another replica that leads, as the election names it; NULL: none is known. */
     const char *(*leader)(void *arg);
+    /* The IP address that it has published; NULL: none. */
+    const char *(*leader_ip)(void *arg);
     /* The leader has just gone, or this replica takes over. True for some seconds at most. */
     bool (*expects_leader)(void *arg);
     struct hf_admission *admission; /* outlives the server */

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "door/frames.h"
+#include "door/server/absent_leaders.h"
 #include "door/server/kerberos.h"
 #include "door/server/relay_conn.h"
 #include "door/server/four_letter_words.h"
@@ -52,8 +53,11 @@ static void conn_closed_cb(uv_handle_t *handle)
     struct hf_server_conn *conn = handle->data;
     struct hf_door_server *server = conn->server;
 
-    if (conn->client != NULL)
+    if (conn->client != NULL) {
+        struct hf_znode_client_view view = hf_znode_client_view(conn->client);
         hf_znode_client_gone(conn->client, conn->is_killed);
+        hf_absent_leaders_disconnected(server, view.session, view.is_relayed && !conn->is_killed);
+    }
     hf_relay_free(conn->relay, conn->is_killed);
     hf_proof_free(conn->proof);
     LIST_REMOVE(conn, entry);
@@ -151,14 +155,14 @@ static struct hf_znode_client_view client_view(const struct hf_server_conn *conn
     return conn->relay != NULL ? hf_relay_view(conn->relay) : (struct hf_znode_client_view){0};
 }
 
-/* A relayed client is probed by the replica that it is connected to. */
 static void responses_scan(struct hf_server_conn *conn, struct hf_bytes frames)
 {
     struct hf_znode_client_view view = client_view(conn);
     struct hf_reader reader;
 
     hf_reader_init(&reader, frames);
-    while (view.session != 0 && !view.is_relayed && !reader.failed && hf_reader_left(&reader) > 0)
+    conn->process.is_relayed = view.is_relayed;
+    while (view.session != 0 && !reader.failed && hf_reader_left(&reader) > 0)
         hf_door_process_response(&conn->process, view.session, hf_reader_sized(&reader));
 }
 
@@ -608,7 +612,8 @@ bool hf_server_conn_accept(struct hf_door_server *server)
     conn->process = (struct hf_door_process){.clients = &server->clients,
                                              .config = server->config,
                                              .connection = &conn->tcp,
-                                             .address = conn->address};
+                                             .address = conn->address,
+                                             .stepped = hf_absent_leaders_record};
     conn->end_ms = hf_clock_now_ms() + HELLO_MS;
     uv_tcp_nodelay(&conn->tcp, 1);
     hf_server_conn_flow(conn);

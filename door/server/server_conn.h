@@ -19,6 +19,7 @@
 
 #include <sys/queue.h>
 
+struct hf_absent_leader;
 struct hf_kerberos;
 struct hf_link;
 struct hf_proof;
@@ -87,6 +88,7 @@ struct hf_door_server {
     struct hf_znode_core *core;
     LIST_HEAD(, hf_server_conn) conns;
     struct hf_door_clients clients;
+    struct hf_absent_leader *absent; /* a hash table, by session */
     /* The listener is opened and closed by the loop, so what is wanted may be ahead of what is. */
     bool wants;   /* to listen */
     bool listens; /* the listener is open */

@@ -36,10 +36,11 @@ void hf_handler_healthz(struct hf_call *call)
 /* For monitoring: ready means that a leader is known, which may be another replica. */
 void hf_handler_readyz(struct hf_call *call)
 {
-    if (call->service->ops->leads(call->service))
-        hf_call_answer(call, json_pack("{s:s, s:b}", "status", "OK", "leads", 1));
-    else if (call->service->ops->leader(call->service) != NULL)
-        hf_call_answer(call, json_pack("{s:s, s:b}", "status", "OK", "leads", 0));
+    bool leads = call->service->ops->leads(call->service);
+
+    if (leads || call->service->ops->leader(call->service) != NULL)
+        hf_call_answer(call, hf_leader_add(call->service, json_pack("{s:s, s:b}", "status", "OK",
+                                                                    "leads", leads)));
     else
         hf_call_refuse(call, HF_UNAVAILABLE, "no leading replica is known");
 }

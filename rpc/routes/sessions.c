@@ -277,13 +277,11 @@ static bool session_of_path(struct hf_call *call)
 /* Answered from memory, without the storage. What is promised counts from the last proof of
  * leadership, so it ends before another replica of the daemon could grant the leadership to a
  * second JobManager. */
-void hf_handler_session_renew(struct hf_call *call)
+static void session_renew(struct hf_call *call)
 {
     struct hf_service *service = call->service;
     uint64_t remaining = 0;
 
-    if (!session_of_path(call) || !hf_liveness_renewal(call))
-        return;
     enum hf_status status =
         hf_sessions_renew(service->sessions, call->fence.session, service->ops->now_ms(service),
                           service->ops->proof_ms(service), &remaining);
@@ -296,6 +294,25 @@ void hf_handler_session_renew(struct hf_call *call)
         return;
     }
     hf_call_answer(call, json_pack("{s:I}", "remaining_ms", (json_int_t)remaining));
+}
+
+static void withdrawal_written(struct hf_call *call)
+{
+    if (hf_liveness_is_promise_stored(call))
+        hf_call_refuse(call, HF_UNAVAILABLE,
+                       "the withdrawal of lost_node_ms could not be stored yet; retry the request");
+    else
+        session_renew(call);
+}
+
+void hf_handler_session_renew(struct hf_call *call)
+{
+    if (!session_of_path(call) || !hf_liveness_renewal(call))
+        return;
+    if (hf_liveness_withdraws(call))
+        hf_call_read(call, withdrawal_written);
+    else
+        session_renew(call);
 }
 
 void hf_handler_session_events(struct hf_call *call)

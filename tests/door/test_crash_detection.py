@@ -247,6 +247,22 @@ class OneDaemon(Cases):
 
 
 class ServerMode(OneDaemon, unittest.TestCase):
+    def test_a_takeover_ends_only_the_session_of_a_leader_that_was_killed_meanwhile(self):
+        door = self.start("takeover", {})
+        self.use(door)
+        _, killed_port = self.leader()
+        alive = self.connect()
+        stand_in.publish(self, alive, f"{self.path}-alive")
+        wait_until(lambda: self.probes("reachable") == 2, PATIENCE_S, "both probes")
+        alive.create(f"{self.path}-written")
+        door.process.kill()
+        killed_port.close()
+        door.process.start()
+        door.wait_serves()
+        observer = self.connect()
+        wait_until(lambda: self.path[1:] not in observer.children("/"), PATIENCE_S, "the ephemeral node to be deleted")
+        self.assertEqual(self.resume(alive).owner(f"{self.path}-alive"), alive.session)
+
     def test_a_short_session_is_left_to_time_out(self):
         client, port = self.connect(timeout_ms=3000), self.rpc_port()
         client.publish(self.path, port.address)
@@ -278,6 +294,7 @@ class Relayed(Cases, unittest.TestCase):
         self.replicas.wait_ready()
         self.leading = self.replicas.wait_leader()
         standby = next(replica for replica in self.replicas.all if replica is not self.leading)
+        self.standby = standby
         self.host, self.url, self.log = standby.host, f"http://{standby.address}", standby.log
 
         def serves():
@@ -286,6 +303,17 @@ class Relayed(Cases, unittest.TestCase):
             except OSError:
                 return None
         wait_until(serves, 60, f"{standby.name} to accept clients").close()
+
+    def test_a_leader_killed_together_with_its_standby_replica_loses_its_session(self):
+        _, port = self.leader()
+        wait_until(lambda: port.probes >= 2, PATIENCE_S, "the leading replica's probe")
+        self.host = self.leading.host
+        observer = self.connect()
+        observer.create(f"{self.path}-written")
+        self.standby.process.kill()
+        self.addCleanup(self.standby.process.start)
+        port.close()
+        wait_until(lambda: self.path[1:] not in observer.children("/"), PATIENCE_S, "the ephemeral node to be deleted")
 
     def test_a_leader_killed_after_a_failover_of_the_replicas_loses_its_session(self):
         client, port = self.leader()

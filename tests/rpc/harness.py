@@ -30,6 +30,12 @@ def is_startup_read(request):
     return request.method == "GET" and f"/log/{0:016x}/" in request.path.replace("%2F", "/")
 
 
+def on_bucket(bucket):
+    """The settings of a daemon whose store is in a FakeS3."""
+    return {"store": "s3://bucket/state", "s3.endpoint": bucket.endpoint, "s3.credentials": "static", "s3.access-key": "key",
+            "s3.secret-key": "secret", "s3.path.style.access": "true", "s3.region": "us-east-1", "s3.timeout": "60s"}
+
+
 class Daemon:
     tls = None  # an ssl.SSLContext: how its clients here connect
     headers = {}  # what they send with every request

@@ -2,17 +2,19 @@
 import os
 import re
 import tempfile
+import threading
 import time
 import unittest
 import urllib.parse
 from pathlib import Path
 
 from tests.lib.failure import wait_until
+from tests.lib.fake_s3 import FakeS3, MemoryStore
 from tests.lib.kube import Authority
 from tests.lib.ports import free_port
 from tests.lib.rpc_port import RpcPort, Sidecar
 from tests.lib.zookeeper import ZooKeeper
-from tests.rpc.harness import BOUND_S, Daemon, Stream
+from tests.rpc.harness import BOUND_S, Daemon, Stream, on_bucket
 
 BASE = "/v1/clusters/default/c"
 NEVER = "60s"  # a grace that no test waits for
@@ -23,14 +25,14 @@ LOGGED_REASONS = {"crash": "its process is dead", "disconnected": "its connectio
 class Contender:
     """A JobManager as the plugin presents it; without `address`, as plugins did before they named one."""
 
-    def __init__(self, daemon, address=None):
-        self.daemon, self.address, self.sid = daemon, address, os.urandom(16).hex()
-        assert daemon.call("POST", BASE + "/sessions", {"session": self.sid, "holder": self.sid, "ttl_ms": 300000})[0] == 200
+    def __init__(self, daemon, address=None, base=BASE):
+        self.daemon, self.address, self.base, self.sid = daemon, address, base, os.urandom(16).hex()
+        assert daemon.call("POST", base + "/sessions", {"session": self.sid, "holder": self.sid, "ttl_ms": 300000})[0] == 200
         self.attach()
 
     def attach(self):
         query = {"contend": "true", **({"rpc": self.address.split("@")[1]} if self.address else {})}
-        self.stream = Stream(self.daemon, f"{BASE}/sessions/{self.sid}/events?{urllib.parse.urlencode(query)}")
+        self.stream = Stream(self.daemon, f"{self.base}/sessions/{self.sid}/events?{urllib.parse.urlencode(query)}")
 
     def renew(self, **report):
         return self.daemon.call("POST", f"{BASE}/sessions/{self.sid}/renew?{urllib.parse.urlencode(report)}")
@@ -46,7 +48,9 @@ class Contender:
 
 class Sessions(unittest.TestCase):
     def begin(self, grace=NEVER, **settings):
-        self.daemon = Daemon(session_close__grace=grace, **settings).start()
+        self.daemon = Daemon(session_close__grace=grace)
+        self.daemon.settings.update(settings)
+        self.daemon.start()
         self.addCleanup(lambda: (self.assertEqual(self.daemon.stop(), 0), self.daemon.remove()))
         self.port = self.listening(RpcPort())
 
@@ -197,6 +201,101 @@ class Sessions(unittest.TestCase):
         self.leader.renew(report=8, peer=self.standby.sid, probe="unreachable")
         self.leader.renew(report=7, peer=self.standby.sid, probe="replied", lost_node_ms=2000)
         self.assert_kept(3, report)
+
+    def revision(self):
+        """After everything that the daemon has submitted is durable."""
+        self.daemon.call("GET", BASE + "/leader")
+        return self.daemon.call("GET", "/v1/status")[1]["revision"]
+
+    def take_over(self, meanwhile=lambda: None):
+        """A restart leaves the daemon with as little as a standby replica has."""
+        self.revision()
+        self.daemon.kill()
+        meanwhile()
+        self.daemon.start()
+        self.standby.attach()
+
+    def test_a_crash_during_a_takeover_is_proven(self):
+        self.begin()
+        self.pair(self.port.address)
+        self.wait_probes(2)
+        self.take_over(self.port.close)
+        self.assert_replaced("crash")
+
+    def test_the_standby_proves_a_crash_during_a_takeover(self):
+        self.lose_the_leader(session_proof__of__death="false")
+        self.take_over()
+        wait_until(lambda: self.standby.renew(peer=self.leader.sid, probe="refused") and self.standby.leads(), 30, "the failover")
+        self.assert_replaced("crash")
+
+    def test_a_takeover_keeps_a_live_leader_and_writes_nothing_for_it(self):
+        self.lose_the_leader()
+        self.wait_probes(2)
+        self.take_over()
+        before = self.revision()
+        self.assert_kept(3)
+        self.leader.attach()
+        self.wait_probes(2)
+        self.leader.renew(peer=self.standby.sid, probe="replied", lost_node_ms=2000)
+        self.assertEqual(self.revision(), before)
+
+    def test_a_port_that_never_worked_proves_nothing_after_a_takeover(self):
+        self.begin()
+        self.port.close()
+        self.pair(self.port.address)
+        self.wait_probes(1, 1)
+        self.take_over()
+        self.assert_kept(3)
+
+    def test_a_leader_that_is_lost_with_the_leading_replica_is_replaced(self):
+        report = self.lose_the_leader(session_proof__of__death="false")
+        self.take_over()
+        begin = time.monotonic()
+        wait_until(lambda: report() and self.standby.leads(), 30, "the failover")
+        self.assertGreater(time.monotonic() - begin, 3)
+        self.assert_replaced("lost-node")
+
+    def test_an_acknowledged_withdrawal_survives_the_replica(self):
+        report = self.lose_the_leader(session_proof__of__death="false")
+        self.assertEqual(self.leader.renew(peer=self.standby.sid, probe="unreachable")[0], 200)
+        self.daemon.kill()
+        self.daemon.start()
+        self.standby.attach()
+        self.assert_kept(4.5, report)
+
+    def test_a_leader_stays_armed_until_the_store_has_its_withdrawal(self):
+        """The next replica would replace a leader that is cut off together with this one, and has been released from its promise."""
+        bucket, may_write = self.enterContext(FakeS3(MemoryStore())), threading.Event()
+        self.lose_the_leader(session_proof__of__death="false", timeout_request="1s", **on_bucket(bucket))
+        self.revision()
+        self.addCleanup(may_write.set)
+        bucket.server.before_request = lambda message: message.method == "PUT" and "/log/" in message.path and may_write.wait(BOUND_S)
+        self.assertEqual(self.leader.renew(peer=self.standby.sid, probe="replied", lost_node_ms=2000)[0], 200)
+        self.assertNotEqual(self.leader.renew(peer=self.standby.sid, probe="unreachable")[0], 200)
+        may_write.set()
+        wait_until(lambda: self.leader.renew(peer=self.standby.sid, probe="unreachable")[0] == 200, BOUND_S, "the withdrawal")
+
+    def test_a_successor_at_the_same_address_is_not_taken_for_the_leader(self):
+        for base, reason in ((BASE, "crash"), ("/v1/clusters/other/c", "disconnected")):
+            with self.subTest(reason):
+                self.begin(grace="1s")
+                self.pair(self.port.address)
+                self.wait_probes(2)
+                self.take_over()
+                successor = Contender(self.daemon, self.port.address, base)
+                self.assert_replaced(reason)
+                successor.stream.close()
+                self.doCleanups()
+
+    def test_a_probe_record_ends_with_its_session(self):
+        self.begin()
+        self.pair(self.port.address)
+        self.wait_probes(2)
+        for each in (self.standby, self.leader):
+            self.daemon.call("DELETE", f"{BASE}/sessions/{each.sid}")
+        backup = self.daemon.call("POST", "/v1/backup")[1]
+        self.assertIn(b"/clusters/default/c", backup)
+        self.assertNotIn(b"/probes/", backup)
 
     def test_a_malformed_report_is_refused(self):
         self.begin()

@@ -6,7 +6,7 @@ import threading
 import unittest
 
 from tests.lib.fake_s3 import FakeS3, MemoryStore
-from tests.rpc.harness import BOUND_S, Daemon, JobManager, request
+from tests.rpc.harness import BOUND_S, Daemon, JobManager, on_bucket, request
 
 JOB = "a" * 32
 
@@ -24,8 +24,7 @@ class Takeover(unittest.TestCase):
         self.may_seal = threading.Event()
         self.daemon = Starting()
         self.addCleanup(self.daemon.remove)
-        self.daemon.settings = {"store": "s3://bucket/state", "s3.endpoint": bucket.endpoint, "s3.credentials": "static", "s3.access-key": "key",
-                                "s3.secret-key": "secret", "s3.path.style.access": "true", "s3.region": "us-east-1", "s3.timeout": "60s"}
+        self.daemon.settings = on_bucket(bucket)
         self.manager = JobManager(self.daemon.start()).wait_granted()
         self.daemon.kill()
 

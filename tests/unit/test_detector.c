@@ -236,3 +236,83 @@ HF_TEST(detector, probe_results_have_words)
         cr_assert_eq(hf_probe_result_of(hf_probe_result_word(r)), r);
     cr_assert_eq(hf_probe_result_of("unheard-of"), HF_PROBE_NONE);
 }
+
+/* A replica has just taken over. Its predecessor's probe and the standby's had worked. */
+static struct bench inherited(enum hf_probe_result port, uint64_t lost_node_ms)
+{
+    struct bench b = {.detector.grace_ms = GRACE_MS, .port = port, .now_ms = START_MS};
+    struct hf_probe_record record = {
+        .own = HF_PROBE_REPLIED, .standby_result = HF_PROBE_REPLIED, .lost_node_ms = lost_node_ms};
+
+    hf_detector_target(&b.detector, b.now_ms);
+    hf_detector_inherited(&b.detector, &record, true, b.now_ms);
+    return b;
+}
+
+HF_TEST(detector, refusals_after_a_takeover_count_later_even_if_the_address_has_vanished_by_then)
+{
+    struct bench b = inherited(HF_PROBE_REFUSED, 0);
+
+    run(&b, 100);
+    b.port = HF_PROBE_UNREACHABLE;
+    cr_assert_not(hf_liveness_is_final(run(&b, HF_DETECTOR_INHERITED_MS - 101)));
+    cr_assert_eq(run(&b, 1), HF_LIVENESS_DEAD);
+}
+
+HF_TEST(detector, a_firewall_of_the_new_replica_ends_no_live_session)
+{
+    struct bench reconnects = inherited(HF_PROBE_REFUSED, 0);
+    struct bench is_reached = inherited(HF_PROBE_REFUSED, 0);
+    struct bench waits = inherited(HF_PROBE_REFUSED, 0);
+
+    run(&reconnects, 1000);
+    hf_detector_heard(&reconnects.detector, reconnects.now_ms);
+    cr_assert_not(hf_liveness_is_final(run(&reconnects, LONG_MS)));
+    report(&is_reached, HF_PROBE_REPLIED);
+    cr_assert_not(hf_liveness_is_final(run(&is_reached, LONG_MS)));
+    run(&waits, 1000);
+    hf_detector_postpone(&waits.detector, waits.now_ms + LONG_MS);
+    cr_assert_not(hf_liveness_is_final(run(&waits, LONG_MS - 1)));
+}
+
+HF_TEST(detector, the_standby_proves_a_death_at_once_after_a_takeover)
+{
+    struct bench b = inherited(HF_PROBE_UNREACHABLE, 0);
+
+    report(&b, HF_PROBE_REFUSED);
+    report(&b, HF_PROBE_REFUSED);
+    cr_assert_eq(report(&b, HF_PROBE_REFUSED), HF_LIVENESS_DEAD);
+}
+
+HF_TEST(detector, an_inherited_promise_has_a_larger_margin_and_none_means_no_verdict)
+{
+    struct bench armed = inherited(HF_PROBE_UNREACHABLE, LOST_MS);
+    struct bench unarmed = inherited(HF_PROBE_UNREACHABLE, 0);
+
+    cr_assert_not(hf_liveness_is_final(suspect(&armed, LOST_MS + HF_DETECTOR_INHERITED_MARGIN_MS)));
+    cr_assert_eq(suspect(&armed, 2 * REPORT_MS), HF_LIVENESS_LOST);
+    cr_assert_not(hf_liveness_is_final(suspect(&unarmed, LONG_MS)));
+}
+
+HF_TEST(detector, replies_from_a_reused_address_do_not_keep_a_session)
+{
+    struct bench same = closed(HF_PROBE_REPLIED, HF_PROBE_REPLIED, GRACE_MS);
+    struct bench other = inherited(HF_PROBE_REPLIED, 0);
+
+    hf_detector_displaced(&same.detector, HF_DISPLACED_BY_SAME_CLUSTER);
+    cr_assert_eq(run(&same, 0), HF_LIVENESS_DEAD);
+    hf_detector_displaced(&other.detector, HF_DISPLACED_BY_OTHER_CLUSTER);
+    cr_assert_eq(run(&other, GRACE_MS - 1), HF_LIVENESS_ALIVE);
+    cr_assert_eq(run(&other, 1), HF_LIVENESS_ABANDONED);
+}
+
+HF_TEST(detector, a_claim_to_the_address_of_a_process_that_is_heard_again_has_no_effect)
+{
+    struct bench b = connected(HF_PROBE_REPLIED, GRACE_MS);
+
+    hf_detector_displaced(&b.detector, HF_DISPLACED_BY_SAME_CLUSTER);
+    cr_assert_eq(run(&b, LONG_MS), HF_LIVENESS_ALIVE);
+    hf_detector_heard(&b.detector, b.now_ms);
+    hf_detector_closed(&b.detector, true, b.now_ms);
+    cr_assert_eq(run(&b, LONG_MS), HF_LIVENESS_ALIVE);
+}
