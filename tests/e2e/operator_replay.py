@@ -106,9 +106,12 @@ class Replay(Operator):
     def _has_metadata(self, name: str, spec: Json, with_checkpoint: bool = False) -> bool:
         if self._on_zookeeper(spec):
             return self._call("has jobs", self._options(name, spec))
-        return any(each["metadata"]["name"].endswith("-config-map") and not each["metadata"]["name"].endswith("-cluster-config-map") and
-                   (not with_checkpoint or any(key.startswith("checkpointID-") for key in each.get("data", ())))
-                   for each in self.api.call("GET", self._config_maps(name))["items"])
+        found = [each for each in self.api.call("GET", self._config_maps(name))["items"]
+                 if each["metadata"]["name"].endswith("-config-map") and not each["metadata"]["name"].endswith("-cluster-config-map")]
+        older = {each["metadata"]["name"] for each in self.api.call("GET", self._config_maps(name) + ",configmap-type=high-availability")["items"]}
+        require(all(each["metadata"]["name"] in older for each in found if each["metadata"]["name"] == f"{name}-holdfast-config-map"),
+                "the selector of operators 1.8 to 1.10 does not find the marker")
+        return any(not with_checkpoint or any(key.startswith("checkpointID-") for key in each.get("data", ())) for each in found)
 
     def _delete_graphs(self, name: str, spec: Json) -> None:
         if self._on_zookeeper(spec):

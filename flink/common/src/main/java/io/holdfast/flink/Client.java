@@ -44,13 +44,21 @@ final class Client {
     private static final long SPARED_MAX_NANOS = Duration.ofSeconds(8).toNanos();
     private static final long WARN_PERIOD_NANOS = Duration.ofSeconds(30).toNanos();
 
+    /** Longer than the JVM caches a DNS result by default. */
+    private static final long REFRESH_MIN_NANOS = Duration.ofSeconds(35).toNanos();
+    private static final long REFRESH_MAX_NANOS = Duration.ofMinutes(10).toNanos();
+    private static final long REDIRECTED_MAX_NANOS = Duration.ofSeconds(5).toNanos();
+
     private final List<Endpoint> endpoints;
     private final Duration requestTimeout;
     private final Security security;
-    private final Connections connections;
+    final Connections connections;
     private final Takeover takeover = new Takeover();
     private final AtomicLong warnedNanos = new AtomicLong(System.nanoTime() - WARN_PERIOD_NANOS);
     private final AtomicLong lookedNanos = new AtomicLong(System.nanoTime() - LOOK_SHARED_NANOS);
+    private final AtomicLong refreshedNanos = new AtomicLong(System.nanoTime() - REFRESH_MAX_NANOS);
+    /** Since when the only endpoint has returned NOT_LEADER without any response from the leader, or null. */
+    private volatile Long redirectedNanos;
     /** The leader that the latest search found, or null. */
     private volatile Endpoint found;
     /** Endpoints that let a search time out. They may be overloaded, and each search would add a connection. */
@@ -162,12 +170,49 @@ final class Client {
         rotate(endpoint);
     }
 
-    /** The replica that another one names. */
-    private void follow(Endpoint endpoint, JsonNode error) {
+    /** The leading replica that a response from {@code endpoint} names, or null. Takes note of its IP address. */
+    private Endpoint namedLeader(Endpoint endpoint, JsonNode response) {
         try {
-            current = endpoint.at(error.get("leader").asText());
+            Endpoint leader = endpoint.at(response.path("leader").asText(""));
+            if (response.hasNonNull("leader_ip")) {
+                connections.addresses.of(leader.host).announce(response.get("leader_ip").asText());
+            }
+            return leader;
         } catch (IllegalArgumentException e) {
+            return null;
+        }
+    }
+
+    private void redirected(Endpoint endpoint, JsonNode error) {
+        Endpoint leader = namedLeader(endpoint, error);
+        if (leader != null) {
+            current = leader;
+        } else {
             rotate(endpoint);
+        }
+        if (!List.of(endpoint).equals(endpoints)) {
+            return;
+        }
+        /* The only endpoint may be a Service. Its idle connection could stay with a standby that is cut off from the election. */
+        Long since = redirectedNanos;
+        if (since == null) {
+            redirectedNanos = System.nanoTime();
+        } else if (System.nanoTime() - since >= REDIRECTED_MAX_NANOS) {
+            redirectedNanos = null;
+            connections.forget(endpoint);
+        }
+    }
+
+    /**
+     * Keeps the standbys' addresses current for a DNS outage. A rollout replaces the standbys around the time of a takeover, so
+     * lookups are frequent after one, and then become rare.
+     */
+    void refreshAddresses() {
+        long now = System.nanoTime();
+        long last = refreshedNanos.get();
+        long period = Math.max(REFRESH_MIN_NANOS, Math.min(REFRESH_MAX_NANOS, takeover.ageNanos() / 2));
+        if (endpoints.size() > 1 && now - last >= period && refreshedNanos.compareAndSet(last, now)) {
+            endpoints.forEach(each -> connections.addresses.of(each.host).lookUp());
         }
     }
 
@@ -201,6 +246,7 @@ final class Client {
             ruleOut(endpoint);
         } else {
             takeover.answered(endpoint);
+            redirectedNanos = null;
         }
         if (status.equals(Responses.OK)) {
             return null;
@@ -210,8 +256,8 @@ final class Client {
         call.wasRefused = true;
         /* INTERNAL: the daemon may have failed to build the response to a stored write. */
         call.isInDoubt |= status.equals("UNKNOWN") || status.equals("INTERNAL");
-        if (status.equals("NOT_LEADER") && error.hasNonNull("leader")) {
-            follow(endpoint, error);
+        if (status.equals("NOT_LEADER")) {
+            redirected(endpoint, error);
         } else if (mayRetry) {
             rotate(endpoint);
         } else if (status.equals("UNAUTHENTICATED")) {
@@ -239,6 +285,7 @@ final class Client {
 
     /** The same with a deadline that can move, by {@link System#nanoTime}. */
     Http.Answer call(Call call, LongSupplier deadline) throws HoldfastException {
+        refreshAddresses();
         takeover.callBegins();
         try {
             return retry(call, deadline);
@@ -308,8 +355,16 @@ final class Client {
     private Endpoint leaderBeside(Endpoint silent) {
         long share = LOOK_TIME.toNanos() / endpoints.size(); /* one that is dead leaves time for the others */
         for (Endpoint each : endpoints) {
-            if (!each.equals(silent) && leads(each, System.nanoTime() + share)) {
+            JsonNode ready = each.equals(silent) ? null : readiness(each, System.nanoTime() + share);
+            if (ready == null) {
+                continue;
+            }
+            Endpoint named = namedLeader(each, ready);
+            if (ready.path("leads").asBoolean() && !silent.equals(named)) {
                 return each;
+            }
+            if (endpoints.size() == 1) { /* a Service, through which the leader cannot be selected */
+                return named;
             }
         }
         return null;
@@ -326,20 +381,21 @@ final class Client {
         }
     }
 
-    private boolean leads(Endpoint endpoint, long deadline) {
+    /** The response to GET /readyz, or null. */
+    private JsonNode readiness(Endpoint endpoint, long deadline) {
         Spared before = spared.get(endpoint);
         if (before != null && before.until - System.nanoTime() > 0) {
-            return false;
+            return null;
         }
         spared.remove(endpoint);
         try {
             Http.Answer answer = connections.exchange(endpoint, new Call("GET", "/readyz"), deadline, Wire.ENDLESS);
-            return answer.code == 200 && Responses.json(answer).path("leads").asBoolean();
+            return answer.code == 200 ? Responses.json(answer) : null;
         } catch (SocketTimeoutException e) {
             spared.put(endpoint, new Spared(before));
-            return false;
+            return null;
         } catch (IOException e) {
-            return false;
+            return null;
         }
     }
 

@@ -39,6 +39,8 @@ public final class Cluster {
     /** As Flink's own for a fatal error. */
     private static final int FATAL_EXIT_CODE = 2;
     private static final Duration OWNER_PATIENCE = Duration.ofSeconds(15);
+    private static final Duration PREPARATION_TIME = Duration.ofSeconds(2);
+    private static final String ENTRYPOINT = "org.apache.flink.runtime.entrypoint.ClusterEntrypoint";
     private static final int REASON_MAX = 900;
     /* Names under which leaders publish their addresses. TaskManagers and clients ask for them. */
     static final String RESOURCE_MANAGER = "resource_manager";
@@ -117,6 +119,27 @@ public final class Cluster {
         this.deployment = new Deployment(this);
         this.recovery = new Recovery(this);
         this.warmup = new Warmup(this);
+    }
+
+    /**
+     * For the HA services. In a JobManager, the owner lookup and the first connection run while Flink starts its other services.
+     * TaskManagers create HA services too, and only the caller tells them apart.
+     */
+    static Cluster ofServices(Configuration configuration) {
+        Cluster cluster = new Cluster(configuration);
+        if (StackWalker.getInstance().walk(frames -> frames.anyMatch(frame -> frame.getClassName().equals(ENTRYPOINT)))) {
+            threads("holdfast-prepare").newThread(cluster::prepareElection).start();
+        }
+        return cluster;
+    }
+
+    private void prepareElection() {
+        try {
+            owner();
+            find(path + "/leader", PREPARATION_TIME);
+        } catch (IOException | RuntimeException e) {
+            LOG.debug("Holdfast: the election could not be prepared: {}", e.toString());
+        }
     }
 
     /** Threads that do not keep the process alive. */

@@ -10,32 +10,21 @@ import javax.net.ssl.SSLSocket;
 import java.io.BufferedOutputStream;
 import java.io.Closeable;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.ProxySelector;
-import java.net.SocketTimeoutException;
+import java.net.Socket;
 import java.net.URI;
-import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.security.NoSuchAlgorithmException;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Future;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 
 /** One connection to an endpoint, with TLS if that is asked for, and what is sent and read on it. */
 final class Connection implements Closeable {
-    private static final Pattern LITERAL = Pattern.compile("[0-9.]+|.*:.*");
     private static final Pattern SERVER_NAME = Pattern.compile("[A-Za-z0-9-]+(\\.[A-Za-z0-9-]+)*");
-    private static final Map<String, Future<InetAddress[]>> ASKED = new ConcurrentHashMap<>();
 
     final Endpoint endpoint;
     final SSLContext context;
@@ -56,44 +45,39 @@ final class Connection implements Closeable {
     }
 
     /** Connects by `deadline`, and ends the handshake by `secured`. `context` null: the JDK's own. `purpose`: see {@link Client.Call#purpose}. */
-    static Connection open(Endpoint to, SSLContext context, String purpose, long deadline, long secured, Wire.Patience patience)
+    static Connection open(
+            Endpoint to, Addresses addresses, SSLContext context, String purpose, long deadline, long secured, Wire.Patience patience)
             throws IOException {
         InetSocketAddress proxy = proxy(to);
-        InetAddress[] addresses = resolve(proxy == null ? to.host : proxy.getHostString(), deadline);
-        for (int i = 0; ; i++) {
-            Wire wire = new Wire();
-            boolean isReached = false;
-            try {
-                /* Each address has its share of the time, so that a dead one leaves some for the next. */
-                long share = (deadline - System.nanoTime()) / (addresses.length - i);
-                wire.limit(System.nanoTime() + share, patience);
-                wire.connect(new InetSocketAddress(addresses[i], proxy == null ? to.port : proxy.getPort()));
-                isReached = true;
-                wire.limit(secured, patience);
-                if (!to.tls) {
-                    return new Connection(to, context, proxy != null, wire, wire.getOutputStream(), new Http.Input(wire.getInputStream()));
-                }
-                if (proxy != null) {
-                    tunnel(wire, to);
-                }
-                SSLSocket secure = secure(wire, to, context, purpose);
-                return new Connection(to, context, false, wire, secure.getOutputStream(), new Http.Input(secure.getInputStream()));
-            } catch (IOException | RuntimeException e) {
+        Addresses.Host host = addresses.of(proxy == null ? to.host : proxy.getHostString());
+        InetAddress announced = host.announced();
+        Wire wire = null;
+        Connection opened = null;
+        try {
+            wire = new Wire(Dialer.connect(host, announced, proxy == null ? to.port : proxy.getPort(), deadline, patience));
+            wire.limit(secured, patience);
+            if (to.tls && proxy != null) {
+                tunnel(wire, to);
+            }
+            Socket socket = to.tls ? secure(wire, to, context, purpose) : wire;
+            opened = new Connection(to, context, proxy != null, wire, socket.getOutputStream(), new Http.Input(socket.getInputStream()));
+            return opened;
+        } finally {
+            host.attempted(announced, opened == null ? null : wire.getInetAddress());
+            if (opened == null && wire != null) {
                 wire.close();
-                if (isReached || i + 1 == addresses.length || Thread.currentThread().isInterrupted()) {
-                    throw e;
-                }
             }
         }
     }
 
+    /** The certificate is verified against the endpoint's name, whichever address was used. */
     private static SSLSocket secure(Wire wire, Endpoint to, SSLContext context, String purpose) throws IOException {
         try {
             SSLContext used = context == null ? SSLContext.getDefault() : context;
             SSLSocket secure = (SSLSocket) used.getSocketFactory().createSocket(wire, to.host, to.port, true);
             SSLParameters parameters = secure.getSSLParameters();
             parameters.setEndpointIdentificationAlgorithm("HTTPS");
-            if (!LITERAL.matcher(to.host).matches() && SERVER_NAME.matcher(to.host).matches()) {
+            if (!Addresses.isLiteral(to.host) && SERVER_NAME.matcher(to.host).matches()) {
                 parameters.setServerNames(List.of(new SNIHostName(to.host))); /* the JDK leaves out names without a dot */
             }
             if (purpose != null) {
@@ -127,42 +111,15 @@ final class Connection implements Closeable {
         }
     }
 
-    /** A name service that is away takes half a minute and notices no interrupt: so another thread asks, one for each name. */
-    private static InetAddress[] resolve(String host, long deadline) throws IOException {
-        if (LITERAL.matcher(host).matches()) {
-            return InetAddress.getAllByName(host);
-        }
-        Future<InetAddress[]> answer = ASKED.computeIfAbsent(host, Connection::ask);
-        try {
-            return answer.get(Math.max(0, deadline - System.nanoTime()), TimeUnit.NANOSECONDS);
-        } catch (ExecutionException e) {
-            UnknownHostException unknown = new UnknownHostException(host);
-            unknown.initCause(e.getCause());
-            throw unknown;
-        } catch (TimeoutException e) {
-            throw new SocketTimeoutException("DNS lookup timed out for " + host);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new InterruptedIOException("interrupted");
-        }
-    }
-
-    private static Future<InetAddress[]> ask(String host) {
-        FutureTask<InetAddress[]> answer = new FutureTask<>(() -> {
-            try {
-                return InetAddress.getAllByName(host);
-            } finally {
-                ASKED.remove(host);
-            }
-        });
-        Cluster.threads("holdfast-resolve").newThread(answer).start();
-        return answer;
-    }
-
     // --------------------------------------------------------------- in use
 
     void limit(long deadline, Wire.Patience patience) {
         wire.limit(deadline, patience);
+    }
+
+    /** Whether the host has moved to another address. {@code announced} may be null. */
+    boolean isOutdated(InetAddress announced) {
+        return announced != null && !viaProxy && !announced.equals(wire.getInetAddress());
     }
 
     /** False: it was closed meanwhile, or it said something that nobody asked for. */
@@ -176,7 +133,7 @@ final class Connection implements Closeable {
 
     /** When this throws, the other side has not got the whole request, and so cannot have acted on it. */
     void send(String method, String path, byte[] body, String... headers) throws IOException {
-        out.write(Http.head(method, endpoint, viaProxy, path, body, headers));
+        out.write(Http.head(method, endpoint, viaProxy && !endpoint.tls, path, body, headers));
         if (body != null) {
             out.write(body);
         }

@@ -16,6 +16,7 @@ final class Connections implements Closeable {
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(30);
     private static final int IDLE_MAX = 64;
 
+    final Addresses addresses = new Addresses();
     private final Security security;
     private final ArrayDeque<Connection> idle = new ArrayDeque<>(); /* newest first */
     private boolean closed;
@@ -85,7 +86,8 @@ final class Connections implements Closeable {
         long start = System.nanoTime();
         long connected = Math.min(deadline - start, to.tls ? 2 * CONNECT_NANOS : CONNECT_NANOS);
         long secured = to.tls ? Math.max(connected, handshakeNanos) : connected;
-        Connection opened = Connection.open(to, security.context(), call.purpose(), start + connected, start + secured, patience);
+        Connection opened =
+                Connection.open(to, addresses, security.context(), call.purpose(), start + connected, start + secured, patience);
         long spare = Math.max(0, start + secured - deadline);
         return on(opened, call, deadline + Math.min(spare, System.nanoTime() - start), patience);
     }
@@ -130,7 +132,7 @@ final class Connections implements Closeable {
                 found = idle.stream().filter(each -> each.endpoint.equals(to)).findFirst().orElse(null);
                 idle.remove(found);
             }
-            if (found == null || found.context == context && found.isQuiet()) {
+            if (found == null || found.context == context && !found.isOutdated(addresses.of(to.host).announced()) && found.isQuiet()) {
                 return found;
             }
             found.close();
@@ -146,8 +148,8 @@ final class Connections implements Closeable {
         }
     }
 
-    /** One that was kept has fallen silent: the others may have died in the same way, each for the time of a request. */
-    private synchronized void forget(Endpoint to) {
+    /** Closes the idle connections to an endpoint. After one has timed out, each of the others could cost another timeout. */
+    synchronized void forget(Endpoint to) {
         idle.stream().filter(each -> each.endpoint.equals(to)).forEach(Connection::close);
         idle.removeIf(each -> each.endpoint.equals(to));
     }

@@ -319,10 +319,10 @@ final class ElectionDriver implements AutoCloseable {
         if (left.isObject()) {
             LOG.error(
                     "Holdfast: {} job graph(s) and the checkpoints of {} job(s) under this cluster-id belong to another owner, {} ({}). "
-                            + "They are quarantined and not recovered. To recover them in this cluster, run `holdfast clusters adopt` with "
-                            + "quarantine {}",
+                            + "They are quarantined and not recovered. To resume them in this cluster, run: "
+                            + "holdfast clusters adopt {} {} --recover-now",
                     left.path("graphs").asLong(), left.path("jobs").asLong(), left.path("owner_name").asText(),
-                    left.path("owner").asText(), left.path("id").asText());
+                    left.path("owner").asText(), cluster.label, left.path("id").asText());
         }
         return answer;
     }
@@ -368,6 +368,7 @@ final class ElectionDriver implements AutoCloseable {
             case "attached":
                 attached = true;
                 lifeUntil(of, sent, event.path("remaining_ms").asLong());
+                peer.attached();
                 cluster.warmup.begin();
                 break;
             case "granted":
@@ -540,8 +541,8 @@ final class ElectionDriver implements AutoCloseable {
         publish.shutdown();
         if (of != null) {
             try {
-                cluster.client.call(
-                        new Client.Call("DELETE", cluster.path + "/sessions/" + of), Duration.ofSeconds(2));
+                /* Long enough for a change of the leading replica, which a node drain can cause at the same moment. */
+                cluster.client.call(new Client.Call("DELETE", cluster.path + "/sessions/" + of), SESSION_TIME);
             } catch (HoldfastException e) {
                 LOG.info("Holdfast: the session could not be closed and will expire: {}", e.getMessage());
             }

@@ -88,6 +88,7 @@ final class LeaderWatch {
                 pause = backoff();
                 for (JsonNode event = events.next(SILENCE); event != null && !closed; event = events.next(SILENCE)) {
                     take(event);
+                    cluster.client.refreshAddresses();
                 }
             } catch (Exception e) {
                 if (pause.isLongest() && !closed) {

@@ -251,7 +251,8 @@ final class Marker {
     /** Keeps the resourceVersion, and the labels and annotations of other tools. */
     private ObjectNode filled(ObjectNode map, Form form, Leadership fence) {
         ObjectNode metadata = member(map.put("apiVersion", "v1").put("kind", "ConfigMap"), "metadata").put("name", name());
-        member(metadata, "labels").put("app", operator.name).put("type", "flink-native-kubernetes").put(LABEL, "true");
+        member(metadata, "labels").put("app", operator.name).put("type", "flink-native-kubernetes").put(LABEL, "true")
+                .put("configmap-type", "high-availability"); /* operators up to 1.10 select HA ConfigMaps by this label */
         if (!operator.uid.isEmpty()) {
             metadata.putArray("ownerReferences").addObject().put("apiVersion", "flink.apache.org/v1beta1").put("kind", "FlinkDeployment")
                     .put("name", operator.name).put("uid", operator.uid);

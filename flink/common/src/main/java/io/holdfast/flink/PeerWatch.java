@@ -96,6 +96,13 @@ final class PeerWatch {
         watch(null, null);
     }
 
+    /** The event stream is new. Another replica may have taken over, and needs the failures one by one again. */
+    synchronized void attached() {
+        if (!last.isPresent()) {
+            sameSince = System.nanoTime();
+        }
+    }
+
     /** For a renewal that is sent now. */
     synchronized Report report(boolean leads, long now) {
         if (peer == null) {

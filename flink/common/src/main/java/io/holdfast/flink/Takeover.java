@@ -30,8 +30,12 @@ final class Takeover {
         return true;
     }
 
-    synchronized boolean isRecent() {
-        return System.nanoTime() - lostNanos < RECENT_NANOS;
+    synchronized long ageNanos() {
+        return System.nanoTime() - lostNanos;
+    }
+
+    boolean isRecent() {
+        return ageNanos() < RECENT_NANOS;
     }
 
     synchronized void callBegins() {

@@ -5,7 +5,6 @@ import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.StandardSocketOptions;
@@ -33,8 +32,8 @@ final class Wire extends Socket {
     static final Patience ENDLESS = () -> {};
     /** The JDK copies a whole buffer out of the heap for each call, however much of it is sent. */
     private static final int PIECE = 64 * 1024;
-    private static final long FIRST_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(1000);
-    private static final long NEXT_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    static final long FIRST_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(1000);
+    static final long NEXT_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     private final SocketChannel channel;
     private final Selector selector;
@@ -45,12 +44,11 @@ final class Wire extends Socket {
     private long nextLook;
     private Patience patience = ENDLESS;
 
-    /** Not connected yet. */
-    Wire() throws IOException {
-        channel = SocketChannel.open();
+    /** Takes over a channel from {@link Dialer}. */
+    Wire(SocketChannel connected) throws IOException {
+        channel = connected;
         Selector opened = null;
         try {
-            channel.configureBlocking(false);
             channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
             opened = Selector.open();
             key = channel.register(opened, 0);
@@ -69,14 +67,6 @@ final class Wire extends Socket {
         deadline = until;
         patience = who;
         nextLook = who == ENDLESS ? until : System.nanoTime() + FIRST_LOOK_NANOS;
-    }
-
-    void connect(InetSocketAddress to) throws IOException {
-        if (!channel.connect(to)) {
-            do {
-                await(SelectionKey.OP_CONNECT);
-            } while (!channel.finishConnect());
-        }
     }
 
     /** False: closed by the other side, or it has said something that nobody asked for. */

@@ -85,7 +85,8 @@ class MarkerTest extends Leading {
         CompletedCheckpointStore store = store();
         JsonNode metadata = written().path("metadata");
         assertEquals("test-holdfast-config-map", metadata.path("name").asText());
-        assertEquals("{\"app\":\"test\",\"type\":\"flink-native-kubernetes\",\"holdfast.io/marker\":\"true\"}",
+        assertEquals("{\"app\":\"test\",\"type\":\"flink-native-kubernetes\",\"holdfast.io/marker\":\"true\","
+                + "\"configmap-type\":\"high-availability\"}",
                 metadata.path("labels").toString());
         assertEquals(UID, metadata.path("ownerReferences").path(0).path("uid").asText());
         assertFalse(hasCheckpoint());

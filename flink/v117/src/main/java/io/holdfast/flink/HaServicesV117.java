@@ -19,7 +19,7 @@ public final class HaServicesV117 extends AbstractHaServices {
     private final ComponentElections elections;
 
     public HaServicesV117(Configuration configuration, Executor executor) throws Exception {
-        this(configuration, executor, new Cluster(configuration));
+        this(configuration, executor, Cluster.ofServices(configuration));
     }
 
     private HaServicesV117(Configuration configuration, Executor executor, Cluster cluster) throws Exception {

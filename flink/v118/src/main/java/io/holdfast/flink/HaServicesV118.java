@@ -13,7 +13,7 @@ public final class HaServicesV118 extends HaServices {
     private final ComponentElections elections;
 
     public HaServicesV118(Configuration configuration, Executor executor) throws Exception {
-        this(configuration, executor, new Cluster(configuration));
+        this(configuration, executor, Cluster.ofServices(configuration));
     }
 
     private HaServicesV118(Configuration configuration, Executor executor, Cluster cluster) throws Exception {

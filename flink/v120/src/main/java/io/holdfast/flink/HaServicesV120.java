@@ -14,7 +14,7 @@ import java.util.concurrent.Executor;
 /** The services as Flink 1.20 wants them. All that matters is in the common part. */
 public class HaServicesV120 extends HaServices {
     public HaServicesV120(Configuration configuration, Executor executor) throws Exception {
-        super(configuration, executor, new Cluster(configuration));
+        super(configuration, executor, Cluster.ofServices(configuration));
     }
 
     @Override

@@ -9,7 +9,7 @@ import java.util.concurrent.Executor;
 /** The services as Flink 2.0 to 2.2 want them. All that matters is in the common part. */
 public final class HaServicesV20 extends HaServices {
     public HaServicesV20(Configuration configuration, Executor executor) throws Exception {
-        super(configuration, executor, new Cluster(configuration));
+        super(configuration, executor, Cluster.ofServices(configuration));
     }
 
     @Override

@@ -22,7 +22,7 @@ public final class HaServicesV23 extends AbstractHaServices {
     private final Cluster cluster;
 
     public HaServicesV23(Configuration configuration, Executor executor) throws Exception {
-        this(configuration, executor, new Cluster(configuration));
+        this(configuration, executor, Cluster.ofServices(configuration));
     }
 
     private HaServicesV23(Configuration configuration, Executor executor, Cluster cluster) throws Exception {
