@@ -109,7 +109,10 @@ data:
   holdfastd.yaml: |
     election: "kubernetes"
     election.kubernetes.lease: "holdfast"
+    election.kubernetes.lease-duration: "6s"
     election.kubernetes.namespace: "holdfast"
+    election.kubernetes.renew-deadline: "4s"
+    election.kubernetes.retry-period: "1s"
     gc.state-dir: "/var/lib/holdfast/@gc"
     listen: "[::]:7070"
     listen.tls.certificate-file: "/etc/holdfast/tls/tls.crt"
@@ -240,7 +243,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
         helm.sh/chart: holdfast-0.7.0
       annotations:
-        holdfast.io/config: "1ad418b7a4ea96b9"
+        holdfast.io/config: "003c2989055c1603"
     spec:
       serviceAccountName: holdfast
       automountServiceAccountToken: true
@@ -277,8 +280,14 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: HOLDFAST_POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
             - {name: rpc, containerPort: 7070, protocol: TCP}
+          # The replica serves until the Service has stopped sending new connections to it.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "2"]}
           startupProbe:
             httpGet:
               path: /healthz
@@ -300,7 +309,7 @@ spec:
               path: /healthz?ready=1
               port: rpc
               scheme: HTTPS
-            periodSeconds: 5
+            periodSeconds: 2
             timeoutSeconds: 5
           resources:
             limits:

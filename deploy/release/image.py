@@ -10,6 +10,7 @@ from deploy.release import tree
 
 #: What a container has of its own.
 EMPTY = ("dev/", "proc/", "sys/", "run/", "tmp/", "mnt/")
+PLUGIN = "usr/local/share/java/holdfast-flink.jar"
 #: In a layer of its own, so that the next version brings only this one.
 PROGRAMS = ("usr/local/", "etc/ld.so.cache")
 

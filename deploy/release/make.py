@@ -38,7 +38,7 @@ PARTS = {
     "image": "the container image, as an OCI archive",
 }
 ON_DEBIAN = {"cli", "debian12", "debian13", "rpm", "image"}
-WITH_PLUGIN = {"plugin", "debian12", "debian13", "rpm"}
+WITH_PLUGIN = {"plugin", "debian12", "debian13", "rpm", "image"}
 #: Where the ZooKeeper client with TLS and SASL is built, in the Debian 12 system.
 ZOOKEEPER = "/opt/zookeeper"
 DISK_GB = 5
@@ -165,7 +165,7 @@ class Release:
         if not url:
             self.say(f"before you publish {archive.MANIFEST_NAME}, replace {archive.URL_PLACEHOLDER} in it, or use --download-url")
 
-    def image(self):
+    def image(self, jar):
         machine = self.system_with_zookeeper_client()
         self.say("the programs of the image")
         self.inside("what the image is built with", machine, "/srv/holdfast/scripts/install", "--build")
@@ -179,7 +179,9 @@ class Release:
             last = [] if name == "FROM" else [*last, (name, rest)]
         system = Machine(root, environment=self.environment)
         for name, rest in last:
-            if name == "COPY":  # the programs, from the stage that is the Debian above
+            if name == "COPY" and rest.startswith("--from=plugin "):
+                run(["install", "-m", "644", "-D", jar, root / image.PLUGIN])
+            elif name == "COPY":  # the programs, from the stage that is the Debian above
                 run(["cp", "-a", f"{machine.root}/image/.", root])
             elif name == "RUN":
                 self.inside("the image's system", system, "/bin/sh", "-c", rest)
@@ -226,7 +228,7 @@ class Release:
         for path in made:
             shutil.copy(path, self.out)
         if "image" in parts:
-            self.image()
+            self.image(jar)
         self.checksums()
 
 

@@ -3,6 +3,7 @@ a kubelet would run it, with exactly the chart's service account, rights, settin
 
 --write makes deploy/manifests/holdfast.yaml again.
 """
+import base64
 import contextlib
 import copy
 import http.client
@@ -90,6 +91,8 @@ REFUSED = [
     ({"networkPolicy": {"egress": {"jobManagers": {"ports": ["50200-50100"]}}}}, "50200-50100 is not a port or a range"),
     ({"networkPolicy": {"egress": {"jobManagers": {"ports": ["rpc"]}}}}, "jobManagers"),
     ({"networkPolicy": {"egress": {"jobManagers": {"podSelectors": [{"component": "jobmanager"}]}}}}, "podSelectors"),
+    ({"flink": {"namespaces": ["flink"]}}, "tls.caCertificate"),
+    ({"flink": {"namespaces": ["Flink"]}}, "namespaces"),
     ({"replica": 3}, "replica"),
     ({"replicas": 0}, "replicas"),
     ({"store": {"uri": "ftp://x"}}, "uri"),
@@ -384,6 +387,25 @@ class Rendering(unittest.TestCase):
         self.assertEqual(told({}), told({}))
         self.assertNotEqual(told({}), told({"config": {"log.level": "debug"}}))
 
+    def test_rendering_without_a_cluster_generates_nothing_that_could_replace_the_users_objects(self):
+        values = {"flink": {"namespaces": ["flink"]}, "tls": {"caCertificate": "-----BEGIN CERTIFICATE-----"}}
+        objects = objects_of(render(values))
+        self.assertEqual([thing["kind"] for thing in objects if thing["kind"] in ("Secret", "Namespace") or thing["metadata"].get("namespace") == "flink"],
+                         ["ConfigMap"])
+        self.assertEqual(render(values), render(values))
+
+    def test_the_lease_is_short_unless_the_user_sets_one_of_its_times(self):
+        def times(values):
+            settings = yaml.safe_load(one(objects_of(render(values)), "ConfigMap")["data"]["holdfastd.yaml"])
+            return [settings.get(f"election.kubernetes.{key}") for key in ("lease-duration", "renew-deadline", "retry-period")]
+        self.assertEqual(times({"flink": None}), ["6s", "4s", "1s"])
+        self.assertEqual(times({"config": {"election.kubernetes.retry-period": "5s"}}), [None, None, "5s"])
+
+    def test_the_zookeeper_port_is_not_exposed_outside_the_cluster(self):
+        for kind, ports in (("ClusterIP", [7070, 2181]), ("LoadBalancer", [7070])):
+            service = one(objects_of(render({"door": {"enabled": True}, "service": {"type": kind}})), "Service", "holdfast")
+            self.assertEqual([port["port"] for port in service["spec"]["ports"]], ports)
+
     def test_the_webhook_never_stops_flink(self):
         hook, = one(objects_of(render(VARIANTS["everything"])), "ValidatingWebhookConfiguration")["webhooks"]
         self.assertEqual((hook["failurePolicy"], hook["clientConfig"]["service"]["path"]), ("Ignore", "/admission"))
@@ -542,8 +564,7 @@ class Applied(unittest.TestCase):
             self.assertEqual(code, 0, errors)
             return text
         said = run("install", "holdfast", CHART)
-        for number in range(3):
-            self.assertIn(f"https://holdfast-{number}.holdfast-replicas.{kube.NAMESPACE}.svc:7070", said)
+        self.assertIn(f"https://holdfast.{kube.NAMESPACE}.svc:7070", said)
         self.assertEqual(cluster().api.call("GET", place)["spec"]["replicas"], 3)
         run("upgrade", "holdfast", CHART, values={"replicas": 2, "config": {"log.level": "debug"}})
         self.assertEqual(cluster().api.call("GET", place)["spec"]["replicas"], 2)
@@ -556,6 +577,53 @@ class Applied(unittest.TestCase):
         with self.assertRaises(kube.Refused) as refused:
             cluster().api.call("GET", place)
         self.assertEqual(refused.exception.code, 404)
+
+    def release(self, namespace):
+        """Runs helm for a release in a new namespace."""
+        access = ["--namespace", namespace, "--kubeconfig", cluster().kube.kubeconfig("helm", {"token": kube.Kube.tokens["admin"]})]
+        cluster().api.call("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
+
+        def run(verb, *arguments, values=None):
+            code, text, errors = helm(verb, "holdfast", *([] if verb == "uninstall" else [CHART]), *arguments, *access, values=values)
+            self.assertEqual(code, 0, errors)
+            return text
+        return run
+
+    def data(self, namespace, kind, name):
+        data = cluster().api.call("GET", f"/api/v1/namespaces/{namespace}/{kind}/{name}")["data"]
+        return {key: base64.b64decode(value).decode() for key, value in data.items()} if kind == "secrets" else data
+
+    def test_generated_secrets_survive_upgrades_and_a_reinstallation(self):
+        run = self.release("generated")
+        run("install", values={"flink": {"namespaces": ["team-a"]}})
+        tls, access = (self.data("generated", "secrets", name) for name in ("holdfast-tls", "holdfast-access"))
+        self.assertEqual(self.data("team-a", "configmaps", "holdfast-flink")["ca.crt"], tls["ca.crt"])
+        own = "grafana  read-only  *  token  a-token-of-grafana\n"
+        cluster().api.call("PATCH", "/api/v1/namespaces/generated/secrets/holdfast-access", {"stringData": {"access": access["access"] + own}},
+                           "application/merge-patch+json")
+        moved = {"flink": {"namespaces": ["team-b"]}}
+        expected = {**access, "access": access["access"].replace("team-a", "team-b") + own}
+        for steps in (["upgrade"], ["upgrade"], ["uninstall", "install"]):
+            for verb in steps:
+                run(verb, values=moved)
+            self.assertEqual([self.data("generated", "secrets", name) for name in ("holdfast-tls", "holdfast-access")], [tls, expected], steps)
+        self.assertNotIn("deletionTimestamp", cluster().api.call("GET", "/api/v1/namespaces/team-a")["metadata"])
+        rendered = objects_of(run("template", "--dry-run=server", values=moved))
+        self.assertEqual(base64.b64decode(one(rendered, "Secret", "holdfast-tls")["data"]["tls.key"]).decode(), tls["tls.key"])
+        run("uninstall")
+
+    def test_the_users_own_objects_are_never_changed(self):
+        run, api = self.release("own"), cluster().api
+        secrets = {"holdfast-tls": {"tls.crt": "c", "tls.key": "k", "ca.crt": "the CA"}, "holdfast-access": {"access": "the rules"}}
+        for name, data in secrets.items():
+            api.call("POST", "/api/v1/namespaces/own/secrets", {"metadata": {"name": name}, "stringData": data})
+        api.call("POST", "/api/v1/namespaces", {"metadata": {"name": "team-c"}})
+        account = api.call("POST", "/api/v1/namespaces/team-c/serviceaccounts", {"metadata": {"name": "flink"}})
+        self.assertIn("serviceaccount  team-c/flink", run("install", values={"flink": {"namespaces": ["team-c"]}}))
+        self.assertEqual(self.data("team-c", "configmaps", "holdfast-flink")["ca.crt"], "the CA")
+        run("uninstall")
+        self.assertEqual({name: self.data("own", "secrets", name) for name in secrets}, secrets)
+        self.assertEqual(api.call("GET", "/api/v1/namespaces/team-c/serviceaccounts/flink"), account)
 
     def test_the_nightly_backup_is_taken_without_a_field_too_many(self):
         for thing in objects_of(MANIFEST.with_name("backup.yaml").read_text("utf-8")):
@@ -668,7 +736,7 @@ exec chroot image/all "$@"
         shutil.copy(BUILD / "daemon" / "holdfastd", self.folder / "holdfastd")
         (self.folder / "image").mkdir()
         (self.folder / "hosts").write_text("127.0.0.1 localhost\n" + self.world.hosts, "utf-8")
-        fields = {"metadata.name": self.name}
+        fields = {"metadata.name": self.name, "status.podIP": self.address}
         environment = {"PATH": "/usr/bin:/bin", "KUBERNETES_SERVICE_HOST": "127.0.0.1",
                        "KUBERNETES_SERVICE_PORT": str(self.world.api_port)}
         for each in container["env"]:
@@ -875,6 +943,12 @@ class Electing(Running):
         other = next(pod for pod in pods if pod is not leader)
         told = wait_until(lambda: other.call("GET", "/v1/clusters")[1].get("leader"), PATIENCE_S, "the standby to know the leader")
         self.assertEqual(told, f"{leader.name}.holdfast-replicas.{kube.NAMESPACE}.svc:{leader.port}")
+        self.assertEqual(other.call("GET", "/v1/clusters")[1]["leader_ip"], leader.address)
+        token = self.world.cluster.work / "token"
+        token.write_text(TOKEN, "utf-8")
+        listed = subprocess.run([BUILD / "cli" / "holdfast", "clusters", "-q", "--endpoint", f"https://{other.address}:{other.port}", "--token-file", token,
+                                 "--ca-file", self.world.cluster.kube.authority.certificate], capture_output=True, text=True, check=False)
+        self.assertEqual(listed.stdout.split(), ["c"], f"the CLI follows the redirect, although it cannot resolve the name: {listed.stderr}")
         leader.process.kill()
         self.assertIs(self.world.wait_leader([other]), other)
         self.assertEqual(other.call("POST", f"{base}/{session}/renew", {})[0], 200)
@@ -1030,5 +1104,4 @@ class Looking(Running):
 if __name__ == "__main__":
     if "--write" in sys.argv:
         MANIFEST.write_text(manifest(), "utf-8")
-    else:
-        sys.exit(pytest_main.run(__name__, sys.argv[1:]))
+    sys.exit(pytest_main.run(__name__, ["-k", "test_the_manifests_are_what"] if "--write" in sys.argv else sys.argv[1:]))

@@ -112,6 +112,7 @@ def image(work, files):
     config = json.loads((work / "bundle" / "config.json").read_text("utf-8"))["process"]
     root, user = work / "bundle" / "rootfs", config["user"]
     require(user["uid"] != 0, "the image's user is root")
+    require((root / "usr/local/share/java/holdfast-flink.jar").is_file(), "the image has no plugin, which the chart's pod template copies")
     strangers = [*(root / "usr/local/share").rglob("*.crt"), *(root / "etc").glob("pip.conf"), *(root / "root").glob(".config")]
     require(not strangers, f"the image has settings of the machine that made it: {strangers[:3]}")
     with packages.Overlay(network=True, lower=root) as machine:

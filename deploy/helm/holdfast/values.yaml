@@ -26,6 +26,13 @@ store:
   # or a connection string for Azure. If empty, `config` selects the credentials.
   credentialsKey: credentials
 
+flink:
+  # The namespaces that run Flink. Each gets an access rule, and the ConfigMap holdfast-flink with the CA, Flink's options and a pod
+  # template that adds the plugin. A namespace that does not exist is created.
+  namespaces: []
+  # The service account of the Flink pods. If it does not exist, it is created with the permissions for native Kubernetes.
+  serviceAccount: flink
+
 # Daemon settings as a flat map. They override the settings that the chart generates. Do not put secrets here: reference files
 # from store.existingSecret, such as hdfs.kerberos.keytab: /etc/holdfast/storage/keytab.
 config: {}
@@ -37,7 +44,11 @@ config: {}
 # *.holdfast-replicas.NAMESPACE.svc. A renewed certificate is loaded without a restart.
 tls:
   enabled: true
+  # If this is holdfast-tls or empty, and the Secret does not exist, the chart generates a CA and a certificate that are valid for
+  # ten years. Plain `helm template` generates nothing: see docs/operations/kubernetes.md.
   existingSecret: holdfast-tls
+  # The PEM text of the CA, for flink.namespaces. Defaults to the key ca.crt of the Secret.
+  caCertificate: ""
   # The key of that Secret, usually ca.crt, with the CA that signs client certificates. If empty, no client certificate is requested.
   clientCaKey: ""
   # Reject clients without a certificate. The health probes then check only that the port is open.
@@ -46,10 +57,12 @@ tls:
 # Authentication and authorization: the Secret and the key that hold the access file (docs/operations/security.md).
 access:
   enabled: true
+  # If this is holdfast-access or empty, and the Secret does not exist, the chart generates the Secret, with the rules for
+  # flink.namespaces and an administrator's token in the key admin.token. An upgrade keeps the token and the rules that you add.
   existingSecret: holdfast-access
   key: access
   # Accept service account tokens for this audience, such as holdfast. Each account needs a rule in the access file.
-  # If empty, service account tokens are not accepted.
+  # If empty, the audience is holdfast with flink.namespaces; without them, service account tokens are not accepted.
   tokenReviewAudience: ""
 
 # The ZooKeeper-compatible endpoint, for stock Flink and the Flink Kubernetes Operator (docs/concepts/zookeeper-endpoint.md). It uses
@@ -79,7 +92,8 @@ webhook:
   enabled: false
   # warn or refuse.
   policy: warn
-  # The base64-encoded PEM of the CA that signed the server certificate. If empty, inject it with an annotation.
+  # The base64-encoded PEM of the CA that signed the server certificate. Defaults to the generated CA. Otherwise, inject it
+  # with an annotation.
   caBundle: ""
   annotations: {}
     # cert-manager.io/inject-ca-from: holdfast/holdfast-tls

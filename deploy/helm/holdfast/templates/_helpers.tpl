@@ -53,7 +53,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 
 {{- /* "yes" when the daemon calls the API server at all. */ -}}
 {{- define "holdfast.callsApi" -}}
-{{- if or (include "holdfast.elects" .) .Values.orphans.enabled (and .Values.access.enabled .Values.access.tokenReviewAudience) -}}yes{{- end -}}
+{{- if or (include "holdfast.elects" .) .Values.orphans.enabled (include "holdfast.audience" .) -}}yes{{- end -}}
 {{- end -}}
 
 {{- /* The prefix of the settings of the store's cloud; empty for a directory and for HDFS. */ -}}
@@ -107,6 +107,12 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- $_ := set $s "election" "kubernetes" -}}
 {{- $_ := set $s "election.kubernetes.lease" (include "holdfast.fullname" .) -}}
 {{- $_ := set $s "election.kubernetes.namespace" .Release.Namespace -}}
+{{- /* After the loss of a node with both leaders, this lease and lost-node detection together take less than Flink's 15 s lease. The
+       three values depend on each other, so one that `config` sets turns all of them off. */ -}}
+{{- $timing := dict "election.kubernetes.lease-duration" "6s" "election.kubernetes.renew-deadline" "4s" "election.kubernetes.retry-period" "1s" -}}
+{{- if not (pick (.Values.config | default dict) "election.kubernetes.lease-duration" "election.kubernetes.renew-deadline" "election.kubernetes.retry-period") -}}
+{{- $s = merge $s $timing -}}
+{{- end -}}
 {{- end -}}
 {{- $cloud := include "holdfast.cloud" . -}}
 {{- if and $cloud .Values.store.existingSecret .Values.store.credentialsKey -}}
@@ -125,8 +131,8 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- end -}}
 {{- if .Values.access.enabled -}}
 {{- $_ := set $s "security.access-file" (printf "/etc/holdfast/access/%s" .Values.access.key) -}}
-{{- if .Values.access.tokenReviewAudience -}}
-{{- $_ := set $s "security.kubernetes.audience" .Values.access.tokenReviewAudience -}}
+{{- with include "holdfast.audience" . -}}
+{{- $_ := set $s "security.kubernetes.audience" . -}}
 {{- end -}}
 {{- end -}}
 {{- if .Values.door.enabled -}}

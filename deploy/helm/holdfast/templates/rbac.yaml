@@ -76,7 +76,7 @@ rules:
 {{ include "holdfast.binding" (dict "root" $ "kind" $kind "name" $orphans "namespace" $space) }}
 {{- end }}
 {{- end }}
-{{- if and .Values.access.enabled .Values.access.tokenReviewAudience }}
+{{- if include "holdfast.audience" . }}
 {{- $reviews := printf "%s-%s-reviews" .Release.Namespace $name }}
 ---
 # Authenticates service account tokens.

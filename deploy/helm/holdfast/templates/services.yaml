@@ -14,6 +14,10 @@ spec:
   selector: {{- include "holdfast.selector" . | nindent 4 }}
   ports:
     - {{ toYaml $port | nindent 6 | trim }}
+    {{- /* Other types would expose the port outside the cluster. */}}
+    {{- if and .Values.door.enabled (eq .Values.service.type "ClusterIP") }}
+    - {name: zookeeper, port: {{ int .Values.door.port }}, targetPort: zookeeper, protocol: TCP}
+    {{- end }}
 ---
 # Gives each replica the DNS name that it advertises to the other replicas and to clients.
 apiVersion: v1

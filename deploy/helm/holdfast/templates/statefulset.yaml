@@ -1,3 +1,4 @@
+{{- include "holdfast.generate" . -}}
 {{- $port := int .Values.service.port -}}
 {{- $name := include "holdfast.fullname" . -}}
 {{- $scheme := ternary "HTTPS" "HTTP" .Values.tls.enabled -}}
@@ -86,6 +87,14 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: HOLDFAST_POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            {{- if and .Values.generated.tls .Values.generated.access }}
+            # For the CLI in `kubectl exec`.
+            - {name: HOLDFAST_ENDPOINT, value: "https://localhost:{{ $port }}"}
+            - {name: HOLDFAST_CA_FILE, value: /etc/holdfast/tls/ca.crt}
+            - {name: HOLDFAST_TOKEN_FILE, value: /etc/holdfast/access/admin.token}
+            {{- end }}
             {{- with .Values.pod.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -94,6 +103,10 @@ spec:
             {{- if .Values.door.enabled }}
             - {name: zookeeper, containerPort: {{ int .Values.door.port }}, protocol: TCP}
             {{- end }}
+          # The replica serves until the Service has stopped sending new connections to it.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "2"]}
           startupProbe:
             {{- if .Values.probes.startup }}
             {{- toYaml .Values.probes.startup | nindent 12 }}
@@ -117,7 +130,7 @@ spec:
             {{- toYaml .Values.probes.readiness | nindent 12 }}
             {{- else }}
             {{- toYaml $ready | nindent 12 }}
-            periodSeconds: 5
+            periodSeconds: 2
             timeoutSeconds: 5
             {{- end }}
           resources: {{- toYaml .Values.pod.resources | nindent 12 }}
@@ -144,11 +157,11 @@ spec:
         {{- end }}
         {{- if .Values.tls.enabled }}
         - name: tls
-          secret: {secretName: {{ .Values.tls.existingSecret }}, defaultMode: 0440}
+          secret: {secretName: {{ include "holdfast.tlsSecret" . }}, defaultMode: 0440}
         {{- end }}
         {{- if .Values.access.enabled }}
         - name: access
-          secret: {secretName: {{ .Values.access.existingSecret }}, defaultMode: 0440}
+          secret: {secretName: {{ include "holdfast.accessSecret" . }}, defaultMode: 0440}
         {{- end }}
         {{- if not .Values.persistence.enabled }}
         - name: data

@@ -1,3 +1,4 @@
+{{- include "holdfast.generate" . -}}
 {{- if .Values.webhook.enabled }}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -20,7 +21,7 @@ webhooks:
         namespace: {{ .Release.Namespace }}
         path: /admission
         port: {{ int .Values.service.port }}
-      {{- with .Values.webhook.caBundle }}
+      {{- with .Values.webhook.caBundle | default (get (.Values.generated.tls | default dict) "ca.crt") }}
       caBundle: {{ . }}
       {{- end }}
     namespaceSelector:
