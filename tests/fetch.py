@@ -14,6 +14,7 @@ from pathlib import Path
 
 from tests.lib import azurite, cache, conda, flink_home, kafka, kube, maven, older, oss_sdk, packages, probes, programs, secure_zookeeper, system
 from tests.lib.failure import Failure, require
+from tests.lib.pods import cluster
 from tests.lib.rig import main_guard
 from tests.lifecycle import flink as lifecycle
 
@@ -88,6 +89,7 @@ SUPPLIES = {supply.name: supply for supply in (
     Supply("kube-apiserver", "a Kubernetes API server and etcd", [kube.apiserver, kube.etcd], _CONDA_OR_GO, builds=bool(_CONDA_OR_GO)),
     Supply("kubectl", "the Kubernetes CLI", [programs.kubectl], _CONDA_OR_GO, builds=bool(_CONDA_OR_GO)),
     Supply("helm", "renders the chart", [programs.helm], _CONDA_OR_GO, builds=bool(_CONDA_OR_GO)),
+    Supply("pods", "a Kubernetes cluster with real nodes, and its images", cluster.SUPPLIES, ("java", "venv", "go", "nftables"), builds=True),
     Supply("versitygw", "an S3 server", [programs.versitygw], _GO, builds=True),
     Supply("fake-gcs-server", "an emulator of Google Cloud Storage", [programs.fake_gcs_server], _GO, builds=True),
     Supply("synthetic-s3", "an S3 server for millions of objects", [programs.synthetic_s3], _GO, builds=True),

@@ -124,6 +124,7 @@ def run(arguments: Sequence[str]) -> int:
         this.resume()
     privileged = [name for name, needs in this.needs.items() if needs.root]
     require(not privileged or os.geteuid() == 0, f"these suites require root: {'; '.join(privileged)}. Use sudo, or name other suites.")
+    this.leave_out_unsupported()
     if selection.left_out:
         say(f"Left to other commits and to ./test long: {'; '.join(selection.left_out)}")
     if selection.profile == "long" and this.commit.endswith("-dirty"):

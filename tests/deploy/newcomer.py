@@ -1,7 +1,7 @@
-"""How long a newcomer waits: from `apt install` and from `helm template` to a Flink cluster whose JobManager was lost without harm.
+"""How long a newcomer waits: from `apt install` and from `helm install` to a Flink cluster whose JobManager was lost without harm.
 
 The two guides are followed to the letter (tests/guides), and each of their steps is timed. What a reader reads and types, and
-what he downloads (Flink, images), comes on top. On Kubernetes a stand-in starts the pods; a real node pulls images first.
+what he downloads (Flink, images), comes on top. The Kubernetes nodes already have the images.
 """
 import argparse
 
@@ -11,7 +11,7 @@ from tests.lib.rig import main_guard, reported
 
 #: Path -> guide, and its last step that counts.
 PATHS = {"apt install": ("flink-standalone", "4. Verify the setup"),
-         "helm template": ("flink-native-kubernetes", "6. Verify the setup")}
+         "helm install": ("flink-native-kubernetes", "4. Verify the setup")}
 BOUND_S = 600
 
 

@@ -36,6 +36,7 @@ for try in $(seq 600); do
 done
 cat log status
 grep -q leading status
+test -r /usr/local/share/java/holdfast-flink.jar
 id -u
 kill $!
 wait $!

@@ -224,14 +224,15 @@ def newcomer_pages():
 
 
 def default_guides(everything):
-    return sorted(name for name, world in worlds.WORLDS.items() if everything or (world.is_short and (not world.needs_root or os.geteuid() == 0)))
+    return sorted(name for name, world in worlds.WORLDS.items()
+                  if not world.has_own_suite and (everything or (world.is_short and (not world.needs_root or os.geteuid() == 0))))
 
 
 def main():
     parser = argparse.ArgumentParser(prog="follow", description=__doc__.splitlines()[0])
     parser.add_argument("--json", metavar="FILE", help="write the seconds of each step to FILE")
     which = parser.add_mutually_exclusive_group()
-    which.add_argument("--all", action="store_true", help="run every guide; requires root")
+    which.add_argument("--all", action="store_true", help="run every guide but that for native Kubernetes; requires root")
     which.add_argument("guides", metavar="GUIDE", nargs="*", default=[], help="of docs/guides, without .md")
     args = parser.parse_args()
     pages = worlds.PAGES

@@ -1,4 +1,4 @@
-"""What stands between an API server and processes, for the guides: pods of StatefulSets and Deployments are made, and every pod is run
+"""What stands between an API server and processes, for the replay of the operator: pods of StatefulSets and Deployments are made, and every pod is run
 as its template says: files, user, arguments, environment and an address of its own, on a read-only root where that is asked for.
 
 A pod is a process in a mount and a network namespace of this machine, whose files are this machine's; an image is a folder that is

@@ -15,4 +15,9 @@ class Coverage(unittest.TestCase):
     def test_the_long_profile_runs_every_guide(self):
         suite = next(suite for suite in table.SUITES if suite.name == "guides")
         self.assertIn("--all", [word.format(**profiles.values("long", 0)) for word in suite.command])
-        self.assertEqual(follow.default_guides(everything=True), sorted(worlds.WORLDS))
+        named = [word for suite in table.SUITES if "tests.guides.follow" in suite.command for word in suite.command if word in worlds.WORLDS]
+        self.assertEqual(sorted(follow.default_guides(everything=True) + named), sorted(worlds.WORLDS))
+
+    def test_five_commands_lead_to_a_protected_job_on_kubernetes(self):
+        blocks = markdown.blocks((follow.GUIDES / "flink-native-kubernetes.md").read_text("utf-8"))
+        self.assertEqual(sum(markdown.commands(block.code) for block in blocks if block.step < "4."), 5)

@@ -38,6 +38,8 @@ from tests.lib.kerberos import Kdc
 from tests.lib.leftovers import Leftovers, Storage, job_of
 from tests.lib.oss import OssServer
 from tests.lib.paths import BUILD, ROOT
+from tests.lib.pods import cluster as pods
+from tests.lib.pods import images
 from tests.lib.ports import free_port
 from tests.lib.process import Process
 from tests.lib.s3 import S3
@@ -59,6 +61,8 @@ class World:
 
     needs_root = own_network = False
     is_short = True
+    #: True if tests/table.py names the guide in a suite of its own, so that --all leaves it out.
+    has_own_suite = False
     #: Pages that a guide's reader has followed before, on the same machines; each begins in a new shell.
     pages_before = ()
     #: The guide's own cluster.
@@ -563,76 +567,32 @@ class EmptyKube(kube.Kube):
 
 
 class OnKubernetes(World):
-    """A real API server, and kubelet.py in place of controllers, kubelets and containers; versitygw in place of MinIO. In its own
-    network, where the addresses of services are those of every cluster."""
+    """An empty cluster with real nodes (tests/pods/README.md). versitygw stands in for MinIO."""
 
-    needs_root = own_network = True
+    needs_root = own_network = has_own_suite = True
     namespace = "flink"
     is_short = False
-
-    @staticmethod
-    def fetch():
-        """What is downloaded or built, before the network is gone."""
-        kube.etcd(), kube.apiserver(), programs.kubectl(), programs.helm(), programs.versitygw()
-        flink_home.original(), maven.plugin_jar(), maven.job_jar(), maven.s3_plugin("1.20.5"), maven.flink_version("1.20")
+    fetch = staticmethod(pods.fetch)
 
     def start(self):
-        self.server = self.run(EmptyKube(self.work))
-        storage = self.run(S3(self.work))
-        client = self.flink()
-        shutil.copy(maven.plugin_jar(), client / "lib" / "holdfast-flink.jar")
-        images = {"holdfast": {"folder": self.work / "image-holdfast", "entry": ["/usr/local/bin/holdfastd"]},
-                  "flink": {"folder": self.work / "image-flink", "entry": ["/docker-entrypoint.sh"]}}
-        binaries = images["holdfast"]["folder"] / "usr" / "local" / "bin"
-        binaries.mkdir(parents=True)
-        for program in (BUILD / "daemon" / "holdfastd", BUILD / "cli" / "holdfast"):
-            shutil.copy(program, binaries)
-        self._image_of_flink(images["flink"]["folder"])
-        settings = {"work": str(self.work), "url": self.server.url, "authority": str(self.server.authority.certificate),
-                    "token": self.server.tokens["admin"], "relays": {"443": self.server.port, "9000": storage.port},
-                    "images": {name: {**image, "folder": str(image["folder"])} for name, image in images.items()},
-                    "environment": {"PATH": f"/opt/flink/bin:{self.environment['JAVA_HOME']}/bin:/usr/local/bin:/usr/bin:/bin",
-                                    "JAVA_HOME": self.environment["JAVA_HOME"], "FLINK_HOME": "/opt/flink"}}
-        (self.work / "kubelet.json").write_text(json.dumps(settings), "utf-8")
-        self.run(Process("kubelet", [sys.executable, "-m", "tests.guides.kubelet", self.work / "kubelet.json"], self.work / "kubelet.log"))
-        tools = self.work / "tools"
-        tools.mkdir()
-        (tools / "kubectl").write_text(f'#!/bin/sh\nPYTHONPATH="{ROOT}" exec "{sys.executable}" -m tests.guides.kubectl "{programs.kubectl()}" "$@"\n', "utf-8")
-        (tools / "kubectl").chmod(0o755)
-        # A helm that is released knows the version of Kubernetes that it is for; one that `go install` made does not.
-        (tools / "helm").write_text(f'#!/bin/sh\nexec {programs.helm()} "$@" --kube-version {chart.KUBERNETES}\n', "utf-8")
-        (tools / "helm").chmod(0o755)
-        self.path.insert(0, tools)
-        self.environment["KUBECONFIG"] = str(self.server.kubeconfig("admin", {"token": self.server.tokens["admin"]}, context={"namespace": "default"}))
-        self.environment["FLINK_CONF_DIR"] = str(client / "conf")
-        self.values.update(CHART=chart.CHART, S3_ENDPOINT="http://10.96.0.1:9000", BUCKET=storage.bucket, ACCESS_KEY=storage.access_key,
-                           SECRET_KEY=storage.secret_key)
+        self.pods = self._stack.enter_context(pods.Cluster(self.work))
+        storage = self.pods.storage
+        images.small_client(self.flink())
         del self.values["JOB_JAR"]
-        self.server.api().call("POST", "/api/v1/namespaces", {"metadata": {"name": self.namespace}})
+        self.path = [programs.kubectl().parent, programs.helm().parent]
+        self.environment["KUBECONFIG"] = self.pods.environment["KUBECONFIG"]
+        self.values.update(CHART=chart.CHART, HOLDFAST_IMAGE="holdfast", FLINK_IMAGE=images.FLINK, S3_ENDPOINT=storage.endpoint, BUCKET=storage.bucket,
+                           ACCESS_KEY=storage.access_key, SECRET_KEY=storage.secret_key)
         self.share(in_bucket(storage))
 
     def endpoints(self):
-        pods = self.server.api().call("GET", "/api/v1/namespaces/holdfast/pods")["items"]
-        return [Endpoint(7070, pod["status"]["podIP"], Path(self.home) / "ops.token") for pod in pods if pod["status"].get("podIP")]
-
-    def _image_of_flink(self, folder):
-        home = folder / "opt" / "flink"
-        home.mkdir(parents=True)
-        flink_home.install(home)
-        flink_home.add_s3(home)
-        shutil.copy(maven.plugin_jar(), home / "lib" / "holdfast-flink.jar")
-        (home / "usrlib").mkdir()
-        shutil.copy(maven.job_jar(), home / "usrlib" / "job.jar")
-        (home / "plugins" / "s3").mkdir()
-        for jar in (home / "opt").glob("flink-s3-fs-hadoop-*.jar"):
-            (home / "plugins" / "s3" / jar.name).symlink_to(jar.resolve())
-        entry = folder / "docker-entrypoint.sh"
-        entry.write_text('#!/bin/sh\nexec "$@"\n', "utf-8")
-        entry.chmod(0o755)
+        secret, token = self.pods.api.find("/api/v1/namespaces/holdfast/secrets/holdfast-access"), self.work / "admin.token"
+        if secret and not token.exists():
+            token.write_bytes(base64.b64decode(secret["data"]["admin.token"]))
+        return [Endpoint(7070, pod["status"]["podIP"], token) for pod in self.pods.pods("holdfast") if pod["status"].get("podIP")]
 
     def tell(self):
-        return super().tell() + self.command("sh", "-c", f"cd {self.work}; tail -n 15 kubelet.log; for f in pods/*/log; do echo \"== $f\"; "
-                                             "[ ! -f $f ] || { grep -E 'WARN|ERROR|Holdfast|Exception|level=(warn|error)|error' $f | tail -n 12; tail -n 3 $f; }; done || true")
+        return super().tell() + self.pods.describe()
 
 
 class WithOperatorsCrds(World):
@@ -662,7 +622,8 @@ class WithOperatorsCrds(World):
         self.environment["KUBECONFIG"] = str(server.kubeconfig("admin", {"token": server.tokens["admin"]}, context={"namespace": "default"}))
         # What the guide for native Kubernetes has made.
         server.api().call("POST", "/api/v1/namespaces", {"metadata": {"name": "holdfast"}})
-        shutil.copy(server.authority.certificate, Path(self.home) / "tls.crt")
+        certificate = {"metadata": {"name": "holdfast-tls"}, "stringData": {"ca.crt": server.authority.certificate.read_text("utf-8")}}
+        server.api().call("POST", "/api/v1/namespaces/holdfast/secrets", certificate)
         (Path(self.home) / "access").write_text(self.ADMIN_RULE, "utf-8")
         self.api = server.api()
         self.api.call("POST", "/api/v1/namespaces", {"metadata": {"name": "flink"}})

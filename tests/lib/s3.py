@@ -19,23 +19,23 @@ class S3:
     secret_key = "holdfast-secret"
     bucket = BUCKET
 
-    def __init__(self, work, tls=None, virtual_domain=None):
+    def __init__(self, work, tls=None, virtual_domain=None, host="127.0.0.1", port=None):
         self.work = Path(work) / "s3"
-        self.port = free_port()
+        self.host, self.port = host, port or free_port()
         self.tls = tls  # (certificate, key)
         self.virtual_domain = virtual_domain  # buckets are served as BUCKET.DOMAIN as well
         self.process = None
 
     @property
     def endpoint(self):
-        return f"{'https' if self.tls else 'http'}://127.0.0.1:{self.port}"
+        return f"{'https' if self.tls else 'http'}://{self.host}:{self.port}"
 
     def start(self):
         store = self.work / "store"
         self.start_bucket(self.bucket)
         certificate = ["--cert", self.tls[0], "--key", self.tls[1]] if self.tls else []
         domain = ["--virtual-domain", f"{self.virtual_domain}:{self.port}"] if self.virtual_domain else []
-        self.process = Process("versitygw", [versitygw(), "--port", f"127.0.0.1:{self.port}", "--region", REGION,
+        self.process = Process("versitygw", [versitygw(), "--port", f"{self.host}:{self.port}", "--region", REGION,
                                              "--keep-alive", "--quiet", *certificate, *domain, "posix", store],
                                self.work / "versitygw.log",
                                {"ROOT_ACCESS_KEY": self.access_key, "ROOT_SECRET_KEY": self.secret_key}).start()
@@ -49,7 +49,7 @@ class S3:
         def serving():
             self.process.require_alive()
             with contextlib.suppress(OSError):
-                with socket.create_connection(("127.0.0.1", self.port), timeout=2):
+                with socket.create_connection((self.host, self.port), timeout=2):
                     return True
             return False
         wait_until(serving, 120, "versitygw to serve")

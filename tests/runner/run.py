@@ -12,7 +12,9 @@ from pathlib import Path
 
 from tests import fetch, profiles, table
 from tests.lib import cache, junit, seeds, system
+from tests.lib.failure import require
 from tests.lib.paths import ROOT
+from tests.lib.pods import host
 from tests.runner import long_run, needs, results, revision
 from tests.runner.pool import Beat, Ended, Started, Step, WorkerPool, this_machine
 from tests.runner.scheduler import UNKNOWN_BUILD, Task, Weight, forecast
@@ -65,6 +67,13 @@ class Run:
         self.results: list[Result] = []
         self.fetched = fetch.Report()
         self.begin = time.monotonic()
+
+    def leave_out_unsupported(self) -> None:
+        """Suites that need real pods do not run, and do not count, on a machine that cannot provide them."""
+        for name in [name for name, needed in self.needs.items() if "pods" in needed.supplies and host.obstacle()]:
+            del self.suites[name], self.needs[name]
+            say(f"{name}: not run: {host.obstacle()}")
+        require(self.suites or self.results, "none of the selected suites can run on this machine")
 
     def resume(self) -> None:
         """Takes over the results that an earlier long run recorded for this commit."""

@@ -19,7 +19,7 @@ EVERYTHING = (*table.SUITES, *tools.TOOLS.values())
 BENCHMARKS = ("tests/bench/", "tests/faults/latency.py", "tests/orphans/scan.py", "tests/e2e/flink_on_kubernetes.py", "tests/deploy/newcomer.py")
 #: Programs that tests start or that write fixtures, and modules whose cases another module imports.
 SUPPORT = ("tests/runner/enclose.py", "tests/suites.py", "tests/fetch.py", "tests/lib/", "tests/door/stand_in.py", "tests/e2e/operator_site.py",
-           "tests/e2e/quick_start.py", "tests/guides/kubectl.py", "tests/plugin/takeover_classes.py", "tests/compat/record.py",
+           "tests/e2e/quick_start.py", "tests/plugin/takeover_classes.py", "tests/compat/record.py",
            "tests/orphans/kubernetes_access.py", "tests/orphans/kubernetes_owners.py", "tests/contract/kubernetes.py",
            "tests/doctor/manifests.py", "tests/guides/kubelet.py")
 SOURCES = (".c", ".go", ".java", ".js", ".py", ".sh")
