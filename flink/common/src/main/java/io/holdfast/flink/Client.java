@@ -298,7 +298,18 @@ final class Client {
     private Connections.Begun begin(Endpoint endpoint, Call call, long leftNanos) throws IOException {
         long handshake = takeover.isRecent() ? Math.min(leftNanos, HANDSHAKE_AFTER_TAKEOVER_NANOS) : 0;
         long deadline = System.nanoTime() + Math.min(leftNanos, requestTimeout.toNanos());
-        return connections.begin(endpoint, call, deadline, handshake, () -> lookAbout(endpoint));
+        return connections.begin(endpoint, call, deadline, handshake, new Wire.Patience() {
+            @Override
+            public void stillWaiting() throws IOException {
+                lookAbout(endpoint, takeover.isRecent() ? LOOK_SHARED_AFTER_TAKEOVER_NANOS : LOOK_SHARED_NANOS);
+            }
+
+            /** The kernel accepts connections for a busy replica too, so this address probably belongs to a deleted pod. */
+            @Override
+            public void stillConnecting() throws IOException {
+                lookAbout(endpoint, LOOK_SHARED_NANOS);
+            }
+        });
     }
 
     private Http.Answer retry(Call call, LongSupplier deadline) throws HoldfastException {
@@ -336,11 +347,10 @@ final class Client {
     }
 
     /** While one endpoint is silent. {@link SocketTimeoutException}: another one leads, and the next try goes there. */
-    private void lookAbout(Endpoint silent) throws IOException {
+    private void lookAbout(Endpoint silent, long sharedNanos) throws IOException {
         long now = System.nanoTime();
         long last = lookedNanos.get();
-        long shared = takeover.isRecent() ? LOOK_SHARED_AFTER_TAKEOVER_NANOS : LOOK_SHARED_NANOS;
-        if (now - last >= shared && lookedNanos.compareAndSet(last, now)) {
+        if (now - last >= sharedNanos && lookedNanos.compareAndSet(last, now)) {
             found = null;
             found = leaderBeside(silent);
         }

@@ -62,7 +62,7 @@ final class Dialer {
     }
 
     private SocketChannel race(Selector selector, long deadline, Wire.Patience patience) throws IOException {
-        for (long nextLook = System.nanoTime() + Wire.FIRST_LOOK_NANOS; ; ) {
+        for (long nextLook = System.nanoTime() + STAGGER_NANOS; ; ) {
             if (pending.isEmpty() || System.nanoTime() - latestNanos >= STAGGER_NANOS) {
                 startNext(selector);
             }
@@ -84,8 +84,8 @@ final class Dialer {
                 throw new InterruptedIOException("interrupted");
             }
             if (System.nanoTime() - nextLook >= 0) {
-                patience.stillWaiting();
-                nextLook = System.nanoTime() + Wire.NEXT_LOOK_NANOS;
+                patience.stillConnecting();
+                nextLook = System.nanoTime() + STAGGER_NANOS;
             }
         }
     }
@@ -103,6 +103,10 @@ final class Dialer {
     }
 
     private void refill() {
+        InetAddress announced = host.announced(); /* a search can change it during the attempt */
+        if (announced != null) {
+            add(announced);
+        }
         if (lookup == null) {
             lookup = host.lookUp();
         }

@@ -27,13 +27,18 @@ final class Wire extends Socket {
     /** Asked by whoever waits for longer than a moment; it ends the wait by an exception. */
     interface Patience {
         void stillWaiting() throws IOException;
+
+        /** The same, while no address has accepted the TCP connection. */
+        default void stillConnecting() throws IOException {
+            stillWaiting();
+        }
     }
 
     static final Patience ENDLESS = () -> {};
     /** The JDK copies a whole buffer out of the heap for each call, however much of it is sent. */
     private static final int PIECE = 64 * 1024;
-    static final long FIRST_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(1000);
-    static final long NEXT_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long FIRST_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(1000);
+    private static final long NEXT_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     private final SocketChannel channel;
     private final Selector selector;

@@ -15,21 +15,26 @@ import org.junit.jupiter.api.Timeout;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 
 /** The client follows replicas whose addresses change, with stale DNS and without DNS. Each pod is a loopback address. */
 @Timeout(60)
 class AddressesTest {
     private final Map<String, String> dns = new ConcurrentHashMap<>();
-    /** Address -> the response of the replica there. */
+    /** Address, or address and path -> the response of the replica there. */
     private final Map<String, String> responses = new ConcurrentHashMap<>();
+    private final List<String> requests = new CopyOnWriteArrayList<>();
     private final List<HttpServer> servers = new ArrayList<>();
     private final CountDownLatch ended = new CountDownLatch(1);
     private volatile boolean dnsHangs;
@@ -42,9 +47,12 @@ class AddressesTest {
             HttpServer server = HttpServer.create(new InetSocketAddress(address, port), 50);
             port = server.getAddress().getPort();
             server.createContext("/", exchange -> {
-                byte[] body = responses.get(address).getBytes(StandardCharsets.UTF_8);
+                String place = address + exchange.getRequestURI().getPath();
+                requests.add(place);
+                String response = responses.getOrDefault(place, responses.get(address));
+                byte[] body = response.getBytes(StandardCharsets.UTF_8);
                 exchange.getResponseHeaders().set("Content-Type", "application/json");
-                exchange.sendResponseHeaders(responses.get(address).contains("NOT_LEADER") ? 421 : 200, body.length);
+                exchange.sendResponseHeaders(response.contains("NOT_LEADER") ? 421 : 200, body.length);
                 exchange.getResponseBody().write(body);
                 exchange.close();
             });
@@ -121,6 +129,24 @@ class AddressesTest {
         connect("service");
         assertEquals("127.0.0.3", leader());
         assertNull(client.connections.addresses.of("pod-1").announced());
+    }
+
+    @Test
+    void leavesADeletedPodBeforeTheConnectTimeoutAlsoAfterATakeover() throws Exception {
+        dns.put("service", "127.0.0.2");
+        redirects("127.0.0.2", "pod-1", "127.0.0.3");
+        connect("service");
+        leader();
+        InetAddress deleted = InetAddress.getByName("127.0.0.5");
+        /* The kernel drops further connection requests while the backlog is full. */
+        try (ServerSocket full = new ServerSocket(port, 1, deleted); Socket first = new Socket(deleted, port); Socket second = new Socket(deleted, port)) {
+            assertTrue(full.isBound() && first.isConnected() && second.isConnected());
+            redirects("127.0.0.3", "pod-2", "127.0.0.5");
+            redirects("127.0.0.2", "pod-0", "127.0.0.4");
+            responses.put("127.0.0.2/readyz", "{\"leads\":false,\"leader\":\"pod-0:" + port + "\",\"leader_ip\":\"127.0.0.4\"}");
+            assertEquals("127.0.0.4", leader());
+        }
+        assertEquals(1, Collections.frequency(requests, "127.0.0.2/x"), "the call returned to the Service, as after a timeout");
     }
 
     @Test
