@@ -2925,6 +2925,7 @@ paths:
                 type: object
                 required: [quarantines]
                 properties:
+                  next_owner_until_ms: {type: integer}
                   quarantines:
                     type: array
                     items:

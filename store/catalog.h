@@ -516,10 +516,12 @@ enum hf_status hf_catalog_former_adopt(struct hf_edit e, const char *id,
 
 /* A forgotten bequest must not revive the jobs in a much later deployment. */
 #define HF_BEQUEST_MS (24ull * 3600 * 1000)
-/* Makes the next owner adopt the cluster's data if it arrives within HF_BEQUEST_MS. A restart of the
- * current owner cancels this. False: no owner is recorded, so any JobManager recovers the data. */
+/* Makes the next owner adopt the cluster's data if it arrives within HF_BEQUEST_MS. False: no owner is recorded, so any JobManager recovers the data. */
 bool hf_catalog_bequeath(struct hf_edit e, uint64_t wall_ms);
-/* The same as a transaction of its own. HF_NOT_FOUND: the cluster has no jobs. */
+/* The end of the cluster's bequest; 0 if it has no valid one. */
+uint64_t hf_bequest_until(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                          uint64_t wall_ms);
+/* hf_catalog_bequeath as a transaction of its own. HF_NOT_FOUND: the cluster has no jobs. */
 enum hf_status hf_catalog_current_adopt(struct hf_edit e, uint64_t wall_ms);
 
 /* Moves the set to the trash under the same id; hf_catalog_trash_restore sets it aside again. */

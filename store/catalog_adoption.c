@@ -16,9 +16,9 @@ static const struct hf_field bequest_fields[] = {HF_FIELD(TEXT, struct bequest, 
                                                  HF_FIELD(U64, struct bequest, until_ms),
                                                  {0}};
 
-static struct hf_key bequest_key(struct hf_edit e)
+static struct hf_key bequest_key(const struct hf_cluster_ref *ref)
 {
-    return hf_key_of(e.ref->path, "/bequest");
+    return hf_key_of(ref->path, "/bequest");
 }
 
 bool hf_catalog_bequeath(struct hf_edit e, uint64_t wall_ms)
@@ -29,18 +29,28 @@ bool hf_catalog_bequeath(struct hf_edit e, uint64_t wall_ms)
     if (!hf_cluster_owner_get(e.ks, e.ref, &owner))
         return false;
     memcpy(bequest.owner, owner.id, sizeof bequest.owner);
-    hf_value_put(e.txn, bequest_key(e).text, bequest_fields, &bequest, hf_nobody);
+    hf_value_put(e.txn, bequest_key(e.ref).text, bequest_fields, &bequest, hf_nobody);
     return true;
 }
 
-bool hf_bequest_take(struct hf_edit e, const char *owner, uint64_t wall_ms)
+uint64_t hf_bequest_until(struct hf_keyspace ks, const struct hf_cluster_ref *ref, uint64_t wall_ms)
 {
+    struct hf_cluster_owner owner;
     struct bequest bequest;
 
-    if (!hf_value_get(e.ks, bequest_key(e).text, bequest_fields, &bequest))
-        return false;
-    hf_txn_delete(e.txn, bequest_key(e).text);
-    return strcmp(bequest.owner, owner) == 0 && wall_ms <= bequest.until_ms;
+    bool is_valid = hf_value_get(ks, bequest_key(ref).text, bequest_fields, &bequest) &&
+                    hf_cluster_owner_get(ks, ref, &owner) && strcmp(bequest.owner, owner.id) == 0 &&
+                    wall_ms <= bequest.until_ms;
+    return is_valid ? bequest.until_ms : 0;
+}
+
+bool hf_bequest_take(struct hf_edit e, uint64_t wall_ms)
+{
+    struct hf_entry entry;
+
+    if (hf_key_get(e.ks, bequest_key(e.ref).text, &entry))
+        hf_txn_delete(e.txn, bequest_key(e.ref).text);
+    return hf_bequest_until(e.ks, e.ref, wall_ms) != 0;
 }
 
 /* HF_EXISTS if the current owner has data of this job or application. `kind` is that of its

@@ -400,7 +400,7 @@ enum hf_status hf_catalog_delete(struct hf_edit e, const char *job, const char *
         quarantines_delete(e, id, wall_ms);
         value_set(e, "/owner", (struct hf_bytes){0});
         value_set(e, "/deployment", (struct hf_bytes){0});
-        hf_bequest_take(e, "", wall_ms);
+        hf_bequest_take(e, wall_ms);
     }
     if (!HF_MUTANT(deletion_keeps_ended_graph))
         ended_payloads_drop(e, job);

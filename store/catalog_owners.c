@@ -194,12 +194,8 @@ enum hf_status hf_catalog_owner_comes(struct hf_edit e, const struct hf_cluster_
     if (owner->id[0] == '\0')
         return HF_OK;
     bool known = hf_cluster_owner_get(e.ks, e.ref, &out->before);
-    if (known && strcmp(out->before.id, owner->id) == 0) {
-        /* The owner has started again, so no redeployment is under way. */
-        if (living == NULL)
-            hf_bequest_take(e, owner->id, owner->since_ms);
-        return hf_catalog_finish(e);
-    }
+    if (known && strcmp(out->before.id, owner->id) == 0)
+        return HF_OK;
     /* A session that lives is the recorded owner's, or of a JobManager that named no owner. */
     if (known && !adopts && living != NULL && hf_session_get(e.ks, *living, &session))
         return hf_error_set(
@@ -210,7 +206,7 @@ enum hf_status hf_catalog_owner_comes(struct hf_edit e, const struct hf_cluster_
             out->before.name, out->before.id, session.holder, owner->name, owner->id);
     hf_value_put(e.txn, hf_key_of(e.ref->path, "/owner").text, hf_owner_fields, owner, hf_nobody);
     out->change = known ? HF_OWNER_REPLACED : HF_OWNER_FIRST;
-    bool is_bequeathed = hf_bequest_take(e, out->before.id, owner->since_ms);
+    bool is_bequeathed = hf_bequest_take(e, owner->since_ms);
     if (known && (adopts || is_bequeathed)) {
         out->change = HF_OWNER_ADOPTED;
         deployment_inherit(e, is_bequeathed);

@@ -68,8 +68,8 @@ void hf_trash_put(struct hf_txn *txn, const char *trash_id, const char *cluster_
 struct hf_key hf_former_key(const struct hf_cluster_ref *ref, const char *id);
 /* False: the cluster has no such quarantine, and e.err says so. */
 bool hf_former_exists(struct hf_edit e, const char *id);
-/* Deletes the cluster's bequest (hf_catalog_bequeath). True: it was valid for this owner's data. */
-bool hf_bequest_take(struct hf_edit e, const char *owner, uint64_t wall_ms);
+/* Deletes the cluster's bequest (hf_catalog_bequeath). True: it was still valid. */
+bool hf_bequest_take(struct hf_edit e, uint64_t wall_ms);
 
 /* Call before the graph of `job` is stored: see hf_catalog_deployment_declare. */
 void hf_deployment_graph_stored(struct hf_edit e, const char *job);

@@ -111,8 +111,11 @@ static int clusters_show(struct hf_cli *cli)
     if (get_quarantines(cli, path, &answer, &err) != HF_OK ||
         hf_cli_get_cluster(cli, cli->args[0], &cluster, &err) != HF_OK)
         return show_unregistered(cli, &err);
+    json_t *until = json_object_get(answer, "next_owner_until_ms");
     if (cli->output == HF_CLI_JSON) {
         json_object_set(cluster, "quarantined", json_object_get(answer, "quarantines"));
+        if (until != NULL)
+            json_object_set(cluster, "next_owner_until_ms", until);
         return hf_cli_print_json(cli, cluster);
     }
     bool owned = hf_cli_text(cluster, "owner", NULL) != NULL;
@@ -123,6 +126,9 @@ static int clusters_show(struct hf_cli *cli)
                  hf_cli_text(cluster, "holder", "none"),
                  owned ? owner_of(cluster, "owner", "owner_name", owner, sizeof owner)
                        : "none declared: any JobManager recovers the stored jobs");
+    if (until != NULL)
+        hf_cli_print(cli->out,
+                     "next owner   resumes the jobs (`clusters adopt` ran in the last 24 hours)\n");
     hf_cli_print(cli->out, "jobs         %lld, %lld checkpoint(s)\n",
                  (long long)hf_json_int(cluster, "jobs"),
                  (long long)hf_json_int(cluster, "checkpoints"));
@@ -198,6 +204,30 @@ static enum hf_status adoption_check(struct hf_cli *cli, const char *path, const
     return status;
 }
 
+/* The only quarantine may be older than the state that the user means: if an adoption created it,
+ * or if the new deployment's JobManager has not yet registered and quarantined the current jobs. */
+static enum hf_status replacement_check(struct hf_cli *cli, const char *path,
+                                        const json_t *quarantine, struct hf_error *err)
+{
+    json_auto_t *leader = NULL;
+
+    if (cli->args[1] != NULL)
+        return HF_OK;
+    if (hf_cli_leader_of(cli, path, &leader, err) != HF_OK)
+        return err->status;
+    bool is_replaced = strcmp(hf_cli_text(quarantine, "next_owner", ""), "adoption") == 0;
+    if (leader != NULL && !is_replaced)
+        return HF_OK;
+    return hf_error_set(err, HF_EXISTS,
+                        "%s, so its current jobs may be the ones to resume. To let the next "
+                        "Deployment resume them, use the ID " CURRENT
+                        " without --recover-now. To replace them with the quarantined jobs, "
+                        "specify the ID %s",
+                        is_replaced ? "the cluster's only quarantine is from an earlier adoption"
+                                    : "the cluster has no leader",
+                        hf_cli_text(quarantine, "id", ""));
+}
+
 /* Only the plan of a deletion reports the cluster's mode without changing anything. */
 static const char *application_warning(struct hf_cli *cli, const char *path)
 {
@@ -265,7 +295,7 @@ static int quarantine_decide(struct hf_cli *cli, bool adopts)
     bool replaces = now && conflict == HF_EXISTS;
     if (conflict == HF_EXISTS && !now)
         hf_error_wrap(&err, HF_EXISTS, "without --recover-now");
-    if (conflict != HF_OK && !replaces)
+    if (replaces ? replacement_check(cli, path, quarantine, &err) != HF_OK : conflict != HF_OK)
         return hf_cli_fail(&err);
     if (is_text)
         show_quarantine(cli, quarantine);

@@ -55,7 +55,10 @@ void hf_handler_quarantines(struct hf_call *call)
         json_array_append_new(list, quarantine_json(call, ks, &call->ref, id, &info));
     json_auto_t *trashed = hf_trash_as_quarantines(call, ks);
     json_array_extend(list, trashed);
-    hf_call_answer(call, json_pack("{s:o}", "quarantines", list));
+    uint64_t until_ms =
+        hf_bequest_until(ks, &call->ref, call->service->ops->wall_ms(call->service));
+    hf_call_answer(call, json_pack("{s:o, s:o*}", "quarantines", list, "next_owner_until_ms",
+                                   until_ms != 0 ? json_integer((json_int_t)until_ms) : NULL));
 }
 
 static void quarantine_adopted(struct hf_call *call)

@@ -257,12 +257,36 @@ class Deployments(Case):
         self.assert_no_quarantine()
         self.assertEqual(self.redeploy("third"), [])
 
-    def test_a_dry_run_or_a_restart_of_the_owner_leaves_no_adoption_behind(self):
+    def is_adoption_pending(self):
+        return "next_owner_until_ms" in json.loads(self.cli("clusters", "show", self.cluster, "-o", "json"))
+
+    def test_a_dry_run_leaves_no_adoption_behind(self):
+        self.first()
+        self.cli("clusters", "adopt", self.cluster, "current", "--dry-run")
+        self.assertFalse(self.is_adoption_pending())
+        self.assertEqual(self.redeploy("second"), [])
+
+    def test_an_adoption_survives_the_crash_loop_of_the_old_deployment(self):
         self.first()
         self.cli("clusters", "adopt", self.cluster, "current", "--yes")
         self.deploy()
-        self.cli("clusters", "adopt", self.cluster, "current", "--dry-run")
-        self.assertEqual(self.redeploy("second"), [])
+        self.assertTrue(self.is_adoption_pending())
+        self.assertEqual(self.redeploy("second"), [2])
+        self.assertFalse(self.is_adoption_pending())
+
+    def test_recover_now_does_not_guess_that_an_older_quarantine_is_meant(self):
+        """First before the new deployment's JobManager has registered, then with the quarantine that an adoption has left."""
+        command = ("clusters", "adopt", self.cluster, "--recover-now", "--yes")
+        self.first()
+        self.redeploy("second")
+        self.submit(checkpoints=(7,))
+        self.leave(self.current)
+        self.current = None
+        self.assertIn(self.quarantine()["id"], self.cli(*command, code=5))
+        self.cli(*command, self.quarantine()["id"])
+        self.assertEqual(self.redeploy("third"), [2])
+        self.cli(*command, code=5)
+        self.assertEqual(self.checkpoints(), [2])
 
     def test_an_adoption_without_a_jobmanager_applies_to_the_next_owner(self):
         """The user cancels the empty job, which ends the application, and deploys once more."""
