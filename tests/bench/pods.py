@@ -39,7 +39,7 @@ def trial(app: site.Application, name: str, verbose: bool) -> dict[str, Any]:
     except Failure as failure:
         row["overlap"] = str(failure)
     if verbose:
-        print(app.site.timeline(row["began"]))
+        print(app.site.timeline(result.began))
     del row["began"]
     print(time.strftime("%T"), app.name, " ".join(f"{key}={value}" for key, value in row.items() if value is not None), flush=True)
     return row

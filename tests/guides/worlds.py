@@ -12,9 +12,7 @@ import contextlib
 import json
 import os
 import re
-import shutil
 import subprocess
-import sys
 import time
 import uuid
 import zipfile
@@ -37,11 +35,10 @@ from tests.lib.hdfs import Hdfs
 from tests.lib.kerberos import Kdc
 from tests.lib.leftovers import Leftovers, Storage, job_of
 from tests.lib.oss import OssServer
-from tests.lib.paths import BUILD, ROOT
+from tests.lib.paths import BUILD
 from tests.lib.pods import cluster as pods
 from tests.lib.pods import images
 from tests.lib.ports import free_port
-from tests.lib.process import Process
 from tests.lib.s3 import S3
 from tests.lib.zookeeper import Ensemble, ZooKeeper
 from tests.lib.zookeeper_client import Client

@@ -269,7 +269,11 @@ class Sessions(unittest.TestCase):
         self.lose_the_leader(session_proof__of__death="false", timeout_request="1s", **on_bucket(bucket))
         self.revision()
         self.addCleanup(may_write.set)
-        bucket.server.before_request = lambda message: message.method == "PUT" and "/log/" in message.path and may_write.wait(BOUND_S)
+
+        def delay(message):
+            if message.method == "PUT" and "/log/" in message.path:
+                may_write.wait(BOUND_S)
+        bucket.server.before_request = delay
         self.assertEqual(self.leader.renew(peer=self.standby.sid, probe="replied", lost_node_ms=2000)[0], 200)
         self.assertNotEqual(self.leader.renew(peer=self.standby.sid, probe="unreachable")[0], 200)
         may_write.set()

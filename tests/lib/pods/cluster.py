@@ -64,6 +64,7 @@ class Cluster:
 
     def _start(self) -> None:
         name = f"holdfast-pods-{os.getpid()}"
+        signal.signal(signal.SIGTERM, signal.default_int_handler)  # otherwise the cgroups would remain
         self._stack.enter_context(host.cgroup(name))
         (self.state / "images").mkdir(parents=True)
         images.write_all(self.state / "images")
