@@ -792,6 +792,9 @@ enum hf_status hf_config_check(const struct hf_config *config, struct hf_error *
                             config->orphans_namespace);
     if (strcmp(config->admission_policy, "off") != 0 && !config->orphans_kubernetes)
         return hf_error_set(err, HF_INVALID, "admission.policy needs orphans.kubernetes: true");
+    if (config->extra_access_file[0] != '\0' && config->access_file[0] == '\0')
+        return hf_error_set(err, HF_INVALID,
+                            "security.extra-access-file needs security.access-file");
     if (config->token_audience[0] != '\0' && config->access_file[0] == '\0')
         return hf_error_set(err, HF_INVALID,
                             "security.kubernetes.audience needs security.access-file");

@@ -91,6 +91,9 @@ enum {
       "File with the access rules (docs/operations/security.md). Reloaded when it changes; if "    \
       "the new file "                                                                              \
       "is invalid, the last valid rules stay in use. If empty, every client has full access.")     \
+    X(SECRET_FILE, extra_access_file, "security.extra-access-file", "", 0, 1023,                   \
+      "A second access file, for rules that a tool such as the Helm chart manages. Its rules "     \
+      "follow those of security.access-file, and it is reloaded in the same way.")                 \
     X(BOOL, allow_unprotected, "security.allow-unprotected", false, 0, 1,                          \
       "Allow listen and door.listen on a non-loopback address without TLS or authentication. "     \
       "Without authentication, any client that can reach these ports can modify every cluster.")   \

@@ -21,7 +21,7 @@ struct hf_security {
     const struct hf_config *config;
     struct hf_tls_context *tls;
     struct hf_access *access;
-    struct stat access_seen; /* the access file when it was last read */
+    struct stat access_seen[2]; /* the access files when they were last read */
     struct hf_reviews *reviews;
 };
 
@@ -57,19 +57,26 @@ static void tls_refresh(struct hf_security *security)
 /* Compares the file's identity, size and time of change, and remembers them. Editors and
  * Kubernetes replace files, so the inode counts as well. A file that is gone is a change too,
  * reported once. */
-static bool access_changed(struct hf_security *security)
+static bool file_changed(const char *path, struct stat *seen)
 {
     struct stat now;
-    const struct stat *seen = &security->access_seen;
 
     memset(&now, 0, sizeof now);
-    if (stat(security->config->access_file, &now) != 0)
+    if (stat(path, &now) != 0)
         memset(&now, 0, sizeof now);
     bool same = now.st_dev == seen->st_dev && now.st_ino == seen->st_ino &&
                 now.st_size == seen->st_size && now.st_mtim.tv_sec == seen->st_mtim.tv_sec &&
                 now.st_mtim.tv_nsec == seen->st_mtim.tv_nsec;
-    security->access_seen = now;
+    *seen = now;
     return !same;
+}
+
+static bool access_changed(struct hf_security *security)
+{
+    bool first = file_changed(security->config->access_file, &security->access_seen[0]);
+    bool extra = file_changed(security->config->extra_access_file, &security->access_seen[1]);
+
+    return first || extra;
 }
 
 /* Takes the new rules only when all of them are right. Rules for service accounts need an
@@ -78,7 +85,8 @@ static enum hf_status access_read(struct hf_security *security, struct hf_error 
 {
     struct hf_access *access;
 
-    enum hf_status status = hf_access_load(&access, security->config->access_file, err);
+    enum hf_status status = hf_access_load(&access, security->config->access_file,
+                                           security->config->extra_access_file, err);
     if (status != HF_OK)
         return status;
     if (hf_access_has_service_accounts(access) && security->config->token_audience[0] == '\0') {

@@ -411,8 +411,8 @@ static const char *line_read(struct hf_access *access, char *line)
 
 /* One wrong line refuses the whole file: with a rule left out, a caller could match a later one
  * with other rights. */
-static enum hf_status text_read(struct hf_access *access, char *text, const char *path,
-                                struct hf_error *err)
+static enum hf_status text_read(struct hf_access *access, char *text, const char *setting,
+                                const char *path, struct hf_error *err)
 {
     unsigned number = 1;
 
@@ -422,51 +422,59 @@ static enum hf_status text_read(struct hf_access *access, char *text, const char
             *end = '\0';
         const char *wrong = line_read(access, line);
         if (wrong != NULL)
-            return hf_error_set(err, HF_INVALID, "security.access-file: %s:%u: %s", path, number,
-                                wrong);
+            return hf_error_set(err, HF_INVALID, "%s: %s:%u: %s", setting, path, number, wrong);
         line = end != NULL ? end + 1 : NULL;
     }
     if (access->count == 0)
-        return hf_error_set(
-            err, HF_INVALID,
-            "security.access-file: %s: contains no access rules, so every client would be rejected",
-            path);
-    for (int i = 0; i < PROOF_COUNT; i++)
-        hf_prefix_index_sort(&access->by_proof[i]);
-    hf_prefix_index_sort(&access->folders.by_cluster);
+        return hf_error_set(err, HF_INVALID,
+                            "%s: %s: contains no access rules, so every client would be rejected",
+                            setting, path);
     return HF_OK;
 }
 
-enum hf_status hf_access_load(struct hf_access **out_access, const char *path, struct hf_error *err)
+static enum hf_status file_read(struct hf_access *access, const char *setting, const char *path,
+                                struct hf_error *err)
 {
-    FILE *file = fopen(path, "re");
-    enum hf_status status = HF_OK;
-
-    if (file == NULL)
-        return hf_error_set(err, HF_INVALID, "security.access-file: %s: %s", path, strerror(errno));
-    struct hf_access *access = hf_calloc(1, sizeof *access);
     hf_auto_free char *text = hf_malloc(HF_ACCESS_FILE_MAX + 1);
-    if (access == NULL || text == NULL) {
-        status = hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
-    } else {
-        size_t size = fread(text, 1, HF_ACCESS_FILE_MAX + 1, file);
-        const char *wrong = ferror(file)                ? strerror(errno)
-                            : size > HF_ACCESS_FILE_MAX ? "the file is larger than 16 MiB"
-                                                        : NULL;
-        if (wrong == NULL) {
-            size = hf_encoding_mend(text, size, HF_ACCESS_FILE_MAX + 1);
-            wrong = memchr(text, '\0', size) != NULL ? "the file is not a text file" : NULL;
-        }
-        status = wrong == NULL
-                     ? text_read(access, text, path, err)
-                     : hf_error_set(err, HF_INVALID, "security.access-file: %s: %s", path, wrong);
-        explicit_bzero(text, size); /* may hold tokens in plain text */
+
+    if (text == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return hf_error_set(err, HF_INVALID, "%s: %s: %s", setting, path, strerror(errno));
+    size_t size = fread(text, 1, HF_ACCESS_FILE_MAX + 1, file);
+    const char *wrong = ferror(file)                ? strerror(errno)
+                        : size > HF_ACCESS_FILE_MAX ? "the file is larger than 16 MiB"
+                                                    : NULL;
+    if (wrong == NULL) {
+        size = hf_encoding_mend(text, size, HF_ACCESS_FILE_MAX + 1);
+        wrong = memchr(text, '\0', size) != NULL ? "the file is not a text file" : NULL;
     }
+    enum hf_status status = wrong == NULL
+                                ? text_read(access, text, setting, path, err)
+                                : hf_error_set(err, HF_INVALID, "%s: %s: %s", setting, path, wrong);
+    explicit_bzero(text, size); /* may hold tokens in plain text */
     fclose(file);
+    return status;
+}
+
+enum hf_status hf_access_load(struct hf_access **out_access, const char *path,
+                              const char *extra_path, struct hf_error *err)
+{
+    struct hf_access *access = hf_calloc(1, sizeof *access);
+
+    if (access == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "no memory for %s", path);
+    enum hf_status status = file_read(access, "security.access-file", path, err);
+    if (status == HF_OK && extra_path[0] != '\0')
+        status = file_read(access, "security.extra-access-file", extra_path, err);
     if (status != HF_OK) {
         hf_access_free(access);
         return status;
     }
+    for (int i = 0; i < PROOF_COUNT; i++)
+        hf_prefix_index_sort(&access->by_proof[i]);
+    hf_prefix_index_sort(&access->folders.by_cluster);
     *out_access = access;
     return HF_OK;
 }

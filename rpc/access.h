@@ -58,11 +58,11 @@ struct hf_identity {
 
 struct hf_access;
 
-/* Reads and checks the whole file. HF_INVALID: it cannot be read, a line is wrong, or no line
- * names a caller; the error starts with file:line, and never contains a token. HF_NO_MEMORY.
- * *out_access is set on HF_OK only. */
+/* Reads and checks the whole file, and then `extra_path` unless it is empty. HF_INVALID: a file
+ * cannot be read, a line is wrong, or `path` has no rule; the error names the file and the line, and
+ * never contains a token. HF_NO_MEMORY. *out_access is set on HF_OK only. */
 HF_MUST_USE enum hf_status hf_access_load(struct hf_access **out_access, const char *path,
-                                          struct hf_error *err);
+                                          const char *extra_path, struct hf_error *err);
 void hf_access_free(struct hf_access *access);
 /* Number of rules, for the log. */
 size_t hf_access_count(const struct hf_access *access);

@@ -121,6 +121,7 @@ data:
     s3.credentials-file: "/etc/holdfast/storage/credentials"
     security.access-file: "/etc/holdfast/access/access"
     store: "s3://holdfast/holdfast"
+    store.snapshot-records: "200"
 ---
 # Source: holdfast/templates/rbac.yaml
 # Leader election. RBAC cannot restrict `create` to a resource name.
@@ -243,7 +244,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
         helm.sh/chart: holdfast-0.7.0
       annotations:
-        holdfast.io/config: "003c2989055c1603"
+        holdfast.io/config: "e03524114675b7d1"
     spec:
       serviceAccountName: holdfast
       automountServiceAccountToken: true

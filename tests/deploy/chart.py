@@ -128,7 +128,7 @@ def helm(*arguments, values=None):
         file.flush()
         if arguments[0] in ("lint", "template"):
             arguments += ("--kube-version", KUBERNETES)
-        done = subprocess.run([programs.helm(), *map(str, arguments), *(["--values", file.name] if arguments[0] != "uninstall" else [])],
+        done = subprocess.run([programs.helm(), *map(str, arguments), *(["--values", file.name] if arguments[0] not in ("uninstall", "rollback") else [])],
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     return done.returncode, done.stdout, done.stderr
 
@@ -583,33 +583,54 @@ class Applied(unittest.TestCase):
         access = ["--namespace", namespace, "--kubeconfig", cluster().kube.kubeconfig("helm", {"token": kube.Kube.tokens["admin"]})]
         cluster().api.call("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
 
-        def run(verb, *arguments, values=None):
-            code, text, errors = helm(verb, "holdfast", *([] if verb == "uninstall" else [CHART]), *arguments, *access, values=values)
-            self.assertEqual(code, 0, errors)
-            return text
+        def run(verb, *arguments, values=None, fails=False):
+            code, text, errors = helm(verb, "holdfast", *([] if verb in ("uninstall", "rollback") else [CHART]), *arguments, *access, values=values)
+            self.assertEqual(bool(code), fails, errors)
+            return text + errors if fails else text
         return run
 
     def data(self, namespace, kind, name):
         data = cluster().api.call("GET", f"/api/v1/namespaces/{namespace}/{kind}/{name}")["data"]
         return {key: base64.b64decode(value).decode() for key, value in data.items()} if kind == "secrets" else data
 
-    def test_generated_secrets_survive_upgrades_and_a_reinstallation(self):
+    def test_generated_secrets_and_the_users_edits_survive_every_helm_command(self):
         run = self.release("generated")
         run("install", values={"flink": {"namespaces": ["team-a"]}})
         tls, access = (self.data("generated", "secrets", name) for name in ("holdfast-tls", "holdfast-access"))
         self.assertEqual(self.data("team-a", "configmaps", "holdfast-flink")["ca.crt"], tls["ca.crt"])
-        own = "grafana  read-only  *  token  a-token-of-grafana\n"
-        cluster().api.call("PATCH", "/api/v1/namespaces/generated/secrets/holdfast-access", {"stringData": {"access": access["access"] + own}},
-                           "application/merge-patch+json")
+        access["access"] += "grafana  read-only  *  token  a-token-of-grafana\n"
+        cluster().api.call("PATCH", "/api/v1/namespaces/generated/secrets/holdfast-access", {"stringData": access}, "application/merge-patch+json")
         moved = {"flink": {"namespaces": ["team-b"]}}
-        expected = {**access, "access": access["access"].replace("team-a", "team-b") + own}
-        for steps in (["upgrade"], ["upgrade"], ["uninstall", "install"]):
+        for steps, team in ((["upgrade"], "team-b"), (["rollback"], "team-a"), (["uninstall", "install"], "team-b")):
             for verb in steps:
-                run(verb, values=moved)
-            self.assertEqual([self.data("generated", "secrets", name) for name in ("holdfast-tls", "holdfast-access")], [tls, expected], steps)
+                run(verb, values=None if verb in ("rollback", "uninstall") else moved)
+            self.assertEqual([self.data("generated", "secrets", name) for name in ("holdfast-tls", "holdfast-access")], [tls, access], steps)
+            self.assertEqual(self.data("generated", "configmaps", "holdfast")["flink-access"].split()[4:], [f"{team}/flink"])
         self.assertNotIn("deletionTimestamp", cluster().api.call("GET", "/api/v1/namespaces/team-a")["metadata"])
-        rendered = objects_of(run("template", "--dry-run=server", values=moved))
-        self.assertEqual(base64.b64decode(one(rendered, "Secret", "holdfast-tls")["data"]["tls.key"]).decode(), tls["tls.key"])
+        self.assertNotIn("Secret", [thing["kind"] for thing in objects_of(run("template", "--dry-run=server", values=moved))])
+        run("uninstall")
+
+    def test_objects_that_replace_generated_ones_are_kept(self):
+        run, api, values = self.release("replaced"), cluster().api, {"flink": {"namespaces": ["team-d"]}}
+        run("install", values=values)
+        places = ["/api/v1/namespaces/team-d", "/api/v1/namespaces/team-d/serviceaccounts/flink",
+                  "/api/v1/namespaces/replaced/secrets/holdfast-tls", "/api/v1/namespaces/replaced/secrets/holdfast-access"]
+        own = [api.call("PUT", place, {**api.call("GET", place), "metadata": {"name": place.rpartition("/")[2]}}) for place in places]
+        for verb in ("upgrade", "rollback", "uninstall"):
+            run(verb, values=values if verb == "upgrade" else None)
+            self.assertEqual([api.call("GET", place) for place in places], own, verb)
+
+    def test_a_namespace_with_running_jobs_is_not_removed_by_accident(self):
+        run, api = self.release("removal"), cluster().api
+        run("install", values={"flink": {"namespaces": ["team-e", "team-f"]}})
+        pod = yaml.safe_load(self.data("team-e", "configmaps", "holdfast-flink")["pod-template.yaml"])
+        pod["spec"]["containers"][0]["image"], pod["spec"]["serviceAccountName"] = "flink", "flink"
+        api.call("POST", "/api/v1/namespaces/team-e/pods", pod)
+        values = {"flink": {"namespaces": ["team-f"]}}
+        self.assertIn("kubectl -n team-e delete configmap holdfast-flink", run("upgrade", values=values, fails=True))
+        run("upgrade", values={"flink": {"namespaces": ["team-e"]}})
+        api.call("DELETE", "/api/v1/namespaces/team-e/configmaps/holdfast-flink")
+        run("upgrade", values=values)
         run("uninstall")
 
     def test_the_users_own_objects_are_never_changed(self):
@@ -619,7 +640,7 @@ class Applied(unittest.TestCase):
             api.call("POST", "/api/v1/namespaces/own/secrets", {"metadata": {"name": name}, "stringData": data})
         api.call("POST", "/api/v1/namespaces", {"metadata": {"name": "team-c"}})
         account = api.call("POST", "/api/v1/namespaces/team-c/serviceaccounts", {"metadata": {"name": "flink"}})
-        self.assertIn("serviceaccount  team-c/flink", run("install", values={"flink": {"namespaces": ["team-c"]}}))
+        run("install", values={"flink": {"namespaces": ["team-c"]}})
         self.assertEqual(self.data("team-c", "configmaps", "holdfast-flink")["ca.crt"], "the CA")
         run("uninstall")
         self.assertEqual({name: self.data("own", "secrets", name) for name in secrets}, secrets)
@@ -948,7 +969,7 @@ class Electing(Running):
         token.write_text(TOKEN, "utf-8")
         listed = subprocess.run([BUILD / "cli" / "holdfast", "clusters", "-q", "--endpoint", f"https://{other.address}:{other.port}", "--token-file", token,
                                  "--ca-file", self.world.cluster.kube.authority.certificate], capture_output=True, text=True, check=False)
-        self.assertEqual(listed.stdout.split(), ["c"], f"the CLI follows the redirect, although it cannot resolve the name: {listed.stderr}")
+        self.assertEqual(listed.stdout.split(), ["default/c"], f"the CLI follows the redirect, although it cannot resolve the name: {listed.stderr}")
         leader.process.kill()
         self.assertIs(self.world.wait_leader([other]), other)
         self.assertEqual(other.call("POST", f"{base}/{session}/renew", {})[0], 200)

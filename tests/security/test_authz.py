@@ -228,6 +228,19 @@ class File(Case):
         self.rules(*RULES)
         self.wait("the admin is back", lambda: daemon.call("GET", "/v1/status", headers=self.headers("admin"))[0] == 200)
 
+    def test_an_extra_file_adds_rules_and_overrides_none(self):
+        def status(headers):
+            return daemon.call("GET", "/v1/status", headers=headers)[0]
+        extra, added = self.file.with_name("extra"), {"Authorization": "Bearer the-token-of-the-extra-file"}
+        extra.write_text(f"other jobmanager a/b token {self.headers('admin')['Authorization'].split()[1]}\n")
+        daemon = self.daemon(security_extra__access__file=extra)
+        self.assertEqual((status(self.headers("admin")), status(added)), (200, 401))
+        extra.write_text("added read-only * token the-token-of-the-extra-file\n")
+        self.wait("the added rule", lambda: status(added) == 200)
+        extra.write_text("added read-only\n")
+        self.wait("the error", lambda: f"security.extra-access-file: {extra}:1:" in daemon.log_text())
+        self.assertEqual(status(added), 200)
+
     def test_wrong_lines_are_named_and_their_secrets_are_not(self):
         cases = {"ops admin * token 0123456789abcde\n": ":1: a token must have at least 16",
                  "\n# x\nops root * token 0123456789abcdef\n": f":3: {messages.UNKNOWN_ROLE}",

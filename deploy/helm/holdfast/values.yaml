@@ -57,8 +57,8 @@ tls:
 # Authentication and authorization: the Secret and the key that hold the access file (docs/operations/security.md).
 access:
   enabled: true
-  # If this is holdfast-access or empty, and the Secret does not exist, the chart generates the Secret, with the rules for
-  # flink.namespaces and an administrator's token in the key admin.token. An upgrade keeps the token and the rules that you add.
+  # If this is holdfast-access or empty, and the Secret does not exist, the chart generates the Secret, with an administrator's
+  # rule, and its token in the key admin.token. The chart never changes an existing Secret.
   existingSecret: holdfast-access
   key: access
   # Accept service account tokens for this audience, such as holdfast. Each account needs a rule in the access file.

@@ -9,18 +9,20 @@
 {{ .Release.Namespace }}/{{ .Release.Name }}
 {{- end -}}
 
-{{- /* The metadata of a generated object. It outlives the release, like the store, because running Flink clusters depend on it. */ -}}
+{{- /* The metadata of an object that the chart creates once, and that then belongs to the user. Helm does not record a hook in the
+       release's manifest, so no upgrade, rollback or uninstallation changes or deletes the object. The explicit policy replaces Helm's
+       default, which deletes an existing object of the same name. */ -}}
 {{- define "holdfast.generatedMetadata" -}}
-labels: {{- include "holdfast.labels" . | nindent 2 }}
 annotations:
-  holdfast.io/generated-by: {{ include "holdfast.releaseId" . }}
-  helm.sh/resource-policy: keep
+  holdfast.io/generated-by: {{ include "holdfast.releaseId" .root }}
+  helm.sh/hook: pre-install,pre-upgrade
+  helm.sh/hook-weight: {{ .order | default 1 | quote }}
+  helm.sh/hook-delete-policy: hook-failed
 {{- end -}}
 
-{{- /* "yes" if the chart may write `found`, which is the result of a lookup. */ -}}
-{{- define "holdfast.mayGenerate" -}}
-{{- $by := dig "metadata" "annotations" "holdfast.io/generated-by" "" .found -}}
-{{- if and (include "holdfast.seesCluster" .root) (or (not .found) (eq $by (include "holdfast.releaseId" .root))) -}}yes{{- end -}}
+{{- /* "yes" if the object is known not to exist. `found` is the result of its lookup. */ -}}
+{{- define "holdfast.isMissing" -}}
+{{- if and (include "holdfast.seesCluster" .root) (not .found) -}}yes{{- end -}}
 {{- end -}}
 
 {{- define "holdfast.tlsSecret" -}}
@@ -62,38 +64,54 @@ flink  jobmanager  {namespace}/*  serviceaccount  {{ . }}/{{ include "holdfast.f
 {{- toYaml (dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $pair.Cert) "tls.key" (b64enc $pair.Key)) -}}
 {{- end -}}
 
-{{- /* Keeps the administrator's token, and every line outside the chart's own block. */ -}}
 {{- define "holdfast.accessData" -}}
-{{- $data := deepCopy (.found.data | default dict) -}}
-{{- $key := .root.Values.access.key -}}
-{{- $token := get $data "admin.token" | b64dec | trim | default (randAlphaNum 48) -}}
-{{- $begin := "# BEGIN rules of the Helm chart. An upgrade rewrites them; add your own rules at the end of the file." -}}
-{{- $own := regexReplaceAll "(?s)# BEGIN rules of the Helm chart.*?# END rules of the Helm chart[^\n]*\n?" (get $data $key | b64dec) "" -}}
-{{- $rules := printf "%s\nadmin  admin  *  token-sha256  %s\n%s# END rules of the Helm chart\n%s" $begin (sha256sum $token) (include "holdfast.flinkRules" .root) $own -}}
-{{- toYaml (merge (dict $key (b64enc $rules) "admin.token" (b64enc $token)) $data) -}}
+{{- $token := randAlphaNum 48 -}}
+{{- toYaml (dict .Values.access.key (printf "admin  admin  *  token-sha256  %s\n" (sha256sum $token) | b64enc) "admin.token" (b64enc $token)) -}}
 {{- end -}}
 
 {{- /* Sets .Values.generated once, so that all templates see the same random values:
-       tls, access   the data of a Secret that the chart writes
-       ca            the PEM text of the CA, if it is known */ -}}
+       tls, access   the data of a Secret that the chart creates now
+       ca            the PEM text of the CA, if it is known
+       ownCa         the same, if the chart has generated the certificate
+       hasCli        the Secrets have everything that the CLI in a replica's pod needs */ -}}
 {{- define "holdfast.generate" -}}
 {{- if not (hasKey .Values "generated") -}}
 {{- $made := dict -}}
 {{- if .Values.tls.enabled -}}
 {{- $found := lookup "v1" "Secret" .Release.Namespace (include "holdfast.tlsSecret" .) -}}
-{{- if and (has .Values.tls.existingSecret (list "" "holdfast-tls")) (include "holdfast.mayGenerate" (dict "root" . "found" $found)) -}}
-{{- $_ := set $made "tls" ($found.data | default (include "holdfast.tlsData" . | fromYaml)) -}}
+{{- if and (has .Values.tls.existingSecret (list "" "holdfast-tls")) (include "holdfast.isMissing" (dict "root" . "found" $found)) -}}
+{{- $_ := set $made "tls" (include "holdfast.tlsData" . | fromYaml) -}}
 {{- end -}}
-{{- $data := $made.tls | default $found.data | default dict -}}
-{{- $_ := set $made "ca" (.Values.tls.caCertificate | default (get $data "ca.crt" | b64dec)) -}}
+{{- $ca := get ($made.tls | default $found.data | default dict) "ca.crt" | b64dec -}}
+{{- $_ := set $made "ca" (.Values.tls.caCertificate | default $ca) -}}
+{{- if or $made.tls (dig "metadata" "annotations" "holdfast.io/generated-by" "" $found) -}}
+{{- $_ := set $made "ownCa" $ca -}}
+{{- end -}}
 {{- end -}}
 {{- if .Values.access.enabled -}}
 {{- $found := lookup "v1" "Secret" .Release.Namespace (include "holdfast.accessSecret" .) -}}
-{{- if and (has .Values.access.existingSecret (list "" "holdfast-access")) (include "holdfast.mayGenerate" (dict "root" . "found" $found)) -}}
-{{- $_ := set $made "access" (include "holdfast.accessData" (dict "root" . "found" $found) | fromYaml) -}}
+{{- if and (has .Values.access.existingSecret (list "" "holdfast-access")) (include "holdfast.isMissing" (dict "root" . "found" $found)) -}}
+{{- $_ := set $made "access" (include "holdfast.accessData" . | fromYaml) -}}
 {{- end -}}
+{{- $_ := set $made "hasCli" (and $made.ownCa (hasKey ($made.access | default $found.data | default dict) "admin.token")) -}}
 {{- end -}}
 {{- $_ := set .Values "generated" $made -}}
+{{- end -}}
+{{- end -}}
+
+{{- /* The pods of a namespace that is no longer listed would lose their access, and their jobs would stop. */ -}}
+{{- define "holdfast.checkRemovedNamespaces" -}}
+{{- $name := include "holdfast.fullname" . -}}
+{{- $listed := include "holdfast.flinkNamespaces" . | splitList "," -}}
+{{- range regexFindAll "[a-z0-9-]+/[a-z0-9.-]+\n" (dig "data" "flink-access" "" (lookup "v1" "ConfigMap" .Release.Namespace $name)) -1 -}}
+{{- $space := dir . -}}
+{{- if and (not (has $space $listed)) (lookup "v1" "ConfigMap" $space (printf "%s-flink" $name)) -}}
+{{- range (lookup "v1" "Pod" $space "").items -}}
+{{- if contains "\"name\":\"holdfast-credentials\"" (toJson .spec.volumes) -}}
+{{- fail (printf "flink.namespaces no longer lists %s, but its pod %s uses Holdfast, so its job would stop. List the namespace again. To revoke its access, first run: kubectl -n %s delete configmap %s-flink" $space .metadata.name $space $name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 

@@ -107,6 +107,8 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- $_ := set $s "election" "kubernetes" -}}
 {{- $_ := set $s "election.kubernetes.lease" (include "holdfast.fullname" .) -}}
 {{- $_ := set $s "election.kubernetes.namespace" .Release.Namespace -}}
+{{- /* A new leader replays the log since the last snapshot, and checkpoints wait meanwhile. */ -}}
+{{- $_ := set $s "store.snapshot-records" 200 -}}
 {{- /* After the loss of a node with both leaders, this lease and lost-node detection together take less than Flink's 15 s lease. The
        three values depend on each other, so one that `config` sets turns all of them off. */ -}}
 {{- $timing := dict "election.kubernetes.lease-duration" "6s" "election.kubernetes.renew-deadline" "4s" "election.kubernetes.retry-period" "1s" -}}
@@ -131,6 +133,9 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- end -}}
 {{- if .Values.access.enabled -}}
 {{- $_ := set $s "security.access-file" (printf "/etc/holdfast/access/%s" .Values.access.key) -}}
+{{- if include "holdfast.flinkNamespaces" . -}}
+{{- $_ := set $s "security.extra-access-file" "/etc/holdfast/config/flink-access" -}}
+{{- end -}}
 {{- with include "holdfast.audience" . -}}
 {{- $_ := set $s "security.kubernetes.audience" . -}}
 {{- end -}}

@@ -8,3 +8,7 @@ metadata:
 data:
   holdfastd.yaml: |
     {{- include "holdfast.settings" . | nindent 4 | replace "    \n" "" }}
+  {{- if and .Values.access.enabled (include "holdfast.flinkNamespaces" .) }}
+  flink-access: |
+    {{- include "holdfast.flinkRules" . | trim | nindent 4 }}
+  {{- end }}

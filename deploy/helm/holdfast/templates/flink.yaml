@@ -1,4 +1,5 @@
 {{- include "holdfast.generate" . -}}
+{{- include "holdfast.checkRemovedNamespaces" . -}}
 {{- $name := printf "%s-flink" (include "holdfast.fullname" .) -}}
 {{- $account := include "holdfast.flinkAccount" . -}}
 {{- $audience := include "holdfast.audience" . -}}
@@ -6,22 +7,23 @@
 {{- if and $.Values.tls.enabled (not $.Values.generated.ca) }}
 {{- fail (printf "flink.namespaces: the CA is unknown, because the chart cannot read the key ca.crt of the Secret %s. Set tls.caCertificate, or run helm template with --dry-run=server" (include "holdfast.tlsSecret" $)) }}
 {{- end }}
-{{- if and (ne $space $.Release.Namespace) (include "holdfast.mayGenerate" (dict "root" $ "found" (lookup "v1" "Namespace" "" $space))) }}
+{{- if and (ne $space $.Release.Namespace) (include "holdfast.isMissing" (dict "root" $ "found" (lookup "v1" "Namespace" "" $space))) }}
 ---
 apiVersion: v1
 kind: Namespace
 metadata:
   name: {{ $space | quote }}
-  {{- include "holdfast.generatedMetadata" $ | nindent 2 }}
+  {{- include "holdfast.generatedMetadata" (dict "root" $ "order" -1) | nindent 2 }}
 {{- end }}
-{{- if and $.Values.rbac.create (include "holdfast.mayGenerate" (dict "root" $ "found" (lookup "v1" "ServiceAccount" $space $account))) }}
+{{- if and $.Values.rbac.create (include "holdfast.isMissing" (dict "root" $ "found" (lookup "v1" "ServiceAccount" $space $account))) }}
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $account | quote }}
   namespace: {{ $space | quote }}
-  {{- include "holdfast.generatedMetadata" $ | nindent 2 }}
+  {{- include "holdfast.generatedMetadata" (dict "root" $) | nindent 2 }}
+{{- if not (lookup "rbac.authorization.k8s.io/v1" "Role" $space $name) }}
 ---
 # The permissions of a JobManager on native Kubernetes.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -29,7 +31,7 @@ kind: Role
 metadata:
   name: {{ $name }}
   namespace: {{ $space | quote }}
-  {{- include "holdfast.generatedMetadata" $ | nindent 2 }}
+  {{- include "holdfast.generatedMetadata" (dict "root" $) | nindent 2 }}
 rules:
   - apiGroups: [""]
     resources: [pods, configmaps]
@@ -46,16 +48,20 @@ rules:
   - apiGroups: [apps]
     resources: [replicasets]
     verbs: [get]
+{{- end }}
+{{- $binding := printf "%s-%s" $name $account }}
+{{- if not (lookup "rbac.authorization.k8s.io/v1" "RoleBinding" $space $binding) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: {{ $name }}
+  name: {{ $binding }}
   namespace: {{ $space | quote }}
-  {{- include "holdfast.generatedMetadata" $ | nindent 2 }}
+  {{- include "holdfast.generatedMetadata" (dict "root" $) | nindent 2 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
 subjects:
   - {kind: ServiceAccount, name: {{ $account | quote }}, namespace: {{ $space | quote }}}
+{{- end }}
 {{- end }}
 ---
 apiVersion: v1

@@ -6,7 +6,7 @@ type: kubernetes.io/tls
 metadata:
   name: {{ include "holdfast.tlsSecret" $ }}
   namespace: {{ $.Release.Namespace }}
-  {{- include "holdfast.generatedMetadata" $ | nindent 2 }}
+  {{- include "holdfast.generatedMetadata" (dict "root" $) | nindent 2 }}
 data: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- with .Values.generated.access }}
@@ -16,6 +16,6 @@ kind: Secret
 metadata:
   name: {{ include "holdfast.accessSecret" $ }}
   namespace: {{ $.Release.Namespace }}
-  {{- include "holdfast.generatedMetadata" $ | nindent 2 }}
+  {{- include "holdfast.generatedMetadata" (dict "root" $) | nindent 2 }}
 data: {{- toYaml . | nindent 2 }}
 {{- end }}

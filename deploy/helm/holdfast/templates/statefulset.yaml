@@ -89,7 +89,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: HOLDFAST_POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            {{- if and .Values.generated.tls .Values.generated.access }}
+            {{- if .Values.generated.hasCli }}
             # For the CLI in `kubectl exec`.
             - {name: HOLDFAST_ENDPOINT, value: "https://localhost:{{ $port }}"}
             - {name: HOLDFAST_CA_FILE, value: /etc/holdfast/tls/ca.crt}
@@ -150,7 +150,7 @@ spec:
             - {name: tmp, mountPath: /tmp}
       volumes:
         - name: config
-          configMap: {name: {{ $name }}}
+          configMap: {name: {{ $name }}{{ if include "holdfast.flinkNamespaces" . }}, defaultMode: 0440{{ end }}}
         {{- if .Values.store.existingSecret }}
         - name: storage
           secret: {secretName: {{ .Values.store.existingSecret }}, defaultMode: 0440}

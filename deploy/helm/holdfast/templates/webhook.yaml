@@ -21,7 +21,7 @@ webhooks:
         namespace: {{ .Release.Namespace }}
         path: /admission
         port: {{ int .Values.service.port }}
-      {{- with .Values.webhook.caBundle | default (get (.Values.generated.tls | default dict) "ca.crt") }}
+      {{- with .Values.webhook.caBundle | default (.Values.generated.ownCa | default "" | b64enc) }}
       caBundle: {{ . }}
       {{- end }}
     namespaceSelector:
