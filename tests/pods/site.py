@@ -30,7 +30,7 @@ Service = Literal["plugin", "server", "kubernetes"]
 _ZOOKEEPER_TLS = ("-Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location=/var/run/holdfast/ca.crt -Dzookeeper.ssl.trustStore.type=PEM "
                   "-Dzookeeper.clientCnxnSocket=org.apache.flink.shaded.zookeeper3.org.apache.zookeeper.ClientCnxnSocketNetty")
 _ZOOKEEPER_TOKEN = "the-token-of-the-zookeeper-clients"
-_NOTABLE = (r"granted leadership with leader id|Holdfast: |Restoring job|No checkpoint found|state mismatch|Job .* switched from state \w+ to [RSF]|Fatal error"
+_NOTABLE = (r"granted leadership with leader id|Holdfast: |Restoring job|No checkpoint found|state mismatch|Job .* switched from state \w+ to [RSF]|Fatal error|^Caused by"
             r"|RECEIVED SIGNAL|Starting Kubernetes\w+Entrypoint|level=(warn|error)|event=(session|daemon|election|door)\.")
 
 
@@ -138,7 +138,8 @@ class Application:
         elif self.service == "server":
             quorum = re.search(r"zookeeper\.quorum: (\S+)", self.site.notes)
             assert quorum
-            options.update({"high-availability.type": "zookeeper", "high-availability.zookeeper.quorum": quorum[1], "env.java.opts.all": _ZOOKEEPER_TLS,
+            options.update({"high-availability.type": "zookeeper", "high-availability.zookeeper.quorum": quorum[1],
+                            "env.java.opts.jobmanager": _ZOOKEEPER_TLS, "env.java.opts.taskmanager": _ZOOKEEPER_TLS,  # .all has Flink's --add-opens
                             "high-availability.zookeeper.client.authorization.token": f"zookeeper:{_ZOOKEEPER_TOKEN}",
                             "high-availability.zookeeper.client.tolerate-suspended-connections": "true"})
         return options
