@@ -15,7 +15,7 @@ from typing import Any, Literal
 import yaml  # type: ignore[import]
 
 from tests.lib import flink_home
-from tests.lib.failure import require, wait_until
+from tests.lib.failure import Failure, require, wait_until
 from tests.lib.paths import ROOT
 from tests.lib.pods import images
 from tests.lib.pods.cluster import Cluster, Json
@@ -181,8 +181,16 @@ class Application:
 
     def restores(self, since: float) -> list[tuple[float, int]]:
         """(time, checkpoint ID) of each start of the job's tasks; 0 is a start without state."""
-        return [(line.time, int(found[1]) if (found := re.search(r"from Checkpoint (\d+)", line.text)) else 0)
-                for line in self.find(r"Restoring job \w+ from|No checkpoint found during restore", since)]
+        found, rehearsing = [], set()
+        for line in self.find(r"Restoring job \w+ from|No checkpoint found during restore|standby rehearses"):
+            number = re.search(r"from Checkpoint (\d+)", line.text)
+            if "rehearses" in line.text:
+                rehearsing.add(line.process)
+            elif "No checkpoint" in line.text and line.process in rehearsing:  # the standby's placeholder job
+                rehearsing.remove(line.process)
+            elif line.time > since:
+                found.append((line.time, int(number[1]) if number else 0))
+        return found
 
     def grants(self, since: float) -> list[Line]:
         return self.find("DefaultDispatcherRunner was granted leadership", since)
@@ -208,7 +216,8 @@ class Application:
         completed = self.checkpoints(self.deployed)
         for at, restored in self.restores(since):
             latest = max(number for when, number in completed if when < at)
-            require(restored >= latest, f"{self.name} resumed from checkpoint {restored} after it had completed {latest}")
+            if restored < latest:
+                raise Failure(f"{self.name} resumed from checkpoint {restored} after it had completed {latest}:\n{self.site.timeline(since)}")
 
     def check_one_leader(self, since: float) -> None:
         """No JobManager triggered or completed a checkpoint after another one had become the leader."""
