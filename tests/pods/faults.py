@@ -10,6 +10,8 @@ from tests.lib.pods.cluster import Json
 from tests.pods.site import INTERVAL_S, NAMESPACE, PATIENCE_S, Application
 
 DNS_OUTAGE_S = 120
+#: For the JobManager of a reconnected node to become a standby again.
+REJOIN_S = 15
 
 
 def _failed_over(app: Application, began: float) -> float:
@@ -107,6 +109,7 @@ def lost_node(app: Application) -> float:
         began = time.time()
         app.wait_for("DefaultDispatcherRunner was granted leadership", began)
         time.sleep(5)
+    time.sleep(REJOIN_S)
     return _failed_over(app, began)
 
 

@@ -370,11 +370,12 @@ final class Client {
                 continue;
             }
             Endpoint named = namedLeader(each, ready);
+            /* The only endpoint may be a Service, whose next connection could go to another replica, also to a lost one. */
+            if (endpoints.size() == 1 && named != null) {
+                return named;
+            }
             if (ready.path("leads").asBoolean() && !silent.equals(named)) {
                 return each;
-            }
-            if (endpoints.size() == 1) { /* a Service, through which the leader cannot be selected */
-                return named;
             }
         }
         return null;
@@ -402,7 +403,9 @@ final class Client {
             Http.Answer answer = connections.exchange(endpoint, new Call("GET", "/readyz"), deadline, Wire.ENDLESS);
             return answer.code == 200 ? Responses.json(answer) : null;
         } catch (SocketTimeoutException e) {
-            spared.put(endpoint, new Spared(before));
+            if (endpoints.size() > 1 || !(e instanceof Dialer.Unanswered)) { /* a Service may select a live pod next time */
+                spared.put(endpoint, new Spared(before));
+            }
             return null;
         } catch (IOException e) {
             return null;

@@ -25,8 +25,17 @@ import java.util.concurrent.TimeUnit;
  */
 final class Dialer {
     private static final long STAGGER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
-    private static final int REPEATS = 2;
+    private static final int REPEATS = 8;
     private static final long POLL_MILLIS = 20;
+
+    /** No address accepted or refused the connection in time. */
+    static final class Unanswered extends SocketTimeoutException {
+        private static final long serialVersionUID = 1;
+
+        Unanswered(String message) {
+            super(message);
+        }
+    }
 
     private final Addresses.Host host;
     private final int port;
@@ -77,7 +86,7 @@ final class Dialer {
                 throw failure;
             }
             if (deadline - System.nanoTime() <= 0) {
-                throw new SocketTimeoutException(seen.isEmpty() ? "DNS lookup timed out for " + host.name : "the connection timed out");
+                throw new Unanswered(seen.isEmpty() ? "DNS lookup timed out for " + host.name : "the connection timed out");
             }
             selector.select(ready -> {}, pending.isEmpty() ? 1 : POLL_MILLIS);
             if (Thread.currentThread().isInterrupted()) {

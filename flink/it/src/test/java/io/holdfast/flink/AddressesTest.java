@@ -133,6 +133,15 @@ class AddressesTest {
 
     @Test
     void leavesADeletedPodBeforeTheConnectTimeoutAlsoAfterATakeover() throws Exception {
+        leavesADeletedPod(false);
+    }
+
+    @Test
+    void doesNotStayWithTheServiceIfItHappensToSelectTheLeader() throws Exception {
+        leavesADeletedPod(true);
+    }
+
+    private void leavesADeletedPod(boolean searchReachesLeader) throws Exception {
         dns.put("service", "127.0.0.2");
         redirects("127.0.0.2", "pod-1", "127.0.0.3");
         connect("service");
@@ -143,7 +152,7 @@ class AddressesTest {
             assertTrue(full.isBound() && first.isConnected() && second.isConnected());
             redirects("127.0.0.3", "pod-2", "127.0.0.5");
             redirects("127.0.0.2", "pod-0", "127.0.0.4");
-            responses.put("127.0.0.2/readyz", "{\"leads\":false,\"leader\":\"pod-0:" + port + "\",\"leader_ip\":\"127.0.0.4\"}");
+            responses.put("127.0.0.2/readyz", "{\"leads\":" + searchReachesLeader + ",\"leader\":\"pod-0:" + port + "\",\"leader_ip\":\"127.0.0.4\"}");
             assertEquals("127.0.0.4", leader());
         }
         assertEquals(1, Collections.frequency(requests, "127.0.0.2/x"), "the call returned to the Service, as after a timeout");
