@@ -167,7 +167,8 @@ static void peer_send(struct hf_jobmanager *jm, const struct hf_jobmanager *peer
     struct hf_session_view view;
     char sid[33];
 
-    if (!hf_sessions_view(jm->rpc->service->sessions, jm->sid, &view) || view.stream == NULL)
+    if (jm->send_event == NULL || !hf_sessions_view(jm->rpc->service->sessions, jm->sid, &view) ||
+        view.stream == NULL)
         return;
     jm->needs_peer_event = false;
     jm->is_peer_new = false;
