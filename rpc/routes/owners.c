@@ -101,6 +101,15 @@ static enum hf_status quarantine_adopt(struct hf_call *call, uint64_t now_ms, js
     return status;
 }
 
+static enum hf_status current_adopt(struct hf_call *call, uint64_t now_ms)
+{
+    struct hf_edit e = hf_call_edit(call);
+
+    if (hf_call_query_true(call, "replace"))
+        return hf_error_set(e.err, HF_INVALID, "replace requires the ID of a quarantine");
+    return hf_catalog_current_adopt(e, now_ms);
+}
+
 /* The next leading JobManager recovers the jobs. Without a running JobManager, that leader may
  * belong to a new owner. */
 void hf_handler_quarantine_adopt(struct hf_call *call)
@@ -113,8 +122,8 @@ void hf_handler_quarantine_adopt(struct hf_call *call)
 
     if (hf_deployment_get(hf_call_pending(call), &call->ref, &deployment))
         json_object_set_new(answer, "application", json_true());
-    enum hf_status status = is_current ? hf_catalog_current_adopt(hf_call_edit(call), now_ms)
-                                       : quarantine_adopt(call, now_ms, answer);
+    enum hf_status status =
+        is_current ? current_adopt(call, now_ms) : quarantine_adopt(call, now_ms, answer);
     if (is_current ||
         (status == HF_OK && !hf_sessions_living(call->service->sessions, call->ref.path, &living) &&
          hf_catalog_bequeath(hf_call_edit(call), now_ms)))

@@ -260,9 +260,10 @@ class Deployments(Case):
     def is_adoption_pending(self):
         return "next_owner_until_ms" in json.loads(self.cli("clusters", "show", self.cluster, "-o", "json"))
 
-    def test_a_dry_run_leaves_no_adoption_behind(self):
+    def test_a_dry_run_or_a_rejected_request_leaves_no_adoption_behind(self):
         self.first()
         self.cli("clusters", "adopt", self.cluster, "current", "--dry-run")
+        self.assertEqual(self.call("POST", "/quarantines/current/adopt?replace=true", code=400)["status"], "INVALID")
         self.assertFalse(self.is_adoption_pending())
         self.assertEqual(self.redeploy("second"), [])
 
