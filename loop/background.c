@@ -22,15 +22,14 @@ enum {
 /* ---------------------------------------------------------------------------- budgets */
 
 /* Work moves `paid_at` forward by its CPU time divided by the rate, and waits until that moment. */
-struct budget {
-    _Atomic uint64_t millicores; /* 0: unlimited */
-    _Atomic uint64_t paid_at;    /* uv_hrtime */
-    _Atomic uint64_t used_ns;
-};
+static struct hf_cpu_share loop_budget;
+static struct hf_cpu_share own_thread_budget;
+static struct hf_cpu_share *thread_budget = &own_thread_budget;
 
-static struct budget loop_budget;
-static struct budget thread_budget;
-static _Atomic uint64_t burst_ns;
+void hf_background_share(struct hf_cpu_share *share)
+{
+    thread_budget = share;
+}
 
 uint64_t hf_thread_cpu_ns(void)
 {
@@ -42,11 +41,11 @@ uint64_t hf_thread_cpu_ns(void)
 
 /* `blocked_ns`: how long the work has kept the loop from other work. On a busy host, that is much
  * longer than its CPU time. */
-static void budget_charge(struct budget *budget, uint64_t cpu_ns, uint64_t blocked_ns)
+static void budget_charge(struct hf_cpu_share *budget, uint64_t cpu_ns, uint64_t blocked_ns)
 {
     uint64_t millicores = budget->millicores;
     uint64_t now = uv_hrtime();
-    uint64_t burst = burst_ns;
+    uint64_t burst = budget->burst_ns;
     uint64_t earliest = now > burst ? now - burst : 0;
     uint64_t at = budget->paid_at;
 
@@ -68,7 +67,7 @@ static uint64_t ms_until(uint64_t at)
     return at > now ? (at - now + MS_NS - 1) / MS_NS : 0;
 }
 
-static uint64_t budget_wait_ms(struct budget *budget)
+static uint64_t budget_wait_ms(struct hf_cpu_share *budget)
 {
     return budget->millicores > 0 ? ms_until(budget->paid_at) : 0;
 }
@@ -77,14 +76,16 @@ void hf_background_limit(uint64_t millicores, bool is_quota)
 {
     uint64_t of_loop = millicores < 1000 ? millicores : 1000;
 
-    burst_ns = (uint64_t)(is_quota ? QUOTA_BURST_MS : BURST_MS) * MS_NS;
+    loop_budget.burst_ns = (uint64_t)(is_quota ? QUOTA_BURST_MS : BURST_MS) * MS_NS;
+    thread_budget->burst_ns = loop_budget.burst_ns;
     loop_budget.millicores = (of_loop + BUDGET_DIVISOR - 1) / BUDGET_DIVISOR;
-    thread_budget.millicores = (millicores + BUDGET_DIVISOR - 1) / BUDGET_DIVISOR;
+    thread_budget->millicores = (millicores + BUDGET_DIVISOR - 1) / BUDGET_DIVISOR;
 }
 
 struct hf_background_stats hf_background_stats(void)
 {
-    return (struct hf_background_stats){loop_budget.used_ns / MS_NS, thread_budget.used_ns / MS_NS};
+    return (struct hf_background_stats){loop_budget.used_ns / MS_NS,
+                                        thread_budget->used_ns / MS_NS};
 }
 
 /* ---------------------------------------------------------------------------- threads */
@@ -93,7 +94,32 @@ static _Thread_local struct {
     bool is_background;
     uint64_t charged_ns; /* its CPU time at the last charge */
     uint64_t next_at;    /* uv_hrtime */
+    struct hf_pulse *pulse;
 } thread;
+
+void hf_pulse_set(struct hf_pulse *pulse)
+{
+    thread.pulse = pulse;
+}
+
+struct hf_pulse *hf_pulse_get(void)
+{
+    return thread.pulse;
+}
+
+void hf_pulse_wait_begin(void)
+{
+    if (thread.pulse != NULL)
+        thread.pulse->waits++;
+}
+
+void hf_pulse_wait_end(void)
+{
+    if (thread.pulse == NULL)
+        return;
+    thread.pulse->beats++;
+    thread.pulse->waits--;
+}
 
 /* SCHED_BATCH keeps the thread from preempting the loop. A lower priority would let a busy machine
  * starve the thread, even while it holds a lock of the allocator. */
@@ -112,10 +138,12 @@ void hf_background_yield(void)
 {
     if (!thread.is_background || uv_hrtime() < thread.next_at)
         return;
+    if (thread.pulse != NULL)
+        thread.pulse->beats++;
     uint64_t cpu_ns = hf_thread_cpu_ns();
-    budget_charge(&thread_budget, cpu_ns - thread.charged_ns, 0);
+    budget_charge(thread_budget, cpu_ns - thread.charged_ns, 0);
     thread.charged_ns = cpu_ns;
-    uint64_t ms = budget_wait_ms(&thread_budget);
+    uint64_t ms = budget_wait_ms(thread_budget);
     if (ms > 0)
         uv_sleep((unsigned)(ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS));
     thread.next_at = uv_hrtime() + SLICE_NS;

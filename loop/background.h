@@ -3,7 +3,7 @@
  * On the event loop, long work is a struct hf_slices: its steps run for about a millisecond in
  * each turn. On a background thread (hf_worker_new_background), it calls hf_background_yield.
  *
- * The loop and the threads each have a CPU budget for the whole process. Work that has exceeded
+ * The loop and the threads each have a CPU budget for the whole daemon. Work that has exceeded
  * its budget waits. Without hf_background_limit there is no budget. */
 #ifndef HF_LOOP_BACKGROUND_H
 #define HF_LOOP_BACKGROUND_H
@@ -50,6 +50,28 @@ bool hf_background_is_thread(void);
  * Elsewhere it does nothing. Cheap enough for each item of a list. Hold no lock that the loop
  * takes. */
 void hf_background_yield(void);
+
+/* Shows a supervisor whether the threads of one task are blocked. */
+struct hf_pulse {
+    _Atomic uint64_t beats; /* counts the calls of hf_background_yield */
+    _Atomic unsigned waits; /* threads in a wait that has a timeout of its own */
+};
+/* For the calling thread. NULL, the default: it has no supervisor. */
+void hf_pulse_set(struct hf_pulse *pulse);
+struct hf_pulse *hf_pulse_get(void);
+void hf_pulse_wait_begin(void);
+void hf_pulse_wait_end(void);
+
+/* All fields are private. */
+struct hf_cpu_share {
+    _Atomic uint64_t millicores; /* 0: unlimited */
+    _Atomic uint64_t burst_ns;
+    _Atomic uint64_t paid_at; /* uv_hrtime */
+    _Atomic uint64_t used_ns;
+};
+/* Keeps the threads' budget in memory that several processes share. Call it before any background
+ * thread starts. The memory must be zeroed by the first process, and must stay mapped. */
+void hf_background_share(struct hf_cpu_share *share);
 
 /* CPU time charged since the process started. */
 struct hf_background_stats {

@@ -3,6 +3,8 @@
  */
 #include "loop/wait.h"
 
+#include "loop/background.h"
+
 struct wait {
     uv_prepare_t prepare;
     const bool *done;
@@ -33,8 +35,10 @@ void hf_loop_run_until(uv_loop_t *loop, const bool *done)
     uv_prepare_start(&wait.prepare, prepare_cb);
     /* Not counted as work: libuv must not wait because of this handle alone. */
     uv_unref((uv_handle_t *)&wait.prepare);
+    hf_pulse_wait_begin();
     while (!*done)
         uv_run(loop, UV_RUN_ONCE);
+    hf_pulse_wait_end();
     uv_close((uv_handle_t *)&wait.prepare, closed_cb);
     /* libuv uses the handle, which is on this stack, until closed_cb. */
     while (!wait.is_closed)
