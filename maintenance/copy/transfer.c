@@ -51,7 +51,7 @@ void hf_copy_pool_init(struct hf_copy_pool *pool, const struct hf_config *source
                        const struct hf_config *target, const char *target_prefix)
 {
     for (size_t i = 0; i < HF_COPY_THREADS_MAX; i++) {
-        pool->target[i] = (struct hf_files_by_uri){.config = target};
+        pool->target[i] = (struct hf_files_by_uri){.config = target, .is_trusted = true};
         pool->source[i] =
             (struct hf_files_by_uri){.config = source,
                                      .detour = target_prefix != NULL ? &pool->target[i] : NULL,

@@ -8,6 +8,7 @@
 #include "base/uri.h"
 #include "maintenance/roots/lenders.h"
 #include "maintenance/roots/root_reader.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/concurrent.h"
 
 #include <stdlib.h>
@@ -472,6 +473,8 @@ static enum hf_status read_roots(const struct hf_roots *roots,
                                .index = hf_reference_index_new(options),
                                .cache = own != NULL ? own : options->cache};
     enum hf_status status = HF_NO_MEMORY;
+    /* The roots are those of all clusters, and what they contain only keeps files. */
+    const struct hf_confinement *confinement = hf_confinement_set(NULL);
 
     if (r.index != NULL) {
         r.scope = hf_reference_index_scope(r.index, &r.scope_count);
@@ -481,6 +484,7 @@ static enum hf_status read_roots(const struct hf_roots *roots,
         status = read_jobs_beside_link_target(&r);
     if (status == HF_OK)
         status = hf_reference_index_finish(r.index);
+    hf_confinement_set(confinement);
     hf_reference_cache_free(own);
     if (status != HF_OK) {
         hf_references_free(r.index);

@@ -4,11 +4,12 @@
 #include "maintenance/storage/concurrent.h"
 
 #include "loop/background.h"
+#include "loop/thread.h"
 #include "loop/wait.h"
+#include "maintenance/storage/confinement.h"
 
 #include <errno.h>
 #include <poll.h>
-#include <pthread.h>
 #include <semaphore.h>
 #include <sys/queue.h>
 #include <uv.h>
@@ -20,6 +21,7 @@ enum { POLL_MS_MAX = 5 };
 struct group {
     hf_gc_task task;
     void *arg;
+    const struct hf_confinement *confinement; /* of the caller */
     size_t count;
     size_t next;
     unsigned workers;
@@ -33,7 +35,7 @@ struct group {
 
 struct coroutine {
     struct scheduler *scheduler;
-    pthread_t thread;
+    struct hf_thread thread;
     sem_t turn;
     struct group *group; /* NULL: idle */
     /* What it waits for. `loop` may be NULL. */
@@ -48,7 +50,6 @@ struct scheduler {
     struct coroutine all[HF_CONCURRENT_TASKS_MAX];
     size_t count;
     size_t count_max;
-    bool is_background;
     TAILQ_HEAD(, coroutine) waiting;
     TAILQ_HEAD(, coroutine) idle;
     /* The newest is first, so that work in progress is finished before more begins. */
@@ -65,6 +66,7 @@ static bool group_has_work(const struct group *group)
 
 static void group_work(struct group *group)
 {
+    hf_confinement_set(group->confinement);
     group->workers++;
     while (group_has_work(group)) {
         size_t index = group->next++;
@@ -107,6 +109,7 @@ static void loops_run(const struct scheduler *s)
         loop_run(loops[0]);
         return;
     }
+    hf_pulse_wait_begin();
     for (is_woken = false; !is_woken;) {
         int timeout_ms = POLL_MS_MAX;
         for (size_t i = 0; i < count; i++) {
@@ -119,6 +122,7 @@ static void loops_run(const struct scheduler *s)
         if (!is_woken)
             poll(descriptors, count, timeout_ms);
     }
+    hf_pulse_wait_end();
 }
 
 static void turn_await(struct coroutine *c)
@@ -129,13 +133,11 @@ static void turn_await(struct coroutine *c)
 
 static void turn_pass(struct coroutine *self);
 
-static void *coroutine_main(void *arg)
+static void coroutine_main(void *arg)
 {
     struct coroutine *self = arg;
 
     current = self;
-    if (self->scheduler->is_background)
-        hf_background_thread_begin();
     turn_await(self);
     while (self->group != NULL) {
         group_work(self->group);
@@ -143,7 +145,6 @@ static void *coroutine_main(void *arg)
         TAILQ_INSERT_HEAD(&self->scheduler->idle, self, link);
         turn_pass(self);
     }
-    return NULL;
 }
 
 /* NULL: all are busy. If the system refuses a thread, the work continues with fewer. */
@@ -160,7 +161,7 @@ static struct coroutine *coroutine_take(struct scheduler *s)
     c = &s->all[s->count];
     c->scheduler = s;
     sem_init(&c->turn, 0, 0);
-    if (pthread_create(&c->thread, NULL, coroutine_main, c) != 0) {
+    if (!hf_thread_start(&c->thread, coroutine_main, c)) {
         sem_destroy(&c->turn);
         s->count_max = s->count;
         return NULL;
@@ -250,7 +251,6 @@ static void scheduler_run(struct group *group)
 {
     struct scheduler s = {.count = 1, .count_max = HF_CONCURRENT_TASKS_MAX};
 
-    s.is_background = hf_background_is_thread();
     TAILQ_INIT(&s.waiting);
     TAILQ_INIT(&s.idle);
     current = &s.all[0];
@@ -261,7 +261,7 @@ static void scheduler_run(struct group *group)
     for (size_t i = 1; i < s.count; i++)
         sem_post(&s.all[i].turn);
     for (size_t i = 1; i < s.count; i++)
-        pthread_join(s.all[i].thread, NULL);
+        hf_thread_join(&s.all[i].thread);
     for (size_t i = 0; i < s.count; i++)
         sem_destroy(&s.all[i].turn);
 }
@@ -274,7 +274,11 @@ enum hf_status hf_concurrent_each(size_t count, hf_gc_task task, void *arg, stru
 enum hf_status hf_concurrent_each_limited(size_t count, unsigned tasks_max, hf_gc_task task,
                                           void *arg, struct hf_error *err)
 {
-    struct group group = {.task = task, .arg = arg, .count = count, .workers_max = tasks_max};
+    struct group group = {.task = task,
+                          .arg = arg,
+                          .confinement = hf_confinement_get(),
+                          .count = count,
+                          .workers_max = tasks_max};
 
     if (current != NULL)
         group_run(current->scheduler, &group);

@@ -2,6 +2,7 @@
  * open, then one that the configuration knows. */
 #include "maintenance/storage/files_by_uri.h"
 
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_object.h"
 #include "maintenance/storage/files_folder.h"
 #include "base/memory.h"
@@ -25,6 +26,8 @@ enum hf_status hf_files_by_uri_find(struct hf_files_by_uri *places, const char *
                                     struct hf_gc_files **out_files, char *out_path,
                                     struct hf_error *err)
 {
+    if (!places->is_trusted && hf_confinement_check(uri, err) != HF_OK)
+        return HF_INVALID;
     if (hf_files_folder_path(uri, out_path) != NULL) {
         *out_files = hf_files_folder();
         return HF_OK;

@@ -16,6 +16,8 @@ struct hf_files_by_uri {
     const struct hf_config *config;
     struct hf_gc_files **open;
     size_t count;
+    /* The URIs come from the settings, not from a cluster, so confinement.h does not apply. */
+    bool is_trusted;
     /* See hf_files_object_show_placeholders. Applies to the buckets that are opened later. */
     bool shows_placeholders;
     /* URIs whose canonical form begins with `detour_prefix` are opened through `detour`, because
@@ -28,8 +30,8 @@ struct hf_files_by_uri {
 void hf_files_by_uri_release(struct hf_files_by_uri *places);
 
 /* The storage of a URI, and the file's path there (HF_GC_FILES_PATH_MAX bytes). The
- * storage belongs to `places`. HF_INVALID: the scheme is not known or not set up here,
- * so nothing can be said about the file, least of all that it is gone. */
+ * storage belongs to `places`. HF_INVALID: the scheme is not known or not set up here, or confinement.h
+ * denies the URI, so nothing can be said about the file, least of all that it is gone. */
 HF_MUST_USE enum hf_status hf_files_by_uri_find(struct hf_files_by_uri *places, const char *uri,
                                                 struct hf_gc_files **out_files, char *out_path,
                                                 struct hf_error *err);

@@ -15,6 +15,7 @@
 #include "base/uri.h"
 #include "loop/clock.h"
 #include "maintenance/storage/activity.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/destructive.h"
 
 #include <dirent.h>
@@ -29,7 +30,9 @@
 
 enum {
     DEPTH_MAX = 32, /* folders within each other */
-    SHARED = 0666,  /* as far as the umask goes */
+    /* A long file is flushed in parts, so that no single call looks like a hung mount. */
+    FLUSH_BYTES = 256 * 1024 * 1024,
+    SHARED = 0666, /* as far as the umask goes */
 };
 
 struct hf_gc_stream {
@@ -46,6 +49,13 @@ struct walk {
     void *arg;
     struct hf_error *err;
 };
+
+static enum hf_status place_open(const char *path, struct hf_safe_place *out, struct hf_error *err)
+{
+    enum hf_status status = hf_safe_place(path, out, err);
+
+    return status == HF_OK ? hf_confinement_check_open(path, out->folder, out->name, err) : status;
+}
 
 static void entry_of(const struct stat *st, struct hf_gc_entry *entry)
 {
@@ -183,7 +193,7 @@ static enum hf_status folder_stat(struct hf_gc_files *files, const char *path,
     struct stat st;
 
     (void)files;
-    enum hf_status status = hf_safe_place(path, &place, err);
+    enum hf_status status = place_open(path, &place, err);
     if (status != HF_OK)
         return status;
     if (fstatat(place.folder, place.name, &st, AT_SYMLINK_NOFOLLOW) != 0)
@@ -228,10 +238,9 @@ static bool folder_read_link(struct hf_gc_files *files, const char *path, char *
     (void)files;
     if (size <= 0)
         return false;
-    if (realpath(path, out) != NULL)
-        return true;
-    snprintf(out, HF_GC_FILES_PATH_MAX, "%.*s", (int)size, text);
-    return out[0] == '/';
+    if (realpath(path, out) == NULL)
+        snprintf(out, HF_GC_FILES_PATH_MAX, "%.*s", (int)size, text);
+    return out[0] == '/' && hf_confinement_check_link(path, out, NULL) == HF_OK;
 }
 
 /* O_NONBLOCK: a named pipe in the place of the file would block the process for ever. */
@@ -241,7 +250,7 @@ static enum hf_status folder_open(struct hf_gc_files *files, const char *path,
     hf_auto_fd struct hf_safe_place place = {.folder = -1};
 
     (void)files;
-    enum hf_status status = hf_safe_place(path, &place, err);
+    enum hf_status status = place_open(path, &place, err);
     if (status != HF_OK)
         return status;
     struct hf_gc_stream *stream = hf_calloc(1, sizeof *stream);
@@ -299,7 +308,7 @@ static enum hf_status make_one(const char *path, mode_t mode, struct hf_error *e
 {
     hf_auto_fd struct hf_safe_place place = {.folder = -1};
 
-    enum hf_status status = hf_safe_place(path, &place, err);
+    enum hf_status status = place_open(path, &place, err);
     if (status != HF_OK)
         return status;
     if (mkdirat(place.folder, place.name, mode | (mode & 0444) >> 2) != 0 && errno != EEXIST)
@@ -334,12 +343,17 @@ static enum hf_status write_synced(int fd, const char *path, const struct hf_gc_
                                    struct hf_error *err)
 {
     struct hf_bytes piece = {0};
+    uint64_t unflushed = 0;
     enum hf_status status;
 
     do {
         status = content->next(content->arg, &piece, err);
         if (status == HF_OK)
             status = hf_safe_write(fd, path, piece, err);
+        if (status == HF_OK && (unflushed += piece.size) >= FLUSH_BYTES) {
+            status = fdatasync(fd) == 0 ? HF_OK : hf_safe_errno(err, path);
+            unflushed = 0;
+        }
         hf_activity_add(HF_ACTIVITY_BYTES_WRITTEN, piece.size);
     } while (status == HF_OK && piece.size > 0);
     return status != HF_OK || fsync(fd) == 0 ? status : hf_safe_errno(err, path);
@@ -349,7 +363,7 @@ enum hf_status hf_files_folder_sync(const char *path, struct hf_error *err)
 {
     hf_auto_fd struct hf_safe_place place = {.folder = -1};
 
-    enum hf_status status = hf_safe_place(path, &place, err);
+    enum hf_status status = place_open(path, &place, err);
     if (status != HF_OK)
         return status;
     hf_auto_fd int fd = openat(place.folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -429,7 +443,7 @@ static enum hf_status create_at(const char *path, const struct hf_gc_content *co
 
     enum hf_status status = make_all(path, mode, err);
     if (status == HF_OK)
-        status = hf_safe_place(path, &place, err);
+        status = place_open(path, &place, err);
     if (status == HF_OK)
         status = create_in(&place, path, content, mode, err);
     return status == HF_OK ? hf_files_folder_sync(path, err) : status;
@@ -479,7 +493,7 @@ static enum hf_status move_to(const struct hf_safe_place *place, const char *fro
 {
     hf_auto_fd struct hf_safe_place there = {.folder = -1};
 
-    enum hf_status status = hf_safe_place(to, &there, err);
+    enum hf_status status = place_open(to, &there, err);
     if (status != HF_OK)
         return status;
     if (renameat2(place->folder, place->name, there.folder, there.name, RENAME_NOREPLACE) == 0)
@@ -496,7 +510,7 @@ static enum hf_status folder_move(struct hf_gc_files *files, const char *from, c
     struct stat st;
 
     (void)files;
-    enum hf_status status = hf_safe_place(from, &place, err);
+    enum hf_status status = place_open(from, &place, err);
     if (status != HF_OK)
         return status;
     status = move_to(&place, from, to, err);
@@ -516,7 +530,7 @@ static enum hf_status remove_entry(const char *path, int flags, struct hf_error 
 {
     hf_auto_fd struct hf_safe_place place = {.folder = -1};
 
-    enum hf_status status = hf_safe_place(path, &place, err);
+    enum hf_status status = place_open(path, &place, err);
     if (status != HF_OK)
         return status == HF_NOT_FOUND ? HF_OK : status;
     if (unlinkat(place.folder, place.name, flags) != 0 && errno != ENOENT)
@@ -546,9 +560,9 @@ static enum hf_status folder_overwrite(struct hf_gc_files *files, const struct h
     hf_auto_fd struct hf_safe_place to = {.folder = -1};
 
     (void)files;
-    enum hf_status status = hf_safe_place(move->from, &from, err);
+    enum hf_status status = place_open(move->from, &from, err);
     if (status == HF_OK)
-        status = hf_safe_place(move->to, &to, err);
+        status = place_open(move->to, &to, err);
     if (status != HF_OK)
         return status;
     if (renameat(from.folder, from.name, to.folder, to.name) != 0)

@@ -6,6 +6,7 @@
 
 #include "backends/registry.h"
 #include "maintenance/executor/pins.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
 #include "maintenance/sweep/target_roots.h"
@@ -115,6 +116,8 @@ enum hf_status hf_gc_target_root(struct hf_gc_target *target, const char *uri,
     if (count == HF_GC_ROOTS_MAX)
         return hf_error_set(err, HF_INVALID, "a job can have at most %d directories",
                             HF_GC_ROOTS_MAX);
+    if (hf_confinement_check(uri, err) != HF_OK)
+        return HF_INVALID;
     if (count == 0 && hf_uri_is_remote(uri) && target->opened == NULL) {
         enum hf_status status = open_bucket(target, uri, config, err);
         if (status != HF_OK)
