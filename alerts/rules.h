@@ -37,6 +37,7 @@ enum {
     X(STORE_FULL, "store-full", OF_REPLICA, 0, "The metadata store is full")                       \
     X(ELECTION_AWAY, "election-away", OF_REPLICA, 60, "The election backend is unreachable")       \
     X(CERTIFICATE, "certificate-expiring", OF_REPLICA, 0, "A TLS certificate is expiring")         \
+    X(TASK_PROCESS, "task-process-failing", OF_REPLICA, 0, "A background task process has failed") \
     X(LEADER_CHANGES, "leader-changes", OF_ALL, 0, "The leading replica changes often")            \
     X(SESSION_CHURN, "session-churn", OF_ALL, 0, "Many JobManager sessions were lost")             \
     X(JOBMANAGER_FLAPPING, "jobmanager-flapping", OF_ALL, 0,                                       \

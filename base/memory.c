@@ -2,6 +2,8 @@
  * a daemon that runs out of memory refuses the request with HF_NO_MEMORY and goes on. */
 #include "base/memory.h"
 
+#include "base/memory_failures.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,20 +23,35 @@ static int memory_allowed(size_t size)
     return memory_hook == NULL || memory_hook(memory_hook_arg, size);
 }
 
+static _Atomic uint64_t failures;
+
+static void *counted(void *memory)
+{
+    if (memory == NULL)
+        failures++;
+    return memory;
+}
+
+uint64_t hf_memory_failures(void)
+{
+    return failures;
+}
+
 /* The C library may return NULL for a size of 0, which callers would take for "no memory". */
 void *hf_malloc(size_t size)
 {
-    return memory_allowed(size) ? malloc(size == 0 ? 1 : size) : NULL;
+    return memory_allowed(size) ? counted(malloc(size == 0 ? 1 : size)) : NULL;
 }
 
 void *hf_calloc(size_t count, size_t size)
 {
-    return memory_allowed(size) ? calloc(count == 0 ? 1 : count, size == 0 ? 1 : size) : NULL;
+    return memory_allowed(size) ? counted(calloc(count == 0 ? 1 : count, size == 0 ? 1 : size))
+                                : NULL;
 }
 
 void *hf_realloc(void *memory, size_t size)
 {
-    return memory_allowed(size) ? realloc(memory, size == 0 ? 1 : size) : NULL;
+    return memory_allowed(size) ? counted(realloc(memory, size == 0 ? 1 : size)) : NULL;
 }
 
 void *hf_grow(void *list, size_t count, size_t size)

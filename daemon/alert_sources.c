@@ -17,7 +17,7 @@
 #include "daemon/capacity.h"
 #include "daemon/gc/collector.h"
 #include "daemon/monitor/observer.h"
-#include "daemon/orphan_scanner.h"
+#include "daemon/orphans/scanner.h"
 #include "daemon/security.h"
 #include "loop/background.h"
 #include "loop/clock.h"
@@ -178,6 +178,7 @@ static void look_at_replica(struct hf_alert_sources *s, uint64_t now)
 
     look_at_store(s, now);
     look_at_certificate(s);
+    hf_runner_alert(s->in.runner, s->in.alerts);
     hf_alerts_set(s->in.alerts, service->ops->leader(service) == NULL, HF_ALERT_NO_LEADER, NULL,
                   HF_ALERT_CRITICAL,
                   "This replica sees no leader. JobManagers cannot register, fail over or "

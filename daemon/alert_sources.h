@@ -1,7 +1,7 @@
 /* daemon/alert_sources.h: the conditions that the daemon can see by itself, raised and
  * cleared through daemon/monitor/alerts.h.
  *
- *   every replica    storage, leader, lease, certificate
+ *   every replica    storage, leader, lease, certificate, task processes
  *   the leader only  leader changes, lost sessions, changes of JobManagers, running jobs without
  *                    new checkpoints, quotas, garbage collection, orphaned HA metadata
  *
@@ -22,6 +22,7 @@ struct hf_alert_inputs {
     struct hf_alerts *alerts;
     const struct hf_blob_meter *meter;
     const struct hf_candidate *candidate;
+    const struct hf_runner *runner;
     const struct hf_collector *collector;
     const struct hf_observer *observer;
     struct hf_scanner *scanner;

@@ -78,7 +78,7 @@ static enum hf_status no_memory(struct hf_error *err)
     return hf_error_set(err, HF_NO_MEMORY, "no memory");
 }
 
-/* What requests ask for comes first: alerts and the scanner. The port is opened before the journal
+/* What requests ask for comes first: the alerts. The port is opened before the journal
  * and the election, since it is part of the address that both will show. No request is read before
  * start_serving returns. */
 static enum hf_status start_port(struct hf_daemon *d, int *out_port, struct hf_error *err)
@@ -87,13 +87,6 @@ static enum hf_status start_port(struct hf_daemon *d, int *out_port, struct hf_e
     enum hf_status status = hf_alerts_new(&d->alerts, &d->loop, d->config, &d->service, err);
     if (status != HF_OK)
         return status;
-    d->scanner = hf_scanner_new(&d->loop, d->config, &d->service, hf_zookeeper_port_number(d->door),
-                                hf_zookeeper_port_identity(d->door));
-    if (d->scanner == NULL)
-        return no_memory(err);
-    d->admission_scans = hf_admission_scans_new(&d->loop, d->config, d->scanner);
-    if (d->admission_scans == NULL)
-        return no_memory(err);
     d->job_names = hf_job_names_new(&d->loop, &d->service);
     if (d->job_names == NULL)
         return no_memory(err);
@@ -106,37 +99,18 @@ static enum hf_status start_port(struct hf_daemon *d, int *out_port, struct hf_e
     return status;
 }
 
-static void scanner_roots_add(void *scanner, struct hf_roots *roots)
-{
-    hf_scanner_add_roots(scanner, roots);
-}
-
 /* What a leader does beside serving. The sources of alerts look at all the others. */
 static enum hf_status start_workers(struct hf_daemon *d, const char **what, struct hf_error *err)
 {
-    const struct hf_external_roots external = {scanner_roots_add, d->scanner};
-
-    d->collector = hf_collector_new(&d->loop, d->config, &d->service, external);
-    if (d->collector == NULL)
-        return no_memory(err);
-    d->surveyor = hf_surveyor_new(&d->loop, &d->service, d->collector, external);
-    if (d->surveyor == NULL)
-        return no_memory(err);
     enum hf_status status =
         hf_observer_new(&d->observer, &d->loop, d->config, &d->service, d->alerts, err);
     if (status != HF_OK) {
         *what = "observe";
         return status;
     }
-    d->checker = hf_checker_new(&d->loop, &d->service, d->alerts, d->observer);
-    if (d->checker == NULL)
-        return no_memory(err);
-    status =
-        hf_mirrorer_new(&d->mirrorer, &d->loop, &d->service, d->alerts, d->observer, external, err);
-    if (status != HF_OK) {
-        *what = "mirror";
+    status = hf_daemon_background_start(d, err);
+    if (status != HF_OK)
         return status;
-    }
     const struct hf_alert_inputs inputs = {
         .loop = &d->loop,
         .config = d->config,
@@ -144,6 +118,7 @@ static enum hf_status start_workers(struct hf_daemon *d, const char **what, stru
         .alerts = d->alerts,
         .meter = &d->meter,
         .candidate = d->candidate,
+        .runner = d->runner,
         .collector = d->collector,
         .observer = d->observer,
         .scanner = d->scanner,
@@ -333,6 +308,7 @@ static struct hf_daemon *daemon_new(const struct hf_config *config, void (*reloa
 
 static void daemon_free(struct hf_daemon *d)
 {
+    hf_runner_free(d->runner);
     hf_sessions_free(d->service.sessions);
     hf_purger_free(d->purger);
     hf_store_start_release(&d->store);
@@ -341,7 +317,8 @@ static void daemon_free(struct hf_daemon *d)
     hf_free(d);
 }
 
-int hf_daemon_run(const struct hf_config *config, void (*reload)(void))
+int hf_daemon_run(const struct hf_config *config, const char *const *settings_files,
+                  void (*reload)(void))
 {
     struct hf_error err;
 
@@ -352,6 +329,7 @@ int hf_daemon_run(const struct hf_config *config, void (*reload)(void))
     signal(SIGUSR2, SIG_IGN);
     hf_registry_prepare(config);
     struct hf_daemon *d = daemon_new(config, reload);
+    d->settings_files = settings_files;
     hf_log_info("daemon.starting", "version=%s commit=%s store=%s", HF_VERSION, hf_version_commit(),
                 hf_log_quote(config->store).text);
     hf_limits_apply(config, &d->service.admission);
@@ -365,9 +343,6 @@ int hf_daemon_run(const struct hf_config *config, void (*reload)(void))
     uv_run(&d->loop, UV_RUN_DEFAULT);
     int code = d->exit_code;
     hf_log_info("daemon.stopped", "exit=%d", code);
-    /* Exit handlers would free library state that a blocked check or copy still uses. */
-    if (!hf_checker_free(d->checker) || !hf_mirrorer_free(d->mirrorer))
-        _exit(code);
     int closed = uv_loop_close(&d->loop);
     hf_assert(closed == 0);
     daemon_free(d);

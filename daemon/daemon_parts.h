@@ -3,6 +3,7 @@
  *
  *   daemon.c            start-up and signals
  *   shutdown.c          drain and stop
+ *   background.c        the task runner and the features that use it
  *   leadership.c        what this replica does when it wins the lead, loses it or gives it up
  *   daemon_sessions.c   JobManagers' sessions and leaderships are written and told
  *   service.c           what rpc/ and the parts of the daemon ask
@@ -12,18 +13,19 @@
 #define HF_DAEMON_DAEMON_PARTS_H
 
 #include "backends/common/blob_meter.h"
-#include "daemon/admission_scans.h"
+#include "daemon/orphans/admission_scans.h"
 #include "daemon/alert_sources.h"
 #include "daemon/candidate.h"
 #include "daemon/cpu_budget.h"
 #include "daemon/gc/collector.h"
+#include "daemon/gc/root_answers.h"
 #include "daemon/zookeeper_port.h"
 #include "daemon/monitor/observer.h"
 #include "daemon/common/internal_txn.h"
 #include "daemon/job_names.h"
 #include "daemon/purger.h"
 #include "daemon/replica.h"
-#include "daemon/orphan_scanner.h"
+#include "daemon/orphans/scanner.h"
 #include "daemon/security.h"
 #include "daemon/store_start.h"
 #include "daemon/usage/surveyor.h"
@@ -46,6 +48,9 @@ struct hf_daemon {
     struct hf_store_start store;
     struct hf_replica *replica;
     struct hf_candidate *candidate;
+    const char *const *settings_files;
+    struct hf_runner *runner;
+    struct hf_root_answers roots;
     struct hf_collector *collector;
     struct hf_surveyor *surveyor;
     struct hf_observer *observer;
@@ -95,6 +100,15 @@ void hf_daemon_stop(struct hf_daemon *d, int exit_code);
  * setting or the part that has failed. */
 void hf_daemon_start_failed(struct hf_daemon *d, enum hf_status status, const char *what,
                             const char *text);
+
+/* background.c */
+
+/* Requires the alerts and the observer. */
+HF_MUST_USE enum hf_status hf_daemon_background_start(struct hf_daemon *d, struct hf_error *err);
+/* Ends the work that only the leader does, including the observer's. */
+void hf_daemon_background_lost_lead(struct hf_daemon *d);
+/* Call it after hf_runner_stop, when all transactions have come back. It waits for nothing. */
+void hf_daemon_background_close(struct hf_daemon *d);
 
 /* leadership.c */
 

@@ -28,7 +28,6 @@ static void on_became_leader(void *arg)
     d->leads = true;
     d->leads_since_ms = hf_clock_wall_ms();
     hf_cpu_budget_hold(hf_journal_confirmed(hf_replica_journal(d->replica), NULL).count);
-    hf_scanner_lead(d->scanner, true);
     hf_daemon_sessions_load(d);
     hf_rpc_sessions_inherited(d->rpc);
     hf_log_info("daemon.serving", "replica=%s address=%s epoch=%" PRIu64, d->config->replica_name,
@@ -37,13 +36,10 @@ static void on_became_leader(void *arg)
     hf_daemon_sessions_kick(d);
     hf_purger_kick(d->purger);
     hf_zookeeper_port_lead(d->door);
-    hf_collector_lead(d->collector);
-    hf_surveyor_lead(d->surveyor, d->store.made_ms);
     hf_alert_sources_reset(d->alert_sources);
     hf_alerts_lead(d->alerts);
     hf_observer_lead(d->observer);
-    hf_checker_lead(d->checker);
-    hf_mirrorer_lead(d->mirrorer);
+    hf_runner_lead(d->runner);
 }
 
 /* Another replica has taken over, or the lead was given up. Everything that only the leader
@@ -54,19 +50,14 @@ static void on_stepped_down(void *arg, const struct hf_error *why)
     struct hf_daemon *d = arg;
 
     d->leads = false;
-    hf_scanner_lead(d->scanner, false);
     const char *reason = d->stopping     ? "shutting down"
                          : d->steps_down ? "step-down requested"
                                          : why->text;
     hf_log(d->stopping || d->steps_down ? HF_LOG_INFO : HF_LOG_WARN, "daemon.stepped_down",
            "reason=%s", hf_log_quote(reason).text);
     hf_systemd_notify("STATUS=standby");
-    hf_collector_lost_lead(d->collector);
-    hf_surveyor_lost_lead(d->surveyor);
     hf_alerts_lost_lead(d->alerts);
-    hf_observer_lost_lead(d->observer);
-    hf_checker_lost_lead(d->checker);
-    hf_mirrorer_lost_lead(d->mirrorer);
+    hf_daemon_background_lost_lead(d);
     hf_sessions_reset(d->service.sessions);
     hf_zookeeper_port_lost_lead(d->door);
     hf_rpc_lost_lead(d->rpc);
@@ -81,11 +72,7 @@ static void on_halted(void *arg, const struct hf_error *why)
 
     d->leads = false;
     hf_zookeeper_port_lost_lead(d->door);
-    hf_collector_lost_lead(d->collector);
-    hf_surveyor_lost_lead(d->surveyor);
-    hf_observer_lost_lead(d->observer);
-    hf_checker_lost_lead(d->checker);
-    hf_mirrorer_lost_lead(d->mirrorer);
+    hf_daemon_background_lost_lead(d);
     if (why->status == HF_UNAVAILABLE) {
         hf_daemon_start_failed(d, why->status, "store", why->text);
         return;

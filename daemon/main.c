@@ -12,6 +12,7 @@
 #include "daemon/limits.h"
 #include "daemon/settings.h"
 #include "daemon/systemd.h"
+#include "daemon/tasks/task_process.h"
 #include "rpc/routes/table.h"
 
 #include <getopt.h>
@@ -187,9 +188,11 @@ int main(int argc, char **argv)
     /* No core dumps, and no other process of the same user may read this one's memory: it
      * will hold secrets. security.core-dumps permits both again, once the settings are known. */
     prctl(PR_SET_DUMPABLE, 0);
+    if (hf_task_process_is_meant(argc, argv))
+        return hf_task_process_main(hf_daemon_task_kinds, argv);
     hf_log_set_form(false, hf_systemd_reads_log());
     given.defines = hf_calloc((size_t)argc, sizeof *given.defines);
-    given.files = hf_calloc((size_t)argc, sizeof *given.files);
+    given.files = hf_calloc((size_t)argc + 1, sizeof *given.files);
     hf_assert(given.defines != NULL && given.files != NULL);
     if (arguments_parse(argc, argv, &given, &wish, &err) != HF_OK)
         return print_error(&err);
@@ -218,7 +221,7 @@ int main(int argc, char **argv)
         prctl(PR_SET_DUMPABLE, 1);
     hf_settings_tell(&config, &given);
     warn_of_open_election(&config);
-    int code = hf_daemon_run(&config, settings_reload);
+    int code = hf_daemon_run(&config, given.files, settings_reload);
     hf_free(given.defines);
     hf_free(given.files);
     return code;

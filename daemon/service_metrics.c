@@ -211,6 +211,7 @@ bool hf_daemon_metrics(struct hf_service *service, struct hf_metrics_cursor *cur
     switch (cursor->part) {
     case COUNTERS:
         counter_metrics(d, out);
+        hf_runner_metrics(d->runner, out);
         break;
     case COLLECTOR:
         hf_collector_metrics(d->collector, cursor->clusters, out);

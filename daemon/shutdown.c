@@ -4,7 +4,7 @@
  * The order of closing matters. Requests are answered before the replica goes. The parts that
  * submit transactions are closed after the replica, when all their submissions have come
  * back. The lease is given up only after that, so that no other replica leads while a write
- * is on its way.
+ * is on its way. The task processes are told to end first, and no step waits for them.
  */
 #include "daemon/daemon_parts.h"
 
@@ -37,11 +37,7 @@ void hf_daemon_drain(struct hf_daemon *d, uv_timer_cb drained)
 {
     d->leads = false;
     hf_zookeeper_port_drain(d->door);
-    hf_collector_lost_lead(d->collector);
-    hf_surveyor_lost_lead(d->surveyor);
-    hf_observer_lost_lead(d->observer);
-    hf_checker_lost_lead(d->checker);
-    hf_mirrorer_lost_lead(d->mirrorer);
+    hf_daemon_background_lost_lead(d);
     d->draining = true;
     d->drained = drained;
     uv_timer_start(&d->sessions_timer, drained, DRAIN_MS, 0);
@@ -84,32 +80,13 @@ static void stop_next(void *arg)
     case 1: /* all transactions have come back, also those of the parts that are closed here */
         hf_job_names_close(d->job_names);
         d->job_names = NULL;
-        hf_checker_stop(d->checker);
-        hf_mirrorer_lost_lead(d->mirrorer);
-        hf_observer_close(d->observer);
+        hf_daemon_background_close(d);
         hf_alerts_close(d->alerts);
-        hf_surveyor_lost_lead(d->surveyor);
-        hf_collector_close(d->collector, stop_next, d);
-        break;
-    case 2: /* nothing of this replica is on its way to the store: the lease may go */
+        /* Nothing of this replica is on its way to the store, so the lease can be released. */
         hf_candidate_close(d->candidate, stop_next, d);
         break;
-    case 3: /* the surveyor reads roots through the scanner */
-        d->candidate = NULL;
-        hf_surveyor_close(d->surveyor, stop_next, d);
-        d->surveyor = NULL;
-        break;
-    case 4: /* so does the mirrorer */
-        hf_mirrorer_stop(d->mirrorer, stop_next, d);
-        break;
-    case 5: /* The ZooKeeper endpoint stays open: an orphan scan may use it, and can take longer
-             * than the session timeout of clients that have no other endpoint. */
-        hf_scanner_close(d->scanner, stop_next, d);
-        break;
-    case 6: /* stopped scans no longer use the scanner */
-        hf_admission_scans_close(d->admission_scans, stop_next, d);
-        break;
     default:
+        d->candidate = NULL;
         stop_handles(&d->sessions_timer);
     }
 }
@@ -125,7 +102,6 @@ static void stop_now(uv_timer_t *timer)
     hf_candidate_stop(d->candidate);
     hf_alerts_stop(d->alerts);
     hf_alert_sources_stop(d->alert_sources);
-    hf_admission_scans_stop(d->admission_scans);
     /* hf_replica_unelected brings back every submission, so that requests that wait for the
      * storage get an answer before their connections are closed. */
     if (d->replica != NULL)
@@ -142,6 +118,8 @@ void hf_daemon_stop(struct hf_daemon *d, int exit_code)
         return;
     d->stopping = true;
     hf_cpu_budget_close(&d->cpu);
+    hf_admission_scans_stop(d->admission_scans);
+    hf_runner_stop(d->runner);
     d->exit_code = exit_code;
     hf_systemd_notify("STOPPING=1");
     d->draining = false; /* the end of a step-down's drain must not take the stop's timer */

@@ -148,8 +148,3 @@ void hf_worker_close(struct hf_worker *worker, void (*closed)(void *arg), void *
     if (worker->under_way == 0)
         worker_stop(worker);
 }
-
-void hf_worker_abandon(struct hf_worker *worker)
-{
-    uv_unref((uv_handle_t *)&worker->back.wake);
-}

@@ -40,8 +40,4 @@ void hf_worker_submit(struct hf_worker *worker, struct hf_job *job);
  * still run, and their `done` is called. Then `closed` is called, and the pool is freed. */
 void hf_worker_close(struct hf_worker *worker, void (*closed)(void *arg), void *arg);
 
-/* For a process that ends while a job blocks: the pool no longer keeps the loop running. The pool
- * is not freed and the loop cannot be closed, so end the process with _exit. */
-void hf_worker_abandon(struct hf_worker *worker);
-
 #endif

@@ -216,6 +216,12 @@ bool hf_access_has_service_accounts(const struct hf_access *access)
     return access->has_service_accounts;
 }
 
+bool hf_access_folders_of(const struct hf_access *access, const char *ns, const char *cluster,
+                          struct hf_buf *out)
+{
+    return hf_folders_of(&access->folders, ns, cluster, out);
+}
+
 bool hf_access_allows_folder(const struct hf_access *access, const char *ns, const char *cluster,
                              const char *uri)
 {

@@ -87,6 +87,9 @@ bool hf_access_has_service_accounts(const struct hf_access *access);
 /* Whether the `folder` lines of the file let a cluster keep its state there: rpc/folders.h. */
 bool hf_access_allows_folder(const struct hf_access *access, const char *ns, const char *cluster,
                              const char *uri);
+/* As hf_folders_of. */
+bool hf_access_folders_of(const struct hf_access *access, const char *ns, const char *cluster,
+                          struct hf_buf *out);
 
 /* Whether the caller may use a route. `ns` NULL: the route is of no cluster, and `cluster` is
  * ignored. */

@@ -71,23 +71,54 @@ struct search {
     const char *ns;
     const char *cluster;
     char path[HF_FOLDER_SIZE];
+    struct hf_buf *found;
 };
+
+/* False: the rule is for other clusters. */
+static bool folder_of(const struct search *search, size_t at, char out[HF_FOLDER_SIZE])
+{
+    const struct hf_folder_rule *rule = &search->folders->rules[at];
+
+    return hf_clusters_fit(rule->clusters, search->ns, search->cluster) &&
+           hf_namespace_fill(rule->folder, search->ns, out, HF_FOLDER_SIZE);
+}
 
 static bool rule_fits(const void *arg, size_t at)
 {
     const struct search *search = arg;
-    const struct hf_folder_rule *rule = &search->folders->rules[at];
     char folder[HF_FOLDER_SIZE];
 
-    return hf_clusters_fit(rule->clusters, search->ns, search->cluster) &&
-           hf_namespace_fill(rule->folder, search->ns, folder, sizeof folder) &&
-           folder_covers(folder, search->path);
+    return folder_of(search, at, folder) && folder_covers(folder, search->path);
+}
+
+/* Accepts no rule, so the search visits all of them. */
+static bool rule_collect(const void *arg, size_t at)
+{
+    const struct search *search = arg;
+    char folder[HF_FOLDER_SIZE];
+
+    if (folder_of(search, at, folder))
+        hf_buf_append(search->found, folder, strlen(folder) + 1);
+    return false;
+}
+
+bool hf_folders_of(const struct hf_folders *folders, const char *ns, const char *cluster,
+                   struct hf_buf *out)
+{
+    const struct search search = {folders, ns, cluster, "", out};
+    char name[HF_ACCESS_CLUSTERS_MAX + 1];
+
+    snprintf(name, sizeof name, "%s/%s", ns, cluster);
+    if (folders->count > 0)
+        hf_prefix_index_first(&folders->by_cluster, HF_BYTES_OF_STRING(name), rule_collect,
+                              &search);
+    return folders->count > 0;
 }
 
 bool hf_folders_allow(const struct hf_folders *folders, const char *ns, const char *cluster,
                       const char *uri)
 {
-    struct search search = {folders, ns, cluster, ""};
+    struct search search = {folders, ns, cluster, "", NULL};
     char name[HF_ACCESS_CLUSTERS_MAX + 1];
 
     if (folders->count == 0)

@@ -32,4 +32,9 @@ void hf_folders_release(struct hf_folders *folders);
 bool hf_folders_allow(const struct hf_folders *folders, const char *ns, const char *cluster,
                       const char *uri);
 
+/* Appends the cluster's directories as canonical URIs, each with a NUL. False: there is no rule at
+ * all, so the cluster is not restricted. */
+bool hf_folders_of(const struct hf_folders *folders, const char *ns, const char *cluster,
+                   struct hf_buf *out);
+
 #endif

@@ -4,7 +4,6 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "daemon/gc/claimed_discards.h"
-#include "loop/background.h"
 #include "store/clusters.h"
 #include "store/write_times.h"
 
@@ -48,23 +47,6 @@ static bool job_is_known(struct hf_keyspace ks, const char *cluster, const char 
 bool hf_collect_has_had_job(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *id)
 {
     return hf_job_state_get(ks, ref, id) != HF_JOB_NO_GRAPH || job_is_known(ks, ref->path, id);
-}
-
-enum hf_status hf_collect_each_registration(void *keyspace, const char *job,
-                                            hf_registration_visit visit, void *visit_arg,
-                                            struct hf_error *err)
-{
-    const struct hf_keyspace *ks = keyspace;
-    struct hf_cluster_ref ref = {""};
-    struct hf_cluster_info info;
-
-    (void)err;
-    while (hf_cluster_next(*ks, &ref)) {
-        hf_background_yield();
-        if (hf_cluster_get(*ks, &ref, &info) && info.checkpoint_dir[0] != '\0')
-            visit(visit_arg, info.checkpoint_dir, hf_collect_has_had_job(*ks, &ref, job));
-    }
-    return HF_OK;
 }
 
 /* A job without a graph may still be running, like an application that stores its graph elsewhere.

@@ -1,6 +1,6 @@
 /* daemon/gc/collect_facts.h: fills a garbage collection task from the confirmed state: the job's
  * state, its directory and its due discards. Runs on the loop. Which files are needed follows from
- * the roots, which the worker loads afterwards. */
+ * the roots, which the task process loads afterwards. */
 #ifndef HF_DAEMON_GC_COLLECT_FACTS_H
 #define HF_DAEMON_GC_COLLECT_FACTS_H
 
@@ -44,10 +44,5 @@ bool hf_collect_registered(struct hf_keyspace ks, const char *cluster, const cha
 /* Whether the cluster has a graph, a result or any other entry of the job. */
 bool hf_collect_has_had_job(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
                             const char *id);
-
-/* The `each` of struct hf_registrations. `keyspace` points to a struct hf_keyspace. */
-enum hf_status hf_collect_each_registration(void *keyspace, const char *job,
-                                            hf_registration_visit visit, void *visit_arg,
-                                            struct hf_error *err);
 
 #endif

@@ -12,16 +12,6 @@
 
 #include <string.h>
 
-static void pass_run(struct hf_job *job);
-
-void hf_collect_pass_init(struct hf_collect_pass *pass)
-{
-    *pass = (struct hf_collect_pass){.job.run = pass_run};
-    STAILQ_INIT(&pass->tasks);
-}
-
-/* ---------------------------------------------------------------------------- on the worker */
-
 /* Whether two jobs' folders lie in one. */
 static bool are_beside(const char *a, const char *b)
 {
@@ -78,8 +68,8 @@ static bool mark_beside(struct hf_collect_pass *pass, bool only_anew)
         beside.files = hf_collect_task_files(first);
         beside.root = first->path;
         beside.now_ms = first->settings.now_ms;
-        beside.go_on = hf_collect_task_goes_on;
-        beside.arg = STAILQ_FIRST(&pass->tasks);
+        beside.go_on = hf_slot_goes_on;
+        beside.arg = first->shared->slot;
         status = hf_gc_beside_mark(&beside, &err);
         if (status != HF_OK && err.status == HF_OK)
             hf_error_set(&err, status, "no memory for the jobs in the directory of %.300s",
@@ -110,7 +100,7 @@ static bool roots_load(struct hf_collect_task *task)
 
     if (shared->roots != NULL)
         return true;
-    task->status = shared->loader->load(shared->loader->arg, &roots, &task->err);
+    task->status = shared->loader.load(shared->loader.arg, &roots, &task->err);
     if (task->status == HF_OK)
         shared->roots = hf_root_index_new(&roots);
     if (task->status == HF_OK && shared->roots == NULL)
@@ -136,8 +126,8 @@ static void mark_with_others(struct hf_collect_task *task, struct hf_roots *root
     struct hf_collect_shared *shared = task->shared;
     const struct hf_references_options options = {.storages = &shared->storages,
                                                   .cache = shared->cache,
-                                                  .go_on = hf_collect_task_goes_on,
-                                                  .arg = task};
+                                                  .go_on = hf_slot_goes_on,
+                                                  .arg = shared->slot};
 
     hf_root_index_add_others(shared->roots, task->id, task->root, &options, roots);
     hf_collect_task_mark(task, roots);
@@ -163,6 +153,8 @@ static void mark_own(struct hf_collect_pass *pass)
     size_t names = 0;
     struct hf_collect_task *task;
     const struct hf_collect_task *failed = NULL;
+    const struct hf_collect_task *previous = NULL;
+    uint64_t previous_at = 0;
     struct hf_roots roots = {0};
 
     STAILQ_FOREACH(task, &pass->tasks, next) {
@@ -173,10 +165,17 @@ static void mark_own(struct hf_collect_pass *pass)
             task_give_up(task, failed->status, &failed->err);
             continue;
         }
+        if (previous != NULL &&
+            hf_collect_is_silence(previous->status, hf_clock_now_ms() - previous_at)) {
+            task_put_off(task);
+            continue;
+        }
         if (!roots_load(task)) {
             failed = task;
             continue;
         }
+        previous = task;
+        previous_at = hf_clock_now_ms();
         if (!own_roots_take(task, &roots) && task->status == HF_UNAVAILABLE && !is_fresh) {
             roots_forget(task->shared); /* a handle was deleted since */
             own_roots_take(task, &roots);
@@ -217,10 +216,8 @@ static void pins_heed(struct hf_collect_pass *pass)
         mark_beside(pass, true);
 }
 
-static void pass_run(struct hf_job *job)
+void hf_collect_pass_mark(struct hf_collect_pass *pass)
 {
-    struct hf_collect_pass *pass = HF_CONTAINER_OF(job, struct hf_collect_pass, job);
-
     if (!pass->reuses_roots)
         roots_forget(STAILQ_FIRST(&pass->tasks)->shared);
     mark_own(pass);

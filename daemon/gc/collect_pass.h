@@ -1,31 +1,35 @@
-/* daemon/gc/collect_pass.h: the marks for many jobs of one folder, on the worker thread.
+/* daemon/gc/collect_pass.h: marks many jobs of one checkpoint directory, in the task process.
  *
- * Jobs that lie in one folder may use each other's files, so each of them has to know what all
- * others name. A pass reads every job once for all tasks, and requests grow with the number of
- * jobs. The files of each job are judged afterwards, by the task alone.
- *
- * Order of calls: hf_collect_pass_init, then the caller adds tasks, which stay its own, and `job`
- * goes to the worker. */
+ * Jobs in one directory may use each other's files, so each job has to know what all others
+ * reference. A pass reads every job once for all tasks, so the requests grow linearly with the number
+ * of jobs. Each task judges the files of its job afterwards. */
 #ifndef HF_DAEMON_GC_COLLECT_PASS_H
 #define HF_DAEMON_GC_COLLECT_PASS_H
 
 #include "daemon/gc/collect_task.h"
 
-/* Tasks in one pass, at some 15 KB each. Those of more jobs go with the next one. */
+/* Tasks in one pass, at some 15 KB each. The next pass takes the remaining jobs. */
 enum { HF_COLLECT_PASS_MAX = 2000 };
 
 struct hf_collect_pass {
-    struct hf_job job; /* `run` is set by hf_collect_pass_init, `done` by the caller */
-    /* The roots of the previous pass are recent enough. Otherwise the worker loads the roots when the
-     * first task needs them. */
+    /* The roots of the previous pass are recent enough. Otherwise the roots are loaded when the first
+     * task needs them. */
     bool reuses_roots;
-    /* All of one kind, in the order in which they are to run. Afterwards each has a plan, or
-     * has ended, or is put off: there was no room for its names, or it is in another folder than
-     * the first. The job of one that is put off is due again in the next pass. */
+    /* All of one kind, in the order in which they are to run. Afterwards each has a plan, or has
+     * ended, or is put off: there was no room for its names, it is in another directory than the
+     * first, or the storage does not respond. The job of such a task is due again. */
     struct hf_collect_tasks tasks;
     size_t count;
 };
 
-void hf_collect_pass_init(struct hf_collect_pass *pass);
+/* The pass must have a task. */
+void hf_collect_pass_mark(struct hf_collect_pass *pass);
+
+/* Whether a failure after this time suggests that the storage is silent. Further tasks on that
+ * storage then give way to those on other storages. */
+static inline bool hf_collect_is_silence(enum hf_status status, uint64_t took_ms)
+{
+    return status != HF_OK && status != HF_CONFLICT && took_ms > HF_TASK_SLOW_MS;
+}
 
 #endif

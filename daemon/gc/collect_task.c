@@ -1,6 +1,6 @@
-/* The worker's side of garbage collection for one job, in two steps. hf_collect_task_mark fills a
+/* The task process's side of garbage collection for one job, in two steps. hf_collect_task_mark fills a
  * target from the roots (maintenance/sweep/target_roots.h) and reads the job's own checkpoints. The
- * pass then reads the sibling jobs, for many tasks at once. task_run judges the files and gives the
+ * pass then reads the sibling jobs, for many tasks at once. hf_collect_task_run judges the files and gives the
  * plan to the executor, which loads the roots again.
  *
  * If something cannot be read, the task fails with the cause and is retried later. */
@@ -12,7 +12,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/uri.h"
-#include "daemon/gc/collect_facts.h"
+#include "daemon/gc/root_loader.h"
 #include "maintenance/executor/apply.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/sweep/planning.h"
@@ -23,16 +23,12 @@
 #include <stdio.h>
 #include <string.h>
 
-static void task_run(struct hf_job *job);
-
 struct hf_collect_task *hf_collect_task_new(void)
 {
     struct hf_collect_task *task = hf_calloc(1, sizeof *task);
 
-    if (task != NULL) {
-        task->job.run = task_run;
+    if (task != NULL)
         hf_gc_found_init(&task->found);
-    }
     return task;
 }
 
@@ -59,8 +55,46 @@ void hf_collect_task_free(struct hf_collect_task *task)
     hf_free(task->given);
     hf_free(task->discards);
     hf_free(task->root);
-    hf_keyspace_unref(task->state);
+    hf_free((void *)(uintptr_t)task->confinement.directories.data);
+    hf_task_remove(&task->marked);
     hf_free(task);
+}
+
+static void borrowers_wire(struct hf_wire *w, struct hf_collect_task *task)
+{
+    for (size_t i = 0; w->reads && i < task->borrower_count; i++)
+        hf_free(task->borrowers[i].uri);
+    HF_WIRE_LIST(w, task->borrowers, task->borrower_count);
+    for (size_t i = 0; i < task->borrower_count; i++) {
+        if (w->reads)
+            task->borrowers[i].uri = NULL;
+        hf_wire_text(w, &task->borrowers[i].uri);
+    }
+}
+
+void hf_collect_task_wire(struct hf_wire *w, struct hf_collect_task *task)
+{
+    bool *flags[] = {&task->is_on_door, &task->is_foreign, &task->finds_misplaced_files,
+                     &task->is_final,   &task->has_plan,   &task->is_put_off,
+                     &task->hides_names};
+
+    for (size_t i = 0; i < HF_COUNT_OF(flags); i++)
+        HF_WIRE(w, *flags[i]);
+    HF_WIRE(w, task->ticket);
+    HF_WIRE(w, task->what);
+    HF_WIRE_CHARS(w, task->cluster);
+    HF_WIRE_CHARS(w, task->id);
+    hf_wire_text(w, &task->root);
+    HF_WIRE(w, task->settings);
+    borrowers_wire(w, task);
+    HF_WIRE_CHARS(w, task->shared_with);
+    HF_WIRE_LIST(w, task->given, task->discards_given);
+    HF_WIRE_LIST(w, task->discards, task->discard_count);
+    HF_WIRE(w, task->in_use_count);
+    HF_WIRE(w, task->in_use_below);
+    HF_WIRE(w, task->status);
+    hf_wire_error(w, &task->err);
+    HF_WIRE(w, task->result);
 }
 
 void hf_collect_tasks_free(struct hf_collect_tasks *tasks)
@@ -157,22 +191,15 @@ void hf_collect_storage(const char *root, char out[HF_COLLECT_STORAGE_SIZE])
         snprintf(out, HF_COLLECT_STORAGE_SIZE, "file");
 }
 
-/* ---------------------------------------------------------------------------- on the worker */
+/* ---------------------------------------------------------------------------- in the task process */
 
-bool hf_collect_task_goes_on(void *arg)
-{
-    struct hf_collect_task *task = arg;
-
-    return !atomic_load_explicit(&task->stop, memory_order_relaxed);
-}
-
-/* Asked before each file that is deleted. */
+/* Called before each file that is deleted. */
 static bool apply_goes_on(void *arg, const struct hf_gc_done *done)
 {
-    struct hf_collect_task *task = arg;
+    struct hf_slot *slot = arg;
 
-    atomic_store_explicit(&task->done, done->files, memory_order_relaxed);
-    return hf_collect_task_goes_on(arg);
+    slot->figures[HF_COLLECT_DONE] = done->files;
+    return hf_slot_goes_on(slot);
 }
 
 /* Lends the target the bucket that is open, or opens another one. Buckets stay open between
@@ -215,13 +242,16 @@ static enum hf_status need_fail(struct hf_collect_task *task, const struct hf_ne
             " is also retained elsewhere: its files are kept until it is released there",
             discard);
     hf_need_text(need, why, sizeof why);
-    if (!is_other || !task->hides_names)
+    const bool is_own_file = !is_other && (root == NULL || root->uri[0] == '\0' ||
+                                           hf_confinement_check(root->uri, NULL) == HF_OK);
+    if (is_own_file || !task->hides_names)
         return hf_error_set(&task->err, HF_UNAVAILABLE, "not checked: a file is kept because %s",
                             why);
     hf_log_warn("gc.not_checked", "job=%s cause=%s", task->id, why);
     return hf_error_set(&task->err, HF_UNAVAILABLE,
-                        "not checked: a checkpoint of another cluster cannot be read and may "
-                        "reference these files; the daemon's log has the cause (gc.not_checked)");
+                        "not checked: a checkpoint %s cannot be read and may "
+                        "reference these files; the daemon's log has the cause (gc.not_checked)",
+                        is_other ? "of another cluster" : "outside the cluster's directories");
 }
 
 /* Whether a later checkpoint uses a file of the discarded one, as opposed to retaining it. */
@@ -289,7 +319,7 @@ static enum hf_status target_fill(struct hf_collect_task *task, struct hf_gc_tar
         .job = task->id,
         .discards_only = task->what == HF_COLLECT_DISCARDS,
         .finds_misplaced_files = task->finds_misplaced_files || task->is_foreign,
-        .registrations = {hf_collect_each_registration, &task->state},
+        .registrations = hf_registrations_of(task->shared->slot),
         .storages = &task->shared->storages,
         .cache = task->shared->cache,
     };
@@ -298,12 +328,13 @@ static enum hf_status target_fill(struct hf_collect_task *task, struct hf_gc_tar
     target->sweep.settings = task->settings;
     target->sweep.settings.now_ms = hf_clock_wall_ms();
     target->sweep.settings.refs_max = HF_COLLECT_NAMES_MAX;
-    target->sweep.go_on = hf_collect_task_goes_on;
-    target->sweep.arg = task;
+    target->sweep.go_on = hf_slot_goes_on;
+    target->sweep.arg = task->shared->slot;
     target->managed = true;
     target->pins_later = true;
     if (status == HF_OK)
-        status = hf_gc_target_root(target, task->root, task->config, task->state_dir, &task->err);
+        status = hf_gc_target_root(target, task->root, task->config, task->shared->state_dir,
+                                   &task->err);
     if (status == HF_OK)
         status = hf_gc_target_fill(target, &facts, &task->err);
     snprintf(task->shared_with, sizeof task->shared_with, "%s", target->shared_with);
@@ -397,12 +428,14 @@ static void mark_once(struct hf_collect_task *task, const struct hf_roots *roots
 /* The plan keeps a misplaced file, but its discard has to stay recorded as well. */
 void hf_collect_task_mark(struct hf_collect_task *task, const struct hf_roots *roots)
 {
+    hf_confinement_set(&task->confinement);
     mark_once(task, roots);
-    if (task->plan == NULL || task->what != HF_COLLECT_DISCARDS || task->finds_misplaced_files ||
-        hf_gc_plan_marks(task->plan).misplaced == 0)
-        return;
-    task->finds_misplaced_files = true;
-    mark_once(task, roots);
+    if (task->plan != NULL && task->what == HF_COLLECT_DISCARDS && !task->finds_misplaced_files &&
+        hf_gc_plan_marks(task->plan).misplaced > 0) {
+        task->finds_misplaced_files = true;
+        mark_once(task, roots);
+    }
+    hf_confinement_set(NULL);
 }
 
 struct hf_gc_files *hf_collect_task_files(const struct hf_collect_task *task)
@@ -416,7 +449,8 @@ static enum hf_status target_place(struct hf_collect_task *task, struct hf_gc_ta
     enum hf_status status = bucket_take(task, target);
 
     if (status == HF_OK)
-        status = hf_gc_target_root(target, task->root, task->config, task->state_dir, &task->err);
+        status = hf_gc_target_root(target, task->root, task->config, task->shared->state_dir,
+                                   &task->err);
     return status == HF_OK ? hf_gc_target_ready(target, &task->err) : status;
 }
 
@@ -425,6 +459,7 @@ bool hf_collect_task_heed_pins(struct hf_collect_task *task)
     struct hf_gc_target *target = hf_gc_target_new();
     size_t before = task->discard_count;
 
+    hf_confinement_set(&task->confinement);
     if (target == NULL)
         task->status = hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
     else
@@ -432,6 +467,7 @@ bool hf_collect_task_heed_pins(struct hf_collect_task *task)
     if (task->status == HF_OK)
         task->status =
             hf_gc_target_heed_pins(target, task->discards, &task->discard_count, &task->err);
+    hf_confinement_set(NULL);
     hf_gc_target_free(target);
     if (task->status == HF_OK && task->discard_count == before)
         return false;
@@ -447,13 +483,13 @@ static void take_counts(struct hf_collect_task *task, const struct hf_gc_plannin
     task->result.kept = hf_gc_planning_sum(p->count, HF_GC_KEEP);
     task->result.uncertain = hf_gc_planning_sum(p->count, HF_GC_UNCERTAIN);
     memcpy(task->result.reasons, p->count, sizeof task->result.reasons);
-    atomic_store_explicit(&task->planned, task->result.to_go, memory_order_relaxed);
+    task->shared->slot->figures[HF_COLLECT_PLANNED] = task->result.to_go;
 }
 
 static struct hf_executor_sources sources_of(const struct hf_collect_task *task)
 {
     return (struct hf_executor_sources){
-        .roots = HF_MUTANT(gc_daemon_skips_recheck) ? NULL : task->shared->loader,
+        .roots = HF_MUTANT(gc_daemon_skips_recheck) ? NULL : &task->shared->loader,
         .storages = &task->shared->storages,
         .cache = task->shared->cache};
 }
@@ -469,7 +505,7 @@ static enum hf_status carry_out(struct hf_collect_task *task, const struct hf_gc
         .sources = sources_of(task),
         .rate = task->config->gc_rate,
         .go_on = apply_goes_on,
-        .arg = task,
+        .arg = task->shared->slot,
     };
     enum hf_status status = hf_gc_apply(&apply, &done, &task->err);
 
@@ -560,8 +596,8 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
     task->needs = NULL;
     target->sweep.settings = task->settings;
     target->sweep.unreadable = task->unreadable;
-    target->sweep.go_on = hf_collect_task_goes_on;
-    target->sweep.arg = task;
+    target->sweep.go_on = hf_slot_goes_on;
+    target->sweep.arg = task->shared->slot;
     const char *not_checked = hf_gc_needs_not_checked(target->needs);
     if (not_checked[0] != '\0')
         hf_log_warn("gc.not_checked", "job=%s cause=%s", task->id, not_checked);
@@ -590,15 +626,16 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
 }
 
 /* After a failure no deletion is struck off, whatever was finished: the next task finds out. */
-static void task_run(struct hf_job *job)
+void hf_collect_task_run(struct hf_collect_task *task)
 {
-    struct hf_collect_task *task = HF_CONTAINER_OF(job, struct hf_collect_task, job);
     struct hf_gc_target *target = hf_gc_target_new();
 
+    hf_confinement_set(&task->confinement);
     if (target == NULL)
         task->status = hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
     else
         task->status = task_collect(task, target);
+    hf_confinement_set(NULL);
     hf_gc_target_free(target);
     if (task->status != HF_OK)
         task->discard_count = 0;

@@ -1,30 +1,22 @@
-/* daemon/gc/collect_task.h: one piece of garbage collection on a worker thread: finishes the
- * recorded deletions of a job, or judges or sweeps its checkpoint folder, by the code of
- * maintenance/.
+/* daemon/gc/collect_task.h: one piece of garbage collection: finishes the recorded deletions of a job,
+ * or judges or sweeps its checkpoint directory. The daemon and the task process each have a copy.
  *
- * The loop fills a task in (daemon/gc/collect_facts.h), hands it to the worker, and reads the
- * results when it comes back. In between the worker sees the task and the storage, nothing of
- * the daemon. The two threads share three atomics: one to stop it, two to show its progress.
+ *   daemon    hf_collect_task_new, hf_collect_task_fill: the directory and the discards
+ *   process   hf_collect_task_mark, for many tasks in one pass (collect_pass.h): what the roots and
+ *             the checkpoints in the directory reference
+ *   process   hf_collect_task_run: judges the files, writes the plan, deletes
+ *   daemon    removes the finished discards from the state, hf_collect_task_free
  *
- *   loop     hf_collect_task_new, hf_collect_task_fill: the directory and the discards
- *   worker   hf_collect_task_mark, for many tasks in one pass (daemon/gc/collect_pass.h): what the
- *            roots and the checkpoints in the directory reference
- *   worker   `job`: judges the files, writes the plan down, deletes
- *   loop     strikes finished deletions off the state, hf_collect_task_free
- *
- * The second and third step may lie hours apart, while other tasks have their turn.
- */
+ * Hours may pass between the second and the third step, while other tasks run. */
 #ifndef HF_DAEMON_GC_COLLECT_TASK_H
 #define HF_DAEMON_GC_COLLECT_TASK_H
 
-#include "base/config.h"
-#include "loop/worker.h"
+#include "daemon/tasks/runner.h"
 #include "maintenance/roots/root_index.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/sweep/target_roots.h"
 #include "store/borrowed_files.h"
 #include "store/directory_loans.h"
-
-#include <stdatomic.h>
 
 /* The ids of the daemon's plans end like this, so that it empties only its own trash, and
  * never that of `holdfast gc run`. */
@@ -42,9 +34,14 @@ enum hf_collect_what {
  * million. */
 enum { HF_COLLECT_NAMES_MAX = 4 * 1024 * 1024 };
 
-/* What all tasks share. Only the worker uses its fields. */
+/* The figures of a running task (struct hf_slot): files, for GET /v1/gc. */
+enum { HF_COLLECT_PLANNED, HF_COLLECT_DONE };
+
+/* What all tasks in the task process share. */
 struct hf_collect_shared {
-    const struct hf_roots_loader *loader;
+    struct hf_slot *slot;
+    char state_dir[HF_CONFIG_TEXT_MAX]; /* for the plans and audit logs of buckets */
+    struct hf_roots_loader loader;
     struct hf_root_index *roots; /* of the last load for marks; may be NULL */
     /* The bucket of the current task, or NULL. It stays open between tasks, because opening one may
      * fetch credentials. */
@@ -86,23 +83,17 @@ struct hf_collect_result {
     uint64_t reasons[HF_GC_REASON_COUNT]; /* files by the reason of their verdict */
 };
 
-/* Filled by the loop before hf_worker_submit, out fields written by the worker. No field but
- * the atomics may be touched by the loop while the worker has the task. */
 struct hf_collect_task {
-    struct hf_job job; /* `run` is set by hf_collect_task_new, `done` by the caller */
+    uint64_t ticket; /* identifies the task in both processes */
     enum hf_collect_what what;
     const struct hf_config *config;
-    const char *state_dir; /* folder for plans and audits of buckets; borrowed */
-    struct hf_collect_shared *shared;
     char cluster[HF_PATH_MAX]; /* "/clusters/<ns>/<cluster>" */
     char id[HF_JOB_ID_SIZE];
     char *root; /* URI of the job's folder, "s3://bucket/checkpoints/<job>"; NULL: nothing to do */
-    /* State and ages of the job, from the loop. The worker sets now_ms and what it finds out by
+    /* State and ages of the job, from the daemon. The task process sets now_ms and what it finds out by
      * reading, and these values then hold for the judgement too. */
     struct hf_gc_settings settings;
-    /* A reference to the confirmed state at that time, for the registered checkpoint directories. */
-    struct hf_keyspace state;
-    /* The job is in the ZooKeeper tree, so the worker finds `root` (collect_zookeeper.h). */
+    /* The job is in the ZooKeeper tree, so the task process finds `root` (collect_zookeeper.h). */
     bool is_on_door;
     /* `root` is the directory of another job, from which this job claimed a checkpoint. */
     bool is_foreign;
@@ -126,25 +117,25 @@ struct hf_collect_task {
     /* How many of `given` have a file that a later checkpoint uses, and the ID after the last. */
     size_t in_use_count;
     uint64_t in_use_below;
-    /* Between the two steps on the worker; the plan is NULL when there is nothing to judge. */
+    /* Only in the task process. The plan is NULL when there is nothing to judge. */
+    struct hf_collect_shared *shared;
+    struct hf_confinement confinement; /* owns its directories */
     struct hf_gc_plan *plan;
     struct hf_gc_needs *needs;
     struct hf_gc_found found;   /* files of the discards, where the storage need not be listed */
     char *path;                 /* of the root, on its storage */
     struct hf_error unreadable; /* a checkpoint that keeps everything; "": none */
     bool is_gone;               /* the job's folder does not exist */
-    uint64_t marks_ms;          /* the task's part of the time that the marks took */
-    /* For the collector. */
+    bool is_anew;               /* the pass has marked it twice */
+    /* Only in the daemon. */
+    struct hf_task marked; /* in the queue between the two steps */
+    uint64_t marks_ms;     /* the task's part of the time that the marks took */
+    bool is_asked;         /* by a person */
     STAILQ_ENTRY(hf_collect_task) next;
-    bool is_asked;   /* by a person */
-    bool is_put_off; /* left for a later pass, as it was */
-    bool is_anew;    /* the pass has marked it twice */
-    /* Shared by the threads. `stop` ends the run before the next file, with HF_CANCELED;
-     * `planned` and `done` count files, for GET /v1/gc. */
-    atomic_bool stop;
-    _Atomic uint64_t planned;
-    _Atomic uint64_t done;
-    /* Results. The loop may set a status as well: then the task is not run. HF_CORRUPT: a
+    /* After the marks: there are files to judge, or the task is left for a later pass. */
+    bool has_plan;
+    bool is_put_off;
+    /* Results. The daemon may set a status as well: then the task is not run. HF_CORRUPT: a
      * checkpoint could not be read, so nothing was deleted. HF_CONFLICT: another cluster uses the
      * folder or the checkpoint, or checkpoints came and went too fast. HF_CANCELED: it was told to
      * stop, and what was deleted by then is counted below. */
@@ -155,10 +146,12 @@ struct hf_collect_task {
 
 STAILQ_HEAD(hf_collect_tasks, hf_collect_task);
 
-/* Zeroed, with `job.run` set. NULL: no memory. */
+/* NULL: no memory. */
 struct hf_collect_task *hf_collect_task_new(void);
 void hf_collect_task_free(struct hf_collect_task *task);    /* NULL is fine */
 void hf_collect_tasks_free(struct hf_collect_tasks *tasks); /* all of them, but not the list */
+/* Writes or reads the members that both processes use. */
+void hf_collect_task_wire(struct hf_wire *w, struct hf_collect_task *task);
 /* False: no memory, as in the next three functions. */
 bool hf_collect_task_borrower(struct hf_collect_task *task, const struct hf_borrower *borrower);
 bool hf_collect_task_loan(struct hf_collect_task *task, const struct hf_loan *loan);
@@ -173,16 +166,15 @@ void hf_collect_storage(const char *root, char out[HF_COLLECT_STORAGE_SIZE]);
 /* How the roots name the task's cluster. */
 struct hf_cluster_label hf_collect_task_cluster(const struct hf_collect_task *task);
 
-/* On the worker: reads the references of the roots, and the job's own checkpoints. task->status and
+/* In the task process: reads the references of the roots, and the job's own checkpoints. task->status and
  * task->plan have the outcome. */
 void hf_collect_task_mark(struct hf_collect_task *task, const struct hf_roots *roots);
-/* On the worker: asked with the task while files are read. False: the lead is lost, and the work
- * ends with HF_CANCELED. */
-bool hf_collect_task_goes_on(void *task);
-/* On the worker: the storage that the marked job is on. Borrowed until the next task is marked or
+/* Requires a plan. Sets task->status and task->result. */
+void hf_collect_task_run(struct hf_collect_task *task);
+/* In the task process: the storage that the marked job is on. Borrowed until the next task is marked or
  * run, which may open another bucket. */
 struct hf_gc_files *hf_collect_task_files(const struct hf_collect_task *task);
-/* On the worker: takes checkpoints that a person has pinned (`holdfast checkpoints pin`) out of
+/* In the task process: takes checkpoints that a person has pinned (`holdfast checkpoints pin`) out of
  * the discards; their deletion stays recorded. True: the marks are no longer right and are gone,
  * because there was one or it is not known. */
 bool hf_collect_task_heed_pins(struct hf_collect_task *task);

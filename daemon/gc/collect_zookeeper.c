@@ -125,7 +125,7 @@ bool hf_collect_zookeeper_task_fill(struct hf_collect_task *task, struct hf_keys
     return hf_collect_borrowers(task, ks, task->id);
 }
 
-/* ---------------------------------------------------------------------------- on the worker */
+/* ---------------------------------------------------------------------------- in the task process */
 
 /* Writes the job directory of a handle's checkpoint; "" if the checkpoint is in none. */
 static enum hf_status directory_read(struct hf_collect_task *task, const struct hf_root *handle,
@@ -138,6 +138,8 @@ static enum hf_status directory_read(struct hf_collect_task *task, const struct 
     out[0] = '\0';
     hf_flink_files_init(&reader, &task->shared->storages, NULL);
     enum hf_status status = reader.files.look(reader.files.arg, &row, true, err);
+    if (hf_confinement_check(handle->uri, err) != HF_OK)
+        return HF_INVALID;
     if (status != HF_OK || row.external == NULL || row.external[0] == '\0')
         status = hf_error_set(err, HF_UNAVAILABLE,
                               "checkpoint %" PRIu64
@@ -183,8 +185,10 @@ void hf_collect_zookeeper_roots_complete(struct hf_collect_task *task, struct hf
             (found != NULL && strcmp(root.cluster, found) == 0))
             continue;
         bool is_own = task->is_on_door && strcmp(root.cluster, own.text) == 0;
+        hf_confinement_set(is_own ? &task->confinement : NULL);
         enum hf_status status =
             directory_read(task, &root, directory, is_own ? &task->err : &ignored);
+        hf_confinement_set(NULL);
         if (is_own)
             task->status = status;
         if (directory[0] == '\0')

@@ -1,11 +1,11 @@
 /* daemon/gc/collect_zookeeper.h: garbage collection for Flink clusters on door.listen, whose HA
  * metadata are nodes of the tree that this store keeps in ZooKeeper's place. The tree says which
  * checkpoints a job retains, but not where they are: that is in a file of Flink for each, which
- * only a worker thread may read.
+ * only the task process may read.
  *
- *   loop     hf_collect_zookeeper_job_next    finds the jobs
- *   loop     hf_collect_zookeeper_task_fill   copies the facts; replaces hf_collect_task_fill
- *   worker   hf_collect_zookeeper_roots_complete   reads the job's directory from a handle
+ *   daemon    hf_collect_zookeeper_job_next    finds the jobs
+ *   daemon    hf_collect_zookeeper_task_fill   copies the facts; replaces hf_collect_task_fill
+ *   process   hf_collect_zookeeper_roots_complete   reads the job's directory from a handle
  *
  * What cannot be read keeps everything. Flink deletes by itself what it no longer retains, so
  * there are no recorded deletions. */
@@ -33,7 +33,7 @@ bool hf_collect_zookeeper_job_next(struct hf_keyspace ks, const struct hf_config
 /* As hf_collect_task_fill. */
 HF_MUST_USE bool hf_collect_zookeeper_task_fill(struct hf_collect_task *task,
                                                 struct hf_keyspace ks);
-/* On the worker. The handles of the tree do not show where a job writes. This function reads that
+/* In the task process. The handles of the tree do not show where a job writes. This function reads that
  * from the newest handle of each ZooKeeper cluster that has a job with the task's ID, and adds it to
  * the roots. For a task of the tree it also sets task->root, or task->status. */
 void hf_collect_zookeeper_roots_complete(struct hf_collect_task *task, struct hf_roots *roots);

@@ -1,24 +1,19 @@
 /* How work goes through this file:
  *
- *   tick_cb        once a second: notes for some hundred jobs what is due (collector_jobs.c)
- *   picking_step   picks the next job that has something due, and starts a pass; or runs the next
- *                  task that is marked
- *   pass_start     takes other jobs of the same folder along, and submits a barrier
- *   barrier_done   the state is durable and this replica leads: copies the facts of each job, and
- *                  gives the pass to the worker, which makes the marks (daemon/gc/collect_pass.c)
- *   pass_done      the tasks are marked, and wait in `ready`
- *   run_ready      gives one of them to the worker, which judges and deletes
- *                  (daemon/gc/collect_task.c)
- *   task_end       logs and counts, sets the job's next times, strikes finished deletions off the
- *                  state, and kicks again
+ *   collector_tick   once a second: notes for some hundred jobs what is due (collector_jobs.c)
+ *   pass_start       takes other jobs of the same directory along, and submits a barrier
+ *   barrier_done     the state is durable and this replica leads: copies the facts of each job, and
+ *                    sends the pass to the task process, which makes the marks
+ *   pass_done        the tasks are marked, and wait in `ready` and in the runner's queue
+ *   marked_start     has the task process judge and delete for one of them
+ *   task_end         logs and counts, sets the job's next times, and removes finished deletions from
+ *                    the state
  *
- * What must hold: files are deleted only by a state that was durable at a moment when this
- * replica led, so that a deposed leader never deletes what its successor retains. One pass or one
- * task at a time is under way, a task until its last transaction is back.
- */
+ * Files are deleted only by a state that was durable at a moment when this replica led, so a deposed
+ * leader never deletes what its successor retains. One pass or one task runs at a time, a task until
+ * its last transaction is back. */
 #include "daemon/gc/collector_parts.h"
 
-#include "maintenance/storage/files_object.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/mutant.h"
@@ -26,6 +21,8 @@
 #include "daemon/gc/collect_zookeeper.h"
 #include "daemon/gc/collect_facts.h"
 #include "daemon/gc/collect_folder.h"
+#include "daemon/gc/collect_process.h"
+#include "daemon/tasks/cluster_rules.h"
 #include "loop/clock.h"
 
 #include <inttypes.h>
@@ -35,17 +32,12 @@
 
 enum {
     TICK_MS = 1000,
-    PICKS_MAX = 500,         /* jobs that one step checks */
-    FILLS_MAX = 10,          /* tasks whose facts are copied in one turn */
-    PAUSE_MIN_MS = 5 * 1000, /* after the first failure; doubled by each */
-    PAUSE_MAX_MS = 600 * 1000,
+    FILLS_MAX = 10,         /* tasks whose facts are copied in one turn */
     FINAL_TRIES_MAX = 10,   /* of the sweep after a job has left the state */
     ROOTS_MS = 30 * 1000,   /* how long later passes may use the roots of one pass */
     IN_USE_MS = 300 * 1000, /* before discards are tried again whose files a checkpoint uses */
     WAIT_MS = 10 * 1000,    /* before discards are tried again that could not be finished */
 };
-
-static void collector_kick(struct hf_collector *c);
 
 /* ---------------------------------------------------------------------------- a task's end */
 
@@ -56,7 +48,7 @@ static void outcome_fill(const struct hf_collector *c, const struct hf_collect_t
         .what = task->what,
         .status = task->status,
         .at_ms = c->service->ops->wall_ms(c->service),
-        .took_ms = task->marks_ms + hf_clock_now_ms() - c->busy_since,
+        .took_ms = task->marks_ms + hf_clock_now_ms() - c->run->started_at,
         .struck = task->status == HF_OK && task->result.waiting == 0 ? task->discard_count : 0,
         .result = task->result,
     };
@@ -67,16 +59,6 @@ static void outcome_fill(const struct hf_collector *c, const struct hf_collect_t
 static uint64_t struck_by(const struct hf_collect_task *task)
 {
     return task->result.waiting == 0 ? task->discard_count : 0;
-}
-
-/* 5 s, 10 s, 20 s and so on, 10 min at most. */
-static uint64_t pause_of(unsigned failures)
-{
-    uint64_t pause = PAUSE_MIN_MS;
-
-    for (unsigned i = 1; i < failures && pause < PAUSE_MAX_MS; i++)
-        pause *= 2;
-    return pause < PAUSE_MAX_MS ? pause : PAUSE_MAX_MS;
 }
 
 /* One line for each task; a task that had nothing to do is logged at level debug. */
@@ -93,7 +75,7 @@ static void task_log(const struct hf_collector *c, const struct hf_collect_task 
            hf_collector_what_name(task->what), hf_cluster_label(task->cluster).text, task->id,
            hf_status_name(task->status), task->result.to_go, task->result.files, task->result.bytes,
            task->discard_count, task->result.waiting,
-           task->marks_ms + hf_clock_now_ms() - c->busy_since,
+           task->marks_ms + hf_clock_now_ms() - c->run->started_at,
            task->result.plan_id[0] != '\0' ? task->result.plan_id : "-",
            task->shared_with[0] != '\0' ? hf_log_quote(task->shared_with).text : "-",
            hf_log_quote(task->status != HF_OK ? task->err.text : "").text);
@@ -106,6 +88,7 @@ static void folder_learn(struct hf_watched *w, const char *root)
 
     snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(root, '/') - root), root);
     w->folder = hf_collect_folder(folder);
+    w->tasks[HF_OF_SWEEPS].storage = hf_task_storage(folder);
     w->requests = hf_collect_requests(folder, 0);
 }
 
@@ -122,21 +105,22 @@ static void watched_reschedule(struct hf_collector *c, struct hf_watched *w,
     if (task->is_on_door && task->root != NULL)
         folder_learn(w, task->root);
     w->is_prompt = w->is_prompt && (kind == 0 || task->is_asked);
-    w->failures[kind] = failed ? w->failures[kind] + 1 : 0;
-    uint64_t again = now + pause_of(w->failures[kind]);
+    uint64_t again = failed ? now + hf_task_fail(&w->tasks[kind]) : now;
+    if (!failed)
+        w->tasks[kind].failures = 0;
     bool idle = kind == 0 && !failed && task->discards_given == 0;
     if (idle)
         w->discards_due = false; /* until the next look finds more */
     if (kind == 0)
-        w->discards_at = failed ? again
-                         : !idle && (task->result.waiting > 0 || task->discard_count == 0)
-                             ? now + WAIT_MS
-                             : now;
+        w->tasks[HF_OF_DISCARDS].due_at =
+            failed                                                            ? again
+            : !idle && (task->result.waiting > 0 || task->discard_count == 0) ? now + WAIT_MS
+                                                                              : now;
     else if (w->final_directory != NULL ? task->is_final && !task->is_asked
                                         : !task->is_asked || !failed)
-        w->sweep_at = failed ? again : now + c->config->gc_interval;
+        w->tasks[HF_OF_SWEEPS].due_at = failed ? again : now + c->config->gc_interval;
     if (task->is_final && !task->is_asked && w->final_directory != NULL)
-        w->is_swept = !failed || w->failures[kind] >= FINAL_TRIES_MAX;
+        w->is_swept = !failed || w->tasks[kind].failures >= FINAL_TRIES_MAX;
     if (task->discards_given > 0 && (failed || struck_by(task) < task->discards_given) &&
         !HF_MUTANT(gc_discard_blocks_later_ones))
         w->discards_from = task->given[task->discards_given - 1].id + 1;
@@ -146,7 +130,7 @@ static void watched_reschedule(struct hf_collector *c, struct hf_watched *w,
         (task->in_use_count > 0 || task->given[0].id < w->in_use_below))
         w->in_use_below = task->in_use_below;
     if (task->in_use_count > 0 && task->in_use_count >= task->discards_given && !failed)
-        w->discards_at = now + IN_USE_MS;
+        w->tasks[HF_OF_DISCARDS].due_at = now + IN_USE_MS;
     if (idle)
         return;
     if (w->last[kind] == NULL)
@@ -155,13 +139,18 @@ static void watched_reschedule(struct hf_collector *c, struct hf_watched *w,
         outcome_fill(c, task, w->last[kind]);
 }
 
+static void run_end(struct hf_collector *c)
+{
+    hf_run_end(c->run);
+    c->run = NULL;
+}
+
 /* The task is over, and has nothing on its way to the state. */
 static void task_free(struct hf_collector *c)
 {
     hf_collect_task_free(c->task);
     c->task = NULL;
-    if (!c->closing)
-        collector_kick(c);
+    run_end(c);
 }
 
 /* A transaction that failed is no loss: see strike_off. */
@@ -228,7 +217,7 @@ static void task_end(struct hf_collector *c)
     c->bytes += task->result.bytes;
     c->runs[task->what]++;
     c->failures += task->status != HF_OK && task->status != HF_CANCELED;
-    bool ours = c->leads && c->busy_reign == c->reign && !c->closing;
+    bool ours = hf_run_is_current(c->run);
     if (ours && w != NULL)
         watched_reschedule(c, w, task);
     if (ours)
@@ -237,40 +226,94 @@ static void task_end(struct hf_collector *c)
         task_free(c);
 }
 
-static void task_done(struct hf_job *job)
-{
-    const struct hf_collect_task *task = HF_CONTAINER_OF(job, struct hf_collect_task, job);
+/* ---------------------------------------------------------------------------- a marked task */
 
-    task_end(HF_CONTAINER_OF(task->shared, struct hf_collector, shared));
+/* The task's job is due again, and gets new marks. */
+static void task_put_off(struct hf_collector *c)
+{
+    let_go(c, c->task);
+    task_free(c);
 }
 
-/* ---------------------------------------------------------------------------- work that is due */
+static void task_fail(struct hf_collect_task *task, const struct hf_error *failure)
+{
+    task->err = failure != NULL ? *failure : (struct hf_error){HF_NO_MEMORY, "no memory"};
+    task->status = task->err.status;
+    task->has_plan = task->is_put_off = false;
+    task->discard_count = 0;
+}
 
-/* Whether discards (kind 0) or a sweep (1) of the job are due, and not waiting already. */
-static bool is_due(const struct hf_collector *c, const struct hf_watched *w, size_t kind,
-                   uint64_t now)
+/* Tasks without anything to do, and those that have failed already, end without the task process. */
+static void marked_start(struct hf_collector *c, struct hf_collect_task *task)
+{
+    struct hf_collect_request head = {.ticket = task->ticket};
+
+    STAILQ_REMOVE(&c->ready, task, hf_collect_task, next);
+    c->task = task;
+    if (task->is_put_off) {
+        task_put_off(c);
+    } else if (!task->has_plan) {
+        if (task->status != HF_OK)
+            task->discard_count = 0;
+        task_end(c);
+    } else {
+        HF_WIRE(&c->request, head);
+        hf_run_send(c->run, &c->request, 0);
+    }
+}
+
+static void marked_done(struct hf_collector *c, struct hf_wire *result,
+                        const struct hf_error *failure)
+{
+    struct hf_collect_task *task = c->task;
+    struct hf_collect_task *other;
+    bool is_known = true;
+
+    if (result != NULL)
+        HF_WIRE(result, is_known);
+    if (!is_known) { /* the process has been replaced since the pass */
+        task_put_off(c);
+        return;
+    }
+    if (result != NULL)
+        hf_collect_task_wire(result, task);
+    if (result == NULL || !hf_wire_is_good(result))
+        task_fail(task, failure);
+    if (hf_collect_is_silence(task->status, hf_clock_now_ms() - c->run->started_at) &&
+        task->result.files == 0) {
+        STAILQ_FOREACH(other, &c->ready, next)
+            other->is_put_off |= other->has_plan && other->marked.storage == task->marked.storage;
+    }
+    task_end(c);
+}
+
+/* ---------------------------------------------------------------------------- a pass */
+
+/* When the job's discards or its sweep are due. HF_NEVER: they are not, or are in a pass already. */
+static uint64_t due_of(const struct hf_collector *c, const struct hf_watched *w, size_t kind)
 {
     if (hf_collector_is_off(c) || w->waits[kind])
-        return false;
-    return kind == 0 ? w->discards_due && w->discards_at <= now
-                     : hf_collector_sweep_at(c, w) <= now;
+        return HF_NEVER;
+    if (kind == HF_OF_SWEEPS)
+        return hf_collector_sweep_at(c, w);
+    return w->discards_due ? w->tasks[kind].due_at : HF_NEVER;
 }
 
-/* What to do for this job; false: nothing is due. A person's request comes first, also with
- * gc.policy: off. Discards come before sweeps, since they were ordered; so they also go before
- * sweeps that are marked already. */
-static bool watched_pick(const struct hf_collector *c, const struct hf_watched *w, uint64_t now,
-                         enum hf_collect_what *out)
+/* A person's request takes the place of the urgent task, also with gc.policy: off. Other sweeps wait
+ * for the marked tasks, which limits the memory of the marks. */
+static uint64_t task_due_at(void *owner, const struct hf_task *task)
 {
-    if (w->asked) {
-        *out = w->asked_what;
-        return true;
-    }
-    *out = HF_COLLECT_DISCARDS;
-    if (is_due(c, w, 0, now))
-        return true;
-    *out = strcmp(c->config->gc_policy, "clean") == 0 ? HF_COLLECT_SWEEP : HF_COLLECT_PLAN;
-    return STAILQ_EMPTY(&c->ready) && is_due(c, w, 1, now);
+    const struct hf_collector *c = owner;
+    size_t kind;
+    const struct hf_watched *w = hf_collector_job_of(task, &kind);
+
+    if (w == NULL)
+        return task->due_at;
+    if (c->retries_at > uv_now(c->loop))
+        return c->retries_at;
+    if (w->asked)
+        return kind == HF_OF_DISCARDS ? 0 : HF_NEVER;
+    return kind == HF_OF_DISCARDS || STAILQ_EMPTY(&c->ready) ? due_of(c, w, kind) : HF_NEVER;
 }
 
 /* Adds a job to the pass. Its facts are copied later. False: no memory. */
@@ -280,9 +323,9 @@ static bool pass_take(struct hf_collector *c, struct hf_watched *w, enum hf_coll
 
     if (task == NULL)
         return false;
+    task->ticket = ++c->tickets;
     task->what = what;
     task->config = c->config;
-    task->shared = &c->shared;
     task->hides_names = c->service->access != NULL;
     task->discards_from = w->discards_from;
     task->is_final = w->final_directory != NULL && what != HF_COLLECT_DISCARDS;
@@ -292,25 +335,29 @@ static bool pass_take(struct hf_collector *c, struct hf_watched *w, enum hf_coll
     }
     task->is_asked = w->asked;
     task->is_on_door = w->is_on_door && what != HF_COLLECT_DISCARDS;
+    task->marked = (struct hf_task){.storage = w->tasks[kind_of(what)].storage,
+                                    .team = w->tasks[kind_of(what)].team,
+                                    .is_urgent = w->asked || what == HF_COLLECT_DISCARDS};
     snprintf(task->cluster, sizeof task->cluster, "%s", w->cluster);
     snprintf(task->id, sizeof task->id, "%s", w->id);
-    STAILQ_INSERT_TAIL(&c->pass->tasks, task, next);
-    c->pass->count++;
+    STAILQ_INSERT_TAIL(&c->pass.tasks, task, next);
+    c->pass.count++;
     w->waits[kind_of(what)] = true;
     return true;
 }
 
-/* Adds the other jobs of the folder for which the same is due, or a sweep before long: the
+/* Adds the other jobs of the directory for which the same is due, or a sweep before long: the
  * checkpoints of all of them are read anyway. From then on they are due together. */
 static void pass_gather(struct hf_collector *c, const struct hf_watched *w,
                         enum hf_collect_what what, uint64_t now)
 {
     uint64_t ahead = what == HF_COLLECT_DISCARDS ? 0 : c->config->gc_interval / 2;
 
-    for (size_t i = 0; i < c->count && c->pass->count < HF_COLLECT_PASS_MAX; i++) {
+    for (size_t i = 0; i < c->count && c->pass.count < HF_COLLECT_PASS_MAX; i++) {
         struct hf_watched *other = c->jobs[i];
         if (other != w && other->folder == w->folder && !other->asked &&
-            is_due(c, other, kind_of(what), other->final_directory != NULL ? now : now + ahead) &&
+            due_of(c, other, kind_of(what)) <=
+                (other->final_directory != NULL ? now : now + ahead) &&
             !pass_take(c, other, what))
             return;
     }
@@ -319,35 +366,39 @@ static void pass_gather(struct hf_collector *c, const struct hf_watched *w,
 /* The pass is over, and its tasks wait for their turn; or it was given up. */
 static void pass_end(struct hf_collector *c, bool is_good)
 {
-    struct hf_collect_pass *pass = c->pass;
+    const uint64_t took_ms = hf_clock_now_ms() - c->run->started_at;
     struct hf_collect_task *task;
 
-    c->pass = NULL;
-    c->filling = NULL;
-    if (!is_good)
-        c->roots_since = 0;
-    uint64_t now = hf_clock_now_ms();
-    STAILQ_FOREACH(task, &pass->tasks, next)
-        task->marks_ms = (now - c->busy_since) / pass->count;
-    if (is_good) { /* before those that are ready already */
-        STAILQ_CONCAT(&pass->tasks, &c->ready);
-        STAILQ_CONCAT(&c->ready, &pass->tasks);
+    STAILQ_FOREACH(task, &c->pass.tasks, next) {
+        task->marks_ms = took_ms / c->pass.count;
+        if (is_good)
+            hf_task_add(c->queue, &task->marked);
+        else
+            let_go(c, task);
     }
-    STAILQ_FOREACH(task, &pass->tasks, next)
-        let_go(c, task);
-    hf_collect_tasks_free(&pass->tasks);
-    hf_free(pass);
+    if (is_good)
+        STAILQ_CONCAT(&c->ready, &c->pass.tasks);
+    else
+        c->roots_since = 0;
+    hf_collect_tasks_free(&c->pass.tasks);
+    hf_wire_release(&c->request);
+    c->pass.count = 0;
+    c->filling = NULL;
+    run_end(c);
 }
 
-static void pass_done(struct hf_job *job)
+static void pass_done(struct hf_collector *c, struct hf_wire *result,
+                      const struct hf_error *failure)
 {
-    struct hf_collect_pass *pass = HF_CONTAINER_OF(job, struct hf_collect_pass, job);
-    struct hf_collector *c =
-        HF_CONTAINER_OF(STAILQ_FIRST(&pass->tasks)->shared, struct hf_collector, shared);
+    struct hf_collect_task *task;
 
-    pass_end(c, c->leads && c->busy_reign == c->reign && !c->closing);
-    if (!c->closing)
-        collector_kick(c);
+    STAILQ_FOREACH(task, &c->pass.tasks, next) {
+        if (result != NULL)
+            hf_collect_task_wire(result, task);
+        if (result == NULL || !hf_wire_is_good(result))
+            task_fail(task, failure);
+    }
+    pass_end(c, hf_run_is_current(c->run));
 }
 
 /* A cluster that has moved between Holdfast and door.listen may run at both by mistake. */
@@ -367,7 +418,6 @@ static void task_fill(struct hf_collector *c, struct hf_collect_task *task)
 {
     struct hf_keyspace ks = c->service->ops->confirmed(c->service, NULL);
 
-    task->state = hf_keyspace_ref(ks);
     bool filled = task->is_on_door
                       ? hf_collect_zookeeper_task_fill(task, ks)
                       : hf_collect_task_fill(task, ks, c->service->ops->wall_ms(c->service));
@@ -376,10 +426,17 @@ static void task_fill(struct hf_collector *c, struct hf_collect_task *task)
     if (!filled)
         task->status = hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
     else if (task->status == HF_OK && (task->root != NULL || task->is_on_door) &&
-             !hf_state_dir_make(&c->state_dir, c->config->gc_state_dir, "gc"))
+             c->state_dir.path[0] == '\0')
         task->status = hf_error_set(&task->err, HF_UNAVAILABLE,
                                     "cannot create a temporary directory; check gc.state-dir");
-    task->state_dir = c->state_dir.path;
+    hf_collect_task_wire(&c->request, task);
+    hf_cluster_rules_write(&c->request, c->service->access, task->cluster);
+}
+
+static void pass_give_up(struct hf_collector *c)
+{
+    c->retries_at = hf_clock_now_ms() + TICK_MS;
+    pass_end(c, false);
 }
 
 /* HF_OK: the durable state is of this moment, and this replica leads. The facts of many tasks
@@ -388,8 +445,8 @@ static void barrier_done(struct hf_internal_txn *barrier, enum hf_status status)
 {
     struct hf_collector *c = HF_CONTAINER_OF(barrier, struct hf_collector, barrier);
 
-    if (status != HF_OK || !c->leads || c->busy_reign != c->reign || c->closing) {
-        pass_end(c, false); /* tried again with the next tick */
+    if (status != HF_OK || !hf_run_is_current(c->run)) {
+        pass_give_up(c);
         return;
     }
     for (int i = 0; i < FILLS_MAX && c->filling != NULL; i++) {
@@ -400,58 +457,61 @@ static void barrier_done(struct hf_internal_txn *barrier, enum hf_status status)
         hf_internal_barrier(&c->barrier, c->service, barrier_done);
         return;
     }
-    c->pass->job.done = pass_done;
-    hf_worker_submit(c->worker, &c->pass->job);
+    hf_run_send(c->run, &c->request, 0);
 }
 
 /* Begins a pass for this job, and for others beside it. */
-static void pass_start(struct hf_collector *c, struct hf_watched *w, enum hf_collect_what what,
-                       uint64_t now)
+static void pass_start(struct hf_collector *c, struct hf_watched *w, enum hf_collect_what what)
 {
-    c->pass = hf_malloc(sizeof *c->pass);
-    if (c->pass == NULL)
-        return; /* tried again with the next tick */
-    hf_collect_pass_init(c->pass);
+    const uint64_t now = c->run->started_at;
+    struct hf_collect_request head = {.keeps_marks = !STAILQ_EMPTY(&c->ready)};
+
     if (!pass_take(c, w, what)) {
-        pass_end(c, false);
+        pass_give_up(c);
         return;
     }
     if (!w->asked && w->folder != 0)
         pass_gather(c, w, what, now);
     /* Sweeps that are due together share one load, which began after they became due. */
-    c->pass->reuses_roots = what != HF_COLLECT_DISCARDS && !w->asked &&
-                            w->sweep_at < c->roots_since && now - c->roots_since < ROOTS_MS;
-    if (!c->pass->reuses_roots)
+    head.reuses_roots = what != HF_COLLECT_DISCARDS && !w->asked &&
+                        w->tasks[HF_OF_SWEEPS].due_at < c->roots_since &&
+                        now - c->roots_since < ROOTS_MS;
+    if (!head.reuses_roots)
         c->roots_since = now;
+    if (hf_state_dir_make(&c->state_dir, c->config->gc_state_dir, "gc"))
+        memcpy(head.state_dir, c->state_dir.path, sizeof head.state_dir);
+    HF_WIRE(&c->request, head);
     w->asked = false;
-    c->busy_since = now;
-    c->busy_reign = c->reign;
-    c->filling = STAILQ_FIRST(&c->pass->tasks);
+    c->filling = STAILQ_FIRST(&c->pass.tasks);
     hf_internal_barrier(&c->barrier, c->service, barrier_done);
 }
 
-/* The next task that is marked. Those without anything to do, and those that have failed
- * already, end here without the worker. */
-static void run_ready(struct hf_collector *c)
-{
-    struct hf_collect_task *task = STAILQ_FIRST(&c->ready);
+/* ---------------------------------------------------------------------------- the queue */
 
-    STAILQ_REMOVE_HEAD(&c->ready, next);
-    c->task = task;
-    c->busy_since = hf_clock_now_ms();
-    if (task->is_put_off) {
-        let_go(c, task);
-        task_free(c);
-        return;
-    }
-    if (task->plan == NULL) {
-        if (task->status != HF_OK)
-            task->discard_count = 0;
-        task_end(c);
-        return;
-    }
-    task->job.done = task_done;
-    hf_worker_submit(c->worker, &task->job);
+static void run_start(struct hf_run *run)
+{
+    struct hf_collector *c = run->owner;
+    size_t kind;
+    struct hf_watched *w = hf_collector_job_of(run->task, &kind);
+
+    c->run = run;
+    if (w == NULL)
+        marked_start(c, HF_CONTAINER_OF(run->task, struct hf_collect_task, marked));
+    else if (w->asked || kind == HF_OF_DISCARDS)
+        pass_start(c, w, w->asked ? w->asked_what : HF_COLLECT_DISCARDS);
+    else
+        pass_start(c, w,
+                   strcmp(c->config->gc_policy, "clean") == 0 ? HF_COLLECT_SWEEP : HF_COLLECT_PLAN);
+}
+
+static void run_done(struct hf_run *run, struct hf_wire *result, const struct hf_error *failure)
+{
+    struct hf_collector *c = run->owner;
+
+    if (c->task != NULL)
+        marked_done(c, result, failure);
+    else
+        pass_done(c, result, failure);
 }
 
 static bool looking_step(struct hf_slices *slices)
@@ -461,179 +521,70 @@ static bool looking_step(struct hf_slices *slices)
     if (hf_collector_look_on(c))
         return true;
     hf_collector_note_time(c);
-    collector_kick(c);
+    hf_queue_kick(c->queue);
     return false;
 }
 
-static void tick_cb(uv_timer_t *timer)
+static void collector_tick(void *owner)
 {
-    struct hf_collector *c = timer->data;
+    struct hf_collector *c = owner;
 
     c->looks = 0;
     c->steps = 0;
-    hf_slices_start(&c->looking, timer->loop);
+    hf_slices_start(&c->looking, c->loop);
     hf_root_pages_expire(&c->pages, false);
 }
 
-/* Looks for the next job with something due, and otherwise runs a task that is marked. */
-static bool picking_step(struct hf_slices *slices)
+static void collector_lost_lead(void *owner)
 {
-    struct hf_collector *c = HF_CONTAINER_OF(slices, struct hf_collector, picking);
-    uint64_t now = hf_clock_now_ms();
-    enum hf_collect_what what;
+    struct hf_collector *c = owner;
 
-    if (c->paused != NULL && !hf_collector_is_busy(c)) {
-        void (*paused)(void *arg) = c->paused;
-        c->paused = NULL;
-        paused(c->paused_arg);
-    }
-    for (int i = 0; c->leads && !c->is_paused && !hf_collector_is_busy(c); i++) {
-        if (c->unpicked == 0 || c->count == 0) {
-            if (!STAILQ_EMPTY(&c->ready))
-                run_ready(c);
-            break;
-        }
-        if (i == PICKS_MAX)
-            return true;
-        c->unpicked--;
-        c->next = c->next + 1 < c->count ? c->next + 1 : 0;
-        if (watched_pick(c, c->jobs[c->next], now, &what))
-            pass_start(c, c->jobs[c->next], what, now);
-    }
-    return false;
-}
-
-/* Has picking_step run soon, over all jobs unless it is in the middle of them. */
-static void collector_kick(struct hf_collector *c)
-{
-    if (!c->leads || hf_collector_is_busy(c))
-        return;
-    if (!c->picking.is_queued)
-        c->unpicked = c->count;
-    hf_slices_start(&c->picking, c->timer.loop);
-}
-
-/* ---------------------------------------------------------------------------- life */
-
-static void collector_free(void *arg)
-{
-    struct hf_collector *c = arg;
-
-    if (c->lister != NULL)
-        hf_root_lister_close(c->lister);
-    hf_root_index_free(c->shared.roots);
-    hf_gc_recall_free(c->shared.recall);
-    hf_reference_cache_free(c->shared.cache);
-    hf_free(c->jobs);
-    hf_closed_free(c, c->closed);
-}
-
-struct hf_collector *hf_collector_new(uv_loop_t *loop, const struct hf_config *config,
-                                      struct hf_service *service, struct hf_external_roots external)
-{
-    struct hf_collector *c = hf_calloc(1, sizeof *c);
-
-    if (c == NULL)
-        return NULL;
-    c->config = config;
-    c->service = service;
-    c->round = 1;
-    c->looking.step = looking_step;
-    c->picking.step = picking_step;
-    STAILQ_INIT(&c->ready);
-    c->shared = (struct hf_collect_shared){.loader = &c->loader.roots,
-                                           .storages.config = config,
-                                           .cache = hf_reference_cache_new(),
-                                           .recall = hf_gc_recall_new()};
-    if (c->shared.cache != NULL && c->shared.recall != NULL)
-        c->lister = hf_root_lister_new(loop, service);
-    c->pages = (struct hf_root_pages){.service = service, .lister = c->lister};
-    if (c->lister == NULL || !hf_root_loader_init(&c->loader, loop, service, c->lister, external)) {
-        collector_free(c);
-        return NULL;
-    }
-    c->worker = hf_worker_new_background(loop, 1);
-    if (c->worker == NULL) {
-        hf_root_loader_close(&c->loader, collector_free, c);
-        return NULL;
-    }
-    uv_timer_init(loop, &c->timer);
-    c->timer.data = c;
-    return c;
-}
-
-void hf_collector_lead(struct hf_collector *c)
-{
-    c->leads = true;
-    c->reign++;
-    uv_timer_start(&c->timer, tick_cb, TICK_MS, TICK_MS);
-}
-
-void hf_collector_lost_lead(struct hf_collector *c)
-{
-    struct hf_collect_task *task;
-
-    c->leads = c->is_paused = false;
-    c->paused = NULL;
     c->roots_since = 0;
-    uv_timer_stop(&c->timer);
     hf_slices_stop(&c->looking);
-    hf_slices_stop(&c->picking);
-    if (c->task != NULL)
-        atomic_store(&c->task->stop, true);
-    if (c->pass != NULL) {
-        STAILQ_FOREACH(task, &c->pass->tasks, next)
-            atomic_store(&task->stop, true);
-    }
-    hf_root_lister_cancel(c->lister);
     hf_root_pages_expire(&c->pages, true);
     hf_collector_forget_all(c);
 }
 
-void hf_collector_pause(struct hf_collector *c, void (*paused)(void *arg), void *arg)
+static void collector_free(void *owner)
 {
-    c->is_paused = true;
-    c->paused = paused;
-    c->paused_arg = arg;
-    collector_kick(c);
-}
+    struct hf_collector *c = owner;
 
-void hf_collector_resume(struct hf_collector *c)
-{
-    c->is_paused = false;
-    collector_kick(c);
-}
-
-static void timer_closed(uv_handle_t *handle)
-{
-    struct hf_collector *c = handle->data;
-
-    hf_collector_forget_all(c);
-    hf_root_loader_close(&c->loader, collector_free, c);
-}
-
-/* The last task is back: its bucket and its folder are not in use. */
-static void worker_closed(void *arg)
-{
-    struct hf_collector *c = arg;
-
-    if (c->shared.bucket != NULL)
-        hf_files_object_close(c->shared.bucket);
-    hf_files_by_uri_release(&c->shared.storages);
+    hf_root_pages_expire(&c->pages, true);
     hf_state_dir_close(&c->state_dir);
-    uv_close((uv_handle_t *)&c->timer, timer_closed);
+    hf_free(c->jobs);
+    hf_free(c);
 }
 
-void hf_collector_close(struct hf_collector *c, void (*closed)(void *arg), void *arg)
+struct hf_collector *hf_collector_new(uv_loop_t *loop, struct hf_runner *runner,
+                                      struct hf_service *service, struct hf_root_lister *lister)
 {
-    if (c == NULL) {
-        closed(arg);
-        return;
-    }
-    c->closing = true;
-    c->closed = (struct hf_closed){closed, arg};
-    hf_collector_lost_lead(c);
-    hf_worker_close(c->worker, worker_closed, c);
+    static const struct hf_queue_ops ops = {.start = run_start,
+                                            .done = run_done,
+                                            .due_at = task_due_at,
+                                            .tick = collector_tick,
+                                            .tick_ms = TICK_MS,
+                                            .lost_lead = collector_lost_lead,
+                                            .free = collector_free};
+    struct hf_collector *c = hf_calloc(1, sizeof *c);
+
+    if (c == NULL)
+        return NULL;
+    c->config = service->config;
+    c->service = service;
+    c->loop = loop;
+    c->queue = hf_queue_new(runner, &hf_collect_kind, &ops, c);
+    c->pages = (struct hf_root_pages){.service = service, .lister = lister};
+    c->round = 1;
+    c->looking.step = looking_step;
+    c->request = hf_wire_writer();
+    STAILQ_INIT(&c->ready);
+    STAILQ_INIT(&c->pass.tasks);
+    return c;
+}
+
+struct hf_queue *hf_collector_queue(const struct hf_collector *c)
+{
+    return c->queue;
 }
 
 /* ---------------------------------------------------------------------------- asked by a person */
@@ -659,6 +610,6 @@ enum hf_status hf_collector_ask(struct hf_collector *c, const char *cluster_path
                             job);
     w->asked = true;
     w->asked_what = run ? HF_COLLECT_SWEEP : HF_COLLECT_PLAN;
-    collector_kick(c);
+    hf_queue_kick(c->queue);
     return HF_OK;
 }

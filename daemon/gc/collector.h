@@ -1,5 +1,5 @@
 /* daemon/gc/collector.h: garbage collection by the leading replica. The loop goes through all
- * jobs, a few hundred a second, and notes what is due; one worker thread carries it out, one
+ * jobs, a few hundred a second, and notes what is due; the task process carries it out, one
  * job at a time.
  *
  *   discard   the recorded deletion of a checkpoint. Its JobManager is expected to finish it. When
@@ -10,36 +10,25 @@
  *             gc.policy: report the garbage is counted, with clean it is deleted.
  *
  * A failed task is tried again for ever, with pauses that grow from 5 s to 10 min. When the
- * lead is lost the worker stops between two files. docs/concepts/gc.md has the rules.
+ * lead is lost the task stops between two files. docs/concepts/gc.md has the rules.
  */
 #ifndef HF_DAEMON_GC_COLLECTOR_H
 #define HF_DAEMON_GC_COLLECTOR_H
 
 #include "base/config.h"
-#include "daemon/gc/root_loader.h"
-#include "daemon/monitor/alerts.h"
+#include "daemon/gc/root_lister.h"
+#include "daemon/tasks/runner.h"
 #include "rpc/service.h"
 
 #include <uv.h>
 
 struct hf_collector;
 
-/* NULL: no memory or no thread. Everything that is passed in must outlive the collector. */
-struct hf_collector *hf_collector_new(uv_loop_t *loop, const struct hf_config *config,
-                                      struct hf_service *service,
-                                      struct hf_external_roots external);
-/* The replica leads: begins to look through the jobs. */
-void hf_collector_lead(struct hf_collector *collector);
-/* Stops the worker before its next file and forgets the jobs. What the task has deleted by
- * then stays deleted; its records are struck off by the next leader. */
-void hf_collector_lost_lead(struct hf_collector *collector);
-/* For a retention run, which needs the same locks. `paused` is called when the current task has
- * ended, and no task starts until hf_collector_resume. The loss of the lead cancels both. */
-void hf_collector_pause(struct hf_collector *collector, void (*paused)(void *arg), void *arg);
-void hf_collector_resume(struct hf_collector *collector);
-/* Call this after all transactions have come back. Stops the worker, calls closed and frees
- * the collector. With NULL, closed runs at once. */
-void hf_collector_close(struct hf_collector *collector, void (*closed)(void *arg), void *arg);
+/* The runner frees the collector. NULL: no memory. */
+struct hf_collector *hf_collector_new(uv_loop_t *loop, struct hf_runner *runner,
+                                      struct hf_service *service, struct hf_root_lister *lister);
+/* A retention run pauses this queue, because it needs the same locks. */
+struct hf_queue *hf_collector_queue(const struct hf_collector *collector);
 
 /* For the routes under /v1/gc, as in struct hf_service_ops; the answers are new references. */
 json_t *hf_collector_status(const struct hf_collector *c, const char *clusters);
@@ -52,7 +41,7 @@ bool hf_collector_job(const struct hf_collector *c, const char *cluster_path, co
                       json_t **out_job);
 /* Serves one page of GET /v1/roots. */
 void hf_collector_roots(struct hf_collector *c, struct hf_roots_query *query);
-/* Has one job judged (run false) or swept (run true) as soon as the worker is free, whatever
+/* Has one job judged (run false) or swept (run true) as soon as the current task has ended, whatever
  * is due. HF_CONFLICT: a sweep was asked for and gc.policy is not clean. HF_NOT_FOUND: the
  * job is not in the table yet; try again in a moment. */
 enum hf_status hf_collector_ask(struct hf_collector *c, const char *cluster_path, const char *job,

@@ -61,8 +61,19 @@ struct hf_watched *hf_collector_find(const struct hf_collector *c, const char *c
     return is ? c->jobs[at] : NULL;
 }
 
+struct hf_watched *hf_collector_job_of(const struct hf_task *task, size_t *out_kind)
+{
+    if (task->tag == 0)
+        return NULL;
+    *out_kind = task->tag - 1;
+    return HF_CONTAINER_OF((struct hf_task *)(uintptr_t)(task - *out_kind), struct hf_watched,
+                           tasks);
+}
+
 static void watched_free(struct hf_watched *w)
 {
+    hf_task_remove(&w->tasks[HF_OF_DISCARDS]);
+    hf_task_remove(&w->tasks[HF_OF_SWEEPS]);
     hf_free(w->last[0]);
     hf_free(w->last[1]);
     hf_free(w->final_directory);
@@ -91,6 +102,11 @@ static struct hf_watched *job_watch(struct hf_collector *c, const char *cluster,
         return NULL;
     }
     snprintf(w->id, sizeof w->id, "%s", id);
+    for (unsigned i = 0; i < HF_COUNT_OF(w->tasks); i++) {
+        w->tasks[i] = (struct hf_task){
+            .team = hf_task_team(cluster), .is_urgent = i == HF_OF_DISCARDS, .tag = i + 1};
+        hf_task_add(c->queue, &w->tasks[i]);
+    }
     memmove(c->jobs + at + 1, c->jobs + at, (c->count - at) * sizeof *c->jobs);
     c->jobs[at] = w;
     c->count++;
@@ -113,11 +129,12 @@ static bool awaits_final_sweep(const struct hf_collector *c, struct hf_keyspace 
     snprintf(ref.path, sizeof ref.path, "%s", w->cluster);
     w->ended = hf_job_state_get(ks, &ref, w->id) == HF_JOB_ENDED;
     w->final_directory = hf_strdup(directory);
-    w->discards = w->oldest_ms = w->failures[0] = 0;
+    w->discards = w->oldest_ms = w->tasks[HF_OF_DISCARDS].failures = 0;
     w->discards_due = w->is_led = false;
     w->is_prompt = true;
-    w->sweep_at = hf_clock_now_ms() + SLACK_MS +
-                  hf_collect_min_age(c->config, w->ended ? HF_GC_ENDED : HF_GC_UNKNOWN);
+    w->tasks[HF_OF_SWEEPS].due_at =
+        hf_clock_now_ms() + SLACK_MS +
+        hf_collect_min_age(c->config, w->ended ? HF_GC_ENDED : HF_GC_UNKNOWN);
     return w->final_directory != NULL;
 }
 
@@ -153,7 +170,6 @@ void hf_collector_forget_all(struct hf_collector *c)
     c->part = HF_ROUND_JOBS;
     c->has_all = false;
     c->newest_discard = 0;
-    c->next = 0;
 }
 
 /* ---------------------------------------------------------------------------- looking */
@@ -172,11 +188,12 @@ uint64_t hf_collector_sweep_at(const struct hf_collector *c, const struct hf_wat
 {
     uint64_t wave = c->config->gc_interval / WAVES;
 
-    if (c->count <= WAVE_JOBS_MIN || (w->failures[1] > 0 && w->failures[1] <= QUICK_RETRIES))
-        return w->sweep_at;
+    if (c->count <= WAVE_JOBS_MIN ||
+        (w->tasks[HF_OF_SWEEPS].failures > 0 && w->tasks[HF_OF_SWEEPS].failures <= QUICK_RETRIES))
+        return w->tasks[HF_OF_SWEEPS].due_at;
     uint64_t most = w->is_prompt ? c->config->gc_min_age / WAVES + 1 : WAVE_MAX_MS;
     wave = wave < most ? wave : most;
-    return (w->sweep_at + wave - 1) / wave * wave;
+    return (w->tasks[HF_OF_SWEEPS].due_at + wave - 1) / wave * wave;
 }
 
 /* Files in the job's folder, as far as the last sweep has seen them. */
@@ -226,9 +243,9 @@ bool hf_collector_met_on_door(const struct hf_collector *c, const struct hf_watc
 
 static void due_sooner(struct hf_watched *w, uint64_t than)
 {
-    if (than >= w->sweep_at)
+    if (than >= w->tasks[HF_OF_SWEEPS].due_at)
         return;
-    w->sweep_at = than;
+    w->tasks[HF_OF_SWEEPS].due_at = than;
     w->is_prompt = true;
 }
 
@@ -264,9 +281,12 @@ static void job_look(struct hf_collector *c, struct hf_keyspace ks, const char *
         info.checkpoint_dir[0] = '\0';
     own_directory_find(ks, cluster, id, info.checkpoint_dir, sizeof info.checkpoint_dir);
     w->folder = hf_collect_folder(info.checkpoint_dir);
+    w->tasks[HF_OF_DISCARDS].storage = w->tasks[HF_OF_SWEEPS].storage =
+        hf_task_storage(info.checkpoint_dir);
     w->requests = hf_collect_requests(info.checkpoint_dir, files_of(w));
     if (w->round == 0)
-        w->sweep_at = now + c->config->gc_min_age + folder_offset(w, c->config->gc_interval);
+        w->tasks[HF_OF_SWEEPS].due_at =
+            now + c->config->gc_min_age + folder_offset(w, c->config->gc_interval);
     w->round = c->round;
     hf_collect_discards_path(cluster, id, path);
     w->discards = w->oldest_ms = 0;
@@ -301,7 +321,8 @@ static void door_look(struct hf_collector *c, const struct hf_collect_zookeeper_
     bool is_on_holdfast = w->round == c->round;
     w->round = w->door_round = c->round;
     if (is_new)
-        w->sweep_at = now + c->config->gc_min_age + folder_offset(w, c->config->gc_interval);
+        w->tasks[HF_OF_SWEEPS].due_at =
+            now + c->config->gc_min_age + folder_offset(w, c->config->gc_interval);
     if (!is_on_holdfast) {
         w->discards = w->oldest_ms = 0;
         w->discards_due = w->ended = w->is_led = false;

@@ -2,16 +2,15 @@
  * share. Include daemon/gc/collector.h elsewhere.
  *
  *   collector_jobs.c   goes round the state and notes in the table what is due for each job
- *   collector.c        picks what is due, and has the worker carry it out
+ *   collector.c        sends passes and tasks to the task process, and takes their results
  *   collector_status.c   reads table and totals for routes, alerts and metrics
  *
- * All of it runs on the loop thread. The worker gets no pointer into the table: a job may be
+ * All of it runs on the loop thread. A job may be
  * forgotten while its task is under way, and hf_collector_find tells at the end whether it is
  * still there. */
 #ifndef HF_DAEMON_GC_COLLECTOR_PARTS_H
 #define HF_DAEMON_GC_COLLECTOR_PARTS_H
 
-#include "base/closed.h"
 #include "daemon/gc/collect_pass.h"
 #include "daemon/gc/collector.h"
 #include "daemon/gc/root_pages.h"
@@ -31,9 +30,10 @@ struct hf_outcome {
     struct hf_collect_result result;
 };
 
-/* A job that is looked after. discards_at and sweep_at are monotonic. In arrays of two, the first
- * is about discards, and the second about sweeps and plans. Freed when a whole round has not met
- * the job, or with the lead. */
+/* The indexes of a job's arrays. Plans count as sweeps. */
+enum { HF_OF_DISCARDS, HF_OF_SWEEPS };
+
+/* A job that is looked after. Freed when a whole round has not met the job, or with the lead. */
 struct hf_watched {
     /* The cluster and id of the job, by which the table is sorted. */
     char *cluster; /* path */
@@ -57,49 +57,37 @@ struct hf_watched {
     uint64_t folder;     /* where its cluster has its checkpoints, hf_collect_folder */
     uint64_t requests;   /* that a sweep or plan of it takes, hf_collect_requests */
     uint64_t fence;      /* of the cluster's leader: another one tells of a failover */
-    /* When it is its turn. A failure moves its own time back, and leaves the other's alone. */
-    uint64_t discards_at; /* next try, not before */
+    /* Each starts a pass. `due_at` is the earliest time, and only the discards are urgent. */
+    struct hf_task tasks[2];
     /* The next task starts at this ID, so discards that cannot be finished block no others. */
     uint64_t discards_from;
     /* A task has found that the discard before this ID is in use, so it is not overdue. */
     uint64_t in_use_below;
-    uint64_t sweep_at; /* next sweep or plan */
-    bool is_prompt;    /* a failover or the job's end has made it due */
-    bool waits[2];     /* for its turn in a pass, or marked by one: it is not picked again */
-    bool asked;        /* by a person, through the routes */
+    bool is_prompt; /* a failover or the job's end has made it due */
+    bool waits[2];  /* for its turn in a pass, or marked by one: it is not picked again */
+    bool asked;     /* by a person, through the routes */
     enum hf_collect_what asked_what;
-    unsigned failures[2];       /* in a row; they decide how long the next pause is */
     struct hf_outcome *last[2]; /* may be NULL */
 };
 
 /* The collector lives as long as the daemon, and works only while the replica leads.
  *
  * A task goes through these hands: look_on finds that it is due, a pass marks it together with all
- * of its folder, the worker carries it out, and its outcome is told and struck off the state. */
+ * of its directory, the task process carries it out, and its outcome is logged and committed. */
 struct hf_collector {
     const struct hf_config *config;
     struct hf_service *service;
-    struct hf_worker *worker;
-    struct hf_root_lister *lister;
+    uv_loop_t *loop;
+    struct hf_queue *queue;
     struct hf_root_pages pages;
-    struct hf_root_loader loader;
-    uint64_t roots_since; /* monotonic; shared.roots was loaded after it. 0: do not reuse them */
-    struct hf_collect_shared shared;
-    uv_timer_t timer;
+    /* Monotonic; the task process loaded its roots after it. 0: they must not be reused. */
+    uint64_t roots_since;
     struct hf_slices looking; /* continues the round after each tick */
     unsigned looks;           /* since the tick */
     uint64_t steps;           /* keys since the tick */
-    struct hf_slices picking; /* starts the next pass or task */
-    size_t unpicked;          /* jobs that `picking` has yet to check */
-    bool leads;
-    bool is_paused;
-    void (*paused)(void *arg); /* NULL once it has been called */
-    void *paused_arg;
-    uint64_t reign; /* counts leads: tells results of an earlier one apart */
     /* The table, and the round over the state that fills it. */
     struct hf_watched **jobs; /* sorted by cluster and id */
     size_t count;
-    size_t next; /* index of the job that was looked at last, so that all have their turn */
     uint64_t round;
     char cursor[HF_KEY_SIZE_MAX + 2]; /* key at which the round goes on; "": at its beginning */
     /* A round goes over three parts of the state: jobs of clusters on Holdfast, those of which
@@ -110,17 +98,17 @@ struct hf_collector {
     /* A note of the time for store/write_times.h, while its transaction is under way. */
     bool notes;
     struct hf_internal_txn note;
-    /* The worker is busy with a pass that marks tasks, or with one task. Between them `ready`
-     * has the tasks that are marked and wait for their turn. */
-    struct hf_collect_pass *pass;
+    /* The run is a pass that marks tasks, or one task. `ready` has the tasks that are marked and
+     * wait for their turn. */
+    struct hf_run *run;
+    struct hf_collect_pass pass;
     struct hf_collect_task *task;
     struct hf_collect_task *filling; /* of the pass: the next whose facts are to be copied */
+    struct hf_wire request;
     struct hf_collect_tasks ready;
+    uint64_t tickets;
+    uint64_t retries_at;           /* after a pass that was given up */
     struct hf_internal_txn strike; /* takes what the task has finished off the state */
-    /* The results of the work under way change table and state only while busy_reign is the present
-     * reign, since another leader may have changed the state in between. */
-    uint64_t busy_reign;
-    uint64_t busy_since;
     /* Before each pass, so that its facts are of a moment at which this replica led. */
     struct hf_internal_txn barrier;
     struct hf_state_dir state_dir; /* for plans and audits of buckets */
@@ -130,8 +118,6 @@ struct hf_collector {
     uint64_t bytes;
     uint64_t runs[3];
     uint64_t failures;
-    bool closing;
-    struct hf_closed closed;
 };
 
 /* collector_jobs.c */
@@ -152,12 +138,10 @@ bool hf_collector_met_on_door(const struct hf_collector *c, const struct hf_watc
 /* Writes down which revision is the newest now, if the age of a discard will need it. */
 void hf_collector_note_time(struct hf_collector *c);
 /* The lead is lost. The next one begins with a new table. Frees the tasks that are marked and wait
- * as well, but not what the worker has. */
+ * as well, but not those of the run. */
 void hf_collector_forget_all(struct hf_collector *c);
-static inline bool hf_collector_is_busy(const struct hf_collector *c)
-{
-    return c->pass != NULL || c->task != NULL;
-}
+/* The job of a task in the queue. NULL: it is the `marked` of a struct hf_collect_task. */
+struct hf_watched *hf_collector_job_of(const struct hf_task *task, size_t *out_kind);
 /* gc.policy: off. Jobs are still looked at, and a person may still ask for a plan. */
 bool hf_collector_is_off(const struct hf_collector *c);
 

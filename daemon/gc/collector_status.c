@@ -27,20 +27,20 @@ static json_t *names_of(const char *cluster, const char *id)
     return json_pack("{s:s, s:s, s:s}", "namespace", ns, "cluster", name, "job", id);
 }
 
-/* What the worker is doing, with its progress in files. `planned` is 0 until the plan is
+/* What the task process is doing, with its progress in files. `planned` is 0 until the plan is
  * made. */
 static json_t *busy_json(const struct hf_collector *c)
 {
-    const struct hf_collect_task *task = c->pass != NULL ? STAILQ_FIRST(&c->pass->tasks) : c->task;
+    const struct hf_collect_task *task = c->pass.count > 0 ? STAILQ_FIRST(&c->pass.tasks) : c->task;
 
     if (task == NULL)
         return json_null();
     json_t *now = names_of(task->cluster, task->id);
     json_object_update_new(
         now, json_pack("{s:s, s:I, s:I, s:I}", "what", hf_collector_what_name(task->what),
-                       "took_ms", (json_int_t)(hf_clock_now_ms() - c->busy_since), "planned",
-                       (json_int_t)(atomic_load(&task->planned)), "done",
-                       (json_int_t)(atomic_load(&task->done))));
+                       "took_ms", (json_int_t)(hf_clock_now_ms() - c->run->started_at), "planned",
+                       (json_int_t)hf_run_figure(c->run, HF_COLLECT_PLANNED), "done",
+                       (json_int_t)hf_run_figure(c->run, HF_COLLECT_DONE)));
     return now;
 }
 
@@ -61,7 +61,8 @@ static struct sums sums_of(const struct hf_collector *c, const char *clusters)
             continue;
         sums.jobs++;
         sums.discards += w->discards;
-        sums.failing += w->failures[0] > 0 || w->failures[1] > 0;
+        sums.failing +=
+            w->tasks[HF_OF_DISCARDS].failures > 0 || w->tasks[HF_OF_SWEEPS].failures > 0;
         sums.requests += hf_collector_is_off(c) ? 0 : w->requests;
     }
     return sums;
@@ -176,11 +177,11 @@ static void job_alert(const struct hf_collector *c, const struct hf_watched *w,
 {
     const struct hf_alert_labels labels = {.path = w->cluster, .job = w->id};
     uint64_t wall = hf_clock_wall_ms();
-    int worse = w->failures[1] > w->failures[0];
+    int worse = w->tasks[HF_OF_SWEEPS].failures > w->tasks[HF_OF_DISCARDS].failures;
 
-    if (w->failures[worse] >= c->config->alerts_gc_failures)
+    if (w->tasks[worse].failures >= c->config->alerts_gc_failures)
         hf_alerts_set(alerts, true, HF_ALERT_GC_FAILING, &labels, HF_ALERT_WARNING,
-                      "%u consecutive failures: %s", w->failures[worse],
+                      "%u consecutive failures: %s", w->tasks[worse].failures,
                       w->last[worse] != NULL ? w->last[worse]->text : "");
     if (w->oldest_ms > 0 &&
         w->oldest_ms + c->config->gc_grace + c->config->alerts_discards_age < wall)
@@ -216,8 +217,7 @@ void hf_collector_metrics(const struct hf_collector *c, const char *clusters, st
               "gc.interval require.",
               sums.requests);
     hf_metric(out, "holdfast_gc_working",
-              "1 while a garbage collection task is running, otherwise 0.",
-              hf_collector_is_busy(c));
+              "1 while a garbage collection task is running, otherwise 0.", c->run != NULL);
     hf_metric(out, "holdfast_gc_discards_finished_total",
               "Number of pending checkpoint deletions that the daemon finished.", c->struck);
     hf_metric(out, "holdfast_gc_files_total",

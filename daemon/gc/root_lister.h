@@ -1,4 +1,4 @@
-/* daemon/gc/root_lister.h: lists the daemon's current roots for the collector and for
+/* daemon/gc/root_lister.h: lists the daemon's current roots for the task processes and for
  * GET /v1/roots. It reads the confirmed state after a barrier, so a list is never older than its
  * request. A worker thread does the work, so the size of the state does not stall the loop.
  *

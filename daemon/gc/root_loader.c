@@ -2,88 +2,149 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
+#include "daemon/common/orphan_sources.h"
+#include "loop/background.h"
 #include "loop/clock.h"
+#include "maintenance/storage/confinement.h"
+
+#include <pthread.h>
 
 /* How long the roots of external sources are reused. Without that, the load on an API server would
  * grow with the product of its clusters and the daemon's jobs. */
 enum { EXTERNAL_MS = 5 * 1000 };
 
-static void listed(struct hf_root_request *request, enum hf_status status)
-{
-    struct hf_root_loader *loader = HF_CONTAINER_OF(request, struct hf_root_loader, request);
+/* The slots of a process load in turn. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct hf_roots external;
+static _Atomic uint64_t external_until;
 
-    loader->status = status;
-    loader->hides_names = loader->service->access != NULL;
-    uv_sem_post(&loader->listed);
+struct hf_wire hf_question_of(enum hf_question_kind kind)
+{
+    struct hf_wire w = hf_wire_writer();
+
+    hf_buf_append_u8(&w.message, (uint8_t)kind);
+    return w;
 }
 
-static void deliver(struct hf_mail *mail)
+void hf_roots_wire(struct hf_wire *w, struct hf_roots *roots)
 {
-    struct hf_root_loader *loader = HF_CONTAINER_OF(mail, struct hf_root_loader, mail);
+    size_t count = roots->count;
 
-    loader->request = (struct hf_root_request){.clusters = "*", .done = listed};
-    hf_root_lister_request(loader->lister, &loader->request);
+    HF_WIRE(w, roots->source_count);
+    HF_WIRE(w, roots->objects);
+    hf_wire_error(w, &roots->incomplete);
+    HF_WIRE_CHARS(w, roots->not_checked);
+    HF_WIRE(w, count);
+    for (size_t i = 0; i < count && hf_wire_is_good(w); i++) {
+        struct hf_root root = w->reads ? (struct hf_root){0} : roots->at[i];
+        const char **texts[] = {&root.uri, &root.source, &root.cluster,
+                                &root.job, &root.lender, &root.object};
+        hf_background_yield();
+        HF_WIRE(w, root); /* the next loop replaces its pointers */
+        for (size_t k = 0; k < HF_COUNT_OF(texts); k++)
+            hf_wire_borrowed(w, texts[k]);
+        if (w->reads)
+            hf_roots_add(roots, &root);
+    }
+    if (!hf_wire_is_good(w))
+        hf_roots_fail(roots, HF_NO_MEMORY, "out of memory while listing the retained checkpoints");
 }
 
-static void external_refresh(struct hf_root_loader *loader)
+/* Every reply begins with a status. */
+static enum hf_status ask(struct hf_slot *slot, struct hf_wire *w, const char *what,
+                          struct hf_error *err)
 {
-    if (loader->source.add == NULL || hf_clock_now_ms() < loader->external_until ||
-        HF_MUTANT(gc_daemon_ignores_scanner))
-        return;
-    hf_roots_release(&loader->external);
-    loader->source.add(loader->source.arg, &loader->external);
-    loader->external_until = hf_clock_now_ms() + EXTERNAL_MS;
+    enum hf_status status = hf_slot_ask(slot, w, NULL);
+
+    if (status == HF_OK)
+        HF_WIRE(w, status);
+    return status == HF_OK ? HF_OK
+                           : hf_error_set(err, status == HF_NOT_LEADER ? HF_CANCELED : status,
+                                          "cannot confirm %s: %s", what, hf_status_text(status));
 }
 
-/* On the worker. The daemon's roots are read last, because an import writes them before it deletes
- * its source. */
-static enum hf_status load(void *arg, struct hf_roots *out, struct hf_error *err)
+static enum hf_status load_with(struct hf_slot *slot, const struct hf_roots *more,
+                                struct hf_roots *out, struct hf_error *err)
 {
-    struct hf_root_loader *loader = arg;
+    hf_auto_wire struct hf_wire w = hf_question_of(HF_ASK_ROOTS);
+    enum hf_status status = ask(slot, &w, "which checkpoints are retained", err);
 
-    external_refresh(loader);
-    hf_mailbox_post(&loader->mailbox, &loader->mail);
-    uv_sem_wait(&loader->listed);
-    if (loader->status != HF_OK)
-        return hf_error_set(err, loader->status == HF_NOT_LEADER ? HF_CANCELED : loader->status,
-                            "cannot confirm which checkpoints are retained: %s",
-                            hf_status_text(loader->status));
-    *out = loader->request.roots;
-    hf_roots_append(out, &loader->external);
+    if (status != HF_OK)
+        return status;
+    hf_roots_wire(&w, out);
+    hf_roots_append(out, more);
     if (out->incomplete.status == HF_OK)
         return HF_OK;
     hf_log_warn("gc.roots_incomplete", "error=%s", out->incomplete.text);
     return hf_error_set(err, out->incomplete.status, "nothing is deleted: %s",
-                        loader->hides_names
+                        slot->config->access_file[0] != '\0'
                             ? "not all retained checkpoints are known; the daemon's "
                               "log has the cause (gc.roots_incomplete)"
                             : out->incomplete.text);
 }
 
-bool hf_root_loader_init(struct hf_root_loader *loader, uv_loop_t *loop, struct hf_service *service,
-                         struct hf_root_lister *lister, struct hf_external_roots source)
+static enum hf_status load_own(void *slot, struct hf_roots *out, struct hf_error *err)
 {
-    *loader = (struct hf_root_loader){.roots = {load, loader},
-                                      .service = service,
-                                      .lister = lister,
-                                      .mail.deliver = deliver,
-                                      .source = source};
-    if (uv_sem_init(&loader->listed, 0) != 0)
-        return false;
-    if (hf_mailbox_init(&loader->mailbox, loop))
-        return true;
-    uv_sem_destroy(&loader->listed);
-    return false;
+    return load_with(slot, &(struct hf_roots){0}, out, err);
 }
 
-void hf_root_loader_forget(struct hf_root_loader *loader)
+/* The daemon's roots are read last, because an import writes them before it deletes its source. */
+static enum hf_status load_all(void *arg, struct hf_roots *out, struct hf_error *err)
 {
-    loader->external_until = 0;
+    struct hf_slot *slot = arg;
+    const struct hf_confinement *confinement = hf_confinement_set(NULL);
+
+    hf_pulse_wait_begin();
+    pthread_mutex_lock(&lock);
+    hf_pulse_wait_end();
+    if (hf_clock_now_ms() >= external_until && !HF_MUTANT(gc_daemon_ignores_scanner)) {
+        hf_roots_release(&external);
+        hf_orphan_sources_add_roots(slot->config, &external);
+        external_until = hf_clock_now_ms() + EXTERNAL_MS;
+    }
+    enum hf_status status = load_with(slot, &external, out, err);
+    pthread_mutex_unlock(&lock);
+    hf_confinement_set(confinement);
+    return status;
 }
 
-void hf_root_loader_close(struct hf_root_loader *loader, void (*closed)(void *arg), void *arg)
+struct hf_roots_loader hf_root_loader_of(struct hf_slot *slot)
 {
-    uv_sem_destroy(&loader->listed);
-    hf_roots_release(&loader->external);
-    hf_mailbox_close(&loader->mailbox, closed, arg);
+    return (struct hf_roots_loader){load_all, slot};
+}
+
+struct hf_roots_loader hf_root_loader_of_daemon(struct hf_slot *slot)
+{
+    return (struct hf_roots_loader){load_own, slot};
+}
+
+void hf_root_loader_forget(void)
+{
+    external_until = 0;
+}
+
+/* The directories of other clusters are visited only to keep files. */
+static enum hf_status each_registration(void *slot, const char *job, hf_registration_visit visit,
+                                        void *visit_arg, struct hf_error *err)
+{
+    hf_auto_wire struct hf_wire w = hf_question_of(HF_ASK_REGISTRATIONS);
+    const char *directory = NULL;
+    bool has_had_job = false;
+
+    hf_wire_borrowed(&w, &job);
+    enum hf_status status = ask(slot, &w, "the clusters' checkpoint directories", err);
+    const struct hf_confinement *confinement = hf_confinement_set(NULL);
+    while (status == HF_OK && hf_wire_has_more(&w)) {
+        hf_wire_borrowed(&w, &directory);
+        HF_WIRE(&w, has_had_job);
+        if (directory != NULL)
+            visit(visit_arg, directory, has_had_job);
+    }
+    hf_confinement_set(confinement);
+    return status;
+}
+
+struct hf_registrations hf_registrations_of(struct hf_slot *slot)
+{
+    return (struct hf_registrations){each_registration, slot};
 }

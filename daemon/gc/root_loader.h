@@ -1,43 +1,28 @@
-/* daemon/gc/root_loader.h: gives a worker thread the current roots. Each load asks the
- * loop for a new list (root_lister.h) and waits for it. It adds the roots of the external sources
- * that the orphan scanner is configured for. */
+/* daemon/gc/root_loader.h: what a task process asks the daemon about the roots. root_answers.h is the
+ * daemon's side. All calls block. */
 #ifndef HF_DAEMON_GC_ROOT_LOADER_H
 #define HF_DAEMON_GC_ROOT_LOADER_H
 
-#include "daemon/gc/root_lister.h"
-#include "loop/mailbox.h"
+#include "daemon/tasks/kind.h"
+#include "maintenance/sweep/changelog_sharers.h"
 
-/* Adds the roots of sources outside the daemon. It blocks, and runs on the worker thread. `add` may be NULL. */
-struct hf_external_roots {
-    void (*add)(void *arg, struct hf_roots *roots);
-    void *arg;
-};
+/* The first byte of a question. The surveyor answers the last two itself. */
+enum hf_question_kind { HF_ASK_ROOTS, HF_ASK_REGISTRATIONS, HF_ASK_KNOWN_JOBS, HF_ASK_PAUSE };
+/* Returns a question, to which its arguments can be added. */
+struct hf_wire hf_question_of(enum hf_question_kind kind);
 
-struct hf_root_loader {
-    /* For one worker thread. It fails if this replica is not the leader or the roots are incomplete.
-     * With an access file, the error does not name any cluster, and the log has the cause. */
-    struct hf_roots_loader roots;
-    /* private */
-    struct hf_service *service;
-    struct hf_root_lister *lister;
-    struct hf_mailbox mailbox;
-    struct hf_mail mail;
-    struct hf_root_request request;
-    enum hf_status status;
-    bool hides_names;
-    uv_sem_t listed;
-    struct hf_external_roots source;
-    struct hf_roots external;
-    uint64_t external_until; /* monotonic */
-};
+/* The daemon's current roots, and those of the sources in orphans.*, which may be a few seconds old.
+ * A load fails if this replica is not the leader or the roots are incomplete. With an access file,
+ * the error does not name any cluster, and the log has the cause. */
+struct hf_roots_loader hf_root_loader_of(struct hf_slot *slot);
+/* The same without the sources in orphans.*. */
+struct hf_roots_loader hf_root_loader_of_daemon(struct hf_slot *slot);
+/* The next load reads the sources in orphans.* again. */
+void hf_root_loader_forget(void);
 
-/* False: there are no file descriptors left. */
-HF_MUST_USE bool hf_root_loader_init(struct hf_root_loader *loader, uv_loop_t *loop,
-                                     struct hf_service *service, struct hf_root_lister *lister,
-                                     struct hf_external_roots source);
-/* On the worker: the next load reads the external sources again, however recent the last one was. */
-void hf_root_loader_forget(struct hf_root_loader *loader);
-/* Call after the worker thread has ended. */
-void hf_root_loader_close(struct hf_root_loader *loader, void (*closed)(void *arg), void *arg);
+struct hf_registrations hf_registrations_of(struct hf_slot *slot);
+
+/* Writes the roots, or reads them into a zeroed struct. */
+void hf_roots_wire(struct hf_wire *w, struct hf_roots *roots);
 
 #endif

@@ -1,290 +1,310 @@
-/* A worker lists the jobs whenever the state has changed. A job is due when the listing shows a new
- * checkpoint, after a pause if its last copy failed, and otherwise every HF_MIRROR_RECHECK_MS. The
- * job that has been due for longest gets the next free task.
- *
- * A worker gets no pointer into the table. Nothing waits for a worker, except the stop. */
+/* The jobs are listed whenever the state has changed. A job is due when the listing shows a new
+ * checkpoint or its end, after a pause if its last copy failed, and otherwise every
+ * HF_MIRROR_RECHECK_MS. */
 #include "daemon/mirror/mirrorer_parts.h"
 
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/text.h"
-#include "loop/background.h"
+#include "daemon/tasks/cluster_rules.h"
 #include "loop/clock.h"
 #include "rpc/patterns.h"
+#include "store/observed.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 enum {
     TICK_MS = 100,
     /* The pause after a listing is this many times its CPU time. */
     LISTING_PAUSE_FACTOR = 20,
+    /* The observer can find or lose a cluster without a change of the state. */
+    UNCHANGED_MS = 10 * 1000,
     ALERTS_MS = 1000,
-    SLOW_MS = 10 * 1000,
-    RETRY_MS = 250, /* doubles with each failure */
-    RETRY_DOUBLINGS_MAX = 7,
     QUIET_FAILURES = 2,
-    STOP_MS = 1000,
-    STOP_POLL_MS = 10,
+    /* How long the last copy of an ended job is retried while a storage fails. */
+    ENDED_MS = 24 * 3600 * 1000,
 };
 
-static void tasks_start(struct hf_mirrorer *m);
-
-/* ---------------------------------------------------------------------------- the table */
-
-static int by_names(const void *names, const void *job)
+static struct hf_mirrorer *mirrorer_of(struct hf_job_table *table)
 {
-    const char *const *key = names;
-
-    return -hf_listed_job_order(&((const struct hf_mirrored_job *)job)->listed, key[0], key[1]);
+    return HF_CONTAINER_OF(table, struct hf_mirrorer, table);
 }
 
-size_t hf_mirrorer_place(const struct hf_mirrorer *m, const char *cluster, const char *id)
+/* ---------------------------------------------------------------------------- the order */
+
+/* False: in this state, the job has ended or has no checkpoint. */
+static bool order_fill(const struct hf_mirrorer *m, struct hf_keyspace ks,
+                       const struct hf_listed_job *job, struct hf_mirror_order *out)
 {
-    const char *const names[] = {cluster, id};
+    struct hf_observed_cluster observed;
+    struct hf_stored_job source;
+    struct hf_cluster_info info;
+    struct hf_cluster_ref ref;
 
-    return hf_search(names, m->jobs, m->count, sizeof *m->jobs, by_names);
-}
-
-static struct hf_mirrored_job *job_find(const struct hf_mirrorer *m, const char *cluster,
-                                        const char *id)
-{
-    size_t at = hf_mirrorer_place(m, cluster, id);
-
-    return at < m->count && hf_listed_job_order(&m->jobs[at].listed, cluster, id) == 0
-               ? &m->jobs[at]
-               : NULL;
-}
-
-static void job_release(struct hf_mirrored_job *job)
-{
-    hf_free(job->error);
-    hf_free(job->listed.cluster);
-}
-
-/* Takes over listed->cluster. */
-static void job_update(struct hf_mirrored_job *job, struct hf_listed_job *listed, uint64_t now)
-{
-    if (listed->after_newest == 0) {
-        job->behind_at = job->news_at = 0;
-    } else if (listed->after_newest != job->listed.after_newest ||
-               listed->graph_revision != job->listed.graph_revision) {
-        job->news_at = job->news_at != 0 ? job->news_at : now;
-        job->behind_at = job->behind_at != 0 ? job->behind_at : now;
-        if (!job->backs_off && job->due_at > now)
-            job->due_at = now;
-    }
-    hf_free(job->listed.cluster);
-    job->listed = *listed;
-    listed->cluster = NULL;
-}
-
-/* Makes the table match the listing. False: no memory, and the table is unchanged. */
-static bool table_merge(struct hf_mirrorer *m, struct hf_job_listing *listing)
-{
-    struct hf_mirrored_job *jobs = hf_calloc(listing->count, sizeof *jobs);
-    const uint64_t now = hf_clock_now_ms();
-    size_t count = 0;
-    size_t old = 0;
-
-    if (jobs == NULL)
+    if (!hf_stored_job_read(ks, m->config, job->cluster, job->id, &source))
         return false;
-    for (size_t i = 0; i < listing->count; i++) {
-        struct hf_listed_job *listed = &listing->at[i];
-        int order = 1;
-        /* The records of a cluster remain after it is no longer observed. */
-        if (listed->kind == HF_SOURCE_OBSERVED &&
-            !hf_observer_watches(m->observer, listed->cluster))
-            continue;
-        while (old < m->count &&
-               (order = hf_listed_job_order(&m->jobs[old].listed, listed->cluster, listed->id)) < 0)
-            job_release(&m->jobs[old++]);
-        jobs[count] = order == 0 ? m->jobs[old++] : (struct hf_mirrored_job){.due_at = now};
-        job_update(&jobs[count++], listed, now);
+    const bool has_checkpoint = source.job.count > 0;
+    if (has_checkpoint) {
+        const struct hf_retained *newest = &source.job.retained[source.job.count - 1];
+        *out =
+            (struct hf_mirror_order){.is_handle = newest->is_handle,
+                                     .completed_ms = newest->completed_ms,
+                                     .held_id = source.kind == HF_SOURCE_PLUGIN ? newest->id : 0};
+        snprintf(out->uri, sizeof out->uri, "%s", newest->uri);
     }
-    while (old < m->count)
-        job_release(&m->jobs[old++]);
-    hf_free(m->jobs);
-    m->jobs = jobs;
-    m->count = count;
+    hf_job_recovery_release(&source.job.recovery);
+    if (!has_checkpoint)
+        return false;
+    snprintf(out->cluster, sizeof out->cluster, "%s", job->cluster);
+    snprintf(ref.path, sizeof ref.path, "%s", job->cluster);
+    memcpy(out->id, job->id, sizeof out->id);
+    hf_job_name_get(m->service, ks, out->cluster, out->id, out->name);
+    snprintf(out->flink_version, sizeof out->flink_version, "%s",
+             hf_cluster_get(ks, &ref, &info)                ? info.flink_version
+             : hf_observed_cluster_get(ks, &ref, &observed) ? observed.flink_version
+                                                            : "");
+    if (!hf_cluster_owner_get(ks, &ref, &out->owner))
+        out->owner.name[0] = '\0';
     return true;
 }
 
-/* ---------------------------------------------------------------------------- the listing */
+/* ---------------------------------------------------------------------------- the table */
 
-static void listing_run(struct hf_job *work)
+/* The records of a cluster remain after it is no longer observed. */
+static bool job_is_wanted(struct hf_job_table *table, const struct hf_listed_job *listed,
+                          const struct hf_tabled_job *known)
 {
-    struct hf_mirrorer *m = HF_CONTAINER_OF(work, struct hf_mirrorer, listing.work);
-    const uint64_t before_ns = hf_thread_cpu_ns();
-
-    hf_stored_jobs_list(m->listing.ks, m->config, m->settings.clusters, &m->listing.jobs);
-    m->listing.cpu_ms = (hf_thread_cpu_ns() - before_ns) / 1000000;
+    (void)known;
+    return listed->kind != HF_SOURCE_OBSERVED ||
+           hf_observer_watches(mirrorer_of(table)->observer, listed->cluster);
 }
 
-static void listing_done(struct hf_job *work)
+static void news_note(struct hf_mirrored_job *job)
 {
-    struct hf_mirrorer *m = HF_CONTAINER_OF(work, struct hf_mirrorer, listing.work);
+    const uint64_t now = hf_clock_now_ms();
 
-    hf_background_enter();
-    hf_keyspace_unref(m->listing.ks);
-    m->listing.is_busy = false;
-    m->listing.due_at = hf_clock_now_ms() + m->listing.cpu_ms * LISTING_PAUSE_FACTOR;
-    if (!m->listing.is_canceled && !m->listing.jobs.is_incomplete &&
-        table_merge(m, &m->listing.jobs)) {
-        m->is_listed = true;
-        tasks_start(m);
-    } else {
-        m->listing.revision = 0;
-    }
-    hf_job_listing_release(&m->listing.jobs);
-    hf_background_leave();
+    job->news_at = job->news_at != 0 ? job->news_at : now;
+    job->behind_at = job->behind_at != 0 ? job->behind_at : now;
+    if (!job->backs_off && job->entry.task.due_at > now)
+        job->entry.task.due_at = now;
 }
 
-/* The observer can find or lose a cluster without a change of the state. */
-static void listing_start(struct hf_mirrorer *m, uint64_t now)
+/* Keeps what the previous listing knew about a job that has lost its checkpoints since. */
+static void end_note(struct hf_job_table *table, struct hf_mirrored_job *job)
 {
-    uint64_t revision;
-    const struct hf_keyspace ks = m->service->ops->confirmed(m->service, &revision);
+    const struct hf_mirrorer *m = mirrorer_of(table);
+    hf_auto_free struct hf_mirror_order *order = hf_malloc(sizeof *order);
 
-    if (m->listing.is_busy ||
-        now < m->listing.due_at + (revision == m->listing.revision ? SLOW_MS : 0))
+    if (order == NULL || !order_fill(m, table->previous, &job->entry.listed, order))
         return;
-    m->listing.is_busy = true;
-    m->listing.is_canceled = false;
-    m->listing.revision = revision;
-    m->listing.ks = hf_keyspace_ref(ks);
-    m->listing.work.run = listing_run;
-    m->listing.work.done = listing_done;
-    hf_worker_submit(m->listing.worker, &m->listing.work);
+    order->has_ended = true;
+    order->held_id = 0;
+    job->last_order = order;
+    order = NULL;
+    job->ended_at = hf_clock_now_ms();
+    news_note(job);
+}
+
+/* Flink removes the checkpoints from the HA metadata before it removes the job. */
+static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
+                       const struct hf_listed_job *listed)
+{
+    struct hf_mirrored_job *job = (struct hf_mirrored_job *)entry;
+
+    if (listed->after_newest == 0 && entry->is_listed && entry->listed.after_newest != 0)
+        end_note(table, job);
+    if (listed->after_newest == 0 && job->last_order == NULL) {
+        job->behind_at = job->news_at = 0;
+        job->backs_off = false;
+        entry->task.due_at = HF_NEVER;
+    }
+    if (listed->after_newest == 0)
+        return;
+    hf_free(job->last_order);
+    job->last_order = NULL;
+    job->is_last_copy = false;
+    if (!entry->is_listed || listed->after_newest != entry->listed.after_newest ||
+        listed->graph_revision != entry->listed.graph_revision)
+        news_note(job);
+}
+
+static bool job_outlives(struct hf_job_table *table, struct hf_tabled_job *entry)
+{
+    struct hf_mirrored_job *job = (struct hf_mirrored_job *)entry;
+
+    if (entry->is_listed && entry->listed.after_newest != 0)
+        end_note(table, job);
+    return job->last_order != NULL;
+}
+
+static void job_release(struct hf_tabled_job *entry)
+{
+    struct hf_mirrored_job *job = (struct hf_mirrored_job *)entry;
+
+    hf_free(job->error);
+    hf_free(job->progress.directory);
+    hf_free(job->last_order);
+}
+
+static void table_listed(struct hf_job_table *table, bool is_merged)
+{
+    struct hf_mirrorer *m = mirrorer_of(table);
+
+    m->is_listed = m->is_listed || is_merged;
+    m->listed_revision = is_merged ? table->revision : 0;
+    m->lists_at = hf_clock_now_ms() + table->cpu_ms * LISTING_PAUSE_FACTOR;
 }
 
 /* ---------------------------------------------------------------------------- the copies */
+
+static struct hf_mirrored_job *job_of(const struct hf_run *run)
+{
+    return run->task != NULL ? HF_CONTAINER_OF(run->task, struct hf_mirrored_job, entry.task)
+                             : NULL;
+}
+
+/* A job's directory is known after its first attempt. */
+static bool owns_directory(const struct hf_mirrorer *m, const struct hf_mirrored_job *job)
+{
+    for (size_t i = 0; i < m->table.count; i++) {
+        if (hf_mirrorer_job(m, i) != job && hf_mirrorer_job(m, i)->directory == job->directory)
+            return false;
+    }
+    return job->directory != 0;
+}
+
+static void copy_start(struct hf_run *run)
+{
+    struct hf_mirrorer *m = run->owner;
+    struct hf_mirrored_job *job = job_of(run);
+    struct hf_wire request = hf_wire_writer();
+    struct hf_mirror_order order;
+
+    if (job->last_order != NULL) {
+        order = *job->last_order;
+    } else if (!order_fill(m, m->service->ops->confirmed(m->service, NULL), &job->entry.listed,
+                           &order)) {
+        job->entry.task.due_at = hf_clock_now_ms() + UNCHANGED_MS;
+        hf_run_end(run);
+        return;
+    }
+    order.may_list = order.held_id == 0 && owns_directory(m, job);
+    /* In a directory that is not named after the job, a later checkpoint may be its successor's. */
+    if (order.may_list && order.has_ended)
+        order.may_list = strstr(job->progress.directory, order.id) != NULL;
+    job->is_last_copy = order.has_ended && job->directory != 0;
+    job->news_at = 0;
+    HF_WIRE(&request, order);
+    hf_mirror_progress_wire(&request, &job->progress);
+    hf_cluster_rules_write(&request, m->service->access, order.cluster);
+    hf_run_send(run, &request, order.held_id);
+}
 
 /* Only the beginning of a series of failures is logged. */
 static void job_error_set(struct hf_mirrored_job *job, const struct hf_error *error)
 {
     if (error->status != HF_OK && job->error == NULL)
         hf_log_warn("mirror.failed", "cluster=%s job=%s error=%s",
-                    hf_cluster_label(job->listed.cluster).text, job->listed.id,
+                    hf_cluster_label(job->entry.listed.cluster).text, job->entry.listed.id,
                     hf_log_quote(error->text).text);
     hf_free(job->error);
     job->error = error->status != HF_OK ? hf_strdup(error->text) : NULL;
 }
 
-static void result_take(struct hf_mirrorer *m, struct hf_mirrored_job *job,
-                        const struct hf_mirror_task *task)
+static void job_reschedule(struct hf_mirrorer *m, struct hf_mirrored_job *job)
 {
-    const enum hf_status status = task->outcome.status;
+    struct hf_task *task = &job->entry.task;
+    const enum hf_status status = job->progress.outcome.status;
     const uint64_t now = hf_clock_now_ms();
     /* The job has replaced the checkpoint. The next copy reuses the files of this one. */
     const bool is_overtaken = status == HF_GONE && job->news_at != 0;
     /* A merged file may not be visible yet, or the listing may not show the successor yet. */
     const bool lacks_file = status == HF_GONE || status == HF_CORRUPT;
 
-    job->is_busy = job->backs_off = false;
-    job->is_slow = now - task->started_at > SLOW_MS;
-    job->state = task->state;
-    job->directory = task->directory;
-    if (task->state.work.has_published)
-        hf_log_debug("mirror.copied",
-                     "cluster=%s job=%s checkpoint=%" PRIu64 " files=%" PRIu64 " bytes=%" PRIu64,
-                     hf_cluster_label(task->cluster).text, task->id, task->state.newest_id,
-                     task->state.work.files_copied, task->state.work.bytes_copied);
+    job->backs_off = false;
     if (status == HF_OK || status == HF_NOT_FOUND) {
-        job->failures = 0;
+        task->failures = 0;
         job->has_succeeded = true;
         job->behind_at = job->news_at;
-        job->due_at = job->news_at != 0 ? now : now + HF_MIRROR_RECHECK_MS;
-        job_error_set(job, &task->state.work.cleanup);
+        task->due_at =
+            job->news_at != 0 || job->last_order != NULL ? now : now + HF_MIRROR_RECHECK_MS;
+        job_error_set(job, &job->progress.state.work.cleanup);
     } else if (is_overtaken) {
-        job->failures = 0;
-        job->due_at = now;
+        task->failures = 0;
+        task->due_at = now;
     } else {
+        const uint64_t pause_ms = hf_task_fail(task);
         job->backs_off = !lacks_file;
-        job->due_at =
-            now + (lacks_file && job->news_at != 0 ? 0 : (uint64_t)RETRY_MS << job->failures);
-        job->failures += job->failures < RETRY_DOUBLINGS_MAX;
+        task->due_at = now + (lacks_file && job->news_at != 0 ? 0 : pause_ms);
         job->behind_at = job->behind_at != 0 ? job->behind_at : now;
-        if (!lacks_file || job->failures > QUIET_FAILURES) {
+        if (!lacks_file || task->failures > QUIET_FAILURES) {
             m->failures_total++;
-            job_error_set(job, &task->outcome);
+            job_error_set(job, &job->progress.outcome);
         }
     }
 }
 
-static void task_done(struct hf_job *work)
+/* Whether another copy of an ended job is pointless. */
+static bool is_finished(const struct hf_mirrored_job *job)
 {
-    struct hf_mirror_task *task = HF_CONTAINER_OF(work, struct hf_mirror_task, work);
-    struct hf_mirrorer *m = task->mirrorer;
-    struct hf_mirrored_job *job = task->is_canceled ? NULL : job_find(m, task->cluster, task->id);
+    const enum hf_status status = job->progress.outcome.status;
 
-    hf_background_enter();
-    task->is_busy = false;
-    m->copies_total += task->state.work.has_published;
-    m->bytes_total += task->state.work.bytes_copied;
-    if (job != NULL && job->is_busy)
-        result_take(m, job, task);
-    tasks_start(m);
-    hf_background_leave();
+    if (job->last_order == NULL || job->news_at != 0)
+        return false;
+    if (status == HF_OK || status == HF_NOT_FOUND)
+        return job->is_last_copy || job->directory == 0;
+    if (status == HF_GONE || status == HF_CORRUPT || status == HF_FOREIGN || status == HF_INVALID)
+        return job->entry.task.failures > QUIET_FAILURES;
+    return hf_clock_now_ms() > job->ended_at + ENDED_MS;
 }
 
-static struct hf_mirrored_job *job_pick(const struct hf_mirrorer *m, uint64_t now)
+static void progress_take(struct hf_mirrored_job *job, struct hf_mirror_progress *progress)
 {
-    struct hf_mirrored_job *best = NULL;
-    unsigned slow = 0;
+    const char *directory = progress->directory;
+    const struct hf_mirror_state *state = &progress->state;
 
-    for (size_t i = 0; i < HF_MIRROR_TASKS; i++) {
-        const struct hf_mirror_task *task = &m->tasks[i];
-        slow += task->is_busy && (task->is_slow || now - task->started_at > SLOW_MS);
-    }
-    for (size_t i = 0; i < m->count; i++) {
-        struct hf_mirrored_job *job = &m->jobs[i];
-        if (job->due_at <= now && !job->is_busy && job->listed.after_newest != 0 &&
-            (!job->is_slow || slow < HF_MIRROR_SLOW_TASKS) &&
-            (best == NULL || job->due_at < best->due_at))
-            best = job;
-    }
-    return best;
+    if (state->work.has_published)
+        hf_log_debug("mirror.copied",
+                     "cluster=%s job=%s checkpoint=%" PRIu64 " files=%" PRIu64 " bytes=%" PRIu64,
+                     hf_cluster_label(job->entry.listed.cluster).text, job->entry.listed.id,
+                     state->newest_id, state->work.files_copied, state->work.bytes_copied);
+    job->directory =
+        directory != NULL ? hf_text_hash(HF_TEXT_HASH, directory, strlen(directory)) | 1 : 0;
+    hf_free(job->progress.directory);
+    job->progress = *progress;
+    progress->directory = NULL;
 }
 
-static void tasks_start(struct hf_mirrorer *m)
+static void copy_done(struct hf_run *run, struct hf_wire *result, const struct hf_error *failure)
 {
-    const uint64_t now = hf_clock_now_ms();
+    struct hf_mirrorer *m = run->owner;
+    struct hf_mirrored_job *job = job_of(run);
+    struct hf_mirror_progress progress = {0};
 
-    for (size_t i = 0; i < HF_MIRROR_TASKS; i++) {
-        struct hf_mirror_task *task = &m->tasks[i];
-        if (task->is_busy)
-            continue;
-        struct hf_mirrored_job *job = job_pick(m, now);
-        if (job == NULL)
-            return;
-        if (!hf_mirror_task_fill(task, job)) {
-            job->due_at = now + SLOW_MS;
-            continue;
-        }
-        job->news_at = 0;
-        task->is_busy = job->is_busy = true;
-        task->is_slow = job->is_slow;
-        task->started_at = now;
-        task->work.run = hf_mirror_task_run;
-        task->work.done = task_done;
-        hf_worker_submit(m->pool, &task->work);
-    }
-}
-
-static void timer_cb(uv_timer_t *timer)
-{
-    struct hf_mirrorer *m = timer->data;
-    const uint64_t now = hf_clock_now_ms();
-
-    hf_background_enter();
-    listing_start(m, now);
-    tasks_start(m);
-    if (m->is_listed && now >= m->alerts_at) {
-        m->alerts_at = now + ALERTS_MS;
-        hf_mirrorer_alert(m);
-    }
-    hf_background_leave();
+    if (result != NULL)
+        hf_mirror_progress_wire(result, &progress);
+    m->copies_total += progress.state.work.has_published;
+    m->bytes_total += progress.state.work.bytes_copied;
+    if (job != NULL && result != NULL && hf_wire_is_good(result))
+        progress_take(job, &progress);
+    else if (job != NULL)
+        job->progress.outcome =
+            failure != NULL ? *failure : (struct hf_error){HF_NO_MEMORY, "out of memory"};
+    hf_free(progress.directory);
+    hf_run_end(run);
+    if (job == NULL)
+        return;
+    job_reschedule(m, job);
+    if (!is_finished(job))
+        return;
+    hf_free(job->last_order);
+    job->last_order = NULL;
+    job->behind_at = 0;
+    job->entry.task.due_at = HF_NEVER;
+    if (!job->entry.is_listed)
+        hf_job_table_remove(&m->table, &job->entry);
 }
 
 bool hf_mirrorer_hold(const struct hf_mirrorer *m, const char *cluster_path, const char *job,
@@ -292,39 +312,105 @@ bool hf_mirrorer_hold(const struct hf_mirrorer *m, const char *cluster_path, con
 {
     *out_id = 0;
     if (m == NULL || m->config->mirror_hold == 0 ||
-        !hf_clusters_fit_path(m->settings.clusters, cluster_path))
+        !hf_clusters_fit_path(m->clusters, cluster_path))
         return false;
-    for (size_t i = 0; i < HF_MIRROR_TASKS; i++) {
-        const struct hf_mirror_task *task = &m->tasks[i];
-        if (task->is_busy && !task->is_canceled && strcmp(task->id, job) == 0 &&
-            strcmp(task->cluster, cluster_path) == 0 &&
-            hf_clock_now_ms() - task->started_at < m->config->mirror_hold)
-            *out_id = task->held;
-    }
+    const struct hf_tabled_job *entry = hf_job_table_find(&m->table, cluster_path, job);
+    const struct hf_run *run = entry != NULL ? entry->task.run : NULL;
+    if (run != NULL && hf_clock_now_ms() - run->started_at < m->config->mirror_hold)
+        *out_id = hf_run_figure(run, 0);
     return true;
 }
 
 /* ---------------------------------------------------------------------------- life cycle */
 
-/* On a worker. */
-static enum hf_status roots_load(void *arg, struct hf_roots *out, struct hf_error *err)
+static void mirrorer_tick(void *owner)
 {
-    struct hf_mirrorer *m = arg;
-    const struct hf_roots_loader *loader = &m->roots.loader.roots;
+    struct hf_mirrorer *m = owner;
+    const uint64_t now = hf_clock_now_ms();
+    uint64_t revision;
 
-    pthread_mutex_lock(&m->roots.lock);
-    enum hf_status status = m->is_stopping
-                                ? hf_error_set(err, HF_CANCELED, "the daemon is stopping")
-                                : loader->load(loader->arg, out, err);
-    pthread_mutex_unlock(&m->roots.lock);
-    return status;
+    m->service->ops->confirmed(m->service, &revision);
+    if (now >= m->lists_at + (revision == m->listed_revision ? UNCHANGED_MS : 0))
+        hf_job_table_refresh(&m->table);
+    if (m->is_listed && now >= m->alerts_at) {
+        m->alerts_at = now + ALERTS_MS;
+        hf_mirrorer_alert(m);
+    }
 }
 
-enum hf_status hf_mirrorer_new(struct hf_mirrorer **out, uv_loop_t *loop,
-                               struct hf_service *service, struct hf_alerts *alerts,
-                               const struct hf_observer *observer,
-                               struct hf_external_roots external, struct hf_error *err)
+static void mirrorer_lost_lead(void *owner)
 {
+    struct hf_mirrorer *m = owner;
+
+    m->is_listed = false;
+    m->listed_revision = m->lists_at = 0;
+    hf_job_table_clear(&m->table);
+}
+
+static void mirrorer_free(void *owner)
+{
+    hf_free(((struct hf_mirrorer *)owner)->clusters);
+    hf_free(owner);
+}
+
+static enum hf_status clusters_read(const char *list, char **out, struct hf_error *err)
+{
+    char *to = *out = hf_calloc(strlen(list) + 1, 3); /* "*" grows to a pattern */
+
+    if (to == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    for (size_t size; *(list += strspn(list, ",; ")) != '\0'; list += size) {
+        size = strcspn(list, ",; ");
+        if (size == 1 ? list[0] != '*' : memchr(list, '/', size) == NULL)
+            return hf_error_set(err, HF_INVALID,
+                                "mirror.clusters: '%.*s' is not namespace/cluster, such as "
+                                "default/orders or prod/*",
+                                size < 100 ? (int)size : 100, list);
+        if (to != *out)
+            *to++ = ',';
+        memcpy(to, size == 1 ? "*/*" : list, size == 1 ? 3 : size);
+        to += strlen(to);
+    }
+    return to != *out ? HF_OK : hf_error_set(err, HF_INVALID, "mirror.clusters has no entry");
+}
+
+enum hf_status hf_mirrorer_check(const struct hf_config *config, struct hf_error *err)
+{
+    hf_auto_free char *clusters = NULL;
+    hf_auto_free struct hf_config *target = NULL;
+    struct hf_mirror_options options;
+    struct hf_mirror *trial = NULL;
+
+    if (config->mirror_target[0] == '\0')
+        return HF_OK;
+    enum hf_status status = clusters_read(config->mirror_clusters, &clusters, err);
+    if (status == HF_OK)
+        status = hf_mirror_options_read(config, &target, &options, err);
+    if (status != HF_OK)
+        return status;
+    status = hf_mirror_open(&options, &trial, err);
+    hf_mirror_close(trial);
+    return status == HF_OK ? HF_OK : hf_error_wrap(err, status, "the mirror.* settings");
+}
+
+enum hf_status hf_mirrorer_new(struct hf_mirrorer **out, struct hf_runner *runner,
+                               struct hf_service *service, struct hf_alerts *alerts,
+                               const struct hf_observer *observer, struct hf_error *err)
+{
+    static const struct hf_queue_ops ops = {.start = copy_start,
+                                            .done = copy_done,
+                                            .tick = mirrorer_tick,
+                                            .tick_ms = TICK_MS,
+                                            .lost_lead = mirrorer_lost_lead,
+                                            .free = mirrorer_free};
+    static const struct hf_job_table_ops table_ops = {.job_size = sizeof(struct hf_mirrored_job),
+                                                      .wants = job_is_wanted,
+                                                      .update = job_update,
+                                                      .outlives = job_outlives,
+                                                      .release = job_release,
+                                                      .listed = table_listed,
+                                                      .keeps_previous = true};
+
     if (service->config->mirror_target[0] == '\0')
         return HF_OK;
     struct hf_mirrorer *m = *out = hf_calloc(1, sizeof *m);
@@ -334,101 +420,11 @@ enum hf_status hf_mirrorer_new(struct hf_mirrorer **out, uv_loop_t *loop,
     m->service = service;
     m->alerts = alerts;
     m->observer = observer;
-    m->rate.bytes_per_s = m->config->mirror_bandwidth;
-    m->roots.shared = (struct hf_roots_loader){roots_load, m};
-    pthread_mutex_init(&m->roots.lock, NULL);
-    uv_timer_init(loop, &m->timer);
-    m->timer.data = m;
-    for (size_t i = 0; i < HF_MIRROR_TASKS; i++)
-        m->tasks[i].mirrorer = m;
-    enum hf_status status = hf_mirror_settings_read(m->config, &m->settings, err);
-    if (status != HF_OK)
-        return status;
-    m->settings.options.roots = &m->roots.shared;
-    m->settings.options.rate = &m->rate;
-    m->listing.worker = hf_worker_new_background(loop, 1);
-    m->pool = hf_worker_new_background(loop, HF_MIRROR_TASKS);
-    m->roots.lister = hf_root_lister_new(loop, service);
-    m->roots.is_open =
-        m->roots.lister != NULL &&
-        hf_root_loader_init(&m->roots.loader, loop, service, m->roots.lister, external);
-    return m->listing.worker != NULL && m->pool != NULL && m->roots.is_open
-               ? HF_OK
-               : hf_error_set(err, HF_NO_MEMORY, "out of memory, threads or file descriptors");
-}
-
-void hf_mirrorer_lead(struct hf_mirrorer *m)
-{
-    if (m == NULL)
-        return;
-    hf_mirrorer_lost_lead(m);
-    m->leads = true;
-    m->listing.revision = m->listing.due_at = 0;
-    uv_timer_start(&m->timer, timer_cb, TICK_MS + hf_background_held_ms(), TICK_MS);
-}
-
-void hf_mirrorer_lost_lead(struct hf_mirrorer *m)
-{
-    if (m == NULL || !m->leads)
-        return;
-    m->leads = m->is_listed = false;
-    m->listing.is_canceled = true;
-    uv_timer_stop(&m->timer);
-    for (size_t i = 0; i < HF_MIRROR_TASKS; i++)
-        m->tasks[i].is_canceled = true;
-    hf_root_lister_cancel(m->roots.lister);
-    while (m->count > 0)
-        job_release(&m->jobs[--m->count]);
-}
-
-static void stop_cb(uv_timer_t *timer)
-{
-    struct hf_mirrorer *m = timer->data;
-    bool is_busy = false;
-
-    for (size_t i = 0; i < HF_MIRROR_TASKS; i++)
-        is_busy = is_busy || m->tasks[i].is_busy;
-    if ((is_busy && hf_clock_now_ms() < m->stops_at) || pthread_mutex_trylock(&m->roots.lock) != 0)
-        return;
-    pthread_mutex_unlock(&m->roots.lock);
-    m->is_abandoned = is_busy;
-    if (is_busy)
-        hf_worker_abandon(m->pool);
-    else if (m->pool != NULL)
-        hf_worker_close(m->pool, NULL, NULL);
-    if (m->listing.worker != NULL)
-        hf_worker_close(m->listing.worker, NULL, NULL);
-    if (m->roots.is_open)
-        hf_root_loader_close(&m->roots.loader, NULL, NULL);
-    if (m->roots.lister != NULL)
-        hf_root_lister_close(m->roots.lister);
-    uv_close((uv_handle_t *)timer, NULL);
-    m->stopped(m->stopped_arg);
-}
-
-void hf_mirrorer_stop(struct hf_mirrorer *m, void (*stopped)(void *arg), void *arg)
-{
-    if (m == NULL) {
-        stopped(arg);
-        return;
-    }
-    hf_mirrorer_lost_lead(m);
-    m->is_stopping = true;
-    m->stopped = stopped;
-    m->stopped_arg = arg;
-    m->stops_at = hf_clock_now_ms() + STOP_MS;
-    uv_timer_start(&m->timer, stop_cb, 0, STOP_POLL_MS);
-}
-
-bool hf_mirrorer_free(struct hf_mirrorer *m)
-{
-    if (m == NULL || m->is_abandoned)
-        return m == NULL;
-    for (size_t i = 0; i < HF_MIRROR_TASKS; i++)
-        hf_mirror_close(m->tasks[i].mirror);
-    hf_mirror_settings_release(&m->settings);
-    pthread_mutex_destroy(&m->roots.lock);
-    hf_free(m->jobs);
-    hf_free(m);
-    return true;
+    enum hf_status status = clusters_read(m->config->mirror_clusters, &m->clusters, err);
+    m->table = (struct hf_job_table){.ops = &table_ops,
+                                     .service = service,
+                                     .runner = runner,
+                                     .queue = hf_queue_new(runner, &hf_mirror_kind, &ops, m),
+                                     .clusters = m->clusters};
+    return status;
 }

@@ -20,7 +20,7 @@ static uint64_t age_of(const struct hf_mirrored_job *job)
 {
     const uint64_t now_ms = hf_clock_wall_ms();
 
-    return now_ms > job->state.newest_ms ? now_ms - job->state.newest_ms : 0;
+    return now_ms > job->progress.state.newest_ms ? now_ms - job->progress.state.newest_ms : 0;
 }
 
 /* ---------------------------------------------------------------------------- the alert */
@@ -31,16 +31,17 @@ void hf_mirrorer_alert(const struct hf_mirrorer *m)
     size_t raised = 0;
 
     hf_alerts_begin(m->alerts, HF_ALERT_MIRROR_BEHIND);
-    for (size_t i = 0; i < m->count && raised < HF_MIRROR_ALERTS_MAX; i++) {
-        const struct hf_mirrored_job *job = &m->jobs[i];
-        const struct hf_alert_labels labels = {.path = job->listed.cluster, .job = job->listed.id};
+    for (size_t i = 0; i < m->table.count && raised < HF_MIRROR_ALERTS_MAX; i++) {
+        const struct hf_mirrored_job *job = hf_mirrorer_job(m, i);
+        const struct hf_alert_labels labels = {.path = job->entry.listed.cluster,
+                                               .job = job->entry.listed.id};
         char copy[80] = "no complete copy is known";
         if (job->behind_at == 0 ||
             (lag_of(job) < m->config->alerts_mirror_lag &&
              (job->has_succeeded ||
               hf_alerts_find(m->alerts, HF_ALERT_MIRROR_BEHIND, &labels) == NULL)))
             continue;
-        if (job->state.newest_ms != 0)
+        if (job->progress.state.newest_ms != 0)
             snprintf(copy, sizeof copy, "the newest complete copy is %" PRIu64 " s old",
                      age_of(job) / 1000);
         hf_alerts_set(m->alerts, true, HF_ALERT_MIRROR_BEHIND, &labels, HF_ALERT_WARNING, "%s: %s",
@@ -59,12 +60,13 @@ static json_t *copy_json(const struct hf_mirrorer *m, const struct hf_mirrored_j
 {
     const char *to = m->config->mirror_target;
 
-    if (job->state.newest_ms == 0)
+    if (job->progress.state.newest_ms == 0)
         return json_null();
-    return json_pack("{s:I, s:I, s:I, s:o?}", "checkpoint", (json_int_t)job->state.newest_id,
-                     "completed_ms", (json_int_t)job->state.newest_ms, "age_ms",
-                     (json_int_t)age_of(job), "path",
-                     json_sprintf("%.*s/%s", (int)hf_path_size(to, 0), to, job->state.newest));
+    return json_pack(
+        "{s:I, s:I, s:I, s:o?}", "checkpoint", (json_int_t)job->progress.state.newest_id,
+        "completed_ms", (json_int_t)job->progress.state.newest_ms, "age_ms",
+        (json_int_t)age_of(job), "path",
+        json_sprintf("%.*s/%s", (int)hf_path_size(to, 0), to, job->progress.state.newest));
 }
 
 static json_t *job_json(const struct hf_mirrorer *m, const struct hf_mirrored_job *job)
@@ -74,17 +76,17 @@ static json_t *job_json(const struct hf_mirrorer *m, const struct hf_mirrored_jo
     char job_name[HF_JOB_NAME_SIZE];
     uint64_t held;
 
-    hf_cluster_ref_names(job->listed.cluster, ns, name, sizeof ns);
-    hf_job_name_get(m->service, m->service->ops->confirmed(m->service, NULL), job->listed.cluster,
-                    job->listed.id, job_name);
-    hf_mirrorer_hold(m, job->listed.cluster, job->listed.id, &held);
-    return json_pack("{s:s, s:s, s:s, s:s?, s:s, s:o, s:I, s:I, s:b, s:o?, s:o?}", "namespace", ns,
-                     "cluster", name, "id", job->listed.id, "name", hf_text_or(job_name, NULL),
-                     "ha", hf_job_source_name(job->listed.kind), "copy", copy_json(m, job),
-                     "restore_points", (json_int_t)job->state.points, "lag_ms",
-                     (json_int_t)lag_of(job), "copying", job->is_busy, "held",
-                     held != 0 ? json_integer((json_int_t)held) : NULL, "error",
-                     job->error != NULL ? hf_json_bytes(HF_BYTES_OF_STRING(job->error)) : NULL);
+    hf_cluster_ref_names(job->entry.listed.cluster, ns, name, sizeof ns);
+    hf_job_name_get(m->service, m->service->ops->confirmed(m->service, NULL),
+                    job->entry.listed.cluster, job->entry.listed.id, job_name);
+    hf_mirrorer_hold(m, job->entry.listed.cluster, job->entry.listed.id, &held);
+    return json_pack(
+        "{s:s, s:s, s:s, s:s?, s:s, s:o, s:I, s:I, s:b, s:o?, s:o?}", "namespace", ns, "cluster",
+        name, "id", job->entry.listed.id, "name", hf_text_or(job_name, NULL), "ha",
+        hf_job_source_name(job->entry.listed.kind), "copy", copy_json(m, job), "restore_points",
+        (json_int_t)job->progress.state.points, "lag_ms", (json_int_t)lag_of(job), "copying",
+        job->entry.task.run != NULL, "held", held != 0 ? json_integer((json_int_t)held) : NULL,
+        "error", job->error != NULL ? hf_json_bytes(HF_BYTES_OF_STRING(job->error)) : NULL);
 }
 
 json_t *hf_mirrorer_jobs(const struct hf_mirrorer *m, const char *clusters, const char *after,
@@ -99,13 +101,13 @@ json_t *hf_mirrorer_jobs(const struct hf_mirrorer *m, const char *clusters, cons
 
     if (m == NULL || page == NULL)
         return page;
-    for (size_t i = hf_mirrorer_place(m, cluster, id); i < m->count; i++) {
-        const struct hf_mirrored_job *job = &m->jobs[i];
-        if (hf_listed_job_order(&job->listed, cluster, id) == 0 ||
-            !hf_clusters_fit_path(clusters, job->listed.cluster))
+    for (size_t i = hf_job_table_place(&m->table, cluster, id); i < m->table.count; i++) {
+        const struct hf_mirrored_job *job = hf_mirrorer_job(m, i);
+        if (hf_listed_job_order(&job->entry.listed, cluster, id) == 0 ||
+            !hf_clusters_fit_path(clusters, job->entry.listed.cluster))
             continue;
         if (last != NULL && json_array_size(list) >= limit) {
-            json_object_set_new(page, "next", hf_listed_job_marker(&last->listed));
+            json_object_set_new(page, "next", hf_listed_job_marker(&last->entry.listed));
             break;
         }
         last = job;
@@ -129,19 +131,19 @@ void hf_mirrorer_metrics(const struct hf_mirrorer *m, const char *clusters, stru
     hf_metric_head(out, "holdfast_mirror_copy_age_seconds",
                    "Age of the newest checkpoint of a job that is complete in the mirror. It is "
                    "omitted if more than metrics.jobs.limit jobs are mirrored.");
-    for (size_t i = 0; i < m->count; i++) {
-        const struct hf_mirrored_job *job = &m->jobs[i];
-        if (!hf_clusters_fit_path(clusters, job->listed.cluster))
+    for (size_t i = 0; i < m->table.count; i++) {
+        const struct hf_mirrored_job *job = hf_mirrorer_job(m, i);
+        if (!hf_clusters_fit_path(clusters, job->entry.listed.cluster))
             continue;
         jobs++;
         late += lag_of(job) >= m->config->alerts_mirror_lag;
-        uncopied += job->state.newest_ms == 0;
-        if (job->state.newest_ms == 0)
+        uncopied += job->progress.state.newest_ms == 0;
+        if (job->progress.state.newest_ms == 0)
             continue;
         age_max = age_of(job) > age_max ? age_of(job) : age_max;
-        if (m->count <= m->config->metrics_jobs)
+        if (m->table.count <= m->config->metrics_jobs)
             hf_metric_value(out, "holdfast_mirror_copy_age_seconds",
-                            hf_listed_job_labels(&job->listed, labels), age_of(job), true);
+                            hf_listed_job_labels(&job->entry.listed, labels), age_of(job), true);
     }
     hf_metric(out, "holdfast_mirror_copy_age_max_seconds",
               "Highest age of the newest complete copy among all mirrored jobs.", age_max / 1000);

@@ -1,15 +1,35 @@
+/* The reply is `true` and a job, for each job, and then `false`. */
 #include "daemon/usage/known_jobs.h"
 
 #include "base/memory.h"
+#include "daemon/gc/root_loader.h"
 #include "loop/background.h"
+#include "rpc/jobs/job_walk.h"
 
 #include <stdio.h>
-#include <string.h>
 
-enum { STEPS_PER_TURN = 128 };
+struct answer {
+    struct hf_slices slices;
+    struct hf_question *question;
+    struct hf_job_walk walk;
+};
 
-/* The three texts of a job share one allocation, which begins with the ID. */
-static bool job_add(struct hf_known_jobs *known, const struct hf_job_walk *walk)
+static bool job_wire(struct hf_wire *w, struct hf_survey_known_job *job)
+{
+    bool has_job = job != NULL;
+
+    HF_WIRE(w, has_job);
+    if (!has_job || job == NULL)
+        return false;
+    hf_wire_borrowed(w, &job->job);
+    hf_wire_borrowed(w, &job->cluster);
+    hf_wire_borrowed(w, &job->name);
+    HF_WIRE(w, job->has_ended);
+    HF_WIRE(w, job->is_running);
+    return hf_wire_is_good(w);
+}
+
+static void job_write(struct hf_wire *w, const struct hf_job_walk *walk)
 {
     const struct hf_job_cluster *c = &walk->cluster;
     const enum hf_job_status status = hf_job_status_get(c, walk->id);
@@ -21,82 +41,73 @@ static bool job_add(struct hf_known_jobs *known, const struct hf_job_walk *walk)
     else
         snprintf(cluster, sizeof cluster, "%s/%s", c->ns, c->name);
     hf_job_name_get(walk->service, walk->ks, c->ref.path, walk->id, name);
-    struct hf_survey_known_job *all = hf_grow(known->at, known->count, sizeof *all);
-    if (all == NULL)
-        return false;
-    known->at = all;
-    const size_t cluster_size = strlen(cluster) + 1;
-    const size_t name_size = strlen(name) + 1;
-    char *texts = hf_malloc(sizeof walk->id + cluster_size + name_size);
-    if (texts == NULL)
-        return false;
-    all[known->count++] = (struct hf_survey_known_job){
-        .job = memcpy(texts, walk->id, sizeof walk->id),
-        .cluster = memcpy(texts + sizeof walk->id, cluster, cluster_size),
-        .name = memcpy(texts + sizeof walk->id + cluster_size, name, name_size),
-        .has_ended = status == HF_STATUS_ENDED,
-        .is_running = status == HF_STATUS_RUNNING};
-    return true;
+    job_wire(w, &(struct hf_survey_known_job){.job = walk->id,
+                                              .cluster = cluster,
+                                              .name = name,
+                                              .has_ended = status == HF_STATUS_ENDED,
+                                              .is_running = status == HF_STATUS_RUNNING});
 }
 
-/* Copies the next few jobs. The worker asks again in a later turn. */
-static void copy_on_loop(struct hf_mail *mail)
+static bool answer_step(struct hf_slices *slices)
 {
-    struct hf_known_jobs *known = HF_CONTAINER_OF(mail, struct hf_known_jobs, mail);
-    struct hf_service *service = known->service;
+    struct answer *a = HF_CONTAINER_OF(slices, struct answer, slices);
+    const bool leads = a->walk.service->ops->leads(a->walk.service);
+    const enum hf_job_step step = leads ? hf_job_walk_step(&a->walk) : HF_JOBS_ENDED;
 
-    known->status = service->ops->leads(service) ? HF_OK : HF_CANCELED;
-    if (known->status == HF_OK && known->walk.service == NULL) {
-        known->state = hf_keyspace_ref(service->ops->confirmed(service, NULL));
-        known->walk = (struct hf_job_walk){.service = service, .ks = known->state, .clusters = "*"};
+    if (step == HF_JOB_FOUND)
+        job_write(&a->question->reply, &a->walk);
+    if (step != HF_JOBS_ENDED)
+        return true;
+    job_wire(&a->question->reply, NULL);
+    if (!leads)
+        hf_wire_fail(&a->question->reply);
+    hf_question_reply(a->question);
+    hf_keyspace_unref(a->walk.ks);
+    hf_free(a);
+    return false;
+}
+
+void hf_known_jobs_answer(uv_loop_t *loop, struct hf_service *service, struct hf_question *question)
+{
+    struct answer *a = hf_calloc(1, sizeof *a);
+
+    if (a == NULL) {
+        hf_question_reply(question);
+        return;
     }
-    hf_background_enter();
-    for (int i = 0; i < STEPS_PER_TURN && known->status == HF_OK && !known->is_complete; i++) {
-        const enum hf_job_step step = hf_job_walk_step(&known->walk);
-        known->is_complete = step == HF_JOBS_ENDED;
-        if (step == HF_JOB_FOUND && !job_add(known, &known->walk))
-            known->status = HF_NO_MEMORY;
+    a->slices.step = answer_step;
+    a->question = question;
+    a->walk = (struct hf_job_walk){.service = service,
+                                   .ks = hf_keyspace_ref(service->ops->confirmed(service, NULL)),
+                                   .clusters = "*"};
+    hf_slices_start(&a->slices, loop);
+}
+
+enum hf_status hf_known_jobs_load(struct hf_known_jobs *known, struct hf_slot *slot,
+                                  struct hf_error *err)
+{
+    struct hf_survey_known_job job = {0};
+
+    *known = (struct hf_known_jobs){.reply = hf_question_of(HF_ASK_KNOWN_JOBS)};
+    enum hf_status status = hf_slot_ask(slot, &known->reply, NULL);
+    while (status == HF_OK && job_wire(&known->reply, &job)) {
+        struct hf_survey_known_job *all = hf_grow(known->at, known->count, sizeof *all);
+        if (all == NULL) {
+            status = HF_NO_MEMORY;
+        } else {
+            known->at = all;
+            all[known->count++] = job;
+        }
     }
-    hf_background_leave();
-    uv_sem_post(&known->done);
-}
-
-/* Only the loop may change the reference counts of a keyspace. */
-static void release_on_loop(struct hf_mail *mail)
-{
-    struct hf_known_jobs *known = HF_CONTAINER_OF(mail, struct hf_known_jobs, mail);
-
-    hf_keyspace_unref(known->state);
-    uv_sem_post(&known->done);
-}
-
-static void run_on_loop(struct hf_known_jobs *known, void (*deliver)(struct hf_mail *mail))
-{
-    known->mail = (struct hf_mail){.deliver = deliver};
-    hf_mailbox_post(known->mailbox, &known->mail);
-    uv_sem_wait(&known->done);
-}
-
-enum hf_status hf_known_jobs_load(struct hf_known_jobs *known, struct hf_service *service,
-                                  struct hf_mailbox *mailbox, struct hf_error *err)
-{
-    *known = (struct hf_known_jobs){.service = service, .mailbox = mailbox};
-    if (uv_sem_init(&known->done, 0) != 0)
-        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    while (known->status == HF_OK && !known->is_complete)
-        run_on_loop(known, copy_on_loop);
-    if (known->status == HF_OK)
-        return HF_OK;
-    hf_known_jobs_release(known);
-    return hf_error_set(err, known->status, "cannot list the daemon's jobs: %s",
-                        hf_status_text(known->status));
+    if (status == HF_OK && !hf_wire_is_good(&known->reply))
+        status = HF_NO_MEMORY;
+    return status == HF_OK ? HF_OK
+                           : hf_error_set(err, status, "cannot list the daemon's jobs: %s",
+                                          hf_status_text(status));
 }
 
 void hf_known_jobs_release(struct hf_known_jobs *known)
 {
-    run_on_loop(known, release_on_loop);
-    uv_sem_destroy(&known->done);
-    for (size_t i = 0; i < known->count; i++)
-        hf_free((void *)(uintptr_t)known->at[i].job);
+    hf_wire_release(&known->reply);
     hf_free(known->at);
 }

@@ -1,19 +1,32 @@
 #include "daemon/usage/survey_task.h"
 
+#include "base/log.h"
 #include "base/mutant.h"
-#include "daemon/gc/collect_facts.h"
+#include "daemon/gc/collect_task.h"
+#include "daemon/gc/root_loader.h"
 #include "daemon/usage/known_jobs.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/usage/report.h"
+#include "rpc/json.h"
 
 #include <inttypes.h>
 #include <string.h>
 
+struct survey_task {
+    struct hf_slot *slot;
+    const struct hf_config *config;
+    struct hf_survey_order order;
+    struct hf_files_by_uri storages;
+    struct hf_retention_run run;
+    struct hf_reference_cache *cache; /* may be NULL */
+    struct hf_survey *survey;         /* NULL: `error` has the cause */
+    struct hf_error error;
+    struct hf_retention_outcome outcome;
+};
+
 static bool goes_on(void *arg)
 {
-    struct hf_survey_task *task = arg;
-
-    return !atomic_load_explicit(&task->stop, memory_order_relaxed);
+    return hf_slot_goes_on(((struct survey_task *)arg)->slot);
 }
 
 static bool apply_goes_on(void *arg, const struct hf_gc_done *done)
@@ -24,11 +37,13 @@ static bool apply_goes_on(void *arg, const struct hf_gc_done *done)
 
 /* ---------------------------------------------------------------------------- the survey */
 
-static enum hf_status roots_load(struct hf_survey_task *task, struct hf_roots *out,
+static enum hf_status roots_load(struct survey_task *task, struct hf_roots *out,
                                  struct hf_error *err)
 {
-    hf_root_loader_forget(&task->loader);
-    return task->loader.roots.load(task->loader.roots.arg, out, err);
+    const struct hf_roots_loader loader = hf_root_loader_of(task->slot);
+
+    hf_root_loader_forget();
+    return loader.load(loader.arg, out, err);
 }
 
 /* The CLI shows such a gap to the user, who then decides. The daemon has no such confirmation. */
@@ -49,29 +64,26 @@ static enum hf_status roots_load_for_deletion(void *arg, struct hf_roots *out, s
     return status == HF_OK ? coverage_check(out, err) : status;
 }
 
-static enum hf_status survey_with_roots(struct hf_survey_task *task,
-                                        struct hf_survey_options options, struct hf_survey **out,
-                                        struct hf_error *err)
+static enum hf_status survey_with_roots(struct survey_task *task, struct hf_survey_options options,
+                                        struct hf_survey **out, struct hf_error *err)
 {
     const uint64_t min_age = task->config->gc_min_age;
     struct hf_known_jobs known;
 
-    enum hf_status status =
-        hf_known_jobs_load(&known, task->loader.service, &task->loader.mailbox, err);
-    if (status != HF_OK)
-        return status;
-    options.uri = task->directory->uri;
+    enum hf_status status = hf_known_jobs_load(&known, task->slot, err);
+    options.uri = task->order.directory.uri;
     options.storages = &task->storages;
     options.cache = task->cache;
     options.known = known.at;
     options.known_count = HF_MUTANT(retention_knows_only_roots) ? 0 : known.count;
-    options.registrations = (struct hf_registrations){hf_collect_each_registration, &known.state};
+    options.registrations = hf_registrations_of(task->slot);
     /* gc.min-age can only raise the survey's own minimum ages, an hour and a day. */
     options.has_min_age = min_age > 3600 * HF_SEC && !HF_MUTANT(retention_ignores_min_age);
     options.min_age_ms = min_age > HF_DAY ? min_age : HF_DAY;
     options.go_on = goes_on;
     options.arg = task;
-    status = hf_survey_run(&options, out, err);
+    if (status == HF_OK)
+        status = hf_survey_run(&options, out, err);
     hf_known_jobs_release(&known);
     return status;
 }
@@ -79,12 +91,12 @@ static enum hf_status survey_with_roots(struct hf_survey_task *task,
 static enum hf_status survey_directory(void *arg, struct hf_survey_options options,
                                        struct hf_survey **out, struct hf_error *err)
 {
-    struct hf_survey_task *task = arg;
+    struct survey_task *task = arg;
     struct hf_roots roots = {0};
 
     enum hf_status status = options.is_for_deletion ? roots_load_for_deletion(task, &roots, err)
                                                     : roots_load(task, &roots, err);
-    if (status == HF_OK && task->directory->has_retention &&
+    if (status == HF_OK && task->order.directory.has_retention &&
         coverage_check(&roots, &task->outcome.error) != HF_OK)
         task->run.retention = (struct hf_retention){0};
     options.roots = &roots;
@@ -96,10 +108,10 @@ static enum hf_status survey_directory(void *arg, struct hf_survey_options optio
 
 /* A new or restored metadata store lacks jobs that have not ended. Each of them gets a full
  * retention period, and at least a day, to start again. */
-static struct hf_retention_age age_of(const struct hf_survey_task *task, uint64_t ms,
+static struct hf_retention_age age_of(const struct survey_task *task, uint64_t ms,
                                       uint64_t *earliest_ms)
 {
-    const uint64_t from_ms = task->store_made_ms + (ms > HF_DAY ? ms : HF_DAY);
+    const uint64_t from_ms = task->order.store_made_ms + (ms > HF_DAY ? ms : HF_DAY);
     const bool is_due = hf_clock_wall_ms() >= from_ms || HF_MUTANT(retention_trusts_a_new_store);
 
     if (ms > 0 && from_ms < *earliest_ms)
@@ -107,20 +119,12 @@ static struct hf_retention_age age_of(const struct hf_survey_task *task, uint64_
     return (struct hf_retention_age){ms > 0 && is_due, ms};
 }
 
-void hf_survey_task_begin(struct hf_survey_task *task, const struct hf_usage_directory *directory,
-                          uint64_t store_made_ms)
+static void retention_set(struct survey_task *task)
 {
     struct hf_retention *retention = &task->run.retention;
     uint64_t earliest_ms = UINT64_MAX;
 
-    task->directory = directory;
-    task->store_made_ms = store_made_ms;
-    task->has_retained = false;
-    task->outcome = (struct hf_retention_outcome){0};
-    atomic_store(&task->stop, false);
-    hf_retention_run_release(&task->run);
-    task->run = (struct hf_retention_run){.survey = survey_directory, .arg = task};
-    if (!directory->has_retention && !HF_MUTANT(retention_covers_measured_directories))
+    if (!task->order.directory.has_retention && !HF_MUTANT(retention_covers_measured_directories))
         return;
     retention->jobs = age_of(task, task->config->retention_jobs, &earliest_ms);
     retention->savepoints = age_of(task, task->config->retention_savepoints, &earliest_ms);
@@ -145,9 +149,9 @@ static bool has_trash(const struct hf_survey *survey)
     return false;
 }
 
-void hf_survey_task_survey(struct hf_job *job)
+/* Writes nothing. Returns whether the retention has files to delete, or a trash to check. */
+static bool survey(struct survey_task *task)
 {
-    struct hf_survey_task *task = HF_CONTAINER_OF(job, struct hf_survey_task, job);
     const struct hf_retention *retention = &task->run.retention;
 
     hf_survey_free(task->survey);
@@ -155,11 +159,8 @@ void hf_survey_task_survey(struct hf_job *job)
     task->cache = hf_reference_cache_new();
     task->error.status = hf_retention_survey(&task->run, &task->survey, &task->error);
     hf_reference_cache_free(task->cache);
-    task->has_work = task->survey != NULL && !task->has_retained &&
-                     (retention->jobs.is_set || retention->savepoints.is_set) &&
-                     (has_garbage(task->survey) || has_trash(task->survey));
-    if (task->survey != NULL && !task->has_work)
-        hf_survey_rank(task->survey);
+    return task->survey != NULL && (retention->jobs.is_set || retention->savepoints.is_set) &&
+           (has_garbage(task->survey) || has_trash(task->survey));
 }
 
 /* ---------------------------------------------------------------------------- the retention run */
@@ -180,7 +181,7 @@ static enum hf_status done_check(const struct hf_gc_done *done, struct hf_error 
     return HF_OK;
 }
 
-static enum hf_status garbage_move(struct hf_survey_task *task, struct hf_gc_store *store,
+static enum hf_status garbage_move(struct survey_task *task, struct hf_gc_store *store,
                                    struct hf_executor_sources sources, struct hf_error *err)
 {
     struct hf_retention_outcome *outcome = &task->outcome;
@@ -215,7 +216,7 @@ static enum hf_status garbage_move(struct hf_survey_task *task, struct hf_gc_sto
     return status == HF_OK ? done_check(&done, err) : status;
 }
 
-static enum hf_status trash_purge(struct hf_survey_task *task, struct hf_gc_store *store,
+static enum hf_status trash_purge(struct survey_task *task, struct hf_gc_store *store,
                                   struct hf_executor_sources sources, struct hf_error *err)
 {
     struct hf_gc_purge purge = {
@@ -244,7 +245,7 @@ static enum hf_status trash_purge(struct hf_survey_task *task, struct hf_gc_stor
 
 /* Neither step waits for the success of the other. The purge comes first, because a full storage may
  * have no space for a plan. */
-static enum hf_status retain_in(struct hf_survey_task *task, struct hf_gc_store *store,
+static enum hf_status retain_in(struct survey_task *task, struct hf_gc_store *store,
                                 struct hf_error *err)
 {
     const struct hf_roots_loader loader = {roots_load_for_deletion, task};
@@ -261,34 +262,110 @@ static enum hf_status retain_in(struct hf_survey_task *task, struct hf_gc_store 
     return status != HF_OK || purged == HF_OK ? status : hf_error_set(err, purged, "%s", why.text);
 }
 
-void hf_survey_task_retain(struct hf_job *job)
+/* The daemon keeps the collector from running in between, because both need the same locks. */
+static enum hf_status collector_pause(struct survey_task *task, bool pauses, struct hf_error *err)
 {
-    struct hf_survey_task *task = HF_CONTAINER_OF(job, struct hf_survey_task, job);
+    hf_auto_wire struct hf_wire question = hf_question_of(HF_ASK_PAUSE);
+
+    HF_WIRE(&question, pauses);
+    return hf_slot_ask(task->slot, &question, err);
+}
+
+static void retain(struct survey_task *task)
+{
+    struct hf_retention_outcome *outcome = &task->outcome;
     struct hf_error err = {0};
     struct hf_gc_store store;
 
-    task->has_retained = true;
-    task->outcome.at_ms = hf_clock_wall_ms();
+    enum hf_status status = collector_pause(task, true, &err);
+    outcome->at_ms = hf_clock_wall_ms();
     task->cache = hf_reference_cache_new();
-    enum hf_status status =
-        hf_state_dir_make(&task->state_dir, task->config->gc_state_dir, "retention")
-            ? hf_retention_store_init(&store, task->survey, task->state_dir.path, &err)
-            : hf_error_set(&err, HF_UNAVAILABLE,
-                           "cannot create a temporary directory; check gc.state-dir");
+    if (status == HF_OK)
+        status = task->order.state_dir[0] != '\0'
+                     ? hf_retention_store_init(&store, task->survey, task->order.state_dir, &err)
+                     : hf_error_set(&err, HF_UNAVAILABLE,
+                                    "cannot create a temporary directory; check gc.state-dir");
     if (status == HF_OK) {
         store.guarded = true;
         status = retain_in(task, &store, &err);
         hf_gc_store_close(&store);
     }
-    task->outcome.error = err;
-    task->outcome.error.status = status;
+    outcome->error = err;
+    outcome->error.status = status;
     hf_reference_cache_free(task->cache);
-    hf_survey_rank(task->survey);
+    (void)collector_pause(task, false, NULL);
+    if (outcome->files + outcome->purged > 0)
+        hf_log_info("retention.done",
+                    "directory=%s plan=%s files=%" PRIu64 " bytes=%" PRIu64 " purged=%" PRIu64,
+                    hf_log_quote(task->order.directory.uri).text,
+                    outcome->plan[0] != '\0' ? outcome->plan : "-", outcome->files, outcome->bytes,
+                    outcome->purged);
 }
 
-void hf_survey_task_release(struct hf_survey_task *task)
+/* ---------------------------------------------------------------------------- the task */
+
+/* With its size, so that the daemon can skip to any page. */
+static void json_write(struct hf_wire *w, json_t *json)
 {
-    hf_retention_run_release(&task->run);
-    hf_files_by_uri_release(&task->storages);
-    hf_state_dir_close(&task->state_dir);
+    hf_auto_wire struct hf_wire entry = hf_wire_writer();
+
+    hf_wire_json(&entry, &json);
+    struct hf_bytes bytes = hf_buf_bytes(&entry.message);
+    hf_wire_bytes(w, &bytes);
+    if (json == NULL || hf_json_out_of_memory() || !hf_wire_is_good(&entry))
+        hf_wire_fail(w);
+    json_decref(json);
 }
+
+static void result_write(const struct survey_task *task, struct hf_wire *w)
+{
+    struct hf_survey_result result = {.error = task->error, .retention = task->outcome};
+    struct hf_measurement *m = &result.measurement;
+    struct hf_survey *s = task->survey;
+
+    if (s != NULL) {
+        hf_survey_rank(s);
+        *m = (struct hf_measurement){
+            .at_ms = s->now_ms, .total = s->total, .count = s->count, .skipped = s->skipped};
+        memcpy(m->sums, s->sums, sizeof m->sums);
+        memcpy(m->skipped_why, s->skipped_why, sizeof m->skipped_why);
+        memcpy(m->not_checked, s->not_checked, sizeof m->not_checked);
+    }
+    HF_WIRE(w, result);
+    if (s == NULL)
+        return;
+    hf_json_begin();
+    json_auto_t *zero = hf_survey_sum_json((struct hf_survey_sum){0, 0});
+    json_write(w, hf_survey_totals_json(s));
+    for (size_t i = 0; i < s->count && hf_slot_goes_on(task->slot); i++)
+        json_write(w, hf_survey_directory_json(s, s->directories[i], zero));
+}
+
+static void survey_run(struct hf_slot *slot, struct hf_wire *request, struct hf_wire *result)
+{
+    struct survey_task task = {.slot = slot,
+                               .config = slot->config,
+                               .storages.config = slot->config,
+                               .run = {.survey = survey_directory, .arg = &task}};
+
+    HF_WIRE(request, task.order);
+    if (!hf_wire_is_good(request))
+        return;
+    retention_set(&task);
+    if (survey(&task))
+        retain(&task);
+    if (task.outcome.files + task.outcome.purged > 0 && goes_on(&task))
+        survey(&task);
+    result_write(&task, result);
+    hf_survey_free(task.survey);
+    hf_retention_run_release(&task.run);
+    hf_files_by_uri_release(&task.storages);
+}
+
+const struct hf_task_kind hf_survey_kind = {.name = "usage",
+                                            .slots = 1,
+                                            .slots_per_storage = 1,
+                                            .retry_ms = 10 * 60 * 1000,
+                                            .retry_max_ms = HF_NEVER,
+                                            .uses_state_dirs = true,
+                                            .run = survey_run};

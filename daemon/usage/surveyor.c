@@ -1,70 +1,90 @@
-/* One directory goes through these steps:
- *
- *   next_start   submits a survey
- *   surveyed     publishes it, unless the retention has something to delete or to purge
- *   paused       the collector has released its locks: submits the retention run
- *   retained     resumes the collector, and surveys again if files have moved */
 #include "daemon/usage/surveyor_parts.h"
 
 #include "base/log.h"
 #include "base/memory.h"
-#include "base/mutant.h"
+#include "daemon/gc/root_loader.h"
+#include "daemon/usage/known_jobs.h"
 
 #include <inttypes.h>
+#include <string.h>
 
-enum {
-    /* A daemon that keeps restarting does not list the storage. */
-    FIRST_MS = 60 * 1000,
-    /* After the first failure; doubled by each further one, up to usage.interval. */
-    RETRY_MS = 10 * 60 * 1000,
-};
+/* A daemon that keeps restarting does not list the storage. */
+enum { FIRST_MS = 60 * 1000 };
 
-static void next_start(uv_timer_t *timer);
-
-static struct hf_surveyor *surveyor_of(struct hf_job *job)
+static uint64_t due_after(const struct hf_surveyor *s, uint64_t ms)
 {
-    return HF_CONTAINER_OF(job, struct hf_surveyor, task.job);
+    const uint64_t interval = s->service->config->usage_interval;
+
+    return hf_clock_now_ms() + (ms < interval ? ms : interval);
 }
 
-static uint64_t within_interval(const struct hf_surveyor *s, uint64_t ms)
+static struct hf_measured *measured_of(const struct hf_run *run)
 {
-    return ms < s->service->config->usage_interval ? ms : s->service->config->usage_interval;
+    return HF_CONTAINER_OF(run->task, struct hf_measured, task);
 }
 
-static void submit(struct hf_surveyor *s, void (*run)(struct hf_job *job),
-                   void (*done)(struct hf_job *job))
+static void survey_start(struct hf_run *run)
 {
-    s->phase = HF_SURVEYOR_WORKING;
-    s->task.job.run = run;
-    s->task.job.done = done;
-    hf_worker_submit(s->worker, &s->task.job);
+    struct hf_surveyor *s = run->owner;
+    struct hf_wire request = hf_wire_writer();
+    struct hf_survey_order order = {.directory = s->directories.at[measured_of(run) - s->measured],
+                                    .store_made_ms = *s->store_made_ms};
+
+    if (order.directory.has_retention &&
+        hf_state_dir_make(&s->state_dir, s->service->config->gc_state_dir, "retention"))
+        memcpy(order.state_dir, s->state_dir.path, sizeof order.state_dir);
+    HF_WIRE(&request, order);
+    hf_run_send(run, &request, 0);
 }
 
-static void task_end(struct hf_surveyor *s)
+static void pause_reply(void *arg)
 {
-    hf_survey_free(s->task.survey);
-    s->task.survey = NULL;
-    s->phase = HF_SURVEYOR_IDLE;
-    if (s->leads)
-        uv_timer_start(&s->timer, next_start, 0, 0);
+    struct hf_question *question = arg;
+
+    HF_WIRE(&question->reply, (bool){true});
+    hf_question_reply(question);
 }
 
-static void publish(struct hf_surveyor *s)
+static bool survey_answer(void *owner, struct hf_question *question)
 {
-    struct hf_survey_task *task = &s->task;
-    struct hf_measured *m = &s->measured[s->current];
-    const struct hf_error *refusal = &task->outcome.error;
-    const struct hf_log_text uri = hf_log_quote(task->directory->uri);
+    struct hf_surveyor *s = owner;
+    struct hf_wire asked = hf_wire_over(hf_buf_bytes(&question->asked.message));
+    uint8_t kind;
+    bool pauses;
 
-    m->error = task->error;
-    m->retention = task->outcome;
-    if (task->survey != NULL) {
-        hf_survey_free(m->survey);
-        m->survey = task->survey;
-        task->survey = NULL;
+    HF_WIRE(&asked, kind);
+    if (kind == HF_ASK_KNOWN_JOBS)
+        hf_known_jobs_answer(s->loop, s->service, question);
+    if (kind != HF_ASK_PAUSE)
+        return kind == HF_ASK_KNOWN_JOBS;
+    HF_WIRE(&asked, pauses);
+    if (pauses) {
+        hf_queue_pause(hf_collector_queue(s->collector), pause_reply, question);
+    } else {
+        hf_queue_resume(hf_collector_queue(s->collector));
+        pause_reply(question);
+    }
+    return true;
+}
+
+/* Takes over `entries` if the result has a measurement. */
+static void publish(struct hf_surveyor *s, struct hf_measured *m,
+                    const struct hf_survey_result *result, struct hf_wire *entries)
+{
+    const struct hf_log_text uri = hf_log_quote(s->directories.at[m - s->measured].uri);
+    const struct hf_error *refusal = &result->retention.error;
+
+    m->error = result->error;
+    m->retention = result->retention;
+    if (result->retention.files > 0)
+        m->last_run = result->retention;
+    if (result->measurement.at_ms != 0) {
+        m->last = result->measurement;
+        hf_wire_release(&m->entries);
+        m->entries = hf_wire_take(entries);
         hf_log_info("usage.measured",
                     "directory=%s files=%" PRIu64 " bytes=%" PRIu64 " skipped=%zu", uri.text,
-                    m->survey->total.files, m->survey->total.bytes, m->survey->skipped);
+                    m->last.total.files, m->last.total.bytes, m->last.skipped);
     } else {
         hf_log_warn("usage.failed", "directory=%s error=%s", uri.text,
                     hf_log_quote(m->error.text).text);
@@ -72,177 +92,85 @@ static void publish(struct hf_surveyor *s)
     if (refusal->status != HF_OK)
         hf_log_warn("retention.failed", "directory=%s error=%s", uri.text,
                     hf_log_quote(refusal->text).text);
-    m->failures = m->error.status != HF_OK || refusal->status != HF_OK ? m->failures + 1 : 0;
-    const uint64_t pause =
-        m->failures > 0 && m->failures < 16 ? (uint64_t)RETRY_MS << (m->failures - 1) : UINT64_MAX;
-    m->due_at = hf_clock_now_ms() + within_interval(s, pause);
-    task_end(s);
+    const bool has_failed = m->error.status != HF_OK || refusal->status != HF_OK;
+    if (!has_failed)
+        m->task.failures = 0;
+    m->task.due_at = due_after(s, has_failed ? hf_task_fail(&m->task) : HF_NEVER);
 }
 
-static void surveyed(struct hf_job *job);
-
-static void retained(struct hf_job *job)
+static void survey_done(struct hf_run *run, struct hf_wire *reply, const struct hf_error *failure)
 {
-    struct hf_surveyor *s = surveyor_of(job);
-    const struct hf_retention_outcome *outcome = &s->task.outcome;
+    struct hf_surveyor *s = run->owner;
+    struct hf_survey_result result = {0};
 
-    s->files += outcome->files;
-    s->bytes += outcome->bytes;
-    if (outcome->files + outcome->purged > 0)
-        hf_log_info("retention.done",
-                    "directory=%s plan=%s files=%" PRIu64 " bytes=%" PRIu64 " purged=%" PRIu64,
-                    hf_log_quote(s->task.directory->uri).text,
-                    outcome->plan[0] != '\0' ? outcome->plan : "-", outcome->files, outcome->bytes,
-                    outcome->purged);
-    if (!s->leads || atomic_load(&s->task.stop)) {
-        task_end(s);
-        return;
-    }
-    hf_collector_resume(s->collector);
-    if (outcome->files > 0)
-        s->measured[s->current].last_run = *outcome;
-    if (outcome->files + outcome->purged > 0)
-        submit(s, hf_survey_task_survey, surveyed);
+    if (reply != NULL)
+        HF_WIRE(reply, result);
     else
-        publish(s);
+        result.error = *failure;
+    s->files += result.retention.files;
+    s->bytes += result.retention.bytes;
+    hf_queue_resume(hf_collector_queue(s->collector));
+    if (hf_run_is_current(run))
+        publish(s, measured_of(run), &result, reply);
+    /* The usual pause spares a failing storage. The first loss of the process is not its fault. */
+    if (hf_run_is_current(run) && reply == NULL && !run->is_culprit && run->task->failures == 1)
+        run->task->due_at = 0;
+    hf_run_end(run);
 }
 
-static void paused(void *arg)
+static void surveyor_lead(void *owner)
 {
-    submit(arg, hf_survey_task_retain, retained);
-}
+    struct hf_surveyor *s = owner;
 
-static void surveyed(struct hf_job *job)
-{
-    struct hf_surveyor *s = surveyor_of(job);
-
-    if (!s->leads || atomic_load(&s->task.stop)) {
-        task_end(s);
-    } else if (s->task.has_work) {
-        s->phase = HF_SURVEYOR_AWAITS_COLLECTOR;
-        hf_collector_pause(s->collector, paused, s);
-    } else {
-        publish(s);
-    }
-}
-
-static void next_start(uv_timer_t *timer)
-{
-    struct hf_surveyor *s = timer->data;
-    const uint64_t now = hf_clock_now_ms();
-    size_t next = 0;
-
-    if (s->phase != HF_SURVEYOR_IDLE)
-        return;
-    for (size_t i = 1; i < s->directories.count; i++) {
-        if (s->measured[i].due_at < s->measured[next].due_at)
-            next = i;
-    }
-    if (s->measured[next].due_at > now) {
-        uv_timer_start(timer, next_start, s->measured[next].due_at - now, 0);
-        return;
-    }
-    s->current = next;
-    hf_survey_task_begin(&s->task, &s->directories.at[next], s->store_made_ms);
-    submit(s, hf_survey_task_survey, surveyed);
-}
-
-void hf_surveyor_lead(struct hf_surveyor *s, uint64_t store_made_ms)
-{
     s->leads = true;
-    s->store_made_ms = store_made_ms;
     for (size_t i = 0; i < s->directories.count; i++)
-        s->measured[i].due_at = hf_clock_now_ms() + within_interval(s, FIRST_MS);
-    if (s->worker != NULL)
-        uv_timer_start(&s->timer, next_start, 0, 0);
+        s->measured[i].task.due_at = due_after(s, FIRST_MS);
 }
 
-void hf_surveyor_lost_lead(struct hf_surveyor *s)
+static void surveyor_lost_lead(void *owner)
 {
-    if (s == NULL)
-        return;
+    struct hf_surveyor *s = owner;
+
     s->leads = false;
-    if (s->worker == NULL)
-        return;
-    uv_timer_stop(&s->timer);
-    atomic_store(&s->task.stop, !HF_MUTANT(retention_outlives_the_lead));
-    hf_root_lister_cancel(s->lister);
-    if (s->phase == HF_SURVEYOR_AWAITS_COLLECTOR)
-        task_end(s);
-    for (size_t i = 0; i < s->directories.count; i++) {
-        hf_survey_free(s->measured[i].survey);
-        s->measured[i] = (struct hf_measured){0};
+    for (struct hf_measured *m = s->measured; m < s->measured + s->directories.count; m++) {
+        hf_wire_release(&m->entries);
+        m->last.at_ms = m->task.failures = 0;
+        m->error = (struct hf_error){0};
+        m->retention = m->last_run = (struct hf_retention_outcome){0};
     }
 }
 
-/* ---------------------------------------------------------------------------- life */
-
-static void surveyor_free(void *arg)
+static void surveyor_free(void *owner)
 {
-    struct hf_surveyor *s = arg;
-
-    if (s->lister != NULL)
-        hf_root_lister_close(s->lister);
-    hf_closed_free(s, s->closed);
+    hf_state_dir_close(&((struct hf_surveyor *)owner)->state_dir);
+    hf_free(owner);
 }
 
-struct hf_surveyor *hf_surveyor_new(uv_loop_t *loop, struct hf_service *service,
-                                    struct hf_collector *collector,
-                                    struct hf_external_roots external)
+struct hf_surveyor *hf_surveyor_new(uv_loop_t *loop, struct hf_runner *runner,
+                                    struct hf_service *service, struct hf_collector *collector,
+                                    const uint64_t *store_made_ms)
 {
+    static const struct hf_queue_ops ops = {.start = survey_start,
+                                            .done = survey_done,
+                                            .answer = survey_answer,
+                                            .lead = surveyor_lead,
+                                            .lost_lead = surveyor_lost_lead,
+                                            .free = surveyor_free};
     struct hf_surveyor *s = hf_calloc(1, sizeof *s);
     struct hf_error ignored;
 
     if (s == NULL)
         return NULL;
+    s->loop = loop;
     s->service = service;
     s->collector = collector;
+    s->store_made_ms = store_made_ms;
     if (hf_config_usage_directories(service->config, &s->directories, &ignored) != HF_OK)
         s->directories.count = 0;
-    if (s->directories.count == 0)
-        return s;
-    s->lister = hf_root_lister_new(loop, service);
-    if (s->lister == NULL ||
-        !hf_root_loader_init(&s->task.loader, loop, service, s->lister, external)) {
-        surveyor_free(s);
-        return NULL;
+    struct hf_queue *queue = hf_queue_new(runner, &hf_survey_kind, &ops, s);
+    for (size_t i = 0; i < s->directories.count; i++) {
+        s->measured[i].task.storage = hf_task_storage(s->directories.at[i].uri);
+        hf_task_add(queue, &s->measured[i].task);
     }
-    s->task.config = service->config;
-    s->task.storages.config = service->config;
-    s->worker = hf_worker_new_background(loop, 1);
-    if (s->worker == NULL) {
-        hf_root_loader_close(&s->task.loader, surveyor_free, s);
-        return NULL;
-    }
-    uv_timer_init(loop, &s->timer);
-    s->timer.data = s;
     return s;
-}
-
-static void timer_closed(uv_handle_t *handle)
-{
-    struct hf_surveyor *s = handle->data;
-
-    hf_root_loader_close(&s->task.loader, surveyor_free, s);
-}
-
-static void worker_closed(void *arg)
-{
-    struct hf_surveyor *s = arg;
-
-    hf_survey_task_release(&s->task);
-    uv_close((uv_handle_t *)&s->timer, timer_closed);
-}
-
-void hf_surveyor_close(struct hf_surveyor *s, void (*closed)(void *arg), void *arg)
-{
-    if (s == NULL) {
-        closed(arg);
-        return;
-    }
-    s->closed = (struct hf_closed){closed, arg};
-    if (s->worker != NULL)
-        hf_worker_close(s->worker, worker_closed, s);
-    else
-        surveyor_free(s);
 }

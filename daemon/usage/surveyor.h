@@ -1,5 +1,5 @@
 /* daemon/usage/surveyor.h: the leading replica measures usage.directories and retention.directories
- * every usage.interval, and applies the retention. It has its own worker thread, and works on one
+ * every usage.interval, and applies the retention. Its task process works on one
  * directory at a time. Results are kept in memory, and are dropped with the lead.
  * See docs/concepts/gc.md, "Storage usage and retention in the daemon". */
 #ifndef HF_DAEMON_USAGE_SURVEYOR_H
@@ -9,17 +9,11 @@
 
 struct hf_surveyor;
 
-/* NULL: no memory or no thread. The collector is used only while this replica leads. */
-struct hf_surveyor *hf_surveyor_new(uv_loop_t *loop, struct hf_service *service,
-                                    struct hf_collector *collector,
-                                    struct hf_external_roots external);
-/* `store_made_ms`: when the metadata store was created or restored, by the wall clock. */
-void hf_surveyor_lead(struct hf_surveyor *s, uint64_t store_made_ms);
-/* Stops the worker before its next file. Accepts NULL. */
-void hf_surveyor_lost_lead(struct hf_surveyor *s);
-/* Call after hf_surveyor_lost_lead, when all transactions have returned. With NULL, `closed` runs at
- * once. */
-void hf_surveyor_close(struct hf_surveyor *s, void (*closed)(void *arg), void *arg);
+/* The runner frees the surveyor. `store_made_ms` points to the wall time at which the metadata store
+ * was created or restored. NULL: no memory. */
+struct hf_surveyor *hf_surveyor_new(uv_loop_t *loop, struct hf_runner *runner,
+                                    struct hf_service *service, struct hf_collector *collector,
+                                    const uint64_t *store_made_ms);
 
 /* As `usage` of struct hf_service_ops. */
 json_t *hf_surveyor_report(const struct hf_surveyor *s, uint64_t directory, uint64_t after,

@@ -2,16 +2,16 @@
 #ifndef HF_DAEMON_USAGE_SURVEYOR_PARTS_H
 #define HF_DAEMON_USAGE_SURVEYOR_PARTS_H
 
-#include "base/closed.h"
+#include "daemon/common/state_dir.h"
 #include "daemon/usage/survey_task.h"
 #include "daemon/usage/surveyor.h"
 
 /* What is known about one configured directory. */
 struct hf_measured {
-    uint64_t due_at; /* monotonic */
-    unsigned failures;
-    /* The last successful survey, ranked. NULL: none since this replica became the leader. */
-    struct hf_survey *survey;
+    struct hf_task task;
+    /* The last successful survey since this replica became the leader, and a reader of its JSON. */
+    struct hf_measurement last;
+    struct hf_wire entries;
     struct hf_error error; /* of the last survey */
     struct hf_retention_outcome retention;
     /* The last run that moved files. */
@@ -23,19 +23,13 @@ struct hf_surveyor {
     struct hf_collector *collector;
     struct hf_usage_directories directories;
     struct hf_measured measured[HF_USAGE_DIRECTORIES_MAX];
-    /* The worker and the lister are NULL if no directory is configured. */
-    struct hf_worker *worker;
-    struct hf_root_lister *lister;
-    uv_timer_t timer;
+    uv_loop_t *loop;
     bool leads;
-    uint64_t store_made_ms;
-    enum { HF_SURVEYOR_IDLE, HF_SURVEYOR_WORKING, HF_SURVEYOR_AWAITS_COLLECTOR } phase;
-    size_t current; /* the index of the task's directory */
-    struct hf_survey_task task;
+    const uint64_t *store_made_ms;
+    struct hf_state_dir state_dir;
     /* Moved to the trash since the process started. */
     uint64_t files;
     uint64_t bytes;
-    struct hf_closed closed;
 };
 
 #endif

@@ -36,15 +36,36 @@ static json_t *retention_json(const struct hf_config *config, const struct hf_me
                         "files", (json_int_t)run->files, "bytes", (json_int_t)run->bytes));
 }
 
-static json_t *measurement_json(const struct hf_survey *survey)
+static struct hf_bytes entry_skip(struct hf_wire *entries)
 {
-    if (survey == NULL)
+    struct hf_bytes bytes;
+
+    hf_wire_bytes(entries, &bytes);
+    return bytes;
+}
+
+static json_t *entry_read(struct hf_wire *entries)
+{
+    struct hf_wire entry = hf_wire_over(entry_skip(entries));
+    json_t *json = NULL;
+
+    hf_wire_json(&entry, &json);
+    return json;
+}
+
+/* The totals precede the entries. */
+static json_t *measurement_json(const struct hf_measured *m)
+{
+    const struct hf_measurement *last = &m->last;
+    struct hf_wire entries = m->entries;
+
+    if (last->at_ms == 0)
         return json_null();
-    return json_pack("{s:I, s:o, s:I, s:I, s:o, s:o}", "at_ms", (json_int_t)survey->now_ms,
-                     "totals", hf_survey_totals_json(survey), "entries", (json_int_t)survey->count,
-                     "skipped", (json_int_t)survey->skipped, "skipped_why",
-                     hf_survey_text_json(survey->skipped_why), "not_checked",
-                     hf_survey_text_json(survey->not_checked));
+    return json_pack("{s:I, s:o, s:I, s:I, s:o, s:o}", "at_ms", (json_int_t)last->at_ms, "totals",
+                     entry_read(&entries), "entries", (json_int_t)last->count, "skipped",
+                     (json_int_t)last->skipped, "skipped_why",
+                     hf_survey_text_json(last->skipped_why), "not_checked",
+                     hf_survey_text_json(last->not_checked));
 }
 
 static json_t *directory_json(const struct hf_surveyor *s, size_t index)
@@ -55,28 +76,28 @@ static json_t *directory_json(const struct hf_surveyor *s, size_t index)
 
     return json_pack(
         "{s:o, s:b, s:I, s:o, s:o, s:o}", "uri", hf_survey_text_json(directory->uri), "working",
-        s->phase != HF_SURVEYOR_IDLE && s->current == index, "next_in_ms",
-        (json_int_t)(m->due_at > now ? m->due_at - now : 0), "measurement",
-        measurement_json(m->survey), "error", error_json(&m->error), "retention",
+        m->task.run != NULL, "next_in_ms",
+        (json_int_t)(m->task.due_at > now ? m->task.due_at - now : 0), "measurement",
+        measurement_json(m), "error", error_json(&m->error), "retention",
         directory->has_retention ? retention_json(s->service->config, m) : json_null());
 }
 
 json_t *hf_surveyor_report(const struct hf_surveyor *s, uint64_t directory, uint64_t after,
                            uint64_t limit)
 {
-    const struct hf_survey *survey =
-        directory < s->directories.count ? s->measured[directory].survey : NULL;
-    const uint64_t count = survey != NULL ? survey->count : 0;
-    json_auto_t *zero = hf_survey_sum_json((struct hf_survey_sum){0, 0});
+    const struct hf_measured *m = directory < s->directories.count ? &s->measured[directory] : NULL;
+    const uint64_t count = m != NULL && m->last.at_ms != 0 ? m->last.count : 0;
+    struct hf_wire reader = count > 0 ? m->entries : hf_wire_over((struct hf_bytes){0});
     json_t *directories = json_array();
     json_t *entries = json_array();
     char next[24];
 
     for (size_t i = 0; i < s->directories.count; i++)
         json_array_append_new(directories, directory_json(s, i));
+    for (uint64_t i = 0; i <= after && after < count; i++)
+        entry_skip(&reader);
     for (uint64_t i = after; i < count && i - after < limit; i++)
-        json_array_append_new(entries,
-                              hf_survey_directory_json(survey, survey->directories[i], zero));
+        json_array_append_new(entries, entry_read(&reader));
     snprintf(next, sizeof next, "%" PRIu64, after + limit);
     return json_pack("{s:o, s:o, s:s*}", "directories", directories, "entries", entries, "next",
                      limit > 0 && after + limit < count ? next : NULL);
@@ -95,7 +116,7 @@ static void samples_print(const struct hf_surveyor *s, const char *name, enum fi
 
     for (size_t i = 0; i < s->directories.count; i++) {
         const struct hf_measured *m = &s->measured[i];
-        const struct hf_survey *survey = m->survey;
+        const struct hf_measurement *survey = m->last.at_ms != 0 ? &m->last : NULL;
         hf_metric_label(s->directories.at[i].uri, uri, sizeof uri);
         snprintf(labels, sizeof labels, "directory=\"%s\"", uri);
         if (figure == FAILING)
@@ -104,7 +125,7 @@ static void samples_print(const struct hf_surveyor *s, const char *name, enum fi
             hf_metric_value(out, name, labels,
                             m->error.status != HF_OK || m->retention.error.status != HF_OK, false);
         else if (figure == MEASURED && survey != NULL)
-            hf_metric_value(out, name, labels, survey->now_ms, true);
+            hf_metric_value(out, name, labels, survey->at_ms, true);
         else if (figure == SKIPPED && survey != NULL)
             hf_metric_value(out, name, labels, survey->skipped, false);
         for (int k = 0; figure <= FILES && survey != NULL && k < HF_SURVEY_CLASS_COUNT; k++) {

@@ -39,7 +39,7 @@ static bool needs_submission(const char *reason)
  * changelog. The end of a long reason has the name of the file, so its beginning is cut. */
 static void alert_raise(struct hf_checker *c, const struct hf_checked_job *job)
 {
-    const struct hf_listed_job *l = &job->listed;
+    const struct hf_listed_job *l = &job->entry.listed;
     const struct hf_alert_labels labels = {.path = l->cluster, .job = l->id};
     const struct hf_cluster_label label = hf_cluster_label(l->cluster);
     /* The daemon's API has the checkpoints of such a cluster only while it is observed. */
@@ -70,7 +70,7 @@ static void alert_raise(struct hf_checker *c, const struct hf_checked_job *job)
 
 void hf_checker_resolve(struct hf_checker *c, struct hf_checked_job *job, const char *why)
 {
-    const struct hf_listed_job *l = &job->listed;
+    const struct hf_listed_job *l = &job->entry.listed;
 
     if (!job->is_alerting)
         return;
@@ -110,21 +110,15 @@ void hf_checker_alert(struct hf_checker *c, struct hf_checked_job *job)
 /* False: the record is not sorted, or there is no memory. */
 static bool failure_load(struct hf_checker *c, const struct hf_verify_failure *failure)
 {
-    struct hf_checked_job job = {.checked_at = c->leads_at, .checked_ms = failure->checked_ms};
+    struct hf_checked_job *job =
+        (struct hf_checked_job *)hf_job_table_append(&c->table, failure->cluster, failure->job);
 
-    if (hf_checker_place(c, failure->cluster, failure->job) != c->count)
+    if (job == NULL)
         return false;
-    struct hf_checked_job *jobs = hf_grow(c->jobs, c->count, sizeof *jobs);
-    if (jobs == NULL)
-        return false;
-    c->jobs = jobs;
-    job.listed.cluster = hf_strdup(failure->cluster);
-    if (job.listed.cluster == NULL)
-        return false;
-    memcpy(job.listed.id, failure->job, sizeof job.listed.id);
-    hf_job_verdict_set(&job.result, HF_NOT_RESTORABLE, "%s", failure->reason);
-    jobs[c->count++] = job;
-    hf_checker_alert(c, &jobs[c->count - 1]);
+    job->checked_at = c->leads_at;
+    job->checked_ms = failure->checked_ms;
+    hf_job_verdict_set(&job->result, HF_NOT_RESTORABLE, "%s", failure->reason);
+    hf_checker_alert(c, job);
     return true;
 }
 
@@ -158,13 +152,13 @@ void hf_checker_record_save(struct hf_checker *c)
 
     if (!c->is_dirty || c->is_saving)
         return;
-    for (size_t i = 0; i < c->count && value.size < RECORD_BYTES_MAX; i++) {
-        const struct hf_checked_job *job = &c->jobs[i];
+    for (size_t i = 0; i < c->table.count && value.size < RECORD_BYTES_MAX; i++) {
+        const struct hf_checked_job *job = hf_checker_job(c, i);
         if (!job->is_alerting)
             continue;
         struct hf_verify_failure failure = {.checked_ms = job->checked_ms};
-        snprintf(failure.cluster, sizeof failure.cluster, "%s", job->listed.cluster);
-        memcpy(failure.job, job->listed.id, sizeof failure.job);
+        snprintf(failure.cluster, sizeof failure.cluster, "%s", job->entry.listed.cluster);
+        memcpy(failure.job, job->entry.listed.id, sizeof failure.job);
         hf_text_copy(failure.reason, sizeof failure.reason, job->failure);
         hf_verify_failure_append(&value, &failure);
     }

@@ -15,6 +15,9 @@ enum {
     FIRST_MS = 30 * 1000, /* before a job's first check, so that a takeover finishes first */
     FIRST_SPACING_MS = 50,
     NEWS_MS = 5 * 1000, /* between a check and the next one that a change causes */
+    /* The pause after a listing is this many times its duration. */
+    LISTING_PAUSE_FACTOR = 50,
+    LISTING_PAUSE_MAX_MS = 30 * 1000,
     PAUSE_MIN_MS = 50,
     PAUSE_MAX_MS = 1000,
     PERIOD_MIN_MS = 100,
@@ -34,7 +37,8 @@ static uint64_t min_of(uint64_t a, uint64_t b)
 
 uint64_t hf_checker_interval_ms(const struct hf_checker *c)
 {
-    uint64_t grown = c->has_interval ? 0 : min_of(c->count * INTERVAL_PER_JOB_MS, INTERVAL_MAX_MS);
+    uint64_t grown =
+        c->has_interval ? 0 : min_of(c->table.count * INTERVAL_PER_JOB_MS, INTERVAL_MAX_MS);
 
     return c->config->verify_interval != 0 && grown > c->config->verify_interval
                ? grown
@@ -61,7 +65,7 @@ static uint64_t period_of(const struct hf_checker *c)
 
 uint64_t hf_checker_next_due(const struct hf_checker *c, const struct hf_checked_job *job)
 {
-    const struct hf_listed_job *l = &job->listed;
+    const struct hf_listed_job *l = &job->entry.listed;
     uint64_t period = period_of(c);
     uint64_t hash = hf_text_hash(HF_TEXT_HASH, l->cluster, strlen(l->cluster));
     uint64_t offset = hf_text_hash(hash, l->id, strlen(l->id)) % period;
@@ -75,7 +79,7 @@ uint64_t hf_checker_next_due(const struct hf_checker *c, const struct hf_checked
  * is no reason, or the cost would grow with the checkpoint rate. */
 static bool is_news(const struct hf_checked_job *job, const struct hf_listed_job *now)
 {
-    const struct hf_listed_job *before = &job->listed;
+    const struct hf_listed_job *before = &job->entry.listed;
 
     return before->kind != now->kind || before->graph_revision != now->graph_revision ||
            (before->after_newest != now->after_newest &&
@@ -84,117 +88,77 @@ static bool is_news(const struct hf_checked_job *job, const struct hf_listed_job
 
 /* ---------------------------------------------------------------------------- the table */
 
-static int by_names(const void *names, const void *job)
+static struct hf_checker *checker_of(struct hf_job_table *table)
 {
-    const char *const *key = names;
-
-    return -hf_listed_job_order(&((const struct hf_checked_job *)job)->listed, key[0], key[1]);
-}
-
-size_t hf_checker_place(const struct hf_checker *c, const char *cluster, const char *id)
-{
-    const char *const names[] = {cluster, id};
-
-    return hf_search(names, c->jobs, c->count, sizeof *c->jobs, by_names);
-}
-
-struct hf_checked_job *hf_checker_find(const struct hf_checker *c, const char *cluster,
-                                       const char *id)
-{
-    size_t at = hf_checker_place(c, cluster, id);
-
-    return at < c->count && hf_listed_job_order(&c->jobs[at].listed, cluster, id) == 0
-               ? &c->jobs[at]
-               : NULL;
-}
-
-static void job_release(struct hf_checked_job *job)
-{
-    hf_job_history_release(&job->history);
-    hf_job_verdict_release(&job->result);
-    hf_free(job->failure);
-    hf_free(job->listed.cluster);
-}
-
-void hf_checker_forget_all(struct hf_checker *c)
-{
-    for (size_t i = 0; i < c->count; i++)
-        job_release(&c->jobs[i]);
-    hf_free(c->jobs);
-    c->jobs = NULL;
-    c->count = c->alerting = 0;
-    c->listed_ms = 0;
-    c->is_dirty = false;
-}
-
-/* `added` is the number of new jobs before this one. */
-static struct hf_checked_job job_new(const struct hf_checker *c, uint64_t now, size_t added)
-{
-    uint64_t period = period_of(c);
-    uint64_t delay = (min_of(FIRST_MS, period / 2) + added * FIRST_SPACING_MS) % period;
-
-    return (struct hf_checked_job){
-        .checked_at = now, .due_at = c->config->verify_interval != 0 ? now + delay : HF_NEVER};
-}
-
-/* Takes over listed->cluster. */
-static void job_update(const struct hf_checker *c, struct hf_checked_job *job,
-                       struct hf_listed_job *listed)
-{
-    if (job->is_listed && job->attempts == 0 && c->config->verify_interval != 0 &&
-        job->checked_ms != 0 && is_news(job, listed))
-        job->due_at = min_of(job->due_at, job->checked_at + NEWS_MS);
-    if (job->listed.graph_revision != listed->graph_revision)
-        job->had_checkpoints = false;
-    job->had_checkpoints = job->had_checkpoints || listed->after_newest != 0;
-    hf_free(job->listed.cluster);
-    job->listed = *listed;
-    job->is_listed = true;
-    listed->cluster = NULL;
+    return HF_CONTAINER_OF(table, struct hf_checker, table);
 }
 
 /* The records of a cluster remain after it is no longer observed. */
-static bool is_wanted(const struct hf_checker *c, const struct hf_listed_job *listed,
-                      const struct hf_checked_job *known, uint64_t now)
+static bool job_is_wanted(struct hf_job_table *table, const struct hf_listed_job *listed,
+                          const struct hf_tabled_job *known)
 {
+    const struct hf_checker *c = checker_of(table);
+
     return listed->kind != HF_SOURCE_OBSERVED ||
            hf_observer_watches(c->observer, listed->cluster) ||
-           (known != NULL && known->is_alerting && now < c->leads_at + DISCOVERY_MS);
+           (known != NULL && ((const struct hf_checked_job *)known)->is_alerting &&
+            hf_clock_now_ms() < c->leads_at + DISCOVERY_MS);
 }
 
-static void job_drop(struct hf_checker *c, struct hf_checked_job *job)
+static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
+                       const struct hf_listed_job *listed)
 {
-    hf_checker_resolve(c, job, "the job has ended or is no longer known");
-    job_release(job);
-}
+    const struct hf_checker *c = checker_of(table);
+    struct hf_checked_job *job = (struct hf_checked_job *)entry;
+    const bool is_periodic = c->config->verify_interval != 0;
 
-bool hf_checker_merge(struct hf_checker *c)
-{
-    struct hf_job_listing *listing = &c->listing.jobs;
-    struct hf_checked_job *jobs = hf_calloc(listing->count, sizeof *jobs);
-    uint64_t now = hf_clock_now_ms();
-    size_t count = 0;
-    size_t added = 0;
-    size_t old = 0;
-
-    if (jobs == NULL)
-        return false;
-    for (size_t i = 0; i < listing->count; i++) {
-        struct hf_listed_job *listed = &listing->at[i];
-        int order = 1;
-        while (old < c->count &&
-               (order = hf_listed_job_order(&c->jobs[old].listed, listed->cluster, listed->id)) < 0)
-            job_drop(c, &c->jobs[old++]);
-        const struct hf_checked_job *known = order == 0 ? &c->jobs[old] : NULL;
-        if (!is_wanted(c, listed, known, now))
-            continue;
-        jobs[count] = known != NULL ? c->jobs[old++] : job_new(c, now, added++);
-        job_update(c, &jobs[count++], listed);
+    if (entry->listed.cluster == NULL) {
+        const uint64_t period = period_of(c);
+        const uint64_t delay = min_of(FIRST_MS, period / 2) + table->added * FIRST_SPACING_MS;
+        job->checked_at = hf_clock_now_ms();
+        entry->task.due_at = is_periodic ? job->checked_at + delay % period : HF_NEVER;
+    } else if (!entry->is_listed) {
+        entry->task.due_at = 0; /* the previous leader had an alert for it */
+    } else if (job->attempts == 0 && is_periodic && job->checked_ms != 0 && is_news(job, listed)) {
+        entry->task.due_at = min_of(entry->task.due_at, job->checked_at + NEWS_MS);
     }
-    while (old < c->count)
-        job_drop(c, &c->jobs[old++]);
-    hf_free(c->jobs);
-    c->jobs = jobs;
-    c->count = count;
-    return true;
+    if (entry->listed.graph_revision != listed->graph_revision)
+        job->had_checkpoints = false;
+    job->had_checkpoints = job->had_checkpoints || listed->after_newest != 0;
 }
+
+static bool job_outlives(struct hf_job_table *table, struct hf_tabled_job *entry)
+{
+    hf_checker_resolve(checker_of(table), (struct hf_checked_job *)entry,
+                       "the job has ended or is no longer known");
+    return false;
+}
+
+static void job_release(struct hf_tabled_job *entry)
+{
+    struct hf_checked_job *job = (struct hf_checked_job *)entry;
+
+    hf_job_history_release(&job->history);
+    hf_job_verdict_release(&job->result);
+    hf_free(job->failure);
+}
+
+static void table_listed(struct hf_job_table *table, bool is_merged)
+{
+    struct hf_checker *c = checker_of(table);
+    const uint64_t now = hf_clock_now_ms();
+    uint64_t most = c->config->verify_interval / 4;
+
+    if (most == 0 || most > LISTING_PAUSE_MAX_MS)
+        most = LISTING_PAUSE_MAX_MS;
+    c->lists_at = now + min_of((now - table->started_at) * LISTING_PAUSE_FACTOR, most);
+    if (is_merged)
+        c->listed_ms = table->started_ms;
+}
+
+const struct hf_job_table_ops hf_checker_table_ops = {.job_size = sizeof(struct hf_checked_job),
+                                                      .wants = job_is_wanted,
+                                                      .update = job_update,
+                                                      .outlives = job_outlives,
+                                                      .release = job_release,
+                                                      .listed = table_listed};

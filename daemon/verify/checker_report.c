@@ -35,7 +35,7 @@ bool hf_checker_is_selected(const struct hf_checked_job *job, const struct hf_ve
     char ns[HF_NAME_MAX + 1];
     char name[HF_NAME_MAX + 1];
 
-    return hf_cluster_ref_names(job->listed.cluster, ns, name, sizeof ns) &&
+    return hf_cluster_ref_names(job->entry.listed.cluster, ns, name, sizeof ns) &&
            hf_clusters_fit(query->clusters, ns, name) &&
            (query->ns[0] == '\0' || strcmp(query->ns, ns) == 0);
 }
@@ -69,7 +69,8 @@ static json_t *recovery_json(const struct hf_checker *c, const struct hf_checked
 
 json_t *hf_checker_recovery(const struct hf_checker *c, const char *cluster_path, const char *id)
 {
-    const struct hf_checked_job *job = hf_checker_find(c, cluster_path, id);
+    const struct hf_checked_job *job =
+        (struct hf_checked_job *)hf_job_table_find(&c->table, cluster_path, id);
 
     /* Without periodic checks, a requested result would soon misrepresent the job's health. */
     return job != NULL && c->config->verify_interval != 0 &&
@@ -84,12 +85,12 @@ static json_t *job_json(const struct hf_checker *c, const struct hf_checked_job 
     char name[HF_NAME_MAX + 1] = "";
     char job_name[HF_JOB_NAME_SIZE];
 
-    hf_cluster_ref_names(job->listed.cluster, ns, name, sizeof ns);
-    hf_job_name_get(c->service, c->service->ops->confirmed(c->service, NULL), job->listed.cluster,
-                    job->listed.id, job_name);
+    hf_cluster_ref_names(job->entry.listed.cluster, ns, name, sizeof ns);
+    hf_job_name_get(c->service, c->service->ops->confirmed(c->service, NULL),
+                    job->entry.listed.cluster, job->entry.listed.id, job_name);
     return json_pack("{s:s, s:s, s:s, s:s?, s:s, s:o}", "namespace", ns, "cluster", name, "id",
-                     job->listed.id, "name", hf_text_or(job_name, NULL), "ha",
-                     hf_job_source_name(job->listed.kind), "recovery", recovery_json(c, job));
+                     job->entry.listed.id, "name", hf_text_or(job_name, NULL), "ha",
+                     hf_job_source_name(job->entry.listed.kind), "recovery", recovery_json(c, job));
 }
 
 static size_t page_start(const struct hf_checker *c, const char *after)
@@ -97,7 +98,8 @@ static size_t page_start(const struct hf_checker *c, const char *after)
     char cluster[HF_PATH_MAX];
     const char *id = hf_listed_job_marker_parse(after, cluster);
 
-    return hf_checker_place(c, cluster, id) + (hf_checker_find(c, cluster, id) != NULL);
+    return hf_job_table_place(&c->table, cluster, id) +
+           (hf_job_table_find(&c->table, cluster, id) != NULL);
 }
 
 json_t *hf_checker_jobs(const struct hf_checker *c, const struct hf_verify_query *query)
@@ -106,19 +108,19 @@ json_t *hf_checker_jobs(const struct hf_checker *c, const struct hf_verify_query
     const struct hf_checked_job *last = NULL;
     bool has_more = false;
 
-    for (size_t i = page_start(c, query->after); i < c->count && !has_more; i++) {
-        if (!hf_checker_is_selected(&c->jobs[i], query))
+    for (size_t i = page_start(c, query->after); i < c->table.count && !has_more; i++) {
+        if (!hf_checker_is_selected(hf_checker_job(c, i), query))
             continue;
         has_more = last != NULL && json_array_size(list) >= query->limit;
         if (!has_more) {
-            last = &c->jobs[i];
+            last = hf_checker_job(c, i);
             json_array_append_new(list, job_json(c, last));
         }
     }
     json_t *page =
         json_pack("{s:I, s:o}", "interval_ms", (json_int_t)hf_checker_interval_ms(c), "jobs", list);
     if (has_more)
-        json_object_set_new(page, "next", hf_listed_job_marker(&last->listed));
+        json_object_set_new(page, "next", hf_listed_job_marker(&last->entry.listed));
     return page;
 }
 
@@ -135,15 +137,15 @@ void hf_checker_metrics(const struct hf_checker *c, const char *clusters, struct
     hf_metric_head(out, "holdfast_job_not_restorable",
                    "1 for each job that has the alert job-not-restorable. Other jobs have no "
                    "series.");
-    for (size_t i = 0; i < c->count; i++) {
-        const struct hf_checked_job *job = &c->jobs[i];
-        if (!hf_clusters_fit_path(clusters, job->listed.cluster))
+    for (size_t i = 0; i < c->table.count; i++) {
+        const struct hf_checked_job *job = hf_checker_job(c, i);
+        if (!hf_clusters_fit_path(clusters, job->entry.listed.cluster))
             continue;
         counts[verdict_of(c, job)]++;
         overdue += c->config->verify_interval != 0 && age_of(job) > hf_checker_interval_ms(c);
         if (job->is_alerting)
             hf_metric_value(out, "holdfast_job_not_restorable",
-                            hf_listed_job_labels(&job->listed, labels), 1, false);
+                            hf_listed_job_labels(&job->entry.listed, labels), 1, false);
     }
     hf_metric_head(out, "holdfast_verify_jobs",
                    "Number of unfinished jobs, by the verdict of their last restorability check. "

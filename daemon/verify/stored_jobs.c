@@ -10,8 +10,8 @@
 #include "base/metric.h"
 #include "base/quarantine_reason.h"
 #include "base/text.h"
-#include "base/uri.h"
 #include "daemon/gc/collect_zookeeper.h"
+#include "daemon/tasks/runner.h"
 #include "gc/formats/handle.h"
 #include "loop/background.h"
 #include "maintenance/roots/checkpoint_object.h"
@@ -440,17 +440,10 @@ static void tree_list(struct hf_keyspace ks, const char *root, struct hf_job_lis
     }
 }
 
-/* A mount point is guessed: the first two segments of a local path. */
 static uint64_t storage_of(const struct hf_running_job *job)
 {
-    const char *uri = job->count > 0 ? job->retained[job->count - 1].uri : job->recovery.blob_dir;
-    const struct hf_uri parts = hf_uri_parse(uri != NULL ? uri : "");
-    size_t size = 0;
-
-    for (int i = 0; i < 2 && parts.authority_size == 0 && parts.path[size] == '/'; i++)
-        size += 1 + strcspn(parts.path + size + 1, "/");
-    return hf_text_hash(hf_text_hash(HF_TEXT_HASH, parts.authority, parts.authority_size),
-                        parts.path, size);
+    return hf_task_storage(hf_text_or(
+        job->count > 0 ? job->retained[job->count - 1].uri : job->recovery.blob_dir, ""));
 }
 
 void hf_stored_jobs_list(struct hf_keyspace ks, const struct hf_config *config,

@@ -434,7 +434,7 @@ static void client_read(struct hf_server_conn *conn, struct hf_bytes bytes)
 }
 
 /* The first byte of a client says whether it speaks TLS. False: it has to, and was refused.
- * Programs on this machine may do without, as holdfastd itself does (daemon/orphan_scanner.c). */
+ * Programs on this machine may do without, as holdfastd itself does (daemon/orphans/scanner.c). */
 static bool secure_begin(struct hf_server_conn *conn, uint8_t first)
 {
     enum { HANDSHAKE = 0x16 };

@@ -10,11 +10,6 @@
 
 #define TOO_FAST "the job replaces its checkpoints faster than they are checked"
 
-struct hf_suspect {
-    uint64_t path;     /* its hash */
-    uint64_t found_at; /* the end of the first attempt that found the fault */
-};
-
 static void recovery_set(struct hf_job_recovery *recovery, const struct hf_retained *c)
 {
     recovery->checkpoint_id = c->id;

@@ -47,6 +47,11 @@ void hf_running_job_add(struct hf_running_job *job, uint64_t id, uint64_t comple
 void hf_running_job_add_entry(struct hf_running_job *job, uint64_t id, uint64_t completed_ms,
                               struct hf_bytes pointer, const char *object, bool has_inline);
 
+struct hf_suspect {
+    uint64_t path;     /* its hash */
+    uint64_t found_at; /* the end of the first attempt that found the fault */
+};
+
 /* What earlier attempts have found out about a job. Zero it before use. */
 struct hf_job_history {
     struct hf_suspect *suspects;

@@ -15,7 +15,8 @@ from tests.deletion import programs
 from tests.deletion.clock import DAY, Clock
 from tests.deletion.ha_store import HaStore, Pointer, StoredJob
 from tests.lib.loopback_http import Connection, Response
-from tests.lib.failure import Failure, require
+from tests.lib import family
+from tests.lib.failure import Failure, require, wait_until
 
 _SETTINGS = {"store.ballast": "0", "session.ttl-max": "1d", "session.proof-of-death": "false", "session.close-grace": "0", "gc.rate": "0",
              "observe.known": "false", "orphans.rest": "off",  # no request to a JobManager
@@ -90,8 +91,10 @@ class Daemon(HaStore):
         if self._connection:
             self._connection.close()
         if self._process:
+            tasks = family.children(self._process.pid)
             self._process.kill()
             self._process.wait()
+            wait_until(lambda: not any(map(family.is_alive, tasks)), programs.TIMEOUT_S, "the task processes to end with the daemon", poll=.001)
         self._process = self._connection = None
 
     def shut_down(self) -> None:
@@ -168,10 +171,10 @@ class Daemon(HaStore):
     def _has_running_worker(self) -> bool:
         """No route shows that the mirror lists the jobs."""
         assert self._process
-        tasks, states = f"/proc/{self._process.pid}/task", []
-        for thread in set(os.listdir(tasks)) - {str(self._process.pid)}:
-            with contextlib.suppress(OSError), open(f"{tasks}/{thread}/stat", "rb") as file:
-                states.append(file.read().rpartition(b") ")[2][:1])
+        states = []
+        for thread in family.threads(self._process.pid):
+            with contextlib.suppress(OSError), open(f"{thread}/stat", "rb") as file:
+                states += [] if thread.endswith(f"/{self._process.pid}") else [file.read().rpartition(b") ")[2][:1]]
         return b"R" in states
 
     def _wait_until_idle(self) -> None:

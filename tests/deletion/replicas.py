@@ -20,6 +20,7 @@ from tests.deletion.daemon import Daemon
 from tests.deletion.kubernetes_ha import ApiServer
 from tests.lib.loopback_http import Connection, Response
 from tests.deletion.storage import read
+from tests.lib import family
 from tests.lib.failure import require
 from tests.lib.ports import free_port
 
@@ -87,7 +88,8 @@ class Replicas:
     def resume(self) -> None:
         """Returns when the former leader has stepped down, and its last task has ended."""
         process, self._paused_port = self._standbys[self._paused_port], 0
-        process.send_signal(signal.SIGCONT)
+        for pid in reversed(family.members(process.pid)):
+            os.kill(pid, signal.SIGCONT)
         self._wait_for_workers(process)
         self._wait_for_redirects()
         self._wait_for_workers(process)
@@ -127,8 +129,9 @@ class Replicas:
         ignored = (f"/{process.pid}", f"/{threading.get_native_id()}")
         previous = None
         while True:
-            threads = [path for pid in (process.pid, os.getpid()) for path in glob.glob(f"/proc/{pid}/task/*") if not path.endswith(ignored)]
-            times = [read(path + "/schedstat") for path in threads if path.startswith(f"/proc/{process.pid}/")]
+            workers = [path for path in family.threads(process.pid) if not path.endswith(ignored)]
+            threads = workers + [path for path in glob.glob(f"/proc/{os.getpid()}/task/*") if not path.endswith(ignored)]
+            times = [read(path + "/schedstat") for path in workers]
             if times == previous and not any(b") R " in (read(path + "/stat") or b"") for path in threads):
                 return
             previous = times

@@ -7,6 +7,7 @@
  *   SHIM_FAULT     kill (SIGKILL), stop (SIGSTOP) or fail (EIO)
  *   SHIM_FAULT_AT  the number of the call before which the fault occurs, from 1
  *   SHIM_FAULT_ON  count only calls of this kind: open, rename, link, unlink or send
+ *   SHIM_POISON    crash or hang: what happens when a file with the name "poison" is opened
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -20,6 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -89,10 +91,16 @@ static bool fails(const char *kind)
     return false;
 }
 
+/* A task process signals its daemon too, as a fault of the host would. */
 static void count_removal(void)
 {
-    if (is_daemon && control->daemon_countdown > 0 && --control->daemon_countdown == 0)
-        raise((int)control->daemon_signal);
+    char name[16] = "";
+
+    if (!is_daemon || control->daemon_countdown <= 0 || --control->daemon_countdown != 0)
+        return;
+    if (prctl(PR_GET_NAME, name) == 0 && strncmp(name, "hf-", 3) == 0)
+        kill(getppid(), (int)control->daemon_signal);
+    raise((int)control->daemon_signal);
 }
 
 int clock_gettime(clockid_t clock_id, struct timespec *tp)
@@ -159,6 +167,10 @@ int openat(int fd, const char *file, int oflag, ...)
     if ((oflag & O_CREAT) != 0 || (oflag & O_TMPFILE) == O_TMPFILE)
         mode = va_arg(more, mode_t);
     va_end(more);
+    for (const char *poison; strcmp(file, "poison") == 0 && (poison = getenv("SHIM_POISON")) != NULL; pause()) {
+        if (strcmp(poison, "crash") == 0)
+            abort();
+    }
     if ((oflag & (O_PATH | O_DIRECTORY)) == 0 && fails("open"))
         return -1;
     return (int)syscall(SYS_openat, fd, file, oflag, mode);

@@ -1,5 +1,6 @@
-#include "daemon/znode_copy.h"
+#include "daemon/orphans/znode_copy.h"
 
+#include "loop/background.h"
 #include "znode/storage_format.h"
 
 #include <string.h>
@@ -56,4 +57,41 @@ static enum hf_status copy_list(const void *arg, const char *path, struct hf_buf
 struct hf_znode_copy hf_znode_copy_of(const struct hf_keyspace *ks)
 {
     return (struct hf_znode_copy){ks, copy_read, copy_list};
+}
+
+static void entry_wire(struct hf_wire *w, struct hf_entry *entry)
+{
+    hf_background_yield();
+    hf_wire_bytes(w, &entry->key);
+    hf_wire_bytes(w, &entry->value);
+    HF_WIRE(w, entry->create_revision);
+    HF_WIRE(w, entry->mod_revision);
+    HF_WIRE(w, entry->version);
+    HF_WIRE(w, entry->owner);
+}
+
+/* The nodes, their counts and their ACLs, but not the sessions. */
+void hf_znode_copy_write(struct hf_wire *w, struct hf_keyspace ks)
+{
+    static const char *const prefixes[] = {"/zk/a", "/zk/c", "/zk/n"};
+    struct hf_keyspace_iter iter;
+    struct hf_entry entry;
+
+    for (size_t i = 0; i < HF_COUNT_OF(prefixes); i++) {
+        const struct hf_bytes prefix = HF_BYTES_OF_STRING(prefixes[i]);
+        hf_keyspace_seek(&iter, ks, prefix);
+        while (hf_keyspace_next(&iter, &entry) && hf_bytes_start_with(entry.key, prefix))
+            entry_wire(w, &entry);
+    }
+}
+
+void hf_znode_copy_read(struct hf_wire *w, struct hf_keyspace *ks)
+{
+    struct hf_entry entry;
+
+    while (hf_wire_has_more(w)) {
+        entry_wire(w, &entry);
+        if (hf_wire_is_good(w) && !hf_keyspace_restore(ks, &entry))
+            hf_wire_fail(w);
+    }
 }

@@ -1,0 +1,95 @@
+/* The replies grow with the fleet, so the runner's thread writes them. */
+#include "daemon/gc/root_answers.h"
+
+#include "base/memory.h"
+#include "daemon/gc/collect_facts.h"
+#include "daemon/gc/root_loader.h"
+#include "loop/background.h"
+
+struct answer {
+    const struct hf_root_answers *answers;
+    struct hf_question *question;
+    struct hf_job job;
+    struct hf_root_request request;
+    struct hf_keyspace ks;
+};
+
+static void answer_end(struct hf_job *job)
+{
+    struct answer *a = HF_CONTAINER_OF(job, struct answer, job);
+
+    hf_question_reply(a->question);
+    hf_roots_release(&a->request.roots);
+    hf_keyspace_unref(a->ks);
+    hf_free(a);
+}
+
+static void answer_write(struct answer *a, enum hf_status status, void (*write)(struct hf_job *job))
+{
+    HF_WIRE(&a->question->reply, status);
+    a->job = (struct hf_job){.run = write, .done = answer_end};
+    if (status == HF_OK && hf_runner_offload(a->answers->runner, &a->job))
+        return;
+    if (status == HF_OK)
+        hf_wire_fail(&a->question->reply);
+    answer_end(&a->job);
+}
+
+static void roots_write(struct hf_job *job)
+{
+    struct answer *a = HF_CONTAINER_OF(job, struct answer, job);
+
+    hf_roots_wire(&a->question->reply, &a->request.roots);
+    hf_roots_release(&a->request.roots);
+}
+
+static void roots_listed(struct hf_root_request *request, enum hf_status status)
+{
+    answer_write(HF_CONTAINER_OF(request, struct answer, request), status, roots_write);
+}
+
+static void registrations_write(struct hf_job *job)
+{
+    struct answer *a = HF_CONTAINER_OF(job, struct answer, job);
+    struct hf_wire *reply = &a->question->reply;
+    struct hf_cluster_ref ref = {""};
+    struct hf_cluster_info info;
+    const char *id = NULL;
+
+    hf_wire_borrowed(&a->question->asked, &id);
+    if (id == NULL)
+        hf_wire_fail(reply);
+    while (id != NULL && hf_cluster_next(a->ks, &ref)) {
+        const char *directory = info.checkpoint_dir;
+        hf_background_yield();
+        if (!hf_cluster_get(a->ks, &ref, &info) || directory[0] == '\0')
+            continue;
+        bool has_had_job = hf_collect_has_had_job(a->ks, &ref, id);
+        hf_wire_borrowed(reply, &directory);
+        HF_WIRE(reply, has_had_job);
+    }
+}
+
+void hf_root_answers_give(void *answers, struct hf_question *question)
+{
+    struct answer *a = hf_calloc(1, sizeof *a);
+    uint8_t kind;
+
+    if (a == NULL) {
+        hf_question_reply(question);
+        return;
+    }
+    *a = (struct answer){.answers = answers,
+                         .question = question,
+                         .request = {.clusters = "*", .done = roots_listed}};
+    struct hf_service *service = a->answers->service;
+    HF_WIRE(&question->asked, kind);
+    if (!service->ops->leads(service)) {
+        answer_write(a, HF_NOT_LEADER, NULL);
+    } else if (kind == HF_ASK_ROOTS) {
+        hf_root_lister_request(a->answers->lister, &a->request);
+    } else {
+        a->ks = hf_keyspace_ref(service->ops->confirmed(service, NULL));
+        answer_write(a, HF_OK, registrations_write);
+    }
+}

@@ -1,0 +1,46 @@
+/* daemon/mirror/mirror_task.h: one copy of a job's newest checkpoint, in the task process. The request
+ * is a struct hf_mirror_order, a struct hf_mirror_progress and the cluster's rules. The result is the
+ * new progress. The task's first figure is the ID of the checkpoint that it reads, or 0. */
+#ifndef HF_DAEMON_MIRROR_MIRROR_TASK_H
+#define HF_DAEMON_MIRROR_MIRROR_TASK_H
+
+#include "daemon/tasks/kind.h"
+#include "maintenance/mirror/mirror.h"
+#include "rpc/jobs/job_view.h"
+
+enum { HF_MIRROR_SLOTS = 8, HF_MIRROR_SLOTS_PER_STORAGE = 6 };
+
+extern const struct hf_task_kind hf_mirror_kind;
+
+struct hf_mirror_order {
+    char cluster[HF_PATH_MAX];
+    char id[HF_JOB_ID_SIZE];
+    char name[HF_JOB_NAME_SIZE];
+    char flink_version[64];
+    struct hf_cluster_owner owner;
+    /* The newest checkpoint: its directory, or with is_handle Flink's completedCheckpoint file. */
+    char uri[HF_GC_FILES_PATH_MAX];
+    bool is_handle;
+    uint64_t completed_ms;
+    uint64_t held_id; /* 0: the checkpoint cannot be held */
+    /* No other job is known to use the directory, so a listing may find a newer checkpoint. */
+    bool may_list;
+    bool has_ended;
+};
+
+struct hf_mirror_progress {
+    struct hf_mirror_state state;
+    char *directory; /* of the job, which `state` is about; NULL: unknown */
+    /* HF_NOT_FOUND: there is nothing to copy. */
+    struct hf_error outcome;
+};
+
+void hf_mirror_progress_wire(struct hf_wire *w, struct hf_mirror_progress *progress);
+
+/* Reads mirror.target-config into *out_target, which `out` borrows. Free it also after a failure. */
+HF_MUST_USE enum hf_status hf_mirror_options_read(const struct hf_config *config,
+                                                  struct hf_config **out_target,
+                                                  struct hf_mirror_options *out,
+                                                  struct hf_error *err);
+
+#endif

@@ -1,0 +1,32 @@
+/* daemon/verify/check_task.h: one attempt to verify a job, in the task process. The request is a struct
+ * hf_check_order and the cluster's rules. The result is the history and the verdict. */
+#ifndef HF_DAEMON_VERIFY_CHECK_TASK_H
+#define HF_DAEMON_VERIFY_CHECK_TASK_H
+
+#include "daemon/tasks/kind.h"
+#include "maintenance/verify/running_job.h"
+#include "store/catalog.h"
+
+enum {
+    HF_VERIFY_SLOTS = 16,
+    /* A storage that hangs cannot occupy all slots. */
+    HF_VERIFY_SLOTS_PER_STORAGE = 8,
+};
+
+extern const struct hf_task_kind hf_verify_kind;
+
+struct hf_check_order {
+    struct hf_running_job *job;
+    struct hf_job_history *history;
+    uint64_t known_at;
+    /* The job graph in the metadata store, and the outcome of reading it. */
+    struct hf_payload_info payload;
+    struct hf_bytes graph;
+    struct hf_error graph_error;
+};
+
+void hf_check_order_wire(struct hf_wire *w, struct hf_check_order *order);
+void hf_check_result_wire(struct hf_wire *w, struct hf_job_history *history,
+                          struct hf_job_verdict *verdict);
+
+#endif
