@@ -49,8 +49,12 @@ void hf_capacity_log(struct hf_service *service, const struct hf_zookeeper_port 
     hf_capacity_get(service, door, all);
     for (unsigned i = 0; i < HF_CAPACITY_COUNT; i++)
         use_log(&all[i].use, 1u << i, logged);
-    if (!service->ops->leads(service))
+    if (!service->ops->leads(service)) {
+        /* Another leader changes the state, so the records would be outdated in the next term. */
+        service->quotas.state_overdraft = service->quotas.results_overdraft =
+            (struct hf_overdraft){0};
         return;
+    }
     hf_quota_uses(service->ops->confirmed(service, NULL), &service->quotas, NULL, quotas);
     for (unsigned i = 0; i < HF_QUOTA_MAX; i++)
         use_log(&quotas[i], 1u << (HF_CAPACITY_COUNT + i), logged);

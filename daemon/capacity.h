@@ -15,7 +15,7 @@ struct hf_capacity {
 void hf_capacity_get(const struct hf_service *service, const struct hf_zookeeper_port *door,
                      struct hf_capacity out[HF_CAPACITY_COUNT]);
 /* Logs each of these limits, and on the leader each global quota, once when it becomes near.
- * *logged begins as 0. */
+ * *logged begins as 0. On a standby, resets the records of store/overdraft.h. */
 void hf_capacity_log(struct hf_service *service, const struct hf_zookeeper_port *door,
                      unsigned *logged);
 

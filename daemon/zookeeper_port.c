@@ -192,7 +192,7 @@ static enum hf_status door_serve(struct hf_zookeeper_port *door, uv_loop_t *loop
                                  struct hf_error *err)
 {
     struct hf_znode_options options = {.config = config,
-                                       .state_max = door->service->quotas.all.state,
+                                       .quotas = &door->service->quotas,
                                        .users = config->door_credentials ? &door->users : NULL};
 
     if (config->door_credentials)

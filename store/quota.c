@@ -8,6 +8,7 @@
 #include "store/quota.h"
 
 #include "base/hash.h"
+#include "base/text.h"
 #include "store/catalog_parts.h"
 #include "store/clusters.h"
 #include "store/events.h"
@@ -60,17 +61,10 @@ struct hf_weight hf_quota_weight(struct hf_keyspace ks)
     return hf_weight_less(weight_below(ks, ""), hf_events_weight(ks));
 }
 
-/* `is_running`: for a write that keeps a stored job running. */
-static void uses_get(struct hf_keyspace ks, const struct hf_quotas *quotas,
-                     const char *cluster_path, bool is_running,
-                     struct hf_quota_use out[HF_QUOTA_MAX])
+static void uses_of(struct hf_weight weight, const struct hf_quota *quota,
+                    struct hf_quota_use out[HF_QUOTA_MAX])
 {
-    const struct hf_quota *quota = cluster_path != NULL ? &quotas->of_namespace : &quotas->all;
-    struct hf_weight weight =
-        cluster_path != NULL ? weight_of_namespace(ks, cluster_path) : hf_quota_weight(ks);
-    uint64_t state = is_running ? weight.bytes : hf_weight_memory(weight);
-
-    out[HF_QUOTA_STATE] = (struct hf_quota_use){"state", state, quota->state};
+    out[HF_QUOTA_STATE] = (struct hf_quota_use){"state", hf_weight_memory(weight), quota->state};
     out[HF_QUOTA_GRAPHS] = (struct hf_quota_use){"graphs", weight.stored_kib * 1024, quota->graphs};
     out[HF_QUOTA_CLUSTERS] = (struct hf_quota_use){"clusters", weight.clusters, quota->clusters};
     out[HF_QUOTA_RESULTS] = (struct hf_quota_use){"results", weight.results, quota->results};
@@ -79,7 +73,10 @@ static void uses_get(struct hf_keyspace ks, const struct hf_quotas *quotas,
 void hf_quota_uses(struct hf_keyspace ks, const struct hf_quotas *quotas, const char *cluster_path,
                    struct hf_quota_use out[HF_QUOTA_MAX])
 {
-    uses_get(ks, quotas, cluster_path, false, out);
+    if (cluster_path != NULL)
+        uses_of(weight_of_namespace(ks, cluster_path), &quotas->of_namespace, out);
+    else
+        uses_of(hf_quota_weight(ks), &quotas->all, out);
 }
 
 static bool limit_fits(uint64_t used, uint64_t limit, uint64_t limit_of_namespace)
@@ -128,6 +125,17 @@ static enum hf_status share_refuse(const struct hf_quota_use *all, const struct 
                         all->what, all->limit, all->used, own->used, all->what);
 }
 
+static enum hf_status growth_refuse(const struct hf_quota_use *all, const struct hf_quota_use *own,
+                                    struct hf_error *err)
+{
+    return hf_error_set(err, HF_LIMIT,
+                        "additional data is rejected: limit.%s is %" PRIu64 ", and %" PRIu64
+                        " are in use, %" PRIu64
+                        " of them by this namespace, whose jobs cannot grow further. Retain fewer "
+                        "checkpoints, delete unneeded data, or raise the limit",
+                        all->what, all->limit, all->used, own->used);
+}
+
 /* Without a job, the write is about the cluster itself, such as the address of its leader. */
 static bool is_stored(struct hf_keyspace ks, const char *cluster_path, const char *job)
 {
@@ -143,48 +151,109 @@ static bool is_stored(struct hf_keyspace ks, const char *cluster_path, const cha
     return false;
 }
 
-/* The namespace's uses, then the global ones. */
-static void both_uses_get(struct hf_keyspace ks, const struct hf_quotas *quotas,
-                          const char *cluster_path, bool is_running,
-                          struct hf_quota_use out[2 * HF_QUOTA_MAX])
+/* Of one state. */
+struct uses {
+    struct hf_quota_use own[HF_QUOTA_MAX];
+    struct hf_quota_use all[HF_QUOTA_MAX];
+    uint64_t own_bytes; /* keys and values */
+    uint64_t all_bytes;
+};
+
+static struct uses uses_get(struct hf_keyspace ks, const struct hf_quotas *quotas,
+                            const char *cluster_path)
 {
-    uses_get(ks, quotas, cluster_path, is_running, out);
-    uses_get(ks, quotas, NULL, is_running, out + HF_QUOTA_MAX);
+    struct hf_weight own = weight_of_namespace(ks, cluster_path);
+    struct hf_weight all = hf_quota_weight(ks);
+    struct uses uses = {.own_bytes = own.bytes, .all_bytes = all.bytes};
+
+    uses_of(own, &quotas->of_namespace, uses.own);
+    uses_of(all, &quotas->all, uses.all);
+    return uses;
+}
+
+/* Only a new cluster or job graph adds to the other two quotas. */
+static bool has_overdraft(int quota)
+{
+    return quota == HF_QUOTA_STATE || quota == HF_QUOTA_RESULTS;
+}
+
+struct change {
+    const char *cluster_path;
+    struct uses old;
+    struct uses new;
+    bool is_new;     /* adds a cluster or a job graph */
+    bool is_running; /* keeps a stored job running */
+};
+
+static enum hf_status namespace_check(const struct change *c, int quota, struct hf_error *err)
+{
+    bool is_net = c->is_running && quota == HF_QUOTA_STATE;
+    struct hf_quota_use old = c->old.own[quota];
+    uint64_t used = is_net ? c->new.own_bytes : c->new.own[quota].used;
+
+    if (is_net)
+        old.used = c->old.own_bytes;
+    if (old.limit == 0 || !(c->is_new || used > old.used) ||
+        used <= old.limit + (c->is_new ? 0 : old.limit / 4))
+        return HF_OK;
+    return quota_refuse(&old, c->cluster_path, c->is_new, err);
+}
+
+static enum hf_status global_check(const struct change *c, struct hf_quotas *quotas, int quota,
+                                   struct hf_error *err)
+{
+    const struct hf_quota_use *all = &c->old.all[quota];
+    const struct hf_quota_use *own = &c->old.own[quota];
+    struct hf_overdraft *overdraft =
+        quota == HF_QUOTA_STATE ? &quotas->state_overdraft : &quotas->results_overdraft;
+    struct hf_bytes ns = hf_cluster_namespace(c->cluster_path);
+    const struct hf_growth growth = {
+        .limit = all->limit,
+        .team = hf_text_hash(HF_TEXT_HASH, (const char *)ns.data, ns.size),
+        .used_before = all->used,
+        .used = c->new.all[quota].used,
+        .own_before = own->used,
+        .own = c->new.own[quota].used,
+        .net = quota == HF_QUOTA_STATE ? c->new.all_bytes : c->new.all[quota].used};
+    uint64_t plain = all->limit + (c->is_new ? 0 : all->limit / 4);
+
+    if (all->limit == 0 || !(c->is_new || growth.used > all->used))
+        return HF_OK;
+    if (c->is_running && has_overdraft(quota))
+        return hf_overdraft_lets_run(overdraft, &growth) ? HF_OK : growth_refuse(all, own, err);
+    bool fits = growth.used <= plain;
+    if (fits && own->limit == 0 && hf_quota_is_reserved(all->limit, growth.used, own->used))
+        return share_refuse(all, own, err);
+    if (has_overdraft(quota) && (c->is_new || !fits))
+        fits = hf_overdraft_lets_add(overdraft, &growth, plain, false);
+    return fits ? HF_OK : quota_refuse(all, NULL, c->is_new, err);
 }
 
 /* A new cluster or job graph must fit into every limit, since its job will need state and
  * results as well. */
 static enum hf_status quota_compare(struct hf_keyspace before, struct hf_keyspace after,
-                                    const struct hf_quotas *quotas, const char *cluster_path,
+                                    struct hf_quotas *quotas, const char *cluster_path,
                                     const char *job, struct hf_error *err)
 {
-    struct hf_quota_use old[2 * HF_QUOTA_MAX];
-    struct hf_quota_use new[2 * HF_QUOTA_MAX];
-    struct hf_weight was = weight_below(before, "");
-    struct hf_weight is = weight_below(after, "");
-    bool is_new = is.stored_kib > was.stored_kib || is.clusters > was.clusters;
-    bool is_running = !is_new && is_stored(before, cluster_path, job);
+    /* The checks that take from a reserve come last, so that a rejected write takes nothing. */
+    static const int order[] = {HF_QUOTA_GRAPHS, HF_QUOTA_CLUSTERS, HF_QUOTA_RESULTS,
+                                HF_QUOTA_STATE};
+    struct change c = {.cluster_path = cluster_path,
+                       .old = uses_get(before, quotas, cluster_path),
+                       .new = uses_get(after, quotas, cluster_path)};
+    enum hf_status status = HF_OK;
 
-    both_uses_get(before, quotas, cluster_path, is_running, old);
-    both_uses_get(after, quotas, cluster_path, is_running, new);
-    for (int i = 0; i < 2 * HF_QUOTA_MAX; i++) {
-        const struct hf_quota_use *own = &new[i % HF_QUOTA_MAX];
-        uint64_t limit = new[i].limit;
-        if (limit == 0 || !(is_new || new[i].used > old[i].used))
-            continue;
-        const struct hf_quota_use *had = &old[i % HF_QUOTA_MAX];
-        const uint64_t ceiling = is_running && i >= HF_QUOTA_MAX
-                                     ? hf_quota_ceiling(limit, had->used)
-                                     : limit + limit / 4;
-        if (new[i].used > (is_new ? limit : ceiling))
-            return quota_refuse(&old[i], i < HF_QUOTA_MAX ? cluster_path : NULL, is_new, err);
-        if (!is_running && own->limit == 0 && hf_quota_is_reserved(limit, new[i].used, had->used))
-            return share_refuse(&old[i], had, err);
-    }
-    return HF_OK;
+    c.is_new = c.new.all[HF_QUOTA_GRAPHS].used > c.old.all[HF_QUOTA_GRAPHS].used ||
+               c.new.all[HF_QUOTA_CLUSTERS].used > c.old.all[HF_QUOTA_CLUSTERS].used;
+    c.is_running = !c.is_new && is_stored(before, cluster_path, job);
+    for (int i = 0; status == HF_OK && i < HF_QUOTA_MAX; i++)
+        status = namespace_check(&c, i, err);
+    for (int i = 0; status == HF_OK && i < HF_QUOTA_MAX; i++)
+        status = global_check(&c, quotas, order[i], err);
+    return status;
 }
 
-enum hf_status hf_quota_check(struct hf_keyspace ks, const struct hf_quotas *quotas,
+enum hf_status hf_quota_check(struct hf_keyspace ks, struct hf_quotas *quotas,
                               const char *cluster_path, const char *job, const struct hf_txn *txn,
                               struct hf_error *err)
 {
@@ -204,15 +273,19 @@ enum hf_status hf_quota_check(struct hf_keyspace ks, const struct hf_quotas *quo
 enum hf_status hf_quota_check_graph(struct hf_keyspace ks, const struct hf_quotas *quotas,
                                     const char *cluster_path, struct hf_error *err)
 {
-    struct hf_quota_use uses[2 * HF_QUOTA_MAX];
+    struct uses uses = uses_get(ks, quotas, cluster_path);
 
-    both_uses_get(ks, quotas, cluster_path, false, uses);
-    for (int i = 0; i < 2 * HF_QUOTA_MAX; i++) {
+    for (int i = 0; i < HF_QUOTA_MAX; i++) {
+        const struct hf_quota_use *own = &uses.own[i];
+        const struct hf_quota_use *all = &uses.all[i];
         /* A graph needs some room of its own; for clusters and results it is enough that they
          * are not over the limit. */
-        bool grows = i % HF_QUOTA_MAX == HF_QUOTA_STATE || i % HF_QUOTA_MAX == HF_QUOTA_GRAPHS;
-        if (uses[i].limit > 0 && uses[i].used + grows > uses[i].limit)
-            return quota_refuse(&uses[i], i < HF_QUOTA_MAX ? cluster_path : NULL, true, err);
+        bool grows = i == HF_QUOTA_STATE || i == HF_QUOTA_GRAPHS;
+        bool may_use_reserve = has_overdraft(i) && own->used <= all->limit / 10;
+        if (own->limit > 0 && own->used + grows > own->limit)
+            return quota_refuse(own, cluster_path, true, err);
+        if (all->limit > 0 && all->used + grows > all->limit && !may_use_reserve)
+            return quota_refuse(all, NULL, true, err);
     }
     return HF_OK;
 }

@@ -3,14 +3,17 @@
  * Every replica holds the whole state in memory, and the quota `state` counts that memory. At a
  * quota, new clusters and job graphs are rejected, and other writes may exceed it by a quarter.
  * Unless namespaces have a quota of their own, the last tenth of a global quota is reserved for
- * those that hold less than a tenth. Deletions always pass.
+ * those that hold less than a tenth. store/overdraft.h divides what lies beyond. Deletions always
+ * pass.
  *
- * The writes that keep a stored job running are measured by keys and values alone. So they continue
- * in a store that version 0.5, which counted nothing else, has filled to several times the quota. */
+ * For a namespace's quota, the writes that keep a stored job running are measured by keys and values
+ * alone. So they are for the global quota in a store that version 0.5, which counted nothing else,
+ * has filled to several times that quota. */
 #ifndef HF_STORE_QUOTA_H
 #define HF_STORE_QUOTA_H
 
 #include "base/error.h"
+#include "store/overdraft.h"
 #include "store/txn.h"
 
 /* Limits from limit.* and limit.namespace.*. 0 stands for no limit. */
@@ -26,6 +29,9 @@ struct hf_quotas {
     struct hf_quota all;
     struct hf_quota of_namespace;
     uint64_t graph_max; /* bytes of the largest one that is taken */
+    /* Of the two global quotas that stored jobs can exceed. The checks change them. */
+    struct hf_overdraft state_overdraft;
+    struct hf_overdraft results_overdraft;
 };
 
 /* Places in the array that hf_quota_uses fills. */
@@ -52,13 +58,6 @@ static inline bool hf_quota_is_reserved(uint64_t limit, uint64_t used, uint64_t 
     return limit >= 10 && used > limit - limit / 10 && own > limit / 10;
 }
 
-/* How far the writes of stored jobs may exceed a global limit. A small tenant gets a tenth more, so
- * that a large one cannot stop its checkpoints. */
-static inline uint64_t hf_quota_ceiling(uint64_t limit, uint64_t own)
-{
-    return limit + limit / 4 + (own <= limit / 10 ? limit / 10 : 0);
-}
-
 /* HF_LIMIT: the transaction adds something to the cluster's namespace, or to the whole store, for
  * which there is no room. Cheap while the store is far from its limits; near them the transaction
  * is applied to a copy to see what it adds.
@@ -66,7 +65,7 @@ static inline uint64_t hf_quota_ceiling(uint64_t limit, uint64_t own)
  * `job` is the job or application that the transaction is about, or NULL.
  * `ks` is the pending state, so that transactions under way count. HF_NO_MEMORY: there was none for
  * the copy. A transaction that failed itself passes: its own status is the better answer. */
-enum hf_status hf_quota_check(struct hf_keyspace ks, const struct hf_quotas *quotas,
+enum hf_status hf_quota_check(struct hf_keyspace ks, struct hf_quotas *quotas,
                               const char *cluster_path, const char *job, const struct hf_txn *txn,
                               struct hf_error *err);
 

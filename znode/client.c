@@ -287,7 +287,7 @@ static struct hf_znode_caller caller_of(struct hf_znode_client *client)
                                     .auth = &client->auth,
                                     .login = &client->login,
                                     .now_ms = client->core->times.wall_ms,
-                                    .state_max = client->core->options.state_max};
+                                    .quotas = client->core->options.quotas};
 }
 
 /* What changed since the client's last answer is told at once, all else is watched. */

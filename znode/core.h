@@ -21,6 +21,7 @@
 #include "base/config.h"
 #include "base/probe_record.h"
 #include "store/journal.h"
+#include "store/quota.h"
 #include "znode/login.h"
 
 struct hf_znode_core;
@@ -73,7 +74,7 @@ struct hf_znode_shell {
 /* Copied by hf_znode_core_new; what it points to outlives the core. */
 struct hf_znode_options {
     const struct hf_config *config;     /* door.* and limit.sessions */
-    uint64_t state_max;                 /* as in struct hf_znode_caller */
+    struct hf_quotas *quotas;           /* as in struct hf_znode_caller */
     const struct hf_znode_users *users; /* NULL: all nodes are open to everybody */
 };
 

@@ -14,7 +14,7 @@ static enum hf_status prepare(struct hf_znode_core *core, struct hf_znode_edit *
                                            .auth = &anonymous,
                                            .login = &edit->login,
                                            .now_ms = core->times.wall_ms,
-                                           .state_max = core->options.state_max};
+                                           .quotas = core->options.quotas};
     struct hf_znode_asker asker = {NO_SESSION, HF_ZNODE_ROLE_OWNER, hf_znode_session_is_connected,
                                    core};
     struct hf_keyspace pending = hf_znode_core_pending(core);

@@ -1,5 +1,6 @@
 #include "znode/quota.h"
 
+#include "base/text.h"
 #include "store/catalog.h"
 #include "store/quota.h"
 #include "znode/storage_format.h"
@@ -73,19 +74,33 @@ static uint64_t memory_below(struct hf_keyspace ks, const char *root, struct hf_
     return sum;
 }
 
+/* The patterns of the client's access rule. NULL: it may access everything. */
+static const char *rule_of(const struct hf_znode_login *login)
+{
+    const char *rule = login != NULL && login->users != NULL ? login->rights.clusters : NULL;
+
+    return rule != NULL && strcmp(rule, "*") != 0 ? rule : NULL;
+}
+
+/* The first two levels of the path. */
+static struct hf_bytes cluster_of(struct hf_bytes path)
+{
+    size_t size = 0;
+
+    for (int slashes = 0; size < path.size && (path.data[size] != '/' || ++slashes < 3);)
+        size++;
+    return (struct hf_bytes){path.data, size};
+}
+
 static uint64_t tenant_memory(struct hf_keyspace ks, struct hf_bytes path,
                               const struct hf_znode_login *login)
 {
-    const char *rule = login != NULL && login->users != NULL ? login->rights.clusters : NULL;
+    const char *rule = rule_of(login);
     char root[HF_KEY_SIZE_MAX];
     uint64_t sum = 0;
 
-    if (rule == NULL || strcmp(rule, "*") == 0) {
-        size_t size = 0;
-        for (int slashes = 0; size < path.size && (path.data[size] != '/' || ++slashes < 3);)
-            size++;
-        return memory_below(ks, "", (struct hf_bytes){path.data, size}, "/");
-    }
+    if (rule == NULL)
+        return memory_below(ks, "", cluster_of(path), "/");
     snprintf(root, sizeof root, "%s/", login->users->root[1] != '\0' ? login->users->root : "");
     /* Patterns "namespace/cluster" between commas; a cluster may end in '*'. */
     for (const char *at = strchr(rule, '/'); at != NULL; at = strchr(at + 1, '/')) {
@@ -97,42 +112,53 @@ static uint64_t tenant_memory(struct hf_keyspace ks, struct hf_bytes path,
     return sum;
 }
 
-static bool path_is_rejected(struct hf_keyspace before, struct hf_weight after,
-                             const struct hf_znode_request *request,
-                             const struct hf_znode_caller *caller)
+static bool is_write(const struct hf_znode_request *request)
 {
-    uint64_t max = caller->state_max;
-    uint64_t used = hf_weight_memory(after);
-    struct hf_bytes path = request->path;
+    return request->type != HF_ZNODE_OP_DELETE && request->type != HF_ZNODE_OP_CHECK;
+}
 
-    if (request->type == HF_ZNODE_OP_DELETE || request->type == HF_ZNODE_OP_CHECK)
-        return false;
+static bool path_is_rejected(struct hf_keyspace before, struct hf_keyspace after,
+                             struct hf_bytes path, const struct hf_znode_caller *caller)
+{
+    const char *rule = rule_of(caller->login);
+    struct hf_bytes team = rule != NULL ? HF_BYTES_OF_STRING(rule) : cluster_of(path);
+    struct hf_weight weight = hf_quota_weight(after);
+    uint64_t max = caller->quotas->all.state;
+    struct hf_overdraft *overdraft = &caller->quotas->state_overdraft;
+    const struct hf_growth growth = {
+        .limit = max,
+        .team = hf_text_hash(HF_TEXT_HASH, (const char *)team.data, team.size),
+        .used_before = hf_weight_memory(hf_quota_weight(before)),
+        .used = hf_weight_memory(weight),
+        .own_before = tenant_memory(before, path, caller->login),
+        .own = tenant_memory(after, path, caller->login),
+        .net = weight.bytes};
+
     if (path.size > 0 && path.data[0] == '/' && keeps_running(before, path))
-        return after.bytes > max + max / 4 &&
-               after.bytes > hf_quota_ceiling(max, tenant_memory(before, path, caller->login));
+        return !hf_overdraft_lets_run(overdraft, &growth);
     bool is_tree_large =
         hf_weight_memory(hf_keyspace_weight(before, HF_BYTES_OF_STRING(HF_ZNODE_SCOPE))) > max / 10;
-    return used > (is_tree_large ? max - max / 20 : max) ||
-           hf_quota_is_reserved(max, used, tenant_memory(before, path, caller->login));
+    return hf_quota_is_reserved(max, growth.used, growth.own_before) ||
+           !hf_overdraft_lets_add(overdraft, &growth, is_tree_large ? max - max / 20 : max,
+                                  is_tree_large);
 }
 
 bool hf_znode_quota_rejects(struct hf_keyspace before, struct hf_keyspace after,
                             const struct hf_znode_request *request,
                             const struct hf_znode_caller *caller)
 {
-    uint64_t max = caller->state_max;
+    uint64_t max = caller->quotas != NULL ? caller->quotas->all.state : 0;
     struct hf_znode_request part;
     struct hf_reader parts;
 
     if (max == 0 || after.bytes <= before.bytes ||
         after.bytes + after.count * HF_ENTRY_OVERHEAD <= max - max / 10)
         return false;
-    struct hf_weight weight = hf_quota_weight(after);
     if (request->type != HF_ZNODE_OP_MULTI)
-        return path_is_rejected(before, weight, request, caller);
+        return is_write(request) && path_is_rejected(before, after, request->path, caller);
     hf_reader_init(&parts, request->parts);
     while (hf_znode_decode_part(&parts, &part)) {
-        if (path_is_rejected(before, weight, &part, caller))
+        if (is_write(&part) && path_is_rejected(before, after, part.path, caller))
             return true;
     }
     return false;

@@ -2,7 +2,7 @@
  *
  * ZooKeeper has no namespaces. A tenant is the clusters of the client's access rule or, for a client
  * that may access everything, the first two levels of the path, such as /flink/orders. The tree as a
- * whole leaves the last twentieth of the quota to the plugin's clusters.
+ * whole leaves half of the reserve to the plugin's clusters.
  */
 #ifndef HF_ZNODE_QUOTA_H
 #define HF_ZNODE_QUOTA_H

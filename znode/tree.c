@@ -210,8 +210,9 @@ enum hf_status hf_znode_prepare(struct hf_znode_write *write, struct hf_keyspace
         error = do_one(&work, request, false);
         hf_znode_answer_end(&write->answer, begun);
     }
-    if (error == HF_ZNODE_OK && write->txn.op_count > 0 &&
-        hf_znode_quota_rejects(pending, work.ks, request, caller))
+    write->is_over_quota = error == HF_ZNODE_OK && write->txn.op_count > 0 &&
+                           hf_znode_quota_rejects(pending, work.ks, request, caller);
+    if (write->is_over_quota)
         error = HF_ZNODE_TIMEOUT;
     if (error != HF_ZNODE_OK) {
         drop_changes(write);

@@ -23,7 +23,7 @@
 #ifndef HF_ZNODE_TREE_H
 #define HF_ZNODE_TREE_H
 
-#include "store/txn.h"
+#include "store/quota.h"
 #include "znode/acl.h"
 #include "znode/login.h"
 
@@ -37,8 +37,8 @@ struct hf_znode_caller {
     const struct hf_znode_auth *auth;
     struct hf_znode_login *login; /* NULL: all nodes are open to it */
     uint64_t now_ms;              /* wall clock, for ctime and mtime */
-    /* limit.state. A write that znode/quota.h rejects gets TIMEOUT. 0: no limit. */
-    uint64_t state_max;
+    /* limit.state. A write that znode/quota.h rejects gets TIMEOUT. NULL: no limit. */
+    struct hf_quotas *quotas;
 };
 
 /* One write, from its preparation to its answer. Owned by the caller, who can use it again for
@@ -53,6 +53,7 @@ struct hf_znode_write {
     uint32_t failed_part;
     /* Ends or deletes something, as hf_submission.makes_room wants to know. */
     bool makes_room;
+    bool is_over_quota;
     struct hf_buf events; /* for hf_znode_event_next; empty for a refusal */
     /* private */
     struct hf_buf answer;

@@ -256,6 +256,7 @@ void hf_handler_session_open(struct hf_call *call)
     /* The table first: only it can end the session again once the session is durable. */
     if (status == HF_OK)
         status = session_to_table(call, session.ttl_ms);
+    call->passes_quotas = true; /* they have been checked */
     hf_call_commit(call, status, json_pack("{s:s, s:I}", "session", sid, "ttl_ms", ttl));
 }
 

@@ -355,7 +355,7 @@ const char *hf_znode_world_ask(struct hf_znode_world *world, const char *words)
                                      .auth = &world->auth,
                                      .login = world->login,
                                      .now_ms = ++world->now_ms,
-                                     .state_max = world->state_max};
+                                     .quotas = &world->quotas};
     struct hf_znode_request request;
     struct hf_buf frame;
     struct hf_buf answer;

@@ -18,7 +18,7 @@ struct hf_znode_world {
     uint64_t revision;
     uint64_t session; /* who asks: a session that is open */
     uint64_t now_ms;
-    uint64_t state_max;
+    struct hf_quotas quotas;
     struct hf_znode_auth auth;
     struct hf_znode_login *login; /* NULL: all nodes are open */
     struct hf_znode_write write;  /* the last one */

@@ -1,6 +1,7 @@
 """The daemon at its limits: who keeps working, what memory it takes, and how large its inputs can be."""
 import hashlib
 import os
+import re
 import resource
 import socket
 import ssl
@@ -128,9 +129,9 @@ class Connections(Case):
 class State(Case):
     def test_znodes_stay_within_the_memory_and_stored_jobs_continue(self):
         door = self.door(**{"limit.state": "512KiB"})
-        job = f"/flink/old/jobs/{JOB}"
+        job = f"/flink/large/jobs/{JOB}"
         with Client(door.door_port) as client:
-            for path in ("/flink", "/flink/large", "/flink/old", "/flink/old/leader", "/flink/old/jobs", job):
+            for path in ("/flink", "/flink/large", "/flink/large/leader", "/flink/large/jobs", job):
                 client.create(path)
             with self.assertRaisesRegex(Refused, "-7"):
                 for number in range(20):
@@ -142,8 +143,9 @@ class State(Case):
         door.stop()
         with Client(self.door(door.place, **{"limit.state": "400KiB"}).door_port) as client:
             client.create(f"{job}/checkpoints")
-            client.create("/flink/old/leader/latch")
-            for path in ("/flink/new", f"/flink/old/jobs/{'f' * 32}"):
+            client.create("/flink/large/leader/latch")
+            client.create("/flink/new")
+            for path in ("/flink/large/new", f"/flink/large/jobs/{'f' * 32}"):
                 with self.assertRaisesRegex(Refused, "-7"):
                     client.create(path)
 
@@ -160,6 +162,56 @@ class State(Case):
         wait_until(lambda: b'flink_namespace="",quota="results"} 1\n' in daemon.call("GET", "/metrics")[1], BOUND_S, "the expiry")
         wait_until(lambda: sum(path.is_file() for path in Path(daemon.store, "payload").rglob("*")) == 1, BOUND_S, "the purge")
         self.assertEqual(manager.call("GET", "/graphs")[1]["graphs"], [], "the job whose graph remains is still ended")
+
+
+class Namespaces(Case):
+    """One namespace takes all that it can get."""
+
+    @staticmethod
+    def running(daemon, ns, jobs=(JOB,), retained=1):
+        manager = JobManager(daemon, "c", ns).wait_granted()
+        for job in jobs:
+            assert manager.call("PUT", f"/graphs/{job}", b"graph", BINARY)[0] == 200
+            for number in range(1, retained + 1):
+                assert manager.commit(job, number, num_retained=retained)[0] == 200
+        return manager
+
+    def test_growing_jobs_stop_before_they_harm_another_namespace(self):
+        daemon = self.daemon(limit_state="128KiB")
+        large = self.running(daemon, "large", retained=50)
+        hog = self.running(daemon, "hog")
+        number, (code, answer, _) = next((number, result) for number in range(2, 2000)
+                                         if (result := hog.commit(JOB, number, num_retained=9999))[0] != 200)
+        self.assertEqual((code, answer["status"]), (429, "LIMIT"))
+        used = int(re.search(rb'used{flink_namespace="",quota="state"} (\d+)', daemon.call("GET", "/metrics")[1])[1])
+        with self.subTest("memory"):
+            self.assertTrue(1.2 < used / (128 << 10) <= 1.25, used)
+        for turn in (0, 1):
+            with self.subTest("a large namespace's job continues", restarted=turn):
+                self.assertEqual(large.commit(JOB, 51 + turn, num_retained=50)[0], 200)
+            with self.subTest("a new cluster starts", restarted=turn):
+                self.running(daemon, f"new-{turn}")
+            self.assertEqual(self.session(daemon, "hog", "new")[0], 429)
+            if turn == 0:
+                self.assertEqual(hog.commit(JOB, number, num_retained=9999)[0], 429)
+                daemon.stop()
+                daemon.start()
+
+    def test_results_of_stored_jobs_block_no_other_namespace(self):
+        daemon = self.daemon(limit_results=20)
+        jobs = [f"{number:032x}" for number in range(24)]
+        hog = self.running(daemon, "hog", jobs, retained=0)
+        self.assertEqual({hog.call("PUT", f"/results/{job}", {"result": {}})[0] for job in jobs}, {200})
+        self.assertEqual(self.session(daemon, "hog", "new")[0], 429)
+        self.running(daemon, "other")
+
+    def test_a_quarantine_of_grown_jobs_blocks_no_other_namespace(self):
+        daemon = self.daemon(limit_state="128KiB")
+        hog = self.running(daemon, "hog")
+        next(number for number in range(2, 2000) if hog.commit(JOB, number, num_retained=9999, pointer=f"file:/{'x' * 800}/chk-{number}")[0] != 200)
+        self.assertEqual(hog.call("PUT", "/deployment", {"job": "f" * 32, "id": "next"})[0], 200)
+        self.assertEqual(self.session(daemon, "hog", "new")[0], 429)
+        self.running(daemon, "other")
 
 
 class Inputs(Case):

@@ -123,7 +123,7 @@ HF_TEST(events, a_large_history_is_trimmed_in_steps)
 
 HF_TEST(events, no_quota_rejects_an_event)
 {
-    const struct hf_quotas quotas = {.all.state = 1, .of_namespace.state = 1};
+    struct hf_quotas quotas = {.all.state = 1, .of_namespace.state = 1};
     struct hf_leader_change change = {.time_ms = 200, .elected = "next"};
     struct hf_error err;
 

@@ -66,7 +66,7 @@ static void keep(const char *key, size_t bytes)
                               (struct hf_session_id){{0}}, 1));
 }
 
-static enum hf_status check(const struct hf_quotas *quotas, const char *cluster, const char *key,
+static enum hf_status check(struct hf_quotas *quotas, const char *cluster, const char *key,
                             size_t bytes)
 {
     static const uint8_t value[40960] = {1};
@@ -96,19 +96,76 @@ HF_TEST(quota, running_jobs_go_on_for_a_quarter_more)
     hf_keyspace_unref(ks);
 }
 
-HF_TEST(quota, a_large_namespace_cannot_stop_the_jobs_of_a_small_one)
+/* Adds entries of 500 bytes to the namespace's stored job until one is rejected, or `count`. */
+static int grow(struct hf_quotas *quotas, const char *cluster, int count)
 {
-    struct hf_quotas quotas = {.all = {.state = 20000}};
+    static int serial;
+    char key[128];
+    int done = 0;
 
-    keep("/clusters/big/c/graphs/" JOB "/more", 24900);
-    keep("/clusters/big/c/jobs/" JOB "/counter", 300);
-    keep("/clusters/small/c/jobs/" JOB "/counter", 300);
-    cr_assert_eq(check(&quotas, "/clusters/big/c", "/clusters/big/c/jobs/" JOB "/a", 900),
-                 HF_LIMIT);
-    cr_assert_eq(check(&quotas, "/clusters/small/c", "/clusters/small/c/jobs/" JOB "/a", 900),
-                 HF_OK);
-    cr_assert_eq(check(&quotas, "/clusters/small/c", "/clusters/small/c/jobs/" JOB "/a", 3000),
-                 HF_LIMIT);
+    snprintf(key, sizeof key, "%s/jobs/" JOB "/counter", cluster);
+    keep(key, 300);
+    for (; done < count; done++) {
+        snprintf(key, sizeof key, "%s/jobs/" JOB "/%d", cluster, serial++);
+        if (check(quotas, cluster, key, 500) != HF_OK)
+            break;
+        keep(key, 500);
+    }
+    return done;
+}
+
+static uint64_t memory_used(void)
+{
+    return hf_weight_memory(hf_quota_weight(ks));
+}
+
+HF_TEST(quota, a_growing_namespace_stops_no_job_of_a_larger_or_a_smaller_one)
+{
+    struct hf_quotas quotas = {.all = {.state = 100000}};
+
+    cr_assert_eq(grow(&quotas, "/clusters/large/c", 150), 150);
+    cr_assert_eq(grow(&quotas, "/clusters/small/c", 10), 10);
+    grow(&quotas, "/clusters/hog/c", 1000);
+    cr_assert_not_null(strstr(err.text, "cannot grow further"));
+    cr_assert(memory_used() > 124000 && memory_used() <= 125000);
+    cr_assert_eq(grow(&quotas, "/clusters/large/c", 8), 8);
+    cr_assert_eq(grow(&quotas, "/clusters/small/c", 8), 8);
+    cr_assert_eq(grow(&quotas, "/clusters/hog/c", 1), 0);
+    hf_keyspace_unref(ks);
+}
+
+HF_TEST(quota, no_number_of_namespaces_or_leaders_exceeds_one_and_a_half_times_the_quota)
+{
+    struct hf_quotas quotas = {.all = {.state = 100000}};
+    char cluster[64];
+
+    for (int i = 0; i < 20; i++) {
+        snprintf(cluster, sizeof cluster, "/clusters/%d/c", i);
+        grow(&quotas, cluster, 0);
+    }
+    for (int i = 0; i < 400; i++) {
+        if (i % 20 == 0)
+            quotas.state_overdraft = (struct hf_overdraft){0};
+        snprintf(cluster, sizeof cluster, "/clusters/%d/c", i % 20);
+        grow(&quotas, cluster, 1000);
+    }
+    cr_assert_leq(memory_used(), 150000);
+    hf_keyspace_unref(ks);
+}
+
+HF_TEST(quota, small_namespaces_add_a_tenth_whatever_stored_jobs_have_taken)
+{
+    struct hf_quotas quotas = {.all = {.state = 100000}};
+    char cluster[64];
+
+    grow(&quotas, "/clusters/hog/c", 1000);
+    for (int i = 0; i < 100; i++)
+        cr_assert_eq(check(&quotas, "/clusters/0/c", "/clusters/0/c", 1000), HF_OK, "it pays once");
+    for (int i = 1; i <= 10; i++) {
+        snprintf(cluster, sizeof cluster, "/clusters/%d/c", i);
+        cr_assert_eq(check(&quotas, cluster, cluster, 1000), i < 10 ? HF_OK : HF_LIMIT);
+        keep(cluster, 1000);
+    }
     hf_keyspace_unref(ks);
 }
 

@@ -304,7 +304,7 @@ HF_TEST(znode_tree, a_full_state_takes_nothing_more_and_lets_everything_go)
     hf_znode_world_open(&world);
     ASK("create /a some-data", "/a");
     ASK("create /b .", "/b");
-    world.state_max = world.ks.bytes;
+    world.quotas.all.state = world.ks.bytes;
     ASK("create /c .", "timeout");
     ASK("set /a more-data!", "timeout");
     ASK("multi create /c .; create /d .", "timeout");
@@ -312,7 +312,7 @@ HF_TEST(znode_tree, a_full_state_takes_nothing_more_and_lets_everything_go)
     ASK("set /a same-size", "z=3,5,3 v=1 c=0 a=0 e=0 d=9 n=0");
     ASK("multi delete /b; create /c .", "done; /c");
     ASK("delete /a", "");
-    world.state_max = 2 * (world.ks.bytes + world.ks.count * HF_ENTRY_OVERHEAD);
+    world.quotas.all.state = 2 * (world.ks.bytes + world.ks.count * HF_ENTRY_OVERHEAD);
     ASK("create /d .", "/d");
     hf_znode_world_close(&world);
 }
