@@ -120,7 +120,7 @@ static struct hf_znode_rights rights_of(const struct hf_identity *who)
 {
     if (who == NULL)
         return (struct hf_znode_rights){0};
-    return (struct hf_znode_rights){who->clusters, who->role != HF_ROLE_READ_ONLY};
+    return (struct hf_znode_rights){who->clusters, who->role != HF_ROLE_READ_ONLY, who->name};
 }
 
 static struct hf_znode_rights users_find(void *arg, const char *user, const struct hf_hash *token)
@@ -129,7 +129,7 @@ static struct hf_znode_rights users_find(void *arg, const char *user, const stru
     const struct hf_access *access = door->service->access;
 
     if (strcmp(user, OWN_USER) == 0 && hf_hash_equal(token, &door->own_token))
-        return (struct hf_znode_rights){"*", true};
+        return (struct hf_znode_rights){.clusters = "*", .may_write = true};
     const struct hf_identity *who = access != NULL ? hf_access_by_hash(access, token) : NULL;
     return rights_of(who != NULL && strcmp(who->name, user) == 0 ? who : NULL);
 }

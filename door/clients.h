@@ -54,6 +54,7 @@ struct hf_door_clients {
 
 #define HF_DOOR_FULL "the connection limit is reached (door.connections)"
 #define HF_DOOR_EVICTED HF_DOOR_FULL ", and a JobManager needs the place"
+#define HF_DOOR_ANONYMOUS HF_DOOR_FULL ", and the client has not authenticated"
 #define HF_DOOR_SILENT HF_DOOR_FULL ", and the client sent no ZooKeeper handshake"
 
 /* Whether the settings allow the probes that end ZooKeeper sessions early. */

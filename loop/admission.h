@@ -10,7 +10,14 @@
  *                JobManager replaces the newest connection of the lowest rank below its own.
  *   operators    `reserve` places for metrics, administrators and replicas
  *
- * The last tenth of a limit is closed to new clients of a tenant that holds more than a tenth.
+ * A tenant that holds more than a tenth of a limit is large. The last tenth is closed to its new
+ * clients, unless they replace connections that it has just lost. It replaces only its own
+ * connections, or those of a larger tenant. A small tenant also replaces a large one's connection of
+ * the same rank.
+ *
+ * On the HTTP port, a JobManager of a large tenant borrows its place in the last tenth, and gives it
+ * up to a small tenant unless it leads. On the other port, a tenant that is alone may fill the limit,
+ * and the next tenant begins in the first half of the headroom.
  */
 #ifndef HF_LOOP_ADMISSION_H
 #define HF_LOOP_ADMISSION_H
@@ -38,7 +45,7 @@ enum {
     HF_LOBBY_MS = 1000,
     HF_LOBBY_BEGUN_MS = 5000,
     /* Tenants are counted by a hash of their name. Two with the same hash share their tenth. */
-    HF_ADMISSION_TENANTS = 4096,
+    HF_ADMISSION_TENANTS = 16384,
 };
 
 /* Embedded in a connection. The fields are private, except for reading `rank`. */
@@ -50,6 +57,7 @@ struct hf_ticket {
     enum hf_rank rank;
     uint16_t tenant; /* 0: none */
     uint16_t files;
+    bool is_borrowed;
 };
 
 /* Begins zeroed, which means no limits. The owner sets the first four fields. */
@@ -64,7 +72,12 @@ struct hf_admission {
     uint64_t operators;
     uint64_t files; /* of clients */
     uint64_t evicted;
-    uint32_t tenants[HF_ADMISSION_TENANTS];
+    uint64_t of_tenants; /* clients whose tenant is known */
+    uint16_t largest;    /* the tenant that held most when one last grew */
+    struct hf_tenant {
+        uint32_t held;
+        uint32_t peak; /* what it held recently; never much more than `held` */
+    } tenants[HF_ADMISSION_TENANTS];
     LIST_HEAD(, hf_ticket) ranks[HF_PORT_COUNT][HF_RANK_COUNT];
 };
 
@@ -73,6 +86,8 @@ struct hf_claim {
     enum hf_rank rank;
     unsigned files;     /* descriptors beside its own, such as the probe of a JobManager */
     const char *tenant; /* NULL: not known */
+    bool keeps_tenant;  /* that of the previous claim, in place of `tenant` */
+    uint64_t absent;    /* sessions of the tenant that may come back, and then need a place */
 };
 
 /* Whether the port may accept another connection. If not, it closes those that have been in the

@@ -57,6 +57,8 @@ bool hf_call_admit(struct hf_call *call)
                                   .files = route_is(call, "/sessions/{sid}/events"),
                                   .tenant = call->params[0]};
         is_watch = route_is(call, "/leader/watch");
+    } else if (call->service->access != NULL) {
+        claim.tenant = call->who.name; /* it counts once the operators' places are taken */
     }
     return hf_http_claim(call->req, claim, is_watch) ||
            hf_call_refuse(call, HF_LIMIT,

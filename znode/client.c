@@ -118,6 +118,10 @@ static void client_quit(struct hf_znode_client *client, bool killed)
     calls_drop(&client->queue);
     calls_drop(&client->held);
     hf_watches_forget(core->watches, &client->watcher);
+    if (client->team != NULL)
+        hf_znode_teams_leave(core->teams, client->team);
+    client->team = NULL;
+    client->watcher.share = NULL;
     struct hf_session_id id = hf_znode_session_id(client->session);
     if (client->session != 0 && hf_sessions_detach(core->sessions, id, client) && killed)
         hf_sessions_give_up(core->sessions, id, HF_LIVENESS_DEAD);
@@ -188,6 +192,84 @@ struct hf_znode_client_view hf_znode_client_view(const struct hf_znode_client *c
                                          .is_relayed = client->relayed.id != 0};
 }
 
+/* ------------------------------------------------------------------------------ limits */
+
+static void limit_report(struct hf_znode_client *client, enum hf_znode_limit limit)
+{
+    if (client->core->shell.limited != NULL)
+        client->core->shell.limited(client->connection, limit,
+                                    client->team != NULL ? client->team->name : NULL);
+}
+
+static void limit_close(struct hf_znode_client *client, enum hf_znode_limit limit)
+{
+    static const char *const reasons[] = {
+        [HF_ZNODE_LIMIT_CONNECTIONS] = "the connection limit is reached (door.connections)",
+        [HF_ZNODE_LIMIT_SESSIONS] = "the session limit is reached (limit.sessions)",
+        [HF_ZNODE_LIMIT_WATCHES] = "the watch limit is reached (door.watches)",
+        [HF_ZNODE_LIMIT_STATE] = NULL};
+
+    limit_report(client, limit);
+    hf_znode_client_close(client, reasons[limit]);
+}
+
+/* Counts a client toward its team as soon as the access file names it. False: it is closed. A
+ * new session that is refused ends, because the next leader would take it for an admitted one. */
+static bool team_join(struct hf_znode_client *client)
+{
+    struct hf_znode_core *core = client->core;
+    const char *name = client->team == NULL ? hf_znode_login_team(&client->login) : NULL;
+
+    if (name == NULL || client->is_closed)
+        return !client->is_closed;
+    struct hf_znode_team *team = hf_znode_teams_enter(core->teams, client->session, name);
+    if (team == NULL) {
+        hf_znode_client_close(client, "no memory for a session");
+        return false;
+    }
+    client->team = team;
+    client->watcher.share = &team->watches;
+    uint64_t present = team->connections - 1;
+    struct hf_znode_arrival arrival = {
+        .team = team->name,
+        .is_new = hf_znode_teams_is_anonymous(core->teams, client->session),
+        .absent = team->sessions.held > present ? team->sessions.held - present : 0};
+    if (arrival.is_new &&
+        !hf_znode_share_has_room(&team->sessions, core->options.config->sessions_max))
+        limit_close(client, HF_ZNODE_LIMIT_SESSIONS);
+    else if (core->shell.admit != NULL && !core->shell.admit(client->connection, &arrival))
+        limit_close(client, HF_ZNODE_LIMIT_CONNECTIONS);
+    else if (!hf_znode_teams_assign(core->teams, client->session, team))
+        hf_znode_client_close(client, "no memory for a session");
+    if (client->is_closed && arrival.is_new)
+        hf_sessions_close(core->sessions, hf_znode_session_id(client->session));
+    return !client->is_closed;
+}
+
+/* Makes room for a new session by ending the oldest one that has never authenticated. By default,
+ * there can be as many of those as connections. False: no memory. */
+static bool anonymous_add(struct hf_znode_core *core, uint64_t session)
+{
+    if (!hf_znode_teams_open(core->teams, session))
+        return false;
+    uint64_t oldest =
+        hf_znode_teams_surplus(core->teams, core->options.config->sessions_max / 2 + 1);
+    if (oldest != 0) {
+        hf_znode_teams_forget(core->teams, oldest);
+        hf_sessions_close(core->sessions, hf_znode_session_id(oldest));
+    }
+    return true;
+}
+
+static bool watch_add(struct hf_znode_client *client, struct hf_bytes path, unsigned kinds)
+{
+    bool is_added = hf_watches_add(client->core->watches, &client->watcher, path, kinds);
+
+    if (!is_added)
+        limit_report(client, HF_ZNODE_LIMIT_WATCHES);
+    return is_added;
+}
+
 /* --------------------------------------------------------------- outside of the order */
 
 void hf_znode_client_tell(struct hf_znode_client *client, const struct hf_znode_event *event,
@@ -228,6 +310,8 @@ static void auth_answer(struct hf_znode_client *client, const struct hf_znode_re
     if (error == HF_ZNODE_OK && hf_znode_scheme_has_password(request->scheme) &&
         !hf_znode_login_prove(&client->login, request->data))
         error = HF_ZNODE_AUTH_FAILED;
+    if (error == HF_ZNODE_OK && !team_join(client))
+        return;
     hf_znode_answer(&client->out, request->xid, client->core->zxid, error);
     if (error != HF_ZNODE_OK)
         hf_znode_client_close(
@@ -276,7 +360,9 @@ static bool principal_take(struct hf_znode_client *client, struct hf_bytes princ
 {
     if (!hf_znode_auth_add_principal(&client->auth, principal))
         hf_znode_client_close(client, "the client authenticated with too many identities");
-    return hf_znode_login_principal(&client->login, principal);
+    bool is_known = hf_znode_login_principal(&client->login, principal);
+    team_join(client);
+    return is_known;
 }
 
 /* --------------------------------------------------------------------------- requests */
@@ -329,7 +415,7 @@ static void watch_again(struct hf_znode_client *client, const struct hf_znode_re
     if (event.type != 0 && !HF_MUTANT(missed_changes_not_told))
         hf_znode_client_tell(client, &event, HF_ZNODE_NO_ZXID);
     else if (!hf_watches_add(core->watches, &client->watcher, path, kinds))
-        hf_znode_client_close(client, "too many watches");
+        limit_close(client, HF_ZNODE_LIMIT_WATCHES);
 }
 
 static enum hf_znode_error watches_change(struct hf_znode_client *client,
@@ -342,8 +428,7 @@ static enum hf_znode_error watches_change(struct hf_znode_client *client,
         if (request->mode != 0 && request->mode != 1)
             return HF_ZNODE_MARSHALLING;
         unsigned added = request->mode == 0 ? HF_WATCH_PERSISTENT : HF_WATCH_RECURSIVE;
-        return hf_watches_add(watches, &client->watcher, request->path, added) ? HF_ZNODE_OK
-                                                                               : HF_ZNODE_TIMEOUT;
+        return watch_add(client, request->path, added) ? HF_ZNODE_OK : HF_ZNODE_TIMEOUT;
     }
     if (kinds == 0)
         return HF_ZNODE_MARSHALLING;
@@ -386,6 +471,8 @@ static void read_answer(struct hf_znode_client *client, const struct hf_znode_re
     struct hf_znode_caller caller = caller_of(client);
     size_t before = client->out.size;
 
+    if (!team_join(client)) /* the access file may have changed while the request waited */
+        return;
     if (request->kind == HF_ZNODE_KIND_WATCHES) {
         watches_answer(client, request);
         return;
@@ -394,8 +481,7 @@ static void read_answer(struct hf_znode_client *client, const struct hf_znode_re
     enum hf_znode_watch watch =
         hf_znode_read(core->shown, request, &caller, core->zxid, &client->out);
     unsigned kind = watch == HF_ZNODE_WATCH_DATA ? HF_WATCH_DATA : HF_WATCH_CHILDREN;
-    if (watch != HF_ZNODE_WATCH_NONE &&
-        !hf_watches_add(core->watches, &client->watcher, request->path, kind)) {
+    if (watch != HF_ZNODE_WATCH_NONE && !watch_add(client, request->path, kind)) {
         client->out.size = before;
         hf_znode_answer(&client->out, request->xid, core->zxid, HF_ZNODE_TIMEOUT);
     }
@@ -508,6 +594,8 @@ static void write_submit(struct hf_znode_client *client, struct hf_znode_request
     call->xid = request->xid;
     enum hf_status status =
         hf_znode_prepare(&call->write, hf_znode_core_pending(core), request, &caller);
+    if (call->write.is_over_quota)
+        limit_report(client, HF_ZNODE_LIMIT_STATE);
     enum hf_znode_error fenced =
         status == HF_OK ? fence_check(client, request, &call->write) : HF_ZNODE_OK;
     if (fenced != HF_ZNODE_OK) {
@@ -564,6 +652,8 @@ static void request_dispatch(struct hf_znode_client *client, struct hf_znode_req
 {
     struct hf_znode_call *call;
 
+    if (!team_join(client))
+        return;
     if (!is_outside(request) && request->xid != HF_ZNODE_XID_RELAY)
         client->number++;
     switch (request->kind) {
@@ -675,11 +765,16 @@ static void session_open(struct hf_znode_client *client, int32_t wanted_ms)
     /* In the table first: whatever becomes of the transaction, the table sees to its end. */
     enum hf_status status = hf_sessions_open(core->sessions, hf_znode_session_id(client->session),
                                              HF_ZNODE_CLUSTER, timeout, core->times.now_ms);
+    if (status == HF_OK && core->options.users != NULL && !anonymous_add(core, client->session)) {
+        hf_sessions_close(core->sessions, hf_znode_session_id(client->session));
+        status = HF_NO_MEMORY;
+    }
     if (status != HF_OK) {
         hf_znode_call_free(call);
-        hf_znode_client_close(client, status == HF_LIMIT
-                                          ? "the session limit is reached (limit.sessions)"
-                                          : "no memory for a session");
+        if (status == HF_LIMIT)
+            limit_close(client, HF_ZNODE_LIMIT_SESSIONS);
+        else
+            hf_znode_client_close(client, "no memory for a session");
         return;
     }
     struct hf_znode_session session = {.id = client->session,

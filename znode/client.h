@@ -74,6 +74,7 @@ struct hf_znode_client {
     char address[64];
     struct hf_znode_auth auth;
     struct hf_znode_login login;
+    struct hf_znode_team *team; /* NULL: it has not been admitted by the access file */
     struct hf_watcher watcher;
     /* Its own as soon as it is asked for, though the client hears of it when it is durable. 0: none
      * yet. */
@@ -122,6 +123,7 @@ struct hf_znode_core {
     struct hf_znode_times times; /* of the present event */
     struct hf_sessions *sessions;
     struct hf_watches *watches;
+    struct hf_znode_teams *teams;
     LIST_HEAD(, hf_znode_client) clients;
     LIST_HEAD(, hf_znode_client) touched;
     uint64_t client_count;

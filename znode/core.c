@@ -186,6 +186,7 @@ static void end_done(struct hf_znode_core *core, struct hf_znode_call *call)
     hf_sessions_done(core->sessions, &effect, is_durable, revision, core->times.now_ms);
     if (!is_durable)
         return;
+    hf_znode_teams_forget(core->teams, hf_znode_session_of(&effect.ended));
     core->shell.ended(core->shell.arg, hf_znode_session_of(&effect.ended), effect.reason);
     if (client != NULL)
         hf_znode_client_ended(client, hf_znode_write_done(&call->write, revision));
@@ -358,6 +359,7 @@ void hf_znode_core_lost(struct hf_znode_core *core)
     LIST_FOREACH(client, &core->clients, entry)
         hf_znode_client_part(client, "this replica is no longer the leader");
     hf_sessions_reset(core->sessions);
+    hf_znode_teams_forget_all(core->teams);
     state_show(core, (struct hf_keyspace){0}, 0);
     hf_znode_core_leave(core);
 }
@@ -454,7 +456,10 @@ struct hf_znode_core *hf_znode_core_new(const struct hf_znode_options *options,
 {
     struct hf_znode_core *core = hf_calloc(1, sizeof *core);
     const struct hf_config *config = options->config;
-    struct hf_sessions_options sessions = {.sessions_max = config->sessions_max};
+    /* With teams, the limit is applied when a client authenticates. The table then has room for
+     * their sessions and the anonymous ones, and for as many that are taken over or ending. */
+    struct hf_sessions_options sessions = {.sessions_max = config->sessions_max *
+                                                           (options->users != NULL ? 5 : 1)};
 
     if (core == NULL)
         return NULL;
@@ -463,7 +468,8 @@ struct hf_znode_core *hf_znode_core_new(const struct hf_znode_options *options,
     hf_buf_init(&core->container, HF_ZNODE_PATH_MAX);
     core->sessions = hf_sessions_new(&sessions);
     core->watches = hf_watches_new(config->door_watches);
-    if (core->sessions == NULL || core->watches == NULL) {
+    core->teams = hf_znode_teams_new();
+    if (core->sessions == NULL || core->watches == NULL || core->teams == NULL) {
         hf_znode_core_free(core);
         return NULL;
     }
@@ -479,6 +485,7 @@ void hf_znode_core_free(struct hf_znode_core *core)
     hf_buf_release(&core->container);
     hf_sessions_free(core->sessions);
     hf_watches_free(core->watches);
+    hf_znode_teams_free(core->teams);
     hf_free(core);
 }
 

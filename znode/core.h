@@ -45,6 +45,21 @@ struct hf_znode_journal {
     void (*submit)(void *arg, struct hf_submission *submission);
 };
 
+enum hf_znode_limit {
+    HF_ZNODE_LIMIT_CONNECTIONS,
+    HF_ZNODE_LIMIT_SESSIONS,
+    HF_ZNODE_LIMIT_WATCHES,
+    HF_ZNODE_LIMIT_STATE,
+    HF_ZNODE_LIMIT_COUNT
+};
+
+/* A client that has authenticated by the access file. */
+struct hf_znode_arrival {
+    const char *team; /* as of hf_znode_login_team */
+    bool is_new;      /* its session has not been admitted before */
+    uint64_t absent;  /* sessions of the team that have no connection */
+};
+
 /* All functions run within those below. They may not call them, but for `submit`, which may lead to
  * hf_znode_core_done. `connection` is what hf_znode_client_new got. */
 struct hf_znode_shell {
@@ -65,6 +80,10 @@ struct hf_znode_shell {
     /* A write was refused because the session `leader` leads this client's Flink cluster
      * (znode/fence.h). Told once for each connection. */
     void (*fenced)(void *connection, uint64_t leader);
+    /* Whether there is room for the client's connection. NULL: there always is. */
+    bool (*admit)(void *connection, const struct hf_znode_arrival *arrival);
+    /* The client or one of its requests is refused. team: NULL if it has none. May be NULL. */
+    void (*limited)(void *connection, enum hf_znode_limit limit, const char *team);
     /* Passes a client's next SASL token (borrowed) for Kerberos authentication. The result is
      * reported through hf_znode_client_proven, never within this call. NULL: clients that attempt
      * Kerberos are refused. */

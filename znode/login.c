@@ -50,6 +50,22 @@ bool hf_znode_login_principal(struct hf_znode_login *login, struct hf_bytes prin
     return is_known;
 }
 
+static void login_refresh(struct hf_znode_login *login)
+{
+    if (login->user[0] != '\0' && login->version != login->users->version)
+        login_find(login);
+}
+
+const char *hf_znode_login_team(struct hf_znode_login *login)
+{
+    if (login->users == NULL)
+        return NULL;
+    login_refresh(login);
+    if (login->rights.clusters == NULL)
+        return NULL;
+    return login->rights.team != NULL ? login->rights.team : "";
+}
+
 /* Whether `path` is `top` or below it. */
 static bool is_within(struct hf_bytes path, const char *top)
 {
@@ -104,8 +120,7 @@ bool hf_znode_login_permits(struct hf_znode_login *login, struct hf_bytes path,
     if (login == NULL || login->users == NULL)
         return true;
     const struct hf_znode_users *users = login->users;
-    if (login->user[0] != '\0' && login->version != users->version)
-        login_find(login);
+    login_refresh(login);
     const struct hf_znode_rights *rights = &login->rights;
     if (rights->clusters == NULL || (use != HF_ZNODE_USE_READ && !rights->may_write))
         return false;

@@ -22,6 +22,7 @@
 struct hf_znode_rights {
     const char *clusters; /* for `fits`; "*": all nodes; NULL: nobody of that name and token */
     bool may_write;
+    const char *team; /* the line's name; NULL: the daemon itself */
 };
 
 /* The access file, by functions of the daemon. */
@@ -60,6 +61,10 @@ bool hf_znode_login_prove(struct hf_znode_login *login, struct hf_bytes proof);
  * before goes on to hold, or else nothing is open until the file has it. Without a file it is
  * true. */
 bool hf_znode_login_principal(struct hf_znode_login *login, struct hf_bytes principal);
+
+/* The name of its line, valid like the texts of struct hf_znode_rights; "" for the daemon itself.
+ * NULL: it has none, or there is no file. */
+const char *hf_znode_login_team(struct hf_znode_login *login);
 
 /* The columns of the table above. */
 enum hf_znode_use {

@@ -121,6 +121,8 @@ static struct place *place_make(struct hf_watches *w, struct hf_bytes path)
 /* Leaves the place where it is. */
 static void watch_unlink(struct hf_watches *w, struct hf_watch *watch)
 {
+    if (watch->watcher->share != NULL)
+        hf_znode_share_add(watch->watcher->share, -1);
     LIST_REMOVE(watch, of_place);
     LIST_REMOVE(watch, of_watcher);
     hf_assert(w->all != NULL);
@@ -164,7 +166,8 @@ bool hf_watches_add(struct hf_watches *w, struct hf_watcher *watcher, struct hf_
         watch->kinds |= kinds;
         return true;
     }
-    if (HASH_COUNT(w->all) >= w->max)
+    if (watcher->share != NULL ? !hf_znode_share_has_room(watcher->share, w->max)
+                               : HASH_COUNT(w->all) >= w->max)
         return false;
     struct place *place = place_make(w, path);
     if (place == NULL)
@@ -186,6 +189,8 @@ bool hf_watches_add(struct hf_watches *w, struct hf_watcher *watcher, struct hf_
     }
     LIST_INSERT_HEAD(&place->watches, watch, of_place);
     LIST_INSERT_HEAD(&watcher->watches, watch, of_watcher);
+    if (watcher->share != NULL)
+        hf_znode_share_add(watcher->share, 1);
     return true;
 }
 

@@ -14,6 +14,7 @@
 #define HF_ZNODE_WATCH_H
 
 #include "znode/proto.h"
+#include "znode/teams.h"
 
 #include <sys/queue.h>
 
@@ -34,6 +35,8 @@ struct hf_watches;
 
 /* One client, in its owner's memory. Begins zeroed, and is to be forgotten before it goes. */
 struct hf_watcher {
+    /* Of its team. NULL: the limit applies to the total. Set it while it has no watches. */
+    struct hf_znode_share *share;
     /* Private. */
     LIST_HEAD(, hf_watch) watches;
     uint64_t told; /* the last change that it was told of */

@@ -163,8 +163,9 @@ static void conn_evict(struct hf_ticket *ticket)
 /* A client also has a connection to a server, and a leader has its probe. */
 static bool conn_claim(struct hf_proxy_conn *conn, enum hf_rank rank)
 {
-    return hf_admission_claim(conn->door->admission, &conn->ticket,
-                              (struct hf_claim){rank, rank == HF_RANK_LEADER ? 2 : 1, NULL});
+    return hf_admission_claim(
+        conn->door->admission, &conn->ticket,
+        (struct hf_claim){.rank = rank, .files = rank == HF_RANK_LEADER ? 2 : 1});
 }
 
 void hf_proxy_lobby_clear(struct hf_door_proxy *door)

@@ -91,6 +91,39 @@ static void shell_fenced(void *connection, uint64_t leader)
                     .text);
 }
 
+static bool shell_admit(void *connection, const struct hf_znode_arrival *arrival)
+{
+    return hf_server_conn_admit(connection, arrival);
+}
+
+static const struct {
+    const char *quota; /* as in holdfast_quota_used */
+    const char *remedy;
+} limits[HF_ZNODE_LIMIT_COUNT] = {
+    [HF_ZNODE_LIMIT_CONNECTIONS] = {"door-connections",
+                                    "close unused clients, or raise door.connections"},
+    [HF_ZNODE_LIMIT_SESSIONS] = {"door-sessions", "close unused sessions, or raise limit.sessions"},
+    [HF_ZNODE_LIMIT_WATCHES] = {"door-watches", "remove unused watches, or raise door.watches"},
+    [HF_ZNODE_LIMIT_STATE] = {"state",
+                              "retain fewer checkpoints, delete unneeded znodes, or raise "
+                              "limit.state"},
+};
+
+static void shell_limited(void *connection, enum hf_znode_limit limit, const char *team)
+{
+    const struct hf_server_conn *conn = connection;
+    struct hf_door_server *server = conn->server;
+    uint64_t now = hf_clock_now_ms();
+
+    server->limited[limit]++;
+    if (now < server->limited_ms[limit])
+        return;
+    server->limited_ms[limit] = now + 1000;
+    hf_log_warn("door.limit_reached", "client=%s identity=%s quota=%s remedy=%s", conn->address,
+                hf_log_quote(team != NULL ? team : "").text, limits[limit].quota,
+                hf_log_quote(limits[limit].remedy).text);
+}
+
 static void shell_prove(void *connection, struct hf_bytes token)
 {
     hf_server_conn_prove(connection, token);
@@ -297,6 +330,8 @@ enum hf_status hf_door_server_new(struct hf_door_server **out_server, uv_loop_t 
         .read = shell_read,
         .ended = shell_ended,
         .fenced = shell_fenced,
+        .admit = shell_admit,
+        .limited = shell_limited,
         .prove = config->door_keytab[0] != '\0' ? shell_prove : NULL};
     enum hf_status status = HF_OK;
 
@@ -316,6 +351,7 @@ enum hf_status hf_door_server_new(struct hf_door_server **out_server, uv_loop_t 
     server->loop = loop;
     server->daemon = *journal;
     server->config = config;
+    server->users = options->users;
     server->tls = tls;
     uv_timer_init(loop, &server->tick);
     uv_timer_init(loop, &server->due);
@@ -443,6 +479,12 @@ void hf_door_server_metrics(const struct hf_door_server *server, struct hf_buf *
         out, "holdfast_door_fenced_total",
         "Number of writes by ZooKeeper clients rejected because another JobManager is the leader.",
         stats.fenced);
+    hf_metric_head(out, "holdfast_door_limit_refusals_total",
+                   "Number of ZooKeeper clients and requests rejected because a limit, or the "
+                   "team's share of it, was reached.");
+    for (int i = 0; i < HF_ZNODE_LIMIT_COUNT; i++)
+        hf_metric_sample(out, "holdfast_door_limit_refusals_total", "quota", limits[i].quota,
+                         server->limited[i]);
     hf_metric(out, "holdfast_door_clients_moved_total",
               "Number of times a ZooKeeper client was handed to a new leading replica without "
               "losing its connection.",

@@ -301,7 +301,7 @@ static void conn_evict(struct hf_ticket *ticket)
 }
 
 /* A standby has no current state, and recognizes a leader by the address that it probes. */
-static bool conn_claim(struct hf_server_conn *conn, uint64_t session)
+static bool conn_claim(struct hf_server_conn *conn, uint64_t session, struct hf_claim claim)
 {
     static const enum hf_rank ranks[] = {[HF_ZNODE_READER] = HF_RANK_FOLLOWER,
                                          [HF_ZNODE_CONTENDER] = HF_RANK_STANDBY,
@@ -315,9 +315,20 @@ static bool conn_claim(struct hf_server_conn *conn, uint64_t session)
         rank = conn->process.monitor != NULL ? HF_RANK_LEADER : HF_RANK_FOLLOWER;
     else if (session != 0)
         rank = ranks[hf_znode_session_role(journal->pending(journal->arg), session)];
-    unsigned files = (unsigned)is_relay + (rank >= HF_RANK_STANDBY);
-    return hf_admission_claim(server->daemon.admission, &conn->ticket,
-                              (struct hf_claim){.rank = rank, .files = files});
+    claim.rank = rank;
+    claim.files = (unsigned)is_relay + (rank >= HF_RANK_STANDBY);
+    return hf_admission_claim(server->daemon.admission, &conn->ticket, claim);
+}
+
+bool hf_server_conn_admit(struct hf_server_conn *conn, const struct hf_znode_arrival *arrival)
+{
+    struct hf_claim claim = {.tenant = arrival->team[0] != '\0' ? arrival->team : NULL,
+                             .absent = arrival->absent};
+
+    if (!conn_claim(conn, arrival->is_new ? 0 : client_view(conn).session, claim))
+        return false;
+    lobby_refill(conn->server);
+    return true;
 }
 
 /* The session that the client resumes; 0: a new one, or one that is not the client's. */
@@ -351,7 +362,9 @@ static bool client_begin(struct hf_server_conn *conn, struct hf_bytes hello)
         hf_server_conn_close(conn); /* another replica takes this one for the leading one */
         return false;
     }
-    if (!conn_claim(conn, session_resumed(server, hello))) {
+    conn->resumed = session_resumed(server, hello);
+    /* With credentials, it stays in the lobby until it has authenticated. */
+    if (server->users == NULL && !conn_claim(conn, conn->resumed, (struct hf_claim){0})) {
         conn_refuse(conn, HF_DOOR_FULL);
         return false;
     }
@@ -367,9 +380,33 @@ static bool client_begin(struct hf_server_conn *conn, struct hf_bytes hello)
     return !conn->is_closing;
 }
 
+/* Takes a forwarded client out of the lobby if this frame authenticates it. Only the leading replica
+ * checks Kerberos, so such a client has no team here. False: it is refused. */
+static bool relayed_admit(struct hf_server_conn *conn, struct hf_bytes frame)
+{
+    struct hf_znode_login login = {.users = conn->server->users};
+    struct hf_znode_request request;
+
+    if (!hf_znode_decode(frame, &request) || request.error != HF_ZNODE_OK)
+        return true;
+    bool has_token = request.kind == HF_ZNODE_KIND_AUTH &&
+                     hf_znode_scheme_has_password(request.scheme) &&
+                     hf_znode_login_prove(&login, request.data);
+    if (!has_token && request.kind != HF_ZNODE_KIND_SASL)
+        return true;
+    struct hf_claim claim = {.tenant = has_token ? hf_znode_login_team(&login) : NULL};
+    if (conn_claim(conn, conn->resumed, claim))
+        lobby_refill(conn->server);
+    else
+        conn_refuse(conn, HF_DOOR_FULL);
+    return !conn->is_closing;
+}
+
 /* Passes a complete frame to the znode core, or to the relay on a standby. */
 static void frame_forward(struct hf_server_conn *conn, struct hf_bytes frame)
 {
+    if (conn->relay != NULL && conn->ticket.rank == HF_RANK_LOBBY && !relayed_admit(conn, frame))
+        return;
     if (conn->client == NULL && conn->relay == NULL && !client_begin(conn, frame))
         return;
     struct hf_znode_client_view view = client_view(conn);
@@ -549,7 +586,7 @@ static void read_cb(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         client_gone(conn);
     } else if (!conn->is_last) {
         struct hf_bytes bytes = {(const uint8_t *)buf->base, (size_t)n};
-        if (conn->ticket.rank == HF_RANK_LOBBY)
+        if (conn->ticket.rank == HF_RANK_LOBBY && conn->client == NULL && conn->relay == NULL)
             conn->heard_ms = hf_clock_now_ms();
         if (!conn->is_begun && !secure_begin(conn, bytes.data[0]))
             return;
@@ -620,6 +657,17 @@ bool hf_server_conn_accept(struct hf_door_server *server)
     return true;
 }
 
+/* Whether it has had its time in a full lobby. Bytes that have not been read yet, or a Kerberos
+ * exchange, prolong that time. */
+static bool has_overstayed(const struct hf_server_conn *conn, uint64_t now_ms)
+{
+    uint64_t stay_ms = now_ms > conn->heard_ms ? now_ms - conn->heard_ms : 0;
+
+    if (conn->is_held || stay_ms < (conn->is_begun ? HF_LOBBY_BEGUN_MS : HF_LOBBY_MS))
+        return false;
+    return stay_ms >= PROOF_MS || (conn->proof == NULL && !hf_tcp_has_input(&conn->tcp));
+}
+
 void hf_server_conn_tick(struct hf_server_conn *conn, uint64_t now_ms)
 {
     if (conn->is_held && !conn->is_closing && !hf_door_server_holds(conn->server)) {
@@ -628,14 +676,14 @@ void hf_server_conn_tick(struct hf_server_conn *conn, uint64_t now_ms)
     }
     if (conn->relay != NULL)
         hf_relay_tick(conn->relay, now_ms);
-    if (conn->is_rank_stale && client_view(conn).session != 0) {
+    bool is_in_lobby = conn->ticket.rank == HF_RANK_LOBBY;
+    if (conn->is_rank_stale && !is_in_lobby && client_view(conn).session != 0) {
         conn->is_rank_stale = false;
-        conn_claim(conn, client_view(conn).session);
+        conn_claim(conn, client_view(conn).session, (struct hf_claim){.keeps_tenant = true});
     }
-    if (conn->ticket.rank == HF_RANK_LOBBY && conn->server->is_waiting && !conn->is_held &&
-        now_ms >= conn->heard_ms + (conn->is_begun ? HF_LOBBY_BEGUN_MS : HF_LOBBY_MS) &&
-        !hf_tcp_has_input(&conn->tcp))
-        conn_refuse(conn, HF_DOOR_SILENT);
+    if (is_in_lobby && conn->server->is_waiting && has_overstayed(conn, now_ms))
+        conn_refuse(
+            conn, conn->client != NULL || conn->relay != NULL ? HF_DOOR_ANONYMOUS : HF_DOOR_SILENT);
     if (conn->proof != NULL && now_ms >= conn->proof_end_ms && !conn->is_closing)
         conn_refuse(conn, "the client did not complete Kerberos authentication within 30 s");
     if (conn->end_ms == 0 || now_ms < conn->end_ms || conn->is_closing)

@@ -46,8 +46,10 @@ struct hf_server_conn {
     struct hf_tls *tls; /* NULL: none, or nothing has come yet */
     struct hf_door_process process;
     struct hf_ticket ticket;
-    bool is_rank_stale;     /* it has sent a request since it was ranked */
-    uint64_t heard_ms;      /* in the lobby: when it connected or last sent bytes */
+    uint64_t resumed;   /* the session that its first frame names; 0: a new one */
+    bool is_rank_stale; /* it has sent a request since it was ranked */
+    /* In the lobby: when it connected or last sent bytes, up to its first frame. */
+    uint64_t heard_ms;
     uint64_t told_ms;       /* when something was last sent to it */
     struct hf_proof *proof; /* by Kerberos, while it is under way; NULL: none is */
     uint64_t proof_end_ms;  /* it is closed then, if the proof is still under way */
@@ -81,6 +83,7 @@ struct hf_door_server {
     unsigned turn_reads;
     TAILQ_HEAD(, hf_server_conn) deferred;
     const struct hf_config *config;
+    const struct hf_znode_users *users; /* NULL: no credentials are required */
     int port;
     const struct hf_tls_context *tls;
     struct hf_kerberos *kerberos; /* NULL: none */
@@ -110,6 +113,8 @@ struct hf_door_server {
     bool is_waiting;       /* a connection waits for memory or for a place in the lobby */
     uint64_t listen_at_ms; /* when to try again, as the port could not be opened; 0: not planned */
     uint64_t sent;
+    uint64_t limited[HF_ZNODE_LIMIT_COUNT];    /* refusals */
+    uint64_t limited_ms[HF_ZNODE_LIMIT_COUNT]; /* when the next one may be logged */
     /* All connections read into this buffer: its frames are handled before the next read. */
     char chunk[64 * 1024];
     uint8_t plain[80 * 1024]; /* the same without TLS: see hf_tls_read */
@@ -147,6 +152,8 @@ void hf_server_conn_leave(struct hf_server_conn *conn, const char *why);
 void hf_server_conn_close(struct hf_server_conn *conn);
 /* Has the next token of its proof by Kerberos looked at, and tells the core what came of it. */
 void hf_server_conn_prove(struct hf_server_conn *conn, struct hf_bytes token);
+/* As hf_znode_shell.admit. */
+bool hf_server_conn_admit(struct hf_server_conn *conn, const struct hf_znode_arrival *arrival);
 /* Reads from it, or does not, as the moment demands. */
 void hf_server_conn_flow(struct hf_server_conn *conn);
 /* The callback of server->turn_end: lets some of the deferred connections be read. */

@@ -176,6 +176,14 @@ static enum hf_status session_to_table(struct hf_call *call, uint64_t ttl_ms)
                             "Raise the limit, or set limit.namespace.sessions");
     enum hf_status status = hf_sessions_open(service->sessions, sid, call->ref.path, ttl_ms,
                                              service->ops->now_ms(service));
+    /* The registered clusters of a large namespace can fill the last tenth, so small namespaces get
+     * a tenth beyond the limit. */
+    uint64_t max = service->config->sessions_max;
+    if (status == HF_LIMIT && service->config->namespace_sessions_max == 0 &&
+        hf_sessions_count(service->sessions) < max + max / 10 &&
+        !hf_sessions_are_reserved(service->sessions, call->ref.path, false))
+        status = hf_sessions_load(service->sessions, sid, call->ref.path, ttl_ms,
+                                  service->ops->now_ms(service));
     call->undo = status == HF_OK && !there;
     if (status == HF_LIMIT)
         hf_error_set(&call->error, status,

@@ -53,6 +53,7 @@ class Replicated(unittest.TestCase):
     """Three replicas with an election. All have the same port for clients, as on machines of their own."""
 
     tls = None
+    headers = None
 
     @classmethod
     def settings(cls):
@@ -72,7 +73,7 @@ class Replicated(unittest.TestCase):
             **cls.settings()}, hosts=3)
         cls.addClassCleanup(cls.replicas.stop)
         for replica in cls.replicas.all:
-            replica.tls = cls.tls
+            replica.tls, replica.headers = cls.tls, cls.headers
         cls.replicas.start()
 
     def setUp(self):
@@ -266,6 +267,32 @@ class Sealed(Replicated):
         wait_until(ended, 60, "the standby to end")
         self.assertEqual(standby.process.child.returncode, 0)
         standby.process.start()
+
+
+class Credentials(Replicated):
+    headers = {"Authorization": "Bearer ops-token-0123456789"}
+
+    @classmethod
+    def settings(cls):
+        (cls.work / "access").write_text("ops admin * token ops-token-0123456789\n")
+        return {"security.access-file": cls.work / "access", "door.credentials": "true", "door.connections": 20, "orphans.zookeeper.quorum": '""'}
+
+    def client(self, replica, **options):
+        client = super().client(replica, **options)
+        client.prove("ops:ops-token-0123456789")
+        return client
+
+    def test_clients_without_credentials_leave_a_standby_open_to_others(self):
+        standby = self.standbys[0]
+        self.client(standby).close()
+        for _ in range(20):
+            self.addCleanup(Client(self.port, host=standby.host).disconnect)
+        with Client(self.port, host=standby.host) as client:
+            client.prove("ops:ops-token-0123456789")
+            client.create(f"{self.path}/before", ephemeral=True)
+            self.leader.process.child.send_signal(signal.SIGTERM)
+            self.successor()
+            self.assertEqual(client.children(self.path), ["before"])
 
 
 if __name__ == "__main__":

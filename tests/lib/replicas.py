@@ -20,6 +20,7 @@ class Replica:
         self.port = free_port()
         self.address = f"{host}:{self.port}"
         self.tls = None  # an SSLContext, if its settings have a certificate
+        self.headers = None  # credentials, if its settings have an access file
         lines = {"listen": self.address, "replica.name": name, **settings}
         config = work / f"{name}.yaml"
         config.write_text("".join(f"{key}: {value}\n" for key, value in lines.items()).replace("{host}", host), "utf-8")
@@ -28,7 +29,8 @@ class Replica:
 
     def status(self, timeout=1):
         """What /v1/status says, or {} when there is no answer."""
-        code, answer = http.call("GET", f"http{'s' * bool(self.tls)}://{self.address}/v1/status", timeout=timeout, context=self.tls)
+        code, answer = http.call("GET", f"http{'s' * bool(self.tls)}://{self.address}/v1/status", timeout=timeout, context=self.tls,
+                                 headers=self.headers)
         return answer if code == 200 and isinstance(answer, dict) else {}
 
     def leads(self):

@@ -1,5 +1,6 @@
 """The daemon at its limits: who keeps working, what memory it takes, and how large its inputs can be."""
 import hashlib
+import http.client
 import os
 import re
 import resource
@@ -10,7 +11,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from tests.lib.door import Door
+from tests.lib.door import Door, SecuredDoor
 from tests.lib.failure import wait_until
 from tests.lib.kube import Authority
 from tests.lib.zookeeper import four_letters
@@ -212,6 +213,135 @@ class Namespaces(Case):
         self.assertEqual(hog.call("PUT", "/deployment", {"job": "f" * 32, "id": "next"})[0], 200)
         self.assertEqual(self.session(daemon, "hog", "new")[0], 429)
         self.running(daemon, "other")
+
+    def test_sessions_of_registered_clusters_block_no_other_namespace(self):
+        daemon = self.daemon(limit_sessions=20)
+        self.assertEqual([self.session(daemon, "hog", f"c{number % 18}")[0] for number in range(21)], [200] * 20 + [429])
+        self.assertEqual([self.session(daemon, "other", "c")[0] for _ in range(3)], [200, 200, 429])
+
+    def test_requests_for_a_registered_cluster_displace_no_other_namespace(self):
+        daemon = self.daemon(limit_connections=50)
+        JobManager(daemon, "c", "hog").wait_granted()
+        watch = Stream(daemon, "/v1/clusters/other/c/leader/watch")
+        for _ in range(200):
+            connection = http.client.HTTPConnection("127.0.0.1", daemon.port, timeout=BOUND_S)
+            self.addCleanup(connection.close)
+            connection.request("GET", "/v1/clusters/hog/c/graphs")
+            if connection.getresponse().status != 200:
+                break
+        else:
+            self.fail("no request was rejected")
+        manager = JobManager(daemon, "c", "other").wait_granted()
+        self.assertEqual(manager.call("PUT", "/leader/dispatcher", {"leader_session": manager.leader_session, "address": "pekko.tcp://new-leader"})[0], 200)
+        while "new-leader" not in str(watch.next()):
+            pass
+
+
+class Identities(Case):
+    """One identity on the ZooKeeper-compatible endpoint takes all that it can get."""
+
+    def begin(self, **settings):
+        rules = [f"{name} jobmanager default/{name}-* token {name}-token-0123456789\n" for name in ("hog", "large", "small")]
+        (self.work / "access").write_text("".join(rules) + "ops admin * token ops-token-0123456789\n")
+        self.secured = SecuredDoor(self.work, settings={"security.access-file": str(self.work / "access"), "door.credentials": "true",
+                                                        "orphans.zookeeper.quorum": "", "limit.connections": 50, **settings}).start()
+        self.addCleanup(self.secured.stop)
+
+    def client(self, name=None, resumes=None):
+        client = Client(self.secured.door_port, resumes.session if resumes else 0, password=resumes and resumes.password)
+        self.addCleanup(client.disconnect)
+        if name:
+            client.prove(f"{name}:{name}-token-0123456789")
+        return client
+
+    def until_refused(self, take, error=OSError):
+        taken = []
+        with self.assertRaises(error):
+            for number in range(3000):
+                taken.append(take(number))
+        return taken
+
+    def assert_reported(self, quota):
+        text = self.secured.call("GET", "/metrics", headers={"Authorization": "Bearer ops-token-0123456789"})[1]
+        self.assertRegex(text, rf'holdfast_door_limit_refusals_total{{quota="{quota}"}} [1-9]')
+        wait_until(lambda: re.search(rf'door.limit_reached .*identity="?hog"? quota={quota} ', self.secured.log_text()), BOUND_S, "the log line")
+
+    def test_connections(self):
+        self.begin(**{"door.connections": 50})
+        large = [self.client("large") for _ in range(10)]
+        self.assertEqual(len(self.until_refused(lambda _: self.client("hog"))), 35)
+        self.client("small")
+        large[0].close()
+        self.client("large")
+        self.assert_reported("door-connections")
+
+    def test_an_identity_that_is_alone_has_all_connections_and_the_next_can_start(self):
+        self.begin(**{"door.connections": 50})
+        self.assertEqual(len(self.until_refused(lambda _: self.client("hog"))), 50)
+        self.client("small")
+
+    def test_resumed_sessions_displace_no_other_identity(self):
+        self.begin(**{"door.connections": 50})
+        away = []
+        for number in range(50 + RESERVE + 5):
+            away.append(self.client("hog"))
+            if number == 0:
+                away[0].create("/flink")
+            away[-1].create(f"/flink/hog-{number}", ephemeral=True)
+            away[-1].disconnect()
+        small = self.client("small")
+        clients = iter(away)
+        self.until_refused(lambda _: self.client("hog", next(clients)))
+        self.assertIn("hog-0", small.children("/flink"))
+
+    def test_sessions(self):
+        self.begin(**{"limit.sessions": 20})
+        self.assertEqual(len(self.until_refused(lambda _: self.client("hog").disconnect())), 20)
+        for _ in range(15):
+            self.client("large")
+        self.client("small")
+        self.assert_reported("door-sessions")
+
+    def test_watches(self):
+        self.begin(**{"door.watches": 1000})
+        hog, large = self.client("hog"), self.client("large")
+        self.assertEqual(len(self.until_refused(lambda number: hog.watch_below(f"/flink/hog-1/{number}"), Refused)), 1000)
+        for number in range(500):
+            large.watch_below(f"/flink/large-1/{number}")
+        self.assertRaises(Refused, hog.watch_below, "/flink/hog-1")
+        self.assert_reported("door-watches")
+
+    def test_ephemeral_nodes_of_a_running_cluster(self):
+        self.begin(**{"limit.state": "256KiB"})
+        hog, large, small = self.client("hog"), self.client("large"), self.client("small")
+        hog.create("/flink")
+        for client, name in ((hog, "hog"), (large, "large")):
+            client.create(f"/flink/{name}-1")
+            client.create(f"/flink/{name}-1/leader")
+        large.create("/flink/large-1/leader/data", "x" * 100000)
+        self.until_refused(lambda number: hog.create(f"/flink/hog-1/leader/{number}", "x" * 600, ephemeral=True), Refused)
+        with self.subTest("a large identity's job continues"):
+            large.create("/flink/large-1/leader/latch", "x" * 1000)
+        with self.subTest("a new cluster starts"):
+            small.create("/flink/small-1")
+        self.assertRaises(Refused, hog.create, "/flink/hog-2")
+        self.assert_reported("state")
+
+    def test_sessions_without_credentials_lock_nobody_out(self):
+        self.begin(**{"limit.sessions": 20})
+        running = self.client("large")
+        for _ in range(120):
+            self.client().disconnect()
+        self.client("small")
+        running.children("/")
+
+    def test_connections_without_credentials_lock_nobody_out(self):
+        self.begin(**{"door.connections": 20})
+        running = self.client("large")
+        for _ in range(19 + RESERVE):
+            self.client()
+        self.client("small")
+        running.children("/")
 
 
 class Inputs(Case):

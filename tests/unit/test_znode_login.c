@@ -14,11 +14,11 @@ static struct hf_znode_rights find(void *arg, const char *user, const struct hf_
         const char *token;
         struct hf_znode_rights rights;
     } lines[] = {
-        {"orders", "orders-token", {orders_clusters, true}},
-        {"looks", "looks-token", {"orders", false}},
-        {"nested", "nested-token", {"team/eu/orders", true}},
-        {"all", "all-token", {"*", true}},
-        {"reader", "reader:token", {"*", false}},
+        {"orders", "orders-token", {orders_clusters, true, NULL}},
+        {"looks", "looks-token", {"orders", false, NULL}},
+        {"nested", "nested-token", {"team/eu/orders", true, NULL}},
+        {"all", "all-token", {"*", true, NULL}},
+        {"reader", "reader:token", {"*", false, NULL}},
     };
 
     (void)arg;
@@ -43,8 +43,9 @@ static bool is_parent(const char *clusters, const char *path)
 static struct hf_znode_rights find_principal(void *arg, const char *principal)
 {
     (void)arg;
-    return strcmp(principal, "orders/host@R") == 0 ? (struct hf_znode_rights){orders_clusters, true}
-                                                   : (struct hf_znode_rights){0};
+    return strcmp(principal, "orders/host@R") == 0
+               ? (struct hf_znode_rights){orders_clusters, true, NULL}
+               : (struct hf_znode_rights){0};
 }
 
 static struct hf_znode_users users = {.root = "/flink",

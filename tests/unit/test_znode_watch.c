@@ -144,3 +144,55 @@ HF_TEST(znode_watch, the_limit_and_missing_memory_change_nothing)
     cr_assert_eq(hf_watches_count(w), 2);
     done(w);
 }
+
+static bool watch_number(struct hf_watches *w, int client, int number)
+{
+    return hf_watches_add(w, &clients[client],
+                          (struct hf_bytes){(const uint8_t *)&number, sizeof number},
+                          HF_WATCH_DATA);
+}
+
+HF_TEST(znode_watch, the_watches_of_one_team_do_not_count_against_the_others)
+{
+    static const char *const names[CLIENTS] = {"a", "b", "c", "hog"};
+    struct hf_znode_teams *teams = hf_znode_teams_new();
+    struct hf_znode_team *team[CLIENTS];
+    struct hf_watches *w = table(100);
+    int taken = 0;
+
+    for (int i = 0; i < CLIENTS; i++) {
+        team[i] = hf_znode_teams_enter(teams, 0, names[i]);
+        clients[i].share = &team[i]->watches;
+    }
+    for (int i = 0; i < 60; i++)
+        cr_assert(watch_number(w, 0, i));
+    cr_assert(hf_watches_add(w, &clients[0], AT("/a"), HF_WATCH_DATA));
+    while (watch_number(w, 3, taken))
+        taken++;
+    cr_assert_eq(taken, 100);
+    cr_assert_eq(change(w, HF_ZNODE_CREATED, AT("/a")), 1);
+    cr_assert(hf_watches_add(w, &clients[0], AT("/a"), HF_WATCH_DATA), "it is set again");
+    for (int i = 0; i < 39; i++)
+        cr_assert(watch_number(w, 1 + i % 2, i));
+    cr_assert_not(watch_number(w, 1, 99), "the others have reached the limit by themselves");
+    done(w);
+    for (int i = 0; i < CLIENTS; i++)
+        hf_znode_teams_leave(teams, team[i]);
+    hf_znode_teams_free(teams);
+}
+
+HF_TEST(znode_watch, a_team_that_finds_no_memory_leaves_nothing_behind)
+{
+    bool is_done = false;
+
+    for (long nth = 0; !is_done; nth++) {
+        struct hf_znode_teams *teams = hf_znode_teams_new();
+        hf_test_fail_allocation(nth);
+        struct hf_znode_team *team = hf_znode_teams_enter(teams, 1, "a");
+        is_done = team != NULL && hf_znode_teams_assign(teams, 1, team);
+        hf_test_allocations_restore();
+        if (team != NULL)
+            hf_znode_teams_leave(teams, team);
+        hf_znode_teams_free(teams);
+    }
+}
