@@ -64,6 +64,9 @@ void hf_blob_req_release(struct hf_blob_req *req)
     hf_free(req->entries);
     req->entries = NULL;
     req->entry_count = 0;
+    if (req->cursor != NULL)
+        req->cursor->release(req->cursor);
+    req->cursor = NULL;
 }
 
 /* Frees the results of the last use and keeps what the caller set. */
@@ -132,6 +135,16 @@ void hf_blob_list(struct hf_blob *blob, struct hf_blob_req *req, const char *pre
 {
     hf_blob_req_begin(blob, req, HF_BLOB_LIST, 0, cb);
     blob->ops->list(blob, req, prefix, after);
+}
+
+void hf_blob_list_next(struct hf_blob *blob, struct hf_blob_req *req, hf_blob_cb cb)
+{
+    struct hf_blob_cursor *cursor = req->cursor;
+
+    hf_assert(cursor != NULL && req->blob == blob);
+    req->cursor = NULL;
+    hf_blob_req_begin(blob, req, HF_BLOB_LIST, 0, cb);
+    cursor->resume(blob, req, cursor);
 }
 
 void hf_blob_remove(struct hf_blob *blob, struct hf_blob_req *req, const char *name, hf_blob_cb cb)

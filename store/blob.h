@@ -41,6 +41,14 @@ struct hf_blob_entry {
     uint64_t modified_ms; /* when it was written, by the store's clock; 0: not known */
 };
 
+/* The server's position behind a page of a listing. Opaque to callers, and owned by the request.
+ * The first member of each backend's own struct. */
+struct hf_blob_cursor {
+    /* Lists the next page into a request that has begun, and frees the cursor. */
+    void (*resume)(struct hf_blob *blob, struct hf_blob_req *req, struct hf_blob_cursor *cursor);
+    void (*release)(struct hf_blob_cursor *cursor);
+};
+
 /* For the listener and the metrics. */
 enum hf_blob_call {
     HF_BLOB_CREATE,
@@ -70,6 +78,8 @@ struct hf_blob_req {
     uint64_t size;                 /* read: size of the whole object */
     struct hf_blob_entry *entries; /* list: sorted by name (memcmp order) */
     size_t entry_count;
+    /* list: for hf_blob_list_next. NULL if the listing has ended, or continues only by name. */
+    struct hf_blob_cursor *cursor;
     bool more;      /* list: there are names after the last one */
     bool denied;    /* the storage refuses this process's user, until a person changes that */
     bool forbidden; /* an object store responded with 403, which new credentials may end */
@@ -121,7 +131,8 @@ struct hf_blob_ops {
 
     /* One page of the names that start with `prefix` and come after `after` ("" for the first),
      * sorted. A name that was there before the call and is not removed during it must be in the
-     * answer: a takeover trusts the list to show what stands in the log. */
+     * answer: a takeover trusts the list to show what stands in the log. A page with `more` is never
+     * empty: the backend follows the server's cursor across empty pages. */
     void (*list)(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
                  const char *after);
 
@@ -190,6 +201,9 @@ void hf_blob_read(struct hf_blob *blob, struct hf_blob_req *req, const char *nam
  * page: copy it first, since that call frees the entries. */
 void hf_blob_list(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
                   const char *after, hf_blob_cb cb);
+/* Requests the page at req->cursor, which must be set. That is cheaper than continuing by name, but
+ * can miss a name that was created after the first page. */
+void hf_blob_list_next(struct hf_blob *blob, struct hf_blob_req *req, hf_blob_cb cb);
 void hf_blob_remove(struct hf_blob *blob, struct hf_blob_req *req, const char *name, hf_blob_cb cb);
 void hf_blob_settle(struct hf_blob *blob, struct hf_blob_req *req, hf_blob_cb cb);
 /* NULL: no memory. Else one of commit and abort has to follow, also after a write that failed. */

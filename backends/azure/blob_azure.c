@@ -90,6 +90,7 @@ const struct hf_backend hf_backend_azure = {
     .kind = HF_BACKEND_OBJECT_STORE,
     .open = open_url,
     .bucket = &hf_object_store_bucket_ops,
+    .lists_from_start = true,
     .remove_directory = hf_azure_remove_directory,
     .permissions = {.create = ROLE, .read = ROLE, .list = ROLE, .remove = ROLE},
     .soft_delete_remedy =

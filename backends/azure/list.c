@@ -1,8 +1,9 @@
 /* Two properties of List Blobs shape this file.
  *
- * It continues only from an opaque marker. A call therefore saves the marker of the page on which
- * it ends, and the next call reads that page again and skips the names up to `after`. The marker of
- * the following page would save a request, but would miss a name created between the two pages.
+ * It continues only from an opaque marker. The cursor of a call holds that marker and the entries
+ * that were not returned yet. For a caller that continues by name, a call also saves the marker of
+ * the page on which it ends, and the next call reads that page again and skips the names up to
+ * `after`. The marker of the following page would miss a name created between the two pages.
  *
  * In a hierarchical namespace, a recursive listing sorts '/' first: "a/x" comes before "a-b". A
  * tree that fits into one page is sorted here. A larger one is listed one directory at a time, with
@@ -12,7 +13,6 @@
 
 #include "backends/common/blob_list_window.h"
 #include "base/memory.h"
-#include "base/text.h"
 #include "base/text.h"
 #include "loop/clock.h"
 
@@ -55,6 +55,12 @@ struct walk {
     char after[KEY_MAX]; /* a full key; advances with each name that is returned */
     struct frame *top;
     unsigned requests;
+};
+
+/* A walk between two calls. */
+struct paused_walk {
+    struct hf_blob_cursor base;
+    struct walk walk;
 };
 
 static bool starts_with(const char *text, const char *prefix)
@@ -280,6 +286,18 @@ static bool entry_handle(struct hf_object_op *op, struct walk *walk,
     return hf_blob_req_add(op->req, entry->name + skipped, entry->size, entry->modified_ms);
 }
 
+static void paused_resume(struct hf_blob *blob, struct hf_blob_req *req,
+                          struct hf_blob_cursor *base);
+
+static void paused_release(struct hf_blob_cursor *base)
+{
+    struct paused_walk *paused = HF_CONTAINER_OF(base, struct paused_walk, base);
+
+    walk_release(&paused->walk.task);
+    hf_free(paused);
+}
+
+/* Without memory for a cursor, the caller continues by name. */
 static void walk_end(struct hf_object_op *op, struct walk *walk)
 {
     struct hf_azure_list_state *state = walk->state;
@@ -291,6 +309,12 @@ static void walk_end(struct hf_object_op *op, struct walk *walk)
         frame->cursor.saved_ms = hf_clock_now_ms();
         state->cursors[state->next_cursor] = frame->cursor;
         state->next_cursor = (state->next_cursor + 1) % HF_AZURE_CURSORS;
+    }
+    struct paused_walk *paused = walk->top != NULL ? hf_calloc(1, sizeof *paused) : NULL;
+    if (paused != NULL) {
+        *paused = (struct paused_walk){{paused_resume, paused_release}, *walk};
+        walk->top = NULL;
+        op->req->cursor = &paused->base;
     }
     hf_object_op_end(op, HF_OK);
 }
@@ -316,7 +340,7 @@ static void walk_go_on(struct hf_object_op *op, struct walk *walk)
     }
     bool descends = walk->state->is_hierarchical && !walk->by_folder;
     if (walk->top == NULL || req->entry_count == HF_BLOB_LIST_PAGE_MAX ||
-        (req->entry_count > 0 && (!descends || walk->requests >= REQUESTS_ENOUGH)))
+        (req->entry_count > 0 && walk->requests >= (descends ? REQUESTS_ENOUGH : 1)))
         walk_end(op, walk);
     else if (walk->requests < REQUESTS_MAX)
         hf_azure_task_go_on(op);
@@ -366,27 +390,56 @@ static bool walk_judge(struct hf_object_op *op)
     return true;
 }
 
-void hf_azure_list(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
-                   const char *after, bool by_folder)
+/* NULL: no memory, and the request has been answered. */
+static struct hf_object_op *walk_new(struct hf_blob *blob, struct hf_blob_req *req, bool by_folder)
 {
     const struct hf_azure_task task = {
         .request = walk_request, .judge = walk_judge, .release = walk_release};
     struct hf_object_store *store = hf_object_store_of(blob);
     struct hf_object_op *op = hf_object_op_new(store, HF_OBJECT_LIST, req, "");
+
+    if (op == NULL)
+        return NULL;
+    struct walk *walk = hf_azure_task_attach(op, sizeof *walk, task);
+    if (walk == NULL) {
+        hf_object_op_no_memory(op);
+        return NULL;
+    }
+    walk->state = store->state;
+    walk->by_folder = by_folder;
+    op->http.response.limit = 2 * (size_t)LIST_ANSWER_MAX; /* blobs may have 8 KiB of metadata */
+    return op;
+}
+
+static void paused_resume(struct hf_blob *blob, struct hf_blob_req *req,
+                          struct hf_blob_cursor *base)
+{
+    struct walk *paused = &HF_CONTAINER_OF(base, struct paused_walk, base)->walk;
+    struct hf_object_op *op = walk_new(blob, req, paused->by_folder);
+
+    if (op != NULL) {
+        struct walk *walk = op->arg;
+        memcpy(walk->after, paused->after, sizeof walk->after);
+        walk->top = paused->top;
+        paused->top = NULL;
+        walk_go_on(op, walk);
+    }
+    paused_release(base);
+}
+
+void hf_azure_list(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
+                   const char *after, bool by_folder)
+{
+    struct hf_object_op *op = walk_new(blob, req, by_folder);
     char key[KEY_MAX];
 
     if (op == NULL)
         return;
-    struct walk *walk = hf_azure_task_attach(op, sizeof *walk, task);
-    if (walk != NULL) {
-        walk->state = store->state;
-        walk->by_folder = by_folder;
-        if (after[0] != '\0')
-            snprintf(walk->after, sizeof walk->after, "%s%s", store->prefix, after);
-    }
-    snprintf(key, sizeof key, "%s%s", store->prefix, prefix);
-    op->http.response.limit = 2 * (size_t)LIST_ANSWER_MAX; /* blobs may have 8 KiB of metadata */
-    if (walk != NULL && frame_push(walk, key))
+    struct walk *walk = op->arg;
+    if (after[0] != '\0')
+        snprintf(walk->after, sizeof walk->after, "%s%s", op->store->prefix, after);
+    snprintf(key, sizeof key, "%s%s", op->store->prefix, prefix);
+    if (frame_push(walk, key))
         hf_object_op_start(op, (struct hf_bytes){0});
     else
         hf_object_op_no_memory(op);

@@ -1,31 +1,41 @@
 /* Lists: one page of names for each call of the port.
  *
- * A page of the server can hold nothing but names that are not ours. The port's caller continues
- * after the last name it got, so an empty page with more behind it would leave it stuck: such pages
- * are passed over here. The order of names is checked, since a caller that continues after the last
- * name would miss objects on a server that sorts otherwise (SeaweedFS does).
+ * A page of the server can be empty although more follow, for example after a run of delete markers,
+ * or hold nothing but names that are not ours. Such pages are passed over here with the server's
+ * token, which also becomes the caller's cursor. The order of names is checked, since a caller that
+ * continues after the last name would miss objects on a server that sorts otherwise (SeaweedFS does).
  */
 #include "backends/bucket/object_op.h"
 
 #include "backends/common/blob_list_window.h"
+#include "base/memory.h"
 #include "base/text.h"
 
 #include <stdio.h>
 #include <string.h>
 
 enum {
-    LIST_ROUNDS_MAX = 1000, /* pages without a name of ours: a million foreign objects */
+    LIST_ROUNDS_MAX = 100 * 1000, /* consecutive pages without a name of ours */
+};
+
+/* The parameters of the next request, as in struct hf_object_op. */
+struct cursor {
+    struct hf_blob_cursor base;
+    struct hf_buf prefix, after, seen, token;
+    bool by_folder;
 };
 
 /* Whether the server has returned an entry that the caller has seen already. */
 static bool page_is_repeated(const struct hf_object_page *page, const char *key, bool is_folder)
 {
+    const struct hf_object_op *op = page->op;
+    const struct hf_buf *bound = op->seen.size > 0 ? &op->seen : &op->after;
     char end[KEY_MAX + 8];
 
-    if (!page->repeats_names || page->op->after.size == 0)
+    if (op->seen.size == 0 && (!page->repeats_names || op->after.size == 0))
         return false;
     snprintf(end, sizeof end, "%s%s", key, is_folder ? "\U0010FFFF" : "");
-    return strcmp(end, (char *)page->op->after.data) <= 0;
+    return strcmp(end, (char *)bound->data) <= 0;
 }
 
 /* Foreign keys count for the order of names, unless they are longer than any of ours. */
@@ -58,15 +68,99 @@ bool hf_object_page_add(struct hf_object_page *page, const char *key, bool is_fo
     return !page->no_memory;
 }
 
-/* The next try asks for what is behind all that the page has shown. False: no memory. */
-static bool list_go_on(const struct hf_object_page *page)
+enum hf_status hf_object_page_set_token(struct hf_object_page *page, const char *token,
+                                        struct hf_error *err)
 {
-    struct hf_buf *after = &page->op->after;
-    bool is_folder = strcmp(page->last, page->last_folder) < 0;
+    struct hf_buf *own = &page->op->token;
 
-    hf_buf_clear(after); /* U+10FFFF sorts behind all other characters */
-    return hf_buf_append_format(after, "%s%s", is_folder ? page->last_folder : page->last,
-                                is_folder ? "\U0010FFFF" : "");
+    if (!page->is_whole || !page->is_cut)
+        return HF_OK;
+    if (own->size > 0 && strcmp((char *)own->data, token) == 0)
+        return hf_error_set(err, HF_UNAVAILABLE, "the listing does not advance");
+    hf_buf_clear(own);
+    if (token[0] == '\0' || hf_buf_append_format(own, "%s", token))
+        return HF_OK;
+    return hf_error_set(err, own->failed, "the continuation token is too long");
+}
+
+/* Advances op->seen behind all that the page has shown. False: no memory. */
+static bool list_pass(const struct hf_object_page *page)
+{
+    struct hf_object_op *op = page->op;
+    const struct hf_buf *bound = op->seen.size > 0 ? &op->seen : &op->after;
+    bool is_folder = strcmp(page->last, page->last_folder) < 0;
+    char end[KEY_MAX + 8];
+
+    /* U+10FFFF sorts behind all other characters. */
+    snprintf(end, sizeof end, "%s%s", is_folder ? page->last_folder : page->last,
+             is_folder ? "\U0010FFFF" : "");
+    if (strcmp(end, bound->size > 0 ? (char *)bound->data : "") <= 0)
+        return true;
+    hf_buf_clear(&op->seen);
+    return hf_buf_append_format(&op->seen, "%s", end);
+}
+
+static void buf_swap(struct hf_buf *a, struct hf_buf *b)
+{
+    struct hf_buf first = *a;
+
+    *a = *b;
+    *b = first;
+}
+
+void hf_object_list_without_token(struct hf_object_op *op)
+{
+    buf_swap(&op->after, &op->seen);
+    hf_buf_clear(&op->seen);
+    hf_buf_clear(&op->token);
+    hf_object_op_try(op);
+}
+
+static void cursor_swap(struct cursor *cursor, struct hf_object_op *op)
+{
+    buf_swap(&cursor->prefix, &op->prefix);
+    buf_swap(&cursor->after, &op->after);
+    buf_swap(&cursor->seen, &op->seen);
+    buf_swap(&cursor->token, &op->token);
+}
+
+static void cursor_release(struct hf_blob_cursor *base)
+{
+    struct cursor *cursor = HF_CONTAINER_OF(base, struct cursor, base);
+
+    hf_buf_release(&cursor->prefix);
+    hf_buf_release(&cursor->after);
+    hf_buf_release(&cursor->seen);
+    hf_buf_release(&cursor->token);
+    hf_free(cursor);
+}
+
+static void cursor_resume(struct hf_blob *blob, struct hf_blob_req *req,
+                          struct hf_blob_cursor *base)
+{
+    struct cursor *cursor = HF_CONTAINER_OF(base, struct cursor, base);
+    struct hf_object_op *op = hf_object_op_new(hf_object_store_of(blob), HF_OBJECT_LIST, req, "");
+
+    if (op != NULL) {
+        cursor_swap(cursor, op);
+        op->by_folder = cursor->by_folder;
+        op->http.response.limit = LIST_ANSWER_MAX;
+        hf_object_op_start(op, (struct hf_bytes){0});
+    }
+    cursor_release(base);
+}
+
+/* Without memory for a cursor, the caller continues by name. */
+static void cursor_give(struct hf_object_op *op)
+{
+    struct cursor *cursor = hf_calloc(1, sizeof *cursor);
+
+    if (cursor == NULL)
+        return;
+    cursor->base = (struct hf_blob_cursor){cursor_resume, cursor_release};
+    cursor->by_folder = op->by_folder;
+    cursor_swap(cursor, op);
+    op->req->cursor = &cursor->base;
 }
 
 /* Ends the operation, or asks for the next page when this one holds no name of ours: with the
@@ -79,7 +173,8 @@ void hf_object_list_judge(struct hf_object_op *op)
     hf_blob_req_release(op->req); /* a try before this one may have left some names */
     enum hf_status status = op->store->protocol->parse_page(op, &page, &error);
     bool has_token = op->token.size > 0;
-    if (page.no_memory || status == HF_NO_MEMORY) {
+    if (page.no_memory || status == HF_NO_MEMORY ||
+        (status == HF_OK && page.is_whole && page.is_cut && !list_pass(&page))) {
         hf_object_op_end(op, hf_error_set(&op->error, HF_NO_MEMORY, "%s: no memory for a list",
                                           op->store->dialect->name));
     } else if (status != HF_OK || !page.is_whole) {
@@ -87,17 +182,19 @@ void hf_object_list_judge(struct hf_object_op *op)
             op, status != HF_OK ? error.text : "the response is not an object listing");
     } else if (!page.is_cut || op->req->entry_count > 0) {
         op->req->more = page.is_cut;
+        if (page.is_cut && has_token && !page.has_gap)
+            cursor_give(op);
         hf_object_op_end(op, HF_OK);
-    } else if (!has_token && page.last[0] == '\0' && page.last_folder[0] == '\0') {
-        hf_object_op_odd_answer(op, "a truncated listing has no continuation key");
-    } else if (!has_token && !list_go_on(&page)) {
-        hf_object_op_no_memory(op);
-    } else if (++op->rounds <= LIST_ROUNDS_MAX) {
-        /* The page held nothing but foreign keys, behind which the caller could not go on. */
-        hf_object_op_try(op);
+    } else if (!has_token && op->seen.size == 0) {
+        hf_object_op_odd_answer(op, "a truncated listing has no continuation token");
+    } else if (++op->rounds > LIST_ROUNDS_MAX) {
+        hf_object_op_odd_answer(op, "the listing has too many pages without an object");
     } else {
-        hf_object_op_odd_answer(op,
-                                "the listing has too many keys that do not belong to the store");
+        op->retry = (struct hf_retry){0}; /* progress renews the time for retries */
+        if (has_token)
+            hf_object_op_try(op);
+        else
+            hf_object_list_without_token(op);
     }
 }
 

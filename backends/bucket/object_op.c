@@ -105,6 +105,7 @@ struct hf_object_op *hf_object_op_new(struct hf_object_store *store, enum hf_obj
     hf_buf_init(&op->authorization, HF_HTTP_HEADERS_OUT_MAX);
     hf_buf_init(&op->prefix, HF_HTTP_URL_MAX);
     hf_buf_init(&op->after, HF_HTTP_URL_MAX);
+    hf_buf_init(&op->seen, HF_HTTP_URL_MAX);
     hf_buf_init(&op->form, FORM_MAX);
     hf_buf_init(&op->http.response, ANSWER_MAX);
     return op;
@@ -121,6 +122,7 @@ void hf_object_op_free(struct hf_object_op *op)
     hf_buf_release(&op->authorization);
     hf_buf_release(&op->prefix);
     hf_buf_release(&op->after);
+    hf_buf_release(&op->seen);
     hf_buf_release(&op->form);
     hf_buf_release(&op->http.response);
     hf_free(op);
@@ -712,6 +714,9 @@ static void op_judge_shared(struct hf_object_op *op)
         size_judge(op);
     } else if (is_good && op->call == HF_OBJECT_LIST) {
         hf_object_list_judge(op);
+    } else if (op->call == HF_OBJECT_LIST && op->http.code == 400 && op->token.size > 0 &&
+               op->seen.size > 0 && op->refusal == HF_OBJECT_BY_CODE) {
+        hf_object_list_without_token(op);
     } else if (is_good && op->call == HF_OBJECT_REMOVE_MANY) {
         hf_object_batch_judge(op);
     } else if (is_missing && op->call == HF_OBJECT_COPY) {

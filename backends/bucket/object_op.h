@@ -154,6 +154,8 @@ struct hf_object_op {
     /* ---- of a list: full keys, with the store's prefix; strings */
     struct hf_buf prefix;
     struct hf_buf after; /* empty: from the first name on */
+    /* With a token: the end of the earlier pages. `after` stays as in the first request. */
+    struct hf_buf seen;
     /* Names with a '/' behind the prefix stand for their folder. */
     bool by_folder;
     /* Pages without a name of ours that were passed over, up to a bound. */
@@ -268,6 +270,8 @@ bool hf_object_number(const char *text, const char **out_end, uint64_t *out);
 struct hf_object_page {
     /* Set before the first entry if the server may return names up to op->after: they are skipped. */
     bool repeats_names;
+    /* Entries were left to the next page, so the token would skip them. */
+    bool has_gap;
     bool is_cut; /* more entries follow */
     /* The document is a listing. Without that, "no more names" would be a guess. */
     bool is_whole;
@@ -283,8 +287,13 @@ struct hf_object_page {
  * such as directory markers, are skipped. False: no memory, or the keys are not sorted. */
 HF_MUST_USE bool hf_object_page_add(struct hf_object_page *page, const char *key, bool is_folder,
                                     uint64_t size, uint64_t modified_ms, struct hf_error *err);
+/* Replaces op->token with the server's continuation token; "" if the page has none. */
+HF_MUST_USE enum hf_status hf_object_page_set_token(struct hf_object_page *page, const char *token,
+                                                    struct hf_error *err);
 /* Handles a successful response to a list. */
 void hf_object_list_judge(struct hf_object_op *op);
+/* Repeats a list by name, after the server has rejected its token. */
+void hf_object_list_without_token(struct hf_object_op *op);
 
 /* Starts a list for a request that has begun. */
 void hf_object_list_start(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,

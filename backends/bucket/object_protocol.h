@@ -53,7 +53,7 @@ struct hf_object_protocol {
     void (*list)(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
                  const char *after, bool by_folder);
     /* Parses a listing: calls hf_object_page_add for each entry and sets the public fields of
-     * `page`. A continuation token replaces op->token, but only on success. */
+     * `page`. Calls hf_object_page_set_token last, and only on success. */
     enum hf_status (*parse_page)(struct hf_object_op *op, struct hf_object_page *page,
                                  struct hf_error *err);
 

@@ -92,6 +92,8 @@ struct hf_object_dialect {
     const struct hf_s3_vocabulary *vocabulary; /* s3_terms.h; NULL: no such features */
     /* Sets body_hash and body_md5, as far as the dialect's signature needs them. */
     void (*hash_body)(struct hf_object_op *op);
+    /* encoding-type=url applies to the continuation token as well as to keys. */
+    bool encodes_tokens;
     /* A parameter without a value has no '=' ("?uploads"). */
     bool has_bare_parameters;
     /* Adds the headers: everything that the request needs, with the signature last. Unsigned when

@@ -9,6 +9,7 @@
 /* The parser hands out one element at a time, so this keeps the <Contents> that is being read. */
 struct listing {
     struct hf_object_page *page;
+    char token[HF_HTTP_URL_MAX / 4]; /* a longer one might not fit into a URL, and is ignored */
     char key[KEY_MAX];
     uint64_t size;
     uint64_t modified_ms;
@@ -71,6 +72,9 @@ static bool listing_take_cb(void *arg, const char *path, const char *text, struc
     if (strcmp(path, "IsTruncated") == 0) {
         listing->page->is_cut = strcmp(text, "true") == 0;
         listing->page->is_whole = true;
+    } else if (strcmp(path, "NextContinuationToken") == 0) {
+        if (strlen(text) < sizeof listing->token)
+            hf_text_copy(listing->token, sizeof listing->token, text);
     } else if (strcmp(path, "CommonPrefixes/Prefix") == 0) {
         return !listing_take_key(listing, text) ||
                hf_object_page_add(listing->page, listing->key, true, 0, 0, err);
@@ -97,7 +101,10 @@ enum hf_status hf_s3_parse_page(struct hf_object_op *op, struct hf_object_page *
 
     listing.is_encoded = op->store->base.has_foreign_names && document.size > 0 &&
                          memmem(document.data, document.size, encoded, sizeof encoded - 1) != NULL;
-    return hf_s3_xml_parse(document, listing_take_cb, &listing, err);
+    enum hf_status status = hf_s3_xml_parse(document, listing_take_cb, &listing, err);
+    if (listing.is_encoded && op->store->dialect->encodes_tokens)
+        hf_percent_decode(listing.token, "");
+    return status == HF_OK ? hf_object_page_set_token(page, listing.token, err) : status;
 }
 
 /* XML 1.0 has no way to write most control characters (section 2.2). A name with one is removed

@@ -77,6 +77,8 @@ static void list_set_query(struct hf_object_op *op)
         hf_object_op_ask(op, "encoding-type", "url");
     if (op->after.size > 0)
         hf_object_op_ask(op, "start-after", (char *)op->after.data);
+    if (op->token.size > 0)
+        hf_object_op_ask(op, "continuation-token", (char *)op->token.data);
 }
 
 static bool s3_request(struct hf_object_op *op, const struct hf_s3_keys *keys)

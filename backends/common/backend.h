@@ -112,6 +112,8 @@ struct hf_backend {
 
     /* Required for HF_BACKEND_OBJECT_STORE. */
     const struct hf_bucket_ops *bucket;
+    /* The server cannot start a listing after a name, so that takes a request for each earlier page. */
+    bool lists_from_start;
     /* Optional, for an object store whose directories outlast their files. Deletes an empty
      * directory, and never a file. HF_EXISTS: `name` is a file, or is not empty. */
     void (*remove_directory)(struct hf_blob *blob, struct hf_blob_req *req, const char *name,

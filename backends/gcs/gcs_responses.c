@@ -77,17 +77,13 @@ enum hf_status hf_gcs_parse_page(struct hf_object_op *op, struct hf_object_page 
         const char *prefix = json_string_value(json_array_get(prefixes, i));
         if (prefix == NULL)
             return hf_error_set(err, HF_UNAVAILABLE, "the listing has a prefix without a name");
-        if (ends_at_object && strcmp(prefix, last) > 0)
+        page->has_gap = ends_at_object && strcmp(prefix, last) > 0;
+        if (page->has_gap)
             break;
         if (!hf_object_page_add(page, prefix, true, 0, 0, err))
             return HF_UNAVAILABLE;
     }
-    if (!page->is_whole || !page->is_cut)
-        return HF_OK;
-    hf_buf_clear(&op->token);
-    return hf_buf_append_format(&op->token, "%s", token)
-               ? HF_OK
-               : hf_error_set(err, op->token.failed, "the page token is too long");
+    return hf_object_page_set_token(page, token, err);
 }
 
 static void part_take_cb(void *arg, const struct hf_multipart_response *response)

@@ -134,6 +134,7 @@ static const struct hf_object_dialect oss_dialect = {
     .is_unfit_with_versions = true,
     .vocabulary = &oss_vocabulary,
     .hash_body = oss_hash_body,
+    .encodes_tokens = true,
     .has_bare_parameters = true,
     .sign = oss_sign,
     .is_taken = oss_is_taken,

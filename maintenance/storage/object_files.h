@@ -54,7 +54,8 @@ HF_MUST_USE enum hf_status hf_object_files_list_level(struct hf_object_files *of
                                                       const char *prefix, const char *after,
                                                       hf_gc_visit visit, void *arg,
                                                       struct hf_error *err);
-/* One page of all names with the prefix, in call->req. */
+/* One page of all names with the prefix, in call->req. If call->req still has the previous page,
+ * `after` must be its last name, and its cursor is used. Release call->req to list elsewhere. */
 HF_MUST_USE enum hf_status hf_object_files_page(struct hf_object_files *of,
                                                 struct hf_object_request *call, const char *prefix,
                                                 const char *after, struct hf_error *err);

@@ -13,7 +13,8 @@ struct listing {
     char after[HF_BLOB_PATH_MAX + 8];
     hf_gc_visit visit;
     void *arg;
-    /* Requests a page, passes an entry to the visitor, and sets where the next page begins. */
+    /* Requests a page, passes an entry to the visitor, and sets where the next page begins. To
+     * skip names, `go_on` releases the page with its cursor. */
     enum hf_status (*request)(struct listing *l, struct hf_error *err);
     enum hf_status (*take)(struct listing *l, const struct hf_blob_entry *blob);
     enum hf_status (*go_on)(struct listing *l, struct hf_error *err);
@@ -37,7 +38,11 @@ enum hf_status hf_object_files_page(struct hf_object_files *of, struct hf_object
 {
     const struct hf_blob_req *page = &call->req;
 
-    hf_blob_list(of->blob, hf_object_request_begin(of, call), prefix, after, hf_object_request_cb);
+    if (page->cursor != NULL)
+        hf_blob_list_next(of->blob, hf_object_request_begin(of, call), hf_object_request_cb);
+    else
+        hf_blob_list(of->blob, hf_object_request_begin(of, call), prefix, after,
+                     hf_object_request_cb);
     enum hf_status status = page_wait(of, call, err);
     if (status == HF_OK && page->more && page->entry_count > 0 &&
         strcmp(page->entries[page->entry_count - 1].name, after) <= 0)
@@ -74,14 +79,16 @@ static enum hf_status list_all(struct listing *l, struct hf_error *err)
 {
     const struct hf_blob_req *page = &l->call.req;
     enum hf_status status;
+    bool more;
 
     do {
         status = l->request(l, err);
         for (size_t i = 0; status == HF_OK && i < page->entry_count; i++)
             status = l->take(l, &page->entries[i]);
-        if (status == HF_OK && page->more && page->entry_count > 0)
+        more = status == HF_OK && page->more && page->entry_count > 0;
+        if (more)
             status = l->go_on(l, err);
-    } while (status == HF_OK && page->more && page->entry_count > 0);
+    } while (status == HF_OK && more);
     hf_blob_req_release(&l->call.req);
     return status;
 }
@@ -93,9 +100,13 @@ static enum hf_status level_request(struct listing *l, struct hf_error *err)
 {
     const struct hf_backend *backend = l->of->backend;
 
-    (l->of->files.ops->flat ? backend->bucket->list_folder : backend->list_folder)(
-        l->of->blob, hf_object_request_begin(l->of, &l->call), l->prefix, l->after,
-        hf_object_request_cb);
+    if (l->call.req.cursor != NULL)
+        hf_blob_list_next(l->of->blob, hf_object_request_begin(l->of, &l->call),
+                          hf_object_request_cb);
+    else
+        (l->of->files.ops->flat ? backend->bucket->list_folder : backend->list_folder)(
+            l->of->blob, hf_object_request_begin(l->of, &l->call), l->prefix, l->after,
+            hf_object_request_cb);
     return page_wait(l->of, &l->call, err);
 }
 
@@ -123,12 +134,14 @@ static enum hf_status level_go_on(struct listing *l, struct hf_error *err)
 {
     char before[sizeof l->after];
     char behind[sizeof l->after];
+    bool is_deep = false;
 
     memcpy(before, l->after, sizeof before);
     l->after[0] = '\0';
     for (size_t i = 0; i < l->call.req.entry_count; i++) {
         const char *name = l->call.req.entries[i].name;
         const char *slash = strchr(name + l->folder_size, '/');
+        is_deep |= slash != NULL && slash[1] != '\0';
         if (slash != NULL) /* U+10FFFF sorts behind all other characters */
             snprintf(behind, sizeof behind, "%.*s/\U0010FFFF", (int)(slash - name), name);
         else
@@ -136,6 +149,8 @@ static enum hf_status level_go_on(struct listing *l, struct hf_error *err)
         if (strcmp(behind, l->after) > 0)
             memcpy(l->after, behind, sizeof l->after);
     }
+    if (is_deep)
+        hf_blob_req_release(&l->call.req);
     if (strcmp(l->after, before) <= 0)
         return hf_error_set(err, HF_UNAVAILABLE,
                             "%s%s: the server's listing does not advance past '%s'", l->of->bucket,
@@ -230,13 +245,16 @@ static enum hf_status within_go_on(struct listing *l, struct hf_error *err)
     int folder = slash != NULL ? (int)(slash - last) : 0;
 
     (void)err;
-    if (l->name == NULL || slash == NULL)
+    if (l->name == NULL || slash == NULL || l->of->backend->lists_from_start) {
         snprintf(l->after, sizeof l->after, "%s", last);
-    else if (strcmp(slash + 1, l->name) >= 0) /* U+10FFFF sorts behind all other characters */
+        return HF_OK;
+    }
+    if (strcmp(slash + 1, l->name) >= 0) /* U+10FFFF sorts behind all other characters */
         snprintf(l->after, sizeof l->after, "%.*s/\U0010FFFF", folder, last);
     else /* the name without its last letter comes right before it */
         snprintf(l->after, sizeof l->after, "%.*s/%.*s", folder, last, (int)strlen(l->name) - 1,
                  l->name);
+    hf_blob_req_release(&l->call.req);
     return HF_OK;
 }
 

@@ -27,8 +27,10 @@ enum hf_status hf_object_files_stat(struct hf_gc_files *files, const char *path,
         /* A directory exists when an object is below it. */
         char prefix[HF_BLOB_PATH_MAX + 2];
         snprintf(prefix, sizeof prefix, "%s/", name);
-        if (call.req.entry_count > 0)
+        if (call.req.entry_count > 0) {
+            hf_blob_req_release(&call.req);
             status = hf_object_files_page(of, &call, prefix, "", err);
+        }
         *entry = (struct hf_gc_entry){path, HF_GC_DIRECTORY, 0, 0};
         if (status == HF_OK && call.req.entry_count == 0)
             status = hf_error_set(err, HF_NOT_FOUND, "%s%s does not exist", of->bucket, name);
@@ -115,38 +117,101 @@ static void name_before(const char *name, char out[HF_BLOB_PATH_MAX + 1])
     out[last] = '\0';
 }
 
-/* Requests the page that begins at the first file. The files that it does not reach are divided
- * into parts that should take one page each. A part of one file takes exactly one request. */
-static enum hf_status bucket_task(void *arg, size_t index, struct hf_error *err)
+/* What the listing of a span has read. */
+struct yield {
+    size_t entries;
+    size_t decided;
+};
+
+/* Lists the common prefix of the files, and drops those that it decides from the span.
+ *
+ * If the server can start at the first file, one page is read, or several that the server has cut
+ * short. Otherwise the listing follows the cursor for as long as that is cheaper than a request for
+ * each file. */
+static enum hf_status span_list(struct span *span, struct yield *yield, struct hf_error *err)
+{
+    const char *name = name_of(span->items[0]);
+    bool seeks = !span->of->backend->lists_from_start;
+    struct hf_object_request call = {0};
+    const struct hf_blob_req *page = &call.req;
+    char prefix[HF_BLOB_PATH_MAX + 1];
+    char after[HF_BLOB_PATH_MAX + 1];
+    enum hf_status status;
+
+    snprintf(prefix, sizeof prefix, "%.*s",
+             (int)hf_object_files_common_size(name, name_of(span->items[span->count - 1])), name);
+    name_before(name, after);
+    if (!seeks || strcmp(after, prefix) < 0)
+        after[0] = '\0';
+    while ((status = hf_object_files_page(span->of, &call, prefix, after, err)) == HF_OK) {
+        size_t decided = span_match(span, page);
+        span->items += decided;
+        span->count -= decided;
+        yield->decided += decided;
+        yield->entries += page->entry_count;
+        if (span->count == 0 ||
+            (seeks ? decided == 0 || yield->entries >= HF_BLOB_LIST_PAGE_MAX / 2 : decided < 2))
+            break;
+        snprintf(after, sizeof after, "%s", page->entries[page->entry_count - 1].name);
+    }
+    hf_blob_req_release(&call.req);
+    return status;
+}
+
+static enum hf_status span_stat(struct span span, struct hf_error *err);
+
+static enum hf_status part_task(void *arg, size_t index, struct hf_error *err)
 {
     const struct span *whole = arg;
     size_t first = index * whole->part;
     size_t left = whole->count - first;
-    struct span span = {whole->of, whole->items + first, left < whole->part ? left : whole->part,
-                        0};
-    const char *name = name_of(span.items[0]);
-    struct hf_object_request call = {0};
-    char prefix[HF_BLOB_PATH_MAX + 1];
-    char after[HF_BLOB_PATH_MAX + 1];
 
-    snprintf(prefix, sizeof prefix, "%.*s",
-             (int)hf_object_files_common_size(name, name_of(span.items[span.count - 1])), name);
-    name_before(name, after);
-    enum hf_status status =
-        hf_object_files_page(span.of, &call, prefix, strcmp(after, prefix) >= 0 ? after : "", err);
-    size_t decided = status == HF_OK ? span_match(&span, &call.req) : 0;
-    /* Other objects are not spread evenly among the files, so such parts need some slack. */
-    size_t slack = decided < call.req.entry_count ? decided / 8 : 0;
-    hf_blob_req_release(&call.req);
-    if (status != HF_OK || decided == span.count)
+    return span_stat(
+        (struct span){whole->of, whole->items + first, left < whole->part ? left : whole->part, 0},
+        err);
+}
+
+/* Whether two neighbours have a longer common prefix than the whole span. */
+static bool is_same_branch(const struct span *span, size_t second)
+{
+    return hf_object_files_common_size(name_of(span->items[second - 1]),
+                                       name_of(span->items[second])) >
+           hf_object_files_common_size(name_of(span->items[0]),
+                                       name_of(span->items[span->count - 1]));
+}
+
+/* The task of a branch's first file looks up all of its files. */
+static enum hf_status branch_task(void *arg, size_t index, struct hf_error *err)
+{
+    const struct span *whole = arg;
+    struct span span = {whole->of, whole->items + index, 1, 0};
+
+    if (index > 0 && is_same_branch(whole, index))
+        return HF_OK;
+    while (index + span.count < whole->count && is_same_branch(whole, index + span.count))
+        span.count++;
+    return span_stat(span, err);
+}
+
+/* The files that a listing does not reach are divided into parts that should take one page each, or
+ * by their next character if only the prefix selects where a listing starts. A single file takes
+ * exactly one listing. */
+static enum hf_status span_stat(struct span span, struct hf_error *err)
+{
+    struct yield yield = {0};
+
+    enum hf_status status = span_list(&span, &yield, err);
+    if (status != HF_OK || span.count == 0)
         return status;
-    if (span.count == 1)
+    if (span.count == 1 && yield.decided == 0)
         return hf_error_set(err, HF_UNAVAILABLE, "%s%s: the server's listing ignores the prefix",
-                            span.of->bucket, name);
-    span.items += decided;
-    span.count -= decided;
-    span.part = decided > 1 ? decided - slack : 1;
-    return hf_concurrent_each((span.count + span.part - 1) / span.part, bucket_task, &span, err);
+                            span.of->bucket, name_of(span.items[0]));
+    if (span.of->backend->lists_from_start)
+        return hf_concurrent_each(span.count, branch_task, &span, err);
+    /* Other objects are not spread evenly among the files, so such parts need some slack. */
+    size_t slack = yield.decided < yield.entries ? yield.decided / 8 : 0;
+    span.part = yield.decided > 1 ? yield.decided - slack : 1;
+    return hf_concurrent_each((span.count + span.part - 1) / span.part, part_task, &span, err);
 }
 
 static int by_file_name(const void *name, const void *item)
@@ -194,7 +259,7 @@ enum hf_status hf_object_files_stat_many(struct hf_gc_files *files, struct hf_gc
                                          size_t count, struct hf_error *err)
 {
     hf_auto_free struct hf_gc_stat **sorted = hf_calloc(count, sizeof *sorted);
-    struct span span = {HF_CONTAINER_OF(files, struct hf_object_files, files), sorted, 0, count};
+    struct span span = {HF_CONTAINER_OF(files, struct hf_object_files, files), sorted, 0, 0};
     char name[HF_BLOB_PATH_MAX + 1];
 
     if (sorted == NULL)
@@ -209,6 +274,6 @@ enum hf_status hf_object_files_stat_many(struct hf_gc_files *files, struct hf_gc
         return HF_OK;
     qsort((void *)sorted, span.count, sizeof *sorted,
           files->ops->flat ? by_name : by_directory_and_name);
-    return files->ops->flat ? bucket_task(&span, 0, err)
+    return files->ops->flat ? span_stat(span, err)
                             : hf_concurrent_each(span.count, directory_task, &span, err);
 }

@@ -71,15 +71,16 @@ static bool is_behind(const char *name, const char *directory)
     return strncmp(name, directory, strlen(directory)) > 0;
 }
 
-/* Visits the next page of `prefix`, and advances `after`. With a range, only its files count. */
-static enum hf_status page_list(struct tree *t, const char *prefix, const struct range *range,
-                                char after[NAME_SIZE], bool *out_more, struct hf_error *err)
+/* Visits the next page of `prefix`, and advances `after`. With a range, only its files count.
+ * `call` keeps the cursor while *out_more is set. */
+static enum hf_status page_list(struct tree *t, struct hf_object_request *call, const char *prefix,
+                                const struct range *range, char after[NAME_SIZE], bool *out_more,
+                                struct hf_error *err)
 {
-    struct hf_object_request call = {0};
-    const struct hf_blob_req *page = &call.req;
+    const struct hf_blob_req *page = &call->req;
 
     enum hf_status status =
-        hf_object_files_page(t->of, &call, prefix, strcmp(after, prefix) >= 0 ? after : "", err);
+        hf_object_files_page(t->of, call, prefix, strcmp(after, prefix) >= 0 ? after : "", err);
     for (size_t i = 0; status == HF_OK && i < page->entry_count; i++) {
         const struct hf_blob_entry *entry = &page->entries[i];
         if (range == NULL || (strchr(entry->name + range->parent_size, '/') != NULL &&
@@ -90,7 +91,8 @@ static enum hf_status page_list(struct tree *t, const char *prefix, const struct
     *out_more = status == HF_OK && page->more && page->entry_count > 0;
     if (*out_more)
         snprintf(after, NAME_SIZE, "%s", page->entries[page->entry_count - 1].name);
-    hf_blob_req_release(&call.req);
+    else
+        hf_blob_req_release(&call->req);
     return status;
 }
 
@@ -140,6 +142,7 @@ static enum hf_status range_list(struct range range, struct hf_error *err)
 {
     char prefix[NAME_SIZE];
     char after[NAME_SIZE];
+    struct hf_object_request call = {0};
     bool more = true;
 
     range_advance(&range);
@@ -154,15 +157,15 @@ static enum hf_status range_list(struct range range, struct hf_error *err)
     snprintf(after, sizeof after, "%s", range.after);
     range.after = after;
     for (;;) {
-        enum hf_status status = page_list(range.tree, prefix, &range, after, &more, err);
+        enum hf_status status = page_list(range.tree, &call, prefix, &range, after, &more, err);
         if (!more)
             return status;
         size_t done = range_advance(&range);
-        if (range.count <= 1)
-            return range_list(range, err);
-        if (range.count > done * RANGE_PAGES)
-            return range_divide(&range, err);
+        if (range.count <= 1 || range.count > done * RANGE_PAGES)
+            break;
     }
+    hf_blob_req_release(&call.req);
+    return range.count <= 1 ? range_list(range, err) : range_divide(&range, err);
 }
 
 /* ---------------------------------------------------------------------------- directories */
@@ -207,6 +210,7 @@ static enum hf_status directory_list(struct tree *t, const char *prefix, const c
 {
     char last[NAME_SIZE];
     char start[NAME_SIZE] = "";
+    struct hf_object_request call = {0};
     struct level level = {.tree = t, .prefix = prefix, .after = last, .err = err};
 
     if (t->stopped != HF_OK)
@@ -214,13 +218,14 @@ static enum hf_status directory_list(struct tree *t, const char *prefix, const c
     snprintf(last, sizeof last, "%s", after);
     for (size_t pages = 1; t->of->files.ops->flat && start[0] == '\0'; pages++) {
         bool more;
-        enum hf_status status = page_list(t, prefix, NULL, last, &more, err);
+        enum hf_status status = page_list(t, &call, prefix, NULL, last, &more, err);
         if (!more)
             return status;
         const char *slash = strchr(last + strlen(prefix), '/');
         if (pages >= DIRECTORY_PAGES && slash != NULL)
             snprintf(start, sizeof start, "%.*s", (int)(slash - last), last);
     }
+    hf_blob_req_release(&call.req);
     return level_flush(&level,
                        hf_object_files_list_level(t->of, prefix, start, level_visit, &level, err));
 }
