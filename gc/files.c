@@ -20,6 +20,7 @@ void hf_gc_stat_set(struct hf_gc_stat *item, const struct hf_gc_entry *entry)
     item->status = item->is_other ? HF_NOT_FOUND : HF_OK;
     item->size = entry->size;
     item->modified_ms = entry->modified_ms;
+    item->is_archived = entry->is_archived;
 }
 
 enum hf_status hf_gc_files_stat_many(struct hf_gc_files *files, struct hf_gc_stat *items,

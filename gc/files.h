@@ -25,6 +25,8 @@ struct hf_gc_entry {
     uint64_t size;
     /* Milliseconds since 1970 by the storage's clock; 0: not known. */
     uint64_t modified_ms;
+    /* The file exists, but is in an archive storage class and must be restored before a read. */
+    bool is_archived;
 };
 
 /* Called for each entry. An answer other than HF_OK ends the listing with that status. */
@@ -49,6 +51,7 @@ struct hf_gc_stat {
     uint64_t modified_ms;
     /* With HF_NOT_FOUND: a directory or a link has the name. Never in a bucket. */
     bool is_other;
+    bool is_archived;
 };
 
 /* A file system, and a file of it that is open. Read and close a stream through the file system
@@ -114,6 +117,11 @@ struct hf_gc_files_ops {
     enum hf_status (*read)(struct hf_gc_stream *stream, void *out, size_t size, size_t *out_size,
                            struct hf_error *err);
     void (*close)(struct hf_gc_stream *stream);
+
+    /* Reads the first byte of a file that is not empty, which shows what a listing does not, such as
+     * a disabled encryption key. HF_NOT_FOUND. HF_GONE: the file is archived. HF_FORBIDDEN: the
+     * credentials may not read it. NULL: the storage has neither archives nor keys. */
+    enum hf_status (*probe)(struct hf_gc_files *files, const char *path, struct hf_error *err);
 
     /* Creates a file that must not exist, with the folders above it. Durable on HF_OK.
      * HF_EXISTS: there is one, and it stays as it was. */

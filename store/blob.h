@@ -39,6 +39,7 @@ struct hf_blob_entry {
     char *name;
     uint64_t size;
     uint64_t modified_ms; /* when it was written, by the store's clock; 0: not known */
+    bool is_archived;     /* in an archive storage class, and not restored */
 };
 
 /* The server's position behind a page of a listing. Opaque to callers, and owned by the request.
@@ -80,11 +81,13 @@ struct hf_blob_req {
     size_t entry_count;
     /* list: for hf_blob_list_next. NULL if the listing has ended, or continues only by name. */
     struct hf_blob_cursor *cursor;
-    bool more;      /* list: there are names after the last one */
-    bool denied;    /* the storage refuses this process's user, until a person changes that */
-    bool forbidden; /* an object store responded with 403, which new credentials may end */
-    bool throttled; /* a create with may_yield has given up */
-    void *impl;     /* for the backend, during the call */
+    bool more;       /* list: there are names after the last one */
+    bool denied;     /* the storage refuses this process's user, until a person changes that */
+    bool forbidden;  /* an object store responded with 403, which new credentials may end */
+    bool archived;   /* a read has failed because the object is in an archive storage class */
+    bool key_failed; /* the storage cannot use the object's encryption key */
+    bool throttled;  /* a create with may_yield has given up */
+    void *impl;      /* for the backend, during the call */
     /* for the listener */
     struct hf_blob *blob;
     enum hf_blob_call call;

@@ -21,6 +21,7 @@ static const struct hf_object_advice azure_advice[] = {
      "; check the account's network rules and the scope of the credentials"},
     {"KeyBasedAuthenticationNotPermitted", 0, "; use a workload identity or a managed identity"},
     {"BlobArchived", 0, "; rehydrate the blob from the archive tier"},
+    {"BlobBeingRehydrated", 0, "; wait until the blob has left the archive tier"},
     {"SnapshotsPresent", 0, "; delete the blob's snapshots first"},
     {NULL, 401, "; check azure.credentials"},
     {NULL, 403, "; check azure.credentials"},

@@ -105,6 +105,8 @@ static void field_take(struct parse *p, const char *field, const char *text)
         p->has_size = number_parse(text, &p->entry.size);
     } else if (strcmp(field, "Properties/Last-Modified") == 0) {
         p->entry.modified_ms = date_parse(text);
+    } else if (strcmp(field, "Properties/AccessTier") == 0) {
+        p->entry.is_archived = strcmp(text, "Archive") == 0;
     } else if (strcmp(field, "Properties/ResourceType") == 0 && text[0] != '\0') {
         p->listing->is_hierarchical = true;
         if (strcmp(text, "directory") == 0)

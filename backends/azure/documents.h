@@ -17,6 +17,7 @@ struct hf_azure_entry {
     enum hf_azure_kind kind;
     uint64_t size;
     uint64_t modified_ms; /* 0: unknown */
+    bool is_archived;     /* also while it is being rehydrated */
 };
 
 /* The service limits a name to 1,024 UTF-16 characters. */

@@ -194,8 +194,9 @@ static bool page_add_cb(void *arg, const struct hf_azure_entry *entry)
     frame->entries = entries;
     char *copy = hf_strdup(name);
     if (copy != NULL)
-        entries[frame->count++] = (struct hf_blob_entry){copy, is_folder ? 0 : entry->size,
-                                                         is_folder ? 0 : entry->modified_ms};
+        entries[frame->count++] =
+            (struct hf_blob_entry){copy, is_folder ? 0 : entry->size,
+                                   is_folder ? 0 : entry->modified_ms, entry->is_archived};
     return copy != NULL;
 }
 
@@ -283,7 +284,10 @@ static bool entry_handle(struct hf_object_op *op, struct walk *walk,
         return true;
     }
     memcpy(walk->after, entry->name, size + 1);
-    return hf_blob_req_add(op->req, entry->name + skipped, entry->size, entry->modified_ms);
+    if (!hf_blob_req_add(op->req, entry->name + skipped, entry->size, entry->modified_ms))
+        return false;
+    hf_blob_req_mark(op->req, entry->is_archived);
+    return true;
 }
 
 static void paused_resume(struct hf_blob *blob, struct hf_blob_req *req,

@@ -40,7 +40,7 @@ static bool page_is_repeated(const struct hf_object_page *page, const char *key,
 
 /* Foreign keys count for the order of names, unless they are longer than any of ours. */
 bool hf_object_page_add(struct hf_object_page *page, const char *key, bool is_folder, uint64_t size,
-                        uint64_t modified_ms, struct hf_error *err)
+                        uint64_t modified_ms, bool is_archived, struct hf_error *err)
 {
     struct hf_object_store *store = page->op->store;
     char *last = is_folder ? page->last_folder : page->last;
@@ -61,10 +61,13 @@ bool hf_object_page_add(struct hf_object_page *page, const char *key, bool is_fo
     /* Names do not end with '/'. */
     snprintf(name, sizeof name, "%.*s", (int)(key_size - prefix_size - is_folder),
              key + prefix_size);
-    if (hf_blob_takes_name(&store->base, name))
+    if (hf_blob_takes_name(&store->base, name)) {
         page->no_memory = !hf_blob_req_add(page->op->req, key + prefix_size, size, modified_ms);
-    else if (is_folder || key[key_size - 1] != '/' || size > 0) /* not a directory marker */
+        if (!page->no_memory)
+            hf_blob_req_mark(page->op->req, is_archived);
+    } else if (is_folder || key[key_size - 1] != '/' || size > 0) { /* not a directory marker */
         hf_text_copy(store->base.omitted, sizeof store->base.omitted, key + prefix_size);
+    }
     return !page->no_memory;
 }
 
@@ -173,6 +176,10 @@ void hf_object_list_judge(struct hf_object_op *op)
     hf_blob_req_release(op->req); /* a try before this one may have left some names */
     enum hf_status status = op->store->protocol->parse_page(op, &page, &error);
     bool has_token = op->token.size > 0;
+    if (page.lacks_attributes) {
+        hf_object_op_try(op);
+        return;
+    }
     if (page.no_memory || status == HF_NO_MEMORY ||
         (status == HF_OK && page.is_whole && page.is_cut && !list_pass(&page))) {
         hf_object_op_end(op, hf_error_set(&op->error, HF_NO_MEMORY, "%s: no memory for a list",

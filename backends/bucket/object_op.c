@@ -72,6 +72,9 @@ static void op_answer(struct hf_object_op *op, enum hf_status status)
     if (status != HF_OK)
         req->error = op->error;
     req->forbidden = status != HF_OK && op->http.code == 403;
+    req->archived = status != HF_OK && op->refusal == HF_OBJECT_ARCHIVED;
+    req->key_failed = status != HF_OK && (strcasestr(op->said.code, "kms") != NULL ||
+                                          strstr(op->said.code, "KeyVault") != NULL);
     req->throttled = op_yields(op);
     hf_object_op_free(op);
     hf_blob_turn_answer(turn, req, status);

@@ -158,6 +158,7 @@ struct hf_object_op {
     struct hf_buf seen;
     /* Names with a '/' behind the prefix stand for their folder. */
     bool by_folder;
+    bool asks_restore_status; /* in this try */
     /* Pages without a name of ours that were passed over, up to a bound. */
     unsigned rounds;
 
@@ -196,6 +197,7 @@ struct hf_object_store {
     unsigned connections_max;
     uint64_t request_ms;
     size_t part_bytes;
+    bool has_archives;       /* a listing has shown an archive storage class */
     bool has_told_versioned; /* a bucket with versions has been logged once */
     enum hf_object_fitness fitness;
     struct hf_object_ops unchecked; /* wait for the answer: the first of them has it asked */
@@ -273,6 +275,8 @@ struct hf_object_page {
     /* Entries were left to the next page, so the token would skip them. */
     bool has_gap;
     bool is_cut; /* more entries follow */
+    /* The same page has to be requested again, with more attributes. */
+    bool lacks_attributes;
     /* The document is a listing. Without that, "no more names" would be a guess. */
     bool is_whole;
     /* private */
@@ -286,7 +290,8 @@ struct hf_object_page {
 /* Adds an object, or a folder, whose key ends with '/'. Keys that cannot be names of the store,
  * such as directory markers, are skipped. False: no memory, or the keys are not sorted. */
 HF_MUST_USE bool hf_object_page_add(struct hf_object_page *page, const char *key, bool is_folder,
-                                    uint64_t size, uint64_t modified_ms, struct hf_error *err);
+                                    uint64_t size, uint64_t modified_ms, bool is_archived,
+                                    struct hf_error *err);
 /* Replaces op->token with the server's continuation token; "" if the page has none. */
 HF_MUST_USE enum hf_status hf_object_page_set_token(struct hf_object_page *page, const char *token,
                                                     struct hf_error *err);

@@ -22,6 +22,7 @@ enum hf_object_refusal {
     HF_OBJECT_BAD_CREDENTIALS, /* retried if the source can supply new credentials */
     HF_OBJECT_THROTTLED,       /* by the service itself, so certainly not applied; retried */
     HF_OBJECT_TRANSIENT,       /* not applied; retried */
+    HF_OBJECT_ARCHIVED,        /* the object must be restored first; not retried */
     HF_OBJECT_FINAL,           /* not applied; not retried */
 };
 

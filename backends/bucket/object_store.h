@@ -92,6 +92,10 @@ struct hf_object_dialect {
     const struct hf_s3_vocabulary *vocabulary; /* s3_terms.h; NULL: no such features */
     /* Sets body_hash and body_md5, as far as the dialect's signature needs them. */
     void (*hash_body)(struct hf_object_op *op);
+    /* The storage classes whose objects must be restored before a read; the rest is NULL. */
+    const char *archive_classes[4];
+    /* The request header that adds the restore status to a listing. NULL: listings always have it. */
+    const char *attributes_field;
     /* encoding-type=url applies to the continuation token as well as to keys. */
     bool encodes_tokens;
     /* A parameter without a value has no '=' ("?uploads"). */

@@ -16,7 +16,10 @@ struct listing {
     bool has_key;
     bool is_readable; /* else the key cannot be a name of ours, and is passed over */
     bool has_size;
-    bool is_encoded; /* keys are as in a URL */
+    bool is_archived;
+    bool is_restored;
+    bool has_archives; /* in any entry */
+    bool is_encoded;   /* keys are as in a URL */
 };
 
 /* The end of an entry, whose elements come in any order. False: no memory, or it is no list that
@@ -25,11 +28,15 @@ static bool listing_add(struct listing *listing, struct hf_error *err)
 {
     bool is_whole = listing->has_key && listing->has_size;
     bool is_added =
-        !listing->is_readable || hf_object_page_add(listing->page, listing->key, false,
-                                                    listing->size, listing->modified_ms, err);
+        !listing->is_readable ||
+        hf_object_page_add(listing->page, listing->key, false, listing->size, listing->modified_ms,
+                           listing->is_archived && !listing->is_restored, err);
 
     listing->has_key = false;
     listing->has_size = false;
+    listing->has_archives |= listing->is_archived;
+    listing->is_archived = false;
+    listing->is_restored = false;
     listing->modified_ms = 0;
     if (!is_whole)
         hf_error_set(err, HF_UNAVAILABLE, "the listing has an entry without a key or size");
@@ -59,6 +66,15 @@ static bool listing_take_key(struct listing *listing, const char *text)
     return *text == '\0';
 }
 
+static bool is_archive_class(const struct hf_object_dialect *dialect, const char *name)
+{
+    for (const char *const *each = dialect->archive_classes; *each != NULL; each++) {
+        if (strcmp(*each, name) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Called for each element at its end. */
 static bool listing_take_cb(void *arg, const char *path, const char *text, struct hf_error *err)
 {
@@ -77,7 +93,7 @@ static bool listing_take_cb(void *arg, const char *path, const char *text, struc
             hf_text_copy(listing->token, sizeof listing->token, text);
     } else if (strcmp(path, "CommonPrefixes/Prefix") == 0) {
         return !listing_take_key(listing, text) ||
-               hf_object_page_add(listing->page, listing->key, true, 0, 0, err);
+               hf_object_page_add(listing->page, listing->key, true, 0, 0, false, err);
     } else if (strcmp(path, "Contents/Key") == 0) {
         listing->has_key = true;
         listing->is_readable = listing_take_key(listing, text);
@@ -85,6 +101,12 @@ static bool listing_take_cb(void *arg, const char *path, const char *text, struc
         hf_date_parse(text, &listing->modified_ms);
     } else if (strcmp(path, "Contents/Size") == 0) {
         listing->has_size = hf_object_number(text, &end, &listing->size) && *end == '\0';
+    } else if (strcmp(path, "Contents/StorageClass") == 0) {
+        listing->is_archived = is_archive_class(listing->page->op->store->dialect, text);
+    } else if (strcmp(path, "Contents/RestoreStatus/IsRestoreInProgress") == 0) { /* S3 */
+        listing->is_restored = strcmp(text, "false") == 0;
+    } else if (strcmp(path, "Contents/RestoreInfo") == 0) { /* OSS */
+        listing->is_restored = strstr(text, "ongoing-request=\"false\"") != NULL;
     } else if (strcmp(path, "Contents/") == 0) {
         return listing_add(listing, err);
     }
@@ -102,6 +124,12 @@ enum hf_status hf_s3_parse_page(struct hf_object_op *op, struct hf_object_page *
     listing.is_encoded = op->store->base.has_foreign_names && document.size > 0 &&
                          memmem(document.data, document.size, encoded, sizeof encoded - 1) != NULL;
     enum hf_status status = hf_s3_xml_parse(document, listing_take_cb, &listing, err);
+    if (status == HF_OK && listing.has_archives && op->store->dialect->attributes_field != NULL &&
+        !op->asks_restore_status) {
+        op->store->has_archives = true;
+        page->lacks_attributes = true;
+        return HF_OK;
+    }
     if (listing.is_encoded && op->store->dialect->encodes_tokens)
         hf_percent_decode(listing.token, "");
     return status == HF_OK ? hf_object_page_set_token(page, listing.token, err) : status;

@@ -79,6 +79,11 @@ static void list_set_query(struct hf_object_op *op)
         hf_object_op_ask(op, "start-after", (char *)op->after.data);
     if (op->token.size > 0)
         hf_object_op_ask(op, "continuation-token", (char *)op->token.data);
+    /* Only once it is needed, because not every server knows the header. */
+    op->asks_restore_status =
+        op->store->has_archives && op->store->dialect->attributes_field != NULL;
+    if (op->asks_restore_status)
+        hf_object_op_header(op, op->store->dialect->attributes_field, "RestoreStatus");
 }
 
 static bool s3_request(struct hf_object_op *op, const struct hf_s3_keys *keys)
@@ -136,6 +141,8 @@ static enum hf_object_refusal s3_parse_error(struct hf_object_op *op)
     if (code == 404 && (op->call == HF_OBJECT_SIZE || said_is(op, "NoSuchKey") ||
                         (op->call == HF_OBJECT_ABORT && said_is(op, "NoSuchUpload"))))
         return HF_OBJECT_MISSING;
+    if (said_is(op, "InvalidObjectState"))
+        return HF_OBJECT_ARCHIVED;
     if (said_is_of(op, full))
         return HF_OBJECT_FULL;
     if (said_is_of(op, bad_keys))

@@ -16,8 +16,13 @@ bool hf_blob_req_add(struct hf_blob_req *req, const char *name, uint64_t size, u
     char *copy = hf_strdup(name);
     if (copy == NULL)
         return false;
-    entries[req->entry_count++] = (struct hf_blob_entry){copy, size, modified_ms};
+    entries[req->entry_count++] = (struct hf_blob_entry){copy, size, modified_ms, false};
     return true;
+}
+
+void hf_blob_req_mark(struct hf_blob_req *req, bool is_archived)
+{
+    req->entries[req->entry_count - 1].is_archived = is_archived;
 }
 
 bool hf_blob_is_listed(const char *name, const char *prefix, const char *after)
@@ -56,7 +61,7 @@ bool hf_blob_list_window_add(struct hf_blob_list_window *window, const char *nam
     if (copy == NULL)
         return false;
     memmove(entries + at + 1, entries + at, (window->count - at) * sizeof *entries);
-    entries[at] = (struct hf_blob_entry){copy, size, modified_ms};
+    entries[at] = (struct hf_blob_entry){copy, size, modified_ms, false};
     window->count++;
     return true;
 }

@@ -14,6 +14,9 @@
 HF_MUST_USE bool hf_blob_req_add(struct hf_blob_req *req, const char *name, uint64_t size,
                                  uint64_t modified_ms);
 
+/* Sets is_archived in the entry that was added last. */
+void hf_blob_req_mark(struct hf_blob_req *req, bool is_archived);
+
 /* The smallest names of a folder, one more than a page has: so a folder of any size needs bounded
  * memory. Zeroed before its first use. */
 struct hf_blob_list_window {

@@ -37,7 +37,8 @@ enum hf_object_refusal hf_gcs_parse_error(struct hf_object_op *op)
 
 /* ------------------------------------------------------------------------ lists and batches */
 
-/* timeCreated, because `updated` also changes with the storage class and other metadata. */
+/* timeCreated, because `updated` also changes with the storage class and other metadata. Objects of
+ * every storage class can be read without a restore. */
 static bool item_add(struct hf_object_page *page, const json_t *item, struct hf_error *err)
 {
     const char *name = hf_json_text(item, "name");
@@ -49,7 +50,7 @@ static bool item_add(struct hf_object_page *page, const json_t *item, struct hf_
         return false;
     }
     hf_date_parse(hf_json_text(item, "timeCreated"), &created_ms);
-    return hf_object_page_add(page, name, false, size, created_ms, err);
+    return hf_object_page_add(page, name, false, size, created_ms, false, err);
 }
 
 enum hf_status hf_gcs_parse_page(struct hf_object_op *op, struct hf_object_page *page,
@@ -80,7 +81,7 @@ enum hf_status hf_gcs_parse_page(struct hf_object_op *op, struct hf_object_page 
         page->has_gap = ends_at_object && strcmp(prefix, last) > 0;
         if (page->has_gap)
             break;
-        if (!hf_object_page_add(page, prefix, true, 0, 0, err))
+        if (!hf_object_page_add(page, prefix, true, 0, 0, false, err))
             return HF_UNAVAILABLE;
     }
     return hf_object_page_set_token(page, token, err);

@@ -106,6 +106,7 @@ static const struct hf_object_advice oss_advice[] = {
      "oss:GetBucketVersioning"},
     /* OSS reports a wrong region in the signature with this code as well. */
     {"InvalidArgument", 400, CHECK_PLACE},
+    {"InvalidObjectState", 0, "; the object is archived: restore it with ossutil restore"},
     {"MethodNotAllowed", 0, "; the bucket, or a proxy in front of it, is read-only"},
     {"NotImplemented", 0, "; check that oss.endpoint is an OSS server"},
     {NULL, 301, CHECK_PLACE},
@@ -134,6 +135,7 @@ static const struct hf_object_dialect oss_dialect = {
     .is_unfit_with_versions = true,
     .vocabulary = &oss_vocabulary,
     .hash_body = oss_hash_body,
+    .archive_classes = {"Archive", "ColdArchive", "DeepColdArchive"},
     .encodes_tokens = true,
     .has_bare_parameters = true,
     .sign = oss_sign,

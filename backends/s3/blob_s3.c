@@ -83,6 +83,7 @@ static const struct hf_object_advice s3_advice[] = {
     {"AccessDenied", 0,
      "; the credentials lack a permission: allow s3:PutObject, s3:GetObject, s3:DeleteObject, "
      "s3:AbortMultipartUpload and s3:ListBucket"},
+    {"InvalidObjectState", 0, "; the object is archived: restore it with aws s3api restore-object"},
     {"MethodNotAllowed", 0, "; the bucket, or a proxy in front of it, is read-only"},
     {"NotImplemented", 0, NOT_A_STORE},
     {NULL, 301, "; check s3.region and s3.endpoint"},
@@ -113,6 +114,8 @@ static const struct hf_object_dialect s3_dialect = {
     .region_field = "x-amz-bucket-region",
     .copy_max = 5ull * 1024 * 1024 * 1024,
     .vocabulary = &s3_vocabulary,
+    .archive_classes = {"GLACIER", "DEEP_ARCHIVE"},
+    .attributes_field = "x-amz-optional-object-attributes",
     .hash_body = s3_hash_body,
     .sign = s3_sign,
     .is_taken = s3_is_taken,

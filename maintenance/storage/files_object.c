@@ -550,6 +550,7 @@ static const struct hf_gc_files_ops object_ops = {
     .open_range = hf_object_stream_open_range,
     .read = hf_object_stream_read,
     .close = hf_object_stream_close,
+    .probe = hf_object_files_probe,
     .create = object_create,
     .create_from = object_create_from,
     .create_copy = object_create_copy,

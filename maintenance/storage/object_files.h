@@ -91,6 +91,8 @@ enum hf_status hf_object_stream_open_range(struct hf_gc_files *files, const char
                                            struct hf_gc_stream **out_stream, struct hf_error *err);
 enum hf_status hf_object_stream_read(struct hf_gc_stream *stream, void *out, size_t size,
                                      size_t *out_size, struct hf_error *err);
+enum hf_status hf_object_files_probe(struct hf_gc_files *files, const char *path,
+                                     struct hf_error *err);
 uint64_t hf_object_stream_size(const struct hf_gc_stream *stream);
 void hf_object_stream_close(struct hf_gc_stream *stream);
 

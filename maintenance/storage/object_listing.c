@@ -116,7 +116,8 @@ static enum hf_status level_take(struct listing *l, const struct hf_blob_entry *
 {
     const char *below = blob->name + l->folder_size;
     const char *slash = strchr(below, '/');
-    struct hf_gc_entry entry = {below, HF_GC_FILE, blob->size, blob->modified_ms};
+    struct hf_gc_entry entry = {below, HF_GC_FILE, blob->size, blob->modified_ms,
+                                blob->is_archived};
 
     if (slash == NULL)
         return l->visit(l->arg, &entry);
@@ -124,7 +125,7 @@ static enum hf_status level_take(struct listing *l, const struct hf_blob_entry *
     if (strlen(l->folder) == size && memcmp(l->folder, below, size) == 0)
         return HF_OK;
     snprintf(l->folder, sizeof l->folder, "%.*s", (int)size, below);
-    entry = (struct hf_gc_entry){l->folder, HF_GC_DIRECTORY, 0, 0};
+    entry = (struct hf_gc_entry){l->folder, HF_GC_DIRECTORY, 0, 0, false};
     return l->visit(l->arg, &entry);
 }
 
@@ -229,7 +230,8 @@ static enum hf_status within_take(struct listing *l, const struct hf_blob_entry 
 {
     const char *below = blob->name + l->folder_size;
     const char *slash = strchr(below, '/');
-    struct hf_gc_entry entry = {below, HF_GC_FILE, blob->size, blob->modified_ms};
+    struct hf_gc_entry entry = {below, HF_GC_FILE, blob->size, blob->modified_ms,
+                                blob->is_archived};
 
     return slash != NULL && (l->name == NULL || strcmp(slash + 1, l->name) == 0)
                ? l->visit(l->arg, &entry)

@@ -21,8 +21,9 @@ enum hf_status hf_object_files_stat(struct hf_gc_files *files, const char *path,
     enum hf_status status = hf_object_files_page(of, &call, name, "", err);
     if (status == HF_OK && call.req.entry_count > 0 &&
         strcmp(call.req.entries[0].name, name) == 0) {
-        *entry = (struct hf_gc_entry){path, HF_GC_FILE, call.req.entries[0].size,
-                                      call.req.entries[0].modified_ms};
+        *entry =
+            (struct hf_gc_entry){path, HF_GC_FILE, call.req.entries[0].size,
+                                 call.req.entries[0].modified_ms, call.req.entries[0].is_archived};
     } else if (status == HF_OK) {
         /* A directory exists when an object is below it. */
         char prefix[HF_BLOB_PATH_MAX + 2];
@@ -31,7 +32,7 @@ enum hf_status hf_object_files_stat(struct hf_gc_files *files, const char *path,
             hf_blob_req_release(&call.req);
             status = hf_object_files_page(of, &call, prefix, "", err);
         }
-        *entry = (struct hf_gc_entry){path, HF_GC_DIRECTORY, 0, 0};
+        *entry = (struct hf_gc_entry){path, HF_GC_DIRECTORY, 0, 0, false};
         if (status == HF_OK && call.req.entry_count == 0)
             status = hf_error_set(err, HF_NOT_FOUND, "%s%s does not exist", of->bucket, name);
     }
@@ -96,7 +97,8 @@ static size_t span_match(const struct span *span, const struct hf_blob_req *page
         if (at < page->entry_count && strcmp(page->entries[at].name, name_of(item)) == 0)
             hf_gc_stat_set(item,
                            &(struct hf_gc_entry){.size = page->entries[at].size,
-                                                 .modified_ms = page->entries[at].modified_ms});
+                                                 .modified_ms = page->entries[at].modified_ms,
+                                                 .is_archived = page->entries[at].is_archived});
     }
     return span->count;
 }

@@ -140,6 +140,23 @@ enum hf_status hf_object_stream_read(struct hf_gc_stream *stream, void *out, siz
     return HF_OK;
 }
 
+enum hf_status hf_object_files_probe(struct hf_gc_files *files, const char *path,
+                                     struct hf_error *err)
+{
+    struct hf_object_files *of = HF_CONTAINER_OF(files, struct hf_object_files, files);
+    struct hf_object_request call = {0};
+    char name[HF_BLOB_PATH_MAX + 1];
+
+    if (!hf_object_files_name(of, path, name))
+        return hf_object_files_refuse(path, err);
+    hf_blob_read(of->blob, hf_object_request_begin(of, &call), name, 0, 1, 1, hf_object_request_cb);
+    enum hf_status status = hf_object_request_wait(of, &call, err);
+    hf_blob_req_release(&call.req);
+    if (!call.req.archived && (!call.req.forbidden || call.req.key_failed))
+        return status;
+    return hf_error_set(err, call.req.archived ? HF_GONE : HF_FORBIDDEN, "%s", call.req.error.text);
+}
+
 uint64_t hf_object_stream_size(const struct hf_gc_stream *stream)
 {
     return stream->size;

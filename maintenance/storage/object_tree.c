@@ -54,11 +54,9 @@ static enum hf_status directory_list(struct tree *t, const char *prefix, const c
                                      struct hf_error *err);
 static enum hf_status range_list(struct range range, struct hf_error *err);
 
-static enum hf_status tree_visit(struct tree *t, const char *name, uint64_t size,
-                                 uint64_t modified_ms)
+static enum hf_status tree_visit(struct tree *t, const char *name, struct hf_gc_entry entry)
 {
-    const struct hf_gc_entry entry = {name + t->prefix_size, HF_GC_FILE, size, modified_ms};
-
+    entry.path = name + t->prefix_size;
     hf_concurrent_lock(&t->visiting);
     if (t->stopped == HF_OK)
         t->stopped = t->visit(t->arg, &entry);
@@ -86,7 +84,9 @@ static enum hf_status page_list(struct tree *t, struct hf_object_request *call, 
         if (range == NULL || (strchr(entry->name + range->parent_size, '/') != NULL &&
                               strcmp(entry->name, range->names[0]) > 0 &&
                               !is_behind(entry->name, range->names[range->count - 1])))
-            status = tree_visit(t, entry->name, entry->size, entry->modified_ms);
+            status = tree_visit(t, entry->name,
+                                (struct hf_gc_entry){NULL, HF_GC_FILE, entry->size,
+                                                     entry->modified_ms, entry->is_archived});
     }
     *out_more = status == HF_OK && page->more && page->entry_count > 0;
     if (*out_more)
@@ -191,9 +191,7 @@ static enum hf_status level_visit(void *arg, const struct hf_gc_entry *entry)
     snprintf(name, sizeof name, "%s%s%s", l->prefix, entry->path,
              entry->kind == HF_GC_DIRECTORY ? "/" : "");
     if (entry->kind != HF_GC_DIRECTORY)
-        return strcmp(name, l->after) > 0
-                   ? tree_visit(l->tree, name, entry->size, entry->modified_ms)
-                   : HF_OK;
+        return strcmp(name, l->after) > 0 ? tree_visit(l->tree, name, *entry) : HF_OK;
     char *copy = hf_strdup(name);
     char **names = copy != NULL ? hf_grow((void *)l->names, l->count, sizeof *names) : NULL;
     if (names == NULL) {

@@ -1,10 +1,12 @@
 /* Checks that the state files of a checkpoint exist with their recorded sizes.
  *
  * The files are collected and sorted first. In remote storage they are then looked up together,
- * so that one page of a listing replaces up to 1,000 requests. */
+ * so that one page of a listing replaces up to 1,000 requests. One byte is read from the files
+ * that the listing calls archived, and from a sample of the others. */
 #include "base/memory.h"
 #include "base/uri.h"
 #include "backends/common/json_buf.h"
+#include "loop/clock.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/verify/check.h"
 
@@ -19,13 +21,24 @@ enum {
     CONFIRMATIONS_MAX = 4,
     FAILURES_MAX = 2,
     COPY_PROBES_MAX = 4,
+    /* Files of a checkpoint that are read to test their encryption key. */
+    SAMPLES_MAX = 4,
+    SAMPLE_AGE_MS = 60 * 60 * 1000,
     /* No file that Flink or RocksDB writes begins with this many zeros. */
     HEAD_BYTES = 4096,
     HEAD_BYTES_MIN = 8,
 };
 
 /* Beyond enum hf_state_flags. */
-enum { SEGMENT = 8, DATABASE_FILE = 16, FOUND = 32, UNLISTED = 64, UNREAD = 128 };
+enum {
+    SEGMENT = 8,
+    DATABASE_FILE = 16,
+    FOUND = 32,
+    UNLISTED = 64,
+    UNREAD = 128,
+    ARCHIVED = 256,
+    SAMPLE = 512
+};
 
 struct hf_needed_file {
     char *uri;
@@ -88,6 +101,12 @@ static bool is_unknown(const struct hf_needed_file *file)
     return (file->flags & FOUND) == 0 && hf_uri_is_remote(file->uri);
 }
 
+/* A recent file has the key and the tier of the `_metadata` that has just been read. */
+static bool may_be_sample(uint64_t size, uint64_t modified_ms)
+{
+    return size > 0 && modified_ms + SAMPLE_AGE_MS < hf_clock_wall_ms();
+}
+
 /* The files are in one storage. If the lookup fails, they are requested singly, which also reports
  * the cause. */
 static void look_up_files(struct hf_state_files *s, struct hf_needed_file *files, size_t count)
@@ -97,6 +116,8 @@ static void look_up_files(struct hf_state_files *s, struct hf_needed_file *files
     struct hf_gc_files *storage;
     struct hf_error why;
     size_t wanted = 0;
+    const struct hf_gc_stat *oldest = NULL;
+    const struct hf_gc_stat *newest = NULL;
 
     for (size_t i = 0; items != NULL && i < count; i++) {
         if (is_unknown(&files[i]))
@@ -109,6 +130,16 @@ static void look_up_files(struct hf_state_files *s, struct hf_needed_file *files
         s->failures++;
         s->last_failure = why;
     }
+    /* The oldest and the newest file are the most likely to differ in their key or tier. */
+    for (const struct hf_gc_stat *item = items; item < items + wanted; item++) {
+        if (item->status != HF_OK || item->is_archived ||
+            !may_be_sample(item->size, item->modified_ms))
+            continue;
+        if (oldest == NULL || item->modified_ms < oldest->modified_ms)
+            oldest = item;
+        if (newest == NULL || item->modified_ms >= newest->modified_ms)
+            newest = item;
+    }
     for (size_t i = 0, at = 0; i < count; i++) {
         if (!is_unknown(&files[i]))
             continue;
@@ -116,6 +147,10 @@ static void look_up_files(struct hf_state_files *s, struct hf_needed_file *files
         files[i].flags |= item->status == HF_OK          ? FOUND
                           : item->status == HF_NOT_FOUND ? UNLISTED
                                                          : 0;
+        if (item->is_archived)
+            files[i].flags |= ARCHIVED;
+        else if (item == oldest || item == newest)
+            files[i].flags |= SAMPLE;
         files[i].found_size = item->size;
     }
 }
@@ -250,6 +285,10 @@ static bool request_file(struct hf_state_files *s, struct hf_needed_file *file)
     }
     if (status == HF_OK) {
         file->found_size = at.entry.size;
+        if (is_remote && at.entry.is_archived)
+            file->flags |= ARCHIVED;
+        else if (is_remote && may_be_sample(at.entry.size, at.entry.modified_ms))
+            file->flags |= SAMPLE;
         return true;
     }
     if (status == HF_NOT_FOUND) {
@@ -259,6 +298,58 @@ static bool request_file(struct hf_state_files *s, struct hf_needed_file *file)
         s->last_failure = why;
     }
     report_absent(s, file, status, &why);
+    return false;
+}
+
+static enum hf_status read_byte(const struct hf_check *c, const struct hf_needed_file *file,
+                                struct hf_error *why)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *storage;
+
+    if (hf_files_by_uri_find(c->verifier->places, file->uri, &storage, path, why) != HF_OK)
+        return HF_UNAVAILABLE;
+    return storage->ops->probe != NULL     ? storage->ops->probe(storage, path, why)
+           : (file->flags & ARCHIVED) != 0 ? HF_GONE
+                                           : HF_OK;
+}
+
+/* Returns false after recording a problem. A storage class alone is not proof: OSS can serve Archive
+ * objects directly, and so do some S3 servers with GLACIER. */
+static bool check_readable(struct hf_state_files *s, const struct hf_needed_file *file)
+{
+    bool is_archived = (file->flags & ARCHIVED) != 0;
+    struct hf_error why = s->last_failure;
+    enum hf_status status;
+
+    if (!is_archived && ((file->flags & SAMPLE) == 0 || s->samples++ >= SAMPLES_MAX))
+        return true;
+    if (is_archived && s->archived >= CONFIRMATIONS_MAX)
+        status = HF_GONE;
+    else
+        status = s->failures < FAILURES_MAX ? read_byte(s->check, file, &why) : HF_UNAVAILABLE;
+    if (status == HF_OK)
+        return true;
+    if (status == HF_GONE || (status == HF_FORBIDDEN && is_archived)) {
+        s->archived++;
+        hf_check_problem(
+            s->check, HF_NOT_RESTORABLE, file->uri,
+            "is archived, so Flink cannot read it: restore it from its archive storage "
+            "class, and exclude this directory from the lifecycle rule");
+        return false;
+    }
+    /* Flink may have permissions that an auditor lacks, such as for the KMS key. */
+    if (status == HF_FORBIDDEN) {
+        s->samples = SAMPLES_MAX;
+        hf_check_note(s->check, "the state files exist, but these credentials cannot read them: %s",
+                      why.text);
+        return true;
+    }
+    if (status != HF_NOT_FOUND) {
+        s->failures++;
+        s->last_failure = why;
+    }
+    hf_check_failure(s->check, file->uri, status, &why);
     return false;
 }
 
@@ -399,7 +490,7 @@ static void check_batch(struct hf_state_files *s)
         json_object_clear(found);
     for (size_t i = 0; i < s->count; i++) {
         struct hf_needed_file *file = &s->at[i];
-        if ((file->flags & FOUND) == 0 && !request_file(s, file))
+        if (((file->flags & FOUND) == 0 && !request_file(s, file)) || !check_readable(s, file))
             continue;
         compare_size(s->check, file);
         /* A merged file may still grow. */

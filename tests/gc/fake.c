@@ -78,7 +78,7 @@ static enum hf_status fake_list(struct hf_gc_files *files, const char *folder, b
             continue;
         char *below = paths[i] + size + 1;
         char *slash = strchr(below, '/');
-        struct hf_gc_entry entry = {below, HF_GC_FILE, file->size, file->modified_ms};
+        struct hf_gc_entry entry = {below, HF_GC_FILE, file->size, file->modified_ms, false};
         if (!deep && slash != NULL) {
             *slash = '\0';
             entry.kind = HF_GC_DIRECTORY;
@@ -117,7 +117,8 @@ static enum hf_status fake_list_within(struct hf_gc_files *files, const char *fo
         const struct file *file = world_find(w, paths[i]);
         if (file == NULL || (name != NULL && strcmp(strrchr(paths[i], '/') + 1, name) != 0))
             continue;
-        struct hf_gc_entry entry = {paths[i] + size, HF_GC_FILE, file->size, file->modified_ms};
+        struct hf_gc_entry entry = {paths[i] + size, HF_GC_FILE, file->size, file->modified_ms,
+                                    false};
         status = visit(arg, &entry);
     }
     free(paths);
@@ -133,7 +134,7 @@ static enum hf_status fake_stat(struct hf_gc_files *files, const char *path,
     const struct file *file = world_find(w, path);
     if (file == NULL)
         return hf_error_set(err, HF_NOT_FOUND, "no %s", path);
-    *entry = (struct hf_gc_entry){path, HF_GC_FILE, file->size, file->modified_ms};
+    *entry = (struct hf_gc_entry){path, HF_GC_FILE, file->size, file->modified_ms, false};
     return HF_OK;
 }
 

@@ -148,7 +148,7 @@ static enum hf_status fake_list(struct hf_gc_files *fs, const char *folder, bool
             continue;
         found = true;
         char *path = copy[i].path + size + 1;
-        struct hf_gc_entry entry = {path, HF_GC_FILE, copy[i].size, copy[i].modified_ms};
+        struct hf_gc_entry entry = {path, HF_GC_FILE, copy[i].size, copy[i].modified_ms, false};
         char *slash = strchr(path, '/');
         if (!deep && slash != NULL) {
             *slash = '\0';
@@ -176,7 +176,7 @@ static enum hf_status fake_stat(struct hf_gc_files *fs, const char *path, struct
     (void)fs;
     if (file == NULL)
         return hf_error_set(error, HF_NOT_FOUND, "no %s", path);
-    *entry = (struct hf_gc_entry){path, HF_GC_FILE, file->size, file->modified_ms};
+    *entry = (struct hf_gc_entry){path, HF_GC_FILE, file->size, file->modified_ms, false};
     return HF_OK;
 }
 
