@@ -22,7 +22,10 @@
 #include "loop/http_transfer.h"
 
 #include <inttypes.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <pthread.h>
+#include <sys/ioctl.h>
 
 /* Sockets of one transfer: its own, for a moment a second one of the other address family (RFC
  * 8305), and the resolver's. */
@@ -170,6 +173,27 @@ static void client_want_deadline(struct hf_http_client *client, uint64_t due_ms,
     hf_assert(started == 0);
 }
 
+/* curl does not see all progress. On a slow link, the kernel sends from its buffer for a long time
+ * after curl's last write, and a response waits there while the loop's thread does other work.
+ * Sending counts only with acknowledgements, which excludes retransmissions to a dead peer and probes
+ * of a closed window. */
+static void transfer_ask_kernel(struct hf_transfer *t, uint64_t now_ms)
+{
+    struct tcp_info info;
+    socklen_t size = sizeof info;
+    int unread = 0;
+
+    if (!t->has_socket || getsockopt(t->socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
+        return;
+    uint64_t silent_ms = info.tcpi_last_data_sent > info.tcpi_last_ack_recv
+                             ? info.tcpi_last_data_sent
+                             : info.tcpi_last_ack_recv;
+    if (ioctl(t->socket, FIONREAD, &unread) == 0 && unread > 0)
+        silent_ms = 0;
+    if (silent_ms < now_ms - t->moved_ms)
+        t->moved_ms = now_ms - silent_ms;
+}
+
 /* Ends the requests whose time is over. Returns when to look again. */
 static uint64_t list_expire(struct request_list *list, uint64_t now_ms)
 {
@@ -177,7 +201,9 @@ static uint64_t list_expire(struct request_list *list, uint64_t now_ms)
     uint64_t first_ms = UINT64_MAX;
 
     for (struct hf_http_request *request = TAILQ_FIRST(list); request != NULL; request = next) {
-        const struct hf_transfer *t = request->impl;
+        struct hf_transfer *t = request->impl;
+        if (request->total_ms == 0 && request_due_ms(request) <= now_ms)
+            transfer_ask_kernel(t, now_ms);
         uint64_t due_ms = request_due_ms(request);
         next = TAILQ_NEXT(request, link);
         if (due_ms > now_ms) {
@@ -413,9 +439,16 @@ static int client_socket_cb(CURL *easy, curl_socket_t fd, int what, void *arg, v
 {
     struct hf_http_client *client = arg;
     struct poll *poll = socket_arg;
+    char *transfer = NULL;
     int events = 0;
 
-    (void)easy;
+    /* curl's own handle for closing connections has no transfer. */
+    if (what != CURL_POLL_REMOVE &&
+        curl_easy_getinfo(easy, CURLINFO_PRIVATE, &transfer) == CURLE_OK && transfer != NULL) {
+        struct hf_transfer *t = (void *)transfer;
+        t->socket = fd;
+        t->has_socket = true;
+    }
     if (what == CURL_POLL_REMOVE) {
         if (poll != NULL) {
             curl_multi_assign(client->multi, fd, NULL);

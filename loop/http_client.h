@@ -140,7 +140,8 @@ struct hf_http_request {
     uint64_t connect_ms;
     /* From hf_http_start to the end of the response, time in the queue included. */
     uint64_t total_ms;
-    /* The longest time in which no byte moves in either direction, once there is a connection. */
+    /* The longest time in which no byte moves in either direction, once there is a connection.
+     * Without total_ms, bytes also count that only the kernel has sent or received so far. */
     uint64_t stall_ms;
 
     /* What to receive. A body of a 2xx response goes to on_line, else to `response`; that of

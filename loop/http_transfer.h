@@ -40,7 +40,9 @@ struct hf_http_settings {
 struct hf_transfer {
     struct hf_http_request *request;
     const struct hf_http_settings *settings;
-    CURL *easy; /* the client's; NULL while the request waits in the queue */
+    CURL *easy;           /* the client's; NULL while the request waits in the queue */
+    curl_socket_t socket; /* the client's: the one that curl last waited for */
+    bool has_socket;
     struct curl_slist *headers;
     struct curl_slist *connect_to; /* with a tls_name: the real host */
     char *url;

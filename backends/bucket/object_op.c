@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "loop/clock.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,6 +31,9 @@ enum {
     MESSAGE_MIN = 40,       /* bytes of the server's message that an error always has */
     /* A full batch of removals, with every character of its names escaped. */
     FORM_MAX = 8 * 1024 * 1024,
+    /* See op_renew_retries. */
+    LONG_TRY_MS = 1000,
+    LONG_TRIES_MAX = 8,
 };
 
 /* For errors. */
@@ -138,9 +142,17 @@ static bool op_is_write(const struct hf_object_op *op)
     return op->call == HF_OBJECT_CREATE || op->call == HF_OBJECT_COMPLETE;
 }
 
+bool hf_object_op_may_repeat(const struct hf_object_op *op)
+{
+    return !op_is_write(op) || op->store->base.has_foreign_names;
+}
+
+/* The journal always reads an object that exists. For Flink's files, HF_EXISTS means that another
+ * writer has the name, so it must not stand for an earlier try. */
 void hf_object_op_end(struct hf_object_op *op, enum hf_status status)
 {
-    if (op_is_write(op) && op->maybe_done && status != HF_OK && status != HF_EXISTS)
+    if (op_is_write(op) && op->maybe_done && status != HF_OK &&
+        (status != HF_EXISTS || op->store->base.has_foreign_names))
         status = HF_UNKNOWN;
     op->error.status = status;
     op->done(op, status);
@@ -218,7 +230,7 @@ bool hf_object_op_make_url(struct hf_object_op *op)
 /* Sets the deadlines of one try. A body gets a second for each MiB beyond request_ms. What the
  * server does by itself (assemble, copy, remove many) can take minutes, in which S3 sends white
  * space: so the bound is on silence there, and long enough for a server that says nothing until it
- * is done. */
+ * is done. Flink's files share a link of unknown speed, so only silence ends their transfers. */
 static void op_set_times(struct hf_object_op *op)
 {
     struct hf_http_request *http = &op->http;
@@ -230,6 +242,10 @@ static void op_set_times(struct hf_object_op *op)
     http->connect_ms = CONNECT_MS;
     http->stall_ms = is_work ? whole_ms : request_ms;
     http->total_ms = is_work ? whole_ms + WORK_MS : whole_ms;
+    if (op->store->base.has_foreign_names &&
+        (!is_work ||
+         (op->call == HF_OBJECT_COMPLETE && op->store->protocol->completes_with_last_part)))
+        http->total_ms = 0;
 }
 
 static void op_http_cb(struct hf_http_request *http, enum hf_status status);
@@ -425,9 +441,7 @@ static void advise_for_cause(struct hf_object_op *op, enum hf_http_cause cause,
     origin_add(op, advice);
 }
 
-/* No whole answer came. A write that the server may have received is not repeated: the repetition
- * could be refused as existing because of the first try, and only the caller can compare the bytes.
- * A wrong URL or an untrusted certificate is not retried either, since a person has to mend it. */
+/* No whole answer came. A wrong URL or an untrusted certificate is not retried, since a person has to mend it. */
 static void op_cut(struct hf_object_op *op)
 {
     const struct hf_http_request *http = &op->http;
@@ -442,7 +456,8 @@ static void op_cut(struct hf_object_op *op)
         advise_for_cause(op, http->cause, status);
     if (status != HF_CANCELED && status != HF_NO_MEMORY && status != HF_TOO_LARGE)
         status = HF_UNAVAILABLE;
-    hf_object_op_failed(op, status, again && !(op_is_write(op) && http->may_have_arrived));
+    hf_object_op_failed(op, status,
+                        again && (hf_object_op_may_repeat(op) || !http->may_have_arrived));
 }
 
 void hf_object_op_refuse(struct hf_object_op *op, enum hf_status status)
@@ -490,7 +505,7 @@ static void op_refused(struct hf_object_op *op)
     }
     if (code >= 500 && code != 501) {
         op->maybe_done = true;
-        hf_object_op_failed(op, HF_UNAVAILABLE, !op_is_write(op));
+        hf_object_op_failed(op, HF_UNAVAILABLE, hf_object_op_may_repeat(op));
         return;
     }
     /* Worth another try: 409, another request to this name was under way; 408, the body came too
@@ -753,12 +768,28 @@ static void op_judge(struct hf_object_op *op)
     }
 }
 
+/* On a slow link, one try for a Flink file outlasts the time for retries, so a second transient
+ * error would be final. That time therefore starts again after a long try, unless the try was only
+ * silent. */
+static void op_renew_retries(struct hf_object_op *op)
+{
+    const struct hf_http_request *http = &op->http;
+    uint64_t silent_ms = !http->is_connected                 ? CONNECT_MS
+                         : http->cause == HF_HTTP_CAUSE_TIME ? http->stall_ms
+                                                             : 0;
+
+    if (op->store->base.has_foreign_names && op->retry.pauses < LONG_TRIES_MAX &&
+        hf_clock_now_ms() >= op->retry.due_ms + silent_ms + LONG_TRY_MS)
+        op->retry.failed_ms = 0;
+}
+
 static void op_http_cb(struct hf_http_request *http, enum hf_status status)
 {
     struct hf_object_op *op = http->arg;
 
     op->store->sent_bytes += http->sent_bytes;
     op->store->got_bytes += http->got_bytes;
+    op_renew_retries(op);
     if (status == HF_OK)
         op_judge(op);
     else if (status == HF_TOO_LARGE && op->call == HF_OBJECT_READ)

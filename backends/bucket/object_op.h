@@ -232,7 +232,10 @@ void hf_object_op_try(struct hf_object_op *op);
 void hf_object_op_end(struct hf_object_op *op, enum hf_status status);
 /* The same, unless `again` is set and there is time for another try. */
 void hf_object_op_failed(struct hf_object_op *op, enum hf_status status, bool again);
-/* The same for want of memory. */
+/* Whether a request that may have been carried out is sent again. A write to the metadata store is
+ * not: the journal reads the object instead, and has deadlines of its own. */
+bool hf_object_op_may_repeat(const struct hf_object_op *op);
+/* Ends the operation for want of memory. */
 void hf_object_op_no_memory(struct hf_object_op *op);
 /* For an answer of 2xx that cannot be the one to this request, from a proxy for example. Counts as
  * no answer: tried again, then HF_UNAVAILABLE. `what` goes into the error's text. */

@@ -17,6 +17,9 @@
  * them may have been carried out. Reads, lists and removals do no harm when repeated, so they are
  * tried again after every failure that may pass.
  *
+ * With has_foreign_names (Flink's files), writes are also repeated after a failure that leaves their
+ * outcome open. If the name then exists, the result is HF_UNKNOWN, and the caller compares the bytes.
+ *
  * Large objects are uploads in parts, whose completion carries the same condition.
  */
 #ifndef HF_BACKENDS_BUCKET_OBJECT_STORE_H
@@ -154,7 +157,7 @@ struct hf_object_options {
     unsigned connections_max;
     /* Milliseconds for one try; default 10 s, and 1 s more for each MiB of the body. For copies,
      * completions of uploads and removals of many it is the longest silence instead, since the
-     * server works meanwhile. */
+     * server works meanwhile. So it is for all requests with has_foreign_names. */
     uint64_t request_ms;
     /* Milliseconds in which a call is tried again, from its first failure on; default 10 s. */
     uint64_t retry_ms;

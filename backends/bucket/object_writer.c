@@ -20,6 +20,7 @@
 
 enum {
     FORM_BYTES_PER_PART = ETAG_MAX * 6 + 64,
+    GROWN_BYTES_MAX = 1024 * 1024, /* beyond this, the whole part is allocated */
 };
 
 /* Freed when its commit or abort is answered. */
@@ -243,7 +244,9 @@ static void writer_feed(struct hf_object_writer *w)
     size_t room = w->part.limit - w->part.size;
     size_t n = w->piece.size < room ? w->piece.size : room;
 
-    if (!hf_buf_append(&w->part, w->piece.data, n)) {
+    /* Growing a large buffer would hold the old and the new one at once. */
+    if ((w->part.size + n > GROWN_BYTES_MAX && !hf_buf_reserve(&w->part, room)) ||
+        !hf_buf_append(&w->part, w->piece.data, n)) {
         writer_no_memory(w);
         return;
     }

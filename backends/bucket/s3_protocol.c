@@ -245,7 +245,8 @@ static void complete_judge(struct hf_object_op *op)
         hf_object_op_exists(op);
     } else {
         op->maybe_done = true;
-        hf_object_op_refuse(op, HF_UNKNOWN);
+        hf_object_op_set_refusal(op, HF_UNKNOWN);
+        hf_object_op_failed(op, HF_UNKNOWN, hf_object_op_may_repeat(op));
     }
 }
 

@@ -379,6 +379,12 @@ void hf_hdfs_datanode_prepare(struct hf_hdfs_op *op, const char *method, size_t 
     hf_hdfs_request_prepare(op, method, true, limit, then);
     if (hf_http_client_load(op->hdfs->client) <= FEW_REQUESTS && silence_ms < op->http.total_ms)
         op->http.stall_ms = silence_ms;
+    /* Flink's files share a link of unknown speed, so only silence ends their transfers. */
+    if (op->hdfs->base.has_foreign_names) {
+        if (op->http.stall_ms == 0)
+            op->http.stall_ms = op->http.total_ms;
+        op->http.total_ms = 0;
+    }
     op->data_tries++;
 }
 

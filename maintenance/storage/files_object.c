@@ -26,6 +26,7 @@ enum {
     FILE_SYSTEM_REQUESTS_MAX = 32,
     /* A further batch of removals waits while this many are in progress. */
     REMOVALS_MAX = 4000,
+    SAMPLE_BYTES_MAX = 4096,
 };
 
 struct hf_blob_req *hf_object_request_begin(struct hf_object_files *of,
@@ -124,6 +125,55 @@ static enum hf_status object_create(struct hf_gc_files *files, const char *path,
     return status;
 }
 
+/* Some bytes of an upload, whose content cannot be read twice. */
+struct sample {
+    uint64_t offset;
+    size_t size;
+    uint8_t bytes[SAMPLE_BYTES_MAX];
+};
+
+/* The size, the beginning and the end of an upload. */
+struct written {
+    uint64_t size;
+    struct sample samples[2];
+};
+
+static void written_add(struct written *w, struct hf_bytes piece)
+{
+    size_t size = piece.size < SAMPLE_BYTES_MAX ? piece.size : SAMPLE_BYTES_MAX;
+
+    if (w->size == 0) {
+        w->samples[0].size = size;
+        memcpy(w->samples[0].bytes, piece.data, size);
+    }
+    w->size += piece.size;
+    w->samples[1].offset = w->size - size;
+    w->samples[1].size = size;
+    memcpy(w->samples[1].bytes, piece.data + piece.size - size, size);
+}
+
+/* The outcome of a commit is unknown. An object appears only when it is complete, so one with the
+ * same size and samples is the upload. If there is none, `err` keeps the cause. */
+static enum hf_status upload_resolve(struct hf_object_files *of, struct hf_object_request *call,
+                                     const char *name, const struct written *w,
+                                     struct hf_error *err)
+{
+    for (size_t i = 0; i < HF_COUNT_OF(w->samples); i++) {
+        const struct sample *sample = &w->samples[i];
+        size_t length = sample->size > 0 ? sample->size : 1;
+        hf_blob_read(of->blob, hf_object_request_begin(of, call), name, sample->offset, length,
+                     length, hf_object_request_cb);
+        if (hf_object_request_wait(of, call, NULL) != HF_OK)
+            return HF_UNKNOWN;
+        if (call->req.size != w->size ||
+            !hf_bytes_equal(hf_buf_bytes(&call->req.data),
+                            (struct hf_bytes){sample->bytes, sample->size}))
+            return hf_error_set(err, HF_EXISTS, "%s%s already exists with different content",
+                                of->bucket, name);
+    }
+    return HF_OK;
+}
+
 /* Commit and abort free the writer. A failed abort leaves only an unfinished upload. */
 static enum hf_status object_create_from(struct hf_gc_files *files, const char *path,
                                          const struct hf_gc_content *content, struct hf_error *err)
@@ -132,6 +182,7 @@ static enum hf_status object_create_from(struct hf_gc_files *files, const char *
     char name[HF_BLOB_PATH_MAX + 1];
     struct hf_object_request call = {0};
     struct hf_bytes piece = {0};
+    struct written written = {0};
     enum hf_status status;
 
     if (!hf_object_files_name(of, path, name))
@@ -145,11 +196,14 @@ static enum hf_status object_create_from(struct hf_gc_files *files, const char *
         status = hf_object_request_wait(of, &call, err);
         if (status != HF_OK)
             break;
+        written_add(&written, piece);
         hf_activity_add(HF_ACTIVITY_BYTES_WRITTEN, piece.size);
     }
     if (status == HF_OK) {
         hf_blob_writer_commit(writer, hf_object_request_begin(of, &call), hf_object_request_cb);
         status = hf_object_request_wait(of, &call, err);
+        if (status == HF_UNKNOWN)
+            status = upload_resolve(of, &call, name, &written, err);
     } else {
         hf_blob_writer_abort(writer, hf_object_request_begin(of, &call), hf_object_request_cb);
         (void)!hf_object_request_wait(of, &call, NULL);
