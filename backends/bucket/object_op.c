@@ -317,6 +317,13 @@ static void op_wait_cb(struct hf_s3_wait *wait, enum hf_status status, const str
 
 static void op_wait_for_check(struct hf_object_op *op);
 
+/* For Flink's files, only conditional writes depend on the bucket's versioning. */
+static bool op_needs_check(const struct hf_object_op *op)
+{
+    return op->store->fitness != IS_FIT && op->call != HF_OBJECT_VERSIONING &&
+           (op->if_absent || !op->store->base.has_foreign_names);
+}
+
 void hf_object_op_try(struct hf_object_op *op)
 {
     struct hf_object_store *store = op->store;
@@ -324,7 +331,7 @@ void hf_object_op_try(struct hf_object_op *op)
     if (store->base.is_closing) { /* after a pause, or the next step of a call */
         hf_object_op_end(op,
                          hf_error_set(&op->error, HF_CANCELED, "%s: closed", store->dialect->name));
-    } else if (store->fitness != IS_FIT && op->call != HF_OBJECT_VERSIONING) {
+    } else if (op_needs_check(op)) {
         op_wait_for_check(op);
     } else {
         const struct hf_s3_keys *keys = hf_s3_credentials_now(store->credentials);
@@ -337,6 +344,15 @@ void hf_object_op_try(struct hf_object_op *op)
     }
 }
 
+/* The protocol's first step depends on the outcome of the check. */
+static void op_begin(struct hf_object_op *op)
+{
+    if (op->store->protocol->start != NULL && !op_needs_check(op))
+        op->store->protocol->start(op);
+    else
+        hf_object_op_try(op);
+}
+
 void hf_object_op_start(struct hf_object_op *op, struct hf_bytes body)
 {
     const struct hf_object_protocol *protocol = op->store->protocol;
@@ -344,10 +360,8 @@ void hf_object_op_start(struct hf_object_op *op, struct hf_bytes body)
     op->body = body;
     if (protocol->prepare != NULL && !protocol->prepare(op))
         hf_object_op_no_memory(op);
-    else if (protocol->start != NULL)
-        protocol->start(op);
     else
-        hf_object_op_try(op);
+        op_begin(op);
 }
 
 /* -------------------------------------------------------------------------- the answer */
@@ -546,6 +560,11 @@ void hf_object_op_odd_answer(struct hf_object_op *op, const char *what)
 
 void hf_object_store_set_unfit(struct hf_object_store *store, enum hf_status status)
 {
+    if (store->base.has_foreign_names) {
+        store->fitness = IS_FIT;
+        store->ignores_conditions = true;
+        return;
+    }
     store->fitness = IS_UNFIT;
     hf_error_set(&store->unfit, status,
                  "%s: bucket %s has versioning, so put-if-absent is not enforced: use a bucket on "
@@ -567,7 +586,8 @@ static bool op_tell_versioned(struct hf_object_op *op)
     if (store->dialect->is_unfit_with_versions) {
         if (store->fitness != IS_UNFIT)
             hf_object_store_set_unfit(store, HF_UNAVAILABLE);
-        return true;
+        if (store->fitness == IS_UNFIT)
+            return true;
     }
     if (store->has_told_versioned || strcmp(op->version_id, "null") == 0)
         return false;
@@ -593,7 +613,7 @@ static void versioning_done_cb(struct hf_object_op *check, enum hf_status status
     while ((op = STAILQ_FIRST(&waiting)) != NULL) {
         STAILQ_REMOVE_HEAD(&waiting, link);
         if (status == HF_OK) {
-            hf_object_op_try(op);
+            op_begin(op);
         } else {
             op->error = error;
             hf_object_op_end(op, status);

@@ -200,6 +200,8 @@ struct hf_object_store {
     bool has_archives;       /* a listing has shown an archive storage class */
     bool has_told_versioned; /* a bucket with versions has been logged once */
     enum hf_object_fitness fitness;
+    /* Only for Flink's files: put-if-absent may not work, so a write looks for its name first. */
+    bool ignores_conditions;
     struct hf_object_ops unchecked; /* wait for the answer: the first of them has it asked */
     struct hf_error unfit;          /* with IS_UNFIT: the answer to every call */
     /* The server refused a removal of many as unknown (400, 405, 411, 501): objects go one by one
@@ -250,7 +252,8 @@ void hf_object_op_exists(struct hf_object_op *op);
 void hf_object_op_take_size(struct hf_object_op *op, uint64_t size);
 /* Whether the response has a 2xx status. */
 bool hf_object_op_is_good(const struct hf_object_op *op);
-/* The bucket has versioning, which disables put-if-absent: every later call fails with `status`. */
+/* The bucket has versioning, which disables put-if-absent: every later call of a metadata store
+ * fails with `status`. For Flink's files, this sets ignores_conditions instead. */
 void hf_object_store_set_unfit(struct hf_object_store *store, enum hf_status status);
 /* Sets op->path to the store's root, followed by '/' and the encoded key if op->name is set. */
 void hf_object_op_set_path(struct hf_object_op *op);

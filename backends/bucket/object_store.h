@@ -82,7 +82,7 @@ struct hf_object_dialect {
     const char *region_field;
 
     /* The server ignores the condition in a bucket that has, or had, versioning. Such a bucket is
-     * refused, since two leaders could overwrite each other's records there. */
+     * refused as a metadata store, since two leaders could overwrite each other's records there. */
     bool is_unfit_with_versions;
 
     /* Bytes; the server refuses to copy a larger object in one request. */

@@ -196,6 +196,7 @@ static bool versioning_judge(struct hf_object_op *op)
         hf_log_warn("objects.versioning_not_told", "store=%s bucket=%s error=%s",
                     store->dialect->name, store->bucket, hf_log_quote(op->error.text).text);
         store->fitness = IS_FIT;
+        store->ignores_conditions = store->base.has_foreign_names;
         hf_object_op_end(op, HF_OK);
     } else {
         return false;

@@ -77,7 +77,8 @@ void hf_s3_terms_start(struct hf_object_op *op)
     bool is_copy = op->call == HF_OBJECT_COPY;
 
     if (op->store->dialect->vocabulary == NULL || op->is_across ||
-        (!is_copy && !(op->if_absent && terms->lacks_conditions))) {
+        (!is_copy &&
+         !(op->if_absent && (terms->lacks_conditions || op->store->ignores_conditions)))) {
         hf_object_op_try(op);
         return;
     }
