@@ -8,11 +8,13 @@
  * A refresh begins in hf_s3_credentials_now, when a request wants keys; no timer runs in between,
  * so an idle store asks nobody. refresh_go_on asks the source for its next request until there are
  * keys or an error, refresh_end records the outcome, and credentials_turn_cb answers the callers
- * that wait.
+ * that wait. If other credentials of the process are fetching the same keys, the refresh waits for
+ * their outcome instead (refresh_share).
  */
 #include "backends/cloud/credentials.h"
 
 #include "backends/cloud/keys.h"
+#include "backends/cloud/shared_keys.h"
 #include "base/closed.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -35,6 +37,9 @@ enum {
     GUESS_RETRY_MS = 60 * 1000,
     PROGRAM_MS = 5 * 60 * 1000, /* a person may have to log in */
     FILE_AGE_MS = 60 * 1000,    /* keys from a file are this old at most */
+    /* While a refresh waits for other credentials, and while it renews its own claim: */
+    FOLLOW_TICK_MS = 5,
+    FETCH_TICK_MS = HF_SHARED_KEYS_CLAIM_MS / 10,
 };
 
 /* Lists the sources that "auto" tries before the metadata service. */
@@ -56,7 +61,7 @@ static const struct hf_s3_source_type *const types[] = {
 struct hf_s3_credentials {
     struct hf_s3_source source;
     struct hf_http_client *client; /* NULL when no server is asked */
-    /* Of 0 ms: answers `waiting` outside of the call that asked. */
+    /* Of 0 ms: answers `waiting` outside of the call that asked. Ticks during a shared refresh. */
     uv_timer_t turn;
     struct hf_s3_wait *waiting;
     struct hf_s3_keys keys;
@@ -67,6 +72,9 @@ struct hf_s3_credentials {
     bool is_away;     /* the source was unreachable at the last try, or gave keys that had ended */
     bool is_refused;  /* see hf_s3_credentials_are_refused */
     bool refreshing;
+    bool is_shared;    /* the source asks a server or runs a program */
+    bool is_following; /* the refresh waits for other credentials */
+    struct hf_shared_keys shared;
     bool closing;
     uint64_t got_ms;       /* when keys were got */
     uint64_t tried_ms;     /* when a refresh was begun; 0: never */
@@ -112,10 +120,17 @@ static void credentials_turn_cb(uv_timer_t *turn);
 static void credentials_timer_closed_cb(uv_handle_t *handle);
 static void refresh_go_on(struct hf_s3_credentials *c, const struct hf_http_request *answer);
 
+static void refresh_share(struct hf_s3_credentials *c);
+
+static void credentials_turn_after(struct hf_s3_credentials *c, uint64_t delay_ms)
+{
+    int started = uv_timer_start(&c->turn, credentials_turn_cb, delay_ms, 0);
+    hf_assert(started == 0);
+}
+
 static void credentials_want_turn(struct hf_s3_credentials *c)
 {
-    int started = uv_timer_start(&c->turn, credentials_turn_cb, 0, 0);
-    hf_assert(started == 0);
+    credentials_turn_after(c, 0);
 }
 
 /* Answers all callers that wait, unless a refresh is still under way. While closing, the last turn
@@ -128,8 +143,15 @@ static void credentials_turn_cb(uv_timer_t *turn)
     enum hf_status status = c->closing ? HF_CANCELED : usable ? HF_OK : HF_UNAVAILABLE;
     struct hf_error error = c->error;
 
-    if (c->refreshing && !c->closing)
+    if (c->refreshing && !c->closing) {
+        if (c->is_following) {
+            refresh_share(c);
+        } else if (c->is_shared) {
+            hf_shared_keys_renew(&c->shared);
+            credentials_turn_after(c, FETCH_TICK_MS);
+        }
         return;
+    }
     if (c->closing)
         hf_error_set(&error, HF_CANCELED, "credentials: closed");
     else if (status != HF_OK && error.text[0] == '\0')
@@ -146,22 +168,35 @@ static void credentials_turn_cb(uv_timer_t *turn)
         uv_close((uv_handle_t *)&c->turn, credentials_timer_closed_cb);
 }
 
+static void keys_note_new(struct hf_s3_credentials *c)
+{
+    c->has_keys = true;
+    c->is_rejected = false;
+    c->is_away = false;
+    c->is_refused = false;
+    c->got_ms = hf_clock_now_ms();
+    c->error = (struct hf_error){0};
+}
+
 /* Takes the fresh keys over, or logs why there are none. Ends with a turn for the callers that
  * wait. */
 static void refresh_end(struct hf_s3_credentials *c, enum hf_status status)
 {
     const char *name = c->source.type->name;
     const char *settings = c->source.words->settings;
+    bool is_final = (status != HF_UNAVAILABLE && status != HF_TIMEOUT) ||
+                    c->source.arguments != NULL || (c->base != NULL && c->base->is_refused);
 
+    if (c->is_shared && !c->is_following && !c->closing)
+        hf_shared_keys_publish(&c->shared, &(struct hf_shared_fetch){status, c->error, is_final},
+                               &c->fresh);
     c->refreshing = false;
+    c->is_following = false;
     if (status == HF_FORBIDDEN && c->base != NULL)
         (void)hf_s3_credentials_reject(c->base);
     if (status == HF_OK) {
         c->keys = c->fresh;
-        c->has_keys = true;
-        c->is_rejected = false;
-        c->got_ms = hf_clock_now_ms();
-        c->error = (struct hf_error){0};
+        keys_note_new(c);
         if (keys_have_ended(&c->keys))
             status = hf_error_set(
                 &c->error, HF_UNAVAILABLE,
@@ -170,9 +205,7 @@ static void refresh_end(struct hf_s3_credentials *c, enum hf_status status)
             hf_log_debug("credentials.taken", "store=%s source=%s expires=%llu", settings, name,
                          (unsigned long long)c->keys.expires_s);
     }
-    c->is_refused = status != HF_OK && !c->has_keys &&
-                    ((status != HF_UNAVAILABLE && status != HF_TIMEOUT) ||
-                     c->source.arguments != NULL || (c->base != NULL && c->base->is_refused));
+    c->is_refused = status != HF_OK && !c->has_keys && is_final;
     c->is_away = status != HF_OK && status != HF_FORBIDDEN;
     if (status != HF_OK && !c->closing) {
         if (c->is_guess && !c->has_keys && c->has_chain)
@@ -261,13 +294,8 @@ static void refresh_base_cb(struct hf_s3_wait *wait, enum hf_status status,
     refresh_end(c, HF_UNAVAILABLE);
 }
 
-static void credentials_refresh(struct hf_s3_credentials *c)
+static void refresh_fetch(struct hf_s3_credentials *c)
 {
-    if (c->refreshing)
-        return;
-    c->refreshing = true;
-    c->tried_ms = hf_clock_now_ms();
-    c->error = (struct hf_error){0};
     if (c->base != NULL) {
         c->base_wait.cb = refresh_base_cb;
         hf_s3_credentials_wait(c->base, &c->base_wait);
@@ -280,10 +308,57 @@ static void credentials_refresh(struct hf_s3_credentials *c)
     }
 }
 
+/* Takes the keys that other credentials have fetched. While these keys serve, the pause between two
+ * refreshes applies to the whole process, because clients may be opened at any rate. */
+static void keys_take_shared(struct hf_s3_credentials *c)
+{
+    uint64_t tried_ms;
+    bool is_new = hf_shared_keys_take(&c->shared, &c->keys, &tried_ms);
+
+    if (is_new)
+        keys_note_new(c);
+    if (keys_are_usable(c) && (is_new || !c->is_rejected) && tried_ms > c->tried_ms)
+        c->tried_ms = tried_ms;
+}
+
+/* Fetches the keys, or waits for the credentials that do. */
+static void refresh_share(struct hf_s3_credentials *c)
+{
+    struct hf_shared_fetch fetch;
+    enum hf_shared_turn turn = hf_shared_keys_claim(&c->shared, &fetch, &c->fresh);
+
+    c->is_following = turn != HF_SHARED_FETCH;
+    if (turn == HF_SHARED_FETCHED) {
+        c->error = fetch.error;
+        refresh_end(c, fetch.status);
+        c->is_refused = !c->has_keys && fetch.is_refused;
+    } else if (turn == HF_SHARED_WAIT) {
+        credentials_turn_after(c, FOLLOW_TICK_MS);
+    } else {
+        credentials_turn_after(c, FETCH_TICK_MS);
+        refresh_fetch(c);
+    }
+}
+
+static void credentials_refresh(struct hf_s3_credentials *c)
+{
+    if (c->refreshing)
+        return;
+    c->refreshing = true;
+    c->tried_ms = hf_clock_now_ms();
+    c->error = (struct hf_error){0};
+    if (c->is_shared)
+        refresh_share(c);
+    else
+        refresh_fetch(c);
+}
+
 /* -------------------------------------------------------------------------- its users */
 
 const struct hf_s3_keys *hf_s3_credentials_now(struct hf_s3_credentials *c)
 {
+    if (c->is_shared && !c->refreshing)
+        keys_take_shared(c);
     uint64_t now_ms = hf_clock_now_ms();
     bool ends_soon =
         c->keys.expires_s != 0 && c->keys.expires_s < hf_clock_wall_ms() / 1000 + EARLY_S;
@@ -459,6 +534,38 @@ static enum hf_status client_make(struct hf_s3_credentials *c, uv_loop_t *loop,
     return hf_http_client_new(&c->client, loop, &http, err);
 }
 
+static void identity_add(struct hf_hash *id, const void *data, size_t size)
+{
+    const struct hf_hash pair[2] = {*id, hf_hash_of((struct hf_bytes){data, size})};
+
+    *id = hf_hash_of((struct hf_bytes){(const uint8_t *)pair, sizeof pair});
+}
+
+/* Covers what `prepare` has made of the settings, the environment and the profile. Sources that are
+ * not shared have an identity too, since it is part of that of a role that they assume. */
+static void identity_set(struct hf_s3_credentials *c,
+                         const struct hf_s3_credentials_options *options)
+{
+    const struct hf_s3_source *source = &c->source;
+    const struct hf_s3_source_type *type = source->type;
+    const uintptr_t kind[] = {(uintptr_t)type, (uintptr_t)source->words, options->ca_is_for_aws};
+    const char *const texts[] = {source->file,         source->config_file, source->profile,
+                                 source->endpoint,     source->path,        options->ca_file,
+                                 options->proxy,       c->keys.access_key,  c->keys.secret_key,
+                                 c->keys.session_token};
+    struct hf_hash *id = &c->shared.id;
+
+    c->is_shared = type->next != NULL && (type->total_ms != 0 || source->arguments != NULL);
+    identity_add(id, kind, sizeof kind);
+    for (size_t i = 0; i < HF_COUNT_OF(texts); i++)
+        identity_add(id, hf_text_or(texts[i], ""), strlen(hf_text_or(texts[i], "")));
+    if (source->state != NULL)
+        identity_add(id, source->state,
+                     type->identity_size != 0 ? type->identity_size : type->state_size);
+    if (c->base != NULL)
+        identity_add(id, &c->base->shared.id, sizeof *id);
+}
+
 static void credentials_timer_closed_cb(uv_handle_t *handle)
 {
     struct hf_s3_credentials *c = handle->data;
@@ -511,6 +618,7 @@ enum hf_status hf_s3_credentials_new(struct hf_s3_credentials **out_credentials,
         return status;
     }
     c->has_keys = c->source.type->next == NULL;
+    identity_set(c, options);
     uv_timer_init(loop, &c->turn);
     c->turn.data = c;
     *out_credentials = c;
@@ -522,6 +630,8 @@ void hf_s3_credentials_close(struct hf_s3_credentials *c, void (*closed)(void *a
     hf_assert(!c->closing);
     c->closing = true;
     c->closed = (struct hf_closed){closed, arg};
+    if (c->is_shared)
+        hf_shared_keys_leave(&c->shared);
     hf_program_cancel(&c->program);
     if (c->base != NULL)
         hf_s3_credentials_close(c->base, credentials_base_closed_cb, c);

@@ -7,6 +7,9 @@
  * One caller, the store, asks hf_s3_credentials_now for each request, and waits with
  * hf_s3_credentials_wait when there are no keys yet. All on the loop. No timer fetches keys: a
  * refresh begins with a request that wants some, so an idle store asks nobody.
+ *
+ * Credentials with the same settings share what a server or a program has returned, across all
+ * threads and loops of the process (shared_keys.h).
  */
 #ifndef HF_BACKENDS_CLOUD_CREDENTIALS_H
 #define HF_BACKENDS_CLOUD_CREDENTIALS_H

@@ -129,6 +129,9 @@ struct hf_s3_source_type {
      * as missing credentials, and the source is not asked again for a minute. */
     bool is_guess;
     size_t state_size;
+    /* The bytes at the start of the state that identify the source after `prepare`, if pointers
+     * follow them. 0: the whole state. */
+    size_t identity_size;
     /* Whether the source is set up, so that "auto" takes it. Makes no request. NULL: it never does.
      */
     bool (*is_there)(const struct hf_s3_source *source);

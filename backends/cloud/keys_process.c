@@ -94,6 +94,7 @@ const struct hf_s3_source_type hf_s3_keys_process = {
     .name = "credential-process",
     .is_of_profile = true,
     .state_size = sizeof(struct process),
+    .identity_size = offsetof(struct process, arguments),
     .prepare = process_prepare,
     .next = process_next,
 };

@@ -359,6 +359,7 @@ const struct hf_s3_source_type hf_s3_keys_web_identity = {
     .connect_ms = STS_MS,
     .total_ms = STS_MS,
     .state_size = sizeof(struct sts),
+    .identity_size = offsetof(struct sts, base),
     .is_there = sts_is_there,
     .prepare = sts_prepare,
     .next = sts_next,
@@ -370,6 +371,7 @@ const struct hf_s3_source_type hf_s3_keys_profile_web_identity = {
     .connect_ms = STS_MS,
     .total_ms = STS_MS,
     .state_size = sizeof(struct sts),
+    .identity_size = offsetof(struct sts, base),
     .prepare = profile_identity_prepare,
     .next = sts_next,
 };
@@ -379,6 +381,7 @@ const struct hf_s3_source_type hf_s3_keys_role = {
     .connect_ms = STS_MS,
     .total_ms = STS_MS,
     .state_size = sizeof(struct sts),
+    .identity_size = offsetof(struct sts, base),
     .prepare = role_prepare,
     .next = sts_next,
 };
@@ -389,6 +392,7 @@ const struct hf_s3_source_type hf_s3_keys_profile_role = {
     .connect_ms = STS_MS,
     .total_ms = STS_MS,
     .state_size = sizeof(struct sts),
+    .identity_size = offsetof(struct sts, base),
     .prepare = profile_role_prepare,
     .next = sts_next,
 };
