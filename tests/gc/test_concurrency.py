@@ -1,22 +1,26 @@
-"""Requests to remote storage overlap and are few; long commands show progress; deleting commands report the space."""
+"""Requests to remote storage overlap and are few, and cope with what the vendors document; long commands show progress; deleting commands report the space."""
+import contextlib
 import json
 import os
 import pty
 import random
 import re
 import select
+import socket
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 import uuid
 from collections.abc import Callable
+from pathlib import Path
 
 from tests.deletion import flink_format
 from tests.lib.loopback_http import Request, Response
 from tests.deletion.programs import HOLDFAST
 from tests.lib import messages
-from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, MemoryStore, Operation, operation_of
+from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, MemoryStore, Operation, error, operation_of, target_of
 
 BUCKET = "bucket"
 JOB = "a" * 32
@@ -116,6 +120,10 @@ class Base(unittest.TestCase):
     def gc(self, verb, *arguments, **options):
         return self.holdfast("gc", verb, "--job-folder", uri(self.job), *arguments, **options)
 
+    def settings(self, text):
+        Path(self.home, "settings").write_text(text)
+        return "--config", f"{self.home}/settings"
+
     def live(self):
         return {key: data for key, data in self.bucket.objects.items() if "/.holdfast/" not in key}
 
@@ -195,6 +203,208 @@ class Reading(Base):
         before = self.live()
         self.assertIn("AccessDenied", self.gc("run", "--yes", code=8))
         self.assertEqual(self.live(), before)
+
+
+class Cursors(Base):
+    def test_empty_and_short_pages_are_followed(self):
+        """Subsumed checkpoints leave delete markers in a versioned bucket."""
+        shared = self.files(self.names(f"{self.job}/shared", 300))
+        self.bucket.objects.update(self.checkpoint(self.job, 5001, shared))
+        self.bucket.objects.add_delete_markers([f"{self.job}/chk-{number}/_metadata" for number in range(1, 5001)] + self.names(f"{self.job}/shared", 9000))
+        self.assertEqual(len(json.loads(self.gc("plan", "-o", "json"))["files"]), 302)
+        self.holdfast("usage", uri("cp"))
+        self.assertIn("chk-5001", self.holdfast("checkpoints", "restore-advice", "--folder", uri(self.job)))
+        self.holdfast("checkpoints", "verify", uri(f"{self.job}/chk-5001"))
+        self.assertLess(self.bucket.count("list"), 20)
+
+    def test_a_rejected_token_is_replaced_by_the_last_name(self):
+        keys = self.files(self.names(f"{self.job}/shared", 2500))
+        self.bucket.server.before_request = lambda request: error(400, "InvalidArgument") if "continuation-token" in request.query else None
+        self.assertEqual(len(json.loads(self.gc("plan", "-o", "json"))["files"]), len(keys))
+
+    def test_a_token_that_does_not_advance_fails_the_command(self):
+        page = Response(200, b"<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken></ListBucketResult>")
+        self.bucket.server.before_request = lambda _: page
+        self.assertIn("does not advance", self.gc("plan", *self.settings("s3.retry-time: 100ms"), code=8))
+
+
+class Archives(Base):
+    def setUp(self):
+        super().setUp()
+        self.shared = sorted(self.files(self.names(f"{self.job}/shared", 20)))
+        self.bucket.objects.update(self.checkpoint(self.job, 1, self.shared))
+        self.refusals, self.restored = {}, set()
+        self.bucket.server.before_request = self.refuse
+
+    def refuse(self, request):
+        """S3 shows the restore status only on request."""
+        status = "<RestoreStatus><IsRestoreInProgress>false</IsRestoreInProgress></RestoreStatus>" * ("x-amz-optional-object-attributes" in request.headers)
+        self.bucket.objects.attributes.update(dict.fromkeys(self.restored, f"<StorageClass>GLACIER</StorageClass>{status}"))
+        return self.refusals.get(target_of(request)[1]) if request.method == "GET" else None
+
+    def archive(self, key, storage_class):
+        self.bucket.objects.attributes[key] = f"<StorageClass>{storage_class}</StorageClass>"
+        self.refusals[key] = error(403, "InvalidObjectState")
+
+    def verify(self, code):
+        return self.holdfast("checkpoints", "verify", uri(f"{self.job}/chk-1"), "-o", "json", code=code)
+
+    def test_an_archived_file_is_named_and_is_not_garbage(self):
+        self.restored = set(self.shared[:10])
+        self.bucket.objects.attributes.update(dict.fromkeys(self.shared[10:], "<StorageClass>GLACIER_IR</StorageClass>"))
+        self.verify(0)
+        self.assertLessEqual(self.bucket.count("read"), 3)
+        for storage_class in ("GLACIER", "DEEP_ARCHIVE"):
+            self.archive(self.shared[12], storage_class)
+            self.assertIn(f"{self.shared[12]} is archived", self.verify(10))
+        before = self.live()
+        self.gc("run", "--yes")
+        self.assertEqual(self.live(), before)
+
+    def test_the_files_of_an_archived_metadata_file_are_kept(self):
+        self.archive(f"{self.job}/chk-1/_metadata", "GLACIER")
+        before = self.live()
+        self.assertIn("restore-object", self.verify(8))
+        self.gc("run", "--yes", code=8)
+        self.assertEqual(self.live(), before)
+
+    def test_a_server_may_serve_an_archive_class_directly(self):
+        self.bucket.objects.attributes.update(dict.fromkeys(self.shared, "<StorageClass>GLACIER</StorageClass>"))
+        self.verify(0)
+
+    def test_a_sample_shows_what_a_listing_does_not(self):
+        """The archive tiers of Intelligent-Tiering, a disabled key, and credentials that may only list."""
+        for refusal, code, text in ((error(403, "InvalidObjectState"), 10, "is archived"), (error(400, "KMS.DisabledException"), 8, "KMS.Disabled"),
+                                    (error(403, "KMS.KMSInvalidStateException"), 8, "KMSInvalidState"), (ACCESS_DENIED, 0, "cannot read")):
+            self.refusals = dict.fromkeys(self.shared, refusal)
+            self.assertIn(text, self.verify(code))
+
+
+class Link:
+    """A proxy that forwards `rate` bytes per second in each direction of a connection, and buffers little."""
+
+    def __init__(self, url, rate):
+        self._port, self._rate = int(url.rpartition(":")[2]), rate
+        self._listener = socket.create_server(("127.0.0.1", 0))
+        self._listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 32 << 10)
+        self.url = f"http://127.0.0.1:{self._listener.getsockname()[1]}"
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def close(self):
+        self._listener.shutdown(socket.SHUT_RDWR)
+        self._listener.close()
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                ends = self._listener.accept()[0], socket.create_connection(("127.0.0.1", self._port))
+                for pair in (ends, ends[::-1]):
+                    threading.Thread(target=self._forward, args=pair, daemon=True).start()
+
+    def _forward(self, source, target):
+        with contextlib.suppress(OSError), source:
+            while data := source.recv(16 << 10):
+                target.sendall(data)
+                time.sleep(len(data) / self._rate)
+            target.shutdown(socket.SHUT_WR)
+
+
+class Transfers(Base):
+    def source(self, count, size):
+        """A checkpoint whose `count` shared files have `size` bytes."""
+        contents = {key: self.random.randbytes(size) for key in self.names(f"{self.job}/shared", count)}
+        objects = self.checkpoint(self.job, 1, contents)
+        name = f"{self.job}/chk-1/_metadata"
+        for key in contents:
+            handle = len(STATE).to_bytes(8, "big") + len(uri(key)).to_bytes(2, "big") + uri(key).encode()
+            self.assertIn(handle, objects[name])
+            objects[name] = objects[name].replace(handle, size.to_bytes(8, "big") + handle[8:])
+        self.bucket.objects.update({**objects, **contents})
+        return list(contents.values())
+
+    def copy(self, contents, *arguments, to="copy"):
+        self.holdfast("checkpoints", "copy", uri(f"{self.job}/chk-1"), uri(to), *arguments)
+        self.assertLessEqual(set(contents), {data for key, data in self.bucket.objects.items() if key.startswith(f"{to}/")})
+
+    def test_a_slow_transfer_does_not_time_out(self):
+        """Both directions take longer than the timeout and 1 s per MiB. The upload fits into the kernel's buffer."""
+        link = self.enterContext(contextlib.closing(Link(self.bucket.endpoint, 300_000)))
+        self.environment["AWS_ENDPOINT_URL"] = link.url
+        self.copy(self.source(1, 900_000), *self.settings("s3.timeout: 1500ms\ns3.retry-time: 100ms"))
+
+    def test_a_silent_transfer_times_out(self):
+        self.source(1, 100_000)
+        ended = threading.Event()
+        self.addCleanup(ended.set)
+        self.bucket.server.before_request = lambda request: ended.wait(BOUND_S) and None if "/files/" in request.path and request.method == "PUT" else None
+        self.assertIn("no response", self.holdfast("checkpoints", "copy", uri(f"{self.job}/chk-1"), uri("copy"),
+                                                   *self.settings("s3.timeout: 1s\ns3.retry-time: 100ms"), code=9))
+
+    def test_every_write_fails_once(self):
+        """Before and after it takes effect, by a status and by a lost response."""
+        contents = self.source(3, 5000)
+        for to, is_applied, is_cut in (("a", False, False), ("b", True, False), ("c", False, True), ("d", True, True)):
+            def fail(request, failed=set(), is_applied=is_applied, is_cut=is_cut):  # noqa: B006
+                if request.method != "PUT" or request.path in failed:
+                    return None
+                failed.add(request.path)
+                if is_applied:
+                    self.bucket.objects[target_of(request)[1]] = request.body
+                if is_cut:
+                    raise ConnectionResetError
+                return error(500, "InternalError")
+            self.bucket.server.before_request = fail
+            self.copy(contents, to=to)
+
+    def test_a_long_try_does_not_use_up_the_retries(self):
+        contents, failures = self.source(1, 5000), [error(500, "InternalError")] * 2
+
+        def fail(request):
+            if request.method == "PUT" and request.body in contents and failures:
+                time.sleep(1.1 if len(failures) == 1 else 0)
+                return failures.pop()
+            return None
+        self.bucket.server.before_request = fail
+        self.copy(contents, *self.settings("s3.retry-time: 500ms"))
+
+    def test_the_file_of_another_writer_is_not_taken_for_a_lost_write(self):
+        contents = self.source(1, 5000)
+
+        def fail(request):
+            if request.body in contents and target_of(request)[1] not in self.bucket.objects:
+                self.bucket.objects[target_of(request)[1]] = bytes(5000)
+                return error(500, "InternalError")
+            return None
+        self.bucket.server.before_request = fail
+        self.assertIn("differs", self.holdfast("checkpoints", "copy", uri(f"{self.job}/chk-1"), uri("copy"), code=5))
+
+    def test_an_error_inside_the_200_of_a_completion_is_retried(self):
+        contents = self.source(1, 6 << 20)
+        for to, is_applied in (("a", False), ("b", True)):
+            def upload(request, parts={}, failures=[error(200, "InternalError")], is_applied=is_applied):  # noqa: B006
+                if "uploads" in request.query:
+                    return Response(200, b"<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
+                if "partNumber" in request.query:
+                    parts[request.query["partNumber"]] = request.body
+                    return Response(200, b"", {"ETag": "1"})
+                if "uploadId" not in request.query:
+                    return None
+                if not parts:
+                    return error(404, "NoSuchUpload")
+                if is_applied or not failures:
+                    self.bucket.objects[target_of(request)[1]] = parts.pop("1") + parts.pop("2")
+                return failures.pop() if failures else Response(200, b"<CompleteMultipartUploadResult><ETag>1</ETag></CompleteMultipartUploadResult>")
+            self.bucket.server.before_request = upload
+            self.copy(contents, *self.settings("s3.part-size: 5MiB"), to=to)
+
+    def test_all_threads_share_one_run_of_the_credential_process(self):
+        home = Path(self.home)
+        (home / "keys").write_text(f"echo >>{home}/runs\n" + """echo '{"Version": 1, "AccessKeyId": "key", "SecretAccessKey": "secret"}'""")
+        (home / "config").write_text(f"[default]\ncredential_process = /bin/sh {home}/keys\n")
+        del self.environment["AWS_ACCESS_KEY_ID"], self.environment["AWS_SECRET_ACCESS_KEY"]
+        self.environment["AWS_CONFIG_FILE"] = str(home / "config")
+        self.copy(self.source(40, 100))
+        self.assertEqual((home / "runs").read_text(), "\n")
 
 
 class Trash(Base):

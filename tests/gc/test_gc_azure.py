@@ -152,6 +152,29 @@ class Peculiarities:
             costs.append(self.server.listed / count)
         self.assertLess(costs[1], 1.2 * costs[0], costs)
 
+    def verify(self, needed, code=0):
+        """Returns the output. The checkpoint needs these objects of the job's directory."""
+        directory = f"{self.key(self.job)}/chk-1"
+        self.server.put(f"{directory}/_metadata", Blob(metadata(1, shared=[(self.uri(self.job / name), 1) for name in needed])))
+        self.server.calls.clear()
+        return self.output("checkpoints", "verify", self.server.uri(directory), *self.options(), code=code)
+
+    def test_verifying_takes_about_as_many_requests_as_listing(self):
+        names = [f"shared/{number * 2654435761 % 2 ** 32:08x}" for number in range(1000)]
+        self.garbage(["chk-1/own", *names])
+        self.server.page_max = 25
+        pages = len(names) // self.server.page_max
+        few = pages + 10 if self.hierarchical else 8  # with directories, one call of the driver collects 1,000 names
+        for needed, requests_max in ((["chk-1/own", *names], pages + 10), (names[::3], pages + 10), (names[::50], pages + 10), (names[:2], few)):
+            self.verify(needed)
+            self.assertLessEqual(self.server.calls.total(), requests_max, len(needed))
+        self.assertIn("shared/8 is missing", self.verify([*names, "shared/8"], code=10))
+
+    def test_a_blob_in_the_archive_tier_is_not_restorable(self):
+        self.garbage(names := [f"shared/{number}" for number in range(5)])
+        self.server.blobs[self.key(self.job / names[2])].tier = "Archive"
+        self.assertIn(f"{names[2]} is archived", self.verify(names, code=10))
+
 
 class OnBlobStorage(Peculiarities, InContainer):
     scheme, alias = "wasbs", "abfs"

@@ -436,6 +436,30 @@ class OnOss(Tests, InBucket):
 
     test_usage_reports_objects_whose_names_are_not_paths = usage_reports_objects_whose_names_are_not_paths
 
+    def test_a_versioned_bucket_can_hold_checkpoints(self):
+        """OSS ignores x-oss-forbid-overwrite there, so a write looks for its name first."""
+        self.addCleanup(setattr, self.bucket, "versioning", "")
+        self.bucket.versioning = "Enabled"
+        garbage, checkpoint = self.file("shared"), self.uri(self.checkpoint(7, shared=[self.file("shared")]))
+        self.cli("checkpoints", "verify", checkpoint, *self.options())
+        self.cli("usage", self.uri(self.dir), "--config", self.settings)
+        self.cli("checkpoints", "pin", checkpoint, *self.options())
+        before = {key: found for key, found in self.bucket.objects.items() if key.startswith(self.key(self.dir))}
+        self.cli("checkpoints", "pin", checkpoint, *self.options())
+        self.assertEqual({key: self.bucket.objects[key] for key in before}, before)
+        self.cli("checkpoints", "copy", checkpoint, self.uri(self.dir / "copy"), "--config", self.settings)
+        self.run_gc()
+        self.assertEqual(self.has(garbage), [False])
+
+    def test_an_archived_file_is_not_restorable_until_it_is_restored(self):
+        files = [self.file("shared", age=age * DAYS) for age in (31, 32, 33)]
+        verify = "checkpoints", "verify", self.uri(self.checkpoint(7, shared=files)), *self.options()
+        found = self.bucket.objects[self.key(files[1])]
+        for found.storage_class in ("Archive", "ColdArchive", "DeepColdArchive"):
+            self.assertIn(f"{files[1].name} is archived", self.output(*verify, code=10))
+        found.is_restored = True
+        self.cli(*verify)
+
     def test_markers_of_folders_are_in_nobodys_way(self):
         """Flink's file systems for buckets leave them, and files, when they discard a checkpoint."""
         named = self.file("shared")

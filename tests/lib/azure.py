@@ -59,6 +59,7 @@ class Blob:
     written: float = field(default_factory=time.time)
     etag: str = field(default_factory=lambda: f'"0x{secrets.token_hex(8).upper()}"')
     scope: str = ""  # the encryption scope
+    tier: str = "Hot"
     copy: dict[str, str] = field(default_factory=dict)  # the x-ms-copy-* headers
     pending: tuple[list[str], bytes] | None = None  # the statuses that later polls see, and the content after a success
 
@@ -274,6 +275,8 @@ class AzureServer:
         headers = {"etag": blob.etag, **blob.copy, **({"x-ms-meta-hdi_isfolder": "true"} if blob.is_folder else {})}
         if blob.scope:
             headers["x-ms-encryption-scope"] = blob.scope
+        if blob.tier == "Archive" and request.method == "GET":
+            raise Refusal(409, "BlobArchived")
         if "range" not in request.headers:
             return 200, headers, blob.body
         first, last = map(int, request.headers["range"].removeprefix("bytes=").split("-"))
@@ -334,7 +337,7 @@ class AzureServer:
         kind = f"<ResourceType>{'directory' if blob.is_folder else 'file'}</ResourceType>" * self.hierarchical
         metadata = "<Metadata><hdi_isfolder>true</hdi_isfolder></Metadata>" * (blob.is_folder and with_metadata)
         return (f"<Blob>{_name(name)}<Properties><Last-Modified>{email.utils.formatdate(blob.written, usegmt=True)}</Last-Modified>"
-                f"{kind}<Content-Length>{len(blob.body)}</Content-Length></Properties>{metadata}</Blob>")
+                f"{kind}<Content-Length>{len(blob.body)}</Content-Length><AccessTier>{blob.tier}</AccessTier></Properties>{metadata}</Blob>")
 
 
 def _name(name: str) -> str:

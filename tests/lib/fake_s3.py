@@ -1,12 +1,13 @@
 """An in-process S3 server for tests that must observe, delay or falsify requests. Other tests use the real server in s3.py.
 
 It implements path-style GetObject, HeadObject, PutObject, CopyObject, DeleteObject, DeleteObjects and ListObjectsV2, with
-ranges, If-Match and If-None-Match. It does not check signatures, and has no multipart uploads or continuation tokens.
+ranges, If-Match and If-None-Match. It does not check signatures, and has no multipart uploads.
 
 To adapt it, pass another `Store`, or set `server.before_request` or `server.after_request`. s3_faults.py has the known faults.
 """
 from __future__ import annotations
 
+import base64
 import bisect
 import hashlib
 import re
@@ -21,7 +22,6 @@ from xml.sax.saxutils import escape
 from tests.lib.loopback_http import Request, Response, Server
 
 Operation = Literal["list", "read", "write", "copy", "delete"]
-_PAGE_KEYS_MAX = 1000
 #: A request to a proxy starts with the scheme and the host.
 _PATH = re.compile(r"(?:https?://[^/]*)?/?([^/]*)/?(.*)", re.DOTALL)
 
@@ -29,6 +29,7 @@ _PATH = re.compile(r"(?:https?://[^/]*)?/?([^/]*)/?(.*)", re.DOTALL)
 class Stat(NamedTuple):
     size: int
     modified: float
+    attributes: str = ""  # further XML elements of its entry in a listing
 
 
 class Store(Protocol):
@@ -55,6 +56,7 @@ class MemoryStore(UserDict[str, bytes]):
         self.clock = clock  # the source of modification times
         self._modified: dict[str, float] = {}
         self._keys: list[str] = []
+        self.attributes: dict[str, str] = {}  # see Stat
 
     def __setitem__(self, key: str, data: bytes) -> None:
         if key not in self.data:
@@ -64,11 +66,15 @@ class MemoryStore(UserDict[str, bytes]):
     def __delitem__(self, key: str) -> None:
         del self.data[key], self._modified[key], self._keys[bisect.bisect_left(self._keys, key)]
 
+    def add_delete_markers(self, keys: Iterable[str]) -> None:
+        """Listings pass over these keys, so their pages are short or empty, as in a versioned bucket."""
+        self._keys = sorted([*self._keys, *keys])
+
     def read(self, bucket: str, key: str) -> bytes | None:
         return self.data.get(key)
 
     def stat(self, bucket: str, key: str) -> Stat | None:
-        return Stat(len(self.data[key]), self._modified[key]) if key in self.data else None
+        return Stat(len(self.data[key]), self._modified[key], self.attributes.get(key, "")) if key in self.data else None
 
     def write(self, bucket: str, key: str, data: bytes) -> None:
         self[key] = data
@@ -111,11 +117,12 @@ def error(status: int, code: str, message: str = "", headers: Mapping[str, str] 
     return Response(status, f"<Error><Code>{code}</Code><Message>{escape(message or code)}</Message></Error>".encode(), headers or {})
 
 
-def listing(objects: Iterable[tuple[str, Stat]] = (), prefixes: Iterable[str] = (), is_truncated: bool = False) -> Response:
-    rows = [f"<Contents><Key>{escape(key)}</Key><Size>{stat.size}</Size>"
+def listing(objects: Iterable[tuple[str, Stat]] = (), prefixes: Iterable[str] = (), token: str = "") -> Response:
+    rows = [f"<Contents><Key>{escape(key)}</Key><Size>{stat.size}</Size>{stat.attributes}"
             f"<LastModified>{time.strftime('%Y-%m-%dT%H:%M:%S.000Z', time.gmtime(stat.modified))}</LastModified></Contents>" for key, stat in objects]
     rows += [f"<CommonPrefixes><Prefix>{escape(prefix)}</Prefix></CommonPrefixes>" for prefix in prefixes]
-    return Response(200, f"<ListBucketResult><IsTruncated>{str(is_truncated).lower()}</IsTruncated>{''.join(rows)}</ListBucketResult>".encode())
+    rows += [f"<NextContinuationToken>{token}</NextContinuationToken>"] * bool(token)
+    return Response(200, f"<ListBucketResult><IsTruncated>{str(bool(token)).lower()}</IsTruncated>{''.join(rows)}</ListBucketResult>".encode())
 
 
 def _etag(data: bytes) -> str:
@@ -134,6 +141,7 @@ class FakeS3(Generic[_StoreT]):
     def __init__(self, objects: _StoreT) -> None:
         self.objects = objects
         self.is_versioned = False  # only adds a version ID to the responses to writes
+        self.page_max = 1000  # keys of one page, delete markers included
         self.server = Server(self.handle)
         self.endpoint = self.server.url
 
@@ -204,15 +212,19 @@ class FakeS3(Generic[_StoreT]):
         prefix = query.get("prefix", "")
         keys = self.objects.sorted_keys(bucket, prefix)
         at = max(bisect.bisect_left(keys, prefix), bisect.bisect_right(keys, query.get("start-after", "")))
+        if "continuation-token" in query:
+            at = bisect.bisect_left(keys, base64.b64decode(query["continuation-token"]).decode())
+        scanned = 0
         objects: list[tuple[str, Stat]] = []
         prefixes: list[str] = []
-        while (has_more := at < len(keys) and keys[at].startswith(prefix)) and len(objects) + len(prefixes) < _PAGE_KEYS_MAX:
+        while (has_more := at < len(keys) and keys[at].startswith(prefix)) and scanned < self.page_max:
+            scanned += 1
             key = keys[at]
             if query.get("delimiter") and (end := key.find("/", len(prefix))) >= 0:
                 prefixes.append(key[:end + 1])
                 at = bisect.bisect_left(keys, key[:end] + "0")  # "0" is the character after "/"
             else:
-                if stat := self.objects.stat(bucket, key):  # the test may have removed the object in the meantime
+                if stat := self.objects.stat(bucket, key):  # else a delete marker, or the test has just removed the object
                     objects.append((key, stat))
                 at += 1
-        return listing(objects, prefixes, has_more)
+        return listing(objects, prefixes, base64.b64encode(keys[at].encode()).decode() if has_more else "")

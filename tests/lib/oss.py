@@ -72,6 +72,8 @@ class Object:
         self.body = body
         self.etag = etag or '"' + hashlib.md5(body).hexdigest().upper() + '"'
         self.written = time.time()
+        self.storage_class = "Standard"
+        self.is_restored = False
 
     def last_modified(self):
         return email.utils.formatdate(self.written, usegmt=True)
@@ -366,6 +368,8 @@ class Calls:
 
     def run_get(self, request, bucket):
         found = self.find(request, bucket)
+        if found.storage_class.endswith("Archive") and not found.is_restored:
+            raise Refusal(403, "InvalidObjectState", "The operation is not valid for the object's state.")
         body, headers, status = found.body, self.object_headers(bucket, found), 200
         wanted = request.header("range")
         if wanted:
@@ -480,7 +484,8 @@ class Calls:
             found = bucket.objects[key]
             when = time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(found.written))
             return element("Contents", text("Key", encode(key)), text("LastModified", when), text("ETag", found.etag),
-                           text("Type", "Normal"), text("Size", len(found.body)), text("StorageClass", "Standard"))
+                           text("Type", "Normal"), text("Size", len(found.body)), text("StorageClass", found.storage_class),
+                           *[text("RestoreInfo", 'ongoing-request="false", expiry-date="Thu, 24 Sep 2099 12:40:33 GMT"')] * found.is_restored)
         return element("ListBucketResult", text("Name", bucket.name), *head, *map(shown, keys),
                        *(element("CommonPrefixes", text("Prefix", encode(prefix))) for prefix in prefixes))
 

@@ -419,6 +419,27 @@ HF_TEST(oss_store, asks_again_for_the_same_place_after_a_page_without_keys)
     rig_close(&rig);
 }
 
+#define EMPTY_PAGE(token)                                                                          \
+    ANSWER("200", "<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>" token \
+                  "</NextContinuationToken></ListBucketResult>")
+
+HF_TEST(oss_store, follows_the_token_across_empty_pages)
+{
+    struct call call = {0};
+    RIG(rig, FIT, EMPTY_PAGE("one"), EMPTY_PAGE("t+/="),
+        ANSWER("200",
+               "<ListBucketResult><IsTruncated>false</IsTruncated><Contents><Key>ha/log/9</Key>"
+               "<Size>1</Size></Contents></ListBucketResult>"));
+
+    hf_blob_list(rig.blob, &call.req, "log/", "", call_cb);
+    cr_assert_eq(wait_for(&rig, &call), HF_OK, "%s", call.req.error.text);
+    cr_assert(call.req.entry_count == 1 && !call.req.more && call.req.cursor == NULL);
+    cr_assert(script_saw(&rig.script, "continuation-token=one&"));
+    cr_assert(script_saw(&rig.script, "continuation-token=t%2B%2F%3D&"));
+    hf_blob_req_release(&call.req);
+    rig_close(&rig);
+}
+
 HF_TEST(oss_store, removes_one_by_one_where_the_server_knows_nothing_else)
 {
     RIG(rig, FIT, ERROR("501", "NotImplemented"), ANSWER("204", ""));

@@ -239,6 +239,97 @@ HF_TEST(s3_credentials, ask_only_agents_without_tls)
     hf_test_folder_remove(folder);
 }
 
+/* ------------------------------------------------------------------- several clients */
+
+static struct hf_s3_credentials *agent_client(struct script *script, uv_loop_t *loop,
+                                              const char *path)
+{
+    struct hf_s3_credentials *credentials;
+    char url[128];
+
+    snprintf(url, sizeof url, "%s%s", script->url, path);
+    setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", url, 1);
+    cr_assert_eq(
+        hf_s3_credentials_new(&credentials, loop,
+                              &(struct hf_s3_credentials_options){.source = "container"}, NULL),
+        HF_OK);
+    return credentials;
+}
+
+HF_TEST(s3_credentials, are_shared_by_clients_of_the_same_source_only)
+{
+    const char *folder = begin();
+    const struct act acts[] = {{keys_for(3600, "first"), CLOSE, false},
+                               {keys_for(3600, "second"), CLOSE, false}};
+    struct script script;
+
+    script_begin(&script, acts, 2);
+    struct hf_s3_credentials *first = agent_client(&script, &script.loop, "/a");
+    struct hf_s3_credentials *waiting = agent_client(&script, &script.loop, "/a");
+    cr_assert_null(hf_s3_credentials_now(first));
+    cr_assert_eq(wait_for_keys(&script, waiting).status, HF_OK);
+    hf_s3_credentials_close(first, NULL, NULL);
+    hf_s3_credentials_close(waiting, NULL, NULL);
+    struct hf_s3_credentials *later = agent_client(&script, &script.loop, "/a");
+    cr_assert_not_null(hf_s3_credentials_now(later));
+    cr_assert_eq(script.requests, 1);
+    struct hf_s3_credentials *other = agent_client(&script, &script.loop, "/b");
+    cr_assert_eq(wait_for_keys(&script, other).status, HF_OK);
+    cr_assert_str_eq(hf_s3_credentials_now(other)->access_key, "second");
+    cr_assert_str_eq(hf_s3_credentials_now(later)->access_key, "first");
+    hf_s3_credentials_close(later, NULL, NULL);
+    end(&script, other);
+    hf_test_folder_remove(folder);
+}
+
+HF_TEST(s3_credentials, share_the_failure_of_a_fetch)
+{
+    const char *folder = begin();
+    const struct act acts[] = {{"HTTP/1.1 403 No\r\nConnection: close\r\n\r\n", CLOSE, false}};
+    struct script script;
+
+    script_begin(&script, acts, 1);
+    struct hf_s3_credentials *first = agent_client(&script, &script.loop, "/a");
+    struct hf_s3_credentials *second = agent_client(&script, &script.loop, "/a");
+    cr_assert_null(hf_s3_credentials_now(first));
+    struct waiter waiter = wait_for_keys(&script, second);
+    cr_assert(waiter.status == HF_UNAVAILABLE && strstr(waiter.error.text, "403") != NULL, "%s",
+              waiter.error.text);
+    cr_assert(hf_s3_credentials_are_refused(second));
+    cr_assert_eq(script.requests, 1);
+    hf_s3_credentials_close(first, NULL, NULL);
+    end(&script, second);
+    hf_test_folder_remove(folder);
+}
+
+HF_TEST(s3_credentials, do_not_wait_for_a_client_that_has_closed_or_whose_loop_stands_still)
+{
+    const char *folder = begin();
+    const struct act acts[] = {{keys_for(3600, "first"), CLOSE, false}};
+    struct script script;
+    uv_loop_t idle;
+
+    script_begin(&script, acts, 1);
+    cr_assert_eq(uv_loop_init(&idle), 0);
+    for (int closes = 0; closes < 2; closes++) {
+        struct hf_s3_credentials *first = agent_client(&script, &idle, closes ? "/a" : "/b");
+        struct hf_s3_credentials *second =
+            agent_client(&script, &script.loop, closes ? "/a" : "/b");
+        cr_assert_null(hf_s3_credentials_now(first));
+        cr_assert_null(hf_s3_credentials_now(second));
+        if (closes)
+            hf_s3_credentials_close(first, NULL, NULL);
+        cr_assert_eq(wait_for_keys(&script, second).status, HF_OK);
+        if (!closes)
+            hf_s3_credentials_close(first, NULL, NULL);
+        hf_s3_credentials_close(second, NULL, NULL);
+        uv_run(&idle, UV_RUN_DEFAULT);
+    }
+    cr_assert_eq(uv_loop_close(&idle), 0);
+    script_end(&script);
+    hf_test_folder_remove(folder);
+}
+
 /* -------------------------------------------------------------------------- profiles */
 
 HF_TEST(s3_credentials, leave_a_file_without_the_profile_for_the_next_source)
