@@ -8,11 +8,15 @@
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
+#include "loop/clock.h"
 
 #include <string.h>
 
 /* In place of a quarantine's ID: the jobs of the current owner. */
 #define CURRENT "current"
+
+/* A quarantine of this age is not taken for the result of the deployment that has just started. */
+enum { RECENT_MS = 15 * 60 * 1000 };
 
 /* Gets the path and the quarantines of the cluster in the first argument. */
 static enum hf_status get_quarantines(struct hf_cli *cli, char path[HF_CLI_PATH_MAX],
@@ -216,7 +220,8 @@ static enum hf_status replacement_check(struct hf_cli *cli, const char *path,
     if (hf_cli_leader_of(cli, path, &leader, err) != HF_OK)
         return err->status;
     bool is_replaced = strcmp(hf_cli_text(quarantine, "next_owner", ""), "adoption") == 0;
-    if (leader != NULL && !is_replaced)
+    bool is_old = hf_json_int(quarantine, "since_ms") + RECENT_MS < (json_int_t)hf_clock_wall_ms();
+    if (leader != NULL && !is_replaced && !is_old)
         return HF_OK;
     return hf_error_set(err, HF_EXISTS,
                         "%s, so its current jobs may be the ones to resume. To let the next "
@@ -224,6 +229,7 @@ static enum hf_status replacement_check(struct hf_cli *cli, const char *path,
                         " without --recover-now. To replace them with the quarantined jobs, "
                         "specify the ID %s",
                         is_replaced ? "the cluster's only quarantine is from an earlier adoption"
+                        : is_old    ? "the cluster's only quarantine is older than 15 minutes"
                                     : "the cluster has no leader",
                         hf_cli_text(quarantine, "id", ""));
 }

@@ -6,9 +6,12 @@ import subprocess
 import sys
 import time
 import unittest
+from unittest import mock
 
 import yaml
 
+from tests.deletion.clock import Clock
+from tests.deletion.programs import SHIM
 from tests.lib.failure import wait_until
 from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
@@ -288,6 +291,15 @@ class Deployments(Case):
         self.assertEqual(self.redeploy("third"), [2])
         self.cli(*command, code=5)
         self.assertEqual(self.checkpoints(), [2])
+
+    def test_recover_now_does_not_guess_while_the_previous_deployment_still_leads(self):
+        self.first()
+        self.redeploy("second")
+        self.submit(checkpoints=(7,))
+        clock = Clock(f"{self.daemon.folder}/clock")  # it starts 100 days ahead
+        with mock.patch.dict(os.environ, LD_PRELOAD=SHIM, SHIM_CONTROL=clock.path):
+            self.assertIn(self.quarantine()["id"], self.cli("clusters", "adopt", self.cluster, "--recover-now", "--yes", code=5))
+        self.assertEqual(self.checkpoints(), [7])
 
     def test_an_adoption_without_a_jobmanager_applies_to_the_next_owner(self):
         """The user cancels the empty job, which ends the application, and deploys once more."""
