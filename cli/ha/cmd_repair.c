@@ -122,6 +122,8 @@ static enum hf_status plan_daemon_job(struct hf_verifier *verifier, const char *
         hf_verification_release(&v);
         if (v.verdict == HF_RESTORABLE)
             json_object_set(repair, "keep", json_object_get(entry, "id"));
+        else if (v.is_archived)
+            status = hf_error_set(err, HF_UNAVAILABLE, "job %s: %s", job, v.reason.text);
         else if (v.verdict == HF_NOT_RESTORABLE)
             json_array_append_new(
                 broken,

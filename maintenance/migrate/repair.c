@@ -40,7 +40,7 @@ void hf_repair_release(struct hf_repair *r)
 
 /* -------------------------------------------------------------------------------- plan */
 
-/* HF_OK: restorable. HF_CORRUPT: not restorable. HF_UNAVAILABLE: not checked. */
+/* HF_OK: restorable. HF_CORRUPT: not restorable. HF_UNAVAILABLE: not checked, or archived. */
 static enum hf_status look_at(struct hf_repair *r, const struct hf_ev_pointer *row,
                               struct hf_error *err)
 {
@@ -49,7 +49,9 @@ static enum hf_status look_at(struct hf_repair *r, const struct hf_ev_pointer *r
     hf_verify_pointer(r->verifier, row, &v);
     hf_verification_release(&v);
     *err = v.reason;
-    return v.reason.status;
+    if (v.is_archived)
+        err->status = HF_UNAVAILABLE;
+    return err->status;
 }
 
 /* Pointers that are marked for deletion are no checkpoints to Flink. */

@@ -7,6 +7,7 @@
 #include "base/uri.h"
 #include "backends/common/json_buf.h"
 #include "loop/clock.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/verify/check.h"
 
@@ -96,9 +97,11 @@ static void sort_and_merge(struct hf_state_files *s)
 
 /* ---------------------------------------------------------------------------- listings */
 
+/* A file that the cluster may not read is left to the single lookup, which reports that. */
 static bool is_unknown(const struct hf_needed_file *file)
 {
-    return (file->flags & FOUND) == 0 && hf_uri_is_remote(file->uri);
+    return (file->flags & FOUND) == 0 && hf_uri_is_remote(file->uri) &&
+           hf_confinement_check(file->uri, NULL) == HF_OK;
 }
 
 /* A recent file has the key and the tier of the `_metadata` that has just been read. */
@@ -332,6 +335,7 @@ static bool check_readable(struct hf_state_files *s, const struct hf_needed_file
         return true;
     if (status == HF_GONE || (status == HF_FORBIDDEN && is_archived)) {
         s->archived++;
+        s->check->out->is_archived = true;
         hf_check_problem(
             s->check, HF_NOT_RESTORABLE, file->uri,
             "is archived, so Flink cannot read it: restore it from its archive storage "

@@ -69,6 +69,8 @@ struct hf_verification {
     bool is_metadata_read;
     /* It has changelog state, which Flink refuses to restore in NO_CLAIM mode. */
     bool has_changelog;
+    /* A state file is in an archive storage class, so the checkpoint can become restorable again. */
+    bool is_archived;
     /* The directory does not exist here. */
     bool is_absent;
     /* Private: identifies the file of the reason. */

@@ -21,6 +21,7 @@ from tests.lib.loopback_http import Request, Response
 from tests.deletion.programs import HOLDFAST
 from tests.lib import messages
 from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, MemoryStore, Operation, error, operation_of, target_of
+from tests.rpc.harness import Daemon, JobManager
 
 BUCKET = "bucket"
 JOB = "a" * 32
@@ -261,6 +262,18 @@ class Archives(Base):
         self.gc("run", "--yes")
         self.assertEqual(self.live(), before)
 
+    def test_a_repair_does_not_fall_back_from_an_archived_checkpoint(self):
+        self.archive(self.shared[12], "GLACIER")
+        self.bucket.objects.update(self.checkpoint(self.job, 0, []))
+        self.settings("s3.region: us-east-1\n")
+        with Daemon() as daemon:
+            manager = JobManager(daemon).wait_granted()
+            for number in 0, 1:
+                self.assertEqual(manager.commit(JOB, number, pointer=uri(f"{self.job}/chk-{number}"), num_retained=2)[0], 200)
+            daemon.call("DELETE", f"{manager.base}/sessions/{manager.sid}")
+            self.assertIn("is archived", self.holdfast("repair", "--from", "holdfast", "--cluster-id", "c1", "--config", f"{self.home}/settings",
+                                                       "--endpoint", f"http://127.0.0.1:{daemon.port}", "--yes", code=8))
+
     def test_the_files_of_an_archived_metadata_file_are_kept(self):
         self.archive(f"{self.job}/chk-1/_metadata", "GLACIER")
         before = self.live()
@@ -330,7 +343,9 @@ class Transfers(Base):
         """Both directions take longer than the timeout and 1 s per MiB. The upload fits into the kernel's buffer."""
         link = self.enterContext(contextlib.closing(Link(self.bucket.endpoint, 300_000)))
         self.environment["AWS_ENDPOINT_URL"] = link.url
-        self.copy(self.source(1, 900_000), *self.settings("s3.timeout: 1500ms\ns3.retry-time: 100ms"))
+        contents = self.source(1, 900_000)
+        self.copy(contents, *self.settings("s3.timeout: 1500ms\ns3.retry-time: 100ms"))
+        self.assertEqual(sum(request.body in contents for request in self.bucket.requests), 1)
 
     def test_a_silent_transfer_times_out(self):
         self.source(1, 100_000)
