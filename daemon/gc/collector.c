@@ -300,7 +300,7 @@ static uint64_t due_of(const struct hf_collector *c, const struct hf_watched *w,
 }
 
 /* A person's request takes the place of the urgent task, also with gc.policy: off. Other sweeps wait
- * for the marked tasks, which limits the memory of the marks. */
+ * for the marked tasks, which limits the memory of the marks. Those are due at 0, before all others. */
 static uint64_t task_due_at(void *owner, const struct hf_task *task)
 {
     const struct hf_collector *c = owner;
@@ -312,7 +312,7 @@ static uint64_t task_due_at(void *owner, const struct hf_task *task)
     if (c->retries_at > uv_now(c->loop))
         return c->retries_at;
     if (w->asked)
-        return kind == HF_OF_DISCARDS ? 0 : HF_NEVER;
+        return kind == HF_OF_DISCARDS ? 1 : HF_NEVER;
     return kind == HF_OF_DISCARDS || STAILQ_EMPTY(&c->ready) ? due_of(c, w, kind) : HF_NEVER;
 }
 

@@ -103,8 +103,10 @@ static struct hf_watched *job_watch(struct hf_collector *c, const char *cluster,
     }
     snprintf(w->id, sizeof w->id, "%s", id);
     for (unsigned i = 0; i < HF_COUNT_OF(w->tasks); i++) {
-        w->tasks[i] = (struct hf_task){
-            .team = hf_task_team(cluster), .is_urgent = i == HF_OF_DISCARDS, .tag = i + 1};
+        w->tasks[i] = (struct hf_task){.due_at = hf_clock_now_ms(),
+                                       .team = hf_task_team(cluster),
+                                       .is_urgent = i == HF_OF_DISCARDS,
+                                       .tag = i + 1};
         hf_task_add(c->queue, &w->tasks[i]);
     }
     memmove(c->jobs + at + 1, c->jobs + at, (c->count - at) * sizeof *c->jobs);

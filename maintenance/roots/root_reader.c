@@ -7,6 +7,7 @@
 #include "gc/formats/java.h"
 #include "gc/formats/misplaced_files.h"
 #include "maintenance/storage/file_source.h"
+#include "maintenance/storage/files_object.h"
 #include "gc/sweep/checkpoints.h"
 #include "gc/sweep/linked_files.h"
 #include "loop/clock.h"
@@ -97,6 +98,10 @@ static enum hf_status locate(struct hf_root_reader *r, const char *directory,
     enum hf_status status =
         hf_files_by_uri_find(r->options->storages, location.resolved, out_files, out_path, &r->why);
     hf_location_release(&location);
+    /* Otherwise each of a thousand roots would wait for its own timeout. */
+    if (status == HF_OK && hf_files_object_is_silent(*out_files))
+        return hf_error_set(&r->why, HF_UNAVAILABLE, "%s does not respond",
+                            hf_files_object_uri(*out_files));
     return status;
 }
 

@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "base/uri.h"
+#include "loop/clock.h"
 #include "maintenance/storage/activity.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/destructive.h"
@@ -26,6 +27,10 @@ enum {
     FILE_SYSTEM_REQUESTS_MAX = 32,
     /* A further batch of removals waits while this many are in progress. */
     REMOVALS_MAX = 4000,
+    /* A storage counts as silent for SILENT_MS after so many failures that each took SILENCE_MS. */
+    SILENCES_MAX = 8,
+    SILENCE_MS = 2000,
+    SILENT_MS = 30 * 1000,
     SAMPLE_BYTES_MAX = 4096,
 };
 
@@ -35,18 +40,25 @@ struct hf_blob_req *hf_object_request_begin(struct hf_object_files *of,
     hf_concurrent_wait(&of->loop, &of->is_busy, false);
     of->is_busy = ++of->requests >= of->requests_max;
     call->req.arg = of;
+    call->began_at = hf_clock_now_ms();
     return &call->req;
 }
 
 /* req->arg is NULL for a request that has not reserved a connection. */
 void hf_object_request_cb(struct hf_blob_req *req, enum hf_status status)
 {
+    struct hf_object_request *call = HF_CONTAINER_OF(req, struct hf_object_request, req);
     struct hf_object_files *of = req->arg;
 
-    if (of != NULL)
+    if (of != NULL) {
         of->is_busy = --of->requests >= of->requests_max;
+        of->silent_at = hf_clock_now_ms();
+        const bool is_silence = (status == HF_UNAVAILABLE || status == HF_TIMEOUT) &&
+                                of->silent_at - call->began_at >= SILENCE_MS;
+        of->silences = is_silence ? of->silences + 1 : 0;
+    }
     req->error.status = status;
-    HF_CONTAINER_OF(req, struct hf_object_request, req)->is_done = true;
+    call->is_done = true;
     hf_concurrent_wake();
 }
 
@@ -739,6 +751,14 @@ static const struct hf_object_files *remote_of(struct hf_gc_files *files)
     return files->ops->list == hf_object_files_list
                ? HF_CONTAINER_OF(files, struct hf_object_files, files)
                : NULL;
+}
+
+bool hf_files_object_is_silent(struct hf_gc_files *files)
+{
+    const struct hf_object_files *of = remote_of(files);
+
+    return of != NULL && of->silences >= SILENCES_MAX &&
+           hf_clock_now_ms() - of->silent_at < SILENT_MS;
 }
 
 const char *hf_files_object_server(struct hf_gc_files *files)

@@ -48,6 +48,9 @@ struct hf_files_retention {
 /* Versioning shows only in the response to a write, so call this after the deletion. */
 struct hf_files_retention hf_files_object_retention(struct hf_gc_files *files);
 
+/* Whether many requests in a row have just timed out. False for a mounted file system. */
+bool hf_files_object_is_silent(struct hf_gc_files *files);
+
 /* The first part of the names of the storage's settings: "gcs" for gs://. */
 const char *hf_files_object_settings(struct hf_gc_files *files);
 

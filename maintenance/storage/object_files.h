@@ -18,6 +18,9 @@ struct hf_object_files {
     bool is_busy;
     size_t removals;
     bool has_many_removals;
+    /* Requests in a row that failed after a long wait, and when the last one did (monotonic). */
+    unsigned silences;
+    uint64_t silent_at;
     bool has_written;
     bool has_removed;
     /* The server has refused a copy from another bucket. */
@@ -28,6 +31,7 @@ struct hf_object_files {
 struct hf_object_request {
     struct hf_blob_req req;
     bool is_done;
+    uint64_t began_at;
 };
 
 /* ---------------------------------------------------------------------------- files_object.c */

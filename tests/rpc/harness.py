@@ -39,7 +39,7 @@ def on_bucket(bucket):
 class Daemon:
     tls = None  # an ssl.SSLContext: how its clients here connect
     headers = {}  # what they send with every request
-    environment = None  # variables for the process, beside our own
+    environment: dict[str, str] | None = None  # variables for the process, beside our own
 
     def __init__(self, store=None, **settings):
         self.folder = tempfile.mkdtemp(prefix="holdfast-rpc-")

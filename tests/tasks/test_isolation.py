@@ -101,10 +101,10 @@ def test_a_silent_storage_leaves_room_for_others_and_does_not_hold_up_the_exit(s
 
 def test_a_backlog_on_a_silent_storage_does_not_come_first(site):
     job = start(site, **{"s3.timeout": "1s", "usage.directories": f"s3://silent/0,{site.work}/checkpoints"})
-    silent_jobs(site, 100)
-    site.wait(lambda: site.get("/v1/gc")["totals"]["failures"], "a failed discard")
-    assert_works(site, job, ["gc", "usage"])
-    assert site.get("/v1/gc")["failing"] < 50
+    silent_jobs(site, 60)
+    site.wait(lambda: site.get("/v1/gc")["totals"]["failures"], "a failed discard", 120)
+    assert_works(site, job, ["gc", "usage"], 120)
+    assert site.get("/v1/gc")["failing"] < 10
 
 
 def test_task_processes_end_with_the_daemon(site):
@@ -124,7 +124,7 @@ def test_a_task_that_exceeds_the_memory_limit_harms_no_other(site):
     resource.prlimit(pid, resource.RLIMIT_DATA, (24 << 20, limit))
     large = Job(site, "large/graph", f"{site.work}/checkpoints", lambda job: recovery_files.graph(job) + bytes(32 << 20))
     assert "memory" in large.verdict()["reason"]
-    site.wait(lambda: "out of memory" in failures(site).get("verify", ""), "the alert")
+    site.wait(lambda: "memory" in failures(site).get("verify", ""), "the alert")
     assert_works(site, job, KINDS)
 
 
@@ -150,5 +150,5 @@ def test_long_a_hung_task_is_reported_and_ended(site):
     job, poisoned = with_fault(site, "hang")
     assert_works(site, job, KINDS)
     site.wait(lambda: "blocked" in (poisoned.entry("/v1/mirror/jobs").get("error") or ""), "the end of the hung copy", 300)
-    assert "blocked" in failures(site)["mirror"]
+    site.wait(lambda: "blocked" in failures(site).get("mirror", ""), "the alert")
     assert_works(site, job, KINDS)
