@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "daemon/systemd.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -58,8 +59,12 @@ static void stop_handles(uv_timer_t *timer)
     }
     uv_close((uv_handle_t *)&d->sessions_timer, NULL);
     uv_close((uv_handle_t *)&d->housekeeping, NULL);
-    for (size_t i = 0; i < HF_COUNT_OF(d->signals); i++)
+    /* The task processes may still be ending, and a further signal must not change the exit code. */
+    for (size_t i = 0; i < HF_COUNT_OF(d->signals); i++) {
+        const int number = d->signals[i].signum;
         uv_close((uv_handle_t *)&d->signals[i], NULL);
+        signal(number, SIG_IGN);
+    }
     hf_zookeeper_port_close(d->door);
     d->door = NULL;
     hf_security_close(d->security);

@@ -2,7 +2,7 @@
  *
  * Each kind has a process of its own, which starts with the first task. The process has one thread
  * for each slot. It sees nothing of the daemon but the settings, the requests, and the replies to its
- * questions. It can be killed at any point. See docs/decisions/0034-task-processes.md. */
+ * questions. It can be killed at any point. See docs/decisions/0033-task-processes.md. */
 #ifndef HF_DAEMON_TASKS_KIND_H
 #define HF_DAEMON_TASKS_KIND_H
 

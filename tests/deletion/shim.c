@@ -167,7 +167,8 @@ int openat(int fd, const char *file, int oflag, ...)
     if ((oflag & O_CREAT) != 0 || (oflag & O_TMPFILE) == O_TMPFILE)
         mode = va_arg(more, mode_t);
     va_end(more);
-    for (const char *poison; strcmp(file, "poison") == 0 && (poison = getenv("SHIM_POISON")) != NULL; pause()) {
+    for (const char *poison;
+         strcmp(file, "poison") == 0 && (poison = getenv("SHIM_POISON")) != NULL; pause()) {
         if (strcmp(poison, "crash") == 0)
             abort();
     }

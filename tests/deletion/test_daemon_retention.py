@@ -173,7 +173,7 @@ class DaemonRetention(Retention):
             return process.poll() is not None
 
         wait_until(has_exited, TIMEOUT_S, "the daemon to exit", poll=.1)
-        self.check(process.returncode == 0 and 0 < len(self.trash()) < 3 * len(checkpoints), "the run did not stop")
+        self.check(process.returncode == 0 and 0 < len(self.trash()) < 3 * len(checkpoints), f"the run did not stop: exit code {process.returncode}, {len(self.trash())} files")
         self.configure({"gc.rate": "0"})
         self.turn()
         self.assert_deleted(*checkpoints)
