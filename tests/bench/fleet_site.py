@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.gc.test_gc_cli import metadata
-from tests.lib import flink_ha, programs, recovery_files
+from tests.lib import family, flink_ha, programs, recovery_files
 from tests.lib.failure import require, wait_until
 from tests.lib.paths import BUILD
 from tests.lib.ports import free_port
@@ -170,11 +170,12 @@ class Replica:
         return int(Path(f"/proc/{self.process.pid}/schedstat").read_text().split()[0]) / 1e9
 
     def cpu_seconds(self) -> float:
-        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        """With the task processes."""
+        stats = [Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split() for pid in family.members(self.process.pid)]
+        return sum(int(ticks) for fields in stats for ticks in fields[11:15]) / os.sysconf("SC_CLK_TCK")
 
     def memory_mib(self, field: str = "VmRSS") -> float:
-        return int(Path(f"/proc/{self.process.pid}/status").read_text().split(f"{field}:")[1].split()[0]) / 1024
+        return family.mib(self.process.pid, field)
 
 
 class Site:
