@@ -116,6 +116,12 @@ groups:
         annotations:
           summary: "The mirror of {{ $value }} jobs of {{ $labels.job }} is behind by more than alerts.mirror-lag"
           description: "The status page shows the age of each copy and the last error under Mirror. If copying is only too slow, raise mirror.bandwidth."
+      - alert: HoldfastTaskProcessFailing
+        expr: increase(holdfast_task_process_failures_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The task process {{ $labels.kind }} of {{ $labels.instance }} has crashed, hung or run out of memory"
+          description: "Its tasks are retried, and HA is not affected. The log event tasks.process_failed has the cause."
       - alert: HoldfastChecksOverdue
         expr: max by (job) (holdfast_verify_overdue_jobs) > 0
         for: 1h

@@ -161,6 +161,14 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="HoldfastMirrorBehind", alertstate="firing"}) or vector(0)', eval_time: 4m, exp_samples: [{labels: '{}', value: 0}]}
       - {expr: 'count(ALERTS{alertname="HoldfastMirrorBehind", alertstate="firing"}) or vector(0)', eval_time: 8m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: HoldfastTaskProcessFailing
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_task_process_failures_total{job="holdfast", kind="mirror"}', values: '0x5 1x20'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="HoldfastTaskProcessFailing", alertstate="firing"}) or vector(0)', eval_time: 4m, exp_samples: [{labels: '{}', value: 0}]}
+      - {expr: 'count(ALERTS{alertname="HoldfastTaskProcessFailing", alertstate="firing"}) or vector(0)', eval_time: 8m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'count(ALERTS{alertname="HoldfastTaskProcessFailing", alertstate="firing"}) or vector(0)', eval_time: 20m, exp_samples: [{labels: '{}', value: 0}]}
   - name: HoldfastChecksOverdue
     interval: 1m
     input_series:
