@@ -83,6 +83,7 @@ static void scans_expire(struct hf_admission_scans *scans, uint64_t now_ms, cons
             else
                 scan_free(scan);
             query_give_up(query, why);
+            next = LIST_FIRST(&scans->list); /* the response may have started another query */
         } else if (query != NULL && scan->is.deadline_ms < next_ms) {
             next_ms = scan->is.deadline_ms;
         }

@@ -19,7 +19,7 @@ static const char *const system_paths[] = {
 static const char *const home_paths[] = {".aws",  ".aliyun", ".alibabacloud", ".azure",
                                          ".kube", ".ssh",    ".config"};
 /* Below the store's directory, which may also contain checkpoints (storage-format.md). */
-static const char *const store_paths[] = {"meta", "log", "snap", "payload", "tmp", "lock"};
+static const char *const store_paths[] = {"meta", "log", "snap", "payload"};
 
 static bool below_protect(const char *directory, const char *name)
 {
@@ -48,6 +48,16 @@ static bool settings_protect(const struct hf_config *config)
         is_good = is_good && hf_own_file_protect(file.path);
     for (size_t i = 0; i < HF_COUNT_OF(others); i++)
         is_good = is_good && hf_own_file_protect(others[i]);
+    return is_good;
+}
+
+static bool store_protect(const char *store)
+{
+    const bool is_local = hf_uri_local_path(store) != NULL;
+    bool is_good = !is_local || below_protect(store, "tmp");
+
+    for (size_t i = 0; (is_local || hf_uri_is_remote(store)) && i < HF_COUNT_OF(store_paths); i++)
+        is_good = is_good && below_protect(store, store_paths[i]);
     return is_good;
 }
 
@@ -98,8 +108,7 @@ bool hf_own_files_protect(const struct hf_config *config, bool with_state_dirs)
         is_good = is_good && hf_confinement_protect(system_paths[i]);
     for (size_t i = 0; home != NULL && home[0] == '/' && i < HF_COUNT_OF(home_paths); i++)
         is_good = is_good && below_protect(home, home_paths[i]);
-    for (size_t i = 0; i < HF_COUNT_OF(store_paths); i++)
-        is_good = is_good && below_protect(config->store, store_paths[i]);
+    is_good = is_good && store_protect(config->store);
     if (hf_config_mirror_target(config, &target, NULL) == HF_OK && target != NULL)
         is_good = is_good && settings_protect(target);
     return is_good;

@@ -207,7 +207,7 @@ static void timer_set(struct hf_queue *q, uint64_t wake_at)
     const uint64_t now = hf_clock_now_ms();
 
     /* With a timeout of 0, libuv 1.44 could run the timer again without polling for I/O. */
-    if (at != HF_NEVER)
+    if (at != HF_NEVER && q->is_active)
         uv_timer_start(&q->timer, timer_cb, at > now ? at - now : 1, 0);
 }
 

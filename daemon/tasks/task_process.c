@@ -167,7 +167,7 @@ static void signals_set(void)
         sigaction(faults[i], &action, NULL);
 }
 
-static void limit_lower(int resource, uint64_t value)
+static void limit_lower(unsigned resource, uint64_t value)
 {
     struct rlimit limit;
 
