@@ -322,6 +322,7 @@ static bool handle_tell(struct reader *r, enum hf_metadata_kind kind, enum hf_me
         .size = size,
         .has_keyed_header = r->has_keyed_header,
         .relative_at = r->relative_at,
+        .relative_end = r->at,
     };
 
     if (kind == HF_METADATA_INLINE && r->has_keyed_header)

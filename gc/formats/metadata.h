@@ -96,8 +96,9 @@ struct hf_metadata_handle {
     bool has_keyed_header;
     /* Up to 65,535 bytes of such a handle, if it is INLINE. */
     struct hf_bytes inline_start;
-    /* Where a RELATIVE handle begins in the file, for gc/formats/rewrite.h. */
+    /* Where a RELATIVE handle begins and ends in the file, for gc/formats/outline.h. */
     uint64_t relative_at;
+    uint64_t relative_end;
 };
 
 /* CheckpointProperties: what kind of checkpoint it is, and at which ends of the job
@@ -137,7 +138,7 @@ struct hf_metadata_visitor {
      * may be deleted while a task may still append to it. */
     enum hf_status (*folder)(void *arg, struct hf_bytes path, bool shared);
     enum hf_status (*properties)(void *arg, const struct hf_metadata_properties *properties);
-    /* Each absolute path, for gc/formats/rewrite.h, before the handle or folder that it belongs to.
+    /* Each absolute path, for gc/formats/outline.h, before the handle or folder that it belongs to.
      * `at` is the offset of its 2 length bytes; behind them the file has `size` bytes of
      * Java's modified UTF-8. */
     enum hf_status (*path)(void *arg, uint64_t at, size_t size);

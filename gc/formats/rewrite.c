@@ -1,4 +1,4 @@
-/* Rewrites binary formats by splicing: the input is copied, except for a list of edits.
+/* Rewrites Java object streams by splicing: the input is copied, except for a list of edits.
  * Each edit replaces some bytes by others, which may be longer. The readers tell where
  * the texts are, so the rest of the format need not be understood here.
  *
@@ -113,153 +113,20 @@ static enum hf_status edits_finish(struct edits *e, struct hf_bytes input, enum 
 
 /* -------------------------------------------------------------------------- _metadata */
 
-/* Collects the edits. The reader reports where a path is before the handle or directory that has
- * its decoded text. Up to two paths wait for that: the directories of merged files. */
-struct metadata {
-    const struct hf_relocation *relocation;
-    struct hf_bytes input;
-    struct edits edits;
-    struct hf_buf uri;
-    struct hf_buf encoded;
-    struct {
-        size_t at;
-        size_t size;
-    } waiting[2];
-    size_t waiting_count;
-};
-
-static enum hf_status metadata_path(void *arg, uint64_t at, size_t size)
-{
-    struct metadata *m = arg;
-
-    hf_assert(m->waiting_count < HF_COUNT_OF(m->waiting));
-    m->waiting[m->waiting_count].at = (size_t)at;
-    m->waiting[m->waiting_count++].size = size + 2;
-    return HF_OK;
-}
-
-/* Java's modified UTF-8 has a surrogate pair where UTF-8 has a character of four bytes. */
-static void append_modified(struct hf_buf *out, struct hf_bytes text)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        const uint8_t *c = text.data + i;
-        if (c[0] < 0xf0 || text.size - i < 4) {
-            hf_buf_append_u8(out, c[0]);
-            continue;
-        }
-        uint32_t code =
-            ((c[0] & 7u) << 18 | (c[1] & 0x3fu) << 12 | (c[2] & 0x3fu) << 6 | (c[3] & 0x3fu)) -
-            0x10000;
-        const uint32_t units[] = {0xd800 | (code >> 10 & 0x3ff), 0xdc00 | (code & 0x3ff)};
-        for (size_t k = 0; k < HF_COUNT_OF(units); k++) {
-            hf_buf_append_u8(out, 0xed);
-            hf_buf_append_u8(out, (uint8_t)(0x80 | (units[k] >> 6 & 0x3f)));
-            hf_buf_append_u8(out, (uint8_t)(0x80 | (units[k] & 0x3f)));
-        }
-        i += 3;
-    }
-}
-
-static void append_long(struct hf_buf *out, uint64_t value)
-{
-    for (int shift = 56; shift >= 0; shift -= 8)
-        hf_buf_append_u8(out, (uint8_t)(value >> shift));
-}
-
-/* Replaces `size` bytes at `at` by the bytes since `with_at`, followed by m->uri. */
-static enum hf_status metadata_replace(struct metadata *m, size_t at, size_t size, size_t with_at)
-{
-    if (m->uri.failed != HF_OK)
-        return m->uri.failed;
-    hf_buf_clear(&m->encoded);
-    append_modified(&m->encoded, hf_buf_bytes(&m->uri));
-    if (m->encoded.failed != HF_OK)
-        return m->encoded.failed;
-    append_utf(&m->edits.bytes, hf_buf_bytes(&m->encoded));
-    return edits_add(&m->edits, at, size, with_at);
-}
-
-/* handle: NULL for a directory. */
-static enum hf_status metadata_relocate(struct metadata *m, struct hf_bytes uri,
-                                        const struct hf_metadata_handle *handle)
-{
-    hf_assert(m->waiting_count > 0);
-    const struct hf_relocation *r = m->relocation;
-    uint64_t offset = handle != NULL ? handle->offset : 0;
-    size_t at = m->waiting[0].at;
-    size_t size = m->waiting[0].size;
-    size_t with_at = m->edits.bytes.size;
-
-    m->waiting[0] = m->waiting[1];
-    m->waiting_count--;
-    hf_buf_clear(&m->uri);
-    if (handle != NULL && r->apply_handle != NULL
-            ? !r->apply_handle(r->arg, handle, &offset, &m->uri)
-            : !r->apply(r->arg, uri, handle == NULL, &m->uri))
-        return HF_OK;
-    if (handle == NULL || handle->kind != HF_METADATA_SEGMENT || offset == handle->offset)
-        return metadata_replace(m, at, size, with_at);
-    /* A segment has its offset, size and scope before its path. */
-    append_long(&m->edits.bytes, offset);
-    hf_buf_append(&m->edits.bytes, m->input.data + at - 12, 12);
-    return metadata_replace(m, at - 20, size + 20, with_at);
-}
-
-/* The tag 6, the path and the size become the tag 2, the size and the path. */
-static enum hf_status metadata_make_absolute(struct metadata *m,
-                                             const struct hf_metadata_handle *handle)
-{
-    const uint8_t *length = m->input.data + handle->relative_at + 1;
-    size_t with_at = m->edits.bytes.size;
-    uint64_t offset = 0;
-
-    hf_buf_clear(&m->uri);
-    if (!m->relocation->apply_handle(m->relocation->arg, handle, &offset, &m->uri))
-        return HF_OK;
-    hf_buf_append_u8(&m->edits.bytes, 2);
-    append_long(&m->edits.bytes, handle->size);
-    return metadata_replace(m, (size_t)handle->relative_at,
-                            1 + 2 + (size_t)(length[0] << 8 | length[1]) + 8, with_at);
-}
-
-static enum hf_status metadata_handle(void *arg, const struct hf_metadata_handle *handle)
-{
-    struct metadata *m = arg;
-
-    if (handle->kind == HF_METADATA_RELATIVE && m->relocation->apply_handle != NULL)
-        return metadata_make_absolute(m, handle);
-    return handle->kind == HF_METADATA_FILE || handle->kind == HF_METADATA_SEGMENT
-               ? metadata_relocate(m, handle->path, handle)
-               : HF_OK;
-}
-
-static enum hf_status metadata_folder(void *arg, struct hf_bytes path, bool shared)
-{
-    (void)shared;
-    return metadata_relocate(arg, path, NULL);
-}
-
 enum hf_status hf_relocate_metadata(struct hf_bytes input, const struct hf_relocation *relocation,
                                     struct hf_buf *out, struct hf_error *err)
 {
-    struct metadata m = {.relocation = relocation,
-                         .input = input,
-                         .uri = HF_BUF(UTF_MAX),
-                         .encoded = HF_BUF(UTF_MAX)};
     struct hf_bytes left = input;
     const struct hf_metadata_source source = hf_metadata_source_of(&left);
-    const struct hf_metadata_visitor visitor = {
-        .arg = &m, .path = metadata_path, .handle = metadata_handle, .folder = metadata_folder};
+    struct hf_outline outline;
 
-    edits_init(&m.edits, out->limit);
-    enum hf_status status = hf_metadata_read(&source, &visitor, err);
-    hf_buf_release(&m.uri);
-    hf_buf_release(&m.encoded);
-    if (status != HF_OK) {
-        edits_release(&m.edits);
-        return status;
-    }
-    return edits_finish(&m.edits, input, HF_OK, out, err);
+    enum hf_status status = hf_outline_read(&outline, &source, err);
+    if (status == HF_OK)
+        status = hf_outline_relocate(&outline, relocation, err);
+    if (status == HF_OK)
+        status = hf_outline_write(&outline, input, out, err);
+    hf_outline_release(&outline);
+    return status;
 }
 
 static bool moves_apply(const void *arg, struct hf_bytes uri, bool is_directory, struct hf_buf *out)
@@ -309,7 +176,7 @@ static struct hf_bytes java_text(struct hf_bytes text, bool quotes, struct hf_bu
         else
             hf_buf_append_u8(&quoted, *c);
     }
-    append_modified(out, hf_buf_bytes(&quoted));
+    hf_append_modified_utf8(out, hf_buf_bytes(&quoted));
     if (quoted.failed != HF_OK)
         out->failed = quoted.failed;
     return hf_buf_bytes(out);

@@ -6,7 +6,7 @@
 #ifndef HF_GC_FORMATS_REWRITE_H
 #define HF_GC_FORMATS_REWRITE_H
 
-#include "gc/formats/metadata.h"
+#include "gc/formats/outline.h"
 #include "gc/formats/uri_rewrite.h"
 
 /* Appends a RetrievableStreamStateHandle for a file, as a znode holds it. marker: put a
@@ -28,16 +28,6 @@ HF_MUST_USE enum hf_status hf_rewrite_java(struct hf_bytes input, const struct h
 HF_MUST_USE enum hf_status hf_rewrite_metadata(struct hf_bytes input, const struct hf_moves *moves,
                                                struct hf_buf *out, struct hf_error *err);
 
-/* Decides where a file, or a directory of merged files, goes. False: it stays. True: `out`, which
- * was empty, has the new URI or has failed. Both URIs are UTF-8. */
-struct hf_relocation {
-    bool (*apply)(const void *arg, struct hf_bytes uri, bool is_directory, struct hf_buf *out);
-    const void *arg;
-    /* Optional. Replaces `apply` for handles, and may move a segment within its new file. It also
-     * receives the handles with a relative path, which become absolute. */
-    bool (*apply_handle)(const void *arg, const struct hf_metadata_handle *handle, uint64_t *offset,
-                         struct hf_buf *out);
-};
 /* hf_rewrite_metadata with a function in the place of the rules. */
 HF_MUST_USE enum hf_status hf_relocate_metadata(struct hf_bytes input,
                                                 const struct hf_relocation *relocation,

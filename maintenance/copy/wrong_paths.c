@@ -3,8 +3,8 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "gc/formats/ha_files.h"
-#include "gc/formats/rewrite.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/file_source.h"
 
 #include <inttypes.h>
@@ -51,12 +51,6 @@ static bool is_suspect(const struct hf_metadata_handle *handle)
            memchr(handle->path.data, '/', handle->path.size) == NULL;
 }
 
-static enum hf_status on_head(void *arg, const struct hf_metadata_head *head)
-{
-    ((struct suspects *)arg)->checkpoint_id = head->checkpoint_id;
-    return HF_OK;
-}
-
 static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
 {
     const struct suspects *s = arg;
@@ -70,38 +64,17 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
 }
 
 /* A savepoint reuses no file. */
-static enum hf_status on_properties(void *arg, const struct hf_metadata_properties *properties)
-{
-    if (properties->known && properties->savepoint)
-        json_object_clear(((struct suspects *)arg)->wanted);
-    return HF_OK;
-}
-
-static enum hf_status suspects_read(struct suspects *s, struct hf_bytes metadata,
+static enum hf_status suspects_read(struct suspects *s, const struct hf_outline *outline,
                                     struct hf_error *err)
 {
-    const struct hf_metadata_source source = hf_metadata_source_of(&metadata);
-    const struct hf_metadata_visitor visitor = {
-        .arg = s, .head = on_head, .handle = on_handle, .properties = on_properties};
-    struct hf_error ignored;
+    const struct hf_metadata_visitor visitor = {.arg = s, .handle = on_handle};
+    const bool is_savepoint = outline->properties.known && outline->properties.savepoint;
 
-    *s = (struct suspects){.wanted = json_object(), .found = json_object()};
-    enum hf_status status = s->wanted != NULL && s->found != NULL
-                                ? hf_metadata_read(&source, &visitor, &ignored)
-                                : HF_NO_MEMORY;
-    if (status != HF_OK)
-        json_object_clear(s->wanted);
-    return status == HF_NO_MEMORY ? no_memory(err) : HF_OK;
-}
-
-static bool keep_directory(const void *arg, struct hf_bytes uri, bool is_directory,
-                           struct hf_buf *out)
-{
-    (void)arg;
-    (void)uri;
-    (void)is_directory;
-    (void)out;
-    return false;
+    *s = (struct suspects){outline->head.checkpoint_id, json_object(), json_object()};
+    return s->wanted != NULL && s->found != NULL &&
+                   (is_savepoint || hf_outline_visit(outline, &visitor) == HF_OK)
+               ? HF_OK
+               : no_memory(err);
 }
 
 static bool make_absolute(const void *arg, const struct hf_metadata_handle *handle,
@@ -119,17 +92,34 @@ static bool make_absolute(const void *arg, const struct hf_metadata_handle *hand
     return uri != NULL;
 }
 
-static enum hf_status suspects_replace(const struct suspects *s, struct hf_buf *metadata,
+static enum hf_status suspects_replace(const struct suspects *s, struct hf_outline *outline,
                                        size_t *out_count, struct hf_error *err)
 {
-    struct hf_buf corrected = HF_BUF(metadata->limit);
-
     *out_count = json_object_size(s->found);
-    if (*out_count == 0)
-        return HF_OK;
-    enum hf_status status = hf_relocate_metadata(
-        hf_buf_bytes(metadata), &(struct hf_relocation){keep_directory, s, make_absolute},
-        &corrected, err);
+    return *out_count > 0
+               ? hf_outline_relocate(outline, &(struct hf_relocation){NULL, s, make_absolute}, err)
+               : HF_OK;
+}
+
+/* An unreadable _metadata has an empty outline. Release it in any case. */
+static enum hf_status outline_of(struct hf_bytes metadata, struct hf_outline *out,
+                                 struct hf_error *err)
+{
+    const struct hf_metadata_source source = hf_metadata_source_of(&metadata);
+    struct hf_error ignored;
+    enum hf_status status = hf_outline_read(out, &source, &ignored);
+
+    if (status != HF_OK)
+        hf_outline_release(out);
+    return status == HF_NO_MEMORY ? no_memory(err) : HF_OK;
+}
+
+static enum hf_status metadata_replace(const struct hf_outline *outline, struct hf_buf *metadata,
+                                       struct hf_error *err)
+{
+    struct hf_buf corrected = HF_BUF(metadata->limit);
+    enum hf_status status = hf_outline_write(outline, hf_buf_bytes(metadata), &corrected, err);
+
     hf_buf_release(status == HF_OK ? metadata : &corrected);
     if (status == HF_OK)
         *metadata = corrected;
@@ -203,15 +193,21 @@ enum hf_status hf_wrong_paths_correct(struct hf_bytes object, struct hf_buf *met
 {
     const struct hf_metadata_source source = hf_metadata_source_of(&object);
     struct object o = {0};
-    struct suspects s;
+    struct suspects s = {0};
+    struct hf_outline outline;
 
-    enum hf_status status = suspects_read(&s, hf_buf_bytes(metadata), err);
+    enum hf_status status = outline_of(hf_buf_bytes(metadata), &outline, err);
+    if (status == HF_OK)
+        status = suspects_read(&s, &outline, err);
     if (status == HF_OK && json_object_size(s.wanted) > 0)
         status = object_read(&o, &s, &source, err);
     if (status == HF_OK)
         status = object_take(&o, o.completed.directory, &s, err);
     if (status == HF_OK)
-        status = suspects_replace(&s, metadata, out_count, err);
+        status = suspects_replace(&s, &outline, out_count, err);
+    if (status == HF_OK && *out_count > 0)
+        status = metadata_replace(&outline, metadata, err);
+    hf_outline_release(&outline);
     json_decref(o.files);
     suspects_release(&s);
     return status;
@@ -317,6 +313,12 @@ static bool may_be_of_job(const struct search *s, const struct hf_root *root)
            (root->kind == HF_ROOT_CHECKPOINT && is_in(root->uri, s->home));
 }
 
+/* Jobs of other teams can have the same ID, and their paths must not appear in a message. */
+static bool is_allowed(const char *uri)
+{
+    return hf_confinement_check(uri, NULL) == HF_OK;
+}
+
 static enum hf_status search_roots(struct search *s, const struct hf_roots_loader *loader,
                                    struct hf_error *err)
 {
@@ -338,7 +340,7 @@ static enum hf_status search_roots(struct search *s, const struct hf_roots_loade
             const struct hf_root *root = &roots.at[i];
             const char *uri = root->kind == HF_ROOT_HANDLE ? root->uri : root->object;
             if (uri[0] != '\0' && hf_root_has_checkpoint(root) && may_be_of_job(s, root) &&
-                (root->checkpoint == s->suspects.checkpoint_id) == is_exact)
+                (root->checkpoint == s->suspects.checkpoint_id) == is_exact && is_allowed(uri))
                 status = search_object(s, uri, err);
         }
     }
@@ -346,7 +348,7 @@ static enum hf_status search_roots(struct search *s, const struct hf_roots_loade
     for (size_t i = 0; status == HF_OK && is_searching(s) && i < roots.count; i++) {
         const struct hf_root *root = &roots.at[i];
         if (root->kind == HF_ROOT_CHECKPOINT && root->uri[0] != '\0' && may_be_of_job(s, root) &&
-            search_directory(s, root->uri, &why) != HF_OK)
+            is_allowed(root->uri) && search_directory(s, root->uri, &why) != HF_OK)
             hf_error_set(&s->unread, HF_UNAVAILABLE, "cannot read %.150s: %s", root->uri, why.text);
     }
     hf_roots_release(&roots);
@@ -372,10 +374,10 @@ static enum hf_status not_found(const struct search *s, struct hf_error *err)
         count, name);
 }
 
-enum hf_status hf_wrong_paths_search(struct hf_files_by_uri *places, const char *directory,
-                                     const struct hf_object_sources *sources,
-                                     struct hf_buf *metadata, size_t *out_count,
-                                     struct hf_error *err)
+enum hf_status hf_wrong_paths_search_outline(struct hf_files_by_uri *places, const char *directory,
+                                             const struct hf_object_sources *sources,
+                                             struct hf_outline *outline, size_t *out_count,
+                                             struct hf_error *err)
 {
     struct search s = {.places = places, .directory = directory, .job = ""};
 
@@ -384,7 +386,7 @@ enum hf_status hf_wrong_paths_search(struct hf_files_by_uri *places, const char 
         if (hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(s.home))))
             s.job = hf_location_name(s.home);
     }
-    enum hf_status status = suspects_read(&s.suspects, hf_buf_bytes(metadata), err);
+    enum hf_status status = suspects_read(&s.suspects, outline, err);
     if (status == HF_OK && is_searching(&s))
         status = search_directory(&s, directory, err);
     if (status == HF_OK && is_searching(&s) && hf_text_or(sources->object, NULL) != NULL)
@@ -393,7 +395,24 @@ enum hf_status hf_wrong_paths_search(struct hf_files_by_uri *places, const char 
         status = search_roots(&s, sources->roots, err);
     if (status == HF_OK)
         status = is_searching(&s) ? not_found(&s, err)
-                                  : suspects_replace(&s.suspects, metadata, out_count, err);
+                                  : suspects_replace(&s.suspects, outline, out_count, err);
     suspects_release(&s.suspects);
+    return status;
+}
+
+enum hf_status hf_wrong_paths_search(struct hf_files_by_uri *places, const char *directory,
+                                     const struct hf_object_sources *sources,
+                                     struct hf_buf *metadata, size_t *out_count,
+                                     struct hf_error *err)
+{
+    struct hf_outline outline;
+
+    enum hf_status status = outline_of(hf_buf_bytes(metadata), &outline, err);
+    if (status == HF_OK)
+        status =
+            hf_wrong_paths_search_outline(places, directory, sources, &outline, out_count, err);
+    if (status == HF_OK && *out_count > 0)
+        status = metadata_replace(&outline, metadata, err);
+    hf_outline_release(&outline);
     return status;
 }

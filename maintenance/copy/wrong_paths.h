@@ -5,11 +5,12 @@
  * directory, where the files are not. Flink's serialized checkpoint has the right absolute paths. It
  * is the plugin's checkpoint object, or a completedCheckpoint file of Flink's own HA.
  *
- * Both functions replace each wrong path in `metadata` by the absolute one, and count these files
+ * The functions replace each wrong path in `metadata` by the absolute one, and count these files
  * in *out_count. They leave an unreadable _metadata unchanged, for the caller to report. */
 #ifndef HF_MAINTENANCE_COPY_WRONG_PATHS_H
 #define HF_MAINTENANCE_COPY_WRONG_PATHS_H
 
+#include "gc/formats/outline.h"
 #include "maintenance/roots/roots.h"
 #include "maintenance/storage/files_by_uri.h"
 
@@ -33,5 +34,11 @@ HF_MUST_USE enum hf_status hf_wrong_paths_search(struct hf_files_by_uri *places,
                                                  const struct hf_object_sources *sources,
                                                  struct hf_buf *metadata, size_t *out_count,
                                                  struct hf_error *err);
+/* The same for the outline of a _metadata. */
+HF_MUST_USE enum hf_status hf_wrong_paths_search_outline(struct hf_files_by_uri *places,
+                                                         const char *directory,
+                                                         const struct hf_object_sources *sources,
+                                                         struct hf_outline *outline,
+                                                         size_t *out_count, struct hf_error *err);
 
 #endif

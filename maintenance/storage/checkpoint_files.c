@@ -3,8 +3,6 @@
  * needs that file up to the end of the part. */
 #include "maintenance/storage/checkpoint_files.h"
 
-#include "gc/formats/metadata.h"
-
 #include <stdio.h>
 
 struct walk {
@@ -42,12 +40,19 @@ enum hf_status hf_checkpoint_files(struct hf_bytes metadata, const char *folder,
                                    hf_checkpoint_file visit, void *arg, struct hf_error *err)
 {
     const struct hf_metadata_source source = hf_metadata_source_of(&metadata);
+
+    return hf_checkpoint_files_read(&source, folder, visit, arg, err);
+}
+
+enum hf_status hf_checkpoint_files_read(const struct hf_metadata_source *source, const char *folder,
+                                        hf_checkpoint_file visit, void *arg, struct hf_error *err)
+{
     struct hf_error own;
     struct walk w = {folder, visit, arg, err != NULL ? err : &own, HF_OK};
     const struct hf_metadata_visitor visitor = {.arg = &w, .handle = walk_handle};
     struct hf_error why;
 
-    enum hf_status status = hf_metadata_read(&source, &visitor, &why);
+    enum hf_status status = hf_metadata_read(source, &visitor, &why);
     if (w.status != HF_OK)
         return w.status; /* err is the visitor's */
     if (status == HF_TOO_LARGE)

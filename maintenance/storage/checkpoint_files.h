@@ -2,6 +2,7 @@
 #ifndef HF_MAINTENANCE_STORAGE_CHECKPOINT_FILES_H
 #define HF_MAINTENANCE_STORAGE_CHECKPOINT_FILES_H
 
+#include "gc/formats/metadata.h"
 #include "maintenance/storage/files_by_uri.h"
 
 /* Called for each file. size: it has at least so many bytes; for a part of a merged
@@ -16,5 +17,9 @@ typedef enum hf_status (*hf_checkpoint_file)(void *arg, const char *uri, uint64_
 HF_MUST_USE enum hf_status hf_checkpoint_files(struct hf_bytes metadata, const char *folder,
                                                hf_checkpoint_file visit, void *arg,
                                                struct hf_error *err);
+/* The same for a `_metadata` that is streamed. */
+HF_MUST_USE enum hf_status hf_checkpoint_files_read(const struct hf_metadata_source *source,
+                                                    const char *folder, hf_checkpoint_file visit,
+                                                    void *arg, struct hf_error *err);
 
 #endif

@@ -4,6 +4,7 @@
  * back to `_metadata`. */
 #include "base/text.h"
 #include "gc/formats/misplaced_files.h"
+#include "gc/formats/outline.h"
 #include "maintenance/verify/check.h"
 
 #include <inttypes.h>
@@ -229,6 +230,38 @@ void hf_verify_metadata_bytes(struct hf_verifier *verifier, const char *uri,
         return;
     if (hf_metadata_read(&source, &visitor, &why) != HF_OK)
         hf_check_failure(&c, path, HF_UNAVAILABLE, &why);
+    hf_state_files_check(&files);
+}
+
+struct filter {
+    struct reading reading;
+    bool (*is_wanted)(const void *arg, const struct hf_metadata_handle *handle);
+    const void *arg;
+};
+
+static enum hf_status on_wanted_handle(void *arg, const struct hf_metadata_handle *handle)
+{
+    struct filter *f = arg;
+
+    return f->is_wanted(f->arg, handle) ? on_handle(&f->reading, handle) : HF_OK;
+}
+
+void hf_verify_outline(struct hf_verifier *verifier, const char *uri,
+                       const struct hf_outline *outline,
+                       bool (*is_wanted)(const void *arg, const struct hf_metadata_handle *handle),
+                       const void *arg, struct hf_verification *out)
+{
+    struct hf_check c;
+    struct hf_state_files files = {.check = &c};
+    const struct hf_metadata_visitor visitor = {
+        .arg = &(struct filter){{out, &files}, is_wanted, arg}, .handle = on_wanted_handle};
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (!hf_check_begin(&c, verifier, out) || !set_directory(&c, uri, path))
+        return;
+    set_id(out, outline->head.checkpoint_id);
+    if (hf_outline_visit(outline, &visitor) != HF_OK)
+        hf_check_problem(&c, HF_NOT_CHECKED, "", "out of memory");
     hf_state_files_check(&files);
 }
 

@@ -104,6 +104,13 @@ void hf_verify_checkpoint(struct hf_verifier *verifier, const char *uri,
 /* The same as if `metadata`, which must be readable, were the `_metadata` in that directory. */
 void hf_verify_metadata_bytes(struct hf_verifier *verifier, const char *uri,
                               struct hf_bytes metadata, struct hf_verification *out);
+/* The same for an outline, and only for the handles that `is_wanted` accepts. */
+struct hf_metadata_handle;
+struct hf_outline;
+void hf_verify_outline(struct hf_verifier *verifier, const char *uri,
+                       const struct hf_outline *outline,
+                       bool (*is_wanted)(const void *arg, const struct hf_metadata_handle *handle),
+                       const void *arg, struct hf_verification *out);
 /* Reads only `_metadata`, for its numbers. The verdict is "not restorable" if that file is missing
  * or corrupt, and otherwise "not checked". Returns whether the file was read. */
 bool hf_verify_metadata(struct hf_verifier *verifier, const char *uri, struct hf_verification *out);
