@@ -14,6 +14,7 @@
 #include "base/memory.h"
 #include "base/uri.h"
 #include "loop/clock.h"
+#include "loop/thread.h"
 #include "maintenance/storage/activity.h"
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/destructive.h"
@@ -22,6 +23,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +35,8 @@ enum {
     /* A long file is flushed in parts, so that no single call looks like a hung mount. */
     FLUSH_BYTES = 256 * 1024 * 1024,
     SHARED = 0666, /* as far as the umask goes */
+    /* Beside a mode: see hf_files_create_inheriting. */
+    INHERITS = 1 << 16,
 };
 
 struct hf_gc_stream {
@@ -65,6 +69,7 @@ static void entry_of(const struct stat *st, struct hf_gc_entry *entry)
     entry->size = S_ISREG(st->st_mode) ? (uint64_t)st->st_size : 0;
     entry->modified_ms =
         (uint64_t)st->st_mtim.tv_sec * 1000 + (uint64_t)st->st_mtim.tv_nsec / 1000000;
+    entry->is_archived = false;
 }
 
 /* The path below the listed folder; "" for the folder itself. */
@@ -302,6 +307,68 @@ static void folder_close(struct hf_gc_stream *stream)
     hf_free(stream);
 }
 
+/* The mode of an open directory, if it passes its permissions on; otherwise 0. */
+static mode_t inherited_mode(int directory)
+{
+    struct stat st;
+
+    return fstat(directory, &st) == 0 && (st.st_mode & S_ISVTX) == 0 ? st.st_mode : 0;
+}
+
+struct making {
+    const struct hf_safe_place *place;
+    mode_t granted;
+    bool is_tried;
+    int error;
+};
+
+static void make_with_own_umask(void *arg)
+{
+    struct making *m = arg;
+
+    m->is_tried = unshare(CLONE_FS) == 0;
+    if (!m->is_tried)
+        return;
+    umask(umask(0777) & ~m->granted);
+    m->error = mkdirat(m->place->folder, m->place->name, 0777) == 0 ? 0 : errno;
+}
+
+/* A later chmod can lose the set-group-ID bit, which passes on the group: Linux clears it for a user
+ * outside that group, and the systemd unit forbids setting it. The directory is therefore created by
+ * a thread with its own umask. Containers often forbid that, and get the chmod. Returns an errno. */
+static int make_inheriting(const struct hf_safe_place *place)
+{
+    struct making m = {.place = place, .granted = inherited_mode(place->folder) & 0777};
+    struct hf_thread thread;
+    struct stat st;
+
+    if (fstatat(place->folder, place->name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+        return EEXIST;
+    if (hf_thread_start(&thread, make_with_own_umask, &m))
+        hf_thread_join(&thread);
+    if (m.is_tried)
+        return m.error;
+    if (mkdirat(place->folder, place->name, 0777) != 0)
+        return errno;
+    hf_auto_fd int fd =
+        openat(place->folder, place->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0 && fstat(fd, &st) == 0 && (m.granted & ~st.st_mode) != 0)
+        (void)fchmod(fd, (st.st_mode & 07777) | m.granted);
+    return 0;
+}
+
+/* Some file systems have fixed permissions, so a refused chmod is no failure. */
+static int file_create(int directory, const char *name, int flags, mode_t mode)
+{
+    const int fd = openat(directory, name, flags | O_CLOEXEC, mode & 0777);
+    const mode_t granted = fd >= 0 && (mode & INHERITS) != 0 ? inherited_mode(directory) & 0444 : 0;
+    struct stat st;
+
+    if (granted != 0 && fstat(fd, &st) == 0 && (granted & ~st.st_mode) != 0)
+        (void)fchmod(fd, (st.st_mode & 0777) | granted);
+    return fd;
+}
+
 /* Makes one folder with the rights of a file, plus the right to enter for everyone who may read
  * (0644 becomes 0755). A folder that exists is fine. */
 static enum hf_status make_one(const char *path, mode_t mode, struct hf_error *err)
@@ -311,9 +378,11 @@ static enum hf_status make_one(const char *path, mode_t mode, struct hf_error *e
     enum hf_status status = place_open(path, &place, err);
     if (status != HF_OK)
         return status;
-    if (mkdirat(place.folder, place.name, mode | (mode & 0444) >> 2) != 0 && errno != EEXIST)
-        return hf_safe_errno(err, path);
-    return HF_OK;
+    if ((mode & INHERITS) != 0)
+        errno = make_inheriting(&place);
+    else if (mkdirat(place.folder, place.name, mode | (mode & 0444) >> 2) == 0)
+        return HF_OK;
+    return errno == 0 || errno == EEXIST ? HF_OK : hf_safe_errno(err, path);
 }
 
 /* All folders above the last segment of path, from the top. */
@@ -384,7 +453,7 @@ static enum hf_status create_named(const struct hf_safe_place *place, const char
 
     if (n < 0 || (size_t)n >= sizeof temporary)
         return hf_error_set(err, HF_INVALID, "%.200s…: the name is too long", path);
-    int fd = openat(place->folder, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    int fd = file_create(place->folder, temporary, O_WRONLY | O_CREAT | O_EXCL, mode);
     if (fd < 0)
         return hf_safe_errno(err, path);
     enum hf_status status = write_synced(fd, path, content, err);
@@ -421,7 +490,7 @@ static enum hf_status create_in(const struct hf_safe_place *place, const char *p
                                 struct hf_error *err)
 {
     char unnamed[64];
-    int fd = openat(place->folder, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, mode);
+    int fd = file_create(place->folder, ".", O_TMPFILE | O_RDWR, mode);
     const struct hf_gc_content again = {written_next, &(struct written){.fd = fd}};
 
     if (fd < 0)
@@ -477,6 +546,19 @@ static enum hf_status folder_create_from(struct hf_gc_files *files, const char *
 {
     (void)files;
     return create_at(path, content, SHARED, err);
+}
+
+enum hf_status hf_files_create_inheriting(struct hf_gc_files *files, const char *path,
+                                          const struct hf_gc_content *content, struct hf_error *err)
+{
+    return files == hf_files_folder() ? create_at(path, content, SHARED | INHERITS, err)
+                                      : files->ops->create_from(files, path, content, err);
+}
+
+enum hf_status hf_files_make_inheriting(struct hf_gc_files *files, const char *path,
+                                        struct hf_error *err)
+{
+    return files == hf_files_folder() ? make_all(path, SHARED | INHERITS, err) : HF_OK;
 }
 
 static enum hf_status folder_create(struct hf_gc_files *files, const char *path,

@@ -34,6 +34,16 @@ enum { HF_FILES_PRIVATE = 0600 };
 HF_MUST_USE enum hf_status hf_files_folder_create(const char *path, struct hf_bytes body,
                                                   mode_t mode, struct hf_error *err);
 
+/* `create_from` of any storage. On a mounted file system, the file and its missing directories also
+ * get the permissions of the directory that they are created in, whatever the umask is: a file gets
+ * its read permissions. A directory with the sticky bit, such as /tmp, passes on nothing. */
+HF_MUST_USE enum hf_status hf_files_create_inheriting(struct hf_gc_files *files, const char *path,
+                                                      const struct hf_gc_content *content,
+                                                      struct hf_error *err);
+/* Creates the missing directories above `path` in the same way. Other storages need none. */
+HF_MUST_USE enum hf_status hf_files_make_inheriting(struct hf_gc_files *files, const char *path,
+                                                    struct hf_error *err);
+
 /* Makes all folders above the last segment of path, as `mkdir -p` does. They are not flushed: call
  * hf_files_folder_sync where a crash must not take them back. */
 HF_MUST_USE enum hf_status hf_files_folder_make(const char *path, struct hf_error *err);
