@@ -182,6 +182,18 @@ static enum hf_status take_limits(const struct hf_cli *cli, struct hf_copy_rate 
     return HF_OK;
 }
 
+/* The daemon uses the same directories for the cluster, so either can continue the other's work. */
+static void take_prefix(struct hf_cli_mirror_jobs *jobs)
+{
+    const char *cluster = hf_text_or(jobs->cli->opt.cluster_id, "");
+    char ns[sizeof jobs->prefix / 3];
+
+    snprintf(ns, sizeof ns, "%.*s", (int)strcspn(cluster, "/"), cluster);
+    if (strchr(cluster, '/') == NULL ||
+        !hf_percent_encode(jobs->prefix, sizeof jobs->prefix, ns, HF_UNRESERVED))
+        jobs->prefix[0] = '\0';
+}
+
 static int run_mirror(struct hf_cli *cli)
 {
     char from[HF_GC_FILES_PATH_MAX];
@@ -193,6 +205,7 @@ static int run_mirror(struct hf_cli *cli)
     struct hf_copy_rate rate = {0};
     struct hf_error err = {0};
 
+    take_prefix(&m.jobs);
     enum hf_status status = take_limits(cli, &rate, &err);
     if (status == HF_OK)
         status = hf_gc_location(cli->args[0], from, &err);

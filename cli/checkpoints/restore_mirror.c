@@ -7,14 +7,15 @@ static const char *state_name(const struct hf_mirror_point *point)
 {
     if (point->state == HF_POINT_CLAIMED && !point->is_visible)
         return "claimed";
-    return json_array_size(point->missing) > 0 || point->state == HF_POINT_DAMAGED ? "incomplete"
-                                                                                   : "complete";
+    if (point->state == HF_POINT_UNUSABLE)
+        return "archived";
+    return point->missing_count > 0 || point->state == HF_POINT_DAMAGED ? "incomplete" : "complete";
 }
 
 static const char *warning_of(const struct hf_mirror_series *s, const struct hf_mirror_point *point)
 {
-    for (size_t i = 0; i < point->file_count; i++) {
-        if (s->files[point->files[i]].is_claimed)
+    for (size_t i = 0; i < s->file_count; i++) {
+        if (s->files[i].is_claimed && hf_mirror_point_has(point, i))
             return "a job has claimed another restore point, and may delete files that this one "
                    "shares with it";
     }

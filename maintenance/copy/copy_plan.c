@@ -8,6 +8,7 @@
 #include "gc/formats/rewrite.h"
 #include "maintenance/copy/copy_target.h"
 #include "maintenance/copy/moved_source.h"
+#include "maintenance/copy/source_guard.h"
 #include "maintenance/executor/copy_scratch.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/verify/verifier.h"
@@ -294,6 +295,8 @@ enum hf_status hf_copy_plan(struct hf_copy *c, struct hf_files_by_uri *places,
 
     if (status == HF_CORRUPT && is_deleted(c))
         return hf_error_set(err, HF_GONE, "%.300s was deleted while it was checked", c->from);
+    for (size_t i = 0; status == HF_OK && i < c->count; i++)
+        status = hf_source_guard_check(c->files[i].source, c->from, err);
     if (status != HF_OK)
         return hf_error_wrap(err, status, "cannot copy the source");
     hf_auto_buf struct hf_buf original = c->metadata;

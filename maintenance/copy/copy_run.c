@@ -19,8 +19,9 @@ static bool report(void *arg, uint64_t bytes)
 static enum hf_status copy_files(const struct hf_copy *c, struct hf_copy_progress progress,
                                  struct hf_error *err)
 {
-    struct hf_copy_pool pool;
-    struct hf_copy_transfer transfer = {.pool = &pool,
+    struct hf_copy_transfer transfer = {.source = c->places,
+                                        .target = c->target_places,
+                                        .from = c->from,
                                         .to = c->to,
                                         .path = c->path,
                                         .files = c->files,
@@ -28,10 +29,7 @@ static enum hf_status copy_files(const struct hf_copy *c, struct hf_copy_progres
                                         .go_on = report,
                                         .arg = &progress};
 
-    hf_copy_pool_init(&pool, c->places->config, c->target_places->config, NULL);
-    enum hf_status status = hf_copy_transfer(&transfer, err);
-    hf_copy_pool_release(&pool);
-    return status;
+    return hf_copy_transfer(&transfer, err);
 }
 
 static void remove_scratch(struct hf_copy *c, const char *name)

@@ -3,15 +3,24 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
-#include "base/uri.h"
 #include "loop/clock.h"
+#include "loop/thread.h"
+#include "maintenance/copy/source_guard.h"
+#include "maintenance/storage/confinement.h"
+#include "maintenance/storage/files_folder.h"
 
 #include <stdatomic.h>
 #include <string.h>
 #include <uv.h>
 
 enum {
-    PIECE_SIZE = 4 * 1024 * 1024,
+    /* The bytes of one read. The smaller size is for a calling thread beyond HF_COPY_BYTES_MAX. */
+    PIECE_SIZE = 2 * 1024 * 1024,
+    PIECE_SIZE_SMALL = 1024 * 1024,
+    /* The default size of the part that an upload collects. */
+    PART_SIZE = 8 * 1024 * 1024,
+    /* Source buckets that a helper keeps open. */
+    STORAGES_MAX = 2,
     /* Bytes of an existing file that are compared with the source. To compare all of it would cost as
      * much as to copy it again. */
     SAMPLE_SIZE = 64 * 1024,
@@ -21,11 +30,39 @@ enum {
     SLEEP_MS_MAX = 100,
 };
 
+/* Of all transfers of the process. */
+static _Atomic uint64_t transfer_count, helper_count, bytes_in_flight;
+
+struct copier {
+    struct run *run;
+    struct hf_files_by_uri *sources;
+    struct hf_files_by_uri *targets;
+    struct hf_gc_files *target;
+    /* The file at hand, and its part of bytes_in_flight. */
+    const struct hf_copy_file *file;
+    uint64_t cost;
+    uint8_t *piece;
+    size_t piece_size;
+    struct hf_gc_files *source;
+    struct hf_gc_stream *stream;
+    uint64_t bytes_read;
+};
+
+struct helper {
+    struct copier copier;
+    struct hf_thread thread;
+    bool is_started; /* and not joined */
+    atomic_bool has_ended;
+};
+
 struct run {
     struct hf_copy_transfer *transfer;
+    const struct hf_confinement *confinement;
     /* Which files are copied now. */
     bool is_shared;
+    struct helper helpers[HF_COPY_THREADS_MAX - 1];
     uv_mutex_t mutex; /* for the members below, and the counts of the transfer */
+    size_t helper_count;
     size_t next;
     uint64_t bytes;
     /* The first failure. No further file begins. */
@@ -34,52 +71,73 @@ struct run {
     bool is_stopped;
 };
 
-struct copier {
-    struct run *run;
-    struct hf_files_by_uri *sources;
-    struct hf_gc_files *target;
-    uv_thread_t thread;
-    uint8_t *piece;
-    /* The file at hand. */
-    const struct hf_copy_file *file;
-    struct hf_gc_files *source;
-    struct hf_gc_stream *stream;
-    uint64_t bytes_read;
-};
+/* ---------------------------------------------------------------------------- the limits */
 
-void hf_copy_pool_init(struct hf_copy_pool *pool, const struct hf_config *source,
-                       const struct hf_config *target, const char *target_prefix)
+static bool reserve(_Atomic uint64_t *used, uint64_t amount, uint64_t most)
 {
-    for (size_t i = 0; i < HF_COPY_THREADS_MAX; i++) {
-        pool->target[i] = (struct hf_files_by_uri){.config = target, .is_trusted = true};
-        pool->source[i] =
-            (struct hf_files_by_uri){.config = source,
-                                     .detour = target_prefix != NULL ? &pool->target[i] : NULL,
-                                     .detour_prefix = target_prefix};
+    uint64_t before = atomic_load(used);
+
+    while (before + amount <= most) {
+        if (atomic_compare_exchange_weak(used, &before, before + amount))
+            return true;
     }
+    return false;
 }
 
-void hf_copy_pool_release(struct hf_copy_pool *pool)
+static size_t piece_size_of(const struct hf_copy_file *file, size_t most)
 {
-    for (size_t i = 0; i < HF_COPY_THREADS_MAX; i++) {
-        hf_files_by_uri_release(&pool->source[i]);
-        hf_files_by_uri_release(&pool->target[i]);
-    }
+    const size_t least = (size_t)2 * SAMPLE_SIZE;
+
+    return file->size > most ? most : file->size > least ? (size_t)file->size : least;
 }
 
-static const struct hf_copy_file *next_file(struct run *run)
+/* A piece is both in the copier's buffer and in the stream's. */
+static uint64_t cost_of(const struct hf_copy_file *file, size_t piece_size)
 {
+    return 2 * (uint64_t)piece_size + (file->size < PART_SIZE ? file->size : PART_SIZE);
+}
+
+/* Sets w->file. False: none is left, or a helper has no room for it. Call it with the mutex. */
+static bool take_file(struct copier *w, bool is_helper)
+{
+    struct run *run = w->run;
     const struct hf_copy_transfer *t = run->transfer;
-    const struct hf_copy_file *file = NULL;
 
-    uv_mutex_lock(&run->mutex);
-    for (; file == NULL && run->failure.status == HF_OK && run->next < t->count; run->next++) {
-        if (t->files[run->next].is_shared == run->is_shared)
-            file = &t->files[run->next];
+    while (run->next < t->count && t->files[run->next].is_shared != run->is_shared)
+        run->next++;
+    if (run->next == t->count || run->failure.status != HF_OK)
+        return false;
+    w->file = &t->files[run->next];
+    w->piece_size = piece_size_of(w->file, PIECE_SIZE);
+    w->cost = cost_of(w->file, w->piece_size);
+    if (!reserve(&bytes_in_flight, w->cost, HF_COPY_BYTES_MAX)) {
+        if (is_helper)
+            return false;
+        w->piece_size = piece_size_of(w->file, PIECE_SIZE_SMALL);
+        w->cost = cost_of(w->file, w->piece_size);
+        bytes_in_flight += w->cost;
     }
-    uv_mutex_unlock(&run->mutex);
-    return file;
+    run->next++;
+    return true;
 }
+
+static uint64_t rate_of(const struct run *run)
+{
+    return run->transfer->rate != NULL ? run->transfer->rate->bytes_per_s : 0;
+}
+
+/* The transfers get equal shares of the helpers. */
+static size_t helpers_allowed(const struct run *run)
+{
+    const uint64_t by_rate =
+        rate_of(run) > 0 ? THREADS_MIN - 1 + rate_of(run) / RATE_PER_THREAD : UINT64_MAX;
+    const uint64_t share = HF_COPY_HELPERS_MAX / transfer_count;
+    const uint64_t most = by_rate < share ? by_rate : share;
+
+    return most < HF_COUNT_OF(run->helpers) ? (size_t)most : HF_COUNT_OF(run->helpers);
+}
+
+/* ---------------------------------------------------------------------------- one file */
 
 /* HF_CANCELED: the caller has asked for it, or another thread has failed. */
 static enum hf_status advance(struct run *run, uint64_t bytes, struct hf_error *err)
@@ -89,11 +147,6 @@ static enum hf_status advance(struct run *run, uint64_t bytes, struct hf_error *
     bool goes_on = run->transfer->go_on(run->transfer->arg, run->bytes) && !run->is_stopped;
     uv_mutex_unlock(&run->mutex);
     return goes_on ? HF_OK : hf_error_set(err, HF_CANCELED, "canceled");
-}
-
-static uint64_t rate_of(const struct run *run)
-{
-    return run->transfer->rate != NULL ? run->transfer->rate->bytes_per_s : 0;
 }
 
 /* Reserves the time that the bytes take at the limit, and waits until it has passed. */
@@ -134,9 +187,10 @@ static enum hf_status next_piece(void *arg, struct hf_bytes *out, struct hf_erro
     const uint64_t left = w->file->is_range ? w->file->size - w->bytes_read : UINT64_MAX;
     size_t size = 0;
     enum hf_status status =
-        left == 0 ? HF_OK
-                  : w->source->ops->read(w->stream, w->piece,
-                                         left < PIECE_SIZE ? (size_t)left : PIECE_SIZE, &size, err);
+        left == 0
+            ? HF_OK
+            : w->source->ops->read(w->stream, w->piece,
+                                   left < w->piece_size ? (size_t)left : w->piece_size, &size, err);
 
     if (status == HF_OK && size == 0 && w->bytes_read < w->file->size)
         status = HF_NOT_FOUND;
@@ -209,7 +263,9 @@ static enum hf_status stream_file(struct copier *w, const char *from, const char
     if (status != HF_OK)
         return source_failed(w, status, err);
     w->bytes_read = 0;
-    status = w->target->ops->create_from(w->target, to, &content, err);
+    status = w->run->transfer->inherits_permissions
+                 ? hf_files_create_inheriting(w->target, to, &content, err)
+                 : w->target->ops->create_from(w->target, to, &content, err);
     w->source->ops->close(w->stream);
     return status;
 }
@@ -221,7 +277,7 @@ static enum hf_status copy_on_server(struct copier *w, const char *from, const c
     const struct hf_copy_transfer *t = w->run->transfer;
 
     if (!t->owns_names || w->file->is_range || w->target->ops->create_copy == NULL ||
-        t->pool->source[0].config != t->pool->target[0].config)
+        w->sources->config != w->targets->config)
         return HF_FOREIGN;
     enum hf_status status =
         w->target->ops->create_copy(w->target, to, w->source, from, w->file->size, err);
@@ -238,13 +294,19 @@ static enum hf_status copy_file(struct copier *w, struct hf_error *err)
     char to[HF_GC_FILES_PATH_MAX];
     char other[HF_GC_FILES_PATH_MAX];
 
-    enum hf_status status = hf_gc_path_in(to, err, t->path, w->file->name);
+    enum hf_status status = hf_files_by_uri_find(w->targets, t->to, &w->target, to, err);
+    if (status == HF_OK)
+        status = hf_gc_path_in(to, err, t->path, w->file->name);
     if (status == HF_OK)
         status = hf_files_by_uri_find(w->sources, w->file->source, &w->source, from, err);
     if (status != HF_OK)
         return status;
-    if (w->source->ops->read_link != NULL && w->source->ops->read_link(w->source, from, other))
+    if (w->source->ops->read_link != NULL && w->source->ops->read_link(w->source, from, other)) {
+        /* The link may have changed since the copy was planned. */
+        if (hf_source_guard_check_link(w->file->source, other, t->from, err) != HF_OK)
+            return HF_FOREIGN;
         memcpy(from, other, sizeof from);
+    }
     if (w->file->is_there) {
         status = t->owns_names ? HF_OK : check_existing(w, from, w->target, to, err);
         return status == HF_OK ? advance(w->run, w->file->size, err) : status;
@@ -262,15 +324,19 @@ static enum hf_status copy_file(struct copier *w, struct hf_error *err)
     return t->owns_names ? HF_OK : check_existing(w, from, w->target, to, err);
 }
 
-static void copier_run(void *arg)
+/* ---------------------------------------------------------------------------- the threads */
+
+/* Copies the file that was taken. */
+static void copier_work(struct copier *w)
 {
-    struct copier *w = arg;
     struct run *run = w->run;
     struct hf_error err = {0};
-    enum hf_status status = HF_OK;
 
-    while (status == HF_OK && (w->file = next_file(run)) != NULL)
-        status = copy_file(w, &err);
+    w->piece = hf_malloc(w->piece_size);
+    const enum hf_status status =
+        w->piece != NULL ? copy_file(w, &err) : hf_error_set(&err, HF_NO_MEMORY, "out of memory");
+    hf_free(w->piece);
+    bytes_in_flight -= w->cost;
     if (status == HF_OK)
         return;
     err.status = status;
@@ -282,76 +348,118 @@ static void copier_run(void *arg)
     uv_mutex_unlock(&run->mutex);
 }
 
-/* Opening HDFS changes the environment, so the storages are opened before any thread starts. */
-static enum hf_status copier_init(struct copier *w, struct run *run, size_t index,
-                                  struct hf_error *err)
+static struct hf_files_by_uri with_settings_of(const struct hf_files_by_uri *places)
 {
-    const struct hf_copy_transfer *t = run->transfer;
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
+    return (struct hf_files_by_uri){.config = places->config,
+                                    .is_trusted = places->is_trusted,
+                                    .takes_detour = places->takes_detour,
+                                    .detour_arg = places->detour_arg};
+}
 
-    *w = (struct copier){
-        .run = run, .sources = &t->pool->source[index], .piece = hf_malloc(PIECE_SIZE)};
-    if (w->piece == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    enum hf_status status =
-        hf_files_by_uri_find(&t->pool->target[index], t->to, &w->target, path, err);
-    for (size_t i = 0; status == HF_OK && i < t->count; i++) {
-        if (hf_uri_is_remote(t->files[i].source))
-            status = hf_files_by_uri_find(w->sources, t->files[i].source, &files, path, err);
+/* A helper starts with a file. */
+static void helper_run(void *arg)
+{
+    struct helper *helper = arg;
+    struct copier *w = &helper->copier;
+    struct run *run = w->run;
+    struct hf_files_by_uri sources = with_settings_of(run->transfer->source);
+    struct hf_files_by_uri targets = with_settings_of(run->transfer->target);
+
+    hf_confinement_set(run->confinement);
+    sources.detour = sources.takes_detour != NULL ? &targets : NULL;
+    w->sources = &sources;
+    w->targets = &targets;
+    for (bool has_file = true; has_file;) {
+        copier_work(w);
+        hf_files_by_uri_trim(&sources, STORAGES_MAX);
+        uv_mutex_lock(&run->mutex);
+        has_file = run->helper_count <= helpers_allowed(run) && take_file(w, true);
+        run->helper_count -= !has_file;
+        uv_mutex_unlock(&run->mutex);
     }
-    return status;
+    hf_files_by_uri_release(&sources);
+    hf_files_by_uri_release(&targets);
+    w->sources = w->targets = NULL;
+    helper_count--;
+    helper->has_ended = true;
 }
 
-static size_t thread_count(const struct run *run)
+static void helper_join(struct helper *helper)
 {
-    const uint64_t most =
-        rate_of(run) > 0 ? THREADS_MIN + rate_of(run) / RATE_PER_THREAD : UINT64_MAX;
-    size_t count = 0;
-
-    for (size_t i = 0; i < run->transfer->count && count < most && count < HF_COPY_THREADS_MAX; i++)
-        count += run->transfer->files[i].is_shared == run->is_shared;
-    return count;
+    if (helper->is_started)
+        hf_thread_join(&helper->thread);
+    helper->is_started = false;
 }
 
-/* The caller's thread is the first copier. If a thread cannot start, the others do its work. */
+/* False: there is no file or no room for it, or the system has refused the thread. Call it with the
+ * mutex. */
+static bool helper_start(struct run *run, struct helper *helper)
+{
+    helper->copier = (struct copier){.run = run};
+    helper->has_ended = false;
+    if (!reserve(&helper_count, 1, HF_COPY_HELPERS_MAX))
+        return false;
+    if (take_file(&helper->copier, true)) {
+        helper->is_started = hf_thread_start(&helper->thread, helper_run, helper);
+        if (!helper->is_started) {
+            bytes_in_flight -= helper->copier.cost;
+            run->next--;
+        }
+    }
+    run->helper_count += helper->is_started;
+    helper_count -= !helper->is_started;
+    return helper->is_started;
+}
+
+/* Before each of its own files, the calling thread starts as many helpers as there is room for. */
 static enum hf_status copy_files(struct run *run, bool is_shared, struct hf_error *err)
 {
-    struct copier copiers[HF_COPY_THREADS_MAX];
-    size_t count = 0;
-    size_t started = 1;
-    enum hf_status status = HF_OK;
+    struct copier own = {
+        .run = run, .sources = run->transfer->source, .targets = run->transfer->target};
+    const enum hf_status admitted = run->transfer->admit != NULL
+                                        ? run->transfer->admit(run->transfer->arg, is_shared, err)
+                                        : HF_OK;
 
+    if (admitted != HF_OK)
+        return admitted;
     run->is_shared = is_shared;
     run->next = 0;
-    for (const size_t wanted = thread_count(run); status == HF_OK && count < wanted; count++)
-        status = copier_init(&copiers[count], run, count, err);
-    if (status == HF_OK && count > 0) {
-        while (started < count &&
-               uv_thread_create(&copiers[started].thread, copier_run, &copiers[started]) == 0)
-            started++;
-        copier_run(&copiers[0]);
-        while (started > 1)
-            uv_thread_join(&copiers[--started].thread);
-        if (run->failure.status != HF_OK)
-            status = hf_error_set(err, run->failure.status, "%s", run->failure.text);
+    for (bool has_file = true; has_file;) {
+        for (size_t i = 0; i < HF_COUNT_OF(run->helpers); i++) {
+            if (run->helpers[i].has_ended)
+                helper_join(&run->helpers[i]);
+        }
+        uv_mutex_lock(&run->mutex);
+        has_file = take_file(&own, false);
+        for (size_t i = 0; i < HF_COUNT_OF(run->helpers); i++) {
+            if (run->helper_count >= helpers_allowed(run) ||
+                (!run->helpers[i].is_started && !helper_start(run, &run->helpers[i])))
+                break;
+        }
+        uv_mutex_unlock(&run->mutex);
+        if (has_file)
+            copier_work(&own);
     }
-    for (size_t i = 0; i < count; i++)
-        hf_free(copiers[i].piece);
-    return status;
+    for (size_t i = 0; i < HF_COUNT_OF(run->helpers); i++)
+        helper_join(&run->helpers[i]);
+    return run->failure.status == HF_OK
+               ? HF_OK
+               : hf_error_set(err, run->failure.status, "%s", run->failure.text);
 }
 
 /* Exclusive files get all the bandwidth first: when a running job subsumes the checkpoint, it deletes
  * all of them, but only some of the shared files. */
 enum hf_status hf_copy_transfer(struct hf_copy_transfer *transfer, struct hf_error *err)
 {
-    struct run run = {.transfer = transfer};
+    struct run run = {.transfer = transfer, .confinement = hf_confinement_get()};
 
     if (uv_mutex_init(&run.mutex) != 0)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    transfer_count++;
     enum hf_status status = copy_files(&run, false, err);
     if (status == HF_OK)
         status = copy_files(&run, true, err);
+    transfer_count--;
     uv_mutex_destroy(&run.mutex);
     return status;
 }

@@ -5,8 +5,17 @@
 
 #include "maintenance/storage/files_by_uri.h"
 
-/* Files that are copied at the same time. */
-enum { HF_COPY_THREADS_MAX = 16 };
+/* A transfer always copies on the calling thread. Further threads, the helpers, start as far as the
+ * limits of the process allow, so a transfer that is stuck only slows the others down. */
+enum {
+    /* Files that one transfer copies at the same time. */
+    HF_COPY_THREADS_MAX = 16,
+    /* Helpers of all transfers of the process. */
+    HF_COPY_HELPERS_MAX = 40,
+    /* The buffers of the files in progress, at the default part size. No helper begins a file that
+     * would exceed it. */
+    HF_COPY_BYTES_MAX = 192 * 1024 * 1024,
+};
 
 struct hf_copy_file {
     /* The URI that is read. */
@@ -33,19 +42,14 @@ struct hf_copy_rate {
     _Atomic uint64_t free_at_us; /* private; initially zero */
 };
 
-/* The connections of each thread, which successive transfers reuse. It must stay where it is. */
-struct hf_copy_pool {
-    struct hf_files_by_uri source[HF_COPY_THREADS_MAX];
-    struct hf_files_by_uri target[HF_COPY_THREADS_MAX];
-};
-/* Sources whose canonical URI begins with `target_prefix`, which may be NULL, are read with the
- * target's access. All pointers are borrowed. */
-void hf_copy_pool_init(struct hf_copy_pool *pool, const struct hf_config *source,
-                       const struct hf_config *target, const char *target_prefix);
-void hf_copy_pool_release(struct hf_copy_pool *pool);
-
 struct hf_copy_transfer {
-    struct hf_copy_pool *pool;
+    /* The calling thread's storages. Each helper opens its own with the same settings, and closes
+     * them when it ends. Opening HDFS changes the environment the first time, so the caller must
+     * have accessed both sides before. */
+    struct hf_files_by_uri *source;
+    struct hf_files_by_uri *target;
+    /* The checkpoint's directory (source_guard.h). */
+    const char *from;
     /* The directory: its URI, and its path on the storage. */
     const char *to;
     const char *path;
@@ -55,16 +59,22 @@ struct hf_copy_transfer {
      * then not compared, the server makes the copies where it can, and files in progress are
      * completed after HF_GONE. */
     bool owns_names;
+    /* See hf_files_create_inheriting. */
+    bool inherits_permissions;
     struct hf_copy_rate *rate; /* may be NULL */
     /* Any thread may call it, one at a time. False ends the transfer with HF_CANCELED. */
     bool (*go_on)(void *arg, uint64_t bytes);
+    /* Runs on the calling thread before the exclusive files, and again before the shared files. A
+     * failure ends the transfer. May be NULL. */
+    enum hf_status (*admit)(void *arg, bool is_shared, struct hf_error *err);
     void *arg;
     /* Out, also after a failure: the files that were created. */
     uint64_t files_copied;
     uint64_t bytes_copied;
 };
 
-/* HF_GONE: a source was deleted or truncated. HF_CONFLICT: an existing file differs. */
+/* HF_GONE: a source was deleted or truncated. HF_CONFLICT: an existing file differs. HF_FOREIGN: a
+ * symbolic link leads to a file that may not be copied. */
 HF_MUST_USE enum hf_status hf_copy_transfer(struct hf_copy_transfer *transfer,
                                             struct hf_error *err);
 

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/empty_directories.h"
+#include "maintenance/storage/files_folder.h"
 
 #include <string.h>
 
@@ -15,6 +16,8 @@ enum hf_status hf_mirror_publish(struct hf_gc_files *files, const char *point, s
 
     if (status == HF_OK)
         status = hf_gc_path_in(to, err, point, "_metadata");
+    if (status == HF_OK)
+        status = hf_files_make_inheriting(files, to, err);
     return status == HF_OK ? files->ops->destructive->move(files, from, to, err) : status;
 }
 
@@ -106,14 +109,14 @@ static enum hf_status remove_directories(struct hf_mirror_deleter *d, const char
 
 enum hf_status hf_mirror_delete_files(struct hf_mirror_deleter *d, const char *directory,
                                       struct hf_mirror_garbage *garbage, size_t count,
-                                      struct hf_error *unknown, struct hf_error *err)
+                                      void (*on_unknown)(void *arg, const struct hf_need *need),
+                                      void *arg, struct hf_error *err)
 {
     struct hf_gc_batch *batch =
         hf_gc_batch_new(d->store.files, false, false, 0, on_deleted, garbage);
     enum hf_status status =
         batch != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "out of memory");
     char path[HF_GC_FILES_PATH_MAX];
-    char why[HF_ERROR_TEXT_MAX];
 
     for (size_t i = 0; i < count; i++)
         garbage[i].need = HF_NEED_UNKNOWN;
@@ -125,7 +128,7 @@ enum hf_status hf_mirror_delete_files(struct hf_mirror_deleter *d, const char *d
         if (status != HF_OK)
             break;
         if (need.kind == HF_NEED_UNKNOWN)
-            hf_error_set(unknown, HF_UNAVAILABLE, "%s", hf_need_text(&need, why, sizeof why));
+            on_unknown(arg, &need);
         if (need.kind != HF_NOT_NEEDED || garbage[i].is_directory || d->recheck.dry_run)
             garbage[i].need = need.kind;
         else

@@ -37,11 +37,11 @@ struct hf_mirror_garbage {
     bool is_directory;
     enum hf_need_kind need; /* out: HF_NOT_NEEDED if it was deleted */
 };
-/* Deletes the files that no root needs, and the directories that are or become empty. `unknown`
- * receives the reason if a file is kept because a root cannot be read. */
-HF_MUST_USE enum hf_status hf_mirror_delete_files(struct hf_mirror_deleter *deleter,
-                                                  const char *directory,
-                                                  struct hf_mirror_garbage *garbage, size_t count,
-                                                  struct hf_error *unknown, struct hf_error *err);
+/* Deletes the files that no root needs, and the directories that are or become empty. `on_unknown`
+ * is called for each file that is kept because a root cannot be read. */
+HF_MUST_USE enum hf_status hf_mirror_delete_files(
+    struct hf_mirror_deleter *deleter, const char *directory, struct hf_mirror_garbage *garbage,
+    size_t count, void (*on_unknown)(void *arg, const struct hf_need *need), void *arg,
+    struct hf_error *err);
 
 #endif

@@ -82,6 +82,8 @@ static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
         .covers_many_jobs = r->covers_many_jobs,
         .has_no_misplaced_files = r->has_no_misplaced_files,
         .cache = r->sources.cache,
+        .is_excluded = r->sources.is_excluded,
+        .is_excluded_arg = r->sources.is_excluded_arg,
     };
     hf_references_free(r->references);
     r->references = NULL;

@@ -22,6 +22,9 @@ struct hf_executor_sources {
      * May be NULL. */
     const char *(*objection)(void *arg, const char *path);
     void *objection_arg;
+    /* See hf_references_options. */
+    bool (*is_excluded)(const void *arg, const struct hf_root *root);
+    const void *is_excluded_arg;
 };
 
 struct hf_recheck {

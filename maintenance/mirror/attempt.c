@@ -6,21 +6,44 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "maintenance/executor/mirror_files.h"
+#include "maintenance/mirror/inspection.h"
+#include "maintenance/mirror/record.h"
 #include "maintenance/storage/files_folder.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-/* The name is new, so only a repeated request can have created it. */
-static enum hf_status create(const struct hf_mirror_series *s, const char *point,
-                             const char *suffix, struct hf_bytes bytes, struct hf_error *err)
+static enum hf_status write_pending(const struct hf_mirror_series *s,
+                                    const struct hf_mirror_plan *plan,
+                                    struct hf_source_metadata *metadata, json_t *record,
+                                    const char *point, struct hf_error *err)
 {
-    const struct hf_gc_content content = hf_files_content_of(&bytes);
     char path[HF_GC_FILES_PATH_MAX];
-    enum hf_status status = hf_gc_path(path, err, "%s%s", point, suffix);
+    uint64_t size = 0;
+    enum hf_status status = hf_gc_path(path, err, "%s" HF_MIRROR_PENDING, point);
 
     if (status == HF_OK)
-        status = s->storage->ops->create_from(s->storage, path, &content, err);
+        status = hf_source_metadata_write(metadata, &plan->outline, s->storage, path, &size, err);
+    /* The name is new, so only a repeated request can have created it. */
+    if (status == HF_OK || status == HF_EXISTS)
+        json_object_set_new(record, "metadata_size", json_integer((json_int_t)size));
+    return status == HF_EXISTS ? HF_OK : status;
+}
+
+static enum hf_status write_record(const struct hf_mirror_series *s, const json_t *record,
+                                   const char *point, struct hf_error *err)
+{
+    hf_auto_buf struct hf_buf text = HF_BUF(HF_MIRROR_RECORD_MAX);
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (!hf_json_append(&text, record, JSON_COMPACT))
+        return hf_error_set(err, HF_TOO_LARGE,
+                            "the checkpoint has too many files (limit HF_MIRROR_RECORD_MAX)");
+    struct hf_bytes bytes = hf_buf_bytes(&text);
+    const struct hf_gc_content content = hf_files_content_of(&bytes);
+    enum hf_status status = hf_gc_path(path, err, "%s" HF_MIRROR_RECORD, point);
+    if (status == HF_OK)
+        status = hf_files_create_inheriting(s->storage, path, &content, err);
     return status == HF_EXISTS ? HF_OK : status;
 }
 
@@ -64,21 +87,18 @@ static enum hf_status require(const struct hf_mirror_series *s, json_t *files, c
 /* The pending _metadata protects the reused files from now on. If their restore points still exist,
  * no cleanup has given these files up. The record then allows other attempts to reuse them too. */
 static enum hf_status begin(const struct hf_mirror_series *s, const struct hf_mirror_plan *plan,
-                            const json_t *record, const char *point, struct hf_error *err)
+                            struct hf_source_metadata *metadata, json_t *record, const char *point,
+                            struct hf_error *err)
 {
-    hf_auto_buf struct hf_buf text = HF_BUF(HF_MIRROR_RECORD_MAX);
+    enum hf_status status = write_pending(s, plan, metadata, record, point, err);
 
-    if (!hf_json_append(&text, record, JSON_COMPACT))
-        return hf_error_set(err, HF_TOO_LARGE,
-                            "the checkpoint has too many files (limit HF_MIRROR_RECORD_MAX)");
-    enum hf_status status = create(s, point, HF_MIRROR_PENDING, hf_buf_bytes(&plan->metadata), err);
     if (status == HF_OK && !HF_MUTANT(mirror_trusts_lenders))
         status = require(s, plan->lenders, HF_MIRROR_RECORD, err);
-    return status == HF_OK ? create(s, point, HF_MIRROR_RECORD, hf_buf_bytes(&text), err) : status;
+    return status == HF_OK ? write_record(s, record, point, err) : status;
 }
 
-enum hf_status hf_mirror_attempt(const struct hf_mirror_series *s,
-                                 const struct hf_mirror_plan *plan, const json_t *record,
+enum hf_status hf_mirror_attempt(struct hf_mirror_series *s, const struct hf_mirror_plan *plan,
+                                 struct hf_source_metadata *metadata, json_t *record,
                                  struct hf_copy_transfer *transfer, struct hf_error *err)
 {
     char point[HF_GC_FILES_PATH_MAX];
@@ -91,14 +111,17 @@ enum hf_status hf_mirror_attempt(const struct hf_mirror_series *s,
     transfer->files = plan->copies;
     transfer->count = plan->copy_count;
     transfer->owns_names = true;
+    transfer->inherits_permissions = true;
     enum hf_status status = hf_gc_path(point, err, "%s/point-%s-%" PRIu64 "-%s", s->path, time,
-                                       plan->checkpoint_id, plan->tag);
+                                       plan->outline.head.checkpoint_id, plan->tag);
     if (status == HF_OK)
-        status = begin(s, plan, record, point, err);
+        status = begin(s, plan, metadata, record, point, err);
     if (status == HF_OK)
         status = hf_copy_transfer(transfer, err);
     if (status == HF_OK && !HF_MUTANT(mirror_publishes_unchecked))
         status = require(s, plan->files, "", err);
+    if (status == HF_OK)
+        status = hf_mirror_inspect_copies(s, plan, err);
     if (status == HF_OK)
         status = hf_mirror_publish(s->storage, point, err);
     return status == HF_NOT_FOUND

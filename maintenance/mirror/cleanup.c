@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "maintenance/mirror/inspection.h"
 
 #include <string.h>
 
@@ -16,8 +17,18 @@ enum {
 struct cleaning {
     struct hf_mirror_series *series;
     struct hf_mirror_deleter *deleter;
+    struct hf_mirror_teams *teams;
     struct hf_mirror_work *work;
+    /* Another process has changed the series, and cleans it up. */
+    bool is_outrun;
 };
+
+static void on_unknown(void *arg, const struct hf_need *need)
+{
+    const struct cleaning *c = arg;
+
+    hf_mirror_teams_explain(c->teams, need, &c->work->cleanup);
+}
 
 static enum hf_status look(const struct hf_mirror_series *s, const char *point, const char *suffix)
 {
@@ -34,7 +45,6 @@ static enum hf_status delete_point(struct cleaning *c, struct hf_mirror_point *p
                                    struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
-    char why[HF_ERROR_TEXT_MAX];
     struct hf_need need;
     enum hf_status status = hf_gc_path_in(path, err, c->series->path, point->name);
 
@@ -43,7 +53,7 @@ static enum hf_status delete_point(struct cleaning *c, struct hf_mirror_point *p
     if (status != HF_OK)
         return status;
     if (need.kind == HF_NEED_UNKNOWN)
-        hf_error_set(&c->work->cleanup, HF_UNAVAILABLE, "%s", hf_need_text(&need, why, sizeof why));
+        on_unknown(c, &need);
     point->is_deleted = need.kind == HF_NOT_NEEDED;
     c->work->points_deleted += point->is_deleted && point->is_visible;
     return HF_OK;
@@ -52,7 +62,7 @@ static enum hf_status delete_point(struct cleaning *c, struct hf_mirror_point *p
 static bool begins_period(const struct hf_mirror_series *s, size_t index, uint64_t every_ms)
 {
     for (size_t i = index; i-- > 0;) {
-        if (s->points[i].state == HF_POINT_COMPLETE)
+        if (s->points[i].state == HF_POINT_COMPLETE || s->points[i].state == s->points[index].state)
             return hf_mirror_point_time(&s->points[i]) / every_ms !=
                    hf_mirror_point_time(&s->points[index]) / every_ms;
     }
@@ -67,6 +77,16 @@ struct newer {
     uint64_t attempts;
 };
 
+static bool is_kept_for_period(const struct hf_mirror_series *s, size_t index,
+                               const struct hf_mirror_retention *retention,
+                               const struct newer *newer)
+{
+    return retention->every_ms != 0 &&
+           hf_mirror_point_time(&s->points[index]) + retention->for_ms >=
+               hf_mirror_point_time(newer->newest) &&
+           begins_period(s, index, retention->every_ms);
+}
+
 static bool has_expired(const struct hf_mirror_series *s, size_t index,
                         const struct hf_mirror_retention *retention, struct newer *newer)
 {
@@ -80,10 +100,10 @@ static bool has_expired(const struct hf_mirror_series *s, size_t index,
         newer->digest = hf_json_text(point->record, "sha256");
         return newer->checkpoints + (HF_MUTANT(mirror_counts_attempts) ? newer->attempts : 0) >
                    retention->count &&
-               (retention->every_ms == 0 ||
-                hf_mirror_point_time(point) + retention->for_ms <
-                    hf_mirror_point_time(newer->newest) ||
-                !begins_period(s, index, retention->every_ms));
+               !is_kept_for_period(s, index, retention, newer);
+    case HF_POINT_UNUSABLE:
+        return newer->newest != NULL && newer->checkpoints >= retention->count &&
+               !is_kept_for_period(s, index, retention, newer);
     case HF_POINT_PENDING:
         return newer->newest != NULL || ++newer->attempts > ATTEMPTS_KEPT;
     case HF_POINT_DAMAGED:
@@ -104,16 +124,62 @@ static bool is_claim_over(const struct hf_mirror_series *s, const struct hf_mirr
            look(s, point->name, "/_metadata") == HF_NOT_FOUND;
 }
 
+/* Returns whether a restore point expires that may be restorable. `is_common` then tells the files
+ * that all those have. */
+static bool find_expired(const struct hf_mirror_series *s,
+                         const struct hf_mirror_retention *retention, bool *is_expired,
+                         bool *is_common)
+{
+    struct newer newer = {.digest = ""};
+    bool has_visible = false;
+
+    for (size_t i = s->point_count; i-- > 0;) {
+        const struct hf_mirror_point *point = &s->points[i];
+        is_expired[i] = has_expired(s, i, retention, &newer);
+        if (!is_expired[i] || !point->is_visible || point->state == HF_POINT_DAMAGED)
+            continue;
+        for (size_t k = 0; k < s->file_count; k++)
+            is_common[k] = (is_common[k] || !has_visible) && hf_mirror_point_has(point, k);
+        has_visible = true;
+    }
+    return has_visible;
+}
+
+/* The last restorable point must not expire. A fault in a file that an expired one has too does not
+ * make that one the better, so only the other files of the newest are verified. */
+static enum hf_status choose_expired(struct cleaning *c,
+                                     const struct hf_mirror_retention *retention, bool *is_expired,
+                                     struct hf_error *err)
+{
+    struct hf_mirror_series *s = c->series;
+    hf_auto_free bool *is_common = hf_calloc(s->file_count + 1, sizeof *is_common);
+    enum hf_status status;
+
+    if (is_common == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    do {
+        status = find_expired(s, retention, is_expired, is_common)
+                     ? hf_mirror_inspect_newest(s, is_common, err)
+                     : HF_OK;
+        if (status == HF_CORRUPT)
+            c->work->cleanup = *err;
+    } while (status == HF_CORRUPT);
+    return status;
+}
+
 /* The record of a claim explains the damage of other restore points, so it goes after them. */
 static enum hf_status delete_points(struct cleaning *c, const struct hf_mirror_retention *retention,
                                     struct hf_error *err)
 {
     struct hf_mirror_series *s = c->series;
-    struct newer newer = {.digest = ""};
-    enum hf_status status = HF_OK;
+    hf_auto_free bool *is_expired = hf_calloc(s->point_count + 1, sizeof *is_expired);
 
+    if (is_expired == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    enum hf_status status = choose_expired(c, retention, is_expired, err);
+    c->is_outrun |= status == HF_CONFLICT;
     for (size_t i = s->point_count; status == HF_OK && i-- > 0;) {
-        if (has_expired(s, i, retention, &newer))
+        if (is_expired[i])
             status = delete_point(c, &s->points[i], err);
     }
     for (size_t i = 0; status == HF_OK && i < s->point_count; i++) {
@@ -155,7 +221,7 @@ static enum hf_status delete_garbage(struct cleaning *c, struct hf_mirror_garbag
         status = s->storage->ops->list(s->storage, s->path, false, on_name, s, err);
     if (status != HF_OK)
         return status == HF_EXISTS ? HF_OK : status;
-    status = hf_mirror_delete_files(c->deleter, s->path, garbage, count, &c->work->cleanup, err);
+    status = hf_mirror_delete_files(c->deleter, s->path, garbage, count, on_unknown, c, err);
     for (size_t i = 0; i < count; i++) {
         if (garbage[i].need == HF_NOT_NEEDED && !garbage[i].is_directory) {
             c->work->files_deleted++;
@@ -184,8 +250,8 @@ static enum hf_status delete_files(struct cleaning *c, struct hf_error *err)
             (!point->is_visible && point->has_pending && HF_MUTANT(mirror_ignores_attempts)))
             continue;
         has_attempt = has_attempt || (point->has_pending && !point->is_visible);
-        for (size_t k = 0; k < point->file_count; k++)
-            is_used[point->files[k]] = true;
+        for (size_t k = 0; k < s->file_count; k++)
+            is_used[k] |= hf_mirror_point_has(point, k);
         if (point->has_pending && point->is_visible) { /* a move in a bucket was interrupted */
             snprintf(pending[i], sizeof pending[i], "%s" HF_MIRROR_PENDING, point->name);
             garbage[count++].name = pending[i];
@@ -202,9 +268,10 @@ static enum hf_status delete_files(struct cleaning *c, struct hf_error *err)
 }
 
 void hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_retention *retention,
-                     struct hf_mirror_deleter *deleter, struct hf_mirror_work *work)
+                     struct hf_mirror_deleter *deleter, struct hf_mirror_teams *teams,
+                     struct hf_mirror_work *work)
 {
-    struct cleaning c = {series, deleter, work};
+    struct cleaning c = {series, deleter, teams, work, series->unread.status == HF_CONFLICT};
     struct hf_error err =
         HF_MUTANT(mirror_ignores_unreadable_records) ? (struct hf_error){0} : series->unread;
     enum hf_status status = err.status;
@@ -213,6 +280,6 @@ void hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_ret
         status = delete_points(&c, retention, &err);
     if (status == HF_OK)
         status = delete_files(&c, &err);
-    if (status != HF_OK && series->unread.status != HF_CONFLICT)
+    if (status != HF_OK && !c.is_outrun)
         hf_error_set(&work->cleanup, status, "%s", err.text);
 }

@@ -6,9 +6,12 @@
 #include "maintenance/executor/mirror_files.h"
 #include "maintenance/mirror/mirror.h"
 #include "maintenance/mirror/series.h"
+#include "maintenance/mirror/teams.h"
 
-/* Adds to the counts of `work`, and sets its `cleanup`. */
+/* Adds to the counts of `work`, and sets its `cleanup`. What the verifier rejects is added to
+ * series->faults. */
 void hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_retention *retention,
-                     struct hf_mirror_deleter *deleter, struct hf_mirror_work *work);
+                     struct hf_mirror_deleter *deleter, struct hf_mirror_teams *teams,
+                     struct hf_mirror_work *work);
 
 #endif

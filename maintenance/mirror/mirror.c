@@ -1,15 +1,21 @@
 #include "maintenance/mirror/mirror.h"
 
 #include "backends/common/json_buf.h"
+#include "base/log.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/redact.h"
 #include "base/text.h"
 #include "base/uri.h"
 #include "maintenance/copy/copy_target.h"
+#include "maintenance/copy/source_guard.h"
 #include "maintenance/mirror/attempt.h"
 #include "maintenance/mirror/cleanup.h"
+#include "maintenance/mirror/inspection.h"
+#include "maintenance/mirror/layout.h"
+#include "maintenance/mirror/record.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_object.h"
 #include "maintenance/verify/selection.h"
 
@@ -20,13 +26,18 @@
  * until then. */
 enum { FILES_APPEAR_MS = 60 * 1000 };
 enum { CLOCK_SKEW_MS = 60 * 1000 };
+/* Source buckets that stay open between calls. */
+enum { IDLE_STORAGES_MAX = 2 };
 
 struct hf_mirror {
     struct hf_mirror_options options;
     char to[HF_GC_FILES_PATH_MAX];
-    /* Only the series are on the target's server: the source may have the same URI on another. */
-    char prefix[HF_GC_FILES_PATH_MAX];
-    struct hf_copy_pool pool;
+    char canonical[HF_GC_FILES_PATH_MAX];
+    struct hf_files_by_uri source;
+    struct hf_files_by_uri target;
+    /* The source's storages for the roots, which are those of all jobs. */
+    struct hf_files_by_uri others;
+    struct hf_mirror_teams teams;
     /* Set when the target is first read. */
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_mirror_deleter deleter;
@@ -38,13 +49,23 @@ struct run {
     struct hf_mirror *mirror;
     const struct hf_mirror_job *job;
     struct hf_mirror_state *state;
-    char uri[HF_GC_FILES_PATH_MAX];
+    /* The series: its name, and its place once that is known. */
+    char name[HF_MIRROR_NAME_SIZE];
+    char prefix[HF_MIRROR_PREFIX_SIZE];
+    bool is_placed;
     struct hf_mirror_series series;
+    /* See struct hf_mirror_series. */
+    json_t *faults;
     /* `series` has been read, and nothing has been written since. */
     bool is_current;
     bool is_checked;
+    /* The cleanup has found the newest restore point unusable. */
+    bool needs_repair;
     /* The identities of the checkpoints that could not be copied. */
     json_t *failed;
+    /* Of the attempt in progress. */
+    const struct hf_source_metadata *metadata;
+    const struct hf_mirror_plan *plan;
     uint64_t total;
     /* When the latest checkpoint was written that one with a time in the future hides. */
     uint64_t hidden_ms;
@@ -67,11 +88,24 @@ static enum hf_status check_uri(const struct hf_mirror_options *options, struct 
                : HF_OK;
 }
 
+/* Only the series are on the target's server: the source may have the same URI on another. */
+static bool is_in_series(const void *arg, const char *uri)
+{
+    const struct hf_mirror *m = arg;
+
+    if (!hf_path_is_below(uri, m->canonical))
+        return false;
+    const char *rest = uri + hf_path_size(m->canonical, 0) + 1;
+    const char *slash = strchr(rest, '/');
+    return strncmp(rest, "mirror-", strlen("mirror-")) == 0 ||
+           (slash != NULL && hf_mirror_is_series_name((struct hf_bytes){(const uint8_t *)slash + 1,
+                                                                        strcspn(slash + 1, "/")}));
+}
+
 enum hf_status hf_mirror_open(const struct hf_mirror_options *options, struct hf_mirror **out,
                               struct hf_error *err)
 {
     const struct hf_mirror_retention *keep = &options->retention;
-    char canonical[HF_GC_FILES_PATH_MAX];
 
     if (keep->count == 0 || (keep->every_ms == 0) != (keep->for_ms == 0) ||
         keep->for_ms < keep->every_ms)
@@ -90,14 +124,18 @@ enum hf_status hf_mirror_open(const struct hf_mirror_options *options, struct hf
     enum hf_status status = check_uri(options, err);
     if (status == HF_OK)
         status = hf_copy_target_spell(options->to, m->to, err);
-    if (status == HF_OK)
-        status = hf_gc_path_in(canonical, err, m->to, "mirror-");
     if (status != HF_OK)
         return status;
-    hf_uri_canonical(canonical, m->prefix, sizeof m->prefix);
+    hf_uri_canonical(m->to, m->canonical, sizeof m->canonical);
     m->options = *options;
     m->cache = hf_reference_cache_new();
-    hf_copy_pool_init(&m->pool, options->source_config, options->target_config, m->prefix);
+    m->target = (struct hf_files_by_uri){.config = options->target_config, .is_trusted = true};
+    m->source = m->others = (struct hf_files_by_uri){.config = options->source_config,
+                                                     .detour = &m->target,
+                                                     .takes_detour = is_in_series,
+                                                     .detour_arg = m};
+    m->others.is_transient = true;
+    hf_mirror_teams_init(&m->teams, options->roots, options->hides_names);
     *out = m;
     m = NULL;
     return HF_OK;
@@ -110,7 +148,10 @@ void hf_mirror_close(struct hf_mirror *m)
     if (m->deleter.directory != NULL)
         hf_mirror_deleter_release(&m->deleter);
     hf_reference_cache_free(m->cache);
-    hf_copy_pool_release(&m->pool);
+    hf_mirror_teams_release(&m->teams);
+    hf_files_by_uri_release(&m->source);
+    hf_files_by_uri_release(&m->others);
+    hf_files_by_uri_release(&m->target);
     hf_free(m);
 }
 
@@ -121,12 +162,13 @@ const char *hf_mirror_uri(const struct hf_mirror *m)
 
 struct hf_files_by_uri *hf_mirror_source(struct hf_mirror *m)
 {
-    return &m->pool.source[0];
+    hf_files_by_uri_trim(&m->source, IDLE_STORAGES_MAX);
+    return &m->source;
 }
 
 enum hf_status hf_mirror_check(struct hf_mirror *m, const char *from, struct hf_error *err)
 {
-    struct hf_copy copy = {.places = &m->pool.source[0], .target_places = &m->pool.target[0]};
+    struct hf_copy copy = {.places = &m->source, .target_places = &m->target};
     char series[HF_GC_FILES_PATH_MAX];
 
     enum hf_status status = hf_gc_path(copy.from, err, "%s", from);
@@ -157,9 +199,10 @@ static enum hf_status name_series(struct run *r, struct hf_error *err)
     hf_digest_of(HF_BYTES_OF_STRING(identity), digest);
     const char *id = hf_location_name(spelled);
     const bool has_id = hf_gc_job_is_valid(HF_BYTES_OF_STRING(id));
-    return hf_gc_path(r->uri, err, "%.*s/mirror-%s%s%.*s", (int)hf_path_size(r->mirror->to, 0),
-                      r->mirror->to, has_id ? id : "", has_id ? "-" : "", HF_MIRROR_KEY_SIZE,
-                      digest);
+    snprintf(r->name, sizeof r->name, "mirror-%.32s%s%.*s", has_id ? id : "", has_id ? "-" : "",
+             HF_MIRROR_KEY_SIZE, digest);
+    hf_mirror_prefix(r->job->prefix, r->prefix);
+    return HF_OK;
 }
 
 static void report(const struct run *r)
@@ -177,8 +220,54 @@ static void report(const struct run *r)
     state->newest_id = newest != NULL ? (uint64_t)hf_json_int(newest->record, "checkpoint") : 0;
     state->newest[0] = '\0';
     if (newest != NULL)
-        snprintf(state->newest, sizeof state->newest, "%.60s/%s", hf_location_name(s->uri),
-                 newest->name);
+        snprintf(state->newest, sizeof state->newest, "%s%s/%s", r->prefix, r->name, newest->name);
+}
+
+static enum hf_status read_at(struct run *r, const char *prefix, struct hf_mirror_series *out,
+                              struct hf_error *err)
+{
+    struct hf_mirror *m = r->mirror;
+    char uri[HF_GC_FILES_PATH_MAX];
+    enum hf_status status =
+        hf_gc_path(uri, err, "%.*s/%s%s", (int)hf_path_size(m->to, 0), m->to, prefix, r->name);
+
+    return status == HF_OK ? hf_mirror_series_read(out, &m->target, uri, err) : status;
+}
+
+/* Earlier versions wrote no prefix. Such a series stays where it is, because its paths are absolute. */
+static enum hf_status find_series(struct run *r, struct hf_error *err)
+{
+    struct hf_mirror_series flat = {0};
+    enum hf_status status = read_at(r, r->prefix, &r->series, err);
+
+    if (status == HF_OK && !r->is_placed && r->prefix[0] != '\0' && r->series.point_count == 0)
+        status = read_at(r, "", &flat, err);
+    if (status == HF_OK && flat.point_count > 0) {
+        hf_mirror_series_release(&r->series);
+        r->series = flat;
+        r->prefix[0] = '\0';
+    } else {
+        hf_mirror_series_release(&flat);
+    }
+    r->is_placed = r->is_placed || status == HF_OK;
+    return status;
+}
+
+/* One reading of the roots serves the whole mirror, unless a prefix is a link to another directory. */
+static void set_scope(struct run *r)
+{
+    struct hf_mirror *m = r->mirror;
+    const char *path = r->series.path;
+    size_t size = (size_t)(strrchr(path, '/') - path);
+    const size_t prefix = strlen(r->prefix);
+
+    if (prefix > 0 && size > prefix && path[size - prefix] == '/' &&
+        strncmp(path + size - prefix + 1, r->prefix, prefix) == 0)
+        size -= prefix;
+    if (m->deleter.directory != NULL &&
+        (strncmp(m->path, path, size) != 0 || m->path[size] != '\0'))
+        hf_mirror_deleter_release(&m->deleter);
+    snprintf(m->path, sizeof m->path, "%.*s", (int)size, path);
 }
 
 /* A job that has claimed a restore point deletes files, so no listing is used twice. */
@@ -189,19 +278,40 @@ static enum hf_status read_series(struct run *r, struct hf_error *err)
     if (r->is_current)
         return HF_OK;
     hf_mirror_series_release(&r->series);
-    enum hf_status status = hf_mirror_series_read(&r->series, &m->pool.target[0], r->uri, err);
+    enum hf_status status = find_series(r, err);
     if (status != HF_OK)
         return hf_error_wrap(err, status, "cannot read the mirror");
-    const struct hf_executor_sources sources = {
-        .roots = m->options.roots, .storages = &m->pool.source[0], .cache = m->cache};
-    snprintf(m->path, sizeof m->path, "%.*s", (int)(strrchr(r->series.path, '/') - r->series.path),
-             r->series.path);
+    const struct hf_executor_sources sources = {.roots = &m->teams.all,
+                                                .storages = &m->others,
+                                                .cache = m->cache,
+                                                .is_excluded = hf_mirror_teams_exclude,
+                                                .is_excluded_arg = &m->teams};
+    r->series.faults = r->faults;
+    hf_mirror_series_apply_faults(&r->series);
+    set_scope(r);
     if (m->deleter.directory == NULL)
         hf_mirror_deleter_init(&m->deleter, sources, r->series.storage, m->to, m->path,
                                m->options.dry_run);
     r->is_current = true;
     report(r);
     return HF_OK;
+}
+
+/* Files are verified when they are copied. This finds those that have become unusable since, and
+ * those that an earlier version has copied, so that the next restore point replaces them. */
+static void verify_newest(struct run *r)
+{
+    struct hf_error ignored;
+    enum hf_status status;
+
+    if (hf_clock_now_ms() < r->state->verify_at_ms)
+        return;
+    do
+        status = hf_mirror_inspect_newest(&r->series, NULL, &ignored);
+    while (status == HF_CORRUPT);
+    if (status == HF_OK)
+        r->state->verify_at_ms = hf_clock_now_ms() + HF_MIRROR_RECHECK_MS;
+    report(r);
 }
 
 /* A job that was restored from these files may own them. If the roots cannot be read, the copying
@@ -269,19 +379,16 @@ static json_t *names_of(const struct run *r)
 
 /* A time in the future would hide all checkpoints until then. */
 static json_t *record_of(const struct run *r, const struct hf_mirror_checkpoint *c,
-                         const struct hf_mirror_plan *plan, struct hf_bytes metadata)
+                         const struct hf_mirror_plan *plan, const char *digest)
 {
     const uint64_t now_ms = hf_clock_wall_ms();
-    char digest[HF_DIGEST_SIZE];
 
-    hf_digest_of(metadata, digest);
     return json_pack(
-        "{s:i, s:I, s:I, s:I, s:s, s:o*, s:o*, s:I, s:o, s:O}", "format", HF_MIRROR_FORMAT,
-        "checkpoint", (json_int_t)plan->checkpoint_id, "completed_ms",
+        "{s:i, s:I, s:I, s:I, s:s, s:o*, s:o*, s:o, s:O}", "format", HF_MIRROR_FORMAT, "checkpoint",
+        (json_int_t)plan->outline.head.checkpoint_id, "completed_ms",
         (json_int_t)(c->completed_ms > 0 && c->completed_ms < now_ms ? c->completed_ms : now_ms),
         "started_ms", (json_int_t)now_ms, "sha256", digest, "source", json_string(c->uri), "uri",
-        json_string(r->uri), "metadata_size", (json_int_t)plan->metadata.size, "job", names_of(r),
-        "files", plan->files);
+        json_string(r->series.uri), "job", names_of(r), "files", plan->files);
 }
 
 static bool goes_on(void *arg, uint64_t bytes)
@@ -292,24 +399,50 @@ static bool goes_on(void *arg, uint64_t bytes)
     return options->go_on == NULL || options->go_on(options->arg, bytes, r->total);
 }
 
-static enum hf_status carry_out(struct run *r, const struct hf_mirror_plan *plan, json_t *record,
+static enum hf_status admit(void *arg, bool is_shared, struct hf_error *err)
+{
+    const struct run *r = arg;
+
+    return hf_mirror_inspect_sources(&r->mirror->source, r->metadata->directory,
+                                     &r->metadata->outline, r->plan, is_shared, err);
+}
+
+static enum hf_status carry_out(struct run *r, struct hf_source_metadata *metadata,
+                                const struct hf_mirror_plan *plan, json_t *record,
                                 struct hf_error *err)
 {
     struct hf_mirror *m = r->mirror;
     struct hf_mirror_work *work = &r->state->work;
-    struct hf_copy_transfer transfer = {
-        .pool = &m->pool, .rate = m->options.rate, .go_on = goes_on, .arg = r};
-    enum hf_status status;
+    struct hf_copy_transfer transfer = {.source = &m->source,
+                                        .target = &m->target,
+                                        .from = metadata->directory,
+                                        .rate = m->options.rate,
+                                        .go_on = goes_on,
+                                        .admit = admit,
+                                        .arg = r};
+    enum hf_status status = HF_OK;
 
+    for (size_t i = 0; status == HF_OK && i < plan->copy_count; i++)
+        status = hf_source_guard_check(plan->copies[i].source, metadata->directory, err);
+    if (status != HF_OK)
+        return status;
+    r->metadata = metadata;
+    r->plan = plan;
     r->total = plan->copy_bytes;
     if (m->options.dry_run) {
         transfer.files_copied = plan->copy_count;
         transfer.bytes_copied = plan->copy_bytes;
-        status = hf_mirror_series_imagine(&r->series, record);
+        status = admit(r, false, err);
+        if (status == HF_OK)
+            status = admit(r, true, err);
+        if (status == HF_OK)
+            status = hf_mirror_series_imagine(&r->series, record);
     } else {
         r->is_current = false;
-        status = hf_mirror_attempt(&r->series, plan, record, &transfer, err);
+        status = hf_mirror_attempt(&r->series, plan, metadata, record, &transfer, err);
     }
+    r->metadata = NULL;
+    r->plan = NULL;
     work->files_copied += transfer.files_copied;
     work->bytes_copied += transfer.bytes_copied;
     work->files_reused = json_object_size(plan->files) - plan->copy_count;
@@ -317,41 +450,54 @@ static enum hf_status carry_out(struct run *r, const struct hf_mirror_plan *plan
     return status;
 }
 
+static enum hf_status copy_metadata(struct run *r, const struct hf_mirror_checkpoint *c,
+                                    struct hf_source_metadata *metadata, struct hf_error *err)
+{
+    struct hf_mirror *m = r->mirror;
+    const struct hf_object_sources objects = {.roots = &m->teams.own};
+    struct hf_mirror_plan plan;
+    size_t corrected;
+
+    enum hf_status status = hf_wrong_paths_search_outline(&m->source, c->uri, &objects,
+                                                          &metadata->outline, &corrected, err);
+    if (status != HF_OK) /* the job may just have deleted the checkpoint */
+        return status == HF_CORRUPT ? HF_GONE : status;
+    status = hf_mirror_plan(&plan, &r->series, c->uri, &metadata->outline, err);
+    json_auto_t *record = status == HF_OK ? record_of(r, c, &plan, metadata->digest) : NULL;
+    if (status == HF_OK && record == NULL)
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    if (status == HF_OK && !is_covered(&r->series, record))
+        status = carry_out(r, metadata, &plan, record, err);
+    hf_mirror_plan_release(&plan);
+    return status;
+}
+
 /* _metadata is read as late as possible, because the job soon deletes the checkpoint. */
 static enum hf_status copy_checkpoint(struct run *r, const struct hf_mirror_checkpoint *c,
                                       struct hf_error *err)
 {
-    hf_auto_buf struct hf_buf metadata = HF_BUF(HF_COPY_METADATA_MAX);
+    struct hf_source_metadata metadata = {
+        .places = &r->mirror->source, .directory = c->uri, .go_on = goes_on, .arg = r};
     char uri[HF_GC_FILES_PATH_MAX];
-    const struct hf_object_sources objects = {.roots = r->mirror->options.roots};
-    struct hf_mirror_plan plan;
-    size_t corrected;
 
     enum hf_status status =
         r->is_checked ? HF_OK : hf_mirror_check(r->mirror, r->job->directory, err);
     r->is_checked = true;
+    r->total = 0;
     if (status == HF_OK)
         status = read_series(r, err);
     if (status == HF_OK)
         status = hf_gc_path_in(uri, err, c->uri, "_metadata");
+    if (status == HF_OK && hf_confinement_check(uri, err) != HF_OK)
+        status = HF_FOREIGN;
     if (status != HF_OK)
         return status;
+    verify_newest(r);
     mark_claimed(r);
-    status = hf_files_by_uri_read(hf_mirror_source(r->mirror), uri, &metadata, err);
-    if (status != HF_OK)
-        return hf_error_wrap(err, status == HF_NOT_FOUND ? HF_GONE : status, "cannot read %.300s",
-                             uri);
-    status = hf_wrong_paths_search(hf_mirror_source(r->mirror), c->uri, &objects, &metadata,
-                                   &corrected, err);
-    if (status != HF_OK) /* the job may just have deleted the checkpoint */
-        return status == HF_CORRUPT ? HF_GONE : status;
-    status = hf_mirror_plan(&plan, &r->series, c->uri, hf_buf_bytes(&metadata), err);
-    json_auto_t *record = status == HF_OK ? record_of(r, c, &plan, hf_buf_bytes(&metadata)) : NULL;
-    if (status == HF_OK && record == NULL)
-        status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    if (status == HF_OK && !is_covered(&r->series, record))
-        status = carry_out(r, &plan, record, err);
-    hf_mirror_plan_release(&plan);
+    status = hf_source_metadata_read(&metadata, err);
+    if (status == HF_OK)
+        status = copy_metadata(r, c, &metadata, err);
+    hf_source_metadata_release(&metadata);
     return status;
 }
 
@@ -412,7 +558,7 @@ static enum hf_status find_newest(struct run *r, struct hf_mirror_checkpoint *ou
     size_t i;
 
     enum hf_status status =
-        hf_checkpoints_in(hf_mirror_source(r->mirror), r->job->directory, "chk-", found, err);
+        hf_checkpoints_in(&r->mirror->source, r->job->directory, "chk-", found, err);
     if (status != HF_OK)
         return hf_error_wrap(err, status, "cannot list %.300s", r->job->directory);
     json_array_foreach(found, i, entry)
@@ -447,7 +593,7 @@ static bool still_exists(const struct run *r, const char *checkpoint)
     struct hf_gc_entry entry;
 
     return hf_gc_path_in(uri, NULL, checkpoint, "_metadata") == HF_OK &&
-           hf_files_by_uri_look(hf_mirror_source(r->mirror), uri, &entry, NULL) == HF_OK;
+           hf_files_by_uri_look(&r->mirror->source, uri, &entry, NULL) == HF_OK;
 }
 
 /* The newest checkpoint that a call has seen, and what became of it. */
@@ -504,15 +650,32 @@ static void clean(struct run *r)
         hf_error_set(&r->state->work.cleanup, status, "%s", err.text);
         return;
     }
-    hf_mirror_clean(&r->series, &m->options.retention, &m->deleter, &r->state->work);
+    const struct hf_mirror_point *newest = hf_mirror_series_newest(&r->series);
+    hf_mirror_clean(&r->series, &m->options.retention, &m->deleter, &m->teams, &r->state->work);
+    r->needs_repair = newest != hf_mirror_series_newest(&r->series);
     report(r);
+}
+
+/* The cause names the other job's checkpoint, so its text changes even while it lasts. */
+static void log_hidden(const struct run *r)
+{
+    const struct hf_error *cause = &r->mirror->teams.hidden;
+    const uint64_t now_ms = hf_clock_now_ms();
+
+    if (cause->status == HF_OK || now_ms < r->state->log_at_ms)
+        return;
+    r->state->log_at_ms = now_ms + HF_MIRROR_RECHECK_MS;
+    hf_log_warn("mirror.cause_hidden", "cluster=%s job=%s error=%s",
+                hf_text_or(r->job->cluster, ""), hf_text_or(r->job->id, ""),
+                hf_log_quote(cause->text).text);
 }
 
 enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *job,
                              struct hf_mirror_state *state, struct hf_error *err)
 {
     json_auto_t *failed = json_object();
-    struct run r = {.mirror = m, .job = job, .state = state, .failed = failed};
+    json_auto_t *faults = json_object();
+    struct run r = {.mirror = m, .job = job, .state = state, .faults = faults, .failed = failed};
     struct progress p = {0};
     struct hf_error ignored;
     size_t attempts = 0;
@@ -521,6 +684,9 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
     hf_recheck_renew(&m->deleter.recheck);
     if (name_series(&r, err) != HF_OK)
         return HF_INVALID;
+    m->teams.cluster = job->cluster;
+    m->teams.series = r.name;
+    m->teams.hidden = (struct hf_error){0};
     while (attempts < HF_MIRROR_ATTEMPTS_MAX && step(&r, &p))
         attempts++;
     if (p.is_settled)
@@ -537,13 +703,20 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
         state->settled_at_ms = hf_clock_now_ms();
     const bool may_appear =
         status == HF_CORRUPT && p.newest.completed_ms + FILES_APPEAR_MS > hf_clock_wall_ms();
-    if (!p.is_settled && is_final && !may_appear && r.is_current) {
+    if (!p.is_settled && is_final && !may_appear && r.is_current && !r.needs_repair) {
         identify(&p.newest, state->settled);
         state->settled_at_ms = hf_clock_now_ms();
         state->settled_as = p.outcome;
     }
     if (r.hidden_ms > state->newest_ms)
         state->work.doubt.status = HF_UNAVAILABLE;
+    /* The faults are forgotten now, so the next call must find those that it has not replaced. */
+    if (r.needs_repair || (json_object_size(faults) > 0 && !state->work.has_published))
+        state->verify_at_ms = 0;
+    log_hidden(&r);
+    m->teams.cluster = m->teams.series = NULL;
     hf_mirror_series_release(&r.series);
+    hf_files_by_uri_trim(&m->source, IDLE_STORAGES_MAX);
+    hf_files_by_uri_trim(&m->others, IDLE_STORAGES_MAX);
     return status == HF_OK ? HF_OK : hf_error_set(err, status, "%s", p.outcome.text);
 }

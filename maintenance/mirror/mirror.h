@@ -14,7 +14,7 @@ enum {
     HF_MIRROR_ATTEMPTS_MAX = 20,
     /* Restore points that a retention may ask for. */
     HF_MIRROR_KEPT_MAX = 1000,
-    /* Without a new checkpoint, the newest copy is checked again after this time. */
+    /* The newest copy is verified completely at this interval, also without a new checkpoint. */
     HF_MIRROR_RECHECK_MS = 10 * 60 * 1000,
 };
 
@@ -41,6 +41,9 @@ struct hf_mirror_options {
     const struct hf_roots_loader *roots;
     /* May be NULL, and may be shared by mirrors on several threads. */
     struct hf_copy_rate *rate;
+    /* The job's team reads its errors, so they name no cluster or path of another namespace. Such a
+     * cause is logged instead. */
+    bool hides_names;
     /* Only count what would be copied and deleted. */
     bool dry_run;
     /* Called often, from any thread of the call but one at a time, with the bytes that the current
@@ -61,6 +64,9 @@ struct hf_mirror_job {
     const char *directory;
     /* Tells apart clusters and jobs that use the same directory. May be NULL. */
     const char *owner;
+    /* The directory below `to` for a new series: the namespace, percent-encoded as in the cluster's
+     * key. NULL: none. A series that exists directly below `to` is continued there. */
+    const char *prefix;
     /* Recorded for restore-advice. Any may be NULL; the previous restore point's value then stays. */
     const char *id;
     const char *name;
@@ -80,7 +86,7 @@ struct hf_mirror_state {
     /* The newest complete restore point, also after a failure of the source. 0: none is known. */
     uint64_t newest_ms; /* when the job completed the checkpoint */
     uint64_t newest_id;
-    char newest[128]; /* its path below `to` */
+    char newest[256]; /* its path below `to` */
     uint64_t points;
     /* Restore points whose files are kept because a job has claimed them. */
     uint64_t claimed;
@@ -103,6 +109,9 @@ struct hf_mirror_state {
     char settled[HF_DIGEST_SIZE];
     uint64_t settled_at_ms;
     struct hf_error settled_as;
+    /* Private: when the newest copy is next verified, and a hidden cause next logged. */
+    uint64_t verify_at_ms;
+    uint64_t log_at_ms;
 };
 
 struct hf_mirror;
@@ -121,13 +130,18 @@ HF_MUST_USE enum hf_status hf_mirror_check(struct hf_mirror *mirror, const char 
  *
  *   HF_NOT_FOUND   the job has no checkpoint; nothing was changed
  *   HF_GONE        the job deleted each checkpoint before it was copied; the next call continues
- *   HF_CORRUPT     the newest checkpoint lacks a file or is unreadable
+ *   HF_CORRUPT     the verifier rejects the newest checkpoint or its copy
+ *   HF_FOREIGN     it has a path that may not be copied (maintenance/copy/source_guard.h)
  *   HF_CONFLICT    another process interfered; the next call continues
- *   HF_CANCELED, HF_INVALID, and the failures of the storages */
+ *   HF_CANCELED, HF_INVALID, and the failures of the storages
+ *
+ * After HF_CORRUPT and HF_FOREIGN, further calls for the same checkpoint return that failure without
+ * another attempt, for HF_MIRROR_RECHECK_MS. */
 HF_MUST_USE enum hf_status hf_mirror_run(struct hf_mirror *mirror, const struct hf_mirror_job *job,
                                          struct hf_mirror_state *state, struct hf_error *err);
 
-/* The target as it is written into _metadata, and the access to the source. Both are borrowed. */
+/* The target as it is written into _metadata, and the access to the source. Both are borrowed.
+ * hf_mirror_source and hf_mirror_run may close the source's storages, so no file may be open then. */
 const char *hf_mirror_uri(const struct hf_mirror *mirror);
 struct hf_files_by_uri *hf_mirror_source(struct hf_mirror *mirror);
 

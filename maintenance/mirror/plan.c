@@ -2,9 +2,8 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
-#include "gc/formats/rewrite.h"
+#include "base/uri.h"
 #include "loop/clock.h"
-#include "maintenance/copy/copy.h"
 #include "maintenance/roots/locations.h"
 
 #include <inttypes.h>
@@ -41,8 +40,7 @@ struct planning {
     const char *from;
     struct ranges needed;
     struct ranges present;
-    /* The reader replaces the text of a visitor's failure. */
-    struct hf_error failure;
+    struct hf_error *err;
 };
 
 static enum hf_status ranges_add(struct ranges *list, struct range range, const char *key)
@@ -77,22 +75,34 @@ static int by_place(const void *a, const void *b)
     return order != 0 ? order : (one->end > other->end) - (one->end < other->end);
 }
 
+/* A file that was copied again comes before the copy that it has replaced. */
+static int by_place_and_age(const void *a, const void *b)
+{
+    const struct range *one = a;
+    const struct range *other = b;
+    const int order = by_place(a, b);
+
+    return order != 0 || one->lender == NULL
+               ? order
+               : (one->lender < other->lender) - (one->lender > other->lender);
+}
+
 static void ranges_sort(struct ranges *list)
 {
     if (list->count > 0)
-        qsort(list->at, list->count, sizeof *list->at, by_place);
+        qsort(list->at, list->count, sizeof *list->at, by_place_and_age);
 }
 
 /* ---------------------------------------------------------------------------- the checkpoint */
 
-static bool source_of(const struct planning *p, const struct hf_metadata_handle *handle,
+static bool source_of(const char *from, const struct hf_metadata_handle *handle,
                       char source[HF_GC_FILES_PATH_MAX], char key[HF_GC_FILES_PATH_MAX])
 {
     char digest[HF_DIGEST_SIZE];
     struct hf_bytes path = handle->path;
 
     if (handle->kind == HF_METADATA_RELATIVE) {
-        if (hf_gc_path(key, NULL, "%s/%.*s", p->from, (int)path.size, (const char *)path.data) !=
+        if (hf_gc_path(key, NULL, "%s/%.*s", from, (int)path.size, (const char *)path.data) !=
             HF_OK)
             return false;
         path = HF_BYTES_OF_STRING(key);
@@ -105,22 +115,14 @@ static bool source_of(const struct planning *p, const struct hf_metadata_handle 
            HF_OK;
 }
 
-static enum hf_status on_head(void *arg, const struct hf_metadata_head *head)
-{
-    ((struct planning *)arg)->plan->checkpoint_id = head->checkpoint_id;
-    return HF_OK;
-}
-
 static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
 {
     struct planning *p = arg;
     char source[HF_GC_FILES_PATH_MAX];
     char key[HF_GC_FILES_PATH_MAX];
 
-    if (handle->kind == HF_METADATA_INLINE)
-        return HF_OK;
-    if (!source_of(p, handle, source, key))
-        return hf_error_set(&p->failure, HF_FOREIGN,
+    if (!source_of(p->from, handle, source, key))
+        return hf_error_set(p->err, HF_FOREIGN,
                             "%.200s/_metadata references '%.*s', which is too long or is not the "
                             "path of a state file",
                             p->from, handle->path.size < 200 ? (int)handle->path.size : 200,
@@ -158,19 +160,17 @@ static enum hf_status add_present(struct planning *p, const struct hf_mirror_fil
 static enum hf_status list_present(struct planning *p)
 {
     const struct hf_mirror_series *s = p->series;
-    hf_auto_free bool *is_seen = hf_calloc(s->file_count + 1, sizeof *is_seen);
-    enum hf_status status = is_seen != NULL ? HF_OK : HF_NO_MEMORY;
+    enum hf_status status = HF_OK;
 
-    for (size_t i = s->point_count; status == HF_OK && i-- > 0;) {
-        const struct hf_mirror_point *point = &s->points[i];
-        for (size_t k = 0; status == HF_OK && point->record != NULL && k < point->file_count; k++) {
-            const struct hf_mirror_file *file = &s->files[point->files[k]];
-            if (!is_seen[point->files[k]] && strncmp(file->name, "files/", 6) == 0 &&
-                !file->is_directory &&
-                (!file->is_claimed || HF_MUTANT(mirror_reuses_claimed_files)))
-                status = add_present(p, file, point);
-            is_seen[point->files[k]] = true;
-        }
+    for (size_t k = 0; status == HF_OK && k < s->file_count; k++) {
+        const struct hf_mirror_file *file = &s->files[k];
+        size_t i = s->point_count;
+        while (i > 0 &&
+               (s->points[i - 1].record == NULL || !hf_mirror_point_has(&s->points[i - 1], k)))
+            i--;
+        if (i > 0 && strncmp(file->name, "files/", 6) == 0 && !file->is_directory &&
+            !file->is_unusable && (!file->is_claimed || HF_MUTANT(mirror_reuses_claimed_files)))
+            status = add_present(p, file, &s->points[i - 1]);
     }
     ranges_sort(&p->present);
     return status;
@@ -216,6 +216,7 @@ static enum hf_status place(struct planning *p, struct range *r, const struct ra
         if (has->start <= r->start && r->end <= has->end) {
             r->name = has->name;
             r->base = has->start;
+            r->lender = has->lender;
             return json_object_set_new(plan->lenders, has->lender->name, json_true()) == 0
                        ? HF_OK
                        : HF_NO_MEMORY;
@@ -249,8 +250,45 @@ static enum hf_status place_all(struct planning *p)
         if (size >= json_integer_value(json_object_get(p->plan->files, r->name)) &&
             json_object_set_new(p->plan->files, r->name, json_integer(size)) != 0)
             return HF_NO_MEMORY;
+        if ((r->lender == NULL || r->lender->state != HF_POINT_COMPLETE) &&
+            json_object_set_new(p->plan->unproven, r->name, json_true()) != 0)
+            return HF_NO_MEMORY;
     }
     return HF_OK;
+}
+
+/* Each storage takes a client with its connections. */
+static enum hf_status list_sources(const struct planning *p)
+{
+    struct hf_mirror_plan *plan = p->plan;
+    json_auto_t *storages = json_object();
+    char storage[HF_GC_FILES_PATH_MAX];
+
+    for (size_t i = 0; i < plan->copy_count; i++) {
+        const struct hf_copy_file *copy = &plan->copies[i];
+        if (json_object_set_new_nocheck(plan->sources[copy->is_shared], copy->source,
+                                        json_true()) != 0 ||
+            (hf_uri_is_remote(copy->source) &&
+             hf_uri_storage(copy->source, storage, sizeof storage) &&
+             json_object_set_new_nocheck(storages, storage, json_true()) != 0))
+            return HF_NO_MEMORY;
+    }
+    return json_object_size(storages) <= HF_MIRROR_STORAGES_MAX
+               ? HF_OK
+               : hf_error_set(
+                     p->err, HF_FOREIGN,
+                     "%.300s has files in more than %d buckets (limit HF_MIRROR_STORAGES_MAX)",
+                     p->from, HF_MIRROR_STORAGES_MAX);
+}
+
+bool hf_mirror_plan_copies(const struct hf_mirror_plan *plan, const char *from,
+                           const struct hf_metadata_handle *handle, bool is_shared)
+{
+    char source[HF_GC_FILES_PATH_MAX];
+    char key[HF_GC_FILES_PATH_MAX];
+
+    return json_object_size(plan->sources[is_shared]) > 0 && source_of(from, handle, source, key) &&
+           json_object_get(plan->sources[is_shared], source) != NULL;
 }
 
 /* ---------------------------------------------------------------------------- _metadata */
@@ -264,7 +302,7 @@ static bool move_handle(const void *arg, const struct hf_metadata_handle *handle
     const struct range wanted = {
         .key = key, .start = handle->offset, .end = handle->offset + handle->size};
     const struct range *r =
-        source_of(p, handle, source, key)
+        source_of(p->from, handle, source, key)
             ? bsearch(&wanted, p->needed.at, p->needed.count, sizeof wanted, by_place)
             : NULL;
 
@@ -291,31 +329,30 @@ static bool move_directory(const void *arg, struct hf_bytes uri, bool is_directo
 }
 
 enum hf_status hf_mirror_plan(struct hf_mirror_plan *plan, const struct hf_mirror_series *series,
-                              const char *from, struct hf_bytes metadata, struct hf_error *err)
+                              const char *from, const struct hf_outline *outline,
+                              struct hf_error *err)
 {
-    struct planning p = {.plan = plan, .series = series, .from = from};
-    struct hf_bytes left = metadata;
-    const struct hf_metadata_source source = hf_metadata_source_of(&left);
-    const struct hf_metadata_visitor visitor = {.arg = &p, .head = on_head, .handle = on_handle};
+    struct planning p = {.plan = plan, .series = series, .from = from, .err = err};
 
-    *plan = (struct hf_mirror_plan){
-        .metadata = HF_BUF(HF_COPY_METADATA_MAX), .files = json_object(), .lenders = json_object()};
+    *plan = (struct hf_mirror_plan){.files = json_object(),
+                                    .lenders = json_object(),
+                                    .unproven = json_object(),
+                                    .sources = {json_object(), json_object()}};
     hf_random_hex(plan->tag, HF_MIRROR_TAG_SIZE / 2);
-    enum hf_status status = hf_metadata_read(&source, &visitor, err);
-    if (p.failure.status != HF_OK)
-        hf_error_set(err, status, "%s", p.failure.text);
-    else if (status != HF_OK && status != HF_NO_MEMORY)
-        status = hf_error_wrap(err, HF_CORRUPT, "cannot read %.300s/_metadata", from);
+    enum hf_status status =
+        hf_outline_visit(outline, &(struct hf_metadata_visitor){.arg = &p, .handle = on_handle});
     if (status == HF_OK &&
-        (plan->files == NULL || list_present(&p) != HF_OK || place_all(&p) != HF_OK))
-        status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
+        (plan->files == NULL || list_present(&p) != HF_OK || place_all(&p) != HF_OK ||
+         hf_outline_copy(outline, &plan->outline) != HF_OK))
+        status = HF_NO_MEMORY;
     if (status == HF_OK)
-        status =
-            hf_relocate_metadata(metadata, &(struct hf_relocation){move_directory, &p, move_handle},
-                                 &plan->metadata, err);
+        status = list_sources(&p);
+    if (status == HF_OK)
+        status = hf_outline_relocate(&plan->outline,
+                                     &(struct hf_relocation){move_directory, &p, move_handle}, err);
     ranges_release(&p.needed);
     ranges_release(&p.present);
-    return status;
+    return status == HF_NO_MEMORY ? hf_error_set(err, status, "out of memory") : status;
 }
 
 void hf_mirror_plan_release(struct hf_mirror_plan *plan)
@@ -327,6 +364,9 @@ void hf_mirror_plan_release(struct hf_mirror_plan *plan)
     hf_free(plan->copies);
     json_decref(plan->files);
     json_decref(plan->lenders);
-    hf_buf_release(&plan->metadata);
+    json_decref(plan->unproven);
+    json_decref(plan->sources[0]);
+    json_decref(plan->sources[1]);
+    hf_outline_release(&plan->outline);
     *plan = (struct hf_mirror_plan){0};
 }

@@ -1,7 +1,7 @@
 /* maintenance/mirror/series.h: the restore points of one job in a mirror, as the storage shows them.
  * docs/internals/storage-format.md describes the files.
  *
- *   mirror-<job ID>-<key>/
+ *   [<prefix>/]mirror-<job ID>-<key>/
  *       point-<time>-<checkpoint ID>-<tag>.pending      _metadata while the files are copied
  *       point-<time>-<checkpoint ID>-<tag>.json         the record: names, and the list of files
  *       point-<time>-<checkpoint ID>-<tag>/_metadata    the same _metadata once they are complete
@@ -16,20 +16,22 @@
 #include <jansson.h>
 
 enum {
-    HF_MIRROR_FORMAT = 1,
     HF_MIRROR_NAME_SIZE = 64, /* of a series or a restore point */
     HF_MIRROR_TAG_SIZE = 12,  /* hexadecimal digits */
     HF_MIRROR_KEY_SIZE = 16,
     /* Files in the directory of a series. */
     HF_MIRROR_FILES_MAX = 5 * 1000 * 1000,
-    HF_MIRROR_RECORD_MAX = 256 * 1024 * 1024,
 };
 
 /* A file below files/, a temporary file, or an empty directory. */
 struct hf_mirror_file {
     char *name; /* below the series */
     uint64_t size;
+    uint64_t modified_ms;
     bool is_directory;
+    bool is_archived;
+    /* It is archived, or the verifier has rejected it. */
+    bool is_unusable;
     /* A job that has claimed a restore point may delete it at any time. */
     bool is_claimed;
 };
@@ -43,6 +45,9 @@ enum hf_mirror_point_state {
     /* The job that claimed another restore point has deleted files that both had, or its _metadata
      * has the wrong size. */
     HF_POINT_DAMAGED,
+    /* It is complete, but a part is archived or the verifier has rejected it. It may become
+     * restorable again, so it expires like a complete one, but never takes the place of one. */
+    HF_POINT_UNUSABLE,
     /* It has no record, because its deletion has begun or its attempt has just started. */
     HF_POINT_UNRECORDED,
 };
@@ -51,32 +56,44 @@ struct hf_mirror_point {
     char name[HF_MIRROR_NAME_SIZE];
     enum hf_mirror_point_state state;
     bool has_record, has_pending, is_visible;
-    uint64_t pending_ms; /* by the storage's clock */
+    bool is_record_archived, is_metadata_archived;
+    uint64_t pending_ms, published_ms; /* by the storage's clock */
     uint64_t metadata_size;
     /* Without its "files". NULL: there is none. */
     json_t *record;
-    /* The files that exist, as indexes, and the names of the others. */
-    size_t *files;
+    /* A bit for each of the series' files (hf_mirror_point_has), and the number of set bits. */
+    uint8_t *files;
     size_t file_count;
-    json_t *missing;
+    /* The hashes of the names of its other files. */
+    uint64_t *missing;
+    size_t missing_count;
+    /* The verifier has accepted all of it. */
+    bool is_verified;
     /* Set by the cleanup. */
     bool is_deleted;
 };
 
 struct hf_mirror_series {
     char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_files_by_uri *places;
     struct hf_gc_files *storage;
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_mirror_point *points; /* oldest first */
     size_t point_count;
     struct hf_mirror_file *files; /* sorted by name */
     size_t file_count;
+    size_t missing_count; /* of all restore points */
+    /* {name: true} of the files and restore points that the verifier has rejected. It is borrowed, so
+     * that it outlives one reading, and is NULL until the caller sets it. */
+    json_t *faults;
     uint64_t last_write_ms; /* by the storage's clock */
     /* Why the files of a restore point are unknown. HF_CONFLICT: it changed while it was read. */
     struct hf_error unread;
 };
 
 bool hf_mirror_is_series_name(struct hf_bytes name);
+/* The part of a URI from "files/" on. NULL: it is not the URI of a state file in a series. */
+const char *hf_mirror_file_name(const char *uri);
 /* The length of the restore point's name with which `text` begins, or 0. */
 size_t hf_mirror_point_name_size(const char *text);
 
@@ -85,6 +102,14 @@ HF_MUST_USE enum hf_status hf_mirror_series_read(struct hf_mirror_series *series
                                                  struct hf_files_by_uri *places, const char *uri,
                                                  struct hf_error *err);
 void hf_mirror_series_release(struct hf_mirror_series *series);
+
+/* Marks the files and restore points that series->faults makes unusable. */
+void hf_mirror_series_apply_faults(struct hf_mirror_series *series);
+
+static inline bool hf_mirror_point_has(const struct hf_mirror_point *point, size_t file)
+{
+    return point->files != NULL && (point->files[file / 8] >> file % 8 & 1) != 0;
+}
 
 /* For a dry run: adds a complete restore point as the newest. */
 HF_MUST_USE enum hf_status hf_mirror_series_imagine(struct hf_mirror_series *series,
@@ -96,6 +121,9 @@ uint64_t hf_mirror_point_time(const struct hf_mirror_point *point);
 /* NULL: there is none. */
 struct hf_mirror_point *hf_mirror_series_find(const struct hf_mirror_series *series,
                                               const char *name, size_t size);
-const struct hf_mirror_point *hf_mirror_series_newest(const struct hf_mirror_series *series);
+const struct hf_mirror_file *hf_mirror_series_file(const struct hf_mirror_series *series,
+                                                   const char *name);
+/* The newest restore point in the state HF_POINT_COMPLETE. */
+struct hf_mirror_point *hf_mirror_series_newest(const struct hf_mirror_series *series);
 
 #endif

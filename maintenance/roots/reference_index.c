@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "base/uri.h"
 #include "gc/sweep/plan.h"
+#include "maintenance/storage/confinement.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,6 +48,8 @@ struct hf_references {
     size_t scope_count;
     void (*on_path)(void *arg, const char *path, bool may_contain);
     void *on_path_arg;
+    bool (*is_excluded)(const void *arg, const struct hf_root *root);
+    const void *is_excluded_arg;
     /* Only the roots that an entry refers to. */
     struct hf_roots roots;
     struct directory *by_uri;
@@ -81,6 +84,8 @@ struct hf_references *hf_reference_index_new(const struct hf_references_options 
     index->storages = options->storages;
     index->on_path = options->on_path;
     index->on_path_arg = options->on_root_arg;
+    index->is_excluded = options->is_excluded;
+    index->is_excluded_arg = options->is_excluded_arg;
     hf_gc_refs_init(&index->added, HF_GC_REFS_MAX);
     index->scope = hf_calloc(options->scope_count + 1, sizeof *index->scope);
     bool ok = index->scope != NULL;
@@ -432,7 +437,12 @@ static struct hf_need unknown_need(const struct hf_references *index, const stru
     return (struct hf_need){HF_NEED_UNKNOWN, &index->roots.at[unknown->root], unknown->cause};
 }
 
-struct hf_need hf_references_find(struct hf_references *references, const char *uri)
+static bool is_excluded(const struct hf_references *index, const struct hf_root *root)
+{
+    return index->is_excluded != NULL && index->is_excluded(index->is_excluded_arg, root);
+}
+
+static struct hf_need need_of(struct hf_references *references, const char *uri)
 {
     char spelled[HF_GC_FILES_PATH_MAX];
     char parent[HF_GC_FILES_PATH_MAX];
@@ -458,11 +468,22 @@ struct hf_need hf_references_find(struct hf_references *references, const char *
         if (may_reference(root, parent, name) &&
             (!unknown->is_within_job || strstr(parent, root->job) != NULL ||
              strstr(references->queried.resolved, root->job) != NULL) &&
-            (unknown->within.spelled == NULL ||
-             is_within(references, &references->queried, &unknown->within)))
+            (unknown->within.spelled == NULL
+                 ? !is_excluded(references, root)
+                 : is_within(references, &references->queried, &unknown->within)))
             return unknown_need(references, unknown);
     }
     return (struct hf_need){HF_NOT_NEEDED, NULL, ""};
+}
+
+/* A comparison of directories may look at the files of any cluster, as the reading has. */
+struct hf_need hf_references_find(struct hf_references *references, const char *uri)
+{
+    const struct hf_confinement *confinement = hf_confinement_set(NULL);
+    const struct hf_need need = need_of(references, uri);
+
+    hf_confinement_set(confinement);
+    return need;
 }
 
 struct hf_need hf_references_find_path(struct hf_references *references, const char *storage_uri,

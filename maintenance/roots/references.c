@@ -14,7 +14,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LOADS_MAX = 4 };
+enum {
+    LOADS_MAX = 4,
+    /* With transient storages: the jobs that are read at a time, and the open buckets at which
+     * they are closed. */
+    TRANSIENT_JOBS_MAX = 16,
+    TRANSIENT_STORAGES_MAX = 8,
+};
 #define CORRUPT_LOAN "its entry in the metadata store is corrupt"
 
 /* A root and what became of it. A handle is replaced by the root that it contains. */
@@ -334,8 +340,31 @@ static void read_borrower(struct hf_root_reader *r, const struct hf_roots *roots
     }
 }
 
+/* The jobs that are read at the same time share the storages. */
+struct sharing {
+    /* Jobs that may have a request in progress. */
+    size_t busy;
+    /* Cleared by a job that waits for the storages to be closed. */
+    bool has_room;
+};
+
+/* Call between two roots. The last job to arrive closes the storages. */
+static void make_room(struct hf_files_by_uri *storages, struct sharing *sharing)
+{
+    sharing->busy--;
+    while (storages != NULL && storages->is_transient &&
+           storages->count >= TRANSIENT_STORAGES_MAX) {
+        sharing->has_room = sharing->busy == 0;
+        if (sharing->has_room)
+            hf_files_by_uri_release(storages);
+        else
+            hf_concurrent_wait(NULL, &sharing->has_room, true);
+    }
+    sharing->busy++;
+}
+
 static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *roots,
-                               struct job *job)
+                               struct job *job, struct sharing *sharing)
 {
     const struct hf_references_options *options = r->options;
 
@@ -343,6 +372,7 @@ static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *
         struct item *item = &job->items[i];
         if (options->go_on != NULL && !options->go_on(options->arg))
             return HF_CANCELED;
+        make_room(options->storages, sharing);
         enum hf_status status = read_item(r, item);
         if (status != HF_OK)
             return status;
@@ -355,10 +385,12 @@ static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *
     for (size_t i = 0; i < job->count; i++) {
         struct hf_root *root = &job->items[i].root;
         root->is_related = job->is_restored_from_scope || is_named_in_scope(r, root);
+        make_room(options->storages, sharing);
         if (root->kind == HF_ROOT_BORROWER)
             read_borrower(r, roots, root);
     }
     for (size_t i = 0; i < job->count; i++) {
+        make_room(options->storages, sharing);
         if (job->items[i].outcome != HF_ROOT_READ)
             settle(r, job, &job->items[i]);
     }
@@ -419,17 +451,21 @@ struct reading {
     struct hf_root_reader *reader;
     const struct hf_roots *roots;
     struct job *jobs;
+    struct sharing sharing;
 };
 
 /* Jobs are read concurrently, so each has its own copy of the reader's state. */
 static enum hf_status read_job_task(void *arg, size_t index, struct hf_error *err)
 {
-    const struct reading *reading = arg;
+    struct reading *reading = arg;
+    struct sharing *sharing = &reading->sharing;
     struct hf_root_reader r = *reading->reader;
 
     (void)err;
     r.vanished = 0;
-    enum hf_status status = read_job(&r, reading->roots, &reading->jobs[index]);
+    sharing->busy++;
+    enum hf_status status = read_job(&r, reading->roots, &reading->jobs[index], sharing);
+    sharing->has_room |= --sharing->busy == 0;
     reading->reader->vanished += r.vanished;
     return status;
 }
@@ -450,8 +486,10 @@ static enum hf_status read_jobs(struct hf_root_reader *r, const struct hf_roots 
             jobs[count++].items = &items[i];
         jobs[count - 1].count++;
     }
-    enum hf_status status =
-        hf_concurrent_each(count, read_job_task, &(struct reading){r, roots, jobs}, NULL);
+    const bool is_transient = r->options->storages != NULL && r->options->storages->is_transient;
+    enum hf_status status = hf_concurrent_each_limited(
+        count, is_transient ? TRANSIENT_JOBS_MAX : HF_CONCURRENT_TASKS_MAX, read_job_task,
+        &(struct reading){.reader = r, .roots = roots, .jobs = jobs}, NULL);
     for (size_t i = 0; i < roots->count; i++) {
         hf_free(items[i].owned_uri);
         hf_free(items[i].cause);

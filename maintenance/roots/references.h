@@ -49,6 +49,10 @@ struct hf_references_options {
      * if it contains the scope. May be NULL. */
     void (*on_path)(void *arg, const char *path, bool may_contain);
     void *on_root_arg; /* for on_root and on_path */
+    /* Called in each query, for a root that was not read and that could reference any directory.
+     * True: the caller has other evidence that it does not reference the file. May be NULL. */
+    bool (*is_excluded)(const void *arg, const struct hf_root *root);
+    const void *is_excluded_arg;
 };
 
 /* Reads the roots, which may be released afterwards. Fails with the status of roots->incomplete if

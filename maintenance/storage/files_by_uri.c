@@ -22,6 +22,12 @@ void hf_files_by_uri_release(struct hf_files_by_uri *places)
     places->open = NULL;
 }
 
+void hf_files_by_uri_trim(struct hf_files_by_uri *places, size_t count_max)
+{
+    if (places->count > count_max)
+        hf_files_by_uri_release(places);
+}
+
 enum hf_status hf_files_by_uri_find(struct hf_files_by_uri *places, const char *uri,
                                     struct hf_gc_files **out_files, char *out_path,
                                     struct hf_error *err)
@@ -33,7 +39,7 @@ enum hf_status hf_files_by_uri_find(struct hf_files_by_uri *places, const char *
         return HF_OK;
     }
     if (places->detour != NULL && hf_uri_canonical(uri, out_path, HF_GC_FILES_PATH_MAX) &&
-        strncmp(out_path, places->detour_prefix, strlen(places->detour_prefix)) == 0)
+        places->takes_detour(places->detour_arg, out_path))
         return hf_files_by_uri_find(places->detour, uri, out_files, out_path, err);
     for (size_t i = 0; i < places->count; i++) {
         if (hf_files_object_path(places->open[i], uri, out_path)) {

@@ -20,14 +20,20 @@ struct hf_files_by_uri {
     bool is_trusted;
     /* See hf_files_object_show_placeholders. Applies to the buckets that are opened later. */
     bool shows_placeholders;
-    /* URIs whose canonical form begins with `detour_prefix` are opened through `detour`, because
-     * another server may have a bucket of the same name. Both are borrowed, or NULL. */
+    /* The canonical URIs that `takes_detour` accepts are opened through `detour`, because another
+     * server may have a bucket of the same name. All are borrowed, or NULL. */
     struct hf_files_by_uri *detour;
-    const char *detour_prefix;
+    bool (*takes_detour)(const void *arg, const char *uri);
+    const void *detour_arg;
+    /* The owner keeps no storage between its calls, so a reader of many buckets may close them
+     * (maintenance/roots/references.h). */
+    bool is_transient;
 };
 
-/* Closes the buckets. */
+/* Closes the buckets. `places` can be used again. */
 void hf_files_by_uri_release(struct hf_files_by_uri *places);
+/* The same if more than `count_max` are open. */
+void hf_files_by_uri_trim(struct hf_files_by_uri *places, size_t count_max);
 
 /* The storage of a URI, and the file's path there (HF_GC_FILES_PATH_MAX bytes). The
  * storage belongs to `places`. HF_INVALID: the scheme is not known or not set up here, or confinement.h

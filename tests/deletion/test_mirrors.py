@@ -162,6 +162,8 @@ class Mirrors(MirrorScenario):
     def test_a_truncated_restore_point_is_replaced_before_others_expire(self):
         self.mirrored(1, keep=2)
         os.truncate(f"{self.mirrored(2, keep=2)}/_metadata", 30)
+        advice, = json.loads(self.prepare("checkpoints", "restore-advice", "--folder", self.to, "-o", "json").output)["jobs"]
+        self.check([each["state"] for each in advice["restore_points"]] == ["incomplete", "complete"], "it is listed as complete")
         self.prepare(*self.line(keep=1))
         self.check([os.path.getsize(f"{point}/_metadata") > 30 for point in self.points()] == [True] and self.numbers() == [2], "no intact copy remains")
         self.assert_all_intact()
@@ -210,6 +212,7 @@ class Mirrors(MirrorScenario):
         self.complete(1, self.shared())
         with self.paused(1, 1, "rename"):
             self.mirrored(2, self.shared())
+            self.assert_tidy()
         self.assert_all_intact()
         self.assert_tidy()
 

@@ -5,6 +5,7 @@ import shutil
 import socket
 import subprocess
 import tempfile
+from pathlib import Path
 
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.serialized import SerializedScenario
@@ -187,6 +188,23 @@ class Copies(Mirror):
         job.complete(2)
         self.assertIsNone(self.copied(2)["error"])
         self.wait_for(lambda: not self.alerts(), "the end of the alert")
+
+    def test_a_file_that_is_corrupted_in_the_mirror_does_not_displace_the_last_restorable_copy(self):
+        """Between two complete verifications, the cleanup verifies the files that the expiring restore point lacks."""
+        self.start({"mirror.keep": "2"})
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        shared = job.shared_file()
+        for number, files in (1, []), (2, []), (3, [shared]):
+            job.complete(number, files)
+            self.copied(number)
+        copy, = Path(self.target).rglob(os.path.basename(shared))
+        copy.write_bytes(bytes(copy.stat().st_size))
+        job.complete(4, [shared])
+        self.wait_for(lambda: [*Path(self.target).rglob("point-*-4-*/_metadata")] and not self.get("/v1/mirror/jobs")["jobs"][0]["copying"], "the copy")
+        self.assertEqual(self.advice()[0]["verdict"], "restorable")
+        job.complete(5, [shared])
+        self.copied(5)
+        self.assertEqual(self.advice()[0]["restore"]["from"]["id"], 5)
 
 
 class Holds(Mirror):
