@@ -4,6 +4,7 @@
 #include "cli/checkpoints/checkpoint.h"
 #include "cli/checkpoints/job_recovery.h"
 #include "cli/checkpoints/verify_fleet.h"
+#include "cli/checkpoints/verify_mirror.h"
 #include "cli/common/client.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
@@ -246,7 +247,13 @@ static int verify_one(struct hf_cli *cli)
     enum hf_status status = is_directory ? verify_directory(&c, &err)
                             : is_stock   ? verify_in_stock_ha(&c, &err)
                                          : verify_in_daemon(&c, &err);
-    if (status != HF_OK)
+    const bool is_mirror =
+        is_directory && c.result.directory[0] != '\0' && !c.result.is_metadata_read &&
+        !c.result.is_absent &&
+        hf_cli_verify_mirror(cli, &c.storage.storages, c.verifier, c.result.directory, &code);
+    if (is_mirror)
+        c.result.reason.status = HF_OK;
+    else if (status != HF_OK)
         code = hf_cli_end(status, &err);
     else if (cli->output == HF_CLI_JSON)
         code = print_json(&c);
@@ -285,7 +292,9 @@ const struct hf_cli_command hf_command_checkpoints_verify = {
     .summary = "Check that Flink can restore a checkpoint or recover a job",
     .description =
         "The verdict is restorable, not restorable or not checked. For DIR, the path or URI of a "
-        "checkpoint or savepoint, it applies to `flink run -s DIR`. For CLUSTER JOB, it applies to "
+        "checkpoint or savepoint, it applies to `flink run -s DIR`. If DIR is a mirror or a job's "
+        "directory in one, it applies to each job's newest restore point. For CLUSTER JOB, it "
+        "applies to "
         "the job's next recovery, and covers the job graph, the JARs and the latest checkpoint. "
         "JOB is optional if the cluster has one job. With ID, only that retained checkpoint is "
         "verified. State files are checked for presence and size, not for their content. With -A "

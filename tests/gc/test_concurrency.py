@@ -285,6 +285,42 @@ class Archives(Base):
         self.bucket.objects.attributes.update(dict.fromkeys(self.shared, "<StorageClass>GLACIER</StorageClass>"))
         self.verify(0)
 
+    def mirror(self, *options):
+        job, = json.loads(self.holdfast("checkpoints", "mirror", uri(self.job), uri("dr"), "-o", "json", *options))["jobs"]
+        return job["files_copied"], job["restore_points"], job["restore_points_deleted"]
+
+    def mirrored(self, ending=""):
+        return sorted(key for key in self.bucket.objects if key.startswith("dr/") and key.endswith(ending))
+
+    def test_a_mirror_replaces_archived_objects(self):
+        self.assertEqual(self.mirror(), (21, 1, 0))
+        for ending, copied in (os.path.basename(self.shared[3]), 1), ("/_metadata", 0), ("", 21):
+            for key in self.mirrored(ending):
+                self.archive(key, "GLACIER")
+            self.assertEqual(self.mirror("--keep", "1"), (copied, 1, 1))
+            self.holdfast("checkpoints", "verify", uri("dr"))
+            self.assertEqual(len(self.mirrored()), 23)
+
+    def test_a_mirror_keeps_an_archived_restore_point_for_its_retention(self):
+        self.mirror()
+        archived = self.mirrored()
+        for key in archived:
+            self.archive(key, "GLACIER")
+        self.assertEqual(self.mirror(), (21, 1, 0))
+        self.assertLess(set(archived), set(self.mirrored()))
+
+    def test_a_mirror_reuses_archived_objects_that_the_server_serves(self):
+        self.mirror()
+        self.bucket.objects.attributes.update(dict.fromkeys(self.mirrored(), "<StorageClass>GLACIER</StorageClass>"))
+        self.assertEqual(self.mirror(), (0, 1, 0))
+
+    def test_a_mirror_in_a_directory_refuses_zeros_from_a_bucket(self):
+        self.bucket.objects[self.shared[0]] = bytes(len(STATE))
+        target = self.enterContext(tempfile.TemporaryDirectory())
+        for _ in "the copy", "a second attempt, which could reuse it":
+            self.holdfast("checkpoints", "mirror", uri(self.job), target, code=10)
+            self.assertFalse([*Path(target).rglob("_metadata")])
+
     def test_a_sample_shows_what_a_listing_does_not(self):
         """The archive tiers of Intelligent-Tiering, a disabled key, and credentials that may only list."""
         for refusal, code, text in ((error(403, "InvalidObjectState"), 10, "is archived"), (error(400, "KMS.DisabledException"), 8, "KMS.Disabled"),

@@ -6,15 +6,22 @@ import re
 import shutil
 import struct
 import subprocess
+import sys
 import time
 from pathlib import Path
 
+from tests.deletion import flink_format
 from tests.gc.test_copy import contents, merged_metadata, paths_in
 from tests.gc.test_gc_cli import CLI, DAYS, JOB, OTHER, Base, metadata
 from tests.lib import messages
 from tests.rpc.harness import BOUND_S
 
 HOUR = 3600
+# A child's peak includes that of the process that forked it, so a small one starts the command.
+PEAK = """import resource, subprocess, sys
+code = subprocess.call(sys.argv[1:], stdout=sys.stderr)
+print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)
+sys.exit(code)"""
 
 
 class Mirrors(Base):
@@ -27,7 +34,7 @@ class Mirrors(Base):
         return json.loads(self.cli("checkpoints", "mirror", source or self.dir, self.to, "-o", "json", *options))["jobs"]
 
     def points(self):
-        return sorted(path.parent for path in self.to.glob("*/*/_metadata"))
+        return sorted(path.parent for path in self.to.rglob("_metadata"))
 
     def numbers(self):
         return [int(point.name.split("-")[2]) for point in self.points()]
@@ -174,6 +181,107 @@ class Mirrors(Base):
         os.truncate(newest / "_metadata", 30)
         self.assertIn("chk-2/_metadata", self.cli("checkpoints", "mirror", self.dir, self.to, code=10))
         self.assertEqual(self.numbers(), [1])
+
+    def test_a_checkpoint_that_the_verifier_rejects_is_not_published(self):
+        self.checkpoint(1, age=9 * DAYS, shared=[self.file("shared")])
+        self.mirror("--keep", "1")
+        for number, (role, content) in enumerate((("shared", bytes(10)), ("private", bytes(10)), ("relative", bytes(10)), ("shared", os.urandom(30))), 2):
+            file = self.file("shared" if role == "shared" else f"chk-{number}")
+            self.checkpoint(number, age=(9 - number) * DAYS, **{role: [file]})
+            file.write_bytes(content)
+            for options in ["--dry-run"], []:
+                self.assertRegex(self.cli("checkpoints", "mirror", self.dir, self.to, "--keep", "1", *options, code=10), f"{messages.NOT_RESTORABLE}.*{file.name}")
+            self.assertEqual(self.numbers(), [1])
+        self.assert_restorable(self.points()[0])
+
+    def test_a_corrupt_copy_is_replaced_and_does_not_displace_a_restorable_one(self):
+        base = self.file("shared")
+        self.checkpoint(1, age=3 * DAYS, shared=[base])
+        newest = self.checkpoint(2, age=2 * DAYS, shared=[base, self.file("shared")])
+        newest.rename(self.top / "later")
+        self.mirror()
+        (self.top / "later").rename(newest)
+        self.mirror()
+        paths_in(self.points()[1])[1].write_bytes(bytes(10))
+        self.assertIn("restore-advice", self.run_cli("verify", self.to)[1])
+        newest.rename(self.top / "later")
+        self.mirror("--keep", "1")
+        self.assertEqual(self.numbers(), [1, 2])
+        (self.top / "later").rename(newest)
+        job, = self.mirror("--keep", "1")
+        self.assertEqual((job["files_copied"], job["files_reused"], self.numbers(), len(contents(self.to))), (1, 1, [2], 4))
+        self.assert_restorable(self.to)
+
+    def test_only_state_files_are_copied(self):
+        secret = self.top / "shared" / "etc" / "holdfast" / "keys" / "access"
+        secret.parent.mkdir(parents=True)
+        secret.write_text("x" * 10)
+        link, directory = self.file("shared"), self.job / "taskowned"
+        link.unlink()
+        link.symlink_to(secret)
+        directory.symlink_to(secret.parent)
+        path = self.checkpoint(1) / "_metadata"
+        for handles in ({"shared": [(f"file:{secret}", 10)]}, {"shared": [(f"file:{link}", 10)]}, {"shared": [(f"file:{directory}/access", 10)]},
+                        {"shared": [(f"file:{self.job}/shared/{os.path.relpath(secret, self.job / 'shared')}", 10)]},
+                        {"relative": [(os.path.relpath(secret, path.parent), 10)]}):
+            path.write_bytes(metadata(1, **handles))
+            for arguments in ("mirror", self.dir, self.to), ("copy", path.parent, self.top / "dr" / "copy"):
+                self.assertNotEqual(self.run_cli(*arguments)[0], 0, (arguments, handles))
+                self.assertFalse((self.top / "dr").exists())
+
+    def test_a_large_metadata_file_is_streamed(self):
+        start, size = flink_format.inline_metadata(1, 96 << 20)
+        path = self.checkpoint(1) / "_metadata"
+        path.write_bytes(start)
+        os.truncate(path, size)
+        for _ in "the copy", "the reading of a restore point without a record":
+            self.assertLess(self.peak_mib(), 48)
+            self.assertEqual((self.points()[-1] / "_metadata").stat().st_size, size)
+            self.points()[-1].with_suffix(".json").unlink()
+
+    def peak_mib(self, code=0):
+        done = subprocess.run([sys.executable, "-c", PEAK, CLI, "checkpoints", "mirror", self.dir, self.to], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return int(done.stdout) >> 10
+
+    def test_a_large_record_takes_little_memory(self):
+        self.checkpoint(1, shared=[self.file("shared", name="ä\"b")])
+        self.mirror()
+        path = self.points()[0].with_suffix(".json")
+        record = json.loads(path.read_text())
+        path.write_text(json.dumps(record, indent=1))
+        self.assertEqual([(job["copied"], job["restore_points"]) for job in self.mirror()], [(False, 1)])
+        for more, code in ({"job": [{}] * 1000000}, 8), ({"files": dict.fromkeys(map(str, range(500000)), 1)}, 0):
+            path.write_text(json.dumps({**record, **more}))
+            self.assertLess(self.peak_mib(code), 48)
+
+    def test_a_new_series_is_below_its_namespace_and_an_old_one_stays(self):
+        base = self.file("shared")
+        self.checkpoint(1, age=2 * DAYS, shared=[base])
+        prefixes = {"prod": "prod", "a b": "a%20b", **{name: f"namespace={name}" for name in ("shared", "chk-1", "savepoint-x", OTHER, ".holdfast")},
+                    **{name: "namespace=" + hashlib.sha256(name.encode()).hexdigest() for name in ("..", "x" * 200)}}
+        for name in prefixes:
+            self.mirror("--cluster-id", f"{name}/orders")
+        self.assertEqual({path.name for path in self.to.iterdir()}, set(prefixes.values()))
+        series, = (self.to / "prod").iterdir()
+        flat = series.rename(self.to / series.name)
+        self.checkpoint(2, age=DAYS, shared=[base])
+        job, = self.mirror("--cluster-id", "prod/orders", "--keep", "1")
+        self.assertEqual((job["files_copied"], job["restore_points_deleted"], job["path"].startswith(f"file:{flat}/")), (0, 1, True))
+        self.assertEqual([job["verdict"] for job in self.advice()], ["restorable"] * len(prefixes))
+        for folder, count in (self.to, len(prefixes)), (self.to / "namespace=shared", 1), (f"{flat}/", 1):
+            verified = json.loads(self.cli("checkpoints", "verify", folder, "-o", "json"))
+            self.assertEqual((verified["verdict"], [job["id"] for job in verified["jobs"]]), ("restorable", [JOB] * count))
+        usage = json.loads(self.cli("usage", self.to, "-o", "json"))
+        self.assertEqual([each["kind"] for each in usage["directories"]], ["mirror"] * len(prefixes))
+
+    def test_copies_take_their_permissions_from_the_target(self):
+        self.checkpoint(1, shared=[self.file("shared")])
+        for mode, expected in (0o755, {0o755, 0o644}), (0o2770, {0o2770, 0o640}), (0o700, {0o700, 0o600}), (0o1777, {0o700, 0o600}):
+            (target := self.top / f"target{mode}").mkdir()
+            target.chmod(mode)
+            subprocess.run([CLI, "checkpoints", "mirror", self.dir, target, "--cluster-id", "a/b"], umask=0o77, check=True, capture_output=True)
+            self.assertEqual({path.stat().st_mode & 0o7777 for path in target.rglob("*")}, expected, oct(mode))
 
     def test_an_older_leftover_and_a_time_in_the_future_do_not_hide_the_newest_checkpoint(self):
         self.checkpoint(1, age=2 * DAYS)
