@@ -235,7 +235,8 @@ void hf_doctor_daemon(struct hf_doctor *d)
 {
     json_t *answers[HF_CLI_ENDPOINTS_MAX] = {NULL};
 
-    if (check_reachable(d, answers) == 0) {
+    d->has_no_daemon = check_reachable(d, answers) == 0;
+    if (d->has_no_daemon) {
         hf_doctor_skip(d, "daemon.", "no daemon is reachable");
         return;
     }

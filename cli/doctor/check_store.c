@@ -11,7 +11,9 @@
 #include "base/memory.h"
 #include "base/text.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <ftw.h>
 #include <inttypes.h>
 #include <string.h>
@@ -145,6 +147,32 @@ void hf_doctor_soft_delete(struct hf_doctor *d, const char *id, const char *uri,
     hf_free(trial);
 }
 
+/* The directory in which hf_trial_store tests a directory store. */
+static bool is_trial_name(const char *name)
+{
+    return strncmp(name, "doctor-", 7) == 0 && hf_hex_is(HF_BYTES_OF_STRING(name + 7), 16);
+}
+
+/* On overlayfs, hf_trial_store takes its lock file for another mount, and leaves it behind. */
+static void remove_trials(const char *folder)
+{
+    DIR *directory = opendir(folder);
+
+    for (const struct dirent *entry; directory != NULL && (entry = readdir(directory)) != NULL;) {
+        const int trial = is_trial_name(entry->d_name)
+                              ? openat(dirfd(directory), entry->d_name,
+                                       O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+                              : -1;
+        if (trial < 0)
+            continue;
+        unlinkat(trial, "lock", 0);
+        unlinkat(dirfd(directory), entry->d_name, AT_REMOVEDIR);
+        close(trial);
+    }
+    if (directory != NULL)
+        closedir(directory);
+}
+
 /* Writes to the store. A running daemon is not disturbed. */
 static void try_store(struct hf_doctor *d)
 {
@@ -152,6 +180,8 @@ static void try_store(struct hf_doctor *d)
 
     hf_assert(trial != NULL);
     hf_trial_store(trial, d->config);
+    if (hf_trial_folder(d->config) != NULL)
+        remove_trials(hf_trial_folder(d->config));
     const struct hf_trial_result *opened = &trial->steps[HF_TRIAL_OPEN];
     if (opened->status != HF_OK)
         hf_doctor_fail(d, "store.open", "correct the setting named in the error", "%s",
@@ -210,12 +240,14 @@ static struct {
 
 static int owner_look(const char *path, const struct stat *st, int type, struct FTW *at)
 {
-    (void)at;
+    /* The daemon does not use what an interrupted doctor has left. */
+    if (at->level == 1 && type != FTW_F && is_trial_name(path + at->base))
+        return FTW_SKIP_SUBTREE;
     if (type == FTW_NS || st->st_uid == owners.owner)
-        return --owners.left == 0;
+        return --owners.left == 0 ? FTW_STOP : FTW_CONTINUE;
     owners.other = st->st_uid;
     snprintf(owners.path, sizeof owners.path, "%s", path);
-    return 1;
+    return FTW_STOP;
 }
 
 /* Something is of another user when that one ran the daemon, or brought back a backup, by hand. */
@@ -226,7 +258,7 @@ static void check_owner(struct hf_doctor *d, const char *folder, uid_t owner)
     owners.owner = owner;
     owners.left = FILES_LOOKED_AT;
     owners.path[0] = '\0';
-    nftw(folder, owner_look, FOLDERS_OPEN, FTW_PHYS);
+    nftw(folder, owner_look, FOLDERS_OPEN, FTW_PHYS | FTW_ACTIONRETVAL);
     snprintf(change, sizeof change, "chown -R --reference='%s' '%s'", folder, folder);
     if (owners.path[0] != '\0')
         hf_doctor_fail(d, "store.owner", change,

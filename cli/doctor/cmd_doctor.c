@@ -32,11 +32,11 @@ static const struct {
     /* It says nothing without the daemon's settings. */
     bool needs_config;
 } groups[] = {
-    {"config.", hf_doctor_config, true}, {"secrets.", hf_doctor_secrets, false},
-    {"tls.", hf_doctor_tls, false},      {"limits.", hf_doctor_limits, false},
-    {"store.", hf_doctor_store, true},   {"election.", hf_doctor_election, true},
-    {"door.", hf_doctor_door, false},    {"daemon.", hf_doctor_daemon, false},
-    {"flink.", hf_doctor_flink, false},
+    {"config.", hf_doctor_config, true},  {"secrets.", hf_doctor_secrets, false},
+    {"tls.", hf_doctor_tls, false},       {"limits.", hf_doctor_limits, false},
+    {"store.", hf_doctor_store, true},    {"election.", hf_doctor_election, true},
+    {"door.", hf_doctor_door, false},     {"daemon.", hf_doctor_daemon, false},
+    {"mirror.", hf_doctor_mirror, false}, {"flink.", hf_doctor_flink, false},
 };
 
 /* In the order of enum hf_doctor_state. */
@@ -198,8 +198,8 @@ static enum hf_status options_check(const struct hf_doctor *doctor, struct hf_er
          "--flink-conf without a flink check in --only"},
         {cli->opt.pid != NULL && !wants_group(doctor, "limits."),
          "--pid without a limits check in --only"},
-        {cli->opt.no_write && !wants_group(doctor, "store."),
-         "--no-write without a store check in --only"},
+        {cli->opt.no_write && !wants_group(doctor, "store.") && !wants_group(doctor, "mirror."),
+         "--no-write without a store or mirror check in --only"},
         {cli->output == HF_CLI_NAME, "--quiet or -o name without --list"},
     };
     enum hf_status status = HF_OK;
@@ -282,7 +282,8 @@ const struct hf_cli_command hf_command_doctor = {
         "Check the configuration, storage, election, certificates, daemons and Flink's "
         "configuration",
     .description =
-        "Each finding shows what was observed, why it matters and what to change. The store "
+        "Each finding shows what was observed, why it matters and what to change. The store and "
+        "mirror "
         "checks write test objects and delete them again, unless --no-write is given.",
     .run = run_doctor,
     .options =

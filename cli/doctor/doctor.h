@@ -85,6 +85,8 @@ struct hf_doctor {
     const char *only;
     /* The sum over all replicas, set by the group "daemon."; zero when it is not known. */
     struct hf_doctor_probes probes;
+    /* Set by the same group if no endpoint responds. */
+    bool has_no_daemon;
     /* The cluster of a manifest that is being checked, or NULL. */
     const char *object;
     /* In the order in which they are reported. For hf_free. */
@@ -190,6 +192,7 @@ void hf_doctor_store(struct hf_doctor *doctor);
 void hf_doctor_election(struct hf_doctor *doctor);
 void hf_doctor_door(struct hf_doctor *doctor);
 void hf_doctor_daemon(struct hf_doctor *doctor);
+void hf_doctor_mirror(struct hf_doctor *doctor);
 void hf_doctor_flink(struct hf_doctor *doctor);
 
 /* The HA type as this version of Flink reads it (0: any version); NULL: not set. */

@@ -92,6 +92,12 @@ const struct hf_doctor_check hf_doctor_checks[] = {
      "without the probe, a crash cannot be told from a broken connection: failover waits for a "
      "standby's confirmation or session.close-grace (plugin), or for the session timeout "
      "(ZooKeeper clients)"},
+    {"mirror.target", "mirror.target exists, and the daemon can write to it",
+     "otherwise no checkpoint is copied"},
+    {"mirror.readable", "other users can read a mirror in a directory",
+     "Flink runs as another user, and cannot restore from files that it cannot read"},
+    {"mirror.jobs", "the mirror of each job is up to date and has no error",
+     "the loss of the checkpoint storage would lose more progress than planned"},
     {"flink.file", "Flink's configuration is readable",
      "Flink does not start, or skips the lines that it cannot parse"},
     {"flink.ha-type", "high availability is enabled",

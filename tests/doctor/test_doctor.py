@@ -18,6 +18,7 @@ from tests.doctor.manifests import Manifests
 from tests.lib import messages, s3_faults
 from tests.lib.door import SecuredDoor
 from tests.lib.failure import wait_until
+from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, MemoryStore
 from tests.lib.gcs_strict import StrictGcs
 from tests.lib.holdfastd import Holdfastd
 from tests.lib.kube import Kube
@@ -400,6 +401,57 @@ contexts: [{{name: c, context: {{cluster: c, user: u, namespace: n}}}}]
         found = self.doctor("--only", "election", "--timeout", 2, "--config", self.config(
             election="kubernetes", election_kubernetes_kubeconfig=str(kubeconfig(f"https://127.0.0.1:{free_port()}"))))
         self.bad(found, "election.api", "", "FAIL")
+
+
+class Mirrors(DoctorTest):
+    def look(self, target, *more, **settings):
+        return self.doctor("--only", "mirror.target,mirror.readable", "--config", self.config(mirror_target=str(target), **settings), *more)
+
+    @breaks("mirror.target", "mirror.readable")
+    def test_a_directory(self):
+        target = self.work / "mirror"
+        self.bad(self.look(target), "mirror.target", "No such file", "FAIL")
+        (series := target / "team" / "mirror-0123456789abcdef").mkdir(parents=True)
+        for mode in 0o700, 0o750:
+            target.chmod(mode)
+            self.bad(self.look(target), "mirror.readable", f"{mode:04o}", "WARN")
+        for path, mode in (target, 0o755), (series.parent, 0o2750), (series, 0o2750):
+            path.chmod(mode)
+        self.store()
+        self.fine(self.look(target), "mirror.target", "mirror.readable")
+        (series / "old").touch(0o600)
+        self.bad(self.look(target), "mirror.readable", f"{series}/old", "WARN")
+        if os.geteuid() == 0:
+            os.chown(self.store(), 65534, 65534)
+            self.bad(self.look(target), "mirror.target", "uid 65534", "FAIL")
+
+    def test_a_bucket(self):
+        with FakeS3(MemoryStore()) as server:
+            settings = {"s3_endpoint": server.endpoint, "s3_path_style_access": "true", "s3_access__key": "a", "s3_secret__key": "b"}
+            self.fine(self.look("s3://bucket/mirror", **settings), "mirror.target")
+            server.server.before_request = lambda request: ACCESS_DENIED if request.method == "PUT" else None
+            self.bad(self.look("s3://bucket/mirror", **settings), "mirror.target", "AccessDenied", "FAIL")
+            self.fine(self.look("s3://bucket/mirror", "--no-write", **settings), "mirror.target")
+
+    @breaks("mirror.jobs")
+    def test_the_jobs_of_the_daemon(self):
+        good = {"namespace": "a", "cluster": "b", "id": "c", "copy": {}, "lag_ms": 10, "error": None}
+        for jobs, state in (([good], "OK"), ([{**good, "error": "x"}], "WARN"), ([{**good, "error": "x", "copy": None}], "FAIL"),
+                            ([{**good, "error": "x"}] * 9 + [{**good, "lag_ms": 900000}], "FAIL")):
+            with Fake({"GET /v1/mirror/jobs": (200, {"target": "/m", "jobs": jobs})}) as daemon:
+                found = self.doctor("--only", "mirror.jobs", "--endpoint", daemon.url)
+            if state == "OK":
+                self.fine(found, "mirror.jobs")
+            else:
+                self.bad(found, "mirror.jobs", "", state)
+
+    def test_the_directory_of_an_earlier_doctor_is_no_fault_and_is_removed(self):
+        (left := self.store() / "doctor-0123456789abcdef").mkdir()
+        (left / "lock").touch()
+        if os.geteuid() == 0:
+            os.chown(self.store(), 65534, 65534)
+        self.fine(self.doctor("--only", "store", "--config", self.config()), "store.owner")
+        self.assertEqual([*self.store().iterdir()], [])
 
 
 class Daemons(DoctorTest):

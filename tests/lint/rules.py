@@ -32,6 +32,7 @@ DELETING_CALLS = ("unlink", "unlinkat", "remove", "rmdir", "rename", "renameat",
 DELETING_MODULES = ("cli", "daemon", "maintenance")
 MAY_DELETE = {
     "cli/common/contexts.c": "the contexts file",
+    "cli/doctor/check_store.c": "the directory in which it has tested the metadata store",
     "cli/service/cmd_token.c": "a token file that it failed to write",
     "daemon/common/state_dir.c": "the temporary state directory",
     "daemon/purger.c": "payloads in the metadata store",
