@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/text.h"
+#include "loop/background.h"
 #include "base/uri.h"
 
 #include <inttypes.h>
@@ -383,9 +384,10 @@ enum hf_status hf_object_store_open(struct hf_blob **out_blob, uv_loop_t *loop,
         return status;
     hf_retries_init(&store->retries, loop);
     hf_blob_turn_init(&store->turn, &store->base, loop);
-    hf_log_info("objects.opened", "store=%s host=%s bucket=%s prefix=%s region=%s credentials=%s",
-                store->dialect->name, store->host, store->bucket, store->prefix, store->region,
-                hf_s3_credentials_source(store->credentials));
+    hf_log(hf_background_is_thread() ? HF_LOG_DEBUG : HF_LOG_INFO, "objects.opened",
+           "store=%s host=%s bucket=%s prefix=%s region=%s credentials=%s", store->dialect->name,
+           store->host, store->bucket, store->prefix, store->region,
+           hf_s3_credentials_source(store->credentials));
     *out_blob = &store->base;
     store = NULL;
     return HF_OK;

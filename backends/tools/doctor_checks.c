@@ -231,7 +231,7 @@ void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config
         return;
     }
     try_store(trial, config, own);
-    nftw(own, remove_cb, FOLDER_DEPTH, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+    nftw(own, remove_cb, FOLDER_DEPTH, FTW_DEPTH | FTW_PHYS);
 }
 
 enum hf_status hf_trial_store_settings(const struct hf_config *config, struct hf_error *err)

@@ -153,7 +153,7 @@ static bool is_trial_name(const char *name)
     return strncmp(name, "doctor-", 7) == 0 && hf_hex_is(HF_BYTES_OF_STRING(name + 7), 16);
 }
 
-/* On overlayfs, hf_trial_store takes its lock file for another mount, and leaves it behind. */
+/* Versions up to 0.7.0 left such a directory behind on overlayfs. */
 static void remove_trials(const char *folder)
 {
     DIR *directory = opendir(folder);

@@ -91,6 +91,7 @@ static enum hf_status mirror_open(struct copier *c, struct hf_error *err)
     options.rate = &rate;
     options.go_on = go_on;
     options.arg = c->slot;
+    options.hides_names = c->slot->config->access_file[0] != '\0';
     return status == HF_OK ? hf_mirror_open(&options, &c->mirror, err) : status;
 }
 
@@ -178,8 +179,12 @@ static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress
     char owner[sizeof cluster.text + sizeof order->id];
     snprintf(owner, sizeof owner, "%s%s%s", cluster.text, may_share ? " " : "",
              may_share ? order->id : "");
+    const char *encoded = order->cluster + strlen("/clusters/");
+    char prefix[sizeof order->cluster];
+    snprintf(prefix, sizeof prefix, "%.*s", (int)strcspn(encoded, "/"), encoded);
     struct hf_mirror_job job = {.directory = progress->directory,
                                 .owner = owner,
+                                .prefix = prefix,
                                 .id = order->id,
                                 .name = order->name,
                                 .cluster = cluster.text,
