@@ -54,7 +54,11 @@ def link(path, target):
 def assert_refused(site, job, cause, is_copied=True):
     recovery = job.verdict()
     assert recovery["verdict"] == "not checked" and cause in recovery["reason"] and str(len(SECRET)) + " bytes" not in recovery["reason"], recovery
-    if is_copied:
+    assert_not_copied(site, job, is_copied)
+
+
+def assert_not_copied(site, job, is_attempted=True):
+    if is_attempted:
         assert site.wait(lambda: job.entry("/v1/mirror/jobs").get("error"), "the mirror's refusal") and not job.is_mirrored()
     copies = b"".join(path.read_bytes() for path in site.mirror.rglob("*") if path.is_file() and path.stat().st_size)
     assert SECRET not in copies and ADMIN.encode() not in copies
@@ -131,13 +135,14 @@ def test_a_link_in_place_of_a_jar(ruled):
     assert_refused(ruled, job, OUTSIDE, is_copied=False)
 
 
-@pytest.mark.parametrize("place", ["handle", "encoded handle", "completedCheckpoint"])
+@pytest.mark.parametrize("place", ["handle", "encoded handle", "state file", "pointer"])
 def test_a_path_in_server_mode(ruled, place):
     job = Job.__new__(Job)
     job.site, job.id, job.number = ruled, uuid.uuid4().hex, 1
     pointer = as_uri(ruled.checkpoint(f"{ruled.b}/{job.id}", 1, [foreign(ruled)]))
-    team = "default" if place == "completedCheckpoint" else "b"
-    file = ruled.write(f"{ruled.work}/teams/{team}/ha/completedCheckpoint{job.id[:12]}", recovery_files.completed(job.id, 1, pointer))
+    team = "b" if "handle" in place else "default"
+    files = [(as_uri(foreign(ruled)), len(SECRET))] if place == "state file" else []
+    file = ruled.write(f"{ruled.work}/teams/{team}/ha/completedCheckpoint{job.id[:12]}", recovery_files.completed(job.id, 1, pointer, files))
     uri = as_uri(file).replace("/teams/b/", "/teams/default/%2E%2E/b/" if place == "encoded handle" else "/teams/b/")
     with Client(int(re.search(r"event=door.listening .*?port=(\d+)", ruled.daemon.log_text())[1])) as client:
         client.prove(f"ops:{ADMIN}")
@@ -147,7 +152,11 @@ def test_a_path_in_server_mode(ruled, place):
                 client.create(f"{path}/{name}")
             path += f"/{name}"
         client.create(f"{path}/{1:019}", flink_format.state_handle(uri, 1, False))
-    assert_refused(ruled, job, "'..'" if place == "encoded handle" else OUTSIDE)
+    if place == "pointer":  # Flink recovers from the completedCheckpoint file alone, so only the mirror follows the pointer.
+        assert job.verdict()["verdict"] == "restorable"
+        assert_not_copied(ruled, job)
+    else:
+        assert_refused(ruled, job, "'..'" if place == "encoded handle" else OUTSIDE)
 
 
 def test_a_discard_does_not_follow_a_link_to_another_team(ruled):
