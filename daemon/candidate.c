@@ -292,9 +292,9 @@ const char *hf_candidate_leader(const struct hf_candidate *c)
     return c->leader[0] != '\0' && strcmp(c->leader, c->address) != 0 ? c->leader : NULL;
 }
 
-const char *hf_candidate_leader_ip(const struct hf_candidate *c)
+const char *hf_candidate_ip_of(const struct hf_candidate *c, const char *leader)
 {
-    return hf_candidate_leader(c) != NULL && c->leader_ip[0] != '\0' ? c->leader_ip : NULL;
+    return strcmp(c->leader, leader) == 0 && c->leader_ip[0] != '\0' ? c->leader_ip : NULL;
 }
 
 enum hf_succession hf_candidate_succession(const struct hf_candidate *c)

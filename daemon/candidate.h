@@ -43,8 +43,9 @@ void hf_candidate_stepped_down(struct hf_candidate *candidate);
 /* "host:port" of another replica that leads, as far as the election shows. NULL: none is
  * known, or the election names this one. */
 const char *hf_candidate_leader(const struct hf_candidate *candidate);
-/* The IP address that this leader has published, which replaces a DNS lookup. NULL: none. */
-const char *hf_candidate_leader_ip(const struct hf_candidate *candidate);
+/* The IP address that `leader` has published, which replaces a DNS lookup. `leader` can be this
+ * replica. NULL: it has published none, or the election names another replica. */
+const char *hf_candidate_ip_of(const struct hf_candidate *candidate, const char *leader);
 /* Whether clients had better wait here than be sent to another replica. */
 enum hf_succession hf_candidate_succession(const struct hf_candidate *candidate);
 /* False also for a leader that goes on without a lease, because the election backend is away. */

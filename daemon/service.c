@@ -33,8 +33,9 @@ static const char *service_leader(struct hf_service *service)
 static const char *service_leader_ip(struct hf_service *service)
 {
     struct hf_daemon *d = hf_daemon_of(service);
+    const char *leader = service_leader(service);
 
-    return !d->leads && d->candidate != NULL ? hf_candidate_leader_ip(d->candidate) : NULL;
+    return leader != NULL && d->candidate != NULL ? hf_candidate_ip_of(d->candidate, leader) : NULL;
 }
 
 static enum hf_succession service_succession(struct hf_service *service)

@@ -125,7 +125,8 @@ struct hf_service_ops {
     bool (*leads)(struct hf_service *service);
     /* "host:port" of the replica that leads, for clients to go to; NULL: not known. */
     const char *(*leader)(struct hf_service *service);
-    /* The IP address of another replica that leads; NULL: it has published none. May be NULL. */
+    /* The IP address of that replica; NULL: it has published none. May be NULL. The leader reports
+     * its own address too, because a client may reach it through a Service and not by name. */
     const char *(*leader_ip)(struct hf_service *service);
     /* May be NULL: see hf_service_succession. */
     enum hf_succession (*succession)(struct hf_service *service);

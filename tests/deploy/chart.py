@@ -965,6 +965,8 @@ class Electing(Running):
         told = wait_until(lambda: other.call("GET", "/v1/clusters")[1].get("leader"), PATIENCE_S, "the standby to know the leader")
         self.assertEqual(told, f"{leader.name}.holdfast-replicas.{kube.NAMESPACE}.svc:{leader.port}")
         self.assertEqual(other.call("GET", "/v1/clusters")[1]["leader_ip"], leader.address)
+        for pod in pods:  # The Service can select either pod, and the client's DNS cache can hold the address of a replaced pod.
+            self.assertEqual(pod.call("GET", "/readyz")[1].get("leader_ip"), leader.address, pod.name)
         token = self.world.cluster.work / "token"
         token.write_text(TOKEN, "utf-8")
         listed = subprocess.run([BUILD / "cli" / "holdfast", "clusters", "-q", "--endpoint", f"https://{other.address}:{other.port}", "--token-file", token,
