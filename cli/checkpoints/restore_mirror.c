@@ -3,6 +3,9 @@
 #include "cli/checkpoints/restore.h"
 #include "maintenance/mirror/series.h"
 
+#include <stdio.h>
+#include <string.h>
+
 static const char *state_name(const struct hf_mirror_point *point)
 {
     if (point->state == HF_POINT_CLAIMED && !point->is_visible)
@@ -65,6 +68,15 @@ static const json_t *list_points(const struct hf_cli *cli, const struct hf_mirro
     return names;
 }
 
+/* For a series without records. Writes "" if its name has no job ID. */
+static void job_id_of(const char *uri, char out[HF_GC_JOB_SIZE + 1])
+{
+    const char *name = hf_mirror_series_part(uri);
+    const bool has_id = name != NULL && strcspn(name + 1, "/") > HF_GC_JOB_SIZE;
+
+    snprintf(out, HF_GC_JOB_SIZE + 1, "%s", has_id ? name + strlen("/mirror-") : "");
+}
+
 enum hf_status hf_restore_from_mirror(struct hf_restore_visitor *visitor, const char *uri,
                                       const char *point, struct hf_error *err)
 {
@@ -76,7 +88,9 @@ enum hf_status hf_restore_from_mirror(struct hf_restore_visitor *visitor, const 
     enum hf_status status = hf_mirror_series_read(&series, visitor->places, uri, err);
     const json_t *names =
         status == HF_OK ? list_points(visitor->cli, &series, point, points, candidates) : NULL;
-    const char *id = hf_json_text(names, "id");
+    char named[HF_GC_JOB_SIZE + 1];
+    job_id_of(uri, named);
+    const char *id = names != NULL ? hf_json_text(names, "id") : named;
     json_auto_t *entry =
         json_pack("{s:s, s:s, s:s*, s:s*, s:s*, s:s, s:O}", "id", id, "state", "mirrored", "name",
                   hf_text_or(hf_json_text(names, "name"), NULL), "cluster",

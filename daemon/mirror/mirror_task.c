@@ -6,6 +6,7 @@
 #include "daemon/gc/root_loader.h"
 #include "daemon/tasks/cluster_rules.h"
 #include "gc/formats/ha_files.h"
+#include "maintenance/mirror/series.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/file_source.h"
 
@@ -219,7 +220,8 @@ static void copy_run(struct hf_slot *slot, struct hf_wire *request, struct hf_wi
     c->slot = slot;
     HF_WIRE(request, c->order);
     hf_mirror_progress_wire(request, &progress);
-    const struct hf_confinement confinement = hf_cluster_rules_read(request);
+    struct hf_confinement confinement = hf_cluster_rules_read(request);
+    confinement.fixed_end = hf_mirror_series_part;
     if (hf_wire_is_good(request)) {
         progress.state.work = (struct hf_mirror_work){0};
         progress.outcome = (struct hf_error){0};

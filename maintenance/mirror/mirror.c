@@ -223,6 +223,29 @@ static void report(const struct run *r)
         snprintf(state->newest, sizeof state->newest, "%s%s/%s", r->prefix, r->name, newest->name);
 }
 
+/* A team that may claim restore points can write to its series, and so can make it a link to the series
+ * of another team. A link that keeps the name only leads to a series that was moved. */
+static enum hf_status refuse_links(struct hf_mirror *m, const char *uri, struct hf_error *err)
+{
+    static const char *const parts[] = {"", "/files"};
+    char series[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    char real[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+
+    enum hf_status status = hf_files_by_uri_find(&m->target, uri, &files, series, err);
+    for (size_t i = 0; status == HF_OK && files->ops->resolve != NULL && i < HF_COUNT_OF(parts);
+         i++) {
+        status = hf_gc_path(path, err, "%s%s", series, parts[i]);
+        if (status == HF_OK && files->ops->resolve(files, path, real) &&
+            strcmp(hf_text_or(hf_mirror_series_part(real), ""),
+                   hf_text_or(hf_mirror_series_part(path), "")) != 0)
+            return hf_error_set(err, HF_INVALID,
+                                "%.300s is a symbolic link; replace it with a directory", path);
+    }
+    return status;
+}
+
 static enum hf_status read_at(struct run *r, const char *prefix, struct hf_mirror_series *out,
                               struct hf_error *err)
 {
@@ -231,6 +254,8 @@ static enum hf_status read_at(struct run *r, const char *prefix, struct hf_mirro
     enum hf_status status =
         hf_gc_path(uri, err, "%.*s/%s%s", (int)hf_path_size(m->to, 0), m->to, prefix, r->name);
 
+    if (status == HF_OK)
+        status = refuse_links(m, uri, err);
     return status == HF_OK ? hf_mirror_series_read(out, &m->target, uri, err) : status;
 }
 
@@ -377,18 +402,32 @@ static json_t *names_of(const struct run *r)
     return names;
 }
 
-/* A time in the future would hide all checkpoints until then. */
+/* A time in the future would hide all checkpoints until then. A second copy of a checkpoint must not
+ * sort before the first, whose time may come from the HA metadata and not from the storage. */
+static uint64_t completion_ms(const struct run *r, const struct hf_mirror_checkpoint *c,
+                              const char *digest, uint64_t now_ms)
+{
+    uint64_t ms = c->completed_ms > 0 && c->completed_ms < now_ms ? c->completed_ms : now_ms;
+
+    for (size_t i = 0; i < r->series.point_count; i++) {
+        const struct hf_mirror_point *point = &r->series.points[i];
+        if (strcmp(hf_json_text(point->record, "sha256"), digest) == 0 &&
+            hf_mirror_point_time(point) > ms)
+            ms = hf_mirror_point_time(point);
+    }
+    return ms;
+}
+
 static json_t *record_of(const struct run *r, const struct hf_mirror_checkpoint *c,
                          const struct hf_mirror_plan *plan, const char *digest)
 {
     const uint64_t now_ms = hf_clock_wall_ms();
 
-    return json_pack(
-        "{s:i, s:I, s:I, s:I, s:s, s:o*, s:o*, s:o, s:O}", "format", HF_MIRROR_FORMAT, "checkpoint",
-        (json_int_t)plan->outline.head.checkpoint_id, "completed_ms",
-        (json_int_t)(c->completed_ms > 0 && c->completed_ms < now_ms ? c->completed_ms : now_ms),
-        "started_ms", (json_int_t)now_ms, "sha256", digest, "source", json_string(c->uri), "uri",
-        json_string(r->series.uri), "job", names_of(r), "files", plan->files);
+    return json_pack("{s:i, s:I, s:I, s:I, s:s, s:o*, s:o*, s:o, s:O}", "format", HF_MIRROR_FORMAT,
+                     "checkpoint", (json_int_t)plan->outline.head.checkpoint_id, "completed_ms",
+                     (json_int_t)completion_ms(r, c, digest, now_ms), "started_ms",
+                     (json_int_t)now_ms, "sha256", digest, "source", json_string(c->uri), "uri",
+                     json_string(r->series.uri), "job", names_of(r), "files", plan->files);
 }
 
 static bool goes_on(void *arg, uint64_t bytes)

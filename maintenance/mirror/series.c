@@ -31,6 +31,16 @@ bool hf_mirror_is_series_name(struct hf_bytes name)
            is_hex(name.data + 7 + job, HF_MIRROR_KEY_SIZE);
 }
 
+const char *hf_mirror_series_part(const char *path)
+{
+    for (const char *at = path; (at = strstr(at, "/mirror-")) != NULL; at++) {
+        if (hf_mirror_is_series_name(
+                (struct hf_bytes){(const uint8_t *)at + 1, strcspn(at + 1, "/")}))
+            return at;
+    }
+    return NULL;
+}
+
 size_t hf_mirror_point_name_size(const char *text)
 {
     if (strncmp(text, "point-", 6) != 0)

@@ -92,6 +92,8 @@ struct hf_mirror_series {
 };
 
 bool hf_mirror_is_series_name(struct hf_bytes name);
+/* The end of a path from the slash before the name of a series on. NULL: it is not in a series. */
+const char *hf_mirror_series_part(const char *path);
 /* The part of a URI from "files/" on. NULL: it is not the URI of a state file in a series. */
 const char *hf_mirror_file_name(const char *uri);
 /* The length of the restore point's name with which `text` begins, or 0. */

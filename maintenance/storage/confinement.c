@@ -1,6 +1,7 @@
 #include "maintenance/storage/confinement.h"
 
 #include "base/memory.h"
+#include "base/text.h"
 #include "base/uri.h"
 #include "gc/files.h"
 
@@ -171,9 +172,16 @@ enum hf_status hf_confinement_check(const char *uri, struct hf_error *err)
 
 enum hf_status hf_confinement_check_link(const char *path, const char *real, struct hf_error *err)
 {
-    if (!is_active() || strcmp(path, real) == 0 || !is_in_rules(path, true))
+    if (!is_active() || strcmp(path, real) == 0)
         return HF_OK;
-    return judge(path, real, true, err);
+    const char *end =
+        current != NULL && current->fixed_end != NULL ? current->fixed_end(path) : NULL;
+    if (end != NULL && strcmp(hf_text_or(current->fixed_end(real), ""), end) != 0)
+        return hf_error_set(err, HF_INVALID,
+                            "%.300s leads through a symbolic link, which the daemon does not "
+                            "follow in this directory",
+                            path);
+    return is_in_rules(path, true) ? judge(path, real, true, err) : HF_OK;
 }
 
 enum hf_status hf_confinement_check_open(const char *path, int directory, const char *name,

@@ -17,6 +17,9 @@ struct hf_confinement {
     bool has_rules;
     /* The cluster's directories, as canonical URIs that each end with a NUL. */
     struct hf_bytes directories;
+    /* Returns the end of a path that no link may change, from a slash on, or NULL. It applies to paths
+     * from the daemon's settings too. May be NULL. */
+    const char *(*fixed_end)(const char *path);
 };
 
 /* The calling thread works for this cluster from now on. NULL: it works for no cluster. The

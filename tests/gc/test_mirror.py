@@ -172,6 +172,32 @@ class Mirrors(Base):
             self.cli("checkpoints", "verify", point)
         self.assertEqual(sent, 100 + 41)
 
+    def test_a_repair_is_the_newest_restore_point_although_the_storage_dates_it_earlier(self):
+        newest = self.checkpoint(1, age=HOUR, shared=[self.file("shared")])
+        self.mirror()
+        os.truncate(paths_in(self.points()[0])[0], 5)
+        os.utime(newest / "_metadata", (time.time() - 2 * HOUR,) * 2)
+        self.mirror()
+        self.cli("checkpoints", "verify", self.to)
+
+    def test_a_job_without_records_is_found_by_its_id(self):
+        self.checkpoint(1, shared=[self.file("shared")])
+        self.mirror()
+        point, = self.points()
+        point.with_suffix(".json").unlink()
+        self.assertIn(str(point), self.cli("checkpoints", "restore-advice", "--folder", self.to, JOB, "-q"))
+
+    def test_a_series_may_be_moved_behind_a_link_that_keeps_its_name(self):
+        self.checkpoint(1, age=DAYS, shared=[self.file("shared")])
+        self.mirror()
+        series = self.points()[0].parent
+        series.symlink_to(series.rename(self.top / "other"))
+        self.checkpoint(2, age=HOUR, shared=[self.file("shared")])
+        self.assertIn("is a symbolic link", self.cli("checkpoints", "mirror", self.dir, self.to, "--keep", "1", code=2))
+        series.unlink()
+        series.symlink_to((self.top / "other").rename(self.top / series.name))
+        self.assertEqual(self.mirror("--keep", "1")[0]["checkpoint"], 2)
+
     def test_a_corrupt_newest_checkpoint_is_reported_and_an_older_one_is_copied(self):
         lost = self.file("shared")
         self.checkpoint(1, age=2 * DAYS, shared=[self.file("shared")])

@@ -207,3 +207,23 @@ def test_the_directory_of_a_rule_may_be_behind_a_link():
         job.complete()
         assert job.verdict()["verdict"] == "restorable"
         site.wait(job.is_mirrored, "the copy")
+
+
+@pytest.mark.parametrize("part", ["", "files"])
+@pytest.mark.parametrize("target", ["another team", "the store"])
+def test_a_link_in_the_mirror_is_not_followed(ruled, part, target):
+    job, other = new_job(ruled), Job(ruled, f"b/{uuid.uuid4().hex[:8]}", ruled.b)
+    for each in job, other:
+        each.complete()
+        ruled.wait(each.is_mirrored, "the copy")
+    own, theirs = (next(ruled.mirror.glob(f"*/mirror-{each.id}-*")) for each in (job, other))
+    directory = theirs / part if target == "another team" else ruled.work / "store"
+
+    def listing():
+        return set(directory.rglob("*") if target == "another team" else directory.iterdir())
+    before = listing()
+    (own / part).rename(ruled.work / job.id)
+    link(own / part, directory)
+    job.complete()
+    ruled.wait(lambda: "symbolic link" in (job.entry("/v1/mirror/jobs").get("error") or ""), "the refusal")
+    assert listing() == before

@@ -221,8 +221,8 @@ HF_TEST(mirror, a_denied_path_is_refused_once_and_whether_it_exists_is_not_shown
     char other[PATH_SIZE];
 
     begin();
-    const struct hf_confinement rules = {true,
-                                         {(const uint8_t *)w.directory, strlen(w.directory) + 1}};
+    const struct hf_confinement rules = {
+        .has_rules = true, .directories = {(const uint8_t *)w.directory, strlen(w.directory) + 1}};
     snprintf(other, sizeof other, "%s/b/" OTHER, w.top);
     state_file(other, 1, paths[0]);
     state_file(other, 2, paths[1]);
