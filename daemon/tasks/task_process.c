@@ -34,6 +34,8 @@
 enum {
     BEAT_MS = 1000,
     DESCRIPTORS_MAX = 16384,
+    /* A third of the daemon's CPU weight. With much less, a busy host would starve the tasks. */
+    NICENESS = 5,
     /* Freed memory of an arena still counts towards the limit, and only that arena can reuse it. */
     ARENAS_MAX = 2,
     MMAP_THRESHOLD = 1024 * 1024,
@@ -214,6 +216,7 @@ static bool process_prepare(struct hf_wire *files)
     prctl(PR_SET_DUMPABLE, config.core_dumps != 0);
     signals_set();
     descriptors_close();
+    (void)!nice(NICENESS);
     limit_lower(RLIMIT_NOFILE, DESCRIPTORS_MAX);
     if (!IS_SANITIZED) {
         limit_lower(RLIMIT_DATA, board->memory_limit);
