@@ -42,6 +42,12 @@ def checkpoint_all(site: Site, jobs: list[Job], large: bytes) -> None:
         job.complete([site.state_file(f"{job.directory}/shared") for _ in range(16)])
 
 
+def yield_processor() -> None:
+    """This process models the buckets and the jobs, which would be on other hosts. It runs only when the daemon leaves a core idle."""
+    for thread in os.listdir("/proc/self/task"):
+        os.sched_setscheduler(int(thread), os.SCHED_IDLE, os.sched_param(0))
+
+
 def measure(options: argparse.Namespace, mirrors: bool, seconds: float) -> dict[str, float]:
     """With the mirror, each round lasts until all jobs have been copied. Without it, the rounds take `seconds` in all."""
     start, size = flink_format.inline_metadata(1, options.metadata_mib << 20)
@@ -51,6 +57,7 @@ def measure(options: argparse.Namespace, mirrors: bool, seconds: float) -> dict[
         jobs = [Job(site, f"team{index}/orders", f"s3://team-{index}/checkpoints") for index in range(options.jobs)]
         near, far = multiprocessing.Pipe()
         multiprocessing.get_context("fork").Process(target=time_commits, args=(Job(site, "timed/orders", f"{site.work}/timed"), far), daemon=True).start()
+        yield_processor()
         descriptors, ended, began = [0], threading.Event(), time.monotonic()
 
         def sample() -> None:
@@ -61,7 +68,7 @@ def measure(options: argparse.Namespace, mirrors: bool, seconds: float) -> dict[
             checkpoint_all(site, jobs, start.ljust(size, b"\0"))
             time.sleep(max(0.0, began + seconds * number / options.rounds - time.monotonic()))
             while mirrors and sum((each["copy"] or {}).get("checkpoint") == number for each in site.get("/v1/mirror/jobs?limit=1000")["jobs"]) < len(jobs):
-                assert time.monotonic() < began + 1500, site.daemon.log_text()[-2000:]
+                assert time.monotonic() < began + 280, site.daemon.log_text()[-2000:]
                 time.sleep(0.5)
         ended.set()
         near.send(None)
@@ -79,6 +86,7 @@ def main() -> int:
     parser.add_argument("--json", type=Path)
     options = parser.parse_args()
     mirrored = measure(options, True, 0)
+    os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))  # the next daemon inherits it
     plain = measure(options, False, mirrored["seconds"])
     print(f"with the mirror     {mirrored}\nwithout the mirror  {plain}\ncores: {os.cpu_count()}")
     if options.json:

@@ -126,6 +126,9 @@ def listing(objects: Iterable[tuple[str, Stat]] = (), prefixes: Iterable[str] = 
 
 
 def _etag(data: bytes) -> str:
+    """Only a part of a large object is hashed, because each ranged read needs the ETag. As after a multipart upload, it is then no MD5."""
+    if len(data) > 64 << 20:
+        return f'"{hashlib.md5(data[:4096] + data[::4099], usedforsecurity=False).hexdigest()}-{len(data) >> 23}"'
     return f'"{hashlib.md5(data, usedforsecurity=False).hexdigest()}"'
 
 

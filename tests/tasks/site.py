@@ -1,6 +1,7 @@
 """A real daemon with several teams, whose checkpoints are in directories or in the buckets of a FakeS3."""
 from __future__ import annotations
 
+import bisect
 import contextlib
 import os
 import tempfile
@@ -36,7 +37,8 @@ class Buckets(fake_s3.MemoryStore):
         self.pop(f"{bucket}/{key}", None)
 
     def sorted_keys(self, bucket: str, prefix: str) -> Sequence[str]:
-        return [name.partition("/")[2] for name in super().sorted_keys("", "") if name.startswith(f"{bucket}/{prefix}")]
+        names, start = super().sorted_keys("", ""), f"{bucket}/{prefix}"
+        return [name.partition("/")[2] for name in names[bisect.bisect_left(names, start):bisect.bisect_left(names, start + "\U0010ffff")]]
 
 
 class Site:
