@@ -311,7 +311,7 @@ SUITES = [
     Suite("mirror", "the daemon's mirror", "integration", "release", "junit", 300,
           pytest("tests/mirror/test_daemon.py", "tests/mirror/test_ended_jobs.py"), "",
           "jobs on each kind of HA are mirrored; holds are bounded; a silent target fails no commit; the alert fires and resolves"),
-    Suite("tasks", "two teams", "integration", "release", "junit", 300,
+    Suite("tasks", "paths of two teams", "integration", "release", "junit", 300,
           pytest("tests/tasks/test_confinement.py"), "",
           "no path in a checkpoint, a job graph or a handle makes the daemon copy, describe or delete its own files or another team's"),
     Suite("tasks", "task processes", "integration", "release", "junit", 400,
