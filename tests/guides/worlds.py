@@ -282,7 +282,7 @@ class WithMirror(Served):
                            FLINK_HOME=self.work / "flink", JOB_JAR="job.jar")
 
     def check_result(self):
-        call, points = self.calls.read_text("utf-8"), list(self.work.glob("mirror/*/point-*/_metadata"))
+        call, points = self.calls.read_text("utf-8"), list(self.work.glob("mirror/default/*/point-*/_metadata"))
         require(len(points) == 1 and f"{points[0].parent} job.jar" in call and self.JOB in call, f"flink was called with {call}; the mirror has {points}")
 
 
