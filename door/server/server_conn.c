@@ -325,8 +325,10 @@ bool hf_server_conn_admit(struct hf_server_conn *conn, const struct hf_znode_arr
     struct hf_claim claim = {.tenant = arrival->team[0] != '\0' ? arrival->team : NULL,
                              .absent = arrival->absent};
 
-    if (!conn_claim(conn, arrival->is_new ? 0 : client_view(conn).session, claim))
+    if (!conn_claim(conn, arrival->is_new ? 0 : client_view(conn).session, claim)) {
+        hf_door_refused(&conn->server->clients, conn->address, HF_DOOR_FULL);
         return false;
+    }
     lobby_refill(conn->server);
     return true;
 }
