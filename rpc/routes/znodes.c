@@ -31,7 +31,7 @@ static bool login_of(struct hf_call *call, struct hf_znode_login *out)
 
     *out = (struct hf_znode_login){
         .users = ops->znode_users != NULL ? ops->znode_users(call->service) : NULL,
-        .rights = {call->who.clusters, true}};
+        .rights = {.clusters = call->who.clusters, .may_write = true}};
     return out->users != NULL ||
            hf_call_refuse(call, HF_CONFLICT,
                           "this daemon stores no ZooKeeper tree, because door.listen is not set or "
