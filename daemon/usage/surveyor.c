@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/usage/known_jobs.h"
 
@@ -30,7 +31,7 @@ static void survey_start(struct hf_run *run)
     struct hf_survey_order order = {.directory = s->directories.at[measured_of(run) - s->measured],
                                     .store_made_ms = *s->store_made_ms};
 
-    if (order.directory.has_retention &&
+    if ((order.directory.has_retention || HF_MUTANT(retention_covers_measured_directories)) &&
         hf_state_dir_make(&s->state_dir, s->service->config->gc_state_dir, "retention"))
         memcpy(order.state_dir, s->state_dir.path, sizeof order.state_dir);
     HF_WIRE(&request, order);

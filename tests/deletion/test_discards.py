@@ -201,7 +201,7 @@ class Discards(Scenario):
 
     def test_ended_job_is_never_swept(self):
         """The job's last discard is finished before its sweep is due."""
-        self.reset("clean", interval="30d")  # no periodic sweep
+        self.sandbox.reset({"gc.policy": "clean", "gc.interval": "30d", "gc.min-age": "3h"})  # no periodic sweep
         job = PluginJob(self, "orders", JOB_A, self.cp1)
         retained = job.complete(2, deletes=job.complete(1), reports=False)
         self.run_daemon_for(40 * MINUTE)
