@@ -88,9 +88,10 @@ _REASONS = {
         "TestGzipCompressionProvider.smokeTestRandomDataWithJdk()"),
 }
 DIFFERS = {test: reason for reason, tests in _REASONS.items() for test in tests}
+#: Without orphan scans: a scan opens a session, and StatTest expects that no other client uses a zxid.
 HOLDFASTD = """#!/bin/sh
 exec {program} -D store=file://"$2"/store -D store.ballast=0 -D listen=127.0.0.1:0 -D door.listen=127.0.0.1:"$1" \\
-    -D door.session-timeout-min=1s -D door.session-timeout-max=60s
+    -D door.session-timeout-min=1s -D door.session-timeout-max=60s -D orphans.zookeeper.quorum=
 """
 ZOOKEEPER = """#!/bin/sh
 printf 'tickTime=500\\nminSessionTimeout=1000\\nmaxSessionTimeout=60000\\ndataDir=%s/data\\nclientPort=%s\\nclientPortAddress=127.0.0.1\\n\

@@ -177,21 +177,20 @@ class Alive(Case):
             again.close()
             client.close()
 
-    def test_all_of_them_until_a_door_that_stops_has_ended(self):
-        """It waits for its look at a ZooKeeper that does not answer."""
+    def test_all_of_them_when_a_door_stops_during_a_scan(self):
+        """The scanned ZooKeeper never responds, so the exit shows that the daemon has not waited for the scan."""
         with socket.create_server(("127.0.0.1", 0)) as silent:
             quorum = f"127.0.0.1:{silent.getsockname()[1]}"
             door = Door(world.work, world.ensemble.quorum, "last-look", settings={"orphans.zookeeper.quorum": quorum}).start()
             self.addCleanup(door.stop)
-            self.door = door
-            client = self.client()
-            door.process.child.send_signal(signal.SIGTERM)
-            wait_until(lambda: "event=journal.state from=leading" in door.log_text(), 20, "the stop to begin")
-            time.sleep(1)  # in which nothing may happen
-            door.require_alive()
-            self.assertEqual(client.owner(self.path), client.session)
-            self.client(session=client.session).close()
-            self.assertEqual(door.process.child.wait(60), 0)
+            client = self.client(door.door_port, timeout_ms=20000)
+            silent.settimeout(60)
+            with silent.accept()[0]:
+                door.process.child.send_signal(signal.SIGTERM)
+                self.assertEqual(door.process.child.wait(60), 0)
+            again = self.client(session=client.session)
+            self.assertEqual(again.owner(self.path), client.session)
+            again.close()
 
     def test_those_of_a_server_that_is_killed(self):
         clients = [Client(self.door.door_port, timeout_ms=20000) for _ in range(3)]  # one on each server
