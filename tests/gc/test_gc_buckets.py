@@ -8,6 +8,7 @@ import string
 import subprocess
 import tempfile
 import unittest
+import uuid
 from pathlib import Path
 from urllib.parse import quote
 
@@ -348,10 +349,11 @@ class OnS3(Tests, InBucket):
         path.unlink()
 
     def test_a_file_that_is_too_large_for_an_upload_is_refused_before_the_copy(self):
-        large = Path(self.scratch.name) / "large"
+        large = Path(self.scratch.name) / JOB / "shared" / str(uuid.uuid4())
+        large.parent.mkdir(parents=True)
         large.write_bytes(b"state")
         os.truncate(large, 80 << 30)
-        source = super(InBucket, self).checkpoint(7, job=large.parent / JOB, shared=[large])
+        source = super(InBucket, self).checkpoint(7, job=large.parents[1], shared=[large])
         self.assertIn("raise s3.part-size", self.cli("checkpoints", "copy", source, self.uri(self.dir / "copy"), "--config", self.settings, code=2))
         self.assertEqual(self.objects(), {})
 
@@ -581,10 +583,11 @@ class OnGcs(Tests, InBucket):
         self.assertEqual([self.server.objects[name].key for name in garbage], ["keys/0", "keys/1", "keys/2"])
 
     def test_a_file_that_is_too_large_for_an_upload_names_the_setting(self):
-        large = Path(self.scratch.name) / "large"
+        large = Path(self.scratch.name) / JOB / "shared" / str(uuid.uuid4())
+        large.parent.mkdir(parents=True)
         large.write_bytes(b"state")
         os.truncate(large, 200 << 30)
-        source = super(InBucket, self).checkpoint(7, job=large.parent / JOB, shared=[large])
+        source = super(InBucket, self).checkpoint(7, job=large.parents[1], shared=[large])
         self.assertIn("raise gcs.part-size", self.cli("checkpoints", "copy", source, self.uri(self.dir / "copy"), "--config", self.settings, code=2))
 
     def test_soft_deleted_files_are_not_reported_as_freed(self):
