@@ -4,7 +4,7 @@
  * The order of closing matters. Requests are answered before the replica goes. The parts that
  * submit transactions are closed after the replica, when all their submissions have come
  * back. The lease is given up only after that, so that no other replica leads while a write
- * is on its way. The task processes are told to end first, and no step waits for them.
+ * is in progress. The daemon cancels all tasks first, and no step waits for them.
  */
 #include "daemon/daemon_parts.h"
 

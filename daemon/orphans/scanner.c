@@ -320,7 +320,7 @@ static void scan_start(struct hf_run *run)
         request_send(&scanner->copying);
 }
 
-/* A watch that cannot be opened is no fault of the start: the regular scans go on. */
+/* If a watch cannot be opened, the daemon still starts and runs the periodic scans. */
 static void watch_open(uv_loop_t *loop, struct hf_scanner *scanner, const char *namespace_)
 {
     const struct hf_config *config = scanner->config;

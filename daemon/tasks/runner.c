@@ -516,7 +516,7 @@ void hf_runner_lead(struct hf_runner *runner)
     }
 }
 
-/* All processes are told first, so that none continues because a callback has ended a pause. */
+/* Cancels the tasks of all processes before any callback runs, because one can end a pause. */
 void hf_runner_lost_lead(struct hf_runner *runner)
 {
     if (runner == NULL || !runner->leads)

@@ -8,7 +8,7 @@
  *   ops->done     the feature takes the result, sets the task's next time, and calls hf_run_end
  *
  * The storage and the team that have recently used the least time come first. When the replica loses
- * the lead or stops, the processes are told to end and are killed a second later. */
+ * the lead or stops, the runner cancels the tasks and kills their processes a second later. */
 #ifndef HF_DAEMON_TASKS_RUNNER_H
 #define HF_DAEMON_TASKS_RUNNER_H
 
