@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/quarantine_reason.h"
 #include "cli/common/client.h"
+#include "gc/formats/ha_files.h"
 #include "maintenance/orphans/archive.h"
 
 #include <stdio.h>
@@ -74,9 +75,8 @@ static void take_blob_dir(const json_t *cluster, struct hf_job_recovery *out)
     const char *storage = hf_json_text(cluster, "storage_dir");
     char directory[HF_GC_FILES_PATH_MAX];
 
-    if (storage[0] != '\0' &&
-        hf_gc_path(directory, NULL, "%.*s/%s/blob", (int)hf_path_size(storage, 0), storage,
-                   hf_json_text(cluster, "cluster")) == HF_OK)
+    if (storage[0] != '\0' && hf_ha_blob_directory(storage, hf_json_text(cluster, "cluster"),
+                                                   directory, sizeof directory))
         out->blob_dir = keep(out, directory);
 }
 

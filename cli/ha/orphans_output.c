@@ -143,7 +143,7 @@ int hf_cli_fail_with_verdicts(struct hf_cli *cli, const json_t *jobs, const stru
 static bool has_file(const struct hf_ev_pointer *pointer)
 {
     return pointer->file == HF_EV_THERE || pointer->file == HF_EV_SHORT ||
-           pointer->file == HF_EV_DAMAGED;
+           pointer->file == HF_EV_DAMAGED || pointer->file == HF_EV_CORRUPT;
 }
 
 /* Counts only files that are there: pointers to missing ones have nothing to

@@ -8,6 +8,7 @@
 #include "daemon/gc/borrower_roots.h"
 #include "daemon/gc/claimed_discards.h"
 #include "daemon/gc/zookeeper_roots.h"
+#include "gc/formats/ha_files.h"
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/roots/hidden_clusters.h"
 #include "rpc/patterns.h"
@@ -86,8 +87,7 @@ static void jars_add(struct listing *l, const char *kind, const char *id, enum h
     char uri[URI_SIZE] = "";
 
     if (storage[0] != '\0' && cluster_id != NULL)
-        snprintf(uri, sizeof uri, "%.*s%s/blob/%s_%s", (int)hf_path_size(storage, 0), storage,
-                 cluster_id, kind, id);
+        hf_ha_jar_directory(storage, cluster_id, kind, id, uri, sizeof uri);
     root_add(l, (struct hf_root){.kind = HF_ROOT_FILES, .state = state, .uri = uri, .job = id});
 }
 

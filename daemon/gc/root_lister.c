@@ -13,7 +13,7 @@
 #include "base/memory.h"
 #include "daemon/common/internal_txn.h"
 #include "daemon/gc/catalog_roots.h"
-#include "gc/formats/java.h"
+#include "gc/formats/java_text.h"
 #include "loop/worker.h"
 #include "rpc/access.h"
 
@@ -139,6 +139,8 @@ static bool restore_path_parse(struct hf_bytes graph, char **out)
             uri = path->text;
     }
     *out = hf_strndup(uri.data, uri.size);
+    if (*out != NULL)
+        hf_modified_utf8_decode(*out);
     hf_java_stream_free(stream);
     return *out != NULL;
 }

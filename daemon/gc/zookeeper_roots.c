@@ -8,6 +8,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/formats/ha_files.h"
 #include "gc/formats/handle.h"
 #include "loop/background.h"
 #include "store/catalog.h"
@@ -82,16 +83,18 @@ static uint64_t run_of(struct hf_keyspace ks, const struct place *place)
     return run;
 }
 
-/* Flink writes the file of a handle to "<storageDir>/<cluster-id>", which also contains "blob". */
+/* Flink writes the file of a handle to "<storageDir>/<cluster-id>". */
 static void jars_add(struct hf_roots *roots, struct hf_root root, const struct place *place)
 {
-    char uri[HF_HANDLE_PATH_MAX + 64];
+    char directory[HF_HANDLE_PATH_MAX];
+    char uri[HF_GC_FILES_PATH_MAX];
     const char *slash = strrchr(root.uri, '/');
 
     if (slash == NULL)
         return;
-    snprintf(uri, sizeof uri, "%.*s/blob/%s_%s", (int)(slash - root.uri), root.uri,
-             place->is_application ? "application" : "job", place->job);
+    snprintf(directory, sizeof directory, "%.*s", (int)(slash - root.uri), root.uri);
+    hf_ha_jar_directory(directory, "", place->is_application ? "application" : "job", place->job,
+                        uri, sizeof uri);
     root.kind = HF_ROOT_FILES;
     root.uri = uri;
     hf_roots_add(roots, &root);

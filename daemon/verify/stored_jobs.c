@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "daemon/gc/collect_zookeeper.h"
 #include "daemon/tasks/runner.h"
+#include "gc/formats/ha_files.h"
 #include "gc/formats/handle.h"
 #include "loop/background.h"
 #include "maintenance/roots/checkpoint_object.h"
@@ -85,13 +86,12 @@ static void catalog_blob_dir(struct hf_keyspace ks, const struct hf_cluster_ref 
     struct hf_cluster_info info;
     char ns[HF_NAME_MAX + 1];
     char name[HF_NAME_MAX + 1];
-    char directory[sizeof info.storage_dir + sizeof name + 8];
+    char directory[HF_GC_FILES_PATH_MAX];
 
     if (!hf_cluster_get(ks, ref, &info) || info.storage_dir[0] == '\0' ||
-        !hf_cluster_ref_names(ref->path, ns, name, sizeof ns))
+        !hf_cluster_ref_names(ref->path, ns, name, sizeof ns) ||
+        !hf_ha_blob_directory(info.storage_dir, name, directory, sizeof directory))
         return;
-    snprintf(directory, sizeof directory, "%.*s/%s/blob", (int)hf_path_size(info.storage_dir, 0),
-             info.storage_dir, name);
     job->recovery.blob_dir = hf_job_recovery_keep(&job->recovery, HF_BYTES_OF_STRING(directory));
 }
 

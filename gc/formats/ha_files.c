@@ -2,7 +2,7 @@
 #include "gc/formats/ha_files.h"
 
 #include "base/text.h"
-#include "gc/formats/java.h"
+#include "gc/formats/java_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -34,36 +34,6 @@ static bool id_text(const struct hf_java *id, char out[HF_GC_JOB_SIZE + 1])
         snprintf(out, HF_GC_JOB_SIZE + 1, "%016" PRIx64 "%016" PRIx64,
                  hf_java_number(id, "lowerPart"), hf_java_number(id, "upperPart"));
     return out[0] != '\0';
-}
-
-/* Java's modified UTF-8 writes a character beyond the basic plane as two surrogates. */
-static void surrogates_join(char *text)
-{
-    uint8_t *to = (uint8_t *)text;
-
-    for (const uint8_t *at = to; *at != 0;) {
-        if (at[0] != 0xed || (at[1] & 0xf0) != 0xa0 || at[2] == 0 || at[3] != 0xed ||
-            (at[4] & 0xf0) != 0xb0 || at[5] == 0) {
-            *to++ = *at++;
-            continue;
-        }
-        uint32_t c = 0x10000 + ((at[1] & 0x0fu) << 16 | (at[2] & 0x3fu) << 10 |
-                                (at[4] & 0x0fu) << 6 | (at[5] & 0x3fu));
-        at += 6;
-        *to++ = (uint8_t)(0xf0 | c >> 18);
-        for (int shift = 12; shift >= 0; shift -= 6)
-            *to++ = (uint8_t)(0x80 | (c >> shift & 0x3f));
-    }
-    *to = 0;
-}
-
-static bool string_text(const struct hf_java *string, char out[HF_GC_FILES_PATH_MAX])
-{
-    if (string == NULL || string->kind != HF_JAVA_STRING ||
-        !hf_bytes_text(string->text, out, HF_GC_FILES_PATH_MAX))
-        return false;
-    surrogates_join(out);
-    return true;
 }
 
 /* Passes the source's failure on, so that HF_INVALID from the parser means damage. */
@@ -154,9 +124,9 @@ enum hf_status hf_graph_file_read(const struct hf_metadata_source *source,
         id_text(hf_java_child(top, "jobId"), graph->job);
     id_text(hf_java_child(top, "applicationId"), graph->application);
     graph->restore_path[0] = '\0';
-    graph->is_restore_path_unknown = path != NULL
-                                         ? !string_text(path, graph->restore_path)
-                                         : settings != NULL && settings->kind == HF_JAVA_OMITTED;
+    graph->is_restore_path_unknown =
+        path != NULL ? !hf_java_string(path, graph->restore_path, sizeof graph->restore_path)
+                     : settings != NULL && settings->kind == HF_JAVA_OMITTED;
     hf_java_stream_free(stream);
     return status;
 }
@@ -184,10 +154,8 @@ static enum hf_status on_completed_instance(void *arg, const struct hf_java *obj
     file.is_segment = hf_java_is_a(handle, SEGMENT);
     if (!file.is_segment && !hf_java_is_a(handle, FILE_HANDLE))
         return HF_OK;
-    const struct hf_java *path = hf_java_child(handle, "filePath");
-    if (!string_text(hf_java_child(hf_java_child(path, "uri"), "string"), uri))
+    if (!hf_java_path(hf_java_child(handle, "filePath"), uri, sizeof uri))
         return unknown_form("the path of a state handle", err);
-    hf_percent_decode(uri, ""); /* unlike the paths in _metadata, java.net.URI is encoded */
     file.offset = hf_java_number(handle, "startPos");
     file.size = hf_java_number(handle, "stateSize");
     const char *name = strrchr(uri, '/');
@@ -223,10 +191,45 @@ enum hf_status hf_completed_file_read(const struct hf_metadata_source *source,
     completed->directory[0] = '\0';
     if (!hf_java_is_a(top, RUNTIME "checkpoint.CompletedCheckpoint"))
         status = hf_error_set(err, HF_CORRUPT, "it is not a completed checkpoint");
-    else if (pointer != NULL && !string_text(pointer, completed->directory))
+    else if (pointer != NULL &&
+             !hf_java_string(pointer, completed->directory, sizeof completed->directory))
         status = unknown_form("the external pointer", err);
     if (strchr(completed->directory, '/') == NULL) /* "<checkpoint-not-externally-addressable>" */
         completed->directory[0] = '\0';
     hf_java_stream_free(stream);
     return status;
+}
+
+/* --------------------------------------------------------------------------- blob store */
+
+bool hf_ha_blob_directory(const char *storage, const char *cluster_id, char *out, size_t size)
+{
+    hf_auto_buf struct hf_buf quoted = HF_BUF(size);
+    char plain[HF_GC_FILES_PATH_MAX];
+
+    cluster_id += strspn(cluster_id, "/");
+    if (hf_gc_path(plain, NULL, "%.*s%s%s/blob", (int)hf_path_size(storage, 0), storage,
+                   cluster_id[0] != '\0' ? "/" : "", cluster_id) != HF_OK)
+        return false;
+    hf_append_quoted_uri(&quoted, HF_BYTES_OF_STRING(plain));
+    return quoted.failed == HF_OK && hf_bytes_text(hf_buf_bytes(&quoted), out, size);
+}
+
+bool hf_ha_blob_directory_beside(const char *file, char *out, size_t size)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    const char *name = strrchr(file, '/');
+
+    return name != NULL && hf_gc_path(directory, NULL, "%.*s", (int)(name - file), file) == HF_OK &&
+           hf_ha_blob_directory(directory, "", out, size);
+}
+
+void hf_ha_jar_directory(const char *storage, const char *cluster_id, const char *kind,
+                         const char *id, char *out, size_t size)
+{
+    char blobs[HF_GC_FILES_PATH_MAX];
+
+    if (!hf_ha_blob_directory(storage, cluster_id, blobs, sizeof blobs) ||
+        (size_t)snprintf(out, size, "%s/%s_%s", blobs, kind, id) >= size)
+        out[0] = '\0';
 }

@@ -7,7 +7,7 @@
  *           or ByteStreamStateHandle { data } } */
 #include "gc/formats/handle.h"
 
-#include "gc/formats/java.h"
+#include "gc/formats/java_text.h"
 
 #include <string.h>
 
@@ -30,7 +30,7 @@ static enum hf_status stream_handle(const struct hf_java *stream, struct hf_hand
                             "the state handle is neither a file handle nor a byte handle");
     out->kind = HF_HANDLE_FILE;
     out->size = size->number;
-    if (text->text.size == 0 || !hf_bytes_text(text->text, out->path, sizeof out->path))
+    if (text->text.size == 0 || !hf_java_path(path, out->path, sizeof out->path))
         return hf_error_set(err, HF_INVALID,
                             "the state handle's path has an invalid length of %zu bytes",
                             text->text.size);

@@ -24,7 +24,7 @@ struct hf_handle {
     bool is_marked;
     /* Bytes of the payload, as Flink wrote them down. A shorter file is cut off. */
     uint64_t size;
-    /* A URI in Flink's spelling, such as
+    /* A URI without percent-encoding, such as
      * "s3://bucket/ha/orders/completedCheckpoint0a1b2c3d4e5f"; "" for an inline handle. */
     char path[HF_HANDLE_PATH_MAX];
 };

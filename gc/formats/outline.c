@@ -1,6 +1,7 @@
 #include "gc/formats/outline.h"
 
 #include "base/memory.h"
+#include "gc/formats/java_text.h"
 
 #include <string.h>
 
@@ -229,28 +230,6 @@ enum hf_status hf_outline_relocate(struct hf_outline *outline,
 }
 
 /* ---------------------------------------------------------------------------- writing */
-
-/* Java's modified UTF-8 has a surrogate pair where UTF-8 has a character of four bytes. */
-void hf_append_modified_utf8(struct hf_buf *out, struct hf_bytes text)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        const uint8_t *c = text.data + i;
-        if (c[0] < 0xf0 || text.size - i < 4) {
-            hf_buf_append_u8(out, c[0]);
-            continue;
-        }
-        uint32_t code =
-            ((c[0] & 7u) << 18 | (c[1] & 0x3fu) << 12 | (c[2] & 0x3fu) << 6 | (c[3] & 0x3fu)) -
-            0x10000;
-        const uint32_t units[] = {0xd800 | (code >> 10 & 0x3ff), 0xdc00 | (code & 0x3ff)};
-        for (size_t k = 0; k < HF_COUNT_OF(units); k++) {
-            hf_buf_append_u8(out, 0xed);
-            hf_buf_append_u8(out, (uint8_t)(0x80 | (units[k] >> 6 & 0x3f)));
-            hf_buf_append_u8(out, (uint8_t)(0x80 | (units[k] & 0x3f)));
-        }
-        i += 3;
-    }
-}
 
 static void append_long(struct hf_buf *out, uint64_t value)
 {

@@ -65,7 +65,4 @@ void hf_outline_writer_release(struct hf_outline_writer *writer);
 HF_MUST_USE enum hf_status hf_outline_write(const struct hf_outline *outline, struct hf_bytes input,
                                             struct hf_buf *out, struct hf_error *err);
 
-/* Appends UTF-8 as Java's modified UTF-8, without a length. */
-void hf_append_modified_utf8(struct hf_buf *out, struct hf_bytes text);
-
 #endif

@@ -9,8 +9,8 @@
 #include "gc/formats/rewrite.h"
 
 #include "base/memory.h"
-#include "base/uri.h"
-#include "gc/formats/java.h"
+#include "base/text.h"
+#include "gc/formats/java_text.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -167,16 +167,10 @@ struct java_moves {
 static struct hf_bytes java_text(struct hf_bytes text, bool quotes, struct hf_buf *out)
 {
     hf_auto_buf struct hf_buf quoted = HF_BUF(UTF_MAX);
-    const uint8_t *path = (const uint8_t *)hf_uri_parse_bytes(text).path;
 
-    for (const uint8_t *c = text.data; c < text.data + text.size; c++) {
-        if (quotes && c >= path &&
-            (*c <= ' ' || *c == 0x7f || strchr("\"#%<>?[]^`{|}", *c) != NULL))
-            hf_buf_append_format(&quoted, "%%%02X", *c);
-        else
-            hf_buf_append_u8(&quoted, *c);
-    }
-    hf_append_modified_utf8(out, hf_buf_bytes(&quoted));
+    if (quotes)
+        hf_append_quoted_uri(&quoted, text);
+    hf_append_modified_utf8(out, quotes ? hf_buf_bytes(&quoted) : text);
     if (quoted.failed != HF_OK)
         out->failed = quoted.failed;
     return hf_buf_bytes(out);
@@ -431,19 +425,17 @@ static void put_file(struct hf_buf *out, struct hf_bytes path, uint64_t size)
 enum hf_status hf_write_handle(const char *path, uint64_t size, bool marker, struct hf_buf *out,
                                struct hf_error *err)
 {
-    struct hf_bytes text = HF_BYTES_OF_STRING(path);
+    hf_auto_buf struct hf_buf spelled = HF_BUF(UTF_MAX);
 
-    /* java.net.URI holds such a path with escapes: a text beyond ASCII would not come back
-     * as the same path. */
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] <= 0x20 || text.data[i] >= 0x7f)
-            return hf_error_set(
-                err, HF_INVALID,
-                "%.300s: the URI must consist of printable ASCII characters without spaces", path);
-    }
-    if (text.size == 0 || text.size > UTF_MAX)
+    if (!hf_text_is_utf8(path) || !hf_text_is_harmless(path))
+        return hf_error_set(err, HF_INVALID,
+                            "%.300s: the URI must be UTF-8 without control characters", path);
+    const struct hf_bytes text = java_text(HF_BYTES_OF_STRING(path), true, &spelled);
+    if (spelled.failed == HF_NO_MEMORY)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while writing a state handle");
+    if (text.size == 0 || spelled.failed != HF_OK)
         return hf_error_set(err, HF_INVALID, "the path has an invalid length of %zu bytes",
-                            text.size);
+                            strlen(path));
     hf_buf_append(out, "\xac\xed\x00\x05", 4);
     if (marker)
         put_marker(out);

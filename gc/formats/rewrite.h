@@ -11,8 +11,8 @@
 
 /* Appends a RetrievableStreamStateHandle for a file, as a znode holds it. marker: put a
  * StateHandleWithDeleteMarker around it, not marked, as the value of a ConfigMap has it
- * before base64. The bytes are those of Flink 1.19 to 2.3. HF_INVALID: the path is not
- * plain ASCII, empty, or too long. */
+ * before base64. The bytes are those of Flink 1.19 to 2.3. HF_INVALID: the path is empty
+ * or too long, is not UTF-8, or has a control character. */
 HF_MUST_USE enum hf_status hf_write_handle(const char *path, uint64_t size, bool marker,
                                            struct hf_buf *out, struct hf_error *err);
 

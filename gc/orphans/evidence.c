@@ -451,6 +451,7 @@ bool hf_ev_pointer_is_broken(const struct hf_ev_pointer *pointer)
 {
     return !pointer->marked &&
            (pointer->file == HF_EV_MISSING || pointer->file == HF_EV_SHORT ||
+            pointer->file == HF_EV_CORRUPT ||
             (pointer->kind == HF_EV_CHECKPOINT && pointer->metadata == HF_EV_MISSING));
 }
 

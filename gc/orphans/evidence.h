@@ -119,7 +119,7 @@ enum {
     X(POINTER_APPLICATION, "application") /* since 2.3 */                                 \
     X(CHECKPOINT, "checkpoint")
 
-/* What became of looking for a file. Only MISSING and SHORT make a pointer broken.
+/* What became of looking for a file. Only MISSING, SHORT and CORRUPT make a pointer broken.
  * NOT_LOOKED is no failure: the storage may be set up for Flink and not here. */
 #define HF_EVIDENCE_FILES(X)                                                                \
     X(NOT_LOOKED, "not-looked") /* no storage settings, or nothing to look for */           \
@@ -127,7 +127,8 @@ enum {
     X(INLINE, "inline")         /* in the pointer itself */                                 \
     X(MISSING, "missing")       /* the storage answered, and has none */                    \
     X(DAMAGED, "damaged")       /* there, but not to be understood: Flink may be able to */ \
-    X(SHORT, "short")           /* there, with fewer bytes than the pointer says */
+    X(SHORT, "short")           /* there, with fewer bytes than the pointer says */         \
+    X(CORRUPT, "corrupt")       /* there, but not a serialized Java object */
 
 /* Kinds of Kubernetes workloads that can start JobManagers. */
 #define HF_EVIDENCE_WORKLOADS(X)   \

@@ -114,9 +114,8 @@ static enum hf_start_effect job_judge(const struct hf_start *start,
     else if (has_ended || (p.plan == NULL && p.newest == NULL))
         return HF_START_UNAFFECTED;
     else if (p.broken != NULL)
-        snprintf(out, size,
-                 "the JobManager would fail on job %s, because %s is missing or truncated", job->id,
-                 p.broken->path);
+        snprintf(out, size, "the JobManager would fail on job %s, because %s is missing or corrupt",
+                 job->id, p.broken->path);
     else if (p.plan != NULL && p.plan->kind == HF_EV_POINTER_APPLICATION)
         snprintf(out, size, "application %s would be run again by Flink 2.3 and later", job->id);
     else if (p.plan != NULL)

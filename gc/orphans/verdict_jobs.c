@@ -340,19 +340,24 @@ static void tell_failing(struct hf_verdict_job *job, const struct hf_verdict_fac
     if (missing->kind != HF_EV_CHECKPOINT) {
         snprintf(job->text, sizeof job->text,
                  "JobManagers would fail on job %s: its job graph is %s, %s", job->id,
-                 missing->file == HF_EV_SHORT ? "truncated" : "missing", missing->path);
+                 missing->file == HF_EV_SHORT     ? "truncated"
+                 : missing->file == HF_EV_CORRUPT ? "corrupt"
+                                                  : "missing",
+                 missing->path);
         return;
     }
     if (facts->readable != NULL)
         tell_checkpoint(facts->readable, checkpoint, sizeof checkpoint);
     /* Flink's own HA needs the state files, but not _metadata. */
-    bool is_certain = missing->file == HF_EV_MISSING || missing->file == HF_EV_SHORT;
+    bool is_certain = missing->file == HF_EV_MISSING || missing->file == HF_EV_SHORT ||
+                      missing->file == HF_EV_CORRUPT;
     snprintf(job->text, sizeof job->text,
              "JobManagers %s fail on job %s: for checkpoint %llu, %s; %s can be read",
              is_certain ? "would" : "may", job->id, (unsigned long long)missing->checkpoint,
-             missing->file == HF_EV_MISSING ? "the copy in HA storage is missing"
-             : missing->file == HF_EV_SHORT ? "the copy in HA storage is truncated"
-                                            : "_metadata is missing",
+             missing->file == HF_EV_MISSING   ? "the copy in HA storage is missing"
+             : missing->file == HF_EV_SHORT   ? "the copy in HA storage is truncated"
+             : missing->file == HF_EV_CORRUPT ? "the copy in HA storage is corrupt"
+                                              : "_metadata is missing",
              checkpoint);
 }
 

@@ -10,12 +10,14 @@
 #include "maintenance/migrate/export.h"
 
 #include "backends/common/json_buf.h"
+#include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/formats/ha_files.h"
 #include "maintenance/storage/checkpoint_files.h"
 #include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/migrate/flink_version.h"
 #include "maintenance/migrate/job_start.h"
-#include "gc/formats/java.h"
+#include "gc/formats/java_text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -129,7 +131,11 @@ static json_t *java_text(const struct hf_java *object, const char *name)
 
     if (text == NULL || (text->kind != HF_JAVA_STRING && text->kind != HF_JAVA_ENUM))
         return json_null();
-    return json_stringn((const char *)text->text.data, text->text.size);
+    hf_auto_free char *copy = hf_strndup(text->text.data, text->text.size);
+    if (copy == NULL)
+        return NULL;
+    hf_modified_utf8_decode(copy);
+    return json_string(copy);
 }
 
 /* CheckpointProperties in the form in which the plugin sends them (docs/reference/http-api.md,
@@ -532,10 +538,9 @@ static enum hf_status add_blobs(struct hf_export *x, const char *storage, const 
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_files *files;
 
-    enum hf_status status =
-        hf_gc_path(b.folder, err, "%s/%s/blob", storage, cluster + (cluster[0] == '/'));
-    if (status == HF_OK)
-        status = hf_files_by_uri_find(x->places, b.folder, &files, path, err);
+    if (!hf_ha_blob_directory(storage, cluster, b.folder, sizeof b.folder))
+        return hf_error_set(err, HF_INVALID, "%.200s…: the path is too long", storage);
+    enum hf_status status = hf_files_by_uri_find(x->places, b.folder, &files, path, err);
     if (status == HF_OK)
         status = files->ops->list(files, path, true, add_blob, &b, err);
     return status == HF_NOT_FOUND ? HF_OK : status;

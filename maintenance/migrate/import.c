@@ -11,6 +11,7 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/formats/ha_files.h"
 #include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/migrate/flink_version.h"
 #include "maintenance/migrate/import_commit.h"
@@ -394,6 +395,15 @@ static enum hf_status plan_ids(const struct hf_import *m, struct hf_error *err)
     return HF_OK;
 }
 
+bool hf_import_blob_uri(const struct hf_import *m, const char *storage, const char *name,
+                        char out[HF_GC_FILES_PATH_MAX])
+{
+    char blobs[HF_GC_FILES_PATH_MAX];
+
+    return hf_ha_blob_directory(storage, m->cluster_id, blobs, sizeof blobs) &&
+           hf_gc_path_in(out, NULL, blobs, name) == HF_OK;
+}
+
 /* User jars need a storage folder at the target. Without one they are left out with a
  * warning, since the state files do not depend on them. */
 static enum hf_status plan_state(struct hf_import *m, struct hf_error *err)
@@ -423,8 +433,7 @@ static enum hf_status plan_state(struct hf_import *m, struct hf_error *err)
                            "--storage-dir");
             break;
         }
-        if (snprintf(uri, sizeof uri, "%s/%s/blob/%s", m->storage, m->cluster_id,
-                     hf_json_text(item, "name")) >= (int)sizeof uri)
+        if (!hf_import_blob_uri(m, m->storage, hf_json_text(item, "name"), uri))
             status = hf_error_set(err, HF_TOO_LARGE, "a path is too long");
         if (status == HF_OK)
             status = plan_file(m, hf_json_int(item, "file"), "copy", uri, NULL, NULL, &index, err);

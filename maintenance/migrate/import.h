@@ -145,6 +145,10 @@ const json_t *hf_import_archived(const struct hf_import *m, json_int_t file);
 json_t *hf_import_planned(const struct hf_import *m, const json_t *item, const char *key);
 /* Applies --rewrite to a URI. False: the result is too long. */
 bool hf_import_moved(const struct hf_import *m, const char *uri, char out[HF_GC_FILES_PATH_MAX]);
+/* Writes where a blob of the archive belongs if the target's storageDir is `storage`. False: the URI is
+ * too long. */
+bool hf_import_blob_uri(const struct hf_import *m, const char *storage, const char *name,
+                        char out[HF_GC_FILES_PATH_MAX]);
 /* False for a payload that Holdfast stores itself. */
 bool hf_import_is_file(const json_t *file);
 void hf_import_warn(struct hf_import *m, const char *format, ...) HF_PRINTF(2, 3);

@@ -1,5 +1,6 @@
 /* Checks and writes the files of an import's plan. Each file is recorded before it is created or
  * replaced (import_record.h), so that an undo reverts only what an import has done. */
+#include "gc/formats/ha_files.h"
 #include "maintenance/migrate/import.h"
 
 #include "backends/common/json_buf.h"
@@ -34,11 +35,11 @@ static bool is_in_storage(const struct hf_import *m, const char *uri)
     char folder[HF_GC_FILES_PATH_MAX];
     bool was_named = json_object_get(m->plan, "storage") == NULL;
 
-    if (m->storage == NULL ||
-        snprintf(folder, sizeof folder, "%s%s%s%s", m->storage, was_named ? "" : "/",
-                 was_named ? "" : m->cluster_id, was_named ? "" : "/blob") >= (int)sizeof folder)
+    if (m->storage == NULL)
         return false;
-    return hf_files_by_uri_is_below(m->places, folder, uri);
+    return (was_named && hf_files_by_uri_is_below(m->places, m->storage, uri)) ||
+           (hf_ha_blob_directory(m->storage, m->cluster_id, folder, sizeof folder) &&
+            hf_files_by_uri_is_below(m->places, folder, uri));
 }
 
 /* The archive says where its state files go, and it may have been written by anybody.

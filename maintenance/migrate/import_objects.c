@@ -525,8 +525,8 @@ enum hf_status hf_import_verify(const struct hf_import *m, const struct hf_evide
             return hf_error_set(err, HF_CONFLICT,
                                 "the cluster already has other state: %s of job %s", row->key,
                                 row->job);
-        if (whole &&
-            (row->file == HF_EV_MISSING || row->file == HF_EV_SHORT || row->file == HF_EV_DAMAGED))
+        if (whole && (row->file == HF_EV_MISSING || row->file == HF_EV_SHORT ||
+                      row->file == HF_EV_DAMAGED || row->file == HF_EV_CORRUPT))
             return hf_error_set(err, HF_CORRUPT, "%s of job %s cannot be read: %.1000s", row->key,
                                 row->job, row->path);
         seen++;

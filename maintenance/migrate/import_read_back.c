@@ -86,7 +86,10 @@ static enum hf_status compare_jar(const struct hf_import *m, const json_t *blob,
     const char *name = hf_json_text(blob, "name");
     char uri[HF_GC_FILES_PATH_MAX];
     struct hf_gc_entry entry = {0};
-    enum hf_status status = hf_gc_path(uri, err, "%s/%s/blob/%s", storage, m->cluster_id, name);
+    enum hf_status status =
+        hf_import_blob_uri(m, storage, name, uri)
+            ? HF_OK
+            : hf_error_set(err, HF_INVALID, "%.200s…: the path is too long", storage);
 
     if (status == HF_OK)
         status = hf_files_by_uri_look(m->places, uri, &entry, err);

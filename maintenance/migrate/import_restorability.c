@@ -1,4 +1,5 @@
 /* Verifies the jobs of an import at the target, before any pointer is written. */
+#include "gc/formats/ha_files.h"
 #include "maintenance/migrate/import.h"
 
 #include "backends/common/json_buf.h"
@@ -37,8 +38,7 @@ static void verify_job(struct hf_import *m, struct hf_verifier *verifier, const 
         hf_error_set(&job.obstacle, HF_CORRUPT, "the job graph is empty");
     else
         job.graph = hf_buf_bytes(&graph);
-    if (m->storage != NULL &&
-        hf_gc_path(blobs, NULL, "%s/%s/blob", m->storage, m->cluster_id) == HF_OK)
+    if (m->storage != NULL && hf_ha_blob_directory(m->storage, m->cluster_id, blobs, sizeof blobs))
         job.blob_dir = blobs;
     json_array_foreach(json_object_get(item, "checkpoints"), i, checkpoint)
     {

@@ -98,7 +98,7 @@ static bool lacks_a_file(const struct hf_evidence *evidence)
     for (size_t i = 0; i < evidence->count_pointer; i++) {
         const struct hf_ev_pointer *row = &evidence->rows_pointer[i];
         if (row->file == HF_EV_MISSING || row->file == HF_EV_SHORT || row->file == HF_EV_DAMAGED ||
-            row->metadata == HF_EV_MISSING)
+            row->file == HF_EV_CORRUPT || row->metadata == HF_EV_MISSING)
             return true;
     }
     return false;

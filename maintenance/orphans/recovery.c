@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "base/mutant.h"
+#include "gc/formats/ha_files.h"
 #include "maintenance/verify/stock_flink.h"
 #include "maintenance/sources/job_graph.h"
 
@@ -124,8 +125,7 @@ json_t *hf_recovery_list_jars(struct hf_files_by_uri *places, const struct hf_ev
     struct hf_error ignored;
 
     if (cluster->storage[0] == '\0' ||
-        hf_gc_path(l.directory, &ignored, "%s/%s/blob", cluster->storage,
-                   cluster->id + (cluster->id[0] == '/')) != HF_OK ||
+        !hf_ha_blob_directory(cluster->storage, cluster->id, l.directory, sizeof l.directory) ||
         hf_files_by_uri_find(places, l.directory, &files, path, &ignored) != HF_OK ||
         files->ops->list(files, path, true, on_blob, &l, &ignored) != HF_OK)
         return NULL;

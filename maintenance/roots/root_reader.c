@@ -4,7 +4,7 @@
 #include "base/mutant.h"
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
-#include "gc/formats/java.h"
+#include "gc/formats/java_text.h"
 #include "gc/formats/misplaced_files.h"
 #include "maintenance/storage/file_source.h"
 #include "maintenance/storage/files_object.h"
@@ -693,8 +693,7 @@ static enum hf_root_outcome parse_handle(struct hf_root_reader *r, const struct 
     out[0] = '\0';
     *out_started_ms = is_checkpoint ? hf_java_number(top, "timestamp") : 0;
     if (text != NULL)
-        is_understood =
-            text->kind == HF_JAVA_STRING && hf_bytes_text(text->text, out, HF_GC_FILES_PATH_MAX);
+        is_understood = hf_java_string(text, out, HF_GC_FILES_PATH_MAX);
     /* JobManagerCheckpointStorage keeps all state in the handle file. */
     if (is_understood && strcmp(out, "<checkpoint-not-externally-addressable>") == 0)
         out[0] = '\0';

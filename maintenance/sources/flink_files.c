@@ -6,7 +6,7 @@
  * known of its files, and they do not count as missing. */
 #include "maintenance/sources/flink_files.h"
 
-#include "gc/formats/java.h"
+#include "gc/formats/java_text.h"
 #include "maintenance/storage/file_source.h"
 
 #include <jansson.h>
@@ -17,14 +17,6 @@
 enum { RESULT_BYTES_MAX = 1024 * 1024, URI_SIZE = HF_GC_FILES_PATH_MAX };
 
 /* ----------------------------------------------------------------------- what pointers name */
-
-/* A field with a String. False: there is none, or it is too long for `out`. */
-static bool text_of(const struct hf_java *object, const char *name, char *out, size_t size)
-{
-    const struct hf_java *text = hf_java_child(object, name);
-
-    return text != NULL && text->kind == HF_JAVA_STRING && hf_bytes_text(text->text, out, size);
-}
 
 /* Only HF_NOT_FOUND proves that a file is missing. */
 static enum hf_ev_file look_for(struct hf_files_by_uri *places, const char *uri)
@@ -52,7 +44,8 @@ static enum hf_status take_checkpoint(struct hf_flink_files_reader *reader,
                      hf_java_is_a(type, "org.apache.flink.runtime.checkpoint.SavepointType");
     if (hf_java_child(checkpoint, "externalPointer") == NULL)
         return HF_OK;
-    if (!text_of(checkpoint, "externalPointer", reader->external, sizeof reader->external))
+    if (!hf_java_string(hf_java_child(checkpoint, "externalPointer"), reader->external,
+                        sizeof reader->external))
         return hf_error_set(err, HF_TOO_LARGE,
                             "the checkpoint's path is too long (limit HF_EVIDENCE_TEXT_MAX)");
     row->external = reader->external;
@@ -61,25 +54,29 @@ static enum hf_status take_checkpoint(struct hf_flink_files_reader *reader,
     return HF_OK;
 }
 
-/* Streams the serialized object. A checkpoint that is not understood is DAMAGED, which does not
- * count as missing: a newer Flink may understand it. A checkpoint that could not be read to its end
- * is NOT_LOOKED. A job graph only supplies the job's name, so its content is never a failure. */
+/* Streams the serialized object with the verifier's parser, so CORRUPT is what the verifier calls
+ * corrupt. A checkpoint that is only not understood is DAMAGED, which does not make its pointer
+ * broken: Flink may understand it. A file that could not be read to its end is NOT_LOOKED. */
 static enum hf_status take_whole(struct hf_flink_files_reader *reader, struct hf_ev_pointer *row,
                                  struct hf_error *err)
 {
+    const struct hf_java_visitor no_instances = {.classes = (const char *const[]){NULL}};
     struct hf_java_stream *stream = NULL;
     struct hf_file_source file;
 
     enum hf_status status =
         hf_file_source_open(&file, reader->places, row->path, row->file_size, err);
     if (status == HF_OK) {
-        status = hf_java_read_outline(&file.source, &stream, err);
+        status = hf_java_scan(&file.source, &no_instances, &stream, err);
         hf_file_source_close(&file);
         const struct hf_java *top =
             status == HF_OK && hf_java_count(stream) == 1 ? hf_java_at(stream, 0) : NULL;
         bool was_read = !file.failed && status != HF_NO_MEMORY;
-        if (was_read && row->kind != HF_EV_CHECKPOINT) {
-            if (text_of(top, "jobName", reader->name, sizeof reader->name))
+        if (was_read && status == HF_INVALID) {
+            row->file = HF_EV_CORRUPT;
+            status = HF_OK;
+        } else if (was_read && row->kind != HF_EV_CHECKPOINT) {
+            if (hf_java_string(hf_java_child(top, "jobName"), reader->name, sizeof reader->name))
                 row->name = reader->name;
             status = HF_OK;
         } else if (top != NULL) {

@@ -3,6 +3,7 @@
 #include "backends/kubernetes/kubernetes_json.h"
 #include "base/mutant.h"
 #include "base/text.h"
+#include "gc/formats/ha_files.h"
 #include "maintenance/sources/observation.h"
 
 #include <stdio.h>
@@ -136,7 +137,7 @@ static void add_job(const struct listing *l, const char *id, const json_t *spec,
         return;
     }
     if (storage[0] != '\0')
-        snprintf(uri, sizeof uri, "%s/%s/blob/job_%s", storage, id, root.job);
+        hf_ha_jar_directory(storage, id, "job", root.job, uri, sizeof uri);
     root.kind = HF_ROOT_FILES;
     root.uri = uri;
     hf_roots_add(l->roots, &root);

@@ -1,6 +1,7 @@
 #include "maintenance/sources/ha_roots.h"
 
 #include "base/mutant.h"
+#include "gc/formats/ha_files.h"
 #include "gc/orphans/verdict.h"
 #include "gc/paths.h"
 
@@ -18,14 +19,14 @@ struct cluster {
 };
 
 /* Without a known storageDir the URI is "", and only the ID identifies the directory. */
-static void add_jars(const struct cluster *c, const char *prefix, const char *id)
+static void add_jars(const struct cluster *c, const char *kind, const char *id)
 {
     const struct hf_ev_cluster *cluster = &c->evidence->cluster;
     struct hf_root root = c->root;
     char uri[TEXT_SIZE] = "";
 
     if (cluster->storage[0] != '\0')
-        snprintf(uri, sizeof uri, "%s/%s/blob/%s%s", cluster->storage, cluster->id, prefix, id);
+        hf_ha_jar_directory(cluster->storage, cluster->id, kind, id, uri, sizeof uri);
     root.kind = HF_ROOT_FILES;
     root.uri = uri;
     root.job = id;
@@ -55,11 +56,12 @@ static void add_pointer(const struct cluster *c, const struct hf_ev_pointer *poi
     struct hf_root root = c->root;
 
     if (pointer->kind != HF_EV_CHECKPOINT)
-        add_jars(c, is_application ? "application_" : "job_", pointer->job);
+        add_jars(c, is_application ? "application" : "job", pointer->job);
     /* Flink does not restore from a marked entry, and an application has no restore path. */
     root.kind = pointer->marked || is_application ? HF_ROOT_FILES : HF_ROOT_HANDLE;
-    /* No later checkpoint can have replaced the missing file of a stopped cluster. */
-    if (!c->may_run && hf_ev_pointer_is_broken(pointer))
+    /* No later checkpoint can have replaced the missing file of a stopped cluster. What a
+     * corrupt file references is unknown. */
+    if (!c->may_run && hf_ev_pointer_is_broken(pointer) && pointer->file != HF_EV_CORRUPT)
         root.state = HF_ROOT_DECLARED;
     root.uri = pointer->path;
     root.job = pointer->job;
@@ -121,14 +123,14 @@ static void add_cluster(const struct hf_evidence *e, struct hf_roots *roots)
     /* An application cluster stores no job graph before Flink 1.15, so every trace of a job counts. */
     for (size_t i = 0; i < e->count_object; i++) {
         if (e->rows_object[i].role == HF_EV_ROLE_JOB && e->rows_object[i].job[0] != '\0')
-            add_jars(&c, "job_", e->rows_object[i].job);
+            add_jars(&c, "job", e->rows_object[i].job);
     }
     for (size_t i = 0; i < e->count_address; i++) {
         if (e->rows_address[i].job[0] != '\0')
-            add_jars(&c, "job_", e->rows_address[i].job);
+            add_jars(&c, "job", e->rows_address[i].job);
     }
     for (size_t i = 0; i < e->count_counter; i++)
-        add_jars(&c, "job_", e->rows_counter[i].job);
+        add_jars(&c, "job", e->rows_counter[i].job);
 }
 
 void hf_observation_add_roots(const struct hf_observation *observation, struct hf_roots *roots)

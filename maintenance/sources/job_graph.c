@@ -1,7 +1,7 @@
 #include "maintenance/sources/job_graph.h"
 
 #include "base/mutant.h"
-#include "gc/formats/java.h"
+#include "gc/formats/java_text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -44,6 +44,7 @@ void hf_job_start_of_graph(struct hf_bytes graph, struct hf_job_start *start)
         start->predates_claim_mode = hf_java_field(settings, field) == NULL;
     if (path != NULL && path->kind == HF_JAVA_STRING && !HF_MUTANT(migrate_no_restore_path))
         set_directory(start, path->text);
+    hf_modified_utf8_decode(start->directory);
     start->is_claimed = mode != NULL && hf_bytes_equal(mode->text, HF_BYTES_OF_STRING("CLAIM"));
     hf_java_stream_free(stream);
 }

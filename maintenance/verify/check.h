@@ -67,9 +67,6 @@ struct hf_located {
  * Any other failure: the storage did not respond. */
 enum hf_status hf_check_stat(const struct hf_verifier *verifier, const char *uri,
                              struct hf_located *at, struct hf_error *why);
-/* The same for the path in an HA pointer, which is a percent-encoded java.net.URI. */
-enum hf_status hf_check_stat_pointer(const struct hf_verifier *verifier, const char *uri,
-                                     struct hf_located *at, struct hf_error *why);
 /* Opens a file that was found. Close it with hf_file_source_close. */
 enum hf_status hf_check_open(const struct hf_located *at, struct hf_file_source *file,
                              struct hf_error *why);

@@ -296,7 +296,7 @@ static bool read_handle(struct hf_check *c, const char *uri, struct hf_completed
     struct hf_located at;
     struct hf_error why = {0};
 
-    enum hf_status status = hf_check_stat_pointer(c->verifier, uri, &at, &why);
+    enum hf_status status = hf_check_stat(c->verifier, uri, &at, &why);
     if (status == HF_OK)
         status = hf_check_open(&at, &file, &why);
     hf_check_failure(c, uri, status, &why);

@@ -118,7 +118,7 @@ static bool read_graph(struct hf_check *c, const struct hf_job_recovery *job,
     struct hf_located at;
     struct hf_error why = {0};
 
-    enum hf_status status = is_stored ? HF_OK : hf_check_stat_pointer(c->verifier, name, &at, &why);
+    enum hf_status status = is_stored ? HF_OK : hf_check_stat(c->verifier, name, &at, &why);
     if (status == HF_OK && !is_stored)
         status = hf_check_open(&at, &file, &why);
     hf_check_failure(c, name, status, &why);

@@ -143,17 +143,6 @@ enum hf_status hf_check_stat(const struct hf_verifier *verifier, const char *uri
     return stat_at(at, why);
 }
 
-enum hf_status hf_check_stat_pointer(const struct hf_verifier *verifier, const char *uri,
-                                     struct hf_located *at, struct hf_error *why)
-{
-    char decoded[HF_GC_FILES_PATH_MAX];
-
-    if (hf_gc_path(decoded, why, "%s", uri) != HF_OK)
-        return HF_INVALID;
-    hf_percent_decode(decoded, "");
-    return hf_check_stat(verifier, decoded, at, why);
-}
-
 enum hf_status hf_check_open(const struct hf_located *at, struct hf_file_source *file,
                              struct hf_error *why)
 {

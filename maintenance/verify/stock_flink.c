@@ -1,6 +1,6 @@
 #include "maintenance/verify/stock_flink.h"
 
-#include "base/text.h"
+#include "gc/formats/ha_files.h"
 
 #include <string.h>
 
@@ -26,17 +26,13 @@ static const char *keep(struct hf_job_recovery *out, const char *text)
     return hf_job_recovery_keep(out, HF_BYTES_OF_STRING(text));
 }
 
-/* The blob store is beside the graph's file, in <storageDir>/<cluster-id>. */
 void hf_job_recovery_set_graph_file(struct hf_job_recovery *job, const char *uri)
 {
     char directory[HF_GC_FILES_PATH_MAX];
-    const char *name = strrchr(uri, '/');
 
     job->graph_uri = keep(job, uri);
-    if (name != NULL && hf_gc_path(directory, NULL, "%.*s/blob", (int)(name - uri), uri) == HF_OK) {
-        hf_percent_decode(directory, "");
+    if (hf_ha_blob_directory_beside(uri, directory, sizeof directory))
         job->blob_dir = keep(job, directory);
-    }
 }
 
 /* A pointer that was not read may be the job's newest checkpoint. */

@@ -4,6 +4,7 @@ from __future__ import annotations
 import functools
 import re
 import struct
+import urllib.parse
 from collections.abc import Sequence
 
 STATE_FILE_SIZE = 36  # a state file contains the UUID that it was first named by
@@ -13,6 +14,7 @@ _STRING = "Ljava/lang/String;"
 _RUNTIME = "org.apache.flink.runtime."
 _URI = re.compile(rb"file:/|s3[ap]?://|hdfs:/")
 _STATE_FILE = re.compile(r"/[0-9a-f-]{36}$")
+_QUOTED = re.compile(r'[\s"#%<>?\[\]^`{|}]')
 _PROPERTIES = ("discardCancelled", "discardFailed", "discardFinished", "discardSubsumed", "discardSuspended", "forced", "unclaimed")
 
 
@@ -25,7 +27,19 @@ def _longs(*values: int) -> bytes:
 
 
 def _utf(text: str) -> bytes:
-    return struct.pack(">H", len(text.encode())) + text.encode()
+    """Java's modified UTF-8, which has two surrogates for a character beyond U+FFFF."""
+    units = text if text.isascii() else "".join(chr(unit) for unit, in struct.iter_unpack(">H", text.encode("utf-16-be")))
+    data = units.encode(errors="surrogatepass")
+    return struct.pack(">H", len(data)) + data
+
+
+def _text(data: bytes) -> str:
+    return data.decode() if data.isascii() else data.decode(errors="surrogatepass").encode("utf-16", "surrogatepass").decode("utf-16")
+
+
+def quoted(uri: str) -> str:
+    """The spelling of java.net.URI, in which Flink serializes a Path and names the directory of the user JARs."""
+    return _QUOTED.sub(lambda match: urllib.parse.quote(match[0]), uri)
 
 
 def _string(text: str) -> bytes:
@@ -51,7 +65,7 @@ def _serialized_file(uri: str, size: int) -> bytes:
     return b"".join((
         _object(_RUNTIME + "state.filesystem.FileStateHandle", ("stateSize", "J"), ("filePath", "LPath;")), _longs(size),
         _object("org.apache.flink.core.fs.Path", ("uri", "Ljava/net/URI;")),
-        _object("java.net.URI", ("string", _STRING), uid=0xac01782e439e49ab, flags=3), _string(uri), b"\x78"))
+        _object("java.net.URI", ("string", _STRING), uid=0xac01782e439e49ab, flags=3), _string(quoted(uri)), b"\x78"))
 
 
 def state_handle(uri: str, size: int, delete_marker: bool) -> bytes:
@@ -151,7 +165,7 @@ def checkpoint_number(metadata_file: bytes) -> int:
 def uris(data: bytes) -> tuple[str, ...]:
     """All URIs in a serialized object or a _metadata file, in order."""
     starts = (match.start() for match in _URI.finditer(data))
-    return tuple(data[start:start + int.from_bytes(data[start - 2:start], "big")].decode() for start in starts)
+    return tuple(_text(data[start:start + int.from_bytes(data[start - 2:start], "big")]) for start in starts)
 
 
 @functools.lru_cache(maxsize=4096)

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import abc
+import urllib.parse
 from dataclasses import dataclass, field
 
 from tests.deletion import flink_format
@@ -93,7 +94,7 @@ class FlinkHaStore(HaStore):
             if number == COUNTER:
                 job.counter = int(value)
                 continue
-            path = self._storage.path_of(flink_format.uris(value)[0])
+            path = self._storage.path_of(urllib.parse.unquote(flink_format.uris(value)[0]))
             data = read(path) or b""
             if number == GRAPH:
                 job.has_graph, job.graph_file, graphs[job_id] = bool(data), path, data

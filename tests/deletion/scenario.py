@@ -139,7 +139,7 @@ class Scenario(unittest.TestCase):
 
     def jar(self, cluster: str, owner: str) -> str:
         """`owner` is job_ID, application_ID or no_job."""
-        path = f"{self.storage.ha_directory}/{cluster}/blob/{owner}/blob_p-1"
+        path = flink_format.quoted(f"{self.storage.ha_directory}/{cluster}") + f"/blob/{owner}/blob_p-1"
         self.storage.write(path, b"a jar")
         return path
 

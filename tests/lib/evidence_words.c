@@ -246,6 +246,7 @@ static bool add_checkpoint(struct scene *scene, char *value, bool savepoint)
         .path = is(value, "inline") ? "" : path,
         .file = missing                 ? HF_EV_MISSING
                 : is(value, "damaged")  ? HF_EV_DAMAGED
+                : is(value, "corrupt")  ? HF_EV_CORRUPT
                 : is(value, "short")    ? HF_EV_SHORT
                 : is(value, "inline")   ? HF_EV_INLINE
                 : is(value, "unlooked") ? HF_EV_NOT_LOOKED

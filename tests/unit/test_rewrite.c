@@ -54,12 +54,32 @@ HF_TEST(rewrite, a_handle_is_the_one_that_flink_writes_to_a_config_map)
     assert_writes(true, flink_kubernetes_handle);
 }
 
+/* The spellings are those of java.net.URI.toString, in modified UTF-8. */
+HF_TEST(rewrite, a_handle_has_its_path_percent_encoded_and_is_read_decoded)
+{
+    static const char *const cases[][2] = {
+        {"s3://b/flink ha/x", "s3://b/flink%20ha/x"},
+        {"file:/a%20b/#?[1]+&/x", "file:/a%2520b/%23%3F%5B1%5D+&/x"},
+        {"file:/统\u3000计\u00a0/x", "file:/统%E3%80%80计%C2%A0/x"},
+        {"file:/🦫/x", "file:/\xed\xa0\xbe\xed\xb6\xab/x"},
+    };
+    hf_auto_free struct hf_handle *handle = hf_calloc(1, sizeof *handle);
+
+    for (size_t i = 0; i < HF_COUNT_OF(cases); i++) {
+        hf_auto_buf struct hf_buf out = HF_BUF(4096);
+        cr_assert_eq(hf_write_handle(cases[i][0], 1, false, &out, &err), HF_OK, "%s", err.text);
+        cr_assert_not_null(memmem(out.data, out.size, cases[i][1], strlen(cases[i][1])));
+        cr_assert_eq(hf_handle_read(hf_buf_bytes(&out), handle, &err), HF_OK);
+        cr_assert_str_eq(handle->path, cases[i][0]);
+    }
+}
+
 HF_TEST(rewrite, a_handle_of_a_path_that_is_no_uri_is_refused)
 {
     struct hf_buf out;
 
     hf_buf_init(&out, 4096);
-    cr_assert_eq(hf_write_handle("file:/a b", 1, true, &out, &err), HF_INVALID);
+    cr_assert_eq(hf_write_handle("file:/a\nb", 1, true, &out, &err), HF_INVALID);
     cr_assert_eq(hf_write_handle("", 1, true, &out, &err), HF_INVALID);
     hf_buf_release(&out);
     hf_buf_init(&out, 100);
