@@ -78,7 +78,7 @@ Test(catalog_roots, a_running_job_has_checkpoints_jars_and_a_directory)
     cr_assert_eq(roots.count, 4);
     cr_assert_str_eq(root_find(HF_ROOT_CHECKPOINT, "s3://other/" JOB "/chk-1")->cluster,
                      "flink/a b");
-    cr_assert_not_null(root_find(HF_ROOT_FILES, "s3://a/a b/blob/job_" JOB));
+    cr_assert_not_null(root_find(HF_ROOT_FILES, "s3://a/a%20b/blob/job_" JOB));
     cr_assert_not_null(root_find(HF_ROOT_WRITER, "s3://b/" JOB));
     cr_assert_not_null(root_find(HF_ROOT_WRITER, "s3://other/" JOB));
     apply(hf_catalog_checkpoint_quarantine(EDIT, JOB, 1, "unreadable"));
@@ -86,7 +86,7 @@ Test(catalog_roots, a_running_job_has_checkpoints_jars_and_a_directory)
     cr_assert_eq(graphs.count, 1, "Flink skips a quarantined checkpoint");
     clean_job();
     roots_list();
-    cr_assert_eq(root_find(HF_ROOT_FILES, "s3://a/a b/blob/job_" JOB)->state, HF_ROOT_IN_TRASH);
+    cr_assert_eq(root_find(HF_ROOT_FILES, "s3://a/a%20b/blob/job_" JOB)->state, HF_ROOT_IN_TRASH);
     cr_assert_null(root_find(HF_ROOT_WRITER, "s3://b/" JOB));
     finish();
 }
