@@ -14,6 +14,7 @@
 #include "base/version.h"
 #include "cli/commands.h"
 #include "cli/common/contexts.h"
+#include "cli/common/installation.h"
 #include "cli/common/table.h"
 #include "cli/common/progress.h"
 #include "cli/common/watch.h"
@@ -135,12 +136,14 @@ static int run_line(struct hf_cli *cli, int argc, char **argv, bool check_only)
         status = hf_cli_global_options_take(cli, &line, &err);
     if (status == HF_OK)
         status = hf_cli_command_take(cli, &line, &err);
+    if (status == HF_OK && !check_only && !cli->command->without_context)
+        status = hf_cli_installation_take(cli, &err);
+    if (status == HF_OK)
+        status = hf_cli_command_check(cli, &err);
     if (status == HF_OK && check_only) {
         hf_cli_print(cli->out, "%s\n", cli->command->name);
         return 0;
     }
-    if (status == HF_OK && !cli->command->without_context)
-        status = hf_cli_installation_take(cli, &err);
     if (status != HF_OK)
         return hf_cli_fail(&err);
     hf_cli_progress_start(cli);
@@ -205,6 +208,7 @@ int hf_cli_main(int argc, char **argv)
     else
         code = run_line(&cli, argc, argv, false);
     hf_free(cli.endpoint_storage);
+    hf_installation_free(cli.installation);
     json_decref(cli.contexts);
     json_decref(cli.flink_access);
     if (fflush(stdout) != 0 || ferror(stdout)) {

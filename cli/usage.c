@@ -6,6 +6,8 @@
 #include "cli/common/contexts.h"
 #include "cli/common/flink_access.h"
 #include "cli/common/ha_sources.h"
+#include "cli/common/installation.h"
+#include "cli/context_sources.h"
 
 #include <string.h>
 #include <strings.h>
@@ -245,14 +247,30 @@ static bool is_overridden(const struct hf_cli_line *line, size_t index)
     return false;
 }
 
+static bool is_repeated_source(const struct hf_cli *cli, const struct hf_cli_line *line,
+                               const struct hf_cli_option *option)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < line->option_count; i++)
+        count += line->options[i].option == option;
+    return cli->command->repeats_from && strcmp(option->name, "from") == 0 && count > 1;
+}
+
 static enum hf_status take_option(struct hf_cli *cli, const struct hf_cli_line *line, size_t index,
                                   struct hf_error *err)
 {
     const struct hf_cli_option *option = line->options[index].option;
     const char *value = line->options[index].value;
 
+    /* --storage was an abbreviation of --storage-dir before it became an option. */
+    if (strcmp(option->name, "storage") == 0 &&
+        hf_cli_has_word(cli->command->options, "storage-dir"))
+        option = hf_cli_option_named("storage-dir");
     if (!hf_cli_command_takes(cli->command, option))
         return foreign_option(cli, option, err);
+    if (is_repeated_source(cli, line, option))
+        return hf_ha_service_add(value, &cli->opt, cli->zookeeper_hosts, err);
     bool has_one_value = option->type == HF_OPTION_TARGET || option->type == HF_OPTION_TIME ||
                          option->type == HF_OPTION_COUNT;
     if (has_one_value && is_overridden(line, index))
@@ -286,6 +304,13 @@ static bool is_given(const struct hf_cli *cli, const char *name)
     return option != NULL ? hf_cli_option_is_set(&cli->opt, option) : has_argument(cli, name);
 }
 
+static bool is_source_of_context(const struct hf_cli *cli, const char *name)
+{
+    return cli->command->context_sources != HF_SOURCES_NONE &&
+           hf_cli_has_word("holdfast kubernetes zookeeper", name) &&
+           hf_cli_option_is_set(hf_installation_options(cli), hf_cli_option_named(name));
+}
+
 static const char *dashes_of(const char *name)
 {
     return hf_cli_option_named(name) != NULL ? "--" : "";
@@ -303,7 +328,7 @@ static enum hf_status check_rule(const struct hf_cli *cli, const struct hf_cli_r
                                  rule->name, dashes_of(name), name);
     }
     for (const char *words = rule->needs; hf_cli_next_word(&words, name, sizeof name);) {
-        if (is_given(cli, name))
+        if (is_given(cli, name) || is_source_of_context(cli, name))
             return HF_OK;
         append(needed, " or ", dashes_of(name), name);
     }
@@ -357,8 +382,15 @@ enum hf_status hf_cli_command_take(struct hf_cli *cli, const struct hf_cli_line 
         status = check_output(cli, err);
     for (size_t i = 0; status == HF_OK && i < line->option_count; i++)
         status = take_option(cli, line, i, err);
+    return status;
+}
+
+enum hf_status hf_cli_command_check(struct hf_cli *cli, struct hf_error *err)
+{
+    enum hf_status status = take_flink_conf(cli, err);
+
     if (status == HF_OK)
-        status = take_flink_conf(cli, err);
+        status = hf_cli_context_addresses_take(cli, err);
     if (status == HF_OK && cli->command->has_ha_source)
         status = hf_ha_source_take(cli, err);
     for (const struct hf_cli_rule *rule = cli->command->rules;
@@ -366,5 +398,9 @@ enum hf_status hf_cli_command_take(struct hf_cli *cli, const struct hf_cli_line 
         if (is_given(cli, rule->name))
             status = check_rule(cli, rule, err);
     }
-    return status == HF_OK ? check_namespace(cli, err) : status;
+    if (status == HF_OK)
+        status = check_namespace(cli, err);
+    if (status == HF_OK)
+        hf_cli_context_sources_take(cli);
+    return status;
 }

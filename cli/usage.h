@@ -27,5 +27,8 @@ HF_MUST_USE enum hf_status hf_cli_global_options_take(struct hf_cli *cli,
  * that a read-only command does not use. HF_INVALID: the command must not run. */
 HF_MUST_USE enum hf_status hf_cli_command_take(struct hf_cli *cli, const struct hf_cli_line *line,
                                                struct hf_error *err);
+/* Takes the HA sources, also those of the context, and checks the command's rules. Load the context
+ * before. Warns and fails as hf_cli_command_take does. */
+HF_MUST_USE enum hf_status hf_cli_command_check(struct hf_cli *cli, struct hf_error *err);
 
 #endif

@@ -414,6 +414,7 @@ const struct hf_cli_command hf_command_checkpoints_list = {
     .ignored_args = 1,
     .is_default = true,
     .has_ha_source = true,
+    .context_sources = HF_SOURCES_OF_JOBS,
     .rules = {HF_CLI_HA_SOURCE_RULES,
               {"holdfast", .excludes = HF_CLI_ON_STOCK_HA "folder job-folder"},
               {"all-namespaces", .needs = HF_CLI_ON_KUBERNETES},

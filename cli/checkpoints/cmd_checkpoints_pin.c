@@ -90,6 +90,7 @@ const struct hf_cli_command hf_command_checkpoints_pin = {
     .options = HF_CLI_CHECKPOINT_OPTIONS HF_CLI_HA_SOURCE "state-dir holdfast all-namespaces ended",
     .changes = true,
     .has_ha_source = true,
+    .context_sources = HF_SOURCES_OF_DIRECTORY,
     .rules = {HF_CLI_HA_SOURCE_RULES,
               {"all-namespaces", .needs = "kubernetes kubeconfig context"},
               {"quiet", .help = "print only warnings"},

@@ -305,6 +305,7 @@ const struct hf_cli_command hf_command_checkpoints_verify = {
     "holdfast file job-folder all-namespaces older-than",
     .outputs = "json",
     .has_ha_source = true,
+    .context_sources = HF_SOURCES_OF_JOBS,
     .rules = {HF_CLI_HA_SOURCE_RULES,
               {"holdfast", .excludes = "kubernetes kubeconfig context zookeeper"},
               {"older-than", .excludes = "CLUSTER kubernetes kubeconfig context zookeeper",

@@ -49,6 +49,7 @@ const struct hf_cli_command hf_command_gc_plan = {
     .options = HF_GC_PLAN_OPTIONS "no-headers",
     .outputs = "wide json name",
     .has_ha_source = true,
+    .context_sources = HF_SOURCES_OF_DIRECTORY,
     .rules = {HF_GC_PLAN_RULES},
     .examples = {{"gc plan flink/orders", "Show the totals of each job of a cluster"},
                  {"gc plan orders 2d387a", "List the unreferenced files of one job"},

@@ -191,7 +191,7 @@ static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs, const j
 {
     struct loading loading = {.cli = cli};
     const struct hf_roots_loader roots = {load_roots, &loading};
-    bool has_source = hf_cli_daemon_is_source(cli) || hf_ha_sources_given(cli);
+    bool has_source = hf_cli_daemon_is_source(cli) || hf_cli_stock_ha_is_source(cli);
     json_auto_t *due = json_object();
     struct pass pass = {
         .request = {.id = runs->id,
@@ -282,6 +282,7 @@ const struct hf_cli_command hf_command_gc_purge = {
     .changes = true,
     .confirms = true,
     .has_ha_source = true,
+    .context_sources = HF_SOURCES_OF_DIRECTORY,
     .rules =
         {HF_CLI_HA_SOURCE_RULES,
          {"all-namespaces", .needs = "kubernetes kubeconfig context"},

@@ -296,6 +296,7 @@ const struct hf_cli_command hf_command_checkpoints_restore_advice = {
     .outputs = "json name",
     .ignored_args = 1,
     .has_ha_source = true,
+    .context_sources = HF_SOURCES_OF_JOBS,
     .has_observed_cluster = true,
     .rules = {HF_CLI_HA_SOURCE_RULES,
               {"holdfast", .excludes = HF_CLI_ON_STOCK_HA},

@@ -5,6 +5,7 @@
 #include "cli/checkpoints/gc_plan.h"
 #include "cli/checkpoints/gc_retention.h"
 #include "cli/common/follow_up.h"
+#include "cli/common/installation.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
@@ -14,50 +15,13 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* The options that `gc run` needs to reach the same result, besides those for access. */
-#define SHARED_OPTIONS                                                               \
-    "holdfast kubernetes context zookeeper zookeeper-root namespace all-namespaces " \
-    "unrelated min-age older-than " HF_GC_RETENTION_OPTIONS
-
 enum { COMMAND_SIZE = 4 * HF_GC_FILES_PATH_MAX, PROBLEMS_SHOWN = 10 };
 
 /* ---------------------------------------------------------------------------- the command */
 
-static void time_add(struct hf_buf *line, const char *option, uint64_t ms)
-{
-    static const struct {
-        uint64_t ms;
-        const char *name;
-    } units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
-    size_t i = 0;
-
-    while (ms % units[i].ms != 0)
-        i++;
-    hf_buf_append_format(line, " --%s %" PRIu64 "%s", option, ms / units[i].ms, units[i].name);
-}
-
-static void option_add(struct hf_buf *line, const struct hf_cli_options *options,
-                       const struct hf_cli_option *option)
-{
-    const void *member = (const char *)options + option->offset;
-    const struct hf_cli_number *number = member;
-    const struct hf_cli_values *values = member;
-
-    if (option->type == HF_OPTION_FLAG)
-        hf_buf_append_format(line, " --%s", option->name);
-    else if (option->type == HF_OPTION_TIME)
-        time_add(line, option->name, number->value);
-    else if (option->type == HF_OPTION_COUNT)
-        hf_buf_append_format(line, " --%s %" PRIu64, option->name, number->value);
-    else if (option->type != HF_OPTION_LIST)
-        hf_cli_option_add(line, option->name, *(const char *const *)member);
-    for (size_t i = 0; option->type == HF_OPTION_LIST && i < values->count; i++)
-        hf_cli_option_add(line, option->name, values->at[i]);
-}
-
 static bool has_source(const struct hf_cli *cli)
 {
-    return hf_gc_names_ha(cli) || hf_cli_daemon_is_source(cli);
+    return hf_gc_names_ha(cli) || hf_cli_daemon_is_source(cli) || hf_cli_stock_ha_is_source(cli);
 }
 
 static bool is_one_job(const struct hf_survey *survey)
@@ -85,23 +49,17 @@ static const char *command_of(const struct hf_cli *cli, const struct hf_survey *
                               struct hf_buf *line)
 {
     const bool is_job = is_one_job(survey);
-    char name[32];
 
     hf_buf_append_string(line, "holdfast gc run");
     hf_cli_option_add(line, is_job ? "job-folder" : "folder", survey->uri);
-    hf_cli_access_add(cli, HF_ACCESS_DAEMON | HF_ACCESS_STORAGE | HF_ACCESS_KUBERNETES, line);
-    for (const char *names = "timeout " SHARED_OPTIONS;
-         hf_cli_next_word(&names, name, sizeof name);) {
-        const struct hf_cli_option *option = hf_cli_option_named(name);
-        bool is_retention = hf_cli_has_word(HF_GC_RETENTION_OPTIONS "older-than", name);
-        if (hf_cli_option_is_set(&cli->opt, option) &&
-            !(is_retention && (is_job || !hf_gc_names_ha(cli))))
-            option_add(line, &cli->opt, option);
-    }
-    if (!hf_gc_names_ha(cli) && hf_cli_daemon_is_source(cli))
-        hf_buf_append_string(line, " --holdfast");
-    if (hf_ha_sources_given(cli))
+    hf_cli_access_add(cli, HF_ACCESS_STORAGE | HF_ACCESS_SOURCES, line);
+    hf_cli_options_add(cli, "timeout unrelated min-age", line);
+    if (!is_job && hf_gc_names_ha(cli))
+        hf_cli_options_add(cli, "older-than keep savepoints-older-than", line);
+    if (hf_cli_stock_ha_is_source(cli))
         hf_buf_append_string(line, " --apply");
+    else if (!is_job)
+        hf_cli_options_add(cli, "no-ha", line);
     return hf_buf_append_u8(line, 0) ? (const char *)line->data : NULL;
 }
 
@@ -124,7 +82,8 @@ static json_t *problems_json(const struct hf_cli *cli, const struct hf_survey *s
     return problems;
 }
 
-static int print_json(struct hf_cli *cli, const struct hf_survey *survey, const char *command)
+static json_t *usage_json(const struct hf_cli *cli, const struct hf_survey *survey,
+                          const char *command)
 {
     json_auto_t *zero = hf_survey_sum_json((struct hf_survey_sum){0, 0});
     json_t *answer = json_pack(
@@ -142,7 +101,7 @@ static int print_json(struct hf_cli *cli, const struct hf_survey *survey, const 
                                   hf_survey_directory_json(survey, survey->directories[i], zero));
         json_object_set_new(answer, "directories", directories);
     }
-    return hf_cli_end_json(cli, answer);
+    return answer;
 }
 
 /* ---------------------------------------------------------------------------- the table */
@@ -228,9 +187,10 @@ static void print_hints(const struct hf_cli *cli, const struct hf_survey *survey
                      "--kubernetes or --zookeeper, or pass --no-ha.\n");
     if (ended > 0 && !cli->opt.older_than.given)
         hf_cli_print(cli->out,
-                     "Ended jobs retain %s. Add --older-than 30d to see what a retention period "
+                     "Ended jobs retain %s. Add --older-than 30d%s to see what a retention period "
                      "would reclaim.\n",
-                     hf_cli_bytes((json_int_t)ended, bytes));
+                     hf_cli_bytes((json_int_t)ended, bytes),
+                     hf_gc_names_ha(cli) ? "" : " and name all of their HA services");
     if (leftovers > 0)
         hf_cli_print(cli->out, "`holdfast gc plan --ha-folder DIR` checks %s of HA files.\n",
                      hf_cli_bytes((json_int_t)leftovers, bytes));
@@ -288,7 +248,8 @@ static void print_names(const struct hf_cli *cli, const struct hf_survey *survey
         hf_cli_print(cli->out, "%s\n", hf_survey_uri(survey, survey->directories[i], uri));
 }
 
-static int print_usage(struct hf_cli *cli, struct hf_survey *survey)
+/* With -o json, the result is appended to `results`. */
+static int print_usage(struct hf_cli *cli, struct hf_survey *survey, json_t *results)
 {
     hf_auto_buf struct hf_buf line = HF_BUF(COMMAND_SIZE);
     const char *command = command_of(cli, survey, &line);
@@ -296,8 +257,9 @@ static int print_usage(struct hf_cli *cli, struct hf_survey *survey)
     if (is_one_job(survey) && cli->opt.older_than.given)
         hf_cli_warn("not checked: whether the job has expired. Specify a directory above it");
     hf_survey_rank(survey);
-    int code =
-        cli->output == HF_CLI_JSON ? print_json(cli, survey, command) : print_table(cli, survey);
+    int code = cli->output != HF_CLI_JSON ? print_table(cli, survey) : 0;
+    if (cli->output == HF_CLI_JSON)
+        json_array_append_new(results, usage_json(cli, survey, command));
     if (cli->output == HF_CLI_NAME)
         print_names(cli, survey);
     else if (cli->output != HF_CLI_JSON && !cli->opt.no_headers && survey->count > 0)
@@ -307,7 +269,7 @@ static int print_usage(struct hf_cli *cli, struct hf_survey *survey)
     return code != 0 ? code : hf_cli_survey_end(survey);
 }
 
-static int run_usage(struct hf_cli *cli)
+static int show_directory(struct hf_cli *cli, const char *directory, json_t *results)
 {
     char uri[HF_GC_FILES_PATH_MAX];
     struct hf_gc_evidence evidence = {.is_loaded = false};
@@ -322,37 +284,63 @@ static int run_usage(struct hf_cli *cli)
                                               .expire = hf_retention_expire,
                                               .expire_arg = &retention};
 
-    enum hf_status status = hf_gc_check_namespace(cli, false, &err);
+    enum hf_status status = hf_gc_retention_take(cli, &retention, &err);
     if (status == HF_OK)
-        status = hf_gc_retention_take(cli, &retention, &err);
-    if (status == HF_OK)
-        status = hf_gc_location(cli->args[0], uri, &err);
+        status = hf_gc_location(directory, uri, &err);
     if (status == HF_OK)
         status = hf_cli_survey(cli, options, &evidence, &survey, &err);
     if (status == HF_OK && retention.failure.status != HF_OK) {
         err = retention.failure;
         status = err.status;
     }
-    int code = status == HF_OK ? print_usage(cli, survey) : hf_cli_end(status, &err);
+    int code = status == HF_OK ? print_usage(cli, survey, results) : hf_cli_end(status, &err);
     hf_survey_free(survey);
     hf_gc_evidence_release(&evidence);
     return code;
 }
 
+static int run_usage(struct hf_cli *cli)
+{
+    const bool is_table = cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE;
+    json_auto_t *results = json_array();
+    struct hf_cli_values directories;
+    struct hf_error err = {0};
+    int code = 0;
+
+    if (hf_gc_check_namespace(cli, false, &err) != HF_OK ||
+        hf_installation_directories(cli, &directories, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    for (size_t i = 0; i < directories.count; i++) {
+        if (is_table && cli->arg_count == 0 && !cli->opt.no_headers)
+            hf_cli_print(cli->out, "%s%s:\n", i > 0 ? "\n" : "", directories.at[i]);
+        const int one = show_directory(cli, directories.at[i], results);
+        code = code != 0 ? code : one;
+    }
+    if (json_array_size(results) == 0)
+        return code;
+    const int printed = cli->arg_count > 0
+                            ? hf_cli_print_json(cli, json_array_get(results, 0))
+                            : hf_cli_end_json(cli, json_pack("{s:O}", "storage", results));
+    return code != 0 ? code : printed;
+}
+
 const struct hf_cli_command hf_command_usage = {
     .name = "usage",
-    .args = "DIR",
+    .args = "[DIR]",
     .summary = "Show what a bucket or directory holds, and what can be reclaimed",
     .description =
         "Finds the directories of jobs, savepoints, HA metadata and the trash at any depth below "
-        "DIR, which is a URI or a path, and lists them, largest first. Every file is counted once, "
+        "DIR, which is a URI or a path, and lists them, largest first. Without DIR, it covers the "
+        "storage of the context. Every file is counted once, "
         "so the total is the size of DIR. RECLAIMABLE is what `gc run --folder DIR` removes with "
         "the same options. UNCERTAIN files are kept because evidence is missing. Job names and "
         "states require an HA source. This command is read-only.",
     .run = run_usage,
-    .options = HF_CLI_DAEMON "kubeconfig config " SHARED_OPTIONS "from in summary no-headers",
+    .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE HF_GC_RETENTION_OPTIONS
+    "holdfast namespace all-namespaces config unrelated min-age older-than summary no-headers",
     .outputs = "wide json name",
     .has_ha_source = true,
+    .context_sources = HF_SOURCES_OF_DIRECTORY,
     .rules = {HF_CLI_HA_SOURCE_RULES,
               HF_GC_RETENTION_RULES,
               {"all-namespaces", .needs = "kubernetes kubeconfig context holdfast"},
@@ -361,7 +349,8 @@ const struct hf_cli_command hf_command_usage = {
                        "expired job, otherwise 24h)"},
               {"older-than",
                .help = "count ended jobs as reclaimable if their last write is older than this"}},
-    .examples = {{"usage s3://bucket", "Show what a bucket holds"},
+    .examples = {{"usage", "Show the storage of the current context"},
+                 {"usage s3://bucket", "Show what a bucket holds"},
                  {"usage s3://bucket --kubernetes -A",
                   "Add job names and states from Kubernetes HA"},
                  {"usage /flink/checkpoints --holdfast --older-than 30d",

@@ -154,7 +154,7 @@ const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p)
         return NULL;
     if (roots->source_count == 0)
         unchecked = "other checkpoint directories were not scanned, and no HA metadata was read";
-    else if (unchecked[0] == '\0' && !hf_ha_sources_given(p->cli))
+    else if (unchecked[0] == '\0' && !hf_cli_stock_ha_is_source(p->cli))
         unchecked = "jobs on Kubernetes HA or ZooKeeper HA";
     if (unread[0] != '\0')
         used = snprintf(p->warning, sizeof p->warning, "not checked: %.400s%s", unread,

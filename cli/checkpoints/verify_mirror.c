@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "cli/common/output.h"
+#include "cli/common/space.h"
 #include "maintenance/mirror/layout.h"
 #include "maintenance/mirror/series.h"
 #include "maintenance/storage/concurrent.h"
@@ -97,10 +98,9 @@ static void print_text(const struct hf_cli *cli, const struct checking *c, const
                      hf_json_text(job, "verdict"), reason[0] != '\0' ? ": " : "", reason);
     }
     if (c->verdict == HF_NOT_RESTORABLE)
-        hf_cli_print(cli->out,
-                     "note: `holdfast checkpoints restore-advice --folder %s` finds older restore "
-                     "points\n",
-                     uri);
+        hf_cli_print(
+            cli->out, "note: `holdfast checkpoints restore-advice %s` finds older restore points\n",
+            hf_cli_trash_arguments(cli, "folder", uri, (char[HF_CLI_TRASH_ARGUMENTS_SIZE]){0}));
     hf_cli_print(cli->out, "the newest restore points of %zu job(s): %s\n",
                  json_array_size(c->jobs), hf_restorability_name(c->verdict));
 }

@@ -98,6 +98,8 @@ struct hf_cli {
     FILE *notes;
     /* The file of contexts, which texts above may point into. */
     json_t *contexts;
+    /* The context in use (cli/common/installation.h), or NULL. Copies of this struct share it. */
+    struct hf_cli_installation *installation;
     /* What --flink-conf provides (cli/common/flink_access.h); NULL without that option. */
     json_t *flink_access;
     /* The text that `endpoints` point into. */

@@ -40,6 +40,18 @@ struct hf_cli_exit {
     const char *text;
 };
 
+/* Which HA services of the context count as options of a command (cli/context_sources.h). In every
+ * command, all of them protect files. */
+enum hf_cli_context_sources {
+    HF_SOURCES_NONE,
+    /* All of them for a directory in the context's storage, or else the one that has CLUSTER. */
+    HF_SOURCES_OF_DIRECTORY,
+    /* The one that has CLUSTER. Without CLUSTER, the daemon if there is one. */
+    HF_SOURCES_OF_JOBS,
+    /* The same, but never Kubernetes and ZooKeeper together. */
+    HF_SOURCES_OF_ORPHANS,
+};
+
 struct hf_cli_command {
     /* "status", or a verb and a subcommand: "gc run". */
     const char *name;
@@ -62,6 +74,7 @@ struct hf_cli_command {
     const char *ignored;
     /* Of a read-only command: how many surplus arguments earlier releases accepted without effect. */
     size_t ignored_args;
+    enum hf_cli_context_sources context_sources;
     /* The command changes something. It takes --dry-run, with which it must write nothing, and
      * --quiet, with which hf_cli_confirm omits the description of the change. */
     bool changes;
@@ -75,6 +88,8 @@ struct hf_cli_command {
     bool without_context;
     /* --from names an HA source, and is translated into its aliases (cli/common/ha_sources.h). */
     bool has_ha_source;
+    /* --from can be repeated, once for each kind of source. */
+    bool repeats_from;
     /* CLUSTER may be an observed cluster whose ID contains a slash. The parser therefore leaves the
      * comparison with -n to hf_cli_observed_path. */
     bool has_observed_cluster;

@@ -3,6 +3,8 @@
 #include "backends/kubernetes/kubernetes_config.h"
 #include "backends/kubernetes/kubernetes_documents.h"
 #include "base/memory.h"
+#include "base/secret_text.h"
+#include "cli/common/installation.h"
 #include "cli/common/output.h"
 
 #include <ctype.h>
@@ -16,8 +18,15 @@
 
 enum { PATH_SIZE = 4096, FILE_BYTES_MAX = 1024 * 1024 };
 
-const char *const hf_contexts_keys[] = {"endpoint", "namespace",  "ca-file", "cert-file",
-                                        "key-file", "token-file", NULL};
+enum setting_type { TEXT, FILE_NAME, FLAG, TEXTS, DIRECTORIES };
+
+static const struct setting {
+    const char *name;
+    enum setting_type type;
+} settings[] = {{"endpoint", TEXT},       {"namespace", TEXT},       {"ca-file", FILE_NAME},
+                {"cert-file", FILE_NAME}, {"key-file", FILE_NAME},   {"token-file", FILE_NAME},
+                {"storage", DIRECTORIES}, {"ha-services", TEXTS},    {"kubeconfig", FILE_NAME},
+                {"all-namespaces", FLAG}, {"flink-conf", FILE_NAME}, {"config", FILE_NAME}};
 
 /* ------------------------------------------------------------------------------- the file */
 
@@ -87,6 +96,63 @@ static json_t *whole_path(const char *folder, const char *path)
     return json_sprintf("%s/%s", of_home ? home : folder, of_home ? path + 2 : path);
 }
 
+/* A single text is a list with one entry. A relative directory is rejected, because a command
+ * deletes files in it. */
+static enum hf_status check_list(const struct setting *setting, json_t *context,
+                                 struct hf_error *err)
+{
+    json_t *list = json_object_get(context, setting->name);
+    const json_t *entry;
+    size_t i;
+
+    if (!json_is_array(list)) {
+        list = json_pack("[O]", list);
+        json_object_set_new(context, setting->name, list);
+    }
+    if (json_array_size(list) > HF_CLI_OPTIONS_MAX)
+        return hf_error_set(err, HF_INVALID, "%s has more than %d entries", setting->name,
+                            HF_CLI_OPTIONS_MAX);
+    json_array_foreach(list, i, entry)
+    {
+        const char *text = json_string_value(entry);
+        if (text == NULL)
+            return hf_error_set(err, HF_INVALID, "%s must be a list of strings", setting->name);
+        if (hf_secret_is_in_uri(text))
+            return hf_error_set(err, HF_INVALID, "%s: " HF_SECRET_IN_URI, setting->name);
+        if (setting->type == DIRECTORIES && text[0] != '/' && strstr(text, ":/") == NULL)
+            return hf_error_set(err, HF_INVALID, "%s '%.200s' must be a URI or an absolute path",
+                                setting->name, text);
+    }
+    return HF_OK;
+}
+
+static enum hf_status check_setting(const char *folder, json_t *context, const char *key,
+                                    struct hf_error *err)
+{
+    const json_t *value = json_object_get(context, key);
+    const struct setting *setting = settings;
+
+    while (setting < settings + HF_COUNT_OF(settings) && strcmp(setting->name, key) != 0)
+        setting++;
+    if (setting == settings + HF_COUNT_OF(settings))
+        return hf_error_set(err, HF_INVALID,
+                            "unknown setting '%s'; use endpoint, namespace, ca-file, cert-file, "
+                            "key-file, token-file, storage, ha-services, kubeconfig, "
+                            "all-namespaces, flink-conf or config",
+                            key);
+    if (json_is_null(value))
+        json_object_del(context, key);
+    else if (setting->type == TEXTS || setting->type == DIRECTORIES)
+        return check_list(setting, context, err);
+    else if (setting->type == FLAG && !json_is_boolean(value))
+        return hf_error_set(err, HF_INVALID, "%s must be true or false", key);
+    else if (setting->type != FLAG && !json_is_string(value))
+        return hf_error_set(err, HF_INVALID, "%s must be a string; put it in quotes", key);
+    else if (setting->type == FILE_NAME)
+        json_object_set_new(context, key, whole_path(folder, json_string_value(value)));
+    return HF_OK;
+}
+
 static enum hf_status check_context(const char *folder, const char *name, json_t *context,
                                     struct hf_error *err)
 {
@@ -98,21 +164,8 @@ static enum hf_status check_context(const char *folder, const char *name, json_t
         return hf_error_set(err, HF_INVALID, "context '%s' has no settings", name);
     json_object_foreach_safe(context, next, key, value)
     {
-        size_t i = 0;
-        while (hf_contexts_keys[i] != NULL && strcmp(hf_contexts_keys[i], key) != 0)
-            i++;
-        if (hf_contexts_keys[i] == NULL)
-            return hf_error_set(err, HF_INVALID,
-                                "context '%s': unknown setting '%s'; use endpoint, namespace, "
-                                "ca-file, cert-file, key-file or token-file",
-                                name, key);
-        if (json_is_null(value))
-            json_object_del(context, key);
-        else if (!json_is_string(value))
-            return hf_error_set(err, HF_INVALID,
-                                "context '%s': %s must be a string; put it in quotes", name, key);
-        else if (i >= 2) /* a file */
-            json_object_set_new(context, key, whole_path(folder, json_string_value(value)));
+        if (check_setting(folder, context, key, err) != HF_OK)
+            return hf_error_wrap(err, HF_INVALID, "context '%s'", name);
     }
     return HF_OK;
 }
@@ -257,7 +310,22 @@ static enum hf_status context_in_use(struct hf_cli *cli, const json_t **out, str
     if (name[0] == '\0')
         return HF_OK;
     *out = hf_contexts_find(cli->contexts, name, err);
-    return *out != NULL ? HF_OK : HF_NOT_FOUND;
+    return *out != NULL ? hf_installation_new(name, *out, &cli->installation, err) : HF_NOT_FOUND;
+}
+
+/* One common address suffices, because a command line may name a single replica. */
+static bool is_other_daemon(const struct hf_cli *cli, const char *saved)
+{
+    struct hf_cli own = {.endpoint_count = 0};
+    bool is_other = true;
+
+    (void)!hf_cli_endpoints_take(&own, saved);
+    for (size_t i = 0; i < own.endpoint_count; i++) {
+        for (size_t k = 0; k < cli->endpoint_count; k++)
+            is_other = is_other && strcmp(own.endpoints[i], cli->endpoints[k]) != 0;
+    }
+    hf_free(own.endpoint_storage);
+    return is_other;
 }
 
 static void take_if_missing(const char **member, const char *value)
@@ -288,6 +356,9 @@ enum hf_status hf_cli_installation_take(struct hf_cli *cli, struct hf_error *err
         !hf_cli_endpoints_take(cli, endpoint != NULL ? endpoint : "http://127.0.0.1:7070"))
         return hf_error_set(err, HF_INVALID, "%s '%s' is not a list of http://host:port", where,
                             endpoint);
+    if (!is_of_context && hf_cli_text(context, "endpoint", NULL) != NULL)
+        cli->installation->has_other_daemon =
+            is_other_daemon(cli, hf_cli_text(context, "endpoint", ""));
     if (access->token_file == NULL)
         access->token = environment_text("HOLDFAST_TOKEN");
     take_if_missing(&access->ca_file, environment_text("HOLDFAST_CA_FILE"));

@@ -7,14 +7,13 @@
  *     prod:
  *       endpoint: https://hf-0:7070,https://hf-1:7070
  *       namespace: flink
- *       token-file: ~/ops.token */
+ *       token-file: ~/ops.token
+ *       storage: [s3://bucket/flink]
+ *       ha-services: [holdfast, "zookeeper:zk:2181"] */
 #ifndef HF_CLI_COMMON_CONTEXTS_H
 #define HF_CLI_COMMON_CONTEXTS_H
 
 #include "cli/common/cli.h"
-
-/* What a context may have; NULL ends the list. */
-extern const char *const hf_contexts_keys[];
 
 enum { HF_CONTEXTS_PATH_SIZE = 4096 + 32 };
 /* The path of the file, which need not exist. HF_NOT_FOUND: $HOME is not set. */

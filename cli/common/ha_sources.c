@@ -12,53 +12,12 @@
 #include "cli/common/settings.h"
 
 #include <string.h>
-#include <strings.h>
 
 /* ZOOKEEPER_TIMEOUT_MS: the session timeout that is asked for. OLD_MS: files that were saved
  * earlier may show what is no longer so. */
 enum { ZOOKEEPER_TIMEOUT_MS = 30 * 1000, OLD_MS = 3600 * 1000 };
 
 /* ------------------------------------------------------------------------ naming a source */
-
-const char *const hf_ha_kinds[HF_HA_KIND_COUNT] = {"holdfast", "kubernetes", "zookeeper"};
-
-static enum hf_status parse_address(const char *option, const char *address,
-                                    struct hf_ha_service *out, struct hf_error *err)
-{
-    size_t size = strcspn(address, "/");
-
-    if (out->kind == HF_HA_HOLDFAST)
-        return hf_error_set(err, HF_INVALID, "--%s holdfast takes no address; use --endpoint",
-                            option);
-    if (out->kind == HF_HA_KUBERNETES && address[0] != '\0') {
-        out->context = address;
-        return HF_OK;
-    }
-    if (size == 0 || size >= sizeof out->hosts)
-        return hf_error_set(err, HF_INVALID,
-                            "--%s: the address '%.200s' is empty or too long; use "
-                            "kubernetes:CONTEXT or zookeeper:HOST:PORT,...[/ROOT]",
-                            option, address);
-    memcpy(out->hosts, address, size);
-    out->root = address[size] == '/' ? address + size : NULL;
-    return HF_OK;
-}
-
-enum hf_status hf_ha_service_parse(const char *option, const char *text, struct hf_ha_service *out,
-                                   struct hf_error *err)
-{
-    size_t size = strcspn(text, ":");
-
-    *out = (struct hf_ha_service){.kind = HF_HA_HOLDFAST};
-    for (size_t i = 0; i < HF_HA_KIND_COUNT; i++) {
-        if (strlen(hf_ha_kinds[i]) == size && strncasecmp(text, hf_ha_kinds[i], size) == 0) {
-            out->kind = (enum hf_ha_kind)i;
-            return text[size] == ':' ? parse_address(option, text + size + 1, out, err) : HF_OK;
-        }
-    }
-    return hf_error_set(err, HF_INVALID,
-                        "--%s must be holdfast, kubernetes or zookeeper, not %.200s", option, text);
-}
 
 static bool differ(const char *a, const char *b)
 {
@@ -159,12 +118,6 @@ enum hf_status hf_ha_source_take(struct hf_cli *cli, struct hf_error *err)
 
 /* ----------------------------------------------------------------------- reading a source */
 
-/* --kubeconfig or --context alone means Kubernetes as well. */
-static bool has_kubernetes(const struct hf_cli *cli)
-{
-    return cli->opt.kubernetes || cli->opt.kubeconfig != NULL || cli->opt.context != NULL;
-}
-
 /* Takes -f: ConfigMaps and workloads are read from files, of all namespaces unless one is given.
  * Does nothing without it. */
 static void take_files(const struct hf_cli *cli, struct hf_ha_sources *sources)
@@ -209,7 +162,8 @@ void hf_ha_files_tell(const struct hf_orphans *orphans)
 
 bool hf_ha_sources_given(const struct hf_cli *cli)
 {
-    return has_kubernetes(cli) || cli->opt.file.count > 0 || cli->opt.zookeeper != NULL;
+    return hf_ha_names_kubernetes(&cli->opt) || cli->opt.file.count > 0 ||
+           cli->opt.zookeeper != NULL;
 }
 
 /* Passwords and certificates come from files that --config names, so that none is in the list of
@@ -249,7 +203,7 @@ enum hf_status hf_ha_sources_new(struct hf_cli *cli, struct hf_ha_sources **out_
         return status;
     }
     sources->settings = (struct hf_orphans_settings){
-        .kubernetes = has_kubernetes(cli),
+        .kubernetes = hf_ha_names_kubernetes(&cli->opt),
         .kubeconfig = cli->opt.kubeconfig,
         .context = cli->opt.context,
         .namespace_ = cli->opt.all_namespaces ? NULL : cli->namespace_,

@@ -5,6 +5,7 @@
 #define HF_CLI_COMMON_HA_SOURCES_H
 
 #include "cli/common/daemon_tree.h"
+#include "cli/common/ha_service.h"
 #include "cli/common/names.h"
 #include "maintenance/migrate/import.h"
 #include "maintenance/orphans/orphans.h"
@@ -24,22 +25,6 @@
 #define HF_HA_RESTORE_HINT                                                                  \
     ". To restore its job, run `holdfast checkpoints restore-advice` with the name of its " \
     "FlinkDeployment and --kubernetes, or with --folder DIR"
-
-/* The names of the HA services, in --from and --to and in archives. */
-extern const char *const hf_ha_kinds[HF_HA_KIND_COUNT];
-
-/* A parsed "holdfast", "kubernetes[:CONTEXT]" or "zookeeper[:HOSTS[/ROOT]]". A part that the text
- * omits is NULL or "". The pointers point into the text. */
-struct hf_ha_service {
-    enum hf_ha_kind kind;
-    const char *context;
-    const char *root;
-    bool has_default_root; /* set by cli/ha/ha_address.h when it fills in `root` */
-    char hosts[HF_CLI_HOSTS_SIZE];
-};
-/* option: the option's name, for the error. */
-HF_MUST_USE enum hf_status hf_ha_service_parse(const char *option, const char *text,
-                                               struct hf_ha_service *out, struct hf_error *err);
 
 /* If the options name ZooKeeper, takes the hosts and the root that they omit from --flink-conf, and
  * reports that on stderr. Call it before hf_ha_source_take. */

@@ -165,7 +165,9 @@ enum hf_cli_option_class {
     X(interval, "interval", 0, TIME, OWN, "TIME", "how often to check for a new checkpoint (default: 5s)") \
     X(keep_every, "keep-every", 0, TIME, OWN, "TIME", "also keep one restore point for each period of this length") \
     X(keep_for, "keep-for", 0, TIME, OWN, "TIME", "how long to keep the restore points of --keep-every") \
-    X(bandwidth, "bandwidth", 0, TEXT, OWN, "SIZE", "copy at most this much per second, such as 50MiB")
+    X(bandwidth, "bandwidth", 0, TEXT, OWN, "SIZE", "copy at most this much per second, such as 50MiB") \
+    X(storage, "storage", 0, LIST, OWN, "DIR", \
+      "a bucket or directory that contains the checkpoint and HA directories (repeatable)")
 /* clang-format on */
 
 struct hf_cli_values {

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "cli/common/daemon_roots.h"
 #include "cli/common/ha_sources.h"
+#include "cli/common/installation.h"
 #include "cli/common/output.h"
 #include "maintenance/sources/ha_roots.h"
 
@@ -10,15 +11,26 @@
 
 bool hf_cli_daemon_is_source(const struct hf_cli *cli)
 {
-    return cli->opt.holdfast || cli->endpoints_are_given || cli->answered[0] != '\0';
+    return cli->opt.holdfast || hf_installation_options(cli)->holdfast ||
+           cli->endpoints_are_given || cli->answered[0] != '\0';
+}
+
+bool hf_cli_stock_ha_is_source(const struct hf_cli *cli)
+{
+    const struct hf_cli_options *saved = hf_installation_options(cli);
+
+    return hf_ha_sources_given(cli) || saved->kubernetes || saved->zookeeper != NULL;
 }
 
 static void add_stock_ha(struct hf_cli *cli, enum hf_orphans_roots which, struct hf_roots *roots)
 {
+    const struct hf_cli_options own = cli->opt;
     struct hf_ha_sources *sources = NULL;
     struct hf_error err = {0};
-    enum hf_status status = hf_ha_sources_new(cli, &sources, &err);
 
+    cli->opt = hf_installation_sources(cli);
+    enum hf_status status = hf_ha_sources_new(cli, &sources, &err);
+    cli->opt = own;
     if (status == HF_OK)
         status = hf_orphans_open(&sources->orphans, &sources->settings, &err);
     if (status == HF_OK)
@@ -58,7 +70,7 @@ static enum hf_status load(void *arg, struct hf_roots *out, struct hf_error *err
     struct hf_cli *cli = arg;
 
     (void)err;
-    if (hf_ha_sources_given(cli))
+    if (hf_cli_stock_ha_is_source(cli))
         add_stock_ha(cli, HF_ORPHANS_ALL_ROOTS, out);
     if (hf_cli_daemon_is_source(cli) &&
         !(hf_ha_sources_given(cli) && HF_MUTANT(sources_replace_daemon)))
@@ -74,7 +86,7 @@ struct hf_roots_loader hf_cli_roots_loader(struct hf_cli *cli)
 
 bool hf_cli_ha_files_load(struct hf_cli *cli, struct hf_roots *out)
 {
-    if (hf_ha_sources_given(cli))
+    if (hf_cli_stock_ha_is_source(cli))
         add_stock_ha(cli, HF_ORPHANS_HA_FILES, out);
     bool is_partial = out->not_checked[0] != '\0';
     if (hf_cli_daemon_is_source(cli))

@@ -1,5 +1,5 @@
 /* cli/common/roots.h: loads the roots (maintenance/roots/roots.h) of all sources that a command
- * line names. Every command that deletes uses this loader. */
+ * line or its context names. Every command that deletes uses this loader. */
 #ifndef HF_CLI_COMMON_ROOTS_H
 #define HF_CLI_COMMON_ROOTS_H
 
@@ -9,6 +9,8 @@
 /* Whether the daemon is a source: --holdfast, --endpoint, the environment or a context names it, or
  * the command has already had a response from the default endpoint. */
 bool hf_cli_daemon_is_source(const struct hf_cli *cli);
+/* Whether the command line or the context names Kubernetes HA or ZooKeeper HA. */
+bool hf_cli_stock_ha_is_source(const struct hf_cli *cli);
 
 /* Each load connects again and reads the daemon, Kubernetes (or the files of -f) and ZooKeeper, as
  * far as they are named. A source that cannot be read makes the roots incomplete. Without a source,

@@ -2,6 +2,7 @@
 
 #include "cli/common/command.h"
 #include "cli/common/flink_access.h"
+#include "cli/common/installation.h"
 #include "backends/tools/doctor_checks.h"
 #include "base/memory.h"
 #include "base/text.h"
@@ -22,6 +23,13 @@ bool hf_cli_absolute(const char *path, char *out, size_t size)
         path += 2;
     int n = snprintf(out, size, "%s%s%s", here, path[0] == '/' ? "" : "/", path);
     return n >= 0 && (size_t)n < size;
+}
+
+bool hf_cli_is_pipe(const char *path)
+{
+    struct stat st;
+
+    return stat(path, &st) == 0 && S_ISFIFO(st.st_mode);
 }
 
 /* "/holdfast" is appended to the folders that programs share, and not to what --state-dir names. */
@@ -87,10 +95,13 @@ static bool has_flink_name(const char *path)
 enum hf_status hf_cli_config(const struct hf_cli *cli, struct hf_config **out_config,
                              struct hf_error *err)
 {
-    const char *file = cli->opt.config;
+    const char *file = hf_installation_access(cli)->config;
+    const json_t *flink_access;
 
     *out_config = NULL;
-    if (file == NULL && cli->flink_access == NULL &&
+    if (hf_installation_flink_access(cli, &flink_access, err) != HF_OK)
+        return err->status;
+    if (file == NULL && flink_access == NULL &&
         (cli->command->needs_named_access || !environment_has_access()))
         return HF_OK;
     struct hf_config *config = hf_calloc(1, sizeof *config);
@@ -101,8 +112,8 @@ enum hf_status hf_cli_config(const struct hf_cli *cli, struct hf_config **out_co
     if (status == HF_INVALID && file != NULL && has_flink_name(file))
         hf_error_wrap(err, status,
                       "--config takes Holdfast's settings; for Flink's, use --flink-conf");
-    if (status == HF_OK && cli->flink_access != NULL)
-        status = hf_flink_access_apply(cli->flink_access, config, err);
+    if (status == HF_OK && flink_access != NULL)
+        status = hf_flink_access_apply(flink_access, config, err);
     if (status == HF_OK)
         *out_config = config;
     else

@@ -8,6 +8,9 @@
 /* The path as it is from the root on. False: it does not fit, or the working folder is gone. */
 bool hf_cli_absolute(const char *path, char *out, size_t size);
 
+/* A pipe can be read only once. */
+bool hf_cli_is_pipe(const char *path);
+
 /* The folder for plans of buckets, sightings and archives: --state-dir, else
  * $XDG_STATE_HOME/holdfast (XDG Base Directory Specification), else
  * ~/.local/state/holdfast. Not made here. out holds HF_GC_FILES_PATH_MAX bytes.
@@ -15,8 +18,8 @@ bool hf_cli_absolute(const char *path, char *out, size_t size);
 HF_MUST_USE enum hf_status hf_cli_state_dir(const struct hf_cli *cli, char *out,
                                             struct hf_error *err);
 
-/* Loads the settings for storage and ZooKeeper: those of --config, completed by --flink-conf.
- * *out_config is for hf_free. It is NULL if neither option is given and the environment configures
+/* Loads the settings for storage and ZooKeeper: those of --config, completed by --flink-conf, or
+ * else the context's. *out_config is for hf_free. It is NULL if there are none and the environment configures
  * no storage, or the command has needs_named_access. */
 HF_MUST_USE enum hf_status hf_cli_config(const struct hf_cli *cli, struct hf_config **out_config,
                                          struct hf_error *err);

@@ -38,41 +38,19 @@ const char *hf_cli_trash_arguments(const struct hf_cli *cli, const char *option,
 {
     hf_auto_buf struct hf_buf line = HF_BUF(HF_CLI_TRASH_ARGUMENTS_SIZE);
 
-    hf_cli_option_add(&line, option, folder);
+    hf_cli_location_add(&line, option, folder);
     hf_cli_access_add(cli, HF_ACCESS_STORAGE, &line);
     snprintf(out, HF_CLI_TRASH_ARGUMENTS_SIZE, "%s",
              hf_buf_append_u8(&line, 0) ? (const char *)line.data + 1 : "DIR");
     return out;
 }
 
-static void add_stock_sources(const struct hf_cli *cli, struct hf_buf *line)
-{
-    const struct hf_cli_options *opt = &cli->opt;
-
-    if (opt->kubernetes || opt->kubeconfig != NULL || opt->context != NULL) {
-        hf_buf_append_format(line, " --kubernetes%s", opt->all_namespaces ? " -A" : "");
-        hf_cli_access_add(cli, HF_ACCESS_KUBERNETES, line);
-        if (opt->context != NULL)
-            hf_cli_option_add(line, "context", opt->context);
-        if (opt->namespace_ != NULL && !opt->all_namespaces)
-            hf_cli_option_add(line, "namespace", opt->namespace_);
-    }
-    if (opt->zookeeper != NULL)
-        hf_cli_option_add(line, "zookeeper", opt->zookeeper);
-    if (opt->zookeeper != NULL && opt->zookeeper_root != NULL)
-        hf_cli_option_add(line, "zookeeper-root", opt->zookeeper_root);
-}
-
 void hf_cli_purge_command_print(const struct hf_cli *cli, const char *arguments)
 {
-    hf_auto_buf struct hf_buf sources = HF_BUF(HF_CLI_TRASH_ARGUMENTS_SIZE);
+    char sources[HF_CLI_ACCESS_SIZE];
 
-    if (cli->opt.holdfast && !cli->endpoints_are_given)
-        hf_buf_append_format(&sources, " --holdfast");
-    hf_cli_access_add(cli, HF_ACCESS_DAEMON, &sources);
-    add_stock_sources(cli, &sources);
     hf_cli_print(cli->out, "`holdfast gc purge %s%s`", arguments,
-                 hf_buf_append_u8(&sources, 0) ? (const char *)sources.data : "");
+                 hf_cli_access_text(cli, HF_ACCESS_SOURCES, sources));
 }
 
 void hf_cli_space_print(struct hf_cli *cli, const struct hf_cli_space *space)

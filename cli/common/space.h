@@ -29,8 +29,7 @@ enum { HF_CLI_TRASH_ARGUMENTS_SIZE = 4 * HF_GC_FILES_PATH_MAX };
 const char *hf_cli_trash_arguments(const struct hf_cli *cli, const char *option, const char *folder,
                                    char out[HF_CLI_TRASH_ARGUMENTS_SIZE]);
 
-/* Prints that `gc purge` in backticks, with the HA services of this command line, whose jobs it
- * checks. */
+/* Prints that `gc purge` in backticks, with the HA services of this command, whose jobs it checks. */
 void hf_cli_purge_command_print(const struct hf_cli *cli, const char *arguments);
 
 /* Prints one line on cli->out. Both functions can send a request for a bucket's settings. */

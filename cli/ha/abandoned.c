@@ -21,18 +21,20 @@ bool hf_abandoned_is_wanted(const struct hf_cli *cli)
                              opt->zookeeper == NULL && opt->file.count == 0);
 }
 
-const char *hf_abandoned_command(const struct hf_orphans *orphans, size_t index,
-                                 char out[HF_ABANDONED_COMMAND_SIZE])
+const char *hf_abandoned_command(const struct hf_cli *cli, const struct hf_orphans *orphans,
+                                 size_t index, char out[HF_ABANDONED_COMMAND_SIZE])
 {
     const struct hf_ev_cluster *cluster = &orphans->evidences[index]->cluster;
-    char word[HF_ABANDONED_COMMAND_SIZE - 32];
+    char word[HF_ABANDONED_COMMAND_SIZE - HF_CLI_ACCESS_SIZE - 32];
+    char access[HF_CLI_ACCESS_SIZE];
     char name[HF_CLI_CELL_SIZE];
 
     if (cluster->backend != HF_EV_HOLDFAST || !orphans->verdicts[index].orphan)
         return NULL;
     snprintf(name, sizeof name, "%s/%s", cluster->namespace_, cluster->id);
-    snprintf(out, HF_ABANDONED_COMMAND_SIZE, "holdfast clusters delete %s",
-             hf_cli_shell_word(name, word, sizeof word) ? word : "CLUSTER");
+    snprintf(out, HF_ABANDONED_COMMAND_SIZE, "holdfast clusters delete %s%s",
+             hf_cli_shell_word(name, word, sizeof word) ? word : "CLUSTER",
+             hf_cli_access_text(cli, HF_ACCESS_DAEMON, access));
     return out;
 }
 

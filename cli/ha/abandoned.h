@@ -4,6 +4,7 @@
 #ifndef HF_CLI_HA_ABANDONED_H
 #define HF_CLI_HA_ABANDONED_H
 
+#include "cli/common/follow_up.h"
 #include "cli/common/cli.h"
 #include "maintenance/orphans/orphans.h"
 
@@ -27,9 +28,9 @@ bool hf_abandoned_is_wanted(const struct hf_cli *cli);
 HF_MUST_USE enum hf_status hf_abandoned_open(struct hf_abandoned_scan *scan, struct hf_cli *cli,
                                              const struct hf_orphans *stock, struct hf_error *err);
 
-enum { HF_ABANDONED_COMMAND_SIZE = 2048 };
+enum { HF_ABANDONED_COMMAND_SIZE = 2048 + HF_CLI_ACCESS_SIZE };
 /* The command that deletes the cluster. NULL unless it is an orphaned cluster of the daemon. */
-const char *hf_abandoned_command(const struct hf_orphans *orphans, size_t index,
-                                 char out[HF_ABANDONED_COMMAND_SIZE]);
+const char *hf_abandoned_command(const struct hf_cli *cli, const struct hf_orphans *orphans,
+                                 size_t index, char out[HF_ABANDONED_COMMAND_SIZE]);
 
 #endif

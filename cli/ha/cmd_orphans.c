@@ -10,7 +10,6 @@
  * away for a while too. So a cluster is left over only when two looks,
  * --min-age apart, saw the same. The first look is kept in --state-dir and
  * found by the next call; --wait makes both in one call. */
-#include "cli/common/follow_up.h"
 #include "cli/common/list.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
@@ -41,7 +40,7 @@ static json_t *cluster_json(const struct hf_orphans_command *c, size_t i)
     char command[HF_ABANDONED_COMMAND_SIZE];
     json_t *json = hf_orphans_json(c->orphans, i);
 
-    if (hf_abandoned_command(c->orphans, i, command) != NULL)
+    if (hf_abandoned_command(c->cli, c->orphans, i, command) != NULL)
         json_object_set_new(json, "delete_command", json_string(command));
     return json;
 }
@@ -184,10 +183,8 @@ static void print_delete_commands(struct hf_orphans_command *c)
     fflush(c->cli->out);
     for (size_t i = 0; i < c->orphans->count; i++) {
         if (is_selected(c, i, c->orphans->verdicts[i].kind, &ignored) && is_listed(c, i) &&
-            hf_abandoned_command(c->orphans, i, command) != NULL) {
-            hf_cli_print(stderr, "abandoned in the daemon; to delete it, run: %s", command);
-            hf_cli_access_print(c->cli, HF_ACCESS_DAEMON, stderr);
-        }
+            hf_abandoned_command(c->cli, c->orphans, i, command) != NULL)
+            hf_cli_print(stderr, "abandoned in the daemon; to delete it, run: %s\n", command);
     }
 }
 
@@ -419,10 +416,8 @@ static int orphans_explain(struct hf_orphans_command *c)
                      "\nnot checked: whether the jobs are restorable; use `holdfast checkpoints "
                      "verify CLUSTER JOB`\n");
     char command[HF_ABANDONED_COMMAND_SIZE];
-    if (hf_abandoned_command(c->orphans, index, command) != NULL) {
-        hf_cli_print(c->cli->out, "\nto delete the cluster, run: %s", command);
-        hf_cli_access_print(c->cli, HF_ACCESS_DAEMON, c->cli->out);
-    }
+    if (hf_abandoned_command(c->cli, c->orphans, index, command) != NULL)
+        hf_cli_print(c->cli->out, "\nto delete the cluster, run: %s\n", command);
     hf_ha_files_tell(c->orphans);
     return 0;
 }
@@ -464,6 +459,7 @@ const struct hf_cli_command hf_command_orphans_list = {
     .outputs = "wide json name",
     .ignored_args = 1,
     .has_ha_source = true,
+    .context_sources = HF_SOURCES_OF_ORPHANS,
     .rules = {HF_ORPHANS_SCAN_RULES,
               REPORT_RULES,
               {"namespace", .excludes = "all-namespaces"},
@@ -487,6 +483,7 @@ const struct hf_cli_command hf_command_orphans_explain = {
     .options = HF_CLI_DAEMON HF_ORPHANS_SCAN_OPTIONS "holdfast file complete",
     .outputs = "json",
     .has_ha_source = true,
+    .context_sources = HF_SOURCES_OF_ORPHANS,
     .rules = {HF_ORPHANS_SCAN_RULES, REPORT_RULES},
     .examples = {{"orphans explain flink/orders", "Explain a cluster on Kubernetes HA"}},
     .exits = {{4, "the cluster has no HA metadata"},

@@ -360,6 +360,7 @@ const struct hf_cli_command hf_command_orphans_clean = {
     .needs_named_access = true,
     .confirms = true,
     .has_ha_source = true,
+    .context_sources = HF_SOURCES_OF_ORPHANS,
     .rules = {HF_ORPHANS_SCAN_RULES,
               {"from", .help = "where the HA metadata is: kubernetes[:CONTEXT] (default) or "
                                "zookeeper[:HOSTS[/ROOT]]"},

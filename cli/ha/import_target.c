@@ -91,7 +91,9 @@ static void print_undo_command(const struct hf_import_target *t)
     if (t->note[0] == '\0' || !hf_cli_shell_word(t->note, word, sizeof word))
         return;
     hf_cli_print(t->cli->out, "To undo the import, run: holdfast undo %s", word);
-    hf_cli_access_print(t->cli, HF_ACCESS_DAEMON | HF_ACCESS_STORAGE | HF_ACCESS_KUBERNETES,
+    hf_cli_access_print(t->cli,
+                        (t->cli->answered[0] != '\0' ? HF_ACCESS_DAEMON : 0) | HF_ACCESS_STORAGE |
+                            HF_ACCESS_KUBERNETES,
                         t->cli->out);
 }
 

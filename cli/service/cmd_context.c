@@ -1,22 +1,37 @@
-/* `holdfast context`: installations by name (cli/common/contexts.h, docs/reference/cli.md).
- *
- *   $ holdfast context set prod --endpoint https://hf-0:7070 --token-file ops.token
- *   $ holdfast context use prod
- *   $ holdfast context
- *   USED   NAME   ENDPOINT            NAMESPACE
- *   *      prod   https://hf-0:7070   - */
+/* `holdfast context`: installations by name (cli/common/contexts.h, docs/reference/cli.md). */
+#include "base/uri.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/contexts.h"
+#include "cli/common/ha_sources.h"
+#include "cli/common/installation.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/common/table.h"
 
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
+
+static const char *list_cell(const json_t *list, char out[HF_CLI_CELL_SIZE])
+{
+    out[0] = '\0';
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        size_t used = strlen(out);
+        snprintf(out + used, HF_CLI_CELL_SIZE - used, "%s%s", i > 0 ? ", " : "",
+                 json_string_value(json_array_get(list, i)));
+    }
+    return out[0] != '\0' ? out : "-";
+}
 
 static int run_list(struct hf_cli *cli)
 {
-    static const char *const headers[] = {"USED", "NAME", "ENDPOINT", "NAMESPACE"};
+    static const char *const headers[] = {"USED",      "NAME",        "ENDPOINT",
+                                          "NAMESPACE", "HA SERVICES", "STORAGE"};
+    char services[HF_CLI_CELL_SIZE];
+    char storage[HF_CLI_CELL_SIZE];
+    bool has_installation = false;
     json_auto_t *file = NULL;
     struct hf_error err;
 
@@ -31,13 +46,22 @@ static int run_list(struct hf_cli *cli)
     {
         if (cli->output == HF_CLI_NAME)
             hf_cli_print(cli->out, "%s\n", name);
-        const char *cells[] = {strcmp(name, current) == 0 ? "*" : "-", name,
+        const char *cells[] = {strcmp(name, current) == 0 ? "*" : "-",
+                               name,
                                hf_cli_text(context, "endpoint", "-"),
-                               hf_cli_text(context, "namespace", "-")};
+                               hf_cli_text(context, "namespace", "-"),
+                               list_cell(json_object_get(context, "ha-services"), services),
+                               list_cell(json_object_get(context, "storage"), storage)};
         hf_cli_table_row(table, cells);
+        has_installation = has_installation || services[0] != '\0' || storage[0] != '\0';
     }
-    hf_cli_list_empty(table,
-                      "no contexts; create one with `holdfast context set NAME --endpoint URL`");
+    if (!has_installation) {
+        hf_cli_table_hide(table, "HA SERVICES");
+        hf_cli_table_hide(table, "STORAGE");
+    }
+    hf_cli_list_empty(
+        table,
+        "no contexts; create one with `holdfast context set NAME` and --endpoint or --storage");
     return hf_cli_list_end(cli, table, json_incref(file));
 }
 
@@ -49,27 +73,55 @@ static json_t *file_value(const char *path)
     return json_string(hf_cli_absolute(path, whole, sizeof whole) ? whole : path);
 }
 
-/* Changes what the options name, and leaves the rest of the context. */
-static enum hf_status context_set(const struct hf_cli *cli, json_t *file, const char *name,
+/* A URI is not opened, so that a context can be saved before the credentials exist. */
+static enum hf_status set_storage(const struct hf_cli_values *roots, json_t *context,
                                   struct hf_error *err)
 {
-    const struct hf_cli_access *access = &cli->access;
-    const char *const files[] = {access->ca_file, access->cert_file, access->key_file,
-                                 access->token_file};
-    json_t *contexts = json_object_get(file, "contexts");
-    json_t *context = json_object_get(contexts, name);
+    json_auto_t *list = json_array();
+    char resolved[PATH_MAX];
+
+    for (size_t i = 0; i < roots->count; i++) {
+        const char *root = roots->at[i];
+        const char *path = strstr(root, ":/") != NULL ? hf_uri_local_path(root) : root;
+        if (path != NULL && realpath(path, resolved) == NULL)
+            return hf_error_set(err, errno == ENOENT ? HF_NOT_FOUND : HF_INVALID,
+                                "--storage '%.300s': %s", root, strerror(errno));
+        if (json_array_append_new(
+                list, json_string(path != NULL && path[0] != '/' ? resolved : root)) != 0)
+            return hf_error_set(err, HF_INVALID, "--storage '%.300s' is not UTF-8", root);
+    }
+    if (roots->count > 0)
+        json_object_set(context, "storage", list);
+    return HF_OK;
+}
+
+/* A service of another kind stays, because a forgotten service would no longer protect its jobs. */
+static enum hf_status set_services(const struct hf_cli *cli, const char *name, json_t *context,
+                                   struct hf_error *err)
+{
+    struct hf_cli changed = *cli;
+
+    if (!cli->opt.no_ha && !cli->opt.holdfast && !hf_ha_sources_given(cli))
+        return HF_OK;
+    if (!cli->opt.no_ha) {
+        if (hf_installation_new(name, context, &changed.installation, err) != HF_OK)
+            return err->status;
+        changed.opt = hf_installation_sources(&changed);
+        if (changed.opt.context == NULL)
+            changed.opt.context = hf_installation_options(&changed)->context;
+    }
+    json_t *services = hf_installation_services(&changed.opt);
+    hf_installation_free(changed.installation);
+    json_object_set_new(context, "ha-services", services);
+    if (cli->opt.all_namespaces)
+        json_object_set_new(context, "all-namespaces", json_true());
+    return HF_OK;
+}
+
+static void set_daemon(const struct hf_cli *cli, json_t *context)
+{
     char endpoints[4096] = "";
 
-    if (name[0] == '\0')
-        return hf_error_set(err, HF_INVALID, "a context needs a name");
-    if (context == NULL) {
-        if (cli->endpoint_count == 0)
-            return hf_error_set(err, HF_INVALID, "a new context needs --endpoint URL");
-        context = json_object();
-        json_object_set_new(contexts, name, context);
-        if (json_object_size(contexts) == 1)
-            json_object_set_new(file, "current", json_string(name));
-    }
     for (size_t i = 0; i < cli->endpoint_count; i++) {
         size_t used = strlen(endpoints);
         snprintf(endpoints + used, sizeof endpoints - used, "%s%s", used > 0 ? "," : "",
@@ -79,11 +131,47 @@ static enum hf_status context_set(const struct hf_cli *cli, json_t *file, const 
         json_object_set_new(context, "endpoint", json_string(endpoints));
     if (cli->namespace_ != NULL)
         json_object_set_new(context, "namespace", json_string(cli->namespace_));
+}
+
+static void set_files(const struct hf_cli_options *opt, json_t *context)
+{
+    const char *const files[][2] = {
+        {"ca-file", opt->ca_file},       {"cert-file", opt->cert_file},
+        {"key-file", opt->key_file},     {"token-file", opt->token_file},
+        {"kubeconfig", opt->kubeconfig}, {"flink-conf", opt->flink_conf},
+        {"config", opt->config}};
+
     for (size_t i = 0; i < HF_COUNT_OF(files); i++) {
-        if (files[i] != NULL)
-            json_object_set_new(context, hf_contexts_keys[i + 2], file_value(files[i]));
+        if (files[i][1] != NULL)
+            json_object_set_new(context, files[i][0], file_value(files[i][1]));
     }
-    return HF_OK;
+}
+
+/* Changes what the options name, and leaves the rest of the context. */
+static enum hf_status context_set(const struct hf_cli *cli, json_t *file, const char *name,
+                                  struct hf_error *err)
+{
+    json_t *contexts = json_object_get(file, "contexts");
+    json_t *context = json_object_get(contexts, name);
+
+    if (name[0] == '\0')
+        return hf_error_set(err, HF_INVALID, "a context needs a name");
+    if (cli->opt.flink_conf != NULL && hf_cli_is_pipe(cli->opt.flink_conf))
+        return hf_error_set(err, HF_INVALID,
+                            "--flink-conf is a pipe, which later commands cannot read; use a file");
+    if (context == NULL) {
+        if (cli->endpoint_count == 0 && cli->opt.storage.count == 0)
+            return hf_error_set(err, HF_INVALID,
+                                "a new context needs --endpoint URL or --storage DIR");
+        context = json_object();
+        json_object_set_new(contexts, name, context);
+        if (json_object_size(contexts) == 1)
+            json_object_set_new(file, "current", json_string(name));
+    }
+    set_daemon(cli, context);
+    set_files(&cli->opt, context);
+    enum hf_status status = set_storage(&cli->opt.storage, context, err);
+    return status == HF_OK ? set_services(cli, name, context, err) : status;
 }
 
 static enum hf_status context_use(const struct hf_cli *cli, json_t *file, const char *name,
@@ -156,8 +244,8 @@ const struct hf_cli_command hf_command_context_list = {
     .name = "context list",
     .summary = "List the saved installations",
     .description =
-        "A context stores the endpoints, namespace and credential files of an installation under "
-        "a name. Contexts are kept in ~/.config/holdfast/contexts.yaml.",
+        "A context describes an installation: its daemon, its storage, its HA services and the "
+        "access to them. Contexts are kept in ~/.config/holdfast/contexts.yaml.",
     .run = run_list,
     .options = "no-headers",
     .outputs = "json name",
@@ -184,20 +272,38 @@ const struct hf_cli_command hf_command_context_set = {
     .name = "context set",
     .args = "NAME",
     .summary = "Create a context, or change the given settings of a context",
+    .description =
+        "A new context needs --endpoint or --storage. Name every HA service that a job on the "
+        "storage uses: `usage`, `prune` and `gc` treat a job that none of them lists as ended. An "
+        "HA service replaces only the saved service of the same kind. --storage replaces all saved "
+        "directories.",
     .run = run_set,
-    .options = "quiet endpoint namespace ca-file cert-file key-file token-file",
+    .options = HF_CLI_HA_SOURCE
+    "quiet endpoint namespace ca-file cert-file key-file token-file "
+    "storage holdfast all-namespaces no-ha config",
     .changes = true,
     .without_context = true,
-    .rules = {{"quiet", .help = "do not print the current context"},
-              {"endpoint",
-               .help = "addresses of holdfastd, separated by commas; required for a new context"},
+    .has_ha_source = true,
+    .repeats_from = true,
+    .rules = {HF_CLI_HA_SOURCE_RULES,
+              {"quiet", .help = "do not print the current context"},
+              {"endpoint", .help = "addresses of holdfastd, separated by commas"},
+              {"from", .help = "an HA service of the jobs: holdfast, kubernetes[:CONTEXT] or "
+                               "zookeeper:HOSTS[/ROOT] (repeatable)"},
+              {"all-namespaces", .needs = "kubernetes kubeconfig context",
+               .help = "delete nothing unless the HA metadata of all namespaces can be read"},
+              {"no-ha", .excludes = "holdfast kubernetes kubeconfig context zookeeper",
+               .help = "the jobs use no HA service; removes the saved services"},
               {"namespace", .help = "default namespace"},
               {"ca-file", .help = "PEM file with the CA of the daemon's certificate"},
               {"cert-file", .help = "PEM file with the client certificate"},
               {"key-file", .help = "PEM file with the key of the client certificate"},
               {"token-file", .help = "file with the bearer token"}},
     .examples = {{"context set prod --endpoint https://hf-0:7070 --token-file ops.token",
-                  "Save an installation as prod"}},
+                  "Save a daemon as prod"},
+                 {"context set prod --storage s3://bucket/flink --holdfast --zookeeper zk:2181",
+                  "Add the storage and its HA services, for `usage` and `prune`"}},
+    .exits = {{4, "a directory of --storage does not exist"}},
 };
 
 const struct hf_cli_command hf_command_context_delete = {

@@ -95,8 +95,9 @@ static void print_plan(struct hf_cli *cli, const json_t *plan, const char *clust
         hf_cli_shell_word(cluster, word, sizeof word))
         hf_cli_print(cli->out,
                      "The observed history stays, and protects the checkpoints that it lists. To "
-                     "delete it, run `holdfast observed forget %s`.\n",
-                     word);
+                     "delete it, run `holdfast observed forget %s%s`.\n",
+                     word,
+                     hf_cli_access_text(cli, HF_ACCESS_DAEMON, (char[HF_CLI_ACCESS_SIZE]){0}));
 }
 
 /* `path` receives the path of the deletion. */

@@ -117,7 +117,7 @@ BASELINES = {
     "token": ["ops admin '*' --save new.token", only("quiet", "ops admin '*' --save new.token --dry-run")],
     "context list": [""],
     "context use": ["down"],
-    "context set": ["prod -n team", "new --endpoint {daemon}"],
+    "context set": ["prod -n team", "new --endpoint {daemon}", only("zookeeper-root", f"prod {ZOOKEEPER}"), only("all-namespaces", "prod --kubernetes")],
     "context delete": ["down"],
     "backup": ["backups", "old.backup --overwrite"],
     "backup show": ["old.backup"],
@@ -252,6 +252,7 @@ VALUES = {
     "keep-every": ["7d"],
     "keep-for": ["1d"],
     "bandwidth": ["1KiB"],
+    "storage": ["{dir}/checkpoints"],
 }
 
 # The words after an option for one command, in place of the values above.

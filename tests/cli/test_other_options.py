@@ -36,6 +36,8 @@ def test_other_options_are_rejected_or_draw_a_warning(world, row):
     for option in (option for option in rows.OPTIONS if option not in row.options):
         if option == "output":
             continue  # the next test covers each format
+        if option == "storage" and "storage-dir" in row.options:
+            continue  # an abbreviation
         if option in rows.GLOBALS or option in rows.words(row.ignored) or (not row.changes and option in released_options(line)):
             warned.append(option)
             continue

@@ -125,6 +125,10 @@ class Sandbox:
         """The default of --state-dir for this user."""
         return f"{self.work}/state/{user}/holdfast"
 
+    def environment(self) -> dict[str, str]:
+        """A copy of the variables that the programs under test get."""
+        return dict(self._environment)
+
     def _invocation(self, arguments: Sequence[str], fault: Fault | None, user: str, confirm: bool) -> tuple[Sequence[str], dict[str, str]]:
         if confirm and " ".join(arguments).startswith(_CONFIRMING) and "--dry-run" not in arguments:
             arguments = [*arguments, "--yes"]

@@ -353,7 +353,7 @@ class Abandoned(Retirement):
         self.assertNotIn("clusters delete", self.prepare("orphans", "list").output)
         verdicts = self.verdicts()
         self.assertEqual([verdicts[name] for name in ("orders", "suspended", "host", "running")], ["leftover-would-revive", "suspended", "unknown", "live"])
-        command = "holdfast clusters delete default/orders"
+        command = f"holdfast clusters delete default/orders --endpoint {self.sandbox.environment()['HOLDFAST_ENDPOINT']}"
         self.assertEqual(re.findall("holdfast clusters delete .*", self.prepare("orphans", "list").output), [command])
         self.assertRegex(self.prepare("orphans", "explain", "orders").output, f"(?s){messages.WOULD_BE_REVIVED} 1.*{command}")
         self.assertEqual(self.verdicts("--kubernetes"), {})

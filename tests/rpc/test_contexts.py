@@ -118,6 +118,10 @@ class Contexts(unittest.TestCase):
         for text, told in (("", None), ("# nothing\n", None), ("contexts:\n", None), ("current: x\n", "no context 'x'"), ("- a\n", "the key `contexts`"),
                            ("contexts: [a]\n", "must map each context name"), ("contexts:\n  a: b\n", "has no settings"),
                            ("contexts:\n  a:\n    endpiont: x\n", "unknown setting 'endpiont'; use endpoint"), ("contexts:\n  a:\n    namespace: 7\n", "in quotes"),
+                           ("contexts:\n  a:\n    storage: flink\n", "absolute path"), ("contexts:\n  a:\n    storage: [7]\n", "list of strings"),
+                           ("current: a\ncontexts:\n  a:\n    ha-services: etcd\n", "not etcd"),
+                           ("current: a\ncontexts:\n  a:\n    ha-services: [none, holdfast]\n", "another entry"),
+                           ("current: a\ncontexts:\n  a:\n    ha-services: ['zookeeper:a:1', 'zookeeper:b:1']\n", "named twice"),
                            ("contexts:\n\ta: b\n", "line 2"), (good.replace("http:", "ftp:"), "is not a list of")):
             with self.subTest(text=text):
                 self.file.write_text(text, "utf-8")

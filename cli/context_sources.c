@@ -1,0 +1,188 @@
+#include "cli/context_sources.h"
+
+#include "cli/checkpoints/checkpoint.h"
+#include "cli/checkpoints/gc_runs.h"
+#include "cli/common/command.h"
+#include "cli/common/flink_access.h"
+#include "cli/common/ha_sources.h"
+#include "cli/common/installation.h"
+
+#include <string.h>
+
+enum { ALL_KINDS = HF_INSTALLATION_KUBERNETES | HF_INSTALLATION_ZOOKEEPER };
+
+/* Whether the context lists every HA service of a directory's jobs. */
+static bool is_complete_for(const struct hf_cli *cli, const char *directory)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
+
+    return hf_gc_location(directory, uri, &ignored) == HF_OK && hf_installation_contains(cli, uri);
+}
+
+/* ---------------------------------------------------------------------------- addresses */
+
+/* As with --flink-conf on a command line, so that a printed command reads the same znodes. */
+static enum hf_status take_zookeeper_root(struct hf_cli *cli, struct hf_error *err)
+{
+    struct hf_cli_options *saved = &cli->installation->opt;
+    const json_t *access;
+
+    if (saved->zookeeper == NULL || saved->zookeeper_root != NULL)
+        return HF_OK;
+    if (hf_installation_flink_access(cli, &access, err) != HF_OK)
+        return err->status;
+    saved->zookeeper_root = hf_flink_access_root(access);
+    return HF_OK;
+}
+
+enum hf_status hf_cli_context_addresses_take(struct hf_cli *cli, struct hf_error *err)
+{
+    const struct hf_cli_options *saved = hf_installation_options(cli);
+    struct hf_cli_options *opt = &cli->opt;
+    const char *text = opt->from != NULL ? opt->from : opt->in;
+    struct hf_ha_service from = {.kind = HF_HA_HOLDFAST};
+
+    if (cli->installation == NULL || !cli->command->has_ha_source)
+        return HF_OK;
+    if (take_zookeeper_root(cli, err) != HF_OK ||
+        (text != NULL &&
+         hf_ha_service_parse(opt->from != NULL ? "from" : "in", text, &from, err) != HF_OK))
+        return err->status;
+    if (from.kind == HF_HA_ZOOKEEPER && from.hosts[0] == '\0')
+        hf_installation_add(cli, HF_INSTALLATION_ZOOKEEPER, opt);
+    const char *hosts = from.hosts[0] != '\0' ? from.hosts : opt->zookeeper;
+    if (hosts != NULL && saved->zookeeper != NULL && strcmp(hosts, saved->zookeeper) == 0 &&
+        from.root == NULL && opt->zookeeper_root == NULL)
+        opt->zookeeper_root = saved->zookeeper_root;
+    if ((opt->kubernetes || from.kind == HF_HA_KUBERNETES) && from.context == NULL &&
+        opt->kubeconfig == NULL && opt->context == NULL && opt->file.count == 0) {
+        opt->kubeconfig = saved->kubeconfig;
+        opt->context = saved->context;
+    }
+    return HF_OK;
+}
+
+/* ------------------------------------------------------------------------------ sources */
+
+static bool takes(const struct hf_cli *cli, const char *option)
+{
+    return hf_cli_has_word(cli->command->options, option);
+}
+
+static bool has_daemon(const struct hf_cli *cli)
+{
+    return cli->endpoints_are_given || hf_installation_options(cli)->holdfast;
+}
+
+/* The directory that the options or the first argument select, or NULL. */
+static const char *directory_of(const struct hf_cli *cli)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+    const char *first = cli->args[0];
+
+    if (cli->command->context_sources == HF_SOURCES_OF_ORPHANS)
+        return NULL;
+    if (first == NULL || hf_gc_is_run_id(first) || hf_gc_job_is_valid(HF_BYTES_OF_STRING(first)))
+        return opt->job_folder != NULL ? opt->job_folder
+               : opt->folder != NULL   ? opt->folder
+                                       : opt->ha_folder;
+    return hf_gc_is_location(first) || hf_cli_checkpoint_is_path(cli) ||
+                   strstr(cli->command->args, "CLUSTER") == NULL
+               ? first
+               : NULL;
+}
+
+static bool is_in_storage(const struct hf_cli *cli, const char *directory)
+{
+    if (strstr(cli->command->args, "CLUSTER") != NULL)
+        return directory != NULL && is_complete_for(cli, directory);
+    for (size_t i = 0; i < cli->all_arg_count; i++) {
+        if (!is_complete_for(cli, cli->all_args[i]))
+            return false;
+    }
+    return true;
+}
+
+static void take_all(struct hf_cli *cli)
+{
+    /* Only a command that always covers whole directories takes --no-ha in every form. */
+    if (hf_installation_options(cli)->no_ha && !cli->opt.holdfast && !hf_ha_sources_given(cli))
+        cli->opt.no_ha = strstr(cli->command->args, "CLUSTER") == NULL;
+    else
+        cli->opt = hf_installation_sources(cli);
+}
+
+/* For `orphans`, --kubernetes beside --zookeeper states that the JobManagers of the ZooKeeper
+ * clusters run on Kubernetes, which a context does not state. */
+static unsigned stock_kinds(const struct hf_cli *cli)
+{
+    const struct hf_cli_options *saved = hf_installation_options(cli);
+
+    if (cli->command->context_sources != HF_SOURCES_OF_ORPHANS)
+        return ALL_KINDS;
+    return saved->kubernetes && !cli->opt.standalone && cli->opt.zookeeper_root == NULL
+               ? HF_INSTALLATION_KUBERNETES
+               : HF_INSTALLATION_ZOOKEEPER;
+}
+
+/* A daemon that does not respond may have the cluster, so the command reports that failure. */
+static void take_for_cluster(struct hf_cli *cli)
+{
+    const struct hf_cli_options *saved = hf_installation_options(cli);
+    json_auto_t *cluster = NULL;
+    struct hf_error ignored;
+
+    if (!saved->kubernetes && saved->zookeeper == NULL)
+        return;
+    if (!has_daemon(cli) || !takes(cli, "holdfast") ||
+        hf_cli_get_cluster(cli, cli->args[0], &cluster, &ignored) == HF_NOT_FOUND)
+        hf_installation_add(cli, stock_kinds(cli), &cli->opt);
+    else
+        cli->opt.holdfast = true;
+}
+
+static void warn_if_unread(bool is_unread, const char *kind)
+{
+    if (is_unread)
+        hf_cli_warn("not checked: the context's clusters on %s; for those, add --from %s", kind,
+                    kind);
+}
+
+/* Only `orphans list` reads the daemon and another service in one run. */
+static void take_for_all_clusters(struct hf_cli *cli)
+{
+    const struct hf_cli_options *saved = hf_installation_options(cli);
+    const bool is_orphans = cli->command->context_sources == HF_SOURCES_OF_ORPHANS;
+
+    if (!saved->holdfast && !saved->kubernetes && saved->zookeeper == NULL)
+        return;
+    if (is_orphans || !has_daemon(cli))
+        hf_installation_add(cli, stock_kinds(cli), &cli->opt);
+    cli->opt.holdfast = is_orphans && takes(cli, "holdfast") && has_daemon(cli);
+    warn_if_unread(saved->kubernetes && !cli->opt.kubernetes, "kubernetes");
+    warn_if_unread(saved->zookeeper != NULL && cli->opt.zookeeper == NULL, "zookeeper");
+}
+
+void hf_cli_context_sources_take(struct hf_cli *cli)
+{
+    const enum hf_cli_context_sources use = cli->command->context_sources;
+    const bool names_stock_ha = hf_ha_sources_given(cli);
+    const bool names_source = names_stock_ha || cli->opt.holdfast;
+
+    if (cli->installation == NULL || cli->installation->has_other_daemon ||
+        use == HF_SOURCES_NONE || cli->opt.no_ha)
+        return;
+    const char *directory = directory_of(cli);
+    if (use == HF_SOURCES_OF_DIRECTORY && is_in_storage(cli, directory))
+        take_all(cli);
+    else if (directory != NULL || names_source)
+        return;
+    else if (cli->args[0] != NULL && !hf_gc_is_run_id(cli->args[0]))
+        take_for_cluster(cli);
+    else if (use != HF_SOURCES_OF_DIRECTORY)
+        take_for_all_clusters(cli);
+    /* A service that is added to a context must not turn a scheduled run into a dry run. */
+    if (!names_stock_ha && takes(cli, "apply"))
+        cli->opt.apply = true;
+}

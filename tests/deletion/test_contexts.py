@@ -1,0 +1,212 @@
+"""A context supplies the storage and the HA services, and the commands that Holdfast prints work for a user without that context."""
+import json
+import os
+import re
+import shlex
+import subprocess
+
+from tests.deletion import programs
+from tests.deletion.clock import DAY
+from tests.deletion.programs import USAGE_ERROR, Result
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib.failure import require
+from tests.lib.ports import free_port
+
+JOB_C, JOB_D = "c" * 32, "d" * 32
+MONTH = "--older-than 30d"
+
+
+class Installation(Scenario):
+    """The operator has a context. The colleague has neither that context nor the variables that lead to the servers."""
+
+    def shell(self, line, user="operator", **variables):
+        home = f"{self.sandbox.work}/{user}"
+        os.makedirs(home, exist_ok=True)
+        environment = {name: value for name, value in self.sandbox.environment().items() if name not in ("HOLDFAST_ENDPOINT", "KUBECONFIG")}
+        nowhere = f"http://127.0.0.1:{free_port()}"
+        environment.update(HOME=home, PATH=f"{os.path.dirname(programs.HOLDFAST)}:{os.defpath}", AWS_ENDPOINT_URL=nowhere, **variables)
+        done = subprocess.run(["/bin/sh", "-c", line], env=environment, cwd=home, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True, timeout=programs.TIMEOUT_S, check=False)
+        self.sandbox.invalidate()
+        self.transcript.append(f"{user}$ {line}\n{done.stdout}[exit code {done.returncode}]")
+        return Result(done.returncode, done.stdout)
+
+    def succeeds(self, line, user="operator", **variables):
+        result = self.shell(line, user, **variables)
+        self.check(result.code == 0 and "does not use" not in result.output, "the command failed, or has an unused option")
+        return result.output
+
+    def printed(self, output, command):
+        found = re.search(rf"holdfast {command} [^`\n]*", output)
+        self.check(found, f"no `holdfast {command}` was printed")
+        return found[0]
+
+    @property
+    def endpoint(self):
+        return self.sandbox.environment()["HOLDFAST_ENDPOINT"]
+
+    @property
+    def root(self):
+        return shlex.quote(self.uri(self.storage.root))
+
+    def save_context(self, services=None, storage=None):
+        """The files have relative paths, as an operator types them."""
+        if services is None:
+            services = (f"--endpoint {self.endpoint} --from holdfast --from zookeeper:{self.sandbox.quorum(False)} "
+                        f"--kubeconfig {os.path.relpath(self.sandbox.kubeconfig, f'{self.sandbox.work}/operator')}")
+        os.makedirs(f"{self.sandbox.work}/operator", exist_ok=True)
+        with open(f"{self.sandbox.work}/operator/config.yaml", "w", encoding="utf-8") as file:
+            file.write(f"s3.endpoint: {self.sandbox.bucket.endpoint}\ns3.path.style.access: true\ns3.access-key: key\ns3.secret-key: secret\n")
+        saved = self.shell(f"holdfast context set prod --storage {storage or self.root} {services} --flink-conf config.yaml")
+        require(saved.code == 0, self.explain("the context was not saved"))
+
+    def job_in(self, directory, job):
+        return self.checkpoint(f"{directory}/{job}", 1, [self.state_file(f"{directory}/{job}/shared")])
+
+    def fill(self):
+        """One stopped job on each HA service, and one that has ended. All are 40 days old."""
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        self.stopped = [job.complete(1, [job.shared_file()]), self.job_in(self.cp1, JOB_B), self.job_in(self.cp2, JOB_C)]
+        job.suspend()
+        self.store_job(self.zookeeper, "billing", JOB_B, self.stopped[1])
+        self.store_job(self.kubernetes, "audit", JOB_C, self.stopped[2])
+        self.ended = self.job_in(self.cp1, JOB_D)
+        self.clock.advance(wall=40 * DAY)
+
+    def assert_only_the_ended_job_is_deleted(self):
+        self.assert_deleted(self.ended + "/_metadata")
+        for checkpoint in self.stopped:
+            self.assert_intact(checkpoint)
+
+    def expired(self, line):
+        """For each job, whether `usage` shows it as expired."""
+        results = json.loads(self.succeeds(f"{line} -o json 2>/dev/null"))
+        return {each["job"]: each["expired"]
+                for result in results.get("storage", [results]) for each in result["directories"] if each["kind"] == "job"}
+
+
+class Sources(Installation):
+    def test_usage_needs_no_arguments(self):
+        for in_bucket in (False, True):
+            self.reset(in_bucket=in_bucket)
+            self.fill()
+            self.assertEqual(self.shell("holdfast usage").code, USAGE_ERROR)
+            self.save_context()
+            self.assertEqual(self.expired(f"holdfast usage {MONTH}"), {JOB_A: False, JOB_B: False, JOB_C: False, JOB_D: True})
+
+    def test_a_context_without_a_daemon(self):
+        self.store_job(self.zookeeper, "billing", JOB_B, self.job_in(self.cp1, JOB_B))
+        self.job_in(self.cp2, JOB_D)
+        self.clock.advance(wall=40 * DAY)
+        self.save_context(f"--zookeeper {self.sandbox.quorum(False)}", f"{self.cp1} --storage {self.cp2}")
+        self.assertEqual(self.expired(f"holdfast usage {MONTH}"), {JOB_B: False, JOB_D: True})
+        self.assertIn(JOB_B, self.succeeds("holdfast checkpoints verify -A"))
+        self.assertIn("billing", self.succeeds("holdfast orphans list --all"))
+
+    def test_a_context_without_ha(self):
+        self.job_in(self.cp1, JOB_D)
+        self.clock.advance(wall=40 * DAY)
+        self.save_context("--no-ha")
+        self.assertEqual(self.expired(f"holdfast usage {MONTH}"), {JOB_D: True})
+
+    def test_gc_run_reads_the_services_that_its_command_line_omits(self):
+        for services in ("", "--holdfast", "--kubernetes --apply", "--from zookeeper --apply"):
+            self.reset()
+            self.fill()
+            self.save_context()
+            self.succeeds(f"holdfast gc run --folder {self.root} {MONTH} {services} --yes")
+            self.assert_only_the_ended_job_is_deleted()
+
+    def test_a_service_is_added_to_the_saved_ones(self):
+        self.fill()
+        self.save_context(f"--endpoint {self.endpoint} --holdfast")
+        self.succeeds(f"holdfast context set prod --zookeeper {self.sandbox.quorum(False)}")
+        self.succeeds(f"holdfast context set prod --kubeconfig {self.sandbox.kubeconfig}")
+        self.succeeds(f"holdfast gc run {self.root} {MONTH} --yes")
+        self.assert_only_the_ended_job_is_deleted()
+
+    def test_the_services_are_not_complete_for_another_directory(self):
+        ended = self.job_in(self.cp1 + "0", JOB_D)
+        self.job_in(self.cp1, JOB_A)
+        self.clock.advance(wall=40 * DAY)
+        self.save_context(storage=self.cp1)
+        for directory in (self.cp1 + "0", self.storage.root, f"{self.cp1}/../cp10"):
+            self.assertEqual(self.shell(f"holdfast gc run --folder {directory} {MONTH} --yes").code, USAGE_ERROR)
+        self.assert_intact(ended)
+
+    def test_the_services_are_not_complete_with_another_daemon(self):
+        self.fill()
+        self.save_context()
+        for line in ("holdfast usage", f"holdfast gc run {self.root} {MONTH} --yes"):
+            self.assertEqual(self.shell(line, HOLDFAST_ENDPOINT=self.sandbox.uninformed[2]).code, USAGE_ERROR)
+        self.assert_intact(self.stopped[0])
+        self.succeeds("holdfast usage", HOLDFAST_ENDPOINT=self.endpoint)
+
+    def test_a_sweep_of_the_daemons_job_sees_a_claim_on_zookeeper(self):
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        claimed, garbage = job.shared_file(), job.shared_file()
+        self.store_job(self.zookeeper, "billing", JOB_B, self.checkpoint(f"{self.cp2}/{JOB_B}", 2, [claimed]))
+        self.clock.advance(wall=2 * DAY)
+        job.complete_later(3)
+        self.save_context()
+        self.succeeds(f"holdfast gc run orders {JOB_A} --yes")
+        self.assert_exist(claimed)
+        self.assert_deleted(garbage)
+
+    def test_a_cluster_is_found_on_any_service(self):
+        self.fill()
+        self.save_context()
+        for cluster, checkpoint in zip(("orders", "billing", "audit"), self.stopped):
+            self.assertIn(checkpoint, self.succeeds(f"holdfast checkpoints restore-advice {cluster}"))
+        self.assertEqual(self.shell("holdfast checkpoints restore-advice unknown").code, 4)
+        self.assertIn("--from zookeeper", self.shell("holdfast checkpoints restore-advice").output)
+        self.assertIn(JOB_B, self.succeeds("holdfast checkpoints restore-advice --from zookeeper"))
+
+
+class PrintedCommands(Installation):
+    def clean_up_as_colleague(self, usage_line, **variables):
+        cleanup = json.loads(self.succeeds(f"{usage_line} -o json 2>/dev/null", **variables))
+        line = cleanup.get("storage", [cleanup])[0]["command"]
+        self.assertNotIn("--holdfast-context", line)
+        self.succeeds(f"{line} --yes", "colleague")
+        self.assert_only_the_ended_job_is_deleted()
+
+    def test_the_cleanup_of_usage(self):
+        for in_bucket in (False, True):
+            self.reset(in_bucket=in_bucket)
+            self.fill()
+            self.save_context()
+            self.clean_up_as_colleague(f"holdfast usage {MONTH} --holdfast-context prod")
+
+    def test_the_cleanup_of_usage_with_servers_from_the_environment(self):
+        self.fill()
+        self.clean_up_as_colleague(f"holdfast usage {self.root} {MONTH} --kubernetes --zookeeper {self.sandbox.quorum(False)}",
+                                   HOLDFAST_ENDPOINT=self.endpoint, KUBECONFIG=os.path.relpath(self.sandbox.kubeconfig, f"{self.sandbox.work}/operator"))
+
+    def test_the_undo_of_a_run(self):
+        for in_bucket in (False, True):
+            self.reset(in_bucket=in_bucket)
+            self.fill()
+            self.save_context()
+            output = self.succeeds(f"holdfast gc run {self.root} {MONTH} --yes")
+            self.succeeds(self.printed(output, "(?:gc )?undo"), "colleague")
+            self.assert_intact(self.ended)
+
+    def test_the_purge_of_a_run_reads_every_service(self):
+        for store in ("daemon", "zookeeper", "kubernetes", None):
+            self.reset()
+            self.fill()
+            self.save_context()
+            purge = self.printed(self.succeeds(f"holdfast gc run {self.root} {MONTH} --yes"), "gc purge")
+            if store == "daemon":
+                PluginJob(self, "late", JOB_D, self.cp1).register(self.ended)
+            elif store:
+                self.store_job(getattr(self, store), "late", JOB_D, self.ended)
+            self.assertEqual(self.shell(f"{purge} --older-than 0s --yes", "colleague").code != 0, bool(store), self.explain(""))
+            self.assertEqual(any("/trash/" in path for path in self.storage.snapshot()), bool(store))
+
+    def test_the_undo_of_a_deletion_in_the_daemon(self):
+        self.fill()
+        self.save_context()
+        self.succeeds(self.printed(self.succeeds("holdfast clusters delete orders --yes"), "undo(?! ID)"), "colleague")
+        self.assertIn(JOB_A[:6], self.succeeds("holdfast jobs orders"))
