@@ -78,6 +78,7 @@ static void assert_complete(const struct hf_backend *backend)
     hf_assert((backend->kind == HF_BACKEND_OBJECT_STORE) == (backend->bucket != NULL));
     hf_assert((backend->kind == HF_BACKEND_FILE_SYSTEM) == (backend->rename != NULL));
     hf_assert((backend->kind == HF_BACKEND_FILE_SYSTEM) == (backend->list_folder != NULL));
+    hf_assert((backend->kind == HF_BACKEND_FILE_SYSTEM) == (backend->access != NULL));
     hf_assert(backend->kind == HF_BACKEND_MEMORY ||
               (permissions->create != NULL && permissions->read != NULL &&
                permissions->list != NULL && permissions->remove != NULL));

@@ -61,6 +61,8 @@ struct hf_gc_stream;
 
 /* Defined in maintenance/storage/destructive.h, which only the executor can include. */
 struct hf_destructive_ops;
+/* Defined in maintenance/storage/access.h. */
+struct hf_access_ops;
 
 struct hf_gc_files_ops {
     /* There are no folders, only names with slashes, as in a bucket. */
@@ -142,6 +144,8 @@ struct hf_gc_files_ops {
     uint64_t (*create_max)(const struct hf_gc_files *files);
 
     const struct hf_destructive_ops *destructive;
+    /* NULL: the storage has no owners. */
+    const struct hf_access_ops *access;
 };
 
 /* The first member of each implementation's own struct. */

@@ -8,6 +8,7 @@
 #include "backends/cloud/s3_endpoint.h"
 #include "backends/cloud/s3_sign.h"
 #include "backends/common/json_buf.h"
+#include "backends/common/new_entry.h"
 #include "base/date.h"
 #include "base/memory.h"
 #include "base/sha1.h"
@@ -103,6 +104,7 @@ static void cache_write(const struct sso *sso, json_t *cache, const json_t *rene
     int fd = mkostemp(temporary, O_CLOEXEC);
     if (fd < 0)
         return;
+    hf_new_entry_give(fd, temporary);
     bool is_written = json_dumpfd(cache, fd, 0) == 0;
     if (close(fd) != 0 || !is_written || rename(temporary, sso->cache) != 0)
         unlink(temporary);

@@ -6,6 +6,7 @@
 #define HF_BACKENDS_COMMON_BACKEND_H
 
 #include "base/config.h"
+#include "base/file_access.h"
 #include "base/uri.h"
 #include "store/blob.h"
 
@@ -89,6 +90,13 @@ struct hf_backend_permissions {
     const char *remove;
 };
 
+enum hf_access_call {
+    HF_ACCESS_GET,
+    HF_ACCESS_MAKE_DIRECTORY, /* with the mode; HF_OK also if it exists */
+    HF_ACCESS_SET_OWNER,      /* and the group; an empty name stays as it is */
+    HF_ACCESS_SET_MODE,
+};
+
 enum { HF_BACKEND_ALIASES_MAX = 8 };
 
 struct hf_backend {
@@ -130,6 +138,12 @@ struct hf_backend {
      * is the last entry of the previous page, or "". A missing directory has no entries. */
     void (*list_folder)(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
                         const char *after, hf_blob_cb cb);
+
+    /* Required for HF_BACKEND_FILE_SYSTEM. Reads or sets the owner, group and mode of `name`, which is
+     * "" for the root. `access` is borrowed until the callback. HF_NOT_FOUND. HF_FORBIDDEN: the
+     * server does not let this user set them. */
+    void (*access)(struct hf_blob *blob, struct hf_blob_req *req, enum hf_access_call call,
+                   const char *name, struct hf_file_access *access, hf_blob_cb cb);
 
     /* For HF_BACKEND_FILE_SYSTEM: an address that a failover does not change. Borrowed. */
     const char *(*server)(const struct hf_blob *blob);

@@ -9,6 +9,8 @@
  * was already checked. */
 #include "backends/common/safe_folder.h"
 
+#include "backends/common/new_entry.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <linux/openat2.h>
@@ -189,7 +191,10 @@ enum hf_status hf_safe_open(const char *path, int flags, mode_t mode, int *out_f
     enum hf_status status = hf_safe_place(path, &place, err);
     if (status != HF_OK)
         return status;
-    int fd = openat(place.folder, place.name, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, mode);
+    flags |= O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+    int fd = (flags & O_CREAT) != 0
+                 ? hf_new_file(place.folder, place.name, flags, mode | HF_NEW_INHERITS)
+                 : openat(place.folder, place.name, flags);
     if (fd < 0)
         return hf_safe_errno(err, path);
     if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_nlink > 1) {

@@ -43,7 +43,8 @@ struct hf_safe_place {
 HF_MUST_USE enum hf_status hf_safe_place(const char *path, struct hf_safe_place *out,
                                          struct hf_error *err);
 
-/* Opens a regular file; flags and mode as for open(). The caller closes it. HF_FORBIDDEN: it is
+/* Opens a regular file; flags and mode as for open(). A new file inherits from its directory
+ * (new_entry.h). The caller closes it. HF_FORBIDDEN: it is
  * no regular file, or has a second name (a hard link), which may be another user's. O_TRUNC would
  * empty the file before that is known: truncate it afterwards. */
 HF_MUST_USE enum hf_status hf_safe_open(const char *path, int flags, mode_t mode, int *out_fd,

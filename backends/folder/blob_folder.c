@@ -2,6 +2,7 @@
  * flushed. */
 #include "backends/folder/blob_folder.h"
 
+#include "backends/common/new_entry.h"
 #include "backends/folder/blob_file.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -105,7 +106,7 @@ static int folder_make(struct hf_folder *folder, const char *path)
     if (folder_make(folder, parent) != 0)
         return -1;
     if (hf_file_calls.mkdir(path, 0700) == 0)
-        hf_file_owner_give(&folder->owner, -1, path);
+        hf_new_entry_give(-1, path);
     else if (errno != EEXIST)
         return -1;
     int fd = hf_folder_open(parent);

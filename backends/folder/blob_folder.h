@@ -39,7 +39,6 @@ struct hf_folder_spare {
  * not change once hf_folder_claim has returned. */
 struct hf_folder {
     char path[HF_FOLDER_PATH_MAX / 2];
-    struct hf_file_owner owner; /* gets what root makes here */
     /* `lock` in the folder: held exclusively by a daemon that stands alone, shared by replicas. */
     int lock_fd;
     /* Of replicas: the locked file tmp/<token>. While it is locked, other processes leave the

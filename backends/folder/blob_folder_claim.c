@@ -2,6 +2,7 @@
  * processes left. */
 #include "backends/folder/blob_folder.h"
 
+#include "backends/common/new_entry.h"
 #include "backends/common/safe_folder.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -67,6 +68,7 @@ static enum hf_status folder_prepare(struct hf_folder *folder, struct hf_error *
     char parent[HF_FOLDER_PATH_MAX];
 
     if (mkdir(path, 0700) == 0) {
+        hf_new_entry_give(-1, path);
         hf_folder_parent(path, parent);
         int fd = hf_folder_open(parent[0] != '\0' ? parent : "/");
         if (fd < 0 || hf_folder_flush(folder, fd, parent) != 0)
@@ -74,10 +76,7 @@ static enum hf_status folder_prepare(struct hf_folder *folder, struct hf_error *
                                 strerror(errno));
         return HF_OK;
     }
-    enum hf_status status = existing_check(path, errno, err);
-    if (status == HF_OK)
-        hf_file_owner_take(&folder->owner, path);
-    return status;
+    return existing_check(path, errno, err);
 }
 
 /* The holder has written its process id into the file, for this text. */
@@ -114,7 +113,7 @@ static enum hf_status lock_take(struct hf_folder *folder, bool shared, struct hf
                             folder->path);
     if (fd < 0)
         return folder_refused(path, errno, err);
-    hf_file_owner_give(&folder->owner, fd, path);
+    hf_new_entry_give(fd, path);
     if (flock(fd, (shared ? LOCK_SH : LOCK_EX) | LOCK_NB) != 0) {
         int error = errno;
         enum hf_status status =
@@ -150,7 +149,7 @@ static enum hf_status alive_take(struct hf_folder *folder, struct hf_error *err)
         if (fd < 0)
             return hf_error_set(err, hf_folder_is_full(errno) ? HF_FULL : HF_UNAVAILABLE,
                                 "store: cannot create the file '%s': %s", path, strerror(errno));
-        hf_file_owner_give(&folder->owner, fd, path);
+        hf_new_entry_give(fd, path);
         if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &st) == 0 && st.st_nlink == 1) {
             folder->alive_fd = fd;
             return HF_OK;
@@ -185,7 +184,7 @@ static enum hf_status temp_prepare(struct hf_folder *folder, bool shared, struct
 
     hf_folder_path(folder, "tmp", path);
     if (mkdir(path, 0700) == 0)
-        hf_file_owner_give(&folder->owner, -1, path);
+        hf_new_entry_give(-1, path);
     else if (errno != EEXIST)
         return hf_error_set(err, hf_folder_is_full(errno) ? HF_FULL : HF_UNAVAILABLE,
                             "store: cannot create the directory '%s': %s", path, strerror(errno));

@@ -1,6 +1,7 @@
 /* Room on a full disk. It must not stop the daemon from writing what frees space: so a file of some
  * MiB, the ballast, is kept in tmp/ and removed when a write that may use it finds no room; all
  * other writes are refused until twice as much is free. */
+#include "backends/common/new_entry.h"
 #include "backends/folder/blob_folder.h"
 #include "base/log.h"
 
@@ -45,7 +46,7 @@ static bool ballast_fill(const struct hf_folder *folder, const char *path)
 
     if (fd < 0)
         return false;
-    hf_file_owner_give(&folder->owner, fd, path);
+    hf_new_entry_give(fd, path);
     int error = posix_fallocate(fd, 0, (off_t)folder->ballast_bytes);
     if (error == 0 && ftruncate(fd, (off_t)folder->ballast_bytes) != 0)
         error = errno;

@@ -1,4 +1,5 @@
 /* Files on their way to becoming objects: written below tmp/, then given their names. */
+#include "backends/common/new_entry.h"
 #include "backends/folder/blob_file.h"
 #include "backends/folder/blob_folder.h"
 
@@ -22,7 +23,7 @@ int hf_folder_temp_open(struct hf_folder *folder, char *out_path)
         fd = hf_file_calls.open(out_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     } while (fd < 0 && (errno == EEXIST || errno == EINTR));
     if (fd >= 0)
-        hf_file_owner_give(&folder->owner, fd, out_path);
+        hf_new_entry_give(fd, out_path);
     return fd;
 }
 

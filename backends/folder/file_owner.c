@@ -8,24 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-void hf_file_owner_take(struct hf_file_owner *owner, const char *folder)
-{
-    struct stat st;
-
-    *owner = (struct hf_file_owner){0};
-    if (geteuid() != 0 || stat(folder, &st) != 0 || st.st_uid == 0)
-        return;
-    *owner = (struct hf_file_owner){.is_other = true, .uid = st.st_uid, .gid = st.st_gid};
-}
-
-void hf_file_owner_give(const struct hf_file_owner *owner, int fd, const char *path)
-{
-    if (!owner->is_other)
-        return;
-    int given = fd >= 0 ? fchown(fd, owner->uid, owner->gid) : lchown(path, owner->uid, owner->gid);
-    (void)given;
-}
-
 /* "root", or "1234" for a user without a name: chown takes both. */
 static const char *name_of(uid_t uid, char *out, size_t size)
 {

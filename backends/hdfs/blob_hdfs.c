@@ -481,6 +481,7 @@ const struct hf_backend hf_backend_hdfs = {
     .open = open_url,
     .rename = hf_blob_hdfs_move,
     .list_folder = hf_hdfs_list_folder,
+    .access = hf_hdfs_access,
     .server = least_namenode,
     .prepare = environment_set,
     .permissions = {.create = "write access to the directory" FOR_HDFS_USER,

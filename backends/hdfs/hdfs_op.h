@@ -7,6 +7,7 @@
  *   hdfs_request.c   one request: the NameNode, who we are, what the answer means
  *   hdfs_create.c    create, move, writers
  *   hdfs_list.c      list
+ *   hdfs_access.c    owners and modes
  *   blob_hdfs.c      read, remove, and the store's beginning
  *
  * All of it runs on the loop's thread, so nothing here is locked.
@@ -14,6 +15,7 @@
 #ifndef HF_BACKENDS_HDFS_HDFS_OP_H
 #define HF_BACKENDS_HDFS_HDFS_OP_H
 
+#include "backends/common/backend.h"
 #include "backends/hdfs/blob_hdfs.h"
 #include "backends/common/blob_deferred.h"
 #include "backends/common/blob_list_window.h"
@@ -121,6 +123,10 @@ struct hf_hdfs_op {
     uint64_t file_size;
     /* 1 + the index of the NameNode that has shown itself active since the read began; 0: none. */
     unsigned active;
+
+    /* Of hf_hdfs_access. */
+    enum hf_access_call access_call;
+    struct hf_file_access *access;
 
     /* Of a list: the folders from the root down to the one whose entries are being used. */
     char after[HF_BLOB_PATH_MAX + 8];
@@ -252,5 +258,11 @@ void hf_hdfs_list_folder(struct hf_blob *blob, struct hf_blob_req *req, const ch
  * takes a request for each. HF_NO_MEMORY also when folders lie deeper than DEPTH_MAX. */
 void hf_hdfs_list(struct hf_blob *blob, struct hf_blob_req *req, const char *prefix,
                   const char *after);
+
+/* ------------------------------------------------------------------- hdfs_access.c */
+
+/* The `access` of backends/common/backend.h. */
+void hf_hdfs_access(struct hf_blob *blob, struct hf_blob_req *req, enum hf_access_call call,
+                    const char *name, struct hf_file_access *access, hf_blob_cb cb);
 
 #endif

@@ -1,5 +1,6 @@
 #include "backends/tools/backup_target.h"
 
+#include "backends/common/new_entry.h"
 #include "backends/common/safe_folder.h"
 #include "base/date.h"
 
@@ -106,6 +107,7 @@ static enum hf_status part_make(struct hf_backup_target *t, struct hf_error *err
     t->fd = open(t->part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (t->fd < 0)
         return errno == EEXIST ? part_refused(t, err) : file_failed(err, t->part, "cannot write");
+    hf_new_entry_give(t->fd, t->part);
     int locked = flock(t->fd, LOCK_EX);
     (void)locked; /* without locks part_is_own has to do */
     return HF_OK;

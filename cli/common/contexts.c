@@ -1,5 +1,6 @@
 #include "cli/common/contexts.h"
 
+#include "backends/common/new_entry.h"
 #include "backends/kubernetes/kubernetes_config.h"
 #include "backends/kubernetes/kubernetes_documents.h"
 #include "base/memory.h"
@@ -229,13 +230,17 @@ enum hf_status hf_contexts_save(const json_t *contexts, struct hf_error *err)
         return status;
     char *slash = strrchr(folder, '/');
     *slash = '\0';
-    mkdir(folder, 0700); /* ~/.config, on a new machine */
+    if (mkdir(folder, 0700) == 0) /* ~/.config, on a new machine */
+        hf_new_entry_give(-1, folder);
     *slash = '/';
-    mkdir(folder, 0700);
+    if (mkdir(folder, 0700) == 0)
+        hf_new_entry_give(-1, folder);
     snprintf(path, sizeof path, "%s/contexts.yaml", folder);
     const char *target = realpath(path, real) != NULL ? real : path;
     snprintf(fresh, sizeof fresh, "%s.XXXXXX", target);
     int fd = mkostemp(fresh, O_CLOEXEC); /* mode 600 */
+    if (fd >= 0)
+        hf_new_entry_give(fd, fresh);
     FILE *out = fd >= 0 ? fdopen(fd, "w") : NULL;
     bool written =
         out != NULL && hf_cli_dump_yaml(out, contexts) && fflush(out) == 0 && fsync(fd) == 0;

@@ -63,8 +63,9 @@ static void pace(struct applying *a)
  * nothing. */
 static void remove_last_parent(struct applying *a)
 {
+    /* The move of its file has copied it to the trash. */
     if (a->parent[0] != '\0')
-        (void)!hf_empty_directories_add(&a->directories, a->parent, true, NULL);
+        (void)!hf_empty_directories_add(&a->directories, a->parent, NULL, true, NULL);
     a->parent[0] = '\0';
 }
 
@@ -157,6 +158,24 @@ static enum hf_status delete_file(struct applying *a, const struct hf_gc_plan_en
     return status == HF_OK ? hf_gc_batch_add(a->batch, &item, a->err) : status;
 }
 
+/* `below` is "" for the root itself. */
+static enum hf_status remove_directory(struct applying *a, size_t root, const char *below,
+                                       bool is_optional)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    char trash[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status =
+        hf_gc_path(path, a->err, "%s%s%s", a->head.roots[root], below[0] != '\0' ? "/" : "", below);
+    if (status == HF_OK)
+        status = hf_gc_store_trash(a->head.roots[root], a->head.inside, a->apply->id, below, trash,
+                                   a->err);
+    if (status != HF_OK)
+        return status;
+    return hf_empty_directories_add(&a->directories, path, a->head.trash ? trash : NULL,
+                                    is_optional, a->err);
+}
+
 static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
 {
     struct applying *a = arg;
@@ -166,30 +185,24 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
         return HF_OK;
     if (a->apply->go_on != NULL && !a->apply->go_on(a->apply->arg, a->done))
         return hf_error_set(a->err, HF_CANCELED, "cancelled on request");
+    if (!entry->is_file)
+        return remove_directory(a, entry->root, entry->path, false);
     enum hf_status status = hf_gc_path(path, a->err, "%s%s%s", a->head.roots[entry->root],
                                        entry->path[0] != '\0' ? "/" : "", entry->path);
-    if (status != HF_OK)
-        return status;
-    if (entry->is_file)
-        return delete_file(a, entry, path);
-    return hf_empty_directories_add(&a->directories, path, false, a->err);
+    return status == HF_OK ? delete_file(a, entry, path) : status;
 }
 
 /* Tries to remove the folders of an ended job. Those with something in them stay, since
  * only empty ones can be removed. */
 static void remove_job(struct applying *a)
 {
-    static const char *const below[] = {"/shared", "/taskowned", "/dstl", ""};
-    struct hf_error ignored;
+    static const char *const below[] = {"shared", "taskowned", "dstl", ""};
 
     for (size_t i = 0; i < a->head.root_count; i++) {
-        for (size_t k = 0; k < HF_COUNT_OF(below); k++) {
-            char folder[HF_GC_FILES_PATH_MAX + 16];
-            snprintf(folder, sizeof folder, "%s%s", a->head.roots[i], below[k]);
-            if (a->files->ops->destructive->remove_folder(a->files, folder, &ignored) != HF_OK)
-                continue; /* not empty, or not permitted: it stays */
-        }
+        for (size_t k = 0; k < HF_COUNT_OF(below); k++)
+            (void)!remove_directory(a, i, below[k], true);
     }
+    (void)!hf_empty_directories_flush(&a->directories, NULL);
 }
 
 /* A plan never has files of a complete checkpoint without that checkpoint's `_metadata`. */

@@ -1,6 +1,8 @@
 #include "maintenance/executor/empty_directories.h"
 
 #include "base/memory.h"
+#include "base/mutant.h"
+#include "maintenance/storage/access.h"
 #include "maintenance/storage/destructive.h"
 
 #include <stdlib.h>
@@ -10,6 +12,7 @@ enum { WAITING_MAX = 1000 };
 
 struct hf_empty_directory {
     char *path;
+    char *trash; /* NULL: none */
     size_t depth;
     bool is_optional;
 };
@@ -27,7 +30,12 @@ static enum hf_status directory_remove(void *arg, size_t index, struct hf_error 
 
     if (index > 0 && strcmp(directory[-1].path, directory->path) == 0)
         return HF_OK;
-    enum hf_status status = files->ops->destructive->remove_folder(files, directory->path, err);
+    enum hf_status status =
+        directory->trash != NULL && !HF_MUTANT(trash_lacks_empty_directories)
+            ? hf_access_copy_directories(files, directory->path, directory->trash, err)
+            : HF_OK;
+    if (status == HF_OK || status == HF_NOT_FOUND)
+        status = files->ops->destructive->remove_folder(files, directory->path, err);
     level->all->removed += status == HF_OK;
     return status == HF_CONFLICT || directory->is_optional ? HF_OK : status;
 }
@@ -55,22 +63,29 @@ enum hf_status hf_empty_directories_flush(struct hf_empty_directories *d, struct
         status = hf_gc_files_each(d->files, end - first, directory_remove,
                                   &(struct level){d, d->waiting + first}, &why);
     }
-    while (d->count > 0)
+    while (d->count > 0) {
         hf_free(d->waiting[--d->count].path);
+        hf_free(d->waiting[d->count].trash);
+    }
     hf_free(d->waiting);
     d->waiting = NULL;
     return status == HF_OK ? HF_OK : hf_error_set(err, status, "%s", why.text);
 }
 
 enum hf_status hf_empty_directories_add(struct hf_empty_directories *d, const char *path,
-                                        bool is_optional, struct hf_error *err)
+                                        const char *trash, bool is_optional, struct hf_error *err)
 {
-    struct hf_empty_directory directory = {.path = hf_strdup(path), .is_optional = is_optional};
+    struct hf_empty_directory directory = {.path = hf_strdup(path),
+                                           .trash = trash != NULL ? hf_strdup(trash) : NULL,
+                                           .is_optional = is_optional};
     struct hf_empty_directory *waiting =
-        directory.path != NULL ? hf_grow(d->waiting, d->count, sizeof *waiting) : NULL;
+        directory.path != NULL && (directory.trash != NULL || trash == NULL)
+            ? hf_grow(d->waiting, d->count, sizeof *waiting)
+            : NULL;
 
     if (waiting == NULL) {
         hf_free(directory.path);
+        hf_free(directory.trash);
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     }
     for (const char *c = path; *c != '\0'; c++)

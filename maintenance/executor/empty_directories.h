@@ -14,11 +14,12 @@ struct hf_empty_directories {
     size_t count;
 };
 
-/* Add a directory after those below it. One that is not empty stays. Any other failure is returned,
- * now or by a later call, unless `is_optional`. */
+/* Add a directory after those below it. It is first copied to the path `trash`, unless that is NULL.
+ * One that is not empty stays. Any other failure is returned, now or by a later call, unless
+ * `is_optional`. */
 HF_MUST_USE enum hf_status hf_empty_directories_add(struct hf_empty_directories *d,
-                                                    const char *path, bool is_optional,
-                                                    struct hf_error *err);
+                                                    const char *path, const char *trash,
+                                                    bool is_optional, struct hf_error *err);
 /* Removes those that still wait, and frees the memory. */
 HF_MUST_USE enum hf_status hf_empty_directories_flush(struct hf_empty_directories *d,
                                                       struct hf_error *err);

@@ -8,6 +8,7 @@
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/executor/pins.h"
+#include "maintenance/storage/access.h"
 #include "maintenance/storage/destructive.h"
 
 #include <string.h>
@@ -475,23 +476,26 @@ static enum hf_status overwrite(struct replacing *r, const char *action, const s
 {
     struct hf_gc_files *files = r->at.files;
     char staged[HF_GC_FILES_PATH_MAX + 8];
+    struct hf_file_access access;
     struct hf_gc_store store;
 
     snprintf(staged, sizeof staged, "%s.new", r->saved);
     store_init(&store, &r->at);
     enum hf_status status = store_open(r->run, &store, r->err);
+    if (status == HF_OK)
+        status = hf_access_get(files, r->at.path, &access, r->err);
     /* The copy of an earlier attempt is written again, because a purge counts from its time. */
     if (status == HF_OK && save != NULL)
         status = files->ops->destructive->remove(files, r->saved, r->err);
     if (status == HF_OK && save != NULL)
-        status = files->ops->create(files, r->saved, hf_buf_bytes(save), r->err);
+        status = hf_access_create(files, r->saved, hf_buf_bytes(save), &access, r->err);
     if (status == HF_OK)
         status = hf_pin_survive_rewrite(files, r->at.path, r->err);
     if (status == HF_OK)
         status = files->ops->destructive->remove(
             files, HF_MUTANT(replace_removes_first) ? r->at.path : staged, r->err);
     if (status == HF_OK)
-        status = files->ops->create(files, staged, content, r->err);
+        status = hf_access_create(files, staged, content, &access, r->err);
     if (status == HF_OK)
         status = files->ops->destructive->overwrite(
             files, &(struct hf_gc_move){staged, r->at.path, content.size}, r->err);

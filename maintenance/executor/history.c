@@ -8,6 +8,7 @@
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/nested_directories.h"
 #include "maintenance/executor/restored_checkpoint.h"
+#include "maintenance/executor/trash_directories.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
@@ -469,6 +470,12 @@ enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
         w.result.lost = w.absent;
     else if (status == HF_OK && !HF_MUTANT(undo_ignores_lost_files))
         status = count_lost(&w);
+    if (status == HF_OK && mode == HF_GC_PERFORM && !w.result.was_undone)
+        status = hf_trash_directories(
+            store, id, &w.run.head,
+            HF_TRASH_DIRECTORIES_RESTORE |
+                (w.result.taken + w.result.lost == 0 ? HF_TRASH_DIRECTORIES_REMOVE : 0u),
+            err);
     if (status == HF_OK && mode == HF_GC_PERFORM && !HF_MUTANT(undo_ignores_shared_files))
         status = verify_flush(&w, hf_gc_plan_read(store, id, &w.run.head, verify_entry, &w, err));
     if (status == HF_OK && w.result.taken + w.result.lost == 0)
@@ -653,6 +660,9 @@ static enum hf_status purge_one(void *arg, const char *id, struct hf_error *err)
         status = HF_MUTANT(purge_marks_last) ? HF_OK : set_mark(&w, "purging");
         if (status == HF_OK)
             status = walk_pass(&w);
+        if (status == HF_OK && w.mode == HF_GC_PERFORM)
+            (void)!hf_trash_directories(p->store, id, &w.run.head, HF_TRASH_DIRECTORIES_REMOVE,
+                                        &(struct hf_error){0});
         is_purged = status == HF_OK;
         purge->plans += is_purged;
         purge->files += w.result.files;

@@ -100,7 +100,7 @@ static enum hf_status remove_directories(struct hf_mirror_deleter *d, const char
             continue;
         for (char *slash; status == HF_OK && (slash = strrchr(path, '/')) > path + top;) {
             *slash = '\0';
-            status = hf_empty_directories_add(&empty, path, true, err);
+            status = hf_empty_directories_add(&empty, path, NULL, true, err);
         }
     }
     enum hf_status flushed = hf_empty_directories_flush(&empty, status == HF_OK ? err : NULL);

@@ -3,6 +3,7 @@
 #include "maintenance/executor/plan_file.h"
 
 #include "backends/common/json_buf.h"
+#include "backends/common/new_entry.h"
 #include "backends/common/safe_folder.h"
 #include "base/date.h"
 #include "base/memory.h"
@@ -13,7 +14,6 @@
 #include "maintenance/storage/files_object.h"
 
 #include <string.h>
-#include <sys/stat.h>
 
 enum { PART_SIZE = 8 * 1024 * 1024 };
 
@@ -85,7 +85,7 @@ enum hf_status hf_gc_plan_create(const struct hf_gc_store *store, const char *id
         status = hf_safe_place(folder, &place, err);
     if (status != HF_OK)
         return status;
-    if (mkdirat(place.folder, place.name, 0777) != 0)
+    if (hf_new_directory(place.folder, place.name, 0666 | HF_NEW_INHERITS) != 0)
         return hf_safe_errno(err, folder);
     return hf_gc_store_file(out_path, O_WRONLY | O_CREAT | O_EXCL, "w", out, err);
 }

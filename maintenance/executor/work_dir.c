@@ -107,18 +107,50 @@ static enum hf_status make_own(const char *path, struct hf_error *err)
     return status;
 }
 
+static bool root_opens_parent(const struct hf_gc_store *store, struct hf_safe_place *place,
+                              struct stat *parent)
+{
+    return geteuid() == 0 && hf_safe_place(store->folder, place, NULL) == HF_OK &&
+           fstat(place->folder, parent) == 0;
+}
+
+/* Root gives a new `.holdfast` to another user, so a daemon that runs as root accepts an owner who
+ * could replace that directory anyway. */
+static bool root_accepts(const struct hf_gc_store *store)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+    struct stat parent;
+    struct stat st;
+
+    return root_opens_parent(store, &place, &parent) &&
+           fstatat(place.folder, place.name, &st, AT_SYMLINK_NOFOLLOW) == 0 && st.st_uid != 0 &&
+           (st.st_uid == parent.st_uid ||
+            ((parent.st_mode & S_ISVTX) == 0 && (parent.st_mode & 022) != 0));
+}
+
+/* Where the sticky bit protects `.holdfast`, such a daemon creates it for itself. */
+static void root_reserve(const struct hf_gc_store *store)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+    struct stat parent;
+
+    if (root_opens_parent(store, &place, &parent) && (parent.st_mode & S_ISVTX) != 0)
+        (void)mkdirat(place.folder, place.name, 0755);
+}
+
 /* Makes .holdfast/plans. The slash at the end has the last folder made too. */
 static enum hf_status open_folder(struct hf_gc_store *store, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX + 16];
 
     snprintf(path, sizeof path, "%s/plans/", store->folder);
+    if (store->guarded)
+        root_reserve(store);
     enum hf_status status = hf_files_folder_make(path, err);
-    if (status == HF_OK && store->guarded)
-        status = make_own(store->folder, err);
-    if (status == HF_OK && store->guarded)
-        status = make_own(path, err);
-    return status;
+    if (status != HF_OK || !store->guarded || root_accepts(store))
+        return status;
+    status = make_own(store->folder, err);
+    return status == HF_OK ? make_own(path, err) : status;
 }
 
 enum hf_status hf_gc_store_file(const char *path, int flags, const char *mode, FILE **out,
@@ -311,8 +343,8 @@ enum hf_status hf_gc_store_trash(const char *root, bool inside, const char *id, 
 {
     size_t size = inside ? strlen(root) : parent_size(root);
 
-    return hf_gc_path(out, err, "%.*s/.holdfast/trash/%s%s/%s", (int)size, root, id, root + size,
-                      path);
+    return hf_gc_path(out, err, "%.*s/.holdfast/trash/%s%s%s%s", (int)size, root, id, root + size,
+                      path[0] != '\0' ? "/" : "", path);
 }
 
 enum hf_status hf_gc_store_touch(const char *path, struct hf_error *err)

@@ -3,6 +3,7 @@
 #include "maintenance/migrate/import_record.h"
 
 #include "backends/common/json_buf.h"
+#include "backends/common/new_entry.h"
 #include "base/memory.h"
 
 #include <errno.h>
@@ -50,11 +51,14 @@ static enum hf_status line_add(const char *path, const char *line, struct hf_err
     char folder[HF_GC_FILES_PATH_MAX];
 
     snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
-    if (mkdir(folder, 0700) != 0 && errno != EEXIST)
+    if (mkdir(folder, 0700) == 0)
+        hf_new_entry_give(-1, folder);
+    else if (errno != EEXIST)
         return hf_error_set(err, HF_UNAVAILABLE, "%s: %s", folder, strerror(errno));
     FILE *file = fopen(path, "ae");
     if (file == NULL)
         return hf_error_set(err, HF_UNAVAILABLE, "%s: %s", path, strerror(errno));
+    hf_new_entry_give(fileno(file), path);
     fprintf(file, "%s\n", line);
     enum hf_status status = hf_gc_store_sync(file, path, err);
     fclose(file);

@@ -7,7 +7,9 @@
 #include "maintenance/orphans/archive.h"
 
 #include "backends/common/json_buf.h"
+#include "backends/common/new_entry.h"
 #include "base/memory.h"
+#include "maintenance/storage/access.h"
 #include "maintenance/storage/files_folder.h"
 #include "backends/common/safe_folder.h"
 #include "gc/paths.h"
@@ -166,7 +168,9 @@ static enum hf_status make_part(struct hf_archive *archive, struct hf_error *err
         return status;
     }
     status = hf_files_folder_make(archive->path, err);
-    if (status == HF_OK && mkdir(archive->path, 0700) != 0 && errno != EEXIST)
+    if (status == HF_OK && mkdir(archive->path, 0700) == 0)
+        hf_new_entry_give(-1, archive->path);
+    else if (status == HF_OK && errno != EEXIST)
         status = hf_safe_errno(err, archive->path);
     return status == HF_OK ? lock_part(archive, err) : status;
 }
@@ -284,17 +288,27 @@ enum hf_status hf_archive_add_bytes(struct hf_archive *archive, const char *uri,
     return add_content(archive, uri, bytes, modified_ms, err);
 }
 
-static enum hf_status add_server(json_t *ref, struct hf_files_by_uri *places, struct hf_error *err)
+/* Records the server of a file, and its owner, group and mode. */
+static enum hf_status add_origin(json_t *ref, struct hf_files_by_uri *places, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
+    struct hf_file_access access;
     struct hf_gc_files *files;
     enum hf_status status =
         hf_files_by_uri_find(places, hf_json_text(ref, "uri"), &files, path, err);
-    const char *server = status == HF_OK ? hf_files_object_server(files) : "";
 
-    if (server[0] != '\0' && json_object_set_new(ref, "server", json_string(server)) != 0)
+    if (status == HF_OK)
+        status = hf_access_get(files, path, &access, err);
+    if (status != HF_OK)
+        return status;
+    const char *server = hf_files_object_server(files);
+    if ((server[0] != '\0' && json_object_set_new(ref, "server", json_string(server)) != 0) ||
+        (access.owner[0] != '\0' &&
+         json_object_set_new(ref, "access",
+                             json_pack("{s:s, s:s, s:i}", "owner", access.owner, "group",
+                                       access.group, "mode", (int)(access.mode & 0777))) != 0))
         return hf_error_set(err, HF_NO_MEMORY, "out of memory while building the archive");
-    return status;
+    return HF_OK;
 }
 
 enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_files_by_uri *places,
@@ -323,7 +337,7 @@ enum hf_status hf_archive_add_file(struct hf_archive *archive, struct hf_files_b
     if (status == HF_OK)
         status = add_content(archive, uri, hf_buf_bytes(&bytes), entry.modified_ms, err);
     return status == HF_OK
-               ? add_server(json_array_get(files, json_array_size(files) - 1), places, err)
+               ? add_origin(json_array_get(files, json_array_size(files) - 1), places, err)
                : status;
 }
 

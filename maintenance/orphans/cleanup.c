@@ -25,6 +25,7 @@
 #include "gc/formats/handle.h"
 #include "maintenance/orphans/manifest.h"
 #include "maintenance/executor/file_list.h"
+#include "maintenance/storage/access.h"
 #include "maintenance/storage/files_object.h"
 
 #include <limits.h>
@@ -179,12 +180,16 @@ static enum hf_status create_file(struct hf_cleanup *c, const json_t *ref, struc
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_files *files;
     hf_auto_buf struct hf_buf kept = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    const json_t *recorded = json_object_get(ref, "access");
+    struct hf_file_access access = {.mode = (unsigned)hf_json_int(recorded, "mode") & 0777};
 
+    snprintf(access.owner, sizeof access.owner, "%s", hf_json_text(recorded, "owner"));
+    snprintf(access.group, sizeof access.group, "%s", hf_json_text(recorded, "group"));
     enum hf_status status = hf_archive_file(&c->archive, ref, &kept, err);
     if (status == HF_OK)
         status = hf_files_by_uri_find(c->places, hf_json_text(ref, "uri"), &files, path, err);
     if (status == HF_OK)
-        status = files->ops->create(files, path, hf_buf_bytes(&kept), err);
+        status = hf_access_create(files, path, hf_buf_bytes(&kept), &access, err);
     c->files += status == HF_OK;
     return status == HF_OK ? tell(c, "restored file", hf_json_text(ref, "uri"), err) : status;
 }

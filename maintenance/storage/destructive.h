@@ -20,8 +20,8 @@ struct hf_gc_move {
 };
 
 struct hf_destructive_ops {
-    /* Moves a file, and creates the directories of `to`. HF_NOT_FOUND: `from` does not exist.
-     * HF_EXISTS: `to` exists, and nothing was changed. */
+    /* Moves a file, and creates the directories of `to` as access.h describes. HF_NOT_FOUND: `from`
+     * does not exist. HF_EXISTS: `to` exists, and nothing was changed. */
     enum hf_status (*move)(struct hf_gc_files *files, const char *from, const char *to,
                            struct hf_error *err);
     /* Moves many files. out_each receives the status of each file, and the call fails if one of them

@@ -9,21 +9,22 @@
  * takes their place. */
 #include "maintenance/storage/files_folder.h"
 
+#include "backends/common/new_entry.h"
 #include "backends/common/safe_folder.h"
 #include "base/bytes.h"
 #include "base/memory.h"
 #include "base/uri.h"
 #include "loop/clock.h"
-#include "loop/thread.h"
+#include "maintenance/storage/access.h"
 #include "maintenance/storage/activity.h"
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/destructive.h"
+#include "maintenance/storage/work_dir_owner.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,8 +36,6 @@ enum {
     /* A long file is flushed in parts, so that no single call looks like a hung mount. */
     FLUSH_BYTES = 256 * 1024 * 1024,
     SHARED = 0666, /* as far as the umask goes */
-    /* Beside a mode: see hf_files_create_inheriting. */
-    INHERITS = 1 << 16,
 };
 
 struct hf_gc_stream {
@@ -307,82 +306,30 @@ static void folder_close(struct hf_gc_stream *stream)
     hf_free(stream);
 }
 
-/* The mode of an open directory, if it passes its permissions on; otherwise 0. */
-static mode_t inherited_mode(int directory)
+/* Everything in `.holdfast` is for all users of the storage, whatever the umask of its creator is. */
+static mode_t mode_for(const char *path, mode_t mode)
 {
-    struct stat st;
-
-    return fstat(directory, &st) == 0 && (st.st_mode & S_ISVTX) == 0 ? st.st_mode : 0;
+    return strstr(path, "/.holdfast") != NULL ? mode | HF_NEW_INHERITS : mode;
 }
 
-struct making {
-    const struct hf_safe_place *place;
-    mode_t granted;
-    bool is_tried;
-    int error;
-};
-
-static void make_with_own_umask(void *arg)
-{
-    struct making *m = arg;
-
-    m->is_tried = unshare(CLONE_FS) == 0;
-    if (!m->is_tried)
-        return;
-    umask(umask(0777) & ~m->granted);
-    m->error = mkdirat(m->place->folder, m->place->name, 0777) == 0 ? 0 : errno;
-}
-
-/* A later chmod can lose the set-group-ID bit, which passes on the group: Linux clears it for a user
- * outside that group, and the systemd unit forbids setting it. The directory is therefore created by
- * a thread with its own umask. Containers often forbid that, and get the chmod. Returns an errno. */
-static int make_inheriting(const struct hf_safe_place *place)
-{
-    struct making m = {.place = place, .granted = inherited_mode(place->folder) & 0777};
-    struct hf_thread thread;
-    struct stat st;
-
-    if (fstatat(place->folder, place->name, &st, AT_SYMLINK_NOFOLLOW) == 0)
-        return EEXIST;
-    if (hf_thread_start(&thread, make_with_own_umask, &m))
-        hf_thread_join(&thread);
-    if (m.is_tried)
-        return m.error;
-    if (mkdirat(place->folder, place->name, 0777) != 0)
-        return errno;
-    hf_auto_fd int fd =
-        openat(place->folder, place->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd >= 0 && fstat(fd, &st) == 0 && (m.granted & ~st.st_mode) != 0)
-        (void)fchmod(fd, (st.st_mode & 07777) | m.granted);
-    return 0;
-}
-
-/* Some file systems have fixed permissions, so a refused chmod is no failure. */
-static int file_create(int directory, const char *name, int flags, mode_t mode)
-{
-    const int fd = openat(directory, name, flags | O_CLOEXEC, mode & 0777);
-    const mode_t granted = fd >= 0 && (mode & INHERITS) != 0 ? inherited_mode(directory) & 0444 : 0;
-    struct stat st;
-
-    if (granted != 0 && fstat(fd, &st) == 0 && (granted & ~st.st_mode) != 0)
-        (void)fchmod(fd, (st.st_mode & 0777) | granted);
-    return fd;
-}
-
-/* Makes one folder with the rights of a file, plus the right to enter for everyone who may read
- * (0644 becomes 0755). A folder that exists is fine. */
-static enum hf_status make_one(const char *path, mode_t mode, struct hf_error *err)
+/* `mode` is that of the directory's files. `like` overrides it unless it is NULL. HF_OK also if the
+ * directory exists. */
+static enum hf_status make_one(const char *path, mode_t mode, const struct hf_new_access *like,
+                               struct hf_error *err)
 {
     hf_auto_fd struct hf_safe_place place = {.folder = -1};
+    struct hf_new_access owner;
 
     enum hf_status status = place_open(path, &place, err);
     if (status != HF_OK)
         return status;
-    if ((mode & INHERITS) != 0)
-        errno = make_inheriting(&place);
-    else if (mkdirat(place.folder, place.name, mode | (mode & 0444) >> 2) == 0)
-        return HF_OK;
-    return errno == 0 || errno == EEXIST ? HF_OK : hf_safe_errno(err, path);
+    if (strcmp(place.name, ".holdfast") == 0 && faccessat(place.folder, place.name, F_OK, 0) != 0 &&
+        hf_work_dir_owner(place.folder, &owner))
+        like = &owner;
+    const int result = like != NULL
+                           ? hf_new_directory_as(place.folder, place.name, like)
+                           : hf_new_directory(place.folder, place.name, mode_for(path, mode));
+    return result == 0 || errno == EEXIST ? HF_OK : hf_safe_errno(err, path);
 }
 
 /* All folders above the last segment of path, from the top. */
@@ -398,7 +345,7 @@ static enum hf_status make_all(const char *path, mode_t mode, struct hf_error *e
             return hf_error_set(err, HF_INVALID, "%.200s…: the path is too long", path);
         memcpy(folder, path, size);
         folder[size] = '\0';
-        status = make_one(folder, mode, err);
+        status = make_one(folder, mode, NULL, err);
     }
     return status;
 }
@@ -439,10 +386,25 @@ enum hf_status hf_files_folder_sync(const char *path, struct hf_error *err)
     return fd >= 0 && fsync(fd) == 0 ? HF_OK : hf_safe_errno(err, path);
 }
 
+/* How a new file gets its permissions: from its directory, or else from the file that it replaces. */
+struct creation {
+    mode_t mode;
+    const struct hf_new_access *like;
+};
+
+static int file_create(int directory, const char *name, int flags, struct creation how)
+{
+    const int fd = hf_new_file(directory, name, flags, how.mode);
+
+    if (fd >= 0 && how.like != NULL)
+        hf_new_file_set(fd, how.like);
+    return fd;
+}
+
 /* Writes under a temporary name, which stays when the process is killed meanwhile. It is random:
  * processes on two hosts that share the folder may have one id. */
 static enum hf_status create_named(const struct hf_safe_place *place, const char *path,
-                                   const struct hf_gc_content *content, mode_t mode,
+                                   const struct hf_gc_content *content, struct creation how,
                                    struct hf_error *err)
 {
     char temporary[NAME_MAX + 1];
@@ -453,7 +415,7 @@ static enum hf_status create_named(const struct hf_safe_place *place, const char
 
     if (n < 0 || (size_t)n >= sizeof temporary)
         return hf_error_set(err, HF_INVALID, "%.200s…: the name is too long", path);
-    int fd = file_create(place->folder, temporary, O_WRONLY | O_CREAT | O_EXCL, mode);
+    int fd = file_create(place->folder, temporary, O_WRONLY | O_CREAT | O_EXCL, how);
     if (fd < 0)
         return hf_safe_errno(err, path);
     enum hf_status status = write_synced(fd, path, content, err);
@@ -486,35 +448,36 @@ static enum hf_status written_next(void *arg, struct hf_bytes *out, struct hf_er
 /* Creates the file in the open folder of `place`, unless its name is taken. Without /proc a file
  * that has no name cannot get one, and the temporary name is tried. */
 static enum hf_status create_in(const struct hf_safe_place *place, const char *path,
-                                const struct hf_gc_content *content, mode_t mode,
+                                const struct hf_gc_content *content, struct creation how,
                                 struct hf_error *err)
 {
     char unnamed[64];
-    int fd = file_create(place->folder, ".", O_TMPFILE | O_RDWR, mode);
+    int fd = file_create(place->folder, ".", O_TMPFILE | O_RDWR, how);
     const struct hf_gc_content again = {written_next, &(struct written){.fd = fd}};
 
     if (fd < 0)
-        return create_named(place, path, content, mode, err);
+        return create_named(place, path, content, how, err);
     snprintf(unnamed, sizeof unnamed, "/proc/self/fd/%d", fd);
     enum hf_status status = write_synced(fd, path, content, err);
     if (status == HF_OK &&
         linkat(AT_FDCWD, unnamed, place->folder, place->name, AT_SYMLINK_FOLLOW) != 0)
         status = errno == EEXIST ? hf_safe_errno(err, path)
-                                 : create_named(place, path, &again, mode, err); /* no /proc */
+                                 : create_named(place, path, &again, how, err); /* no /proc */
     close(fd);
     return status;
 }
 
-static enum hf_status create_at(const char *path, const struct hf_gc_content *content, mode_t mode,
-                                struct hf_error *err)
+static enum hf_status create_at(const char *path, const struct hf_gc_content *content,
+                                struct creation how, struct hf_error *err)
 {
     hf_auto_fd struct hf_safe_place place = {.folder = -1};
 
-    enum hf_status status = make_all(path, mode, err);
+    enum hf_status status = make_all(path, how.mode, err);
+    how.mode = mode_for(path, how.mode);
     if (status == HF_OK)
         status = place_open(path, &place, err);
     if (status == HF_OK)
-        status = create_in(&place, path, content, mode, err);
+        status = create_in(&place, path, content, how, err);
     return status == HF_OK ? hf_files_folder_sync(path, err) : status;
 }
 
@@ -538,27 +501,28 @@ enum hf_status hf_files_folder_create(const char *path, struct hf_bytes body, mo
 {
     const struct hf_gc_content content = hf_files_content_of(&body);
 
-    return create_at(path, &content, mode, err);
+    return create_at(path, &content, (struct creation){mode, NULL}, err);
 }
 
 static enum hf_status folder_create_from(struct hf_gc_files *files, const char *path,
                                          const struct hf_gc_content *content, struct hf_error *err)
 {
     (void)files;
-    return create_at(path, content, SHARED, err);
+    return create_at(path, content, (struct creation){SHARED, NULL}, err);
 }
 
 enum hf_status hf_files_create_inheriting(struct hf_gc_files *files, const char *path,
                                           const struct hf_gc_content *content, struct hf_error *err)
 {
-    return files == hf_files_folder() ? create_at(path, content, SHARED | INHERITS, err)
-                                      : files->ops->create_from(files, path, content, err);
+    return files == hf_files_folder()
+               ? create_at(path, content, (struct creation){SHARED | HF_NEW_INHERITS, NULL}, err)
+               : files->ops->create_from(files, path, content, err);
 }
 
 enum hf_status hf_files_make_inheriting(struct hf_gc_files *files, const char *path,
                                         struct hf_error *err)
 {
-    return files == hf_files_folder() ? make_all(path, SHARED | INHERITS, err) : HF_OK;
+    return files == hf_files_folder() ? make_all(path, SHARED | HF_NEW_INHERITS, err) : HF_OK;
 }
 
 static enum hf_status folder_create(struct hf_gc_files *files, const char *path,
@@ -568,16 +532,78 @@ static enum hf_status folder_create(struct hf_gc_files *files, const char *path,
     return hf_files_folder_create(path, body, SHARED, err);
 }
 
+static enum hf_status folder_access(struct hf_gc_files *files, const char *path,
+                                    struct hf_file_access *out, struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+    struct stat st;
+
+    (void)files;
+    enum hf_status status = place_open(path, &place, err);
+    if (status != HF_OK)
+        return status;
+    if (fstatat(place.folder, place.name, &st, AT_SYMLINK_NOFOLLOW) != 0)
+        return hf_safe_errno(err, path);
+    if (hf_new_directory_is_unfinished(&st))
+        return hf_error_set(err, HF_NOT_FOUND, "%s was not created completely", path);
+    snprintf(out->owner, sizeof out->owner, "%lu", (unsigned long)st.st_uid);
+    snprintf(out->group, sizeof out->group, "%lu", (unsigned long)st.st_gid);
+    out->is_directory = S_ISDIR(st.st_mode);
+    out->mode = st.st_mode & (out->is_directory ? 03777 : 0777);
+    return HF_OK;
+}
+
+/* Returns `out`, or NULL if there is no access or it does not have numeric IDs. */
+static const struct hf_new_access *numbers_of(const struct hf_file_access *like,
+                                              struct hf_new_access *out)
+{
+    char *owner_end;
+    char *group_end;
+
+    if (like == NULL)
+        return NULL;
+    *out = (struct hf_new_access){(uid_t)strtoul(like->owner, &owner_end, 10),
+                                  (gid_t)strtoul(like->group, &group_end, 10), like->mode};
+    return owner_end != like->owner && *owner_end == '\0' && group_end != like->group &&
+                   *group_end == '\0'
+               ? out
+               : NULL;
+}
+
+static enum hf_status folder_make_directory(struct hf_gc_files *files, const char *path,
+                                            const struct hf_file_access *like, struct hf_error *err)
+{
+    struct hf_new_access numbers;
+
+    (void)files;
+    return make_one(path, SHARED, numbers_of(like, &numbers), err);
+}
+
+static enum hf_status folder_create_as(struct hf_gc_files *files, const char *path,
+                                       struct hf_bytes body, const struct hf_file_access *like,
+                                       struct hf_error *err)
+{
+    const struct hf_gc_content content = hf_files_content_of(&body);
+    struct hf_new_access numbers;
+
+    (void)files;
+    return create_at(path, &content, (struct creation){SHARED, numbers_of(like, &numbers)}, err);
+}
+
 /* Moves the entry into a folder that exists. RENAME_NOREPLACE refuses a name that is taken, in one
  * step. */
 static enum hf_status move_to(const struct hf_safe_place *place, const char *from, const char *to,
                               struct hf_error *err)
 {
     hf_auto_fd struct hf_safe_place there = {.folder = -1};
+    struct stat st;
 
     enum hf_status status = place_open(to, &there, err);
     if (status != HF_OK)
         return status;
+    if (fstat(there.folder, &st) == 0 && hf_new_directory_is_unfinished(&st))
+        return hf_error_set(err, HF_NOT_FOUND, "the directory of %s was not created completely",
+                            to);
     if (renameat2(place->folder, place->name, there.folder, there.name, RENAME_NOREPLACE) == 0)
         return HF_OK;
     return errno == EXDEV
@@ -589,21 +615,15 @@ static enum hf_status folder_move(struct hf_gc_files *files, const char *from, c
                                   struct hf_error *err)
 {
     hf_auto_fd struct hf_safe_place place = {.folder = -1};
-    struct stat st;
 
-    (void)files;
     enum hf_status status = place_open(from, &place, err);
     if (status != HF_OK)
         return status;
     status = move_to(&place, from, to, err);
-    /* The folder of `to` is missing, unless `from` is: made only if there is something to move. */
-    if (status == HF_NOT_FOUND &&
-        fstatat(place.folder, place.name, &st, AT_SYMLINK_NOFOLLOW) == 0) {
-        status = hf_files_folder_make(to, err);
-        if (status == HF_OK)
-            status = move_to(&place, from, to, err);
-    }
-    return status;
+    if (status != HF_NOT_FOUND)
+        return status;
+    status = hf_access_copy_directories(files, from, to, err);
+    return status == HF_OK ? move_to(&place, from, to, err) : status;
 }
 
 /* Removes a file, or with AT_REMOVEDIR an empty folder. Absent is HF_OK, the folder above it
@@ -659,6 +679,12 @@ static const struct hf_destructive_ops folder_destructive_ops = {
     .remove_folder = folder_remove_folder,
 };
 
+static const struct hf_access_ops folder_access_ops = {
+    .get = folder_access,
+    .make_directory = folder_make_directory,
+    .create = folder_create_as,
+};
+
 static const struct hf_gc_files_ops folder_ops = {
     .list = folder_list,
     .stat = folder_stat,
@@ -672,6 +698,7 @@ static const struct hf_gc_files_ops folder_ops = {
     .create = folder_create,
     .create_from = folder_create_from,
     .destructive = &folder_destructive_ops,
+    .access = &folder_access_ops,
 };
 
 struct hf_gc_files *hf_files_folder(void)

@@ -28,15 +28,12 @@ struct hf_gc_content hf_files_content_of(struct hf_bytes *left);
 
 /* Rights of files that Holdfast keeps for itself: job graphs may hold passwords. */
 enum { HF_FILES_PRIVATE = 0600 };
-/* The port's `create` with the caller's choice of rights, for the file and for folders that are
- * missing, where whoever may read may also enter. The port itself leaves the rights to the umask,
- * since Flink's users read its files. HF_EXISTS: the name is taken, and that file is as it was. */
+/* The port's `create` with the caller's mode, for the file and for the missing directories
+ * (backends/common/new_entry.h). HF_EXISTS: the name is taken, and that file is as it was. */
 HF_MUST_USE enum hf_status hf_files_folder_create(const char *path, struct hf_bytes body,
                                                   mode_t mode, struct hf_error *err);
 
-/* `create_from` of any storage. On a mounted file system, the file and its missing directories also
- * get the permissions of the directory that they are created in, whatever the umask is: a file gets
- * its read permissions. A directory with the sticky bit, such as /tmp, passes on nothing. */
+/* `create_from` of any storage, with HF_NEW_INHERITS on a mounted file system. */
 HF_MUST_USE enum hf_status hf_files_create_inheriting(struct hf_gc_files *files, const char *path,
                                                       const struct hf_gc_content *content,
                                                       struct hf_error *err);

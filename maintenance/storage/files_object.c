@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "base/uri.h"
 #include "loop/clock.h"
+#include "maintenance/storage/access.h"
 #include "maintenance/storage/activity.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/destructive.h"
@@ -543,6 +544,35 @@ static enum hf_status rename_end(struct many *m, size_t i, struct hf_error *err)
                : status;
 }
 
+static bool have_same_directory(const char *a, const char *b)
+{
+    const size_t size = (size_t)(strrchr(a, '/') - a) + 1;
+
+    return strncmp(a, b, size) == 0 && strchr(b + size, '/') == NULL;
+}
+
+struct preparing {
+    const struct many *many;
+    size_t count;
+};
+
+/* Creates the target directory of consecutive moves, for the first of them whose file exists. Without
+ * it, the server would create the directory for the caller. */
+static enum hf_status directory_prepare(void *arg, size_t first, struct hf_error *err)
+{
+    const struct preparing *p = arg;
+    const struct hf_gc_move *moves = p->many->moves;
+    enum hf_status status = HF_NOT_FOUND;
+
+    if (first > 0 && have_same_directory(moves[first - 1].to, moves[first].to))
+        return HF_OK;
+    for (size_t i = first; (status == HF_NOT_FOUND || status == HF_INVALID) && i < p->count &&
+                           have_same_directory(moves[first].to, moves[i].to);
+         i++)
+        status = hf_access_copy_directories(&p->many->of->files, moves[i].from, moves[i].to, err);
+    return status == HF_NOT_FOUND || status == HF_INVALID ? HF_OK : status;
+}
+
 static enum hf_status file_system_move_many(struct hf_gc_files *files,
                                             const struct hf_gc_move *moves, size_t count,
                                             bool fresh, enum hf_status *out_each,
@@ -553,8 +583,37 @@ static enum hf_status file_system_move_many(struct hf_gc_files *files,
                      .each = out_each};
 
     (void)fresh;
-    memset(out_each, 0, count * sizeof *out_each);
-    return many_call(&m, count, rename_start, rename_end, err);
+    enum hf_status status =
+        hf_concurrent_each(count, directory_prepare, &(struct preparing){&m, count}, err);
+    for (size_t i = 0; i < count; i++)
+        out_each[i] = status;
+    return status == HF_OK ? many_call(&m, count, rename_start, rename_end, err) : status;
+}
+
+static enum hf_status file_system_create(struct hf_gc_files *files, const char *path,
+                                         struct hf_bytes body, struct hf_error *err)
+{
+    enum hf_status status = hf_access_copy_directories(files, NULL, path, err);
+
+    return status == HF_OK ? object_create(files, path, body, err) : status;
+}
+
+static enum hf_status file_system_create_from(struct hf_gc_files *files, const char *path,
+                                              const struct hf_gc_content *content,
+                                              struct hf_error *err)
+{
+    enum hf_status status = hf_access_copy_directories(files, NULL, path, err);
+
+    return status == HF_OK ? object_create_from(files, path, content, err) : status;
+}
+
+static enum hf_status file_system_create_as(struct hf_gc_files *files, const char *path,
+                                            struct hf_bytes body, const struct hf_file_access *like,
+                                            struct hf_error *err)
+{
+    enum hf_status status = file_system_create(files, path, body, err);
+
+    return status == HF_OK ? hf_object_access_set(files, path, like, err) : status;
 }
 
 /* The backend refuses to remove a directory that is not empty, with HF_EXISTS. */
@@ -633,6 +692,12 @@ static const struct hf_destructive_ops file_system_destructive_ops = {
     .remove_many = object_remove_many,
 };
 
+static const struct hf_access_ops file_system_access_ops = {
+    .get = hf_object_access_get,
+    .make_directory = hf_object_access_make_directory,
+    .create = file_system_create_as,
+};
+
 static const struct hf_gc_files_ops file_system_ops = {
     .list = hf_object_files_list,
     .stat = hf_object_files_stat,
@@ -642,9 +707,10 @@ static const struct hf_gc_files_ops file_system_ops = {
     .open_range = hf_object_stream_open_range,
     .read = hf_object_stream_read,
     .close = hf_object_stream_close,
-    .create = object_create,
-    .create_from = object_create_from,
+    .create = file_system_create,
+    .create_from = file_system_create_from,
     .destructive = &file_system_destructive_ops,
+    .access = &file_system_access_ops,
 };
 
 /* ---------------------------------------------------------------------------- open, close */

@@ -25,6 +25,8 @@ struct hf_object_files {
     bool has_removed;
     /* The server has refused a copy from another bucket. */
     bool refuses_copy_across;
+    /* The server has refused to change an owner. */
+    bool is_no_superuser;
 };
 
 /* Initially zero, and reusable after hf_object_request_wait. Release `req` after the last use. */
@@ -50,6 +52,16 @@ bool hf_object_files_name(const struct hf_object_files *of, const char *path,
                           char out[HF_BLOB_PATH_MAX + 1]);
 /* The failure for such a path. The file may exist, so it is never reported as missing. */
 enum hf_status hf_object_files_refuse(const char *path, struct hf_error *err);
+
+/* ---------------------------------------------------------------------------- object_access.c */
+
+enum hf_status hf_object_access_get(struct hf_gc_files *files, const char *path,
+                                    struct hf_file_access *out, struct hf_error *err);
+enum hf_status hf_object_access_set(struct hf_gc_files *files, const char *path,
+                                    const struct hf_file_access *like, struct hf_error *err);
+enum hf_status hf_object_access_make_directory(struct hf_gc_files *files, const char *path,
+                                               const struct hf_file_access *like,
+                                               struct hf_error *err);
 
 /* ---------------------------------------------------------------------------- object_listing.c */
 

@@ -29,6 +29,7 @@ class WebHdfs:
 
     def __init__(self, storage: Storage) -> None:
         self._storage = storage
+        self.is_superuser = True
         self.server = Server(self._handle)
 
     def _file(self, path: str) -> str:
@@ -37,7 +38,8 @@ class WebHdfs:
     def _status(self, path: str, suffix: str = "") -> dict[str, object]:
         status, is_directory = os.stat(path), os.path.isdir(path)
         return {"pathSuffix": suffix, "type": "DIRECTORY" if is_directory else "FILE", "length": 0 if is_directory else status.st_size,
-                "modificationTime": status.st_mtime_ns // 10**6}
+                "modificationTime": status.st_mtime_ns // 10**6, "owner": f"user{status.st_uid}", "group": f"group{status.st_gid}",
+                "permission": f"{status.st_mode & 0o1777:o}"}
 
     def _handle(self, request: Request) -> Response:
         path, query = self._file(request.path.removeprefix(_PREFIX)), request.query
@@ -52,8 +54,12 @@ class WebHdfs:
                 case "PUT", "CREATE":
                     return self._create(path, request)
                 case "PUT", "MKDIRS":
-                    os.makedirs(path, exist_ok=True)
-                    return _json({"boolean": True})
+                    return self._make_directory(path, int(query.get("permission", "755"), 8))
+                case "PUT", "SETOWNER":
+                    return self._set_owner(path, query.get("owner", "-1"), query.get("group", "-1"))
+                case "PUT", "SETPERMISSION":
+                    os.chmod(path, int(query["permission"], 8))
+                    return Response(200)
                 case "PUT", "RENAME":
                     return self._rename(path, self._file(query["destination"]), query["renameoptions"] == "OVERWRITE")
                 case "DELETE", "DELETE":
@@ -95,6 +101,19 @@ class WebHdfs:
             raise FileExistsError
         self._storage.write(path, request.body)
         return Response(201)
+
+    def _make_directory(self, path: str, mode: int) -> Response:
+        if not os.path.isdir(path):
+            os.makedirs(path, exist_ok=True)
+            os.chmod(path, mode)
+        return _json({"boolean": True})
+
+    def _set_owner(self, path: str, owner: str, group: str) -> Response:
+        os.stat(path)
+        if owner != "-1" and not self.is_superuser:
+            return _exception("AccessControlException")
+        os.chown(path, int(owner.removeprefix("user")), int(group.removeprefix("group")))
+        return Response(200)
 
     def _rename(self, source: str, target: str, overwrites: bool) -> Response:
         os.stat(source)

@@ -24,6 +24,7 @@ _RENAME, _REPLACE = (f"RENAME&renameoptions={option}&destination=" for option in
 _REQUESTS = [
     *(("PUT", path, _CREATE) for path in ("/t/a/one", "/t/a/two", "/t/a-b", "/t/a/one", "/t/a/one/below")),
     *(("PUT", path, "MKDIRS") for path in ("/t/empty", "/t/empty", "/t/a/one", "/t/a/one/below")),
+    *(("PUT", path, operation) for path in ("/t/empty", "/t/missing") for operation in ("SETPERMISSION&permission=750", f"SETOWNER&group=group{os.getgid()}")),
     *(("GET", path, operation) for path in ("/t", "/t/a", "/t/a/one", "/t/empty", "/t/missing", "/t/a/one/below")
       for operation in ("GETFILESTATUS", "LISTSTATUS_BATCH", _OPEN)),
     ("GET", "/t/a", "LISTSTATUS_BATCH&startAfter=one"), ("GET", "/t/a/one", _OPEN + "&offset=2&length=3"),

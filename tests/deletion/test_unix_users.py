@@ -1,0 +1,269 @@
+"""An undo restores owners, modes and empty directories, and no command of root locks out Flink's or the daemon's user. The users are real."""
+import glob
+import os
+import shutil
+import stat
+import subprocess
+import unittest
+
+from tests.deletion import programs
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.programs import Result
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib.failure import require
+
+#: None of them needs an entry in /etc/passwd. All are in the group SHARED.
+FLINK, DAEMON, OPERATOR, SHARED = 61001, 61002, 61003, 61010
+RETENTION = ("--older-than", "30d", "--no-ha", "--min-age", "1s")
+
+
+def access(path):
+    status = os.lstat(path)
+    return status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode)
+
+
+def entries(top):
+    return [top, *(os.path.join(directory, name) for directory, below, files in os.walk(top) for name in below + files)]
+
+
+def give(top, user=FLINK, group=FLINK, directories=0o755, files=0o644):
+    for path in entries(top):
+        os.chown(path, user, group)
+        os.chmod(path, directories if os.path.isdir(path) else files)
+
+
+class Tree(Scenario):
+    def ended_job(self, directory=None, job=JOB_A):
+        """Its `taskowned` is empty, as Flink leaves it."""
+        directory = f"{directory or self.cp1}/{job}"
+        self.checkpoint(directory, 1, [self.state_file(f"{directory}/shared")])
+        os.mkdir(f"{directory}/taskowned")
+        self.clock.advance(wall=40 * DAY)
+        return directory
+
+    def accesses(self):
+        return {path: access(path) for path in entries(self.storage.root) if "/.holdfast" not in path}
+
+    def retention(self):
+        return self.undo_id(self.prepare("gc", "run", "--folder", self.uri(self.storage.root), *RETENTION))
+
+
+class Directories(Tree):
+    def test_an_undo_restores_the_modes_of_directories(self):
+        for in_hdfs in (False, True):
+            self.sandbox.reset({}, in_hdfs=in_hdfs)
+            job = self.ended_job()
+            for name, mode in (("", 0o751), ("/shared", 0o770), ("/chk-1", 0o700)):
+                os.chmod(job + name, mode)
+            before = self.accesses()
+            run = self.retention()
+            self.assert_deleted(f"{job}/shared", f"{job}/chk-1")
+            self.prepare("undo", run)
+            self.assertEqual(self.accesses(), before)
+            self.assertEqual(os.listdir(f"{self.storage.root}/.holdfast/trash"), [])
+
+    def test_an_undo_restores_empty_directories(self):
+        job = self.ended_job()
+        run = self.undo_id(self.prepare("checkpoints", "delete", f"{job}/chk-1", "--ended"))
+        sweep = self.undo_id(self.prepare("gc", "run", "--job-folder", job, "--ended"))
+        self.assert_deleted(job)
+        self.prepare("undo", sweep)
+        self.prepare("undo", run)
+        self.assert_exist(f"{job}/taskowned")
+
+    def test_a_purge_leaves_no_directories_in_the_trash(self):
+        self.ended_job()
+        self.prepare("gc", "purge", self.retention())
+        self.assertEqual(os.listdir(f"{self.storage.root}/.holdfast/trash"), [])
+
+
+@unittest.skipUnless(os.geteuid() == 0, "changing the user requires root")
+class Users(Tree):
+    """Root has the umask 077, as on a hardened host."""
+
+    def setUp(self):
+        super().setUp()
+        self.top = os.path.dirname(self.sandbox.work)
+        os.chmod(self.top, 0o755)
+        # The build directory may be closed to other users.
+        self.program, self.shim = (f"{self.top}/{os.path.basename(path)}" for path in (programs.HOLDFAST, programs.SHIM))
+        for source, copy in ((programs.HOLDFAST, self.program), (programs.SHIM, self.shim)):
+            if not os.path.exists(copy):
+                shutil.copy(source, copy)
+
+    def attempt(self, *arguments, **options):
+        umask = os.umask(0o077)
+        try:
+            return super().attempt(*arguments, **options)
+        finally:
+            os.umask(umask)
+
+    def run_as(self, user, *arguments, before=()):
+        """Runs a command that must succeed. `before` is a program that starts it."""
+        environment = {"PATH": os.defpath, "HOME": f"{self.sandbox.work}/home/{user}", "HOLDFAST_ENDPOINT": f"http://127.0.0.1:{self.daemon.port}",
+                       "LD_PRELOAD": self.shim, "SHIM_CONTROL": self.clock.path}
+        os.makedirs(environment["HOME"], exist_ok=True)
+        os.chown(environment["HOME"], user, user)
+        os.chmod(self.clock.path, 0o666)
+        done = subprocess.run([*before, self.program, *arguments], user=user, group=user, extra_groups=[SHARED], umask=0o077, env=environment, cwd=self.top,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=programs.TIMEOUT_S, check=False)
+        self.transcript.append(f"{user}$ holdfast {' '.join(arguments)}\n{done.stdout}[exit code {done.returncode}]")
+        self.check(done.returncode == 0, f"the command failed for user {user}")
+        return Result(0, done.stdout)
+
+    def assert_owned(self, top, user=FLINK):
+        others = {path: access(path) for path in entries(top) if access(path)[0] != user}
+        self.check(not others, f"not owned by {user}: {others}")
+
+    def test_root_undoes_a_retention(self):
+        for in_hdfs in (False, True):
+            self.sandbox.reset({}, in_hdfs=in_hdfs)
+            job, other = self.ended_job(), self.ended_job(self.cp2, JOB_B)
+            give(self.storage.root)
+            give(other, OPERATOR, SHARED, 0o770, 0o640)
+            before = self.accesses()
+            run = self.retention()
+            self.assert_deleted(f"{job}/shared")
+            self.prepare("undo", run)
+            self.assertEqual(self.accesses(), before)
+            self.assertEqual(access(f"{self.storage.root}/.holdfast"), (FLINK, FLINK, 0o755))
+
+    def test_flink_undoes_and_purges_the_runs_of_root(self):
+        layouts = ((FLINK, FLINK, 0o755), (0, SHARED, 0o2775), (0, 0, 0o777), (0, 0, 0o1777))
+        for user, group, mode in layouts:
+            self.reset()
+            job, folder = self.ended_job(self.storage.root), ("--folder", self.storage.root)
+            give(job)
+            os.chown(self.storage.root, user, group)
+            os.chmod(self.storage.root, mode)
+            before = self.accesses()
+            self.run_as(FLINK, "undo", self.retention(), *folder)
+            self.assertEqual(self.accesses(), before)
+            self.assert_owned(f"{self.storage.root}/.holdfast")
+            self.run_as(FLINK, "gc", "purge", self.retention(), *folder, "--yes")
+            self.assertEqual(os.listdir(f"{self.storage.root}/.holdfast/trash"), [])
+
+    def test_root_undoes_the_run_of_a_user_who_cannot_set_owners(self):
+        job = self.ended_job()
+        give(self.storage.root, FLINK, SHARED, 0o2775)
+        before = self.accesses()
+        run = self.undo_id(self.run_as(OPERATOR, "gc", "run", "--folder", self.storage.root, *RETENTION, "--yes"))
+        self.assert_deleted(job)
+        self.prepare("undo", run, "--folder", self.storage.root)
+        self.assertEqual(self.accesses(), before)
+
+    def test_a_user_who_cannot_set_owners_leaves_the_group_its_access(self):
+        job, folder = self.ended_job(), ("--folder", self.storage.root)
+        give(self.storage.root, FLINK, SHARED, 0o775)
+        os.chmod(f"{job}/taskowned", 0o755)
+        self.run_as(OPERATOR, "undo", self.undo_id(self.run_as(OPERATOR, "gc", "run", *folder, *RETENTION, "--yes")), *folder)
+        self.assertEqual({access(f"{job}/{name}") for name in ("", "shared", "chk-1", "taskowned")}, {(OPERATOR, SHARED, 0o775)})
+        self.run_as(FLINK, "gc", "run", *folder, *RETENTION, "--yes")
+
+    def test_an_hdfs_user_who_cannot_set_owners_leaves_the_group_its_access(self):
+        self.sandbox.reset({}, in_hdfs=True)
+        self.sandbox.hdfs.is_superuser = False
+        self.addCleanup(setattr, self.sandbox.hdfs, "is_superuser", True)
+        job = self.ended_job()
+        give(self.storage.root, FLINK, SHARED, 0o770)
+        self.prepare("undo", self.retention())
+        self.assertEqual({access(f"{job}/{name}")[1:] for name in ("shared", "chk-1")}, {(SHARED, 0o770)})
+
+    def test_the_trash_of_an_earlier_version_has_directories_of_root(self):
+        job = self.ended_job()
+        give(self.storage.root)
+        run = self.retention()
+        for path in filter(os.path.isdir, entries(f"{self.storage.root}/.holdfast")):
+            os.chown(path, 0, 0)
+            os.chmod(path, 0o700)
+        self.prepare("undo", run)
+        self.assertEqual({access(path) for path in entries(job) if os.path.isdir(path)}, {(FLINK, FLINK, 0o755)})
+
+    def test_a_killed_undo_left_a_directory_unfinished(self):
+        job = self.ended_job()
+        give(self.storage.root)
+        before, run = self.accesses(), self.retention()
+        os.mkdir(job, 0o1500)
+        self.prepare("undo", run)
+        self.assertEqual(self.accesses(), before)
+
+    def test_the_packaged_daemon_gets_the_directory_that_only_its_owner_can_use(self):
+        job = self.ended_job()
+        give(self.storage.root, FLINK, SHARED, 0o2775)
+        self.storage.write(f"{self.top}/passwd", f"holdfast:x:{DAEMON}:{SHARED}::/:/bin/false\n".encode())
+        with_user = ("unshare", "--mount", "sh", "-c", f'mount --bind {self.top}/passwd /etc/passwd && exec "$@"', "sh")
+        if subprocess.run([*with_user, "true"], check=False).returncode != 0:
+            self.skipTest("mounting is not permitted")
+        self.run_as(0, "checkpoints", "pin", f"{job}/chk-1", "--ended", before=with_user)
+        self.assert_owned(f"{self.cp1}/.holdfast", DAEMON)
+        self.run_as(FLINK, "checkpoints", "unpin", f"{job}/chk-1")
+
+    def test_a_daemon_of_root_sweeps_after_a_command_of_root(self):
+        for owner, mode in ((FLINK, 0o755), (0, 0o777)):
+            self.reset("clean", interval="1h")
+            checkpoint = self.ended_job(job=JOB_B) + "/chk-1"
+            job = PluginJob(self, "orders", JOB_A, self.cp1)
+            garbage = job.shared_file()
+            job.complete_later(1)
+            give(self.cp1)
+            os.chown(self.cp1, owner, owner)
+            os.chmod(self.cp1, mode)
+            self.prepare("checkpoints", "pin", checkpoint, "--ended")
+            self.assert_owned(f"{self.cp1}/.holdfast")
+            self.run_daemon_for(2 * HOUR)
+            self.assert_deleted(garbage)
+
+    def test_pins_and_copies(self):
+        job = self.ended_job()
+        give(self.storage.root)
+        self.prepare("checkpoints", "pin", f"{job}/chk-1", "--ended")
+        self.prepare("checkpoints", "copy", f"{job}/chk-1", f"{self.storage.root}/copies/one")
+        self.prepare("checkpoints", "mirror", self.cp1, f"{self.storage.root}/mirror")
+        self.assert_owned(self.storage.root)
+        self.run_as(DAEMON, "checkpoints", "verify", f"{self.storage.root}/copies/one")
+        self.run_as(FLINK, "checkpoints", "unpin", f"{job}/chk-1")
+
+    def stored_job(self):
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.store_job(self.kubernetes, "orders", JOB_A, checkpoint)
+        give(self.storage.root, files=0o640)
+        return checkpoint
+
+    def test_a_cleanup_and_its_undo(self):
+        for in_hdfs in (False, True):
+            self.sandbox.reset({}, in_hdfs=in_hdfs)
+            self.stored_job()
+            files = glob.glob(f"{self.storage.ha_directory}/orders/*")
+            os.chown(files[0], OPERATOR, SHARED)
+            state = self.sandbox.state_directory("alice")
+            os.makedirs(state)
+            give(state, DAEMON, DAEMON, 0o700)
+            before = self.accesses()
+            self.clock.advance(wall=2 * DAY)
+            self.attempt("orphans", "list", "--kubernetes", "-A")
+            self.clock.advance(wall=2 * DAY)
+            run = self.undo_id(self.prepare("orphans", "clean", "default/orders", "--kubernetes"))
+            self.assert_deleted(*files)
+            self.prepare("undo", run)
+            self.assertEqual(self.accesses(), before)
+            self.assert_owned(state, DAEMON)
+
+    def test_an_import_and_its_undo(self):
+        metadata = self.stored_job() + "/_metadata"
+        os.chown(metadata, OPERATOR, SHARED)
+        before = self.accesses()
+        done = self.prepare("import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "orders", "--rewrite", f"file:{self.cp1}=file:{self.storage.link}/cp1")
+        require(os.path.isdir(f"{self.cp1}/.holdfast/replaced"), self.explain("_metadata was not rewritten"))
+        self.assertEqual(access(metadata), before[metadata])
+        self.assert_owned(self.storage.ha_directory)
+        self.prepare("undo", self.undo_id(done))
+        self.assertEqual(access(metadata), before[metadata])
+
+    def test_a_backup_and_a_restored_store(self):
+        self.cancelled_job()
+        home = f"{self.sandbox.work}/var"
+        os.mkdir(home)
+        give(home, DAEMON, DAEMON, 0o750)
+        self.prepare("backup", f"{home}/backup")
+        self.prepare("restore", f"{home}/backup", "--to", f"file://{home}/store")
+        self.assert_owned(home, DAEMON)
