@@ -27,6 +27,8 @@
     \
     X(usage) \
     \
+    X(prune) \
+    \
     X(gc_plan) \
     X(gc_run) \
     X(gc_status) \

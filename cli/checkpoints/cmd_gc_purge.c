@@ -1,10 +1,11 @@
 /* `holdfast gc purge`: permanently deletes files in the trash. */
+#include "base/memory.h"
 #include "cli/checkpoints/gc_plan.h"
+#include "cli/checkpoints/gc_purge.h"
 #include "cli/checkpoints/gc_runs.h"
 #include "cli/checkpoints/job_owner.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
-#include "cli/common/follow_up.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
@@ -48,7 +49,8 @@ static void print_held(const struct hf_gc_held *held, const char *prefix)
                  prefix, held->count, held->id, held->path, held->why);
 }
 
-static int report_held(const struct hf_cli *cli, const struct hf_gc_purge *purge)
+static int report_held(const struct hf_cli *cli, const struct hf_gc_runs *runs,
+                       const struct hf_gc_purge *purge)
 {
     const struct hf_gc_held *held = purge->needed.count > 0 ? &purge->needed : &purge->unknown;
 
@@ -61,8 +63,9 @@ static int report_held(const struct hf_cli *cli, const struct hf_gc_purge *purge
     if (held != &purge->unknown && purge->unknown.count > 0)
         print_held(&purge->unknown, "warning: ");
     print_held(held, "");
-    hf_cli_print(stderr, "to restore the file, run: holdfast undo %s", held->id);
-    hf_cli_access_print(cli, HF_ACCESS_DAEMON | HF_ACCESS_STORAGE, stderr);
+    hf_cli_print(stderr, "to restore the file, run: holdfast undo %s %s\n", held->id,
+                 hf_cli_trash_arguments(cli, runs->job != NULL ? "job-folder" : "folder",
+                                        runs->folder, (char[HF_CLI_TRASH_ARGUMENTS_SIZE]){0}));
     return hf_status_exit(held == &purge->needed ? HF_CONFLICT : HF_UNAVAILABLE);
 }
 
@@ -186,59 +189,118 @@ static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_erro
     return status;
 }
 
-static int purge_runs(struct hf_cli *cli, const struct hf_gc_runs *runs, const json_t *nested,
-                      struct hf_gc_evidence *evidence)
+struct hf_gc_purging {
+    struct loading loading;
+    struct hf_roots_loader roots;
+    struct hf_gc_runs runs;
+    json_t *nested;
+    struct hf_gc_evidence evidence;
+    struct pass pass;
+};
+
+static enum hf_status count(struct hf_gc_purging *p, struct hf_cli_number older_than,
+                            struct hf_error *err)
 {
-    struct loading loading = {.cli = cli};
-    const struct hf_roots_loader roots = {load_roots, &loading};
+    struct hf_cli *cli = p->loading.cli;
+    const struct hf_gc_runs *runs = &p->runs;
+    struct hf_gc_evidence *evidence = &p->evidence;
     bool has_source = hf_cli_daemon_is_source(cli) || hf_cli_stock_ha_is_source(cli);
-    json_auto_t *due = json_object();
-    struct pass pass = {
+
+    p->roots = (struct hf_roots_loader){load_roots, &p->loading};
+    p->pass = (struct pass){
         .request = {.id = runs->id,
                     .job = runs->job,
-                    .sources = {.roots = has_source ? &roots : NULL,
+                    .sources = {.roots = has_source ? &p->roots : NULL,
                                 .storages = &evidence->storages,
                                 .cache = evidence->cache},
                     .mode = cli->opt.yes && !cli->opt.dry_run ? HF_GC_ESTIMATE : HF_GC_COUNT,
                     .now_ms = hf_clock_wall_ms(),
-                    .older_ms = hf_cli_number_or(cli->opt.older_than, HF_CLI_PURGE_MS)},
-        .due = due};
+                    .older_ms = hf_cli_number_or(older_than, HF_CLI_PURGE_MS)},
+        .due = json_object()};
+    if (runs->id != NULL && !older_than.given)
+        p->pass.request.now_ms = UINT64_MAX; /* any age */
+    enum hf_status status = hf_gc_runs_each(cli, runs, p->nested, purge_directory, &p->pass, err);
+    if (status != HF_OK)
+        return status;
+    if (p->pass.sum.files > 0 && !has_source && !cli->opt.no_ha)
+        hf_cli_warn(
+            "not checked: whether a job needs a file in the trash. To check that, name the "
+            "HA services with --holdfast, --kubernetes or --zookeeper");
+    if (p->pass.sum.not_checked[0] != '\0')
+        hf_cli_warn("not checked: %s", p->pass.sum.not_checked);
+    return HF_OK;
+}
+
+enum hf_status hf_gc_purging_open(struct hf_cli *cli, const struct hf_gc_scope *scope,
+                                  const char *id, struct hf_cli_number older_than,
+                                  struct hf_gc_purging **out, struct hf_error *err)
+{
+    struct hf_gc_purging *p = *out = hf_calloc(1, sizeof *p);
+
+    if (p == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    p->loading.cli = cli;
+    enum hf_status status = hf_gc_runs_open(cli, scope, id, &p->runs, err);
+    if (status != HF_OK)
+        return status;
+    p->nested = id == NULL ? hf_gc_runs_find_nested(cli, scope) : NULL;
+    status = hf_gc_evidence_open(cli, p->runs.target->uri, &p->evidence, err);
+    return status == HF_OK ? count(p, older_than, err) : status;
+}
+
+enum hf_status hf_gc_purging_perform(struct hf_gc_purging *p, struct hf_error *err)
+{
+    p->pass = (struct pass){.request = p->pass.request, .due = p->pass.due};
+    p->pass.request.mode = HF_GC_PERFORM;
+    return hf_gc_runs_each(p->loading.cli, &p->runs, p->nested, purge_directory, &p->pass, err);
+}
+
+const struct hf_gc_purge *hf_gc_purging_sum(const struct hf_gc_purging *p)
+{
+    return &p->pass.sum;
+}
+
+int hf_gc_purging_end(const struct hf_gc_purging *p)
+{
+    return report_held(p->loading.cli, &p->runs, &p->pass.sum);
+}
+
+void hf_gc_purging_close(struct hf_gc_purging *p)
+{
+    if (p == NULL)
+        return;
+    json_decref(p->pass.due);
+    json_decref(p->nested);
+    hf_gc_evidence_release(&p->evidence);
+    hf_gc_target_free(p->runs.target);
+    hf_free(p);
+}
+
+static int purge_runs(struct hf_cli *cli, struct hf_gc_purging *p)
+{
+    const struct hf_gc_purge *sum = &p->pass.sum;
     struct hf_error err = {0};
     char scope[HF_GC_FILES_PATH_MAX + 64];
     int code;
 
-    if (runs->id != NULL && !cli->opt.older_than.given)
-        pass.request.now_ms = UINT64_MAX; /* any age */
-    enum hf_status status = hf_gc_runs_each(cli, runs, nested, purge_directory, &pass, &err);
-    if (status != HF_OK)
-        return hf_cli_end(status, &err);
-    const struct hf_gc_purge found = pass.sum;
-    if (found.files > 0 && pass.request.sources.roots == NULL)
-        hf_cli_warn(
-            "not checked: whether a job needs a file in the trash. To check that, name the "
-            "HA services with --holdfast, --kubernetes or --zookeeper");
-    if (found.not_checked[0] != '\0')
-        hf_cli_warn("not checked: %s", found.not_checked);
-    snprintf(scope, sizeof scope, "the trash of %" PRIu64 " run%s of %s", found.plans,
-             found.plans == 1 ? "" : "s", runs->folder);
+    snprintf(scope, sizeof scope, "the trash of %" PRIu64 " run%s of %s", sum->plans,
+             sum->plans == 1 ? "" : "s", p->runs.folder);
     const struct hf_cli_change change = {.action = "Delete permanently",
-                                         .count = found.files,
+                                         .count = sum->files,
                                          .unit = "file",
-                                         .bytes = found.bytes,
+                                         .bytes = sum->bytes,
                                          .scope = scope};
     if (!hf_cli_confirm(cli, &change, &code)) {
         if (code == 0)
             hf_cli_print(cli->out,
                          "would permanently delete %" PRIu64 " file(s) of %" PRIu64 " run(s)\n",
-                         found.files, found.plans);
-        return code != 0 ? code : report_held(cli, &found);
+                         sum->files, sum->plans);
+        return code != 0 ? code : hf_gc_purging_end(p);
     }
-    pass = (struct pass){.request = pass.request, .due = due};
-    pass.request.mode = HF_GC_PERFORM;
-    status = hf_gc_runs_each(cli, runs, nested, purge_directory, &pass, &err);
-    if (status == HF_OK || pass.sum.files > 0)
-        print_result(cli, runs, nested, &pass.sum);
-    return status != HF_OK ? hf_cli_end(status, &err) : report_held(cli, &pass.sum);
+    enum hf_status status = hf_gc_purging_perform(p, &err);
+    if (status == HF_OK || sum->files > 0)
+        print_result(cli, &p->runs, p->nested, sum);
+    return status != HF_OK ? hf_cli_end(status, &err) : hf_gc_purging_end(p);
 }
 
 static int run_gc_purge(struct hf_cli *cli)
@@ -246,7 +308,7 @@ static int run_gc_purge(struct hf_cli *cli)
     const char *id = hf_gc_run_argument(cli);
     struct hf_error err = {0};
     struct hf_gc_scope scope;
-    struct hf_gc_runs runs;
+    struct hf_gc_purging *p = NULL;
 
     enum hf_status status = id != NULL ? hf_gc_scope_take(cli, 0, &scope, &err)
                                        : hf_gc_scope_take_swept(cli, &scope, &err);
@@ -254,15 +316,10 @@ static int run_gc_purge(struct hf_cli *cli)
         status = take_cluster(cli, &scope, &err);
     else if (status == HF_OK)
         status = hf_gc_check_namespace(cli, false, &err);
-    if (status != HF_OK || hf_gc_runs_open(cli, &scope, id, &runs, &err) != HF_OK)
-        return hf_cli_fail(&err);
-    struct hf_gc_evidence evidence = {.is_loaded = false};
-    json_auto_t *nested = id == NULL ? hf_gc_runs_find_nested(cli, &scope) : NULL;
-    int code = hf_gc_evidence_open(cli, runs.target->uri, &evidence, &err) == HF_OK
-                   ? purge_runs(cli, &runs, nested, &evidence)
-                   : hf_cli_fail(&err);
-    hf_gc_evidence_release(&evidence);
-    hf_gc_target_free(runs.target);
+    if (status == HF_OK)
+        status = hf_gc_purging_open(cli, &scope, id, cli->opt.older_than, &p, &err);
+    int code = status == HF_OK ? purge_runs(cli, p) : hf_cli_end(status, &err);
+    hf_gc_purging_close(p);
     return code;
 }
 

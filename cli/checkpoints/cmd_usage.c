@@ -43,23 +43,25 @@ static const char *undo_of(const struct hf_cli *cli, const struct hf_survey_dire
     return out;
 }
 
-/* The `gc run` that removes the reclaimable files, but for a source if none is named. NULL: it is too
- * long. */
+/* The `prune`, or else the `gc run`, that removes the reclaimable files, but for a source if none is
+ * named. NULL: it is too long. */
 static const char *command_of(const struct hf_cli *cli, const struct hf_survey *survey,
-                              struct hf_buf *line)
+                              bool is_prune, struct hf_buf *line)
 {
     const bool is_job = is_one_job(survey);
 
-    hf_buf_append_string(line, "holdfast gc run");
-    hf_cli_option_add(line, is_job ? "job-folder" : "folder", survey->uri);
-    hf_cli_access_add(cli, HF_ACCESS_STORAGE | HF_ACCESS_SOURCES, line);
-    hf_cli_options_add(cli, "timeout unrelated min-age", line);
+    hf_buf_append_string(line, is_prune ? "holdfast prune"
+                               : is_job ? "holdfast gc run --job-folder"
+                                        : "holdfast gc run --folder");
+    hf_cli_word_add(line, survey->uri);
     if (!is_job && hf_gc_names_ha(cli))
         hf_cli_options_add(cli, "older-than keep savepoints-older-than", line);
-    if (hf_cli_stock_ha_is_source(cli))
-        hf_buf_append_string(line, " --apply");
-    else if (!is_job)
+    hf_cli_options_add(cli, "min-age unrelated timeout", line);
+    hf_cli_access_add(cli, HF_ACCESS_STORAGE | HF_ACCESS_SOURCES, line);
+    if (!hf_cli_stock_ha_is_source(cli) && !is_job)
         hf_cli_options_add(cli, "no-ha", line);
+    if (hf_cli_stock_ha_is_source(cli) && !is_prune)
+        hf_buf_append_string(line, " --apply");
     return hf_buf_append_u8(line, 0) ? (const char *)line->data : NULL;
 }
 
@@ -192,7 +194,7 @@ static void print_hints(const struct hf_cli *cli, const struct hf_survey *survey
                      hf_cli_bytes((json_int_t)ended, bytes),
                      hf_gc_names_ha(cli) ? "" : " and name all of their HA services");
     if (leftovers > 0)
-        hf_cli_print(cli->out, "`holdfast gc plan --ha-folder DIR` checks %s of HA files.\n",
+        hf_cli_print(cli->out, "`holdfast prune` also checks %s of HA files.\n",
                      hf_cli_bytes((json_int_t)leftovers, bytes));
     if (survey->sums[HF_SURVEY_IN_TRASH].files > 0 && !has_run_to_undo &&
         strstr(survey->uri, "/.holdfast") == NULL) {
@@ -252,7 +254,8 @@ static void print_names(const struct hf_cli *cli, const struct hf_survey *survey
 static int print_usage(struct hf_cli *cli, struct hf_survey *survey, json_t *results)
 {
     hf_auto_buf struct hf_buf line = HF_BUF(COMMAND_SIZE);
-    const char *command = command_of(cli, survey, &line);
+    const char *command =
+        command_of(cli, survey, cli->output != HF_CLI_JSON && !is_one_job(survey), &line);
 
     if (is_one_job(survey) && cli->opt.older_than.given)
         hf_cli_warn("not checked: whether the job has expired. Specify a directory above it");
@@ -332,7 +335,8 @@ const struct hf_cli_command hf_command_usage = {
         "Finds the directories of jobs, savepoints, HA metadata and the trash at any depth below "
         "DIR, which is a URI or a path, and lists them, largest first. Without DIR, it covers the "
         "storage of the context. Every file is counted once, "
-        "so the total is the size of DIR. RECLAIMABLE is what `gc run --folder DIR` removes with "
+        "so the total is the size of DIR. RECLAIMABLE is what `prune` and `gc run --folder DIR` "
+        "remove with "
         "the same options. UNCERTAIN files are kept because evidence is missing. Job names and "
         "states require an HA source. This command is read-only.",
     .run = run_usage,

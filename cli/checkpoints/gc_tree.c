@@ -1,12 +1,13 @@
 #include "cli/checkpoints/gc_tree.h"
 
+#include "base/memory.h"
 #include "base/text.h"
 #include "base/uri.h"
 #include "cli/checkpoints/folder_survey.h"
 #include "cli/checkpoints/gc_folders.h"
 #include "cli/checkpoints/gc_plan.h"
 #include "cli/checkpoints/gc_retention.h"
-#include "cli/common/confirm.h"
+#include "cli/checkpoints/tree_leftovers.h"
 #include "cli/common/list.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
@@ -18,7 +19,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-struct tree {
+struct hf_gc_tree {
     struct hf_cli *cli;
     const char *uri;
     struct hf_gc_evidence evidence;
@@ -26,6 +27,10 @@ struct tree {
     /* The survey of the plan. */
     struct hf_survey *survey;
     struct hf_retention_planned planned;
+    struct hf_gc_store store;
+    bool has_leftovers;
+    /* With -o json, after the run. */
+    json_t *result;
 };
 
 bool hf_gc_is_tree(const struct hf_cli *cli, const struct hf_gc_scope *scope)
@@ -80,25 +85,39 @@ static enum hf_status add_also(struct hf_gc_evidence *evidence, const char *uri,
 static enum hf_status survey_tree(void *arg, struct hf_survey_options options,
                                   struct hf_survey **out, struct hf_error *err)
 {
-    struct tree *t = arg;
+    struct hf_gc_tree *t = arg;
     const struct hf_cli_options *opt = &t->cli->opt;
     /* Without a retention, --older-than is the alias of --min-age that it is for a single job. */
     const bool is_alias = opt->older_than.given && !t->run.retention.jobs.is_set;
+    struct hf_tree_leftovers leftovers = {.cli = t->cli};
 
     options.uri = t->uri;
+    options.judge_ha_file = t->has_leftovers ? hf_tree_leftovers_judge : NULL;
+    options.judge_arg = &leftovers;
     options.has_min_age = opt->min_age.given || is_alias;
     options.min_age_ms = is_alias ? hf_gc_min_age(t->cli, 0) : opt->min_age.value;
     enum hf_status status = hf_gc_evidence_load(t->cli, t->uri, &t->evidence, err);
     for (size_t i = 0; status == HF_OK && i < opt->also.count; i++)
         status = add_also(&t->evidence, opt->also.at[i], err);
-    return status == HF_OK ? hf_cli_survey(t->cli, options, &t->evidence, out, err) : status;
+    if (status == HF_OK)
+        status = hf_cli_survey(t->cli, options, &t->evidence, out, err);
+    json_decref(leftovers.reasons);
+    if (status != HF_OK || leftovers.failure.status == HF_OK)
+        return status;
+    hf_survey_free(*out);
+    *out = NULL;
+    *err = leftovers.failure;
+    return err->status;
 }
 
 /* Call tree_close in any case. */
-static enum hf_status tree_open(struct tree *t, struct hf_cli *cli, const char *uri,
-                                struct hf_error *err)
+static enum hf_status tree_open(struct hf_gc_tree *t, struct hf_cli *cli, const char *uri,
+                                bool has_leftovers, struct hf_error *err)
 {
-    *t = (struct tree){.cli = cli, .uri = uri, .run = {.survey = survey_tree, .arg = t}};
+    *t = (struct hf_gc_tree){.cli = cli,
+                             .uri = uri,
+                             .has_leftovers = has_leftovers,
+                             .run = {.survey = survey_tree, .arg = t}};
     enum hf_status status = hf_gc_retention_take(cli, &t->run.retention, err);
     if (status == HF_OK)
         status = hf_retention_survey(&t->run, &t->survey, err);
@@ -107,8 +126,9 @@ static enum hf_status tree_open(struct tree *t, struct hf_cli *cli, const char *
                : status;
 }
 
-static void tree_close(struct tree *t)
+static void tree_close(struct hf_gc_tree *t)
 {
+    json_decref(t->result);
     hf_survey_free(t->survey);
     hf_retention_run_release(&t->run);
     hf_gc_evidence_release(&t->evidence);
@@ -149,7 +169,7 @@ static json_t *entry_of(const struct hf_survey_directory *directory)
 }
 
 /* `jobs` has the job directories, and `others` the remaining directories with files to delete. */
-static json_t *plan_of(const struct tree *t, bool lists_all_jobs)
+static json_t *plan_of(const struct hf_gc_tree *t, bool lists_all_jobs)
 {
     const struct hf_survey *survey = t->survey;
     json_t *jobs = json_array();
@@ -217,7 +237,7 @@ static const struct hf_cli_list columns = {
                 {"NOTE", .key = "note", .none = ""}},
 };
 
-static int print_plan(const struct tree *t, bool lists_all_jobs)
+static int print_plan(const struct hf_gc_tree *t, bool lists_all_jobs)
 {
     json_t *plan = plan_of(t, lists_all_jobs);
     struct hf_cli_table *table = hf_cli_list_table(t->cli, &columns, json_object_get(plan, "jobs"));
@@ -244,7 +264,7 @@ static uint64_t count_expired(const struct hf_survey *survey, enum hf_survey_kin
 }
 
 /* Reports what was skipped. Returns the exit code of a run. */
-static int report_gaps(const struct tree *t)
+static int report_gaps(const struct hf_gc_tree *t)
 {
     int code = hf_cli_survey_end(t->survey);
 
@@ -261,11 +281,11 @@ static int report_gaps(const struct tree *t)
 int hf_gc_plan_tree(struct hf_cli *cli, const char *uri)
 {
     struct hf_error err = {0};
-    struct tree t;
+    struct hf_gc_tree t;
     char bytes[32];
     int code = 0;
 
-    enum hf_status status = tree_open(&t, cli, uri, &err);
+    enum hf_status status = tree_open(&t, cli, uri, false, &err);
     if (status == HF_OK) {
         code = print_plan(&t, true);
         fflush(cli->out);
@@ -284,40 +304,37 @@ int hf_gc_plan_tree(struct hf_cli *cli, const char *uri)
 
 /* ---------------------------------------------------------------------------- the run */
 
-/* False: stop with *out_code. */
-static bool confirm(const struct tree *t, int *out_code)
+bool hf_gc_tree_describe(const struct hf_gc_tree *tree, struct hf_gc_tree_change *sum)
 {
-    const struct hf_cli *cli = t->cli;
-    const uint64_t checkpoints = count_expired(t->survey, HF_SURVEY_JOB);
-    const uint64_t savepoints = count_expired(t->survey, HF_SURVEY_SAVEPOINT);
-    char expired[128];
-    const struct hf_cli_change change = {
-        .action = cli->opt.delete_ ? "Delete permanently" : "Move to the trash",
-        .count = t->planned.files,
-        .unit = "file",
-        .bytes = t->planned.bytes,
-        .scope = t->uri,
-        .warnings = {checkpoints + savepoints > 0 ? expired : NULL,
-                     cli->opt.no_ha
-                         ? "not checked: jobs outside this directory. One that was restored in "
-                           "CLAIM mode may use files in it; name its directory with --also"
-                     : hf_ha_sources_given(cli)
-                         ? NULL
-                         : "not checked: jobs on Kubernetes HA or ZooKeeper HA. A stopped job on "
-                           "such a service counts as ended; name it with --kubernetes or "
-                           "--zookeeper",
-                     t->survey->not_checked[0] != '\0'
-                         ? "a stopped job that was not checked counts as ended"
-                         : NULL},
-    };
+    const struct hf_cli *cli = tree->cli;
+    struct hf_cli_change *change = &sum->change;
 
-    snprintf(expired, sizeof expired,
+    sum->checkpoints += count_expired(tree->survey, HF_SURVEY_JOB);
+    sum->savepoints += count_expired(tree->survey, HF_SURVEY_SAVEPOINT);
+    snprintf(sum->expired, sizeof sum->expired,
              "this includes %" PRIu64 " retained checkpoint(s) and %" PRIu64 " savepoint(s)",
-             checkpoints, savepoints);
-    return hf_cli_confirm(t->cli, &change, out_code);
+             sum->checkpoints, sum->savepoints);
+    change->action = cli->opt.delete_ ? "Delete permanently" : "Move to the trash";
+    change->count += tree->planned.files;
+    change->unit = "file";
+    change->bytes += tree->planned.bytes;
+    change->scope = tree->uri;
+    change->warnings[0] = sum->checkpoints + sum->savepoints > 0 ? sum->expired : NULL;
+    if (cli->opt.no_ha)
+        change->warnings[1] =
+            "not checked: jobs outside this directory. One that was restored in "
+            "CLAIM mode may use files in it; name its directory with --also";
+    else if (!hf_cli_stock_ha_is_source(cli))
+        change->warnings[1] =
+            "not checked: jobs on Kubernetes HA or ZooKeeper HA. A stopped job on "
+            "such a service counts as ended; name it with --kubernetes or --zookeeper";
+    if (tree->survey->not_checked[0] != '\0')
+        change->warnings[2] = "a stopped job that was not checked counts as ended";
+    return tree->planned.files + tree->planned.empty_directories > 0;
 }
 
-static int print_run(const struct tree *t, const char *id, const struct hf_gc_done *done)
+/* With -o json, it only sets t->result. */
+static void print_run(struct hf_gc_tree *t, const char *id, const struct hf_gc_done *done)
 {
     struct hf_cli *cli = t->cli;
     const bool trash = !cli->opt.delete_;
@@ -335,11 +352,12 @@ static int print_run(const struct tree *t, const char *id, const struct hf_gc_do
             result, json_pack("{s:s, s:b, s:I, s:I, s:I, s:I}", "plan", id, "trash", trash, "files",
                               (json_int_t)done->files, "bytes", (json_int_t)done->bytes, "changed",
                               (json_int_t)done->changed, "planned", (json_int_t)t->planned.files));
-        return hf_cli_end_json(cli, hf_cli_space_json(result, &space));
+        t->result = hf_cli_space_json(result, &space);
+        return;
     }
     if (cli->output == HF_CLI_NAME) {
         hf_cli_print(cli->out, "%s\n", id);
-        return 0;
+        return;
     }
     hf_cli_print(cli->out, "%" PRIu64 " file(s), %s, %s\n", done->files,
                  hf_cli_bytes((json_int_t)done->bytes, bytes),
@@ -347,7 +365,6 @@ static int print_run(const struct tree *t, const char *id, const struct hf_gc_do
     if (trash && done->files > 0)
         hf_cli_print(cli->out, "to undo, run: holdfast gc undo %s %s\n", id, folder);
     hf_cli_space_print(cli, &space);
-    return 0;
 }
 
 static enum hf_status check_done(const struct hf_gc_done *done, struct hf_error *err)
@@ -365,9 +382,9 @@ static enum hf_status check_done(const struct hf_gc_done *done, struct hf_error 
                                         : "they have changed; run the command again");
 }
 
-static enum hf_status perform(struct tree *t, struct hf_gc_store *store, int *out_code,
-                              struct hf_error *err)
+static enum hf_status perform(struct hf_gc_tree *t, struct hf_error *err)
 {
+    struct hf_gc_store *store = &t->store;
     struct hf_cli *cli = t->cli;
     const struct hf_roots_loader roots = hf_cli_roots_loader(cli);
     const bool trash = !cli->opt.delete_;
@@ -402,52 +419,96 @@ static enum hf_status perform(struct tree *t, struct hf_gc_store *store, int *ou
         hf_gc_store_abandon(store);
     }
     if (status == HF_OK || done.files > 0)
-        *out_code = print_run(t, id, &done);
+        print_run(t, id, &done);
     return status == HF_OK ? check_done(&done, err) : status;
 }
 
-static enum hf_status run_tree(struct tree *t, int *out_code, struct hf_error *err)
+int hf_gc_tree_perform(struct hf_gc_tree *tree)
+{
+    struct hf_error err = {0};
+
+    if (tree->planned.files + tree->planned.empty_directories == 0)
+        return 0;
+    enum hf_status status = perform(tree, &err);
+    hf_gc_store_close(&tree->store);
+    fflush(tree->cli->out);
+    return hf_cli_end(status, &err);
+}
+
+static enum hf_status store_init(struct hf_gc_tree *t, struct hf_error *err)
+{
+    char state_dir[HF_GC_FILES_PATH_MAX] = "";
+    enum hf_status status =
+        hf_uri_is_remote(t->uri) ? hf_cli_state_dir(t->cli, state_dir, err) : HF_OK;
+
+    return status == HF_OK ? hf_retention_store_init(&t->store, t->survey, state_dir, err) : status;
+}
+
+static int run_tree(struct hf_gc_tree *t)
 {
     struct hf_cli *cli = t->cli;
     const bool is_table = cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE;
     const bool lacks_apply = hf_ha_sources_given(cli) && !cli->opt.apply && !cli->opt.dry_run;
     const bool is_preview = lacks_apply || cli->opt.dry_run;
-    char state_dir[HF_GC_FILES_PATH_MAX] = "";
-    struct hf_gc_store store;
+    struct hf_gc_tree_change sum = {.change.count = 0};
+    int code = is_table || is_preview ? print_plan(t, false) : 0;
 
-    enum hf_status status =
-        hf_uri_is_remote(t->uri) ? hf_cli_state_dir(cli, state_dir, err) : HF_OK;
-    if (status == HF_OK)
-        status = hf_retention_store_init(&store, t->survey, state_dir, err);
-    if (status != HF_OK)
-        return status;
-    if (is_table || is_preview)
-        *out_code = print_plan(t, false);
     fflush(cli->out);
     const int gaps = report_gaps(t);
-    if (t->planned.files + t->planned.empty_directories == 0) {
+    if (!hf_gc_tree_describe(t, &sum)) {
         if (!is_table && !is_preview)
-            *out_code = print_run(t, "", &(struct hf_gc_done){0});
+            print_run(t, "", &(struct hf_gc_done){0});
     } else if (lacks_apply) {
         hf_cli_print(is_table ? cli->out : stderr, "nothing was changed: use --apply\n");
-    } else if (*out_code == 0 && confirm(t, out_code)) {
-        status = perform(t, &store, out_code, err);
-        hf_gc_store_close(&store);
+    } else if (code == 0 && hf_cli_confirm(cli, &sum.change, &code)) {
+        code = hf_gc_tree_perform(t);
     }
-    if (*out_code == 0)
-        *out_code = gaps;
-    return status;
+    const int printed = t->result != NULL ? hf_cli_print_json(cli, t->result) : 0;
+    return code != 0 ? code : printed != 0 ? printed : gaps;
 }
 
 int hf_gc_run_tree(struct hf_cli *cli, const char *uri)
 {
     struct hf_error err = {0};
-    struct tree t;
+    struct hf_gc_tree t;
     int code = 0;
 
-    enum hf_status status = tree_open(&t, cli, uri, &err);
+    enum hf_status status = tree_open(&t, cli, uri, false, &err);
     if (status == HF_OK)
-        status = run_tree(&t, &code, &err);
+        status = store_init(&t, &err);
+    if (status == HF_OK)
+        code = run_tree(&t);
     tree_close(&t);
     return status == HF_OK ? code : hf_cli_end(status, &err);
+}
+
+enum hf_status hf_gc_tree_open(struct hf_cli *cli, const char *uri, struct hf_gc_tree **out,
+                               struct hf_error *err)
+{
+    *out = hf_calloc(1, sizeof **out);
+    if (*out == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    enum hf_status status = tree_open(*out, cli, uri, true, err);
+    return status == HF_OK ? store_init(*out, err) : status;
+}
+
+int hf_gc_tree_show(const struct hf_gc_tree *tree)
+{
+    const int code = tree->cli->output != HF_CLI_JSON ? print_plan(tree, false) : 0;
+
+    fflush(tree->cli->out);
+    const int gaps = report_gaps(tree);
+    return code != 0 ? code : gaps;
+}
+
+json_t *hf_gc_tree_json(const struct hf_gc_tree *tree)
+{
+    return tree->result != NULL ? json_incref(tree->result) : plan_of(tree, false);
+}
+
+void hf_gc_tree_close(struct hf_gc_tree *tree)
+{
+    if (tree != NULL)
+        tree_close(tree);
+    hf_free(tree);
 }

@@ -20,6 +20,8 @@ static void print_change(const struct hf_cli_change *change)
     if (change->bytes > 0)
         hf_cli_print(stderr, " (%s)", hf_cli_bytes((json_int_t)change->bytes, bytes));
     hf_cli_print(stderr, " in %s\n", change->scope);
+    if (change->next != NULL)
+        print_change(change->next);
 }
 
 /* Everything but "y" and "yes" declines, including the end of the input. */

@@ -20,6 +20,8 @@ struct hf_cli_change {
     const char *scope;
     /* Printed with --yes, --quiet and --dry-run too. NULL entries are skipped. */
     const char *warnings[HF_CLI_WARNINGS_MAX];
+    /* A further change that the same answer confirms, or NULL. Its warnings are not printed. */
+    const struct hf_cli_change *next;
     /* The change needs no confirmation, even in a command that confirms other changes. */
     bool never_asks;
 };

@@ -100,19 +100,24 @@ const struct hf_cli_options *hf_installation_options(const struct hf_cli *cli)
 
 /* ----------------------------------------------------------------------------- the storage */
 
-bool hf_installation_contains(const struct hf_cli *cli, const char *uri)
+bool hf_installation_is_within(const char *uri, const char *root)
 {
-    const struct hf_cli_values *roots = &hf_installation_options(cli)->storage;
     char inner[HF_GC_FILES_PATH_MAX];
     char outer[HF_GC_FILES_PATH_MAX];
 
-    if (hf_uri_has_dot_segment(uri) || !hf_uri_canonical(uri, inner, sizeof inner))
+    if (hf_uri_has_dot_segment(uri) || !hf_uri_canonical(uri, inner, sizeof inner) ||
+        !hf_uri_canonical(root, outer, sizeof outer))
         return false;
+    const size_t size = hf_path_size(outer, 0);
+    return strncmp(inner, outer, size) == 0 && (inner[size] == '\0' || inner[size] == '/');
+}
+
+bool hf_installation_contains(const struct hf_cli *cli, const char *uri)
+{
+    const struct hf_cli_values *roots = &hf_installation_options(cli)->storage;
+
     for (size_t i = 0; i < roots->count; i++) {
-        if (!hf_uri_canonical(roots->at[i], outer, sizeof outer))
-            continue;
-        const size_t size = hf_path_size(outer, 0);
-        if (strncmp(inner, outer, size) == 0 && (inner[size] == '\0' || inner[size] == '/'))
+        if (hf_installation_is_within(uri, roots->at[i]))
             return true;
     }
     return false;

@@ -31,7 +31,9 @@ json_t *hf_installation_services(const struct hf_cli_options *opt);
 
 /* The context's settings. Without a context, all are unset. */
 const struct hf_cli_options *hf_installation_options(const struct hf_cli *cli);
-/* Whether a URI or an absolute path is one of the context's storage roots, or lies below one. */
+/* Whether a URI or an absolute path is `root`, or lies below it. */
+bool hf_installation_is_within(const char *uri, const char *root);
+/* The same for any of the context's storage roots. */
 bool hf_installation_contains(const struct hf_cli *cli, const char *uri);
 /* The arguments of a command that takes only directories, or else the context's storage roots.
  * HF_INVALID: there are none, or the daemon is not the context's. */

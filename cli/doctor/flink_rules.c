@@ -625,7 +625,7 @@ static void check_retention(const struct rules *r)
         hf_doctor_warn(
             r->d, r->id,
             "add the checkpoint directory to the daemon's retention.directories, or "
-            "regularly run `holdfast gc run --folder DIR --older-than 30d`, with "
+            "regularly run `holdfast prune DIR --older-than 30d`, with "
             "--holdfast, --kubernetes or --zookeeper",
             "RETAIN_ON_CANCELLATION%s, and nothing deletes the checkpoints that cancelled "
             "jobs retain; gc.policy: clean deletes only unreferenced files",

@@ -123,6 +123,9 @@ static enum hf_status judge_file(void *arg, const struct hf_gc_entry *entry,
         hf_gc_path_in(path, NULL, "cluster", entry->path);
         *reason = hf_storage_dir_judge(
             j->ha, &(struct hf_gc_file){HF_BYTES_OF_STRING(path), entry->modified_ms, false});
+        if (j->s->options->judge_ha_file != NULL &&
+            hf_gc_reason_verdict(*reason) == HF_GC_UNCERTAIN)
+            j->s->options->judge_ha_file(j->s->options->judge_arg, &j->s->is, d, entry, reason);
     } else if (d->kind == HF_SURVEY_RESULTS) {
         *reason = d->is_expired && hf_layout_is_result(name) ? HF_GC_EXPIRED : HF_GC_HA_RESULT;
     } else if (strcmp(entry->path, "_metadata") == 0 || hf_layout_uuid(name, uuid)) {

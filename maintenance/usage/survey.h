@@ -174,6 +174,12 @@ struct hf_survey_options {
     /* Called once, when directories and states are known. May be NULL. */
     void (*expire)(void *arg, struct hf_survey *survey);
     void *expire_arg;
+    /* Called for each file of an HA directory that the roots alone leave uncertain, and may replace
+     * the reason. May be NULL. */
+    void (*judge_ha_file)(void *arg, const struct hf_survey *survey,
+                          const struct hf_survey_directory *directory,
+                          const struct hf_gc_entry *entry, enum hf_gc_reason *reason);
+    void *judge_arg;
     /* Called often. False ends the survey with HF_CANCELED. May be NULL. */
     bool (*go_on)(void *arg);
     void *arg;

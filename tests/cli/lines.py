@@ -73,6 +73,7 @@ JOB = "--job-folder {dir}/checkpoints/{job}"
 BUCKET = "--job-folder {s3}/checkpoints/{job}"
 HA = "--ha-folder {dir}/ha"
 TREE = "--folder {dir}/ended --min-age 1ms"
+PRUNED = "{dir}/ended --min-age 1ms --older-than 1ms"
 ZOOKEEPER = "--zookeeper {zookeeper}"
 PROVEN = "--min-age 100ms --wait"
 IMPORTED = "--cluster-id imported --storage-dir file:{dir}/ha-import"
@@ -161,6 +162,9 @@ BASELINES = {
               Baseline("{dir}/checkpoints --holdfast", 8, during=unreadable_payments, only="unrelated"),
               only("no-ha", "{dir}/ended --min-age 1ms"), only("older-than", "{dir}/ended --min-age 1ms --no-ha"),
               only("keep savepoints-older-than", "{dir}/ended --min-age 1ms --older-than 1ms --holdfast")],
+    "prune": [f"{PRUNED} --holdfast", "{dir}/checkpoints --holdfast", "{s3}/checkpoints --holdfast", "{dir}/checkpoints --kubernetes",
+              f"{{dir}}/checkpoints {ZOOKEEPER}", only("no-ha", f"{PRUNED} --no-ha"), only("from in", "{dir}/checkpoints --from kubernetes"),
+              Baseline("{dir}/checkpoints --holdfast --dry-run", 8, unreadable_payments, only="unrelated")],
     "gc plan": [*gc_lines(""), Baseline(JOB, during=unreadable_payments, only="unrelated"), "orders"],
     "gc run": [*gc_lines("--apply"), Baseline(f"{JOB} --dry-run", 8, unreadable_payments, only="unrelated"), only("output", f"{JOB} --dry-run")],
     "gc status": ["", "orders {job}", JOB, BUCKET, HA, "--folder {dir}/checkpoints", only("state-dir", "{bucket_run}")],
@@ -270,7 +274,7 @@ OWN_VALUES = {
 CONFIRMS_ARCHIVE = "the option only confirms what the archive records; the command rejects any other value"
 UNPROVEN = {
     **{(name, "all-namespaces"): "it matters only if the credentials may not list all namespaces; see tests/deletion/test_scope.py"
-       for name in ("checkpoints delete", "checkpoints pin", "gc plan", "gc purge", "gc run", "usage")},
+       for name in ("checkpoints delete", "checkpoints pin", "gc plan", "gc purge", "gc run", "prune", "usage")},
     **{(name, "holdfast"): "the daemon of the current context is consulted without the option too" for name in ("checkpoints delete", "checkpoints pin", "gc purge")},
     **{("gc purge", option): "it matters only if a job may need a file in the trash; see tests/deletion/test_trash.py" for option in ("kubernetes", "unrelated")},
     **{(name, "flink-conf"): "it matters only for a store in a bucket; see tests/contract/test_existing_access.py" for name in ("store copy", "restore")},

@@ -204,7 +204,7 @@ class Sources(Tree):
             self.usage(*source, "--older-than", "7d")
             before, command = self.answer["totals"], self.answer["command"]
             self.assertGreater(before["reclaimable"]["bytes"], 700)
-            self.assertEqual(self.cli("usage", self.dir, *source, "--older-than", "7d").splitlines()[-1].strip(), command)
+            self.assertEqual(self.cli("usage", self.dir, *source, "--older-than", "7d").splitlines()[-1].strip(), command.replace("gc run --folder", "prune"))
             self.cli(*shlex.split(command)[1:], "--yes")
             self.assertEqual(self.reclaimable(*source, "--older-than", "7d"), {})
             self.assertEqual((self.answer["totals"]["trash"], self.answer["totals"]["needed"]), (before["reclaimable"], before["needed"]))
