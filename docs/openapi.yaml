@@ -1917,6 +1917,7 @@ paths:
                         latest_ms: {type: integer, nullable: true}
                         next_id: {type: integer, nullable: true}
                         discards: {type: integer, nullable: true}
+                        discards_in_use: {type: integer}
                       additionalProperties: true
                   next: {type: string}
                 additionalProperties: true

@@ -77,7 +77,7 @@ const cluster = {
         jobs.length === 0 ? note('No jobs.') : table('Jobs',
           [['Job'], ['Health'], ['State', 'wide'], ['Last restorable checkpoint', 'wide'], ['Pending deletions', 'n wide']],
           jobs.map(job => ({ key: job.id, cells: [[jobLink(job), job.name && h('div', { class: 'soft' }, h('code', null, job.id))],
-            healthCell(job), job.state, restorableCell(job), group(job.discards)] })))),
+            healthCell(job), job.state, restorableCell(job), group(job.discards && job.discards - (job.discards_in_use ?? 0))] })))),
       timelineCard(history, one, { stalled }),
       card('Cluster', null, h('div', { class: 'body' }, pairs([
         ['Leader session', one.leader_session ? h('code', null, one.leader_session) : '–'],
@@ -132,7 +132,7 @@ function storedCards(one, { answer, points, gc }) {
           c.pointer ? h('code', null, c.pointer) : 'inline'] }))),
       list.length > 100 && note(`Showing the latest 100 of ${group(list.length)}.`)),
     h('div', { class: 'cols' },
-      card('Garbage collection', some(answer.discards.length, 'deletion') + ' pending', gc
+      card('Garbage collection', some(Math.max(0, answer.discards.length - (one.discards_in_use ?? 0)), 'deletion') + ' pending', gc
         ? h('div', { class: 'body' }, outcome('Deletions', gc.last_discards), outcome('Last sweep', gc.last_sweep),
           h('p', { class: 'soft' }, 'Next sweep ', gc.next_sweep_in_ms > 0 ? 'in ' + took(gc.next_sweep_in_ms) : 'soon'))
         : note('The garbage collector does not track this job yet.')),

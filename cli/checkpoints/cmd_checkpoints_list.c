@@ -31,6 +31,7 @@ struct catalogue {
     const struct owner *owner;
     struct hf_survey *survey;
     struct hf_verifier *verifier;
+    /* [entry, the time by which it is sorted, its rank in its directory] */
     json_t *list;
     bool look;
     size_t unchecked;
@@ -49,7 +50,7 @@ static bool has_job(const struct owner *owner, const char *job)
 }
 
 static void add_checkpoint(struct catalogue *cat, const struct hf_cli_checkpoint *c,
-                           uint64_t completed_ms)
+                           uint64_t completed_ms, uint64_t listed_ms, uint32_t rank)
 {
     struct hf_verification v;
     const char *state = v.reason.text;
@@ -85,7 +86,8 @@ static void add_checkpoint(struct catalogue *cat, const struct hf_cli_checkpoint
                                 ? json_string(cat->owner->cluster)
                                 : json_null());
     hf_verification_to_json(&v, entry);
-    json_array_append_new(cat->list, entry);
+    json_array_append_new(cat->list,
+                          json_pack("[o, I, I]", entry, (json_int_t)listed_ms, (json_int_t)rank));
     hf_verification_release(&v);
 }
 
@@ -114,11 +116,26 @@ static bool is_flinks_metadata(const struct catalogue *cat, const char *folder)
     return !is_damaged;
 }
 
+/* The time by which each rank is sorted: a checkpoint is never listed before a newer one of its
+ * directory, whose file may be older. */
+static uint64_t *listed_times(const struct hf_survey_directory *d)
+{
+    uint64_t *times = hf_calloc(d->checkpoint_count + 1, sizeof *times);
+
+    hf_assert(times != NULL);
+    for (size_t i = 0; i < d->checkpoint_count; i++)
+        times[d->checkpoints[i].rank] = d->checkpoints[i].modified_ms;
+    for (size_t i = 1; i < d->checkpoint_count; i++)
+        times[i] = times[i] < times[i - 1] ? times[i] : times[i - 1];
+    return times;
+}
+
 /* A checkpoint that cannot be read is listed with the error as its state. */
 static void add_directory(struct catalogue *cat, const struct hf_survey_directory *d)
 {
     char folder[HF_GC_FILES_PATH_MAX];
     char uri[HF_GC_FILES_PATH_MAX];
+    hf_auto_free uint64_t *times = listed_times(d);
 
     hf_survey_path(cat->survey, d, folder);
     hf_survey_uri(cat->survey, d, uri);
@@ -134,7 +151,7 @@ static void add_directory(struct catalogue *cat, const struct hf_survey_director
         snprintf(c.folder, sizeof c.folder, "%.*s%s", HF_GC_PATH_MAX, folder, name);
         hf_cli_checkpoint_identify(&c);
         snprintf(c.uri, sizeof c.uri, "%.*s%s", 3 * HF_GC_PATH_MAX / 2, uri, name);
-        add_checkpoint(cat, &c, found->modified_ms);
+        add_checkpoint(cat, &c, found->modified_ms, times[found->rank], found->rank);
     }
 }
 
@@ -150,18 +167,23 @@ static enum hf_status directory_task(void *arg, size_t index, struct hf_error *e
     return HF_OK;
 }
 
-/* For qsort: newest first. By time, as ids begin anew with each job id. */
-static int by_age(const void *a, const void *b)
+static json_int_t key_of(const void *row, size_t index)
 {
-    json_int_t first = hf_json_int(*(json_t *const *)a, "completed_ms");
-    json_int_t second = hf_json_int(*(json_t *const *)b, "completed_ms");
-
-    if (first != second)
-        return first < second ? 1 : -1;
-    return strcmp(hf_json_text(*(json_t *const *)a, "folder"),
-                  hf_json_text(*(json_t *const *)b, "folder"));
+    return json_integer_value(json_array_get(*(json_t *const *)row, index));
 }
 
+/* Newest first. */
+static int by_age(const void *a, const void *b)
+{
+    if (key_of(a, 1) != key_of(b, 1))
+        return key_of(a, 1) < key_of(b, 1) ? 1 : -1;
+    if (key_of(a, 2) != key_of(b, 2))
+        return key_of(a, 2) < key_of(b, 2) ? -1 : 1;
+    return strcmp(hf_json_text(json_array_get(*(json_t *const *)a, 0), "folder"),
+                  hf_json_text(json_array_get(*(json_t *const *)b, 0), "folder"));
+}
+
+/* Replaces the rows by their entries. */
 static void sort_list(json_t *list)
 {
     size_t count = json_array_size(list);
@@ -171,8 +193,10 @@ static void sort_list(json_t *list)
     for (size_t i = 0; i < count; i++)
         entries[i] = json_incref(json_array_get(list, i));
     qsort(entries, count, sizeof(json_t *), by_age);
-    for (size_t i = 0; i < count; i++)
-        json_array_set_new(list, i, entries[i]);
+    for (size_t i = 0; i < count; i++) {
+        json_array_set(list, i, json_array_get(entries[i], 0));
+        json_decref(entries[i]);
+    }
 }
 
 static const char *note_cell(const json_t *checkpoint, char *out)

@@ -14,9 +14,6 @@
 
 #include <unistd.h>
 
-/* A running job can subsume its checkpoint while the checkpoint is verified. */
-enum { ATTEMPTS_WHILE_RUNNING = 3 };
-
 struct advice {
     struct hf_restore_visitor visitor;
     /* With a cluster: a further directory to search, or "". */
@@ -37,99 +34,26 @@ static void note_status(struct advice *a, enum hf_status status)
 
 /* ------------------------------------------------------------------------------- one job */
 
-/* --folder replaces a directory that is unknown, and an assumed one if it has checkpoints of the
- * job. It may be the job's own directory. */
-static void take_folder(const struct advice *a, struct hf_job_history *history,
-                        char directory[HF_GC_FILES_PATH_MAX])
+/* Prints each job at once, because a search of many clusters takes time. */
+static void advise(struct hf_inventory *inventory, struct hf_inventory_job *job)
 {
-    size_t size = hf_path_size(a->folder, 1);
-    bool is_own = size > HF_GC_JOB_SIZE &&
-                  strncmp(a->folder + size - HF_GC_JOB_SIZE, history->job, HF_GC_JOB_SIZE) == 0;
-    json_auto_t *found = json_array();
-    struct hf_error err = {0};
-
-    if (hf_gc_path(directory, &err, "%.*s%s%s", (int)size, a->folder, is_own ? "" : "/",
-                   is_own ? "" : history->job) != HF_OK)
-        return;
-    if (history->assumption != NULL &&
-        hf_checkpoints_in(a->visitor.places, directory, "chk-", found, &err) == HF_OK &&
-        json_array_size(found) > 0) {
-        history->assumption = NULL;
-        history->other_directory = NULL;
-        history->directory = NULL;
-    }
-    if (hf_text_or(history->directory, NULL) == NULL)
-        history->directory = directory;
-}
-
-/* With only a checkpoint ID, the verifier checks just the job graph and its JARs. */
-static void check_program(const struct advice *a, struct hf_restore_job *job)
-{
-    struct hf_verification v;
-
-    if (job->recovery == NULL)
-        return;
-    const struct hf_job_recovery program = {.job = job->history.job,
-                                            .graph = job->recovery->graph,
-                                            .graph_uri = job->recovery->graph_uri,
-                                            .blob_dir = job->recovery->blob_dir,
-                                            .checkpoint_id = 1};
-    struct hf_verifier *verifier = hf_verifier_new(a->visitor.places);
-    hf_verify_job(verifier, &program, &v);
-    if (v.verdict == HF_NOT_RESTORABLE)
-        job->lost_program = v.reason;
-    hf_verification_release(&v);
-    hf_verifier_free(verifier);
-}
-
-static void select_for(struct advice *a, const struct hf_restore_job *job, struct hf_selection *out)
-{
-    struct hf_job_history history = job->history;
-    json_auto_t *savepoint_directories = json_array();
-    char directory[HF_GC_FILES_PATH_MAX];
+    struct advice *a = HF_CONTAINER_OF(inventory, struct advice, visitor.is);
+    const struct hf_restore_visitor *visitor = &a->visitor;
+    struct hf_advice advice;
 
     a->peers.visitor = &a->visitor;
     a->peers.job = job;
-    history.other_cluster = job->cluster != NULL ? hf_restore_other_cluster : NULL;
-    history.arg = &a->peers;
-    json_array_extend(savepoint_directories, history.savepoint_directories);
-    history.savepoint_directories = savepoint_directories;
-    if (a->folder[0] != '\0' && history.job[0] != '\0') {
-        json_array_append_new(savepoint_directories, json_string(a->folder));
-        take_folder(a, &history, directory);
-    }
-    hf_select_checkpoint(a->visitor.places, &history, out);
-    for (int attempt = 1; attempt < ATTEMPTS_WHILE_RUNNING && history.runs &&
-                          out->verdict == HF_NOT_RESTORABLE && json_array_size(out->skipped) > 0;
-         attempt++) {
-        hf_selection_release(out);
-        hf_select_checkpoint(a->visitor.places, &history, out);
-    }
-}
-
-/* Prints each job at once, because a search of many clusters takes time. */
-static void advise(struct hf_restore_visitor *visitor, struct hf_restore_job *job)
-{
-    struct advice *a = HF_CONTAINER_OF(visitor, struct advice, visitor);
-    struct hf_selection s;
-
-    select_for(a, job, &s);
-    check_program(a, job);
-    if (json_array_size(job->history.recorded) == 0 && visitor->cli->opt.older_than.given &&
-        json_array_size(json_object_get(job->entry, "restore_points")) > 0)
-        hf_error_set(&s.reason, HF_NOT_FOUND,
-                     "no restore point is as old as --older-than requires; --all lists them");
-    if (s.verdict == HF_NOT_RESTORABLE)
-        note_status(a, s.has_metadata ? HF_CORRUPT : HF_NOT_FOUND);
-    else if (s.verdict == HF_NOT_CHECKED || s.incomplete.status != HF_OK)
-        note_status(a, HF_UNAVAILABLE);
-    hf_restore_describe(visitor->cli, job, &s);
-    hf_selection_release(&s);
+    job->history.other_cluster = job->cluster != NULL ? hf_restore_other_cluster : NULL;
+    job->history.arg = &a->peers;
+    hf_advise(inventory, job, a->folder, &advice);
+    note_status(a, advice.status);
+    json_auto_t *entry = hf_restore_describe(visitor->cli, job, &advice);
+    hf_selection_release(&advice.selection);
     if (visitor->cli->output == HF_CLI_TABLE && json_array_size(a->jobs) > 0)
         hf_cli_print(visitor->cli->out, "\n");
     if (visitor->cli->output != HF_CLI_JSON && !a->wants_one_path)
-        hf_restore_print(visitor->cli, job->entry);
-    json_array_append(a->jobs, job->entry);
+        hf_restore_print(visitor->cli, entry);
+    json_array_append(a->jobs, entry);
 }
 
 /* ------------------------------------------------------------------------------ the sources */
@@ -147,14 +71,14 @@ static enum hf_status advise_daemon(struct advice *a, struct hf_error *err)
         return listed;
     }
     enum hf_status status = hf_cli_observed_path(cli, cli->args[0], path, err);
-    if (status == HF_OK && a->visitor.job != NULL)
-        status = hf_cli_job_complete(cli, cli->args[0], &a->visitor.job, job, err);
+    if (status == HF_OK && a->visitor.is.job != NULL)
+        status = hf_cli_job_complete(cli, cli->args[0], &a->visitor.is.job, job, err);
     if (status == HF_OK)
         status = hf_restore_from_daemon(&a->visitor, path, false, err);
     const char *in_tree = status == HF_NOT_FOUND ? hf_daemon_tree_find(cli, cli->args[0]) : NULL;
     if (in_tree != NULL)
         status = hf_restore_from_tree(&a->visitor, in_tree, false, err);
-    a->visitor.job = NULL;
+    a->visitor.is.job = NULL;
     if (status != HF_NOT_FOUND && status != HF_UNAVAILABLE)
         return status;
     const struct hf_error why = *err;
@@ -174,7 +98,7 @@ static enum hf_status advise_directory(struct advice *a, const char *text, const
                             "%.300s has no job '%.100s'; after a directory, specify all 32 "
                             "hexadecimal digits of the job ID",
                             text, job);
-    a->visitor.job = job;
+    a->visitor.is.job = job;
     a->wants_one_path = job != NULL && a->visitor.cli->output == HF_CLI_NAME;
     enum hf_status status = hf_gc_without_cluster(a->visitor.cli, err);
     if (status == HF_OK)
@@ -182,14 +106,14 @@ static enum hf_status advise_directory(struct advice *a, const char *text, const
     if (status != HF_OK)
         return status;
     directory[hf_path_size(directory, 1)] = '\0';
-    status = hf_restore_from_directory(&a->visitor, directory, err);
+    status = hf_inventory_of_directory(&a->visitor.is, directory, err);
     if (status == HF_OK && json_array_size(a->jobs) == 0)
-        return hf_error_set(err, a->visitor.is_incomplete ? HF_UNAVAILABLE : HF_NOT_FOUND,
+        return hf_error_set(err, a->visitor.is.is_incomplete ? HF_UNAVAILABLE : HF_NOT_FOUND,
                             "no checkpoint or savepoint%s%s was found in %.300s",
                             job != NULL ? " of job " : "", hf_text_or(job, ""), directory);
     if (status != HF_OK || !a->wants_one_path)
         return status;
-    if (json_array_size(a->jobs) > 1 && a->visitor.has_mirror)
+    if (json_array_size(a->jobs) > 1 && a->visitor.is.has_mirror)
         return hf_error_set(
             err, HF_INVALID,
             "%zu directories in %.300s have the job ID %s; compare them without -q, "
@@ -226,7 +150,7 @@ static enum hf_status advise_scope(struct advice *a, struct hf_error *err)
         return advise_directory(a, folder, first, err);
     enum hf_status status =
         cli->opt.folder != NULL ? hf_gc_location(cli->opt.folder, a->folder, err) : HF_OK;
-    a->visitor.job = cli->args[1];
+    a->visitor.is.job = cli->args[1];
     if (status == HF_OK)
         status = hf_ha_sources_given(cli)
                      ? hf_restore_from_stock_flink(&a->visitor, first, first == NULL, err)
@@ -263,19 +187,19 @@ static int run_restore_advice(struct hf_cli *cli)
     }
     struct hf_files_by_uri places = {.config = config, .shows_placeholders = true};
     json_auto_t *jobs = json_array();
-    struct advice a = {.visitor = {.cli = cli, .places = &places, .visit = advise}, .jobs = jobs};
+    struct advice a = {.visitor = hf_restore_visitor_of(cli, &places, advise), .jobs = jobs};
     enum hf_status status = advise_scope(&a, &err);
-    if (status == HF_OK && !a.visitor.has_mirror && (cli->opt.all || cli->opt.older_than.given))
+    if (status == HF_OK && !a.visitor.is.has_mirror && (cli->opt.all || cli->opt.older_than.given))
         status = hf_cli_unused(cli, &err, "%s outside a mirror",
                                cli->opt.all ? "--all" : "--older-than");
-    hf_roots_release(&a.visitor.roots);
+    hf_roots_release(&a.visitor.is.roots);
     json_decref(a.peers.at_daemon);
     hf_files_by_uri_release(&places);
     if (status != HF_OK)
         return hf_cli_fail(&err);
     if (cli->output == HF_CLI_JSON)
         hf_cli_end_json(cli, json_pack("{s:O}", "jobs", jobs));
-    if (a.visitor.is_incomplete)
+    if (a.visitor.is.is_incomplete)
         note_status(&a, HF_UNAVAILABLE);
     return json_array_size(jobs) > 0 ? hf_status_exit(a.worst) : refuse_empty(cli);
 }

@@ -158,14 +158,14 @@ static json_t *entry_of(const struct hf_survey_directory *directory)
     keep.bytes += directory->sums[HF_SURVEY_IN_SAVEPOINTS].bytes;
     for (size_t i = 0; i < count; i++)
         kept += !directory->checkpoints[i].is_discarded;
-    return json_pack(
-        "{s:s, s:s, s:I, s:I, s:o, s:o, s:o, s:o, s:s, s:o, s:I, s:b}", "job", directory->job,
-        "state", hf_survey_state_name(directory->state), "checkpoints", kept, "newest",
-        (json_int_t)(count > 0 ? directory->checkpoints[count - 1].id : 0), "keep", sum_of(keep),
-        "delete", sum_of(directory->sums[HF_SURVEY_RECLAIMABLE]), "uncertain",
-        sum_of(directory->sums[HF_SURVEY_UNCERTAIN]), "note", text_of(directory->note), "kind",
-        hf_survey_kind_name(directory->kind), "path", text_of(directory->path), "last_write_ms",
-        (json_int_t)directory->last_write_ms, "expired", directory->is_expired);
+    return json_pack("{s:s, s:s, s:I, s:I, s:o, s:o, s:o, s:o, s:s, s:o, s:I, s:b}", "job",
+                     directory->job, "state", hf_survey_state_name(directory->state), "checkpoints",
+                     kept, "newest", (json_int_t)(count > 0 ? directory->newest->id : 0), "keep",
+                     sum_of(keep), "delete", sum_of(directory->sums[HF_SURVEY_RECLAIMABLE]),
+                     "uncertain", sum_of(directory->sums[HF_SURVEY_UNCERTAIN]), "note",
+                     text_of(directory->note), "kind", hf_survey_kind_name(directory->kind), "path",
+                     text_of(directory->path), "last_write_ms",
+                     (json_int_t)directory->last_write_ms, "expired", directory->is_expired);
 }
 
 /* `jobs` has the job directories, and `others` the remaining directories with files to delete. */

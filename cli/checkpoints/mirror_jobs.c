@@ -18,9 +18,9 @@ struct search {
 
 /* ---------------------------------------------------------------------------- names */
 
-static void on_named_job(struct hf_restore_visitor *visitor, struct hf_restore_job *job)
+static void on_named_job(struct hf_inventory *inventory, struct hf_inventory_job *job)
 {
-    const struct search *s = HF_CONTAINER_OF(visitor, struct search, visitor);
+    const struct search *s = HF_CONTAINER_OF(inventory, struct search, visitor.is);
     const char *newest = hf_json_text(json_array_get(job->history.recorded, 0), "path");
     const char *cluster = hf_text_or(job->cluster, "");
     char directory[HF_GC_FILES_PATH_MAX];
@@ -43,7 +43,7 @@ static void on_named_job(struct hf_restore_visitor *visitor, struct hf_restore_j
         json_object_set_new(
             s->found, directory,
             json_pack("{s:s, s:s, s:s, s:s*, s:o*}", "id", job->history.job, "name",
-                      hf_json_text(job->entry, "name"), "cluster", cluster, "flink_version",
+                      hf_text_or(job->name, ""), "cluster", cluster, "flink_version",
                       job->flink_version, "resource", json_deep_copy(job->resource)));
 }
 
@@ -59,8 +59,8 @@ static const json_t *names_of(const struct hf_cli_mirror_jobs *jobs, size_t inde
 /* The copying does not depend on the names. */
 static void read_names(struct hf_cli_mirror_jobs *jobs)
 {
-    struct search s = {
-        {.cli = jobs->cli, .places = jobs->places, .visit = on_named_job}, jobs, json_object()};
+    struct search s = {hf_restore_visitor_of(jobs->cli, jobs->places, on_named_job), jobs,
+                       json_object()};
     enum hf_status failure = HF_OK;
     struct hf_error err = {0};
 
@@ -70,7 +70,7 @@ static void read_names(struct hf_cli_mirror_jobs *jobs)
     if (hf_cli_daemon_is_source(jobs->cli) &&
         hf_restore_from_all_clusters(&s.visitor, &failure, &err) != HF_OK)
         hf_cli_warn("the names of the jobs are not recorded: %s", err.text);
-    hf_roots_release(&s.visitor.roots);
+    hf_roots_release(&s.visitor.is.roots);
     json_decref(jobs->names);
     jobs->names = s.found;
     jobs->named_at_ms = hf_clock_now_ms();
@@ -103,9 +103,9 @@ struct hf_mirror_job hf_cli_mirror_job(const struct hf_cli_mirror_jobs *jobs, si
 
 /* ---------------------------------------------------------------------------- directories */
 
-static void on_directory(struct hf_restore_visitor *visitor, struct hf_restore_job *job)
+static void on_directory(struct hf_inventory *inventory, struct hf_inventory_job *job)
 {
-    const struct search *s = HF_CONTAINER_OF(visitor, struct search, visitor);
+    const struct search *s = HF_CONTAINER_OF(inventory, struct search, visitor.is);
 
     json_object_set_new(s->found, job->history.directory, json_string(job->history.job));
 }
@@ -113,20 +113,16 @@ static void on_directory(struct hf_restore_visitor *visitor, struct hf_restore_j
 enum hf_status hf_cli_mirror_jobs_find(struct hf_cli_mirror_jobs *jobs, struct hf_error *err)
 {
     json_auto_t *found = json_object();
-    struct search s = {{.cli = jobs->cli,
-                        .places = jobs->places,
-                        .visit = on_directory,
-                        .wants_job_directories = true},
-                       jobs,
-                       found};
+    struct search s = {hf_restore_visitor_of(jobs->cli, jobs->places, on_directory), jobs, found};
     const char *directory;
     json_t *id;
     size_t count = 0;
 
-    enum hf_status status = hf_restore_from_directory(&s.visitor, jobs->from, err);
+    s.visitor.is.wants_job_directories = true;
+    enum hf_status status = hf_inventory_of_directory(&s.visitor.is, jobs->from, err);
     if (status != HF_OK)
         return hf_error_wrap(err, status, "cannot list %.300s", jobs->from);
-    jobs->is_incomplete = s.visitor.is_incomplete;
+    jobs->is_incomplete = s.visitor.is.is_incomplete;
     struct hf_cli_mirrored *at = hf_calloc(json_object_size(found) + 1, sizeof *at);
     if (at == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");

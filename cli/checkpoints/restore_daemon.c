@@ -1,13 +1,14 @@
 /* The jobs of a cluster that keeps its HA metadata in Holdfast, or that the daemon observes. */
 #include "cli/checkpoints/job_recovery.h"
 #include "cli/checkpoints/restore.h"
-#include "cli/checkpoints/restore_operator.h"
 #include "cli/common/client.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/job_names.h"
 #include "cli/common/names.h"
 #include "cli/common/list.h"
 #include "cli/common/output.h"
+#include "maintenance/inventory/resources.h"
+#include "maintenance/inventory/stock_flink.h"
 #include "maintenance/orphans/archive.h"
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/sources/job_graph.h"
@@ -75,13 +76,13 @@ bool hf_restore_directory_at_daemon(struct hf_cli *cli, const json_t *job,
     return false;
 }
 
-static void visit(const struct cluster *c, struct hf_restore_job *job)
+static void visit(const struct cluster *c, struct hf_inventory_job *job)
 {
     job->cluster = c->name;
     job->flink_version = hf_json_text(c->about, "flink_version");
     if (c->is_one_of_many)
-        json_object_set_new(job->entry, "cluster", json_string(c->name));
-    c->visitor->visit(c->visitor, job);
+        job->shown_cluster = c->name;
+    c->visitor->is.visit(&c->visitor->is, job);
 }
 
 /* ------------------------------------------------------------------------ stored clusters */
@@ -192,18 +193,17 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
     if (json_array_size(recorded) == 0 && json_is_object(json_object_get(stored, "graph")))
         read_start(c, id, &start);
     hf_cli_job_name_fill(c->visitor->cli, c->path, stored, false);
-    json_auto_t *entry = json_pack("{s:s, s:s, s:s*}", "id", id, "state", state, "name",
-                                   hf_cli_text(stored, "name", NULL));
-    json_auto_t *resource = hf_restore_resource_of_owner(hf_json_text(c->about, "owner_name"));
-    struct hf_restore_job job = {.history = {.job = id,
-                                             .recorded = recorded,
-                                             .start = start.directory,
-                                             .directory = directory,
-                                             .foreign = foreign,
-                                             .next_id = skips_directories ? 0 : next_id,
-                                             .runs = strcmp(state, "running") == 0},
-                                 .entry = entry,
-                                 .resource = resource};
+    json_auto_t *resource = hf_resource_of_owner(hf_json_text(c->about, "owner_name"));
+    struct hf_inventory_job job = {.history = {.job = id,
+                                               .recorded = recorded,
+                                               .start = start.directory,
+                                               .directory = directory,
+                                               .foreign = foreign,
+                                               .next_id = skips_directories ? 0 : next_id,
+                                               .runs = strcmp(state, "running") == 0},
+                                   .state = state,
+                                   .name = hf_cli_text(stored, "name", NULL),
+                                   .resource = resource};
     /* The counter is deleted when the job ends. */
     if (strcmp(state, "ended") == 0)
         job.history.next_id = 0;
@@ -257,17 +257,18 @@ static enum hf_status visit_observed(const struct cluster *c, json_t *observed,
     }
     /* The last poll may be older than the cluster's last checkpoint and its shutdown. */
     bool is_led;
-    if (c->tree != NULL && hf_restore_newer_pointers(c->tree, id, recorded, &is_led) && !is_led) {
+    if (c->tree != NULL && hf_inventory_newer_pointers(c->tree, id, recorded, &is_led) && !is_led) {
         json_object_set_new(restore, "runs", json_false());
         json_object_set_new(observed, "state", json_string("no leader"));
     }
-    struct hf_restore_job job = {
+    struct hf_inventory_job job = {
         .history = {.job = id,
                     .recorded = recorded,
                     .declared = declared,
                     .directory = directory,
                     .runs = json_is_true(json_object_get(restore, "runs"))},
-        .entry = observed};
+        .name = hf_json_text(observed, "name"),
+        .observed = observed};
     visit(c, &job);
     return HF_OK;
 }
@@ -304,7 +305,7 @@ static void read_tree(struct cluster *c, struct hf_cli *tree, struct hf_ha_sourc
     enum hf_status status = hf_ha_sources_observe(tree, id, out_sources, &c->tree, &why);
     if (status != HF_OK && status != HF_NOT_FOUND) {
         hf_cli_warn("the HA metadata of cluster %s was not checked: %s", id, why.text);
-        c->visitor->is_incomplete = true;
+        c->visitor->is.is_incomplete = true;
     }
 }
 
@@ -335,7 +336,7 @@ enum hf_status hf_restore_from_daemon(struct hf_restore_visitor *visitor, const 
         read_tree(&c, &tree, &sources);
     json_array_foreach(json_object_get(stored != NULL ? stored : about, "jobs"), i, job)
     {
-        if (status == HF_OK && hf_restore_wants(visitor, hf_json_text(job, "id")))
+        if (status == HF_OK && hf_inventory_wants(&visitor->is, hf_json_text(job, "id")))
             status = stored != NULL ? visit_stored(&c, job, err) : visit_observed(&c, job, err);
     }
     hf_ha_sources_close(sources);

@@ -25,7 +25,7 @@ static bool requires_claim(const json_t *candidate)
 }
 
 /* With NO_CLAIM, Flink leaves the checkpoint intact for another attempt. */
-static json_t *command_of(const struct hf_cli *cli, const struct hf_restore_job *job,
+static json_t *command_of(const struct hf_cli *cli, const struct hf_inventory_job *job,
                           const json_t *chosen, json_t *notes)
 {
     const char *path = hf_json_text(chosen, "path");
@@ -61,9 +61,10 @@ static json_t *candidate_json(json_t *candidate)
     return copy != NULL ? copy : json_null();
 }
 
-static void describe_restore(const struct hf_restore_job *job, const struct hf_selection *s)
+static void describe_restore(const struct hf_inventory_job *job, const struct hf_selection *s,
+                             json_t *entry)
 {
-    json_t *restore = hf_json_member(job->entry, "restore");
+    json_t *restore = hf_json_member(entry, "restore");
 
     json_object_set_new(restore, "from", candidate_json(s->chosen));
     json_object_set_new(restore, "runs", json_boolean(job->history.runs));
@@ -77,16 +78,17 @@ static void describe_restore(const struct hf_restore_job *job, const struct hf_s
         json_object_set_new(restore, "not_checked", json_true());
 }
 
-static json_t *notes_of(const struct hf_restore_job *job, const struct hf_selection *s)
+static json_t *notes_of(const struct hf_inventory_job *job, const struct hf_advice *advice)
 {
+    const struct hf_selection *s = &advice->selection;
     json_t *notes = json_array();
 
-    if (job->lost_program.status != HF_OK)
+    if (advice->lost_program.status != HF_OK)
         json_array_append_new(
             notes, json_sprintf("a JobManager cannot recover the job, so it must be resubmitted "
                                 "with its JAR: %s",
-                                job->lost_program.text));
-    if (s->chosen != NULL && json_object_get(job->entry, "restore_points") != NULL)
+                                advice->lost_program.text));
+    if (s->chosen != NULL && job->restore_points != NULL)
         json_array_append_new(
             notes, json_string("the job repeats the output that it wrote after this checkpoint"));
     if (s->chosen == NULL)
@@ -103,20 +105,35 @@ static json_t *notes_of(const struct hf_restore_job *job, const struct hf_select
                                "stop it with `flink stop JOB`, which takes a newer savepoint. A "
                                "job that keeps restarting cannot take one"));
     if (json_is_true(
-            json_object_get(json_object_get(job->entry, "restore"), "savepoint_under_way")))
+            json_object_get(json_object_get(job->observed, "restore"), "savepoint_under_way")))
         json_array_append_new(notes,
                               json_string("a savepoint was in progress at the last poll; pass its "
                                           "target directory with --folder to consider it"));
     return notes;
 }
 
-void hf_restore_describe(const struct hf_cli *cli, const struct hf_restore_job *job,
-                         const struct hf_selection *s)
+static json_t *entry_of(const struct hf_inventory_job *job)
 {
-    json_t *entry = job->entry;
+    json_t *entry = job->observed != NULL
+                        ? json_incref(job->observed)
+                        : json_pack("{s:s, s:s, s:s*}", "id", job->history.job, "state", job->state,
+                                    "name", hf_text_or(job->name, NULL));
+
+    json_object_update_new(entry, json_pack("{s:s*, s:s*, s:s*, s:O*}", "cluster",
+                                            hf_text_or(job->shown_cluster, NULL), "original",
+                                            hf_text_or(job->original, NULL), "directory",
+                                            job->found_in, "restore_points", job->restore_points));
+    return entry;
+}
+
+json_t *hf_restore_describe(const struct hf_cli *cli, const struct hf_inventory_job *job,
+                            const struct hf_advice *advice)
+{
+    const struct hf_selection *s = &advice->selection;
+    json_t *entry = entry_of(job);
     json_t *skipped = json_array();
     json_t *warnings = json_copy(s->warnings);
-    json_t *notes = notes_of(job, s);
+    json_t *notes = notes_of(job, advice);
     json_t *candidate;
     size_t i;
 
@@ -130,7 +147,7 @@ void hf_restore_describe(const struct hf_cli *cli, const struct hf_restore_job *
             warnings,
             json_string("the checkpoint has changelog state, so it requires the claim mode "
                         "CLAIM. The restored job then owns the checkpoint and deletes it"));
-    describe_restore(job, s);
+    describe_restore(job, s, entry);
     json_object_set_new(entry, "verdict", json_string(hf_restorability_name(s->verdict)));
     json_object_set_new(entry, "reason", json_string(s->reason.text));
     json_object_set_new(entry, "skipped", skipped);
@@ -150,6 +167,7 @@ void hf_restore_describe(const struct hf_cli *cli, const struct hf_restore_job *
                            hf_json_text(entry, "reason")));
     if (s->chosen != NULL)
         json_object_set_new(entry, "command", command_of(cli, job, s->chosen, notes));
+    return entry;
 }
 
 /* ---------------------------------------------------------------------------------- text */

@@ -4,10 +4,11 @@
 #define HF_CLI_CHECKPOINTS_RESTORE_OUTPUT_H
 
 #include "cli/checkpoints/restore.h"
+#include "maintenance/inventory/advice.h"
 
-/* Completes job->entry. */
-void hf_restore_describe(const struct hf_cli *cli, const struct hf_restore_job *job,
-                         const struct hf_selection *selection);
+/* Returns the job's entry, as a new reference. */
+json_t *hf_restore_describe(const struct hf_cli *cli, const struct hf_inventory_job *job,
+                            const struct hf_advice *advice);
 /* Prints a completed entry as text. With -o name, everything but the path goes to stderr. */
 void hf_restore_print(const struct hf_cli *cli, const json_t *entry);
 

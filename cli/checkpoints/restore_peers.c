@@ -5,9 +5,8 @@
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
-
-/* The digits of a job ID in the name of a savepoint. */
-enum { PREFIX_SIZE = 6 };
+#include "gc/orphans/cluster_path.h"
+#include "maintenance/inventory/namesakes.h"
 
 /* The files of -f cannot be read again if they are stdin. */
 static bool reads_stdin(const struct hf_cli *cli)
@@ -39,84 +38,8 @@ static void load(struct hf_restore_peers *p)
         err = why;
     if (err.status != HF_OK)
         hf_cli_warn("whether another cluster has the same job ID was not checked: %s", err.text);
-    hf_roots_append(&p->visitor->roots, &roots);
+    hf_roots_append(&p->visitor->is.roots, &roots);
     hf_roots_release(&roots);
-}
-
-static const char *last_segment(const char *name)
-{
-    const char *slash = strrchr(name, '/');
-
-    return slash != NULL ? slash + 1 : name;
-}
-
-/* On ZooKeeper, a cluster's name lacks the namespace that the operator and the observer give it. */
-static bool is_same_cluster(const struct hf_root *root, const char *cluster)
-{
-    const char *name = last_segment(cluster);
-    size_t size = strlen(root->cluster);
-
-    if (strcmp(root->cluster, cluster) == 0)
-        return true;
-    if (strcmp(root->source, "kubernetes") == 0)
-        return strchr(cluster, '/') == NULL && strcmp(last_segment(root->cluster), cluster) == 0;
-    return strcmp(root->source, "zookeeper") == 0 &&
-           (strcmp(root->cluster, name) == 0 ||
-            (size < strlen(cluster) && cluster[strlen(cluster) - size - 1] == '/' &&
-             strcmp(cluster + strlen(cluster) - size, root->cluster) == 0));
-}
-
-/* Whether the roots show that the cluster of `of` keeps the job's checkpoints in another directory. */
-static bool writes_elsewhere(const struct hf_roots *roots, const struct hf_root *of,
-                             const char *directory)
-{
-    char wanted[HF_GC_FILES_PATH_MAX];
-    bool is_elsewhere = false;
-
-    hf_uri_canonical(directory, wanted, sizeof wanted);
-    for (size_t i = 0; i < roots->count; i++) {
-        const struct hf_root *root = &roots->at[i];
-        char own[HF_GC_FILES_PATH_MAX];
-        char canonical[HF_GC_FILES_PATH_MAX];
-        if (strcmp(root->job, of->job) != 0 || strcmp(root->cluster, of->cluster) != 0 ||
-            (root->kind != HF_ROOT_WRITER && !hf_job_directory_of(root->uri, root->job, own)))
-            continue;
-        hf_uri_canonical(root->kind == HF_ROOT_WRITER ? root->uri : own, canonical,
-                         sizeof canonical);
-        if (strcmp(canonical, wanted) == 0)
-            return false;
-        is_elsewhere = true;
-    }
-    return is_elsewhere;
-}
-
-static bool is_own_root(const struct hf_restore_peers *p, const struct hf_root *root)
-{
-    const json_t *resource = p->job->resource;
-    char name[HF_CLI_CELL_SIZE];
-
-    return is_same_cluster(root, p->job->cluster) ||
-           (json_object_get(resource, "cluster") != NULL &&
-            strcmp(root->cluster, hf_cli_cluster_cell(resource, name)) == 0);
-}
-
-static const char *among_roots(const struct hf_restore_peers *p, const char *job,
-                               const char *directory)
-{
-    const struct hf_roots *roots = &p->visitor->roots;
-
-    for (size_t i = 0; i < roots->count; i++) {
-        const struct hf_root *root = &roots->at[i];
-        if (root->cluster[0] == '\0' || root->kind == HF_ROOT_BORROWER ||
-            strncmp(root->job, job, PREFIX_SIZE) != 0)
-            continue;
-        bool has_same_id = strcmp(root->job, job) == 0;
-        if (has_same_id && is_own_root(p, root))
-            continue;
-        if (directory == NULL || (has_same_id && !writes_elsewhere(roots, root, directory)))
-            return root->cluster;
-    }
-    return NULL;
 }
 
 /* The daemon's namespaces need not be those of Kubernetes, and ZooKeeper has none. */
@@ -125,7 +48,7 @@ static bool is_own_entry(const struct hf_restore_peers *p, const json_t *entry, 
     return strcmp(name, p->job->cluster) == 0 ||
            ((hf_ha_sources_given(p->visitor->cli) ||
              strcmp(hf_json_text(entry, "ha"), "zookeeper") == 0) &&
-            strcmp(last_segment(name), last_segment(p->job->cluster)) == 0);
+            strcmp(hf_cluster_path_name(name), hf_cluster_path_name(p->job->cluster)) == 0);
 }
 
 /* The roots decide for a job that has checkpoints in the daemon. Another cluster's default directory
@@ -157,7 +80,7 @@ static const char *among_daemon_jobs(struct hf_restore_peers *p, const char *job
 
     json_array_foreach(p->at_daemon, i, entry)
     {
-        if (strncmp(hf_json_text(entry, "id"), job, PREFIX_SIZE) != 0)
+        if (strncmp(hf_json_text(entry, "id"), job, HF_SAVEPOINT_PREFIX_SIZE) != 0)
             continue;
         bool has_same_id = strcmp(hf_json_text(entry, "id"), job) == 0;
         const char *name = hf_cli_cluster_cell(entry, p->name);
@@ -174,6 +97,6 @@ const char *hf_restore_other_cluster(void *arg, const char *job, const char *dir
     struct hf_restore_peers *p = arg;
 
     load(p);
-    const char *other = among_roots(p, job, directory);
+    const char *other = hf_namesake_among_roots(&p->visitor->is.roots, p->job, directory);
     return other != NULL ? other : among_daemon_jobs(p, job, directory);
 }

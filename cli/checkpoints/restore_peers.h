@@ -9,7 +9,7 @@
 struct hf_restore_peers {
     struct hf_restore_visitor *visitor;
     /* The job that is being advised. */
-    const struct hf_restore_job *job;
+    const struct hf_inventory_job *job;
     bool is_loaded;
     /* The entries of GET /v1/jobs. The caller releases them. */
     json_t *at_daemon;

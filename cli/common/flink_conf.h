@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
+#include "gc/formats/ha_factories.h"
 
 #include <stdint.h>
 
@@ -19,14 +20,6 @@ enum {
     /* The plugin rejects a holdfast.lost-node.timeout below this, except 0. */
     HF_FLINK_LOST_NODE_MIN_MS = 1000,
 };
-
-/* Values of high-availability.type. The plugin's class for the operator differs from Flink's own
- * class only in case, so compare the two case-sensitively. */
-#define HF_FLINK_PLUGIN_FACTORY "io.holdfast.flink.HoldfastHaServicesFactory"
-#define HF_FLINK_OPERATOR_FACTORY \
-    "org.apache.flink.kubernetes.highavailability.KubernetesHAServicesFactory"
-#define HF_FLINK_KUBERNETES_FACTORY \
-    "org.apache.flink.kubernetes.highavailability.KubernetesHaServicesFactory"
 
 /* The JVM option that enables TLS in ZooKeeper's client. */
 #define HF_FLINK_ZOOKEEPER_TLS "-Dzookeeper.client.secure=true"

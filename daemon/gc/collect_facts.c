@@ -3,7 +3,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
-#include "daemon/gc/claimed_discards.h"
+#include "store/claimed_discards.h"
 #include "store/clusters.h"
 #include "store/write_times.h"
 

@@ -5,11 +5,11 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
-#include "daemon/gc/claimed_discards.h"
 #include "daemon/gc/collect_zookeeper.h"
 #include "daemon/gc/collect_facts.h"
 #include "daemon/gc/collect_folder.h"
 #include "loop/clock.h"
+#include "store/claimed_discards.h"
 #include "store/clusters.h"
 #include "store/write_times.h"
 

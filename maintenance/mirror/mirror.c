@@ -7,6 +7,7 @@
 #include "base/redact.h"
 #include "base/text.h"
 #include "base/uri.h"
+#include "gc/newest.h"
 #include "maintenance/copy/copy_target.h"
 #include "maintenance/copy/source_guard.h"
 #include "maintenance/mirror/attempt.h"
@@ -559,9 +560,10 @@ static bool has_failed(const struct run *r, const struct hf_mirror_checkpoint *c
 }
 
 /* A leftover with a wrong time would hide the job's checkpoints. */
-static void doubt_order(struct run *r, const json_t *found,
-                        const struct hf_mirror_checkpoint *newest, json_int_t newest_id)
+static void doubt_order(struct run *r, const json_t *found, size_t chosen,
+                        const struct hf_mirror_checkpoint *newest)
 {
+    const json_int_t newest_id = hf_json_int(json_array_get(found, chosen), "id");
     const uint64_t latest_ms = hf_clock_wall_ms() + CLOCK_SKEW_MS;
     const bool is_future = newest->completed_ms > latest_ms;
     struct hf_error *doubt = &r->state->work.doubt;
@@ -578,21 +580,26 @@ static void doubt_order(struct run *r, const json_t *found,
         const uint64_t written_ms = (uint64_t)hf_json_int(entry, "written_ms");
         if (is_future && written_ms <= latest_ms && written_ms > r->hidden_ms)
             r->hidden_ms = written_ms;
-        if (!is_future && hf_json_int(entry, "id") > newest_id && written_ms < newest->completed_ms)
+        if (!is_future && i > chosen && hf_json_int(entry, "id") > newest_id)
             hf_error_set(doubt, HF_CONFLICT,
                          "%.200s has a higher ID than the newest checkpoint; it is taken for a "
                          "leftover of an earlier job, and is not mirrored",
                          hf_json_text(entry, "path"));
+        else if (!is_future && i > chosen &&
+                 written_ms > newest->completed_ms + HF_NEWEST_SAME_TIME_MS)
+            hf_error_set(
+                doubt, HF_CONFLICT,
+                "%.200s has a lower ID but a slightly newer _metadata, and is not mirrored. If "
+                "the job was started again, its checkpoints are mirrored after a minute",
+                hf_json_text(entry, "path"));
     }
 }
 
-/* Checkpoint IDs start again when a job ID is reused, so the time decides. */
+/* The newest checkpoint whose copy has not failed. */
 static enum hf_status find_newest(struct run *r, struct hf_mirror_checkpoint *out,
                                   struct hf_error *err)
 {
     json_auto_t *found = json_array();
-    struct hf_mirror_checkpoint each;
-    json_int_t newest_id = -1;
     const json_t *entry;
     size_t i;
 
@@ -600,24 +607,18 @@ static enum hf_status find_newest(struct run *r, struct hf_mirror_checkpoint *ou
         hf_checkpoints_in(&r->mirror->source, r->job->directory, "chk-", found, err);
     if (status != HF_OK)
         return hf_error_wrap(err, status, "cannot list %.300s", r->job->directory);
+    if (!hf_checkpoints_sort(hf_text_or(r->job->id, ""), found))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     json_array_foreach(found, i, entry)
     {
-        snprintf(each.uri, sizeof each.uri, "%s", hf_json_text(entry, "path"));
-        each.completed_ms = (uint64_t)hf_json_int(entry, "written_ms");
-        if (has_failed(r, &each) ||
-            (newest_id >= 0 &&
-             (each.completed_ms == out->completed_ms || HF_MUTANT(mirror_orders_by_id)
-                  ? hf_json_int(entry, "id") < newest_id
-                  : each.completed_ms < out->completed_ms)))
+        snprintf(out->uri, sizeof out->uri, "%s", hf_json_text(entry, "path"));
+        out->completed_ms = (uint64_t)hf_json_int(entry, "written_ms");
+        if (has_failed(r, out))
             continue;
-        *out = each;
-        newest_id = hf_json_int(entry, "id");
+        doubt_order(r, found, i, out);
+        return HF_OK;
     }
-    if (newest_id >= 0)
-        doubt_order(r, found, out, newest_id);
-    return newest_id >= 0 ? HF_OK
-                          : hf_error_set(err, HF_NOT_FOUND, "%.300s has no completed checkpoint",
-                                         r->job->directory);
+    return hf_error_set(err, HF_NOT_FOUND, "%.300s has no completed checkpoint", r->job->directory);
 }
 
 static bool is_settled(const struct hf_mirror_state *state, const char *identity)

@@ -11,6 +11,7 @@
 #include "gc/sweep/checkpoints.h"
 #include "gc/sweep/linked_files.h"
 #include "loop/clock.h"
+#include "maintenance/storage/mounts.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -163,25 +164,14 @@ enum hf_status hf_root_list_siblings(struct hf_root_reader *r, const char *direc
                            : status;
 }
 
-/* A missing mount looks like deleted files. `home` is the directory that a missing file belongs to.
- * The storage is there if that directory exists, or if its parent is not empty. */
+/* `home` is the directory that a missing file belongs to. */
 static bool is_mounted(struct hf_root_reader *r, const char *home)
 {
-    char parent[HF_GC_FILES_PATH_MAX];
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_files *files;
-    struct hf_error ignored;
 
-    if (hf_uri_is_remote(home))
-        return true;
-    if (locate(r, home, &files, path) != HF_OK)
-        return false;
-    enum hf_status status = files->ops->list(files, path, false, on_any_entry, NULL, &ignored);
-    if (status == HF_OK || status == HF_EXISTS)
-        return true;
-    hf_location_parent(home, parent);
-    return strcmp(parent, "/") != 0 && locate(r, parent, &files, path) == HF_OK &&
-           files->ops->list(files, path, false, on_any_entry, NULL, &ignored) == HF_EXISTS;
+    return hf_uri_is_remote(home) || (locate(r, home, &files, path) == HF_OK &&
+                                      hf_mount_of_directory(path) >= HF_MOUNT_IN_USE);
 }
 
 /* Classifies the failure to open or list something in `home`. */

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "base/uri.h"
 #include "gc/paths.h"
+#include "maintenance/storage/mounts.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -98,26 +99,6 @@ bool hf_files_by_uri_is_below(struct hf_files_by_uri *places, const char *folder
     return strncmp(path, above, size) == 0 && (path[size] == '/' || path[size] == '\0');
 }
 
-/* A folder that is not mounted here looks as empty as one whose files are gone. The
- * folder two levels above Flink's files is that of all clusters
- * (high-availability.storageDir), which is never removed: if it is missing, the storage
- * is not mounted. */
-static bool is_mounted(const char *path)
-{
-    char folder[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_entry entry;
-
-    snprintf(folder, sizeof folder, "%s", path);
-    for (int up = 0; up < 2; up++) {
-        char *slash = strrchr(folder, '/');
-        if (slash == NULL || slash == folder)
-            return false;
-        *slash = '\0';
-    }
-    return hf_files_folder()->ops->stat(hf_files_folder(), folder, &entry, NULL) == HF_OK &&
-           entry.kind == HF_GC_DIRECTORY;
-}
-
 /* Reads the first bytes too: an object may be listed and still not be readable. */
 enum hf_status hf_files_by_uri_look(struct hf_files_by_uri *places, const char *uri,
                                     struct hf_gc_entry *out_entry, struct hf_error *err)
@@ -132,7 +113,10 @@ enum hf_status hf_files_by_uri_look(struct hf_files_by_uri *places, const char *
     enum hf_status status = hf_files_by_uri_find(places, uri, &files, path, err);
     if (status == HF_OK)
         status = files->ops->stat(files, path, &entry, err);
-    if (status == HF_NOT_FOUND && files == hf_files_folder() && !is_mounted(path))
+    /* A job can have a volume of its own, and callers release what a missing checkpoint references. */
+    const enum hf_mount required =
+        hf_path_job_segment(uri) != NULL ? HF_MOUNT_PRESENT : HF_MOUNT_EMPTY;
+    if (status == HF_NOT_FOUND && files == hf_files_folder() && hf_mount_of_file(path) < required)
         return hf_error_set(err, HF_INVALID, "%s: its directory is not mounted here", path);
     if (status == HF_OK && entry.kind != HF_GC_FILE)
         status = hf_error_set(err, HF_NOT_FOUND, "%s is not a regular file", path);

@@ -245,3 +245,34 @@ struct hf_layout hf_layout_of(struct hf_bytes path, size_t top, bool is_director
                               .size = slash != NULL ? (size_t)(slash - path.data) : top,
                               .is_certain = true};
 }
+
+static bool is_shared_name(struct hf_bytes name)
+{
+    return IS(name, "shared") || IS(name, "taskowned");
+}
+
+bool hf_layout_has_only_state(struct hf_bytes path, bool is_beside_checkpoint)
+{
+    struct segments s = {.path = path};
+    struct hf_layout layout;
+    uint64_t id;
+
+    split(&s);
+    if (find_trash(&s, &layout) || hf_mirror_is_series_name(s.at[0]) ||
+        (BEGINS(s.at[0], "savepoint-") && is_savepoint_name(s.at[0])))
+        return true;
+    if (is_shared_name(s.at[0]))
+        return is_beside_checkpoint && hf_gc_job_is_valid(s.at[1]);
+    if (is_shared_name(s.at[1]) && hf_gc_job_is_valid(s.at[2])) /* of ForSt and of merged files */
+        return BEGINS(s.at[0], "op_") || BEGINS(s.at[0], "job_");
+    return hf_gc_job_is_valid(s.at[1]) && (hf_gc_chk_parse(s.at[0], &id) || IS(s.at[0], "dstl"));
+}
+
+bool hf_layout_is_shared_file(struct hf_bytes directory, struct hf_bytes name)
+{
+    struct segments s = {.path = directory};
+    uint8_t uuid[16];
+
+    split(&s);
+    return is_shared_name(s.at[0]) && hf_layout_uuid(name, uuid);
+}

@@ -207,8 +207,7 @@ static enum hf_status note_unreadable(struct hf_surveying *s, struct hf_surveyed
 
 static bool is_newest(const struct hf_surveyed *d, const struct hf_gc_checkpoint *checkpoint)
 {
-    return d != NULL && d->is.checkpoint_count > 0 &&
-           d->is.checkpoints[d->is.checkpoint_count - 1].id == checkpoint->id;
+    return d != NULL && d->is.newest != NULL && d->is.newest->id == checkpoint->id;
 }
 
 enum hf_status hf_survey_links_read(struct hf_surveying *s, struct hf_surveyed *d,

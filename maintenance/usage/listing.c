@@ -1,5 +1,6 @@
 /* Sorts the entries of one listing into directories. The entries come in any order, so a directory
  * whose kind is not certain is resolved at the end. */
+#include "gc/newest.h"
 #include "maintenance/usage/survey_parts.h"
 
 #include "gc/sweep/job_results.h"
@@ -212,7 +213,8 @@ static enum hf_status drop_uncertain(struct listing *l)
     }
     for (size_t i = 0; i < survey->count; i++) {
         struct hf_surveyed *d = HF_SURVEYED(survey->directories[i]);
-        if (d->is_certain && (d->is.kind < HF_SURVEY_TRASH || d->is.total.files > 0)) {
+        if (d->is_certain && (d->is.kind < HF_SURVEY_TRASH || d->is.total.files > 0 ||
+                              (d->is.kind == HF_SURVEY_MIRROR && l->s->options->skips_state))) {
             survey->directories[kept++] = &d->is;
             continue;
         }
@@ -249,6 +251,25 @@ static int by_job(const void *a, const void *b)
                   (*(struct hf_surveyed *const *)b)->is.job);
 }
 
+/* False: no memory. */
+static bool rank_checkpoints(struct hf_survey_directory *d)
+{
+    d->newest = d->checkpoint_count > 0 ? d->checkpoints : NULL;
+    if (d->checkpoint_count < 2)
+        return true;
+    hf_auto_free struct hf_dated_checkpoint *dated = hf_calloc(d->checkpoint_count, sizeof *dated);
+    if (dated == NULL)
+        return false;
+    for (size_t i = 0; i < d->checkpoint_count; i++)
+        dated[i] =
+            (struct hf_dated_checkpoint){d->checkpoints[i].id, d->checkpoints[i].modified_ms, i};
+    hf_sort_newest_first(d->job, dated, d->checkpoint_count);
+    for (size_t i = 0; i < d->checkpoint_count; i++)
+        d->checkpoints[dated[i].index].rank = (uint32_t)i;
+    d->newest = &d->checkpoints[dated[0].index];
+    return true;
+}
+
 /* Sets what the path and the whole content show. False: no memory. */
 static bool describe(struct hf_surveying *s, struct hf_surveyed *d)
 {
@@ -274,7 +295,7 @@ static bool describe(struct hf_surveying *s, struct hf_surveyed *d)
             id[cluster.size] = '\0';
         d->is.cluster = hf_surveying_text(s, id);
     }
-    return d->is.cluster != NULL;
+    return d->is.cluster != NULL && rank_checkpoints(&d->is);
 }
 
 /* A changelog belongs to a job if their ID is unique. Unrelated applications share the ID of zeros. */

@@ -201,7 +201,7 @@ static enum hf_status verify_suspect(void *arg, size_t index, struct hf_error *e
 
     if (!HF_SURVEYED(d)->may_lack_files)
         return HF_OK;
-    const uint64_t id = d->checkpoints[d->checkpoint_count - 1].id;
+    const uint64_t id = d->newest->id;
     const size_t size = strlen(hf_survey_uri(&s->is, d, uri));
     if (id != 0 || d->kind == HF_SURVEY_JOB)
         snprintf(uri + size, sizeof uri - size, "/chk-%" PRIu64, id);

@@ -76,6 +76,8 @@ struct hf_survey_checkpoint {
     uint64_t id; /* N of chk-N; 0 for a savepoint */
     uint64_t size;
     uint64_t modified_ms;
+    /* Its place in the order of gc/newest.h; 0 for the directory's newest checkpoint. */
+    uint32_t rank;
     /* Its job has expired, and no root or pin holds it. */
     bool is_discarded;
 };
@@ -99,6 +101,8 @@ struct hf_survey_directory {
     /* In ascending order of IDs. */
     struct hf_survey_checkpoint *checkpoints;
     size_t checkpoint_count;
+    /* By gc/newest.h. NULL: there is no checkpoint. */
+    const struct hf_survey_checkpoint *newest;
     /* Set by the `expire` callback for a JOB in state ENDED, a SAVEPOINT or RESULTS. The files with
      * Flink's names then get HF_GC_EXPIRED, unless they are needed. The survey clears it if a job
      * writes to the directory, or if any file of a savepoint may be needed. */
@@ -169,6 +173,9 @@ struct hf_survey_options {
     /* Files will be deleted by the result. A listing can miss a checkpoint that is being replaced,
      * so the tree is listed twice more for new checkpoints. */
     bool is_for_deletion;
+    /* Only for hf_survey_find: finds the same directories without listing their state files. A JOB
+     * then has no checkpoints, and the totals and times mean nothing. */
+    bool skips_state;
     /* Sets the `problem` of the directories. */
     bool finds_problems;
     /* Called once, when directories and states are known. May be NULL. */
@@ -188,7 +195,7 @@ struct hf_survey_options {
 /* HF_NOT_FOUND: the directory does not exist. HF_TOO_LARGE: a limit above is exceeded. */
 HF_MUST_USE enum hf_status hf_survey_run(const struct hf_survey_options *options,
                                          struct hf_survey **out, struct hf_error *err);
-/* Only lists. It uses `uri`, `storages` and `go_on`, and sets the directories with their kind, path,
+/* Only lists. It uses `uri`, `storages`, `skips_state` and `go_on`, and sets the directories with their kind, path,
  * job, last write, checkpoints and total. */
 HF_MUST_USE enum hf_status hf_survey_find(const struct hf_survey_options *options,
                                           struct hf_survey **out, struct hf_error *err);

@@ -46,8 +46,6 @@ void hf_check_note(struct hf_check *c, const char *format, ...) HF_PRINTF(2, 3);
 
 /* ------------------------------------------------------------------------------ lookup.c */
 
-/* The last segment of a URI that is a job ID and is followed by a slash. NULL: there is none. */
-const char *hf_check_job_segment(const char *uri);
 /* The URI by which this process reaches a path that Flink uses: `uri` itself, or `out`. */
 const char *hf_check_translate(const struct hf_verifier *verifier, const char *uri,
                                char out[HF_GC_FILES_PATH_MAX]);

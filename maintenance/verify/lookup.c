@@ -1,8 +1,7 @@
-/* Finds one file where Flink will open it, and distinguishes a deleted file from a file system
- * that is not mounted here. */
-#include "base/text.h"
+/* Finds one file where Flink will open it. */
 #include "base/uri.h"
 #include "maintenance/storage/files_folder.h"
+#include "maintenance/storage/mounts.h"
 #include "maintenance/verify/check.h"
 
 #include <stdio.h>
@@ -25,23 +24,11 @@ enum hf_status hf_verifier_set_mount(struct hf_verifier *verifier, const char *j
                             : HF_OK;
 }
 
-const char *hf_check_job_segment(const char *uri)
-{
-    const char *found = NULL;
-
-    for (const char *slash = strchr(uri, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        if (strspn(slash + 1, "0123456789abcdef") == HF_GC_JOB_SIZE &&
-            slash[HF_GC_JOB_SIZE + 1] == '/')
-            found = slash + 1;
-    }
-    return found;
-}
-
 const char *hf_check_translate(const struct hf_verifier *verifier, const char *uri,
                                char out[HF_GC_FILES_PATH_MAX])
 {
     const char *mount = verifier->mount;
-    const char *job = mount[0] != '\0' ? hf_check_job_segment(uri) : NULL;
+    const char *job = mount[0] != '\0' ? hf_path_job_segment(uri) : NULL;
 
     return job != NULL && memcmp(job, strrchr(mount, '/') + 1, HF_GC_JOB_SIZE) == 0 &&
                    hf_gc_path(out, NULL, "%s%s", mount, job + HF_GC_JOB_SIZE) == HF_OK
@@ -49,64 +36,22 @@ const char *hf_check_translate(const struct hf_verifier *verifier, const char *u
                : uri;
 }
 
-/* The length of the directory that is configured in Flink. Flink creates the directories below:
- *
- *   CONFIGURED/<job>/shared/file
- *   CONFIGURED/<cluster-id>/blob/job_<job>/blob_p-…
- *   CONFIGURED/<cluster-id>/checkpoints_<job>/checkpoint-…
- *   CONFIGURED/<cluster-id, or savepoint-…, chk-N or shared>/file */
-static size_t configured_size(const char *path)
-{
-    const char *job = hf_check_job_segment(path);
-    const char *end = strrchr(path, '/');
-    int levels = strncmp(end, "/blob_p-", 8) == 0        ? 3
-                 : strncmp(end, "/checkpoint-", 12) == 0 ? 2
-                                                         : 1;
-
-    if (job != NULL && levels == 1)
-        return (size_t)(job - 1 - path);
-    while (levels > 0 && end > path)
-        levels -= *--end == '/';
-    return (size_t)(end - path);
-}
-
-static enum hf_status stop_at_entry(void *arg, const struct hf_gc_entry *entry)
-{
-    (void)arg;
-    (void)entry;
-    return HF_EXISTS;
-}
-
-/* An empty directory may be the place of a mount that is missing. */
-static bool is_in_use(const char *directory)
-{
-    struct hf_gc_files *files = hf_files_folder();
-    char parent[HF_GC_FILES_PATH_MAX];
-    struct stat own;
-    struct stat above;
-
-    return files->ops->list(files, directory, false, stop_at_entry, NULL, NULL) == HF_EXISTS ||
-           (hf_gc_path(parent, NULL, "%s/..", directory) == HF_OK && stat(directory, &own) == 0 &&
-            stat(parent, &above) == 0 && own.st_dev != above.st_dev);
-}
-
-/* The deepest directory that exists shows whether the storage of an absent file is mounted. */
+/* Names the first directory of the path that does not exist. */
 static enum hf_status explain_absence(const char *path, struct hf_error *why)
 {
     char directory[HF_GC_FILES_PATH_MAX];
-    size_t configured = configured_size(path);
     size_t size = strlen(path);
     size_t absent;
     struct stat st;
 
+    if (hf_mount_of_file(path) != HF_MOUNT_UNKNOWN)
+        return hf_error_set(why, HF_NOT_FOUND, "%.300s is missing", path);
     memcpy(directory, path, size + 1);
     do {
         absent = size;
         size = (size_t)(strrchr(directory, '/') - directory);
         directory[size] = '\0';
     } while (size > 0 && stat(directory, &st) != 0);
-    if (size > configured || (size > 0 && size == configured && is_in_use(directory)))
-        return hf_error_set(why, HF_NOT_FOUND, "%.300s is missing", path);
     return hf_error_set(why, size > 0 ? HF_GONE : HF_INVALID,
                         "%.*s does not exist: it is not mounted here, or it was deleted",
                         (int)absent, path);

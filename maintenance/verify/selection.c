@@ -6,19 +6,17 @@
 
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "base/text.h"
 #include "base/uri.h"
+#include "gc/newest.h"
 #include "loop/clock.h"
+#include "maintenance/storage/mounts.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-    /* Times that differ by less do not order checkpoints of a random job ID, because clocks differ
-     * and a copy writes files in any order. */
-    TIME_TOLERANCE_MS = 60 * 1000,
-    /* Within that tolerance, a larger difference causes a warning. No redeployment is faster. */
-    SAME_TIME_MS = 2000,
     /* The search for a fallback ends after this many candidates that could not be checked. */
     UNCHECKED_MAX = 10,
 };
@@ -28,12 +26,6 @@ enum {
 static bool is_zero(const char *job)
 {
     return job[0] != '\0' && job[strspn(job, "0")] == '\0';
-}
-
-/* Flink's application mode uses zero, or a hash of the cluster ID in one half of the job ID. */
-static bool is_fixed(const char *job)
-{
-    return job[0] == '\0' || strstr(job, "000000000000") != NULL;
 }
 
 bool hf_savepoint_prefix_is_unique(const char *job)
@@ -112,24 +104,6 @@ static enum hf_status on_directory(void *arg, const struct hf_gc_entry *entry)
     return HF_OK;
 }
 
-static enum hf_status on_any(void *arg, const struct hf_gc_entry *entry)
-{
-    (void)arg;
-    (void)entry;
-    return HF_EXISTS;
-}
-
-/* An empty parent may be a mount point. */
-static bool has_siblings(struct listing *l)
-{
-    char *slash = strrchr(l->path, '/');
-
-    if (slash == NULL || slash == l->path)
-        return false;
-    *slash = '\0';
-    return l->files->ops->list(l->files, l->path, false, on_any, NULL, NULL) == HF_EXISTS;
-}
-
 enum hf_status hf_checkpoints_in(struct hf_files_by_uri *places, const char *directory,
                                  const char *prefix, json_t *found, struct hf_error *err)
 {
@@ -147,10 +121,31 @@ enum hf_status hf_checkpoints_in(struct hf_files_by_uri *places, const char *dir
         return hf_error_set(err, l.failure.status, "%s", l.failure.text);
     if (status != HF_NOT_FOUND)
         return status;
-    return hf_uri_is_remote(directory) || has_siblings(&l)
+    return hf_uri_is_remote(directory) || hf_mount_of_directory(l.path) != HF_MOUNT_UNKNOWN
                ? HF_OK
                : hf_error_set(err, status,
                               "it does not exist, and its storage may not be mounted here");
+}
+
+bool hf_checkpoints_sort(const char *job, json_t *found)
+{
+    const size_t count = json_array_size(found);
+    hf_auto_free struct hf_dated_checkpoint *dated = hf_calloc(count + 1, sizeof *dated);
+    json_auto_t *unsorted = json_copy(found);
+
+    if (dated == NULL || json_array_size(unsorted) != count)
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *each = json_array_get(found, i);
+        dated[i] = (struct hf_dated_checkpoint){(uint64_t)hf_json_int(each, "id"),
+                                                (uint64_t)hf_json_int(each, "written_ms"), i};
+        if (HF_MUTANT(mirror_orders_by_id))
+            dated[i].written_ms = 0;
+    }
+    hf_sort_newest_first(job, dated, count);
+    for (size_t i = 0; i < count; i++)
+        json_array_set(found, i, json_array_get(unsorted, dated[i].index));
+    return true;
 }
 
 /* ---------------------------------------------------------------------------- candidates */
@@ -328,25 +323,6 @@ static int by_id(const void *a, const void *b)
     return (first < second) - (first > second);
 }
 
-static int by_time(const void *a, const void *b)
-{
-    json_int_t first = time_of(*(json_t *const *)a);
-    json_int_t second = time_of(*(json_t *const *)b);
-
-    return (first < second) - (first > second);
-}
-
-/* Without a recorded checkpoint the time decides, because IDs start again with each deployment. */
-static void sort_by_time(const struct search *s, json_t **found, size_t count)
-{
-    qsort((void *)found, count, sizeof *found, by_time);
-    for (size_t first = 0, end = 0; first < count; first = end) {
-        while (end < count && time_of(found[first]) - time_of(found[end]) <= s->tolerance_ms)
-            end++;
-        qsort((void *)(found + first), end - first, sizeof *found, by_id);
-    }
-}
-
 /* Whether a checkpoint has a higher ID than the newest recorded one, but was written before it. */
 static bool is_of_earlier_run(const struct search *s, const json_t *found)
 {
@@ -399,7 +375,7 @@ static void check_counter(const struct search *s, const json_t *all)
         json_int_t id = id_of(found);
         if (next == 0 || id < next || is_foreign(s, found) ||
             (s->history->runs &&
-             time_of(found) + TIME_TOLERANCE_MS > (json_int_t)hf_clock_wall_ms()))
+             time_of(found) + HF_NEWEST_TOLERANCE_MS > (json_int_t)hf_clock_wall_ms()))
             continue;
         lowest = count++ == 0 || id < lowest ? id : lowest;
         highest = id > highest ? id : highest;
@@ -422,7 +398,7 @@ static void add_directory(struct search *s)
     json_t *found;
     size_t i;
 
-    if (unrecorded == NULL) {
+    if (unrecorded == NULL || !hf_checkpoints_sort(s->job, all)) {
         hf_error_set(&s->unlisted, HF_NO_MEMORY, "%.300s was not checked: out of memory",
                      s->directory);
         return;
@@ -437,7 +413,6 @@ static void add_directory(struct search *s)
         merge_by_id(s, unrecorded, count);
         return;
     }
-    sort_by_time(s, unrecorded, count);
     for (i = 0; i < count; i++)
         insert(s, i, unrecorded[i], "directory");
 }
@@ -540,8 +515,9 @@ static bool is_doubtful(const struct search *s, const json_t *candidate, struct 
     else if (is_zero(s->job))
         hf_error_set(why, HF_CONFLICT,
                      "it may belong to another cluster, because many clusters use this job ID");
-    else if (s->anchor != NULL && is_fixed(s->job) && id_of(candidate) < id_of(s->anchor) &&
-             time_of(s->anchor) != 0 && time_of(candidate) > time_of(s->anchor))
+    else if (s->anchor != NULL && hf_job_id_is_fixed(s->job) &&
+             id_of(candidate) < id_of(s->anchor) && time_of(s->anchor) != 0 &&
+             time_of(candidate) > time_of(s->anchor) + s->tolerance_ms)
         hf_error_set(why, HF_CONFLICT,
                      "it may belong to another deployment, because it is newer than the job's "
                      "checkpoint %lld but has a lower ID",
@@ -726,7 +702,7 @@ static void warn_about(const struct search *s, const json_t *chosen)
                                                     "repeats all work since its start"));
     if (!has_origin(chosen, "directory"))
         return;
-    if (is_fixed(s->job))
+    if (hf_job_id_is_fixed(s->job))
         json_array_append_new(
             warnings,
             json_string("other deployments can write to the same directory, because it has no "
@@ -740,7 +716,7 @@ static void warn_about(const struct search *s, const json_t *chosen)
     {
         if (s->anchor != NULL || !has_origin(other, "directory") ||
             json_object_get(other, "verdict") != NULL || id_of(other) >= id_of(chosen) ||
-            time_of(other) <= time_of(chosen) + SAME_TIME_MS)
+            time_of(other) <= time_of(chosen) + HF_NEWEST_SAME_TIME_MS)
             continue;
         json_array_append_new(
             warnings,
@@ -862,7 +838,7 @@ void hf_select_checkpoint(struct hf_files_by_uri *places, const struct hf_job_hi
     size_t next = 0;
 
     *out = (struct hf_selection){.skipped = json_array(), .warnings = json_array()};
-    s.tolerance_ms = is_fixed(s.job) ? 0 : TIME_TOLERANCE_MS;
+    s.tolerance_ms = (json_int_t)hf_newest_tolerance_ms(s.job);
     if (s.verifier == NULL || candidates == NULL) {
         hf_error_set(&out->incomplete, HF_NO_MEMORY, "out of memory");
     } else {

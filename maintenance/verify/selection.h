@@ -82,10 +82,12 @@ void hf_selection_release(struct hf_selection *selection);
 
 /* Appends a candidate for each directory directly below `directory` that has a _metadata and whose
  * name begins with `prefix`. "written_ms" is the time of the _metadata. HF_NOT_FOUND: a local
- * directory does not exist, and nothing in its parent shows that the storage is mounted. */
+ * directory does not exist, and nothing shows that the storage is mounted. */
 HF_MUST_USE enum hf_status hf_checkpoints_in(struct hf_files_by_uri *places, const char *directory,
                                              const char *prefix, json_t *found,
                                              struct hf_error *err);
+/* Puts the checkpoints of one directory into the order of gc/newest.h. False: no memory. */
+HF_MUST_USE bool hf_checkpoints_sort(const char *job, json_t *found);
 /* Writes "DIR/JOB" if `path` is "DIR/JOB/chk-N". */
 bool hf_job_directory_of(const char *path, const char *job, char out[HF_GC_FILES_PATH_MAX]);
 /* Whether the first six digits of a job ID, which Flink puts into the names of savepoints, identify

@@ -9,6 +9,7 @@
 #include "loop/clock.h"
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_folder.h"
+#include "maintenance/storage/mounts.h"
 #include "maintenance/verify/check.h"
 
 #include <inttypes.h>
@@ -209,7 +210,7 @@ static size_t home_size(const char *directory)
 static bool is_beside_metadata(struct hf_state_files *s, const struct hf_needed_file *file)
 {
     const char *directory = s->check->out->directory;
-    const char *job = hf_check_job_segment(file->uri);
+    const char *job = hf_path_job_segment(file->uri);
     const char *parent = memrchr(file->uri, '/', file->directory_size);
     const char *tails[] = {job != NULL ? job + HF_GC_JOB_SIZE : parent,
                            file->uri + file->directory_size};
@@ -428,7 +429,7 @@ static bool canonical(const char *uri, size_t size, char out[HF_GC_FILES_PATH_MA
 static void count_outside(struct hf_state_files *s, const char *home, const char *uri, size_t count)
 {
     json_t *outside = s->check->out->outside;
-    const char *job = hf_check_job_segment(uri);
+    const char *job = hf_path_job_segment(uri);
     char directory[HF_GC_FILES_PATH_MAX];
     json_t *entry;
     size_t i;

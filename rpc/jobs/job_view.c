@@ -3,6 +3,7 @@
 #include "base/quarantine_reason.h"
 #include "base/text.h"
 #include "rpc/jobs/zookeeper_jobs.h"
+#include "store/claimed_discards.h"
 #include "store/flapping.h"
 #include "store/observed.h"
 
@@ -321,16 +322,19 @@ static json_t *graph_json(const struct hf_job_cluster *c, const char *id)
                      (json_int_t)graph.revision, "quarantined", text_or_null(graph.quarantined));
 }
 
-static json_t *discards_json(const struct hf_job_cluster *c, const char *id)
+/* A claimed snapshot is the oldest discard, so the others are not decoded. */
+static json_t *discards_json(const struct hf_job_cluster *c, const char *id, json_int_t *out_in_use)
 {
+    struct hf_checkpoint_info info;
     char suffix[64];
     struct hf_walk walk;
     json_int_t count = 0;
 
     snprintf(suffix, sizeof suffix, "/jobs/%.32s/discards/", id);
     hf_walk_init(&walk, c->ks, c->ref.path, suffix);
-    while (hf_walk_step(&walk))
-        count++;
+    for (; hf_walk_step(&walk); count++)
+        *out_in_use += *out_in_use == count && hf_checkpoint_decode(walk.entry.value, &info) &&
+                       hf_discard_is_in_use(c->ks, c->ref.path, id, &info);
     return json_integer(count);
 }
 
@@ -362,6 +366,7 @@ json_t *hf_job_view_json(const struct hf_job_view *view)
     const struct hf_job_cluster *c = view->cluster;
     struct hf_checkpoint_info newest = {0};
     bool is_stored = c->source == HF_SOURCE_PLUGIN;
+    json_int_t in_use = 0;
     bool has_newest;
     json_t *checkpoints = checkpoints_json(c, view->id, &newest, &has_newest);
 
@@ -375,7 +380,9 @@ json_t *hf_job_view_json(const struct hf_job_view *view)
         has_newest ? json_integer((json_int_t)newest.id) : json_null(), "latest_ms",
         number_or_null(newest.completed_ms), "next_id",
         number_or_null(is_stored ? hf_counter_get(c->ks, &c->ref, view->id) : 0), "discards",
-        is_stored ? discards_json(c, view->id) : json_null());
+        is_stored ? discards_json(c, view->id, &in_use) : json_null());
+    if (in_use > 0)
+        json_object_set_new(job, "discards_in_use", json_integer(in_use));
     if (view->is_name_unread)
         json_object_set_new(job, "name_unread", json_true());
     return job;

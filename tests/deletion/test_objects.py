@@ -99,6 +99,12 @@ class ClaimedSavepoints(Objects):
         self.assert_exist(*self.claimed_files)
         self.assertEqual(len(self.daemon.jobs("green")[JOB_B].discards), 1)
 
+    def test_a_claimed_savepoint_is_no_pending_deletion(self):
+        self.claim_savepoint()
+        self.assert_collector_is_quiet()
+        for job in (*self.daemon.get("/v1/jobs")["jobs"], self.daemon.get(f"/v1/clusters/default/green/jobs/{JOB_B}")):
+            self.assertEqual((job["discards"], job.get("discards_in_use"), self.daemon.get("/v1/gc")["discards"]), (1, 1, 0))
+
     def test_the_claim_of_a_cancelled_job_is_no_failure_of_the_collector(self):
         self.claim_savepoint().cancel()
         self.assert_collector_is_quiet()

@@ -421,7 +421,7 @@ class Folders(Base):
     def test_a_long_list_is_sorted_in_no_time(self):
         count = 10000
         for number in range(count):
-            self.checkpoint(number, age=(number * 7919 % count + 1) * 60)
+            self.checkpoint(number, age=(number * 7919 % count + 1) * 120)
         before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
         listed = self.cli("checkpoints", "list", "--job-folder", self.job, "-o", "name").split()
         took_s = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime - before

@@ -70,8 +70,11 @@ class Mirrors(Base):
         os.utime(directory / "_metadata", (time.time() - seconds_ago,) * 2)
 
     def test_a_doubtful_order_of_checkpoints_is_reported(self):
-        self.dated(3, 60)
-        self.dated(1, 30)
+        self.dated(3, 160)
+        self.dated(1, 130)
+        code, _, errors = self.run_cli("mirror", self.dir, self.to)
+        self.assertTrue(code == 0 and "chk-1 has a lower ID" in errors, errors)
+        os.utime(self.job / "chk-1" / "_metadata", (time.time() - 30,) * 2)
         code, _, errors = self.run_cli("mirror", self.dir, self.to)
         self.assertTrue(code == 0 and f"chk-3 {messages.HIGHER_ID}" in errors, errors)
         self.dated(500, -HOUR)

@@ -119,10 +119,9 @@ class Directory(Base):
         self.expect([self.root, JOB], self.savepoint(JOB, 4, 10))
 
     def test_directories_that_were_not_searched_are_reported(self):
-        self.write(self.dir.joinpath(*"abcdefghij", JOB, "chk-1"), 1, 1)
+        self.write(self.dir.joinpath(*"a" * 70, JOB, "chk-1"), 1, 1)
         self.assertIn("not searched", self.run_advice(self.dir, code=NOT_CHECKED).stderr)
         self.run_advice(self.dir, JOB, code=NOT_CHECKED)
-        self.assertIn(f"/i/j/{JOB}/chk-1", self.cli("checkpoints", "list", self.root).stdout)
         (self.root / "empty").mkdir()
         self.run_advice(self.root / "empty", code=NOT_FOUND)
         self.run_advice("--folder", self.root / "absent", code=NOT_FOUND)

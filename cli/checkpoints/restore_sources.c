@@ -1,16 +1,41 @@
 /* Only the CLI's own endpoints are contacted. An address in a resource is usually valid only inside
  * Kubernetes, and must not receive the user's token. */
-#include "cli/checkpoints/restore_resource_ha.h"
-
 #include "base/memory.h"
 #include "base/text.h"
+#include "cli/checkpoints/restore.h"
 #include "cli/common/daemon_tree.h"
+#include "cli/common/ha_sources.h"
 #include "cli/common/names.h"
+#include "cli/common/output.h"
 #include "cli/common/roots.h"
+#include "maintenance/inventory/stock_flink.h"
+
+struct hf_restore_visitor hf_restore_visitor_of(struct hf_cli *cli, struct hf_files_by_uri *places,
+                                                void (*visit)(struct hf_inventory *inventory,
+                                                              struct hf_inventory_job *job))
+{
+    return (struct hf_restore_visitor){.is = {.places = places,
+                                              .has_min_age = cli->opt.older_than.given,
+                                              .min_age_ms = cli->opt.older_than.value,
+                                              .has_directory = cli->opt.folder != NULL,
+                                              .visit = visit,
+                                              .warn = hf_cli_warn},
+                                       .cli = cli};
+}
+
+/* ------------------------------------------------- resources whose HA metadata is in the daemon */
+
+struct in_daemon {
+    struct hf_other_ha is;
+    const struct hf_restore_visitor *visitor;
+    /* Why the daemon is not asked again. */
+    struct hf_error unreachable;
+};
 
 struct relay {
     struct hf_restore_visitor visitor;
-    struct hf_resource_ha *ha;
+    struct in_daemon *ha;
+    const struct hf_resource_visit *visit;
     json_t *resource;
     bool has_visited;
     bool has_other_owner;
@@ -21,9 +46,9 @@ static const char *setting(const json_t *resource, const char *name)
     return hf_json_text(json_object_get(resource, "ha"), name);
 }
 
-static void relay_visit(struct hf_restore_visitor *visitor, struct hf_restore_job *job)
+static void relay_visit(struct hf_inventory *inventory, struct hf_inventory_job *job)
 {
-    struct relay *r = HF_CONTAINER_OF(visitor, struct relay, visitor);
+    struct relay *r = HF_CONTAINER_OF(inventory, struct relay, visitor.is);
     const json_t *owner = job->resource;
 
     if (owner != NULL &&
@@ -33,7 +58,7 @@ static void relay_visit(struct hf_restore_visitor *visitor, struct hf_restore_jo
         return;
     }
     r->has_visited = true;
-    r->ha->visit(r->ha->arg, job, r->resource);
+    r->visit->visit(r->visit->arg, job, r->resource);
 }
 
 static enum hf_status read_stored(struct relay *r, const char *namespace_, struct hf_error *err)
@@ -86,25 +111,26 @@ static void read_tree(struct relay *r)
             break;
     }
     r->visitor.cli = cli;
-    hf_roots_release(&r->visitor.roots);
+    hf_roots_release(&r->visitor.is.roots);
 }
 
-bool hf_resource_ha_visit(struct hf_resource_ha *ha, json_t *resource, struct hf_error *unread)
+static bool find_in_daemon(struct hf_other_ha *other, json_t *resource,
+                           const struct hf_resource_visit *visit, struct hf_error *unread)
 {
+    struct in_daemon *ha = HF_CONTAINER_OF(other, struct in_daemon, is);
     struct hf_cli *cli = ha->visitor->cli;
     const char *job = hf_text_or(hf_json_text(resource, "job"), NULL);
     const char *type = setting(resource, "type");
     const char *address = hf_text_or(setting(resource, "address"), "an unknown address");
     bool may_ask = job != NULL && hf_cli_daemon_is_source(cli);
     struct hf_error why = {0};
-    struct relay r = {.visitor = {.cli = cli,
-                                  .places = ha->visitor->places,
-                                  .job = job,
-                                  .visit = relay_visit,
-                                  .skips_observed = true},
+    struct relay r = {.visitor = hf_restore_visitor_of(cli, ha->visitor->is.places, relay_visit),
                       .ha = ha,
+                      .visit = visit,
                       .resource = resource};
 
+    r.visitor.is.job = job;
+    r.visitor.skips_observed = true;
     /* Without an ID, no job of a session cluster is known to be the resource's. */
     if (job == NULL && strcmp(hf_json_text(resource, "kind"), "FlinkDeployment") != 0)
         return false;
@@ -129,4 +155,39 @@ bool hf_resource_ha_visit(struct hf_resource_ha *ha, json_t *resource, struct hf
                          why.text);
     }
     return r.has_visited;
+}
+
+/* ------------------------------------------------------------------------ Flink's own HA */
+
+/* Reads the completedCheckpoint files of all checkpoints, because any of them may be needed. */
+static enum hf_status observe_all(struct hf_cli *cli, struct hf_ha_sources **out_sources,
+                                  struct hf_error *err)
+{
+    enum hf_status status = hf_ha_sources_new(cli, out_sources, err);
+
+    if (status != HF_OK)
+        return status;
+    struct hf_ha_sources *sources = *out_sources;
+    sources->settings.reads_all = true;
+    status = hf_orphans_open(&sources->orphans, &sources->settings, err);
+    return status == HF_OK ? hf_orphans_observe(&sources->orphans, err) : status;
+}
+
+enum hf_status hf_restore_from_stock_flink(struct hf_restore_visitor *visitor, const char *cluster,
+                                           bool is_one_of_many, struct hf_error *err)
+{
+    struct in_daemon daemon = {.is.find = find_in_daemon, .visitor = visitor};
+    struct hf_ha_sources *sources = NULL;
+    const struct hf_evidence *e = NULL;
+
+    enum hf_status status = cluster != NULL
+                                ? hf_ha_sources_observe(visitor->cli, cluster, &sources, &e, err)
+                                : observe_all(visitor->cli, &sources, err);
+    if (status == HF_OK || (status == HF_NOT_FOUND && sources != NULL && sources->lacks_cluster))
+        status = hf_inventory_of_stock_flink(&visitor->is, &sources->orphans, e, is_one_of_many,
+                                             &daemon.is, err);
+    if (status == HF_OK)
+        hf_ha_files_tell(&sources->orphans);
+    hf_ha_sources_close(sources);
+    return status;
 }

@@ -1,32 +1,30 @@
-/* The jobs in Flink's own HA metadata and in the operator's resources. A resource also identifies a
- * job whose HA metadata is gone. Only a resource whose HA metadata is in the daemon needs the
- * daemon. With -f, no access to Kubernetes is needed. */
+#include "maintenance/inventory/stock_flink.h"
+
+#include "backends/common/json_buf.h"
 #include "backends/kubernetes/kubernetes_names.h"
 #include "base/text.h"
-#include "cli/checkpoints/restore.h"
-#include "cli/checkpoints/restore_operator.h"
-#include "cli/checkpoints/restore_resource_ha.h"
-#include "cli/common/ha_sources.h"
-#include "cli/common/output.h"
 #include "gc/orphans/cluster_path.h"
+#include "maintenance/inventory/resources.h"
+#include "maintenance/orphans/archive.h"
 #include "maintenance/sources/ha_roots.h"
 #include "maintenance/sources/job_graph.h"
 #include "maintenance/verify/stock_flink.h"
 
 struct source {
-    struct hf_restore_visitor *visitor;
+    struct hf_inventory *inventory;
     /* A resource gets the member "visited" when its job is visited. */
     json_t *resources;
     bool is_one_of_many;
+    struct hf_other_ha *other;
 };
 
-static void visit(const struct source *s, struct hf_restore_job *job, json_t *resource)
+static void visit(const struct source *s, struct hf_inventory_job *job, json_t *resource)
 {
     const char *savepoints = hf_json_text(resource, "savepoint_directory");
     json_auto_t *directories = savepoints[0] != '\0' ? json_pack("[s]", savepoints) : NULL;
 
     if (s->is_one_of_many)
-        json_object_set_new(job->entry, "cluster", json_string(job->cluster));
+        job->shown_cluster = job->cluster;
     json_object_set_new(resource, "visited", json_true());
     job->resource = resource;
     job->history.declared = json_object_get(resource, "declared");
@@ -42,7 +40,7 @@ static void visit(const struct source *s, struct hf_restore_job *job, json_t *re
             "nothing shows that this job was started from the resource's initialSavepointPath. The "
             "field remains after upgrades, so it can be much older than the job's state";
     }
-    s->visitor->visit(s->visitor, job);
+    s->inventory->visit(s->inventory, job);
 }
 
 /* ---------------------------------------------------------------------------- HA metadata */
@@ -134,7 +132,7 @@ static void read_start(const struct source *s, const struct hf_ev_pointer *graph
     hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
 
     if (graph != NULL && graph->file == HF_EV_THERE &&
-        hf_files_by_uri_read(s->visitor->places, graph->path, &bytes, NULL) == HF_OK)
+        hf_files_by_uri_read(s->inventory->places, graph->path, &bytes, NULL) == HF_OK)
         hf_job_start_of_graph(hf_buf_bytes(&bytes), start);
 }
 
@@ -142,15 +140,15 @@ static void visit_ha_job(const struct source *s, const struct hf_evidence *e, co
 {
     const struct hf_ev_pointer *graph = NULL;
     struct hf_job_start start = {0};
-    char cluster[HF_CLI_CELL_SIZE];
+    char cluster[HF_RESOURCE_NAME_SIZE];
     json_auto_t *recorded = json_array();
     json_auto_t *unchecked = unchecked_entries(e);
-    struct hf_restore_job job = {.history = {.job = id,
-                                             .recorded = recorded,
-                                             .start = start.directory,
-                                             .not_checked = json_string_value(unchecked),
-                                             .runs = is_led(e)},
-                                 .cluster = cluster};
+    struct hf_inventory_job job = {.history = {.job = id,
+                                               .recorded = recorded,
+                                               .start = start.directory,
+                                               .not_checked = json_string_value(unchecked),
+                                               .runs = is_led(e)},
+                                   .cluster = cluster};
 
     for (size_t i = 0; i < e->count_pointer; i++) {
         const struct hf_ev_pointer *p = &e->rows_pointer[i];
@@ -169,10 +167,8 @@ static void visit_ha_job(const struct source *s, const struct hf_evidence *e, co
         read_start(s, graph, &start);
     snprintf(cluster, sizeof cluster, "%s%s%s", e->cluster.namespace_,
              e->cluster.namespace_[0] != '\0' ? "/" : "", e->cluster.id);
-    json_auto_t *entry =
-        json_pack("{s:s, s:s, s:s*}", "id", id, "state", job.history.runs ? "running" : "no leader",
-                  "name", graph != NULL ? hf_text_or(graph->name, NULL) : NULL);
-    job.entry = entry;
+    job.state = job.history.runs ? "running" : "no leader";
+    job.name = graph != NULL ? graph->name : NULL;
     struct hf_job_recovery recovery = {0};
     /* Reading the JARs of all clusters would take long. */
     if (graph != NULL && (!s->is_one_of_many || graph->file != HF_EV_THERE)) {
@@ -190,7 +186,7 @@ static void visit_cluster(const struct source *s, const struct hf_evidence *e)
     for (size_t i = 0; i < e->count_pointer; i++) {
         const struct hf_ev_pointer *p = &e->rows_pointer[i];
         if (p->kind == HF_EV_POINTER_APPLICATION || p->job[0] == '\0' ||
-            json_object_get(seen, p->job) != NULL || !hf_restore_wants(s->visitor, p->job))
+            json_object_get(seen, p->job) != NULL || !hf_inventory_wants(s->inventory, p->job))
             continue;
         json_object_set_new(seen, p->job, json_true());
         visit_ha_job(s, e, p->job);
@@ -199,29 +195,27 @@ static void visit_cluster(const struct source *s, const struct hf_evidence *e)
 
 /* ------------------------------------------- resources without HA metadata in these sources */
 
-static void visit_from_daemon(const void *arg, struct hf_restore_job *job, json_t *resource)
+static void visit_from_other_ha(const void *arg, struct hf_inventory_job *job, json_t *resource)
 {
     visit(arg, job, resource);
 }
 
-/* `ha` is shared by all resources. */
-static void visit_resource(const struct source *s, struct hf_resource_ha *ha, json_t *resource)
+static void visit_resource(const struct source *s, json_t *resource)
 {
     struct hf_error unread = {0};
 
-    if (hf_resource_ha_visit(ha, resource, &unread))
+    if (s->other->find(s->other, resource, &(struct hf_resource_visit){visit_from_other_ha, s},
+                       &unread))
         return;
     const char *id = hf_json_text(resource, "job");
     const char *state = hf_json_text(resource, "state");
     bool has_directory = id[0] == '\0' || json_object_get(resource, "directory") != NULL ||
-                         s->visitor->cli->opt.folder != NULL;
-    char cluster[HF_CLI_CELL_SIZE];
-    json_auto_t *entry =
-        json_pack("{s:s, s:s, s:s*}", "id", id, "state", hf_text_or(state, "no status"), "name",
-                  hf_text_or(hf_json_text(resource, "job_name"), NULL));
-    struct hf_restore_job job = {.history = {.job = id, .runs = strcmp(state, "RUNNING") == 0},
-                                 .entry = entry,
-                                 .cluster = cluster};
+                         s->inventory->has_directory;
+    char cluster[HF_RESOURCE_NAME_SIZE];
+    struct hf_inventory_job job = {.history = {.job = id, .runs = strcmp(state, "RUNNING") == 0},
+                                   .state = hf_text_or(state, "no status"),
+                                   .name = hf_json_text(resource, "job_name"),
+                                   .cluster = hf_resource_cluster(resource, cluster)};
 
     if (unread.status != HF_OK)
         job.history.not_checked = unread.text;
@@ -229,8 +223,6 @@ static void visit_resource(const struct source *s, struct hf_resource_ha *ha, js
         job.history.not_checked =
             "the resource does not set execution.checkpointing.dir; specify "
             "the checkpoint directory with --folder";
-    snprintf(cluster, sizeof cluster, "%s/%s", hf_json_text(resource, "namespace"),
-             hf_json_text(resource, "cluster"));
     visit(s, &job, resource);
 }
 
@@ -247,7 +239,7 @@ static bool has_name(const json_t *resource, const char *name)
 static void read_named_namespace(const struct source *s, const struct hf_orphans *orphans)
 {
     const struct hf_orphans_settings *settings = &orphans->settings;
-    char namespace_[HF_CLI_CELL_SIZE];
+    char namespace_[HF_RESOURCE_NAME_SIZE];
     struct hf_error why = {0};
 
     if (settings->cluster == NULL || settings->namespace_ == NULL ||
@@ -256,10 +248,9 @@ static void read_named_namespace(const struct source *s, const struct hf_orphans
                        sizeof namespace_) ||
         !hf_kube_is_name(namespace_))
         return;
-    if (hf_restore_resources_read(hf_orphans_kubernetes(orphans), namespace_, s->resources, &why) !=
-        HF_OK)
-        hf_cli_warn("the operator's resources in namespace %s were not checked: %s", namespace_,
-                    why.text);
+    if (hf_resources_read(hf_orphans_kubernetes(orphans), namespace_, s->resources, &why) != HF_OK)
+        s->inventory->warn("the operator's resources in namespace %s were not checked: %s",
+                           namespace_, why.text);
 }
 
 /* Returns how many resources have the name. */
@@ -296,37 +287,22 @@ static void add_resource_roots(const struct source *s, const struct hf_orphans *
 
     /* The user may be limited to one namespace. */
     bool has_all = kube != NULL && orphans->settings.namespace_ != NULL &&
-                   hf_restore_resources_read(kube, NULL, everywhere, &ignored) == HF_OK;
+                   hf_resources_read(kube, NULL, everywhere, &ignored) == HF_OK;
     const json_t *resources = has_all ? everywhere : s->resources;
     json_array_foreach(resources, i, resource)
     {
         const char *directory = hf_json_text(resource, "directory");
-        char cluster[HF_CLI_CELL_SIZE];
+        char cluster[HF_RESOURCE_NAME_SIZE];
         hf_roots_add(
-            &s->visitor->roots,
+            &s->inventory->roots,
             &(struct hf_root){.kind = directory[0] != '\0' ? HF_ROOT_WRITER : HF_ROOT_FILES,
                               .uri = directory,
                               .source = "kubernetes",
-                              .cluster = hf_cli_cluster_cell(resource, cluster),
+                              .cluster = hf_resource_cluster(resource, cluster),
                               .job = hf_json_text(resource, "job")});
     }
 }
 
-/* Reads the completedCheckpoint files of all checkpoints, because any of them may be needed. */
-static enum hf_status observe_all(struct hf_cli *cli, struct hf_ha_sources **out_sources,
-                                  struct hf_error *err)
-{
-    enum hf_status status = hf_ha_sources_new(cli, out_sources, err);
-
-    if (status != HF_OK)
-        return status;
-    struct hf_ha_sources *sources = *out_sources;
-    sources->settings.reads_all = true;
-    status = hf_orphans_open(&sources->orphans, &sources->settings, err);
-    return status == HF_OK ? hf_orphans_observe(&sources->orphans, err) : status;
-}
-
-/* e: the cluster that was named. NULL: none was named, or `err` reports that it has no HA metadata. */
 static enum hf_status visit_all(const struct source *s, const struct hf_orphans *orphans,
                                 const struct hf_evidence *e, struct hf_error *err)
 {
@@ -334,17 +310,16 @@ static enum hf_status visit_all(const struct source *s, const struct hf_orphans 
     const char *name = orphans->settings.cluster;
     bool is_missing = name != NULL && e == NULL;
     bool is_ambiguous = false;
-    struct hf_resource_ha ha = {.visitor = s->visitor, .visit = visit_from_daemon, .arg = s};
     struct hf_error why = {0};
     json_t *resource;
     size_t i;
 
-    if (kube != NULL && hf_restore_resources_read(kube, orphans->settings.namespace_, s->resources,
-                                                  &why) != HF_OK) {
+    if (kube != NULL &&
+        hf_resources_read(kube, orphans->settings.namespace_, s->resources, &why) != HF_OK) {
         if (is_missing)
             return hf_error_set(err, why.status, "cluster '%.200s' has no HA metadata; %s", name,
                                 why.text);
-        hf_cli_warn("the operator's resources were not checked: %s", why.text);
+        s->inventory->warn("the operator's resources were not checked: %s", why.text);
     }
     if (kube != NULL)
         read_named_namespace(s, orphans);
@@ -360,7 +335,7 @@ static enum hf_status visit_all(const struct source *s, const struct hf_orphans 
         return hf_error_set(err, HF_CONFLICT,
                             "several namespaces have a resource '%.200s'; use NAMESPACE/CLUSTER",
                             name);
-    hf_observation_add_roots(&orphans->found, &s->visitor->roots);
+    hf_observation_add_roots(&orphans->found, &s->inventory->roots);
     add_resource_roots(s, orphans);
     if (e != NULL)
         visit_cluster(s, e);
@@ -369,15 +344,14 @@ static enum hf_status visit_all(const struct source *s, const struct hf_orphans 
     json_array_foreach(s->resources, i, resource)
     {
         if (!is_ambiguous && json_object_get(resource, "visited") == NULL &&
-            hf_restore_wants(s->visitor, hf_json_text(resource, "job")))
-            visit_resource(s, &ha, resource);
+            hf_inventory_wants(s->inventory, hf_json_text(resource, "job")))
+            visit_resource(s, resource);
     }
-    hf_ha_files_tell(orphans);
     return HF_OK;
 }
 
-bool hf_restore_newer_pointers(const struct hf_evidence *e, const char *job, json_t *recorded,
-                               bool *out_is_led)
+bool hf_inventory_newer_pointers(const struct hf_evidence *e, const char *job, json_t *recorded,
+                                 bool *out_is_led)
 {
     uint64_t known = (uint64_t)hf_json_int(json_array_get(recorded, 0), "id");
     bool has_job = false;
@@ -395,19 +369,13 @@ bool hf_restore_newer_pointers(const struct hf_evidence *e, const char *job, jso
     return has_job;
 }
 
-enum hf_status hf_restore_from_stock_flink(struct hf_restore_visitor *visitor, const char *cluster,
-                                           bool is_one_of_many, struct hf_error *err)
+enum hf_status hf_inventory_of_stock_flink(struct hf_inventory *inventory,
+                                           const struct hf_orphans *orphans,
+                                           const struct hf_evidence *named, bool is_one_of_many,
+                                           struct hf_other_ha *other, struct hf_error *err)
 {
     json_auto_t *resources = json_array();
-    const struct source s = {visitor, resources, is_one_of_many};
-    struct hf_ha_sources *sources = NULL;
-    const struct hf_evidence *e = NULL;
+    const struct source s = {inventory, resources, is_one_of_many, other};
 
-    enum hf_status status = cluster != NULL
-                                ? hf_ha_sources_observe(visitor->cli, cluster, &sources, &e, err)
-                                : observe_all(visitor->cli, &sources, err);
-    if (status == HF_OK || (status == HF_NOT_FOUND && sources != NULL && sources->lacks_cluster))
-        status = visit_all(&s, &sources->orphans, e, err);
-    hf_ha_sources_close(sources);
-    return status;
+    return visit_all(&s, orphans, named, err);
 }

@@ -1,6 +1,8 @@
 /* A job's restore points in a mirror. Their records have everything that the advice needs. */
+#include "backends/common/json_buf.h"
 #include "base/text.h"
-#include "cli/checkpoints/restore.h"
+#include "loop/clock.h"
+#include "maintenance/inventory/inventory.h"
 #include "maintenance/mirror/series.h"
 
 #include <stdio.h>
@@ -25,18 +27,19 @@ static const char *warning_of(const struct hf_mirror_series *s, const struct hf_
     return NULL;
 }
 
-static bool is_wanted(const struct hf_cli *cli, const struct hf_mirror_point *point,
+static bool is_wanted(const struct hf_inventory *inventory, const struct hf_mirror_point *point,
                       const char *only)
 {
     return (only == NULL || strcmp(only, point->name) == 0) &&
-           (!cli->opt.older_than.given ||
-            hf_mirror_point_time(point) + cli->opt.older_than.value <= hf_clock_wall_ms());
+           (!inventory->has_min_age ||
+            hf_mirror_point_time(point) + inventory->min_age_ms <= hf_clock_wall_ms());
 }
 
 /* Fills both lists, newest first, and returns the job's names. A restore point without a record is
  * being deleted if there is a newer one. */
-static const json_t *list_points(const struct hf_cli *cli, const struct hf_mirror_series *s,
-                                 const char *only, json_t *points, json_t *candidates)
+static const json_t *list_points(const struct hf_inventory *inventory,
+                                 const struct hf_mirror_series *s, const char *only, json_t *points,
+                                 json_t *candidates)
 {
     const json_t *names = NULL;
     bool has_newer = false;
@@ -52,11 +55,11 @@ static const json_t *list_points(const struct hf_cli *cli, const struct hf_mirro
             json_pack("{s:o, s:I, s:I}", "path", json_sprintf("%s/%s", s->uri, point->name), "id",
                       hf_json_int(point->record, "checkpoint"), "completed_ms",
                       (json_int_t)hf_mirror_point_time(point));
-        if (point->is_visible && is_wanted(cli, point, only))
+        if (point->is_visible && is_wanted(inventory, point, only))
             json_array_append_new(
                 candidates, json_pack("{s:b, s:s, s:s*}", "savepoint", false, "why",
                                       only != NULL ? "it is the specified restore point"
-                                      : cli->opt.older_than.given
+                                      : inventory->has_min_age
                                           ? "it is the newest restore point of that age"
                                           : "it is the job's newest restore point in the mirror",
                                       "warning", warning_of(s, point)));
@@ -77,35 +80,34 @@ static void job_id_of(const char *uri, char out[HF_GC_JOB_SIZE + 1])
     snprintf(out, HF_GC_JOB_SIZE + 1, "%s", has_id ? name + strlen("/mirror-") : "");
 }
 
-enum hf_status hf_restore_from_mirror(struct hf_restore_visitor *visitor, const char *uri,
+enum hf_status hf_inventory_of_mirror(struct hf_inventory *inventory, const char *uri,
                                       const char *point, struct hf_error *err)
 {
     json_auto_t *points = json_array();
     json_auto_t *candidates = json_array();
     struct hf_mirror_series series;
 
-    visitor->has_mirror = true;
-    enum hf_status status = hf_mirror_series_read(&series, visitor->places, uri, err);
+    inventory->has_mirror = true;
+    enum hf_status status = hf_mirror_series_read(&series, inventory->places, uri, err);
     const json_t *names =
-        status == HF_OK ? list_points(visitor->cli, &series, point, points, candidates) : NULL;
+        status == HF_OK ? list_points(inventory, &series, point, points, candidates) : NULL;
     char named[HF_GC_JOB_SIZE + 1];
     job_id_of(uri, named);
     const char *id = names != NULL ? hf_json_text(names, "id") : named;
-    json_auto_t *entry =
-        json_pack("{s:s, s:s, s:s*, s:s*, s:s*, s:s, s:O}", "id", id, "state", "mirrored", "name",
-                  hf_text_or(hf_json_text(names, "name"), NULL), "cluster",
-                  hf_text_or(hf_json_text(names, "cluster"), NULL), "original",
-                  hf_text_or(hf_json_text(names, "directory"), NULL), "directory", uri,
-                  "restore_points", points);
-    struct hf_restore_job job = {.history = {.job = id, .recorded = candidates},
-                                 .entry = entry,
-                                 .flink_version = hf_json_text(names, "flink_version"),
-                                 .resource = json_object_get(names, "resource")};
+    struct hf_inventory_job job = {.history = {.job = id, .recorded = candidates},
+                                   .state = "mirrored",
+                                   .name = hf_json_text(names, "name"),
+                                   .shown_cluster = hf_json_text(names, "cluster"),
+                                   .found_in = uri,
+                                   .original = hf_json_text(names, "directory"),
+                                   .restore_points = points,
+                                   .flink_version = hf_json_text(names, "flink_version"),
+                                   .resource = json_object_get(names, "resource")};
 
-    if (status == HF_OK && entry == NULL)
+    if (status == HF_OK && !hf_text_is_utf8(uri))
         status = hf_error_set(err, HF_INVALID, "its name is not UTF-8");
-    if (status == HF_OK && series.point_count > 0 && hf_restore_wants(visitor, id))
-        visitor->visit(visitor, &job);
+    if (status == HF_OK && series.point_count > 0 && hf_inventory_wants(inventory, id))
+        inventory->visit(inventory, &job);
     hf_mirror_series_release(&series);
     return status;
 }

@@ -1,4 +1,4 @@
-#include "daemon/gc/claimed_discards.h"
+#include "store/claimed_discards.h"
 
 #include "base/mutant.h"
 #include "store/clusters.h"

@@ -1,10 +1,10 @@
-/* daemon/gc/claimed_discards.h: recognizes the discards that a job may still use.
+/* store/claimed_discards.h: recognizes the discards that a job may still use.
  *
  * A snapshot that was restored in CLAIM mode becomes a discard when it is subsumed. Flink deletes it
  * only after the job has stopped using its files, which can take months. The plugin then reports the
  * deletion. Until then the snapshot is a root, and the collector leaves it alone. */
-#ifndef HF_DAEMON_GC_CLAIMED_DISCARDS_H
-#define HF_DAEMON_GC_CLAIMED_DISCARDS_H
+#ifndef HF_STORE_CLAIMED_DISCARDS_H
+#define HF_STORE_CLAIMED_DISCARDS_H
 
 #include "store/catalog.h"
 

@@ -1,0 +1,74 @@
+/* maintenance/inventory/inventory.h: the record of a job, and the sources that find jobs on the storage.
+ *
+ * A source describes each of its jobs to a visitor. stock_flink.h is the source for Flink's own HA
+ * metadata, and the CLI adds the daemon's API. advice.h chooses a checkpoint for any of them. All calls
+ * block. */
+#ifndef HF_MAINTENANCE_INVENTORY_INVENTORY_H
+#define HF_MAINTENANCE_INVENTORY_INVENTORY_H
+
+#include "maintenance/roots/roots.h"
+#include "maintenance/verify/selection.h"
+
+#include <string.h>
+
+/* Everything is borrowed for the call of the visitor. Any member but history.job may be NULL. Paths
+ * have no percent-encoding. */
+struct hf_inventory_job {
+    struct hf_job_history history;
+    /* Such as "running", "no leader" or "mirrored". */
+    const char *state;
+    const char *name;
+    /* As in hf_root.cluster. Without it, the job is defined by its directory. */
+    const char *cluster;
+    /* The cluster, if the request does not imply it. In a mirror, the recorded one. */
+    const char *shown_cluster;
+    /* The directory in which a search has found the job. */
+    const char *found_in;
+    const char *flink_version;
+    /* The operator's resource that runs the job (resources.h). */
+    const json_t *resource;
+    /* What a JobManager would read to recover the job. */
+    const struct hf_job_recovery *recovery;
+    /* In a mirror: the mirrored directory, and [{path, id, completed_ms, state}], newest first. */
+    const char *original;
+    json_t *restore_points;
+    /* The daemon's entry of an observed job, which the output extends. */
+    json_t *observed;
+};
+
+struct hf_inventory {
+    struct hf_files_by_uri *places;
+    /* The only job that is wanted, or NULL. */
+    const char *job;
+    /* In a mirror, only restore points of this age are candidates. */
+    bool has_min_age;
+    uint64_t min_age_ms;
+    /* The user has named a further directory with the jobs' checkpoints. */
+    bool has_directory;
+    /* A search of a directory visits only the directories that jobs write to. */
+    bool wants_job_directories;
+    void (*visit)(struct hf_inventory *inventory, struct hf_inventory_job *job);
+    void (*warn)(const char *format, ...) HF_PRINTF(1, 2);
+
+    /* Roots that a source has read anyway. They show which clusters share a job ID. */
+    struct hf_roots roots;
+    /* Set by a source after it has warned of something that it could not search. */
+    bool is_incomplete;
+    /* Set by a search that has found a mirror. */
+    bool has_mirror;
+};
+
+static inline bool hf_inventory_wants(const struct hf_inventory *inventory, const char *job)
+{
+    return inventory->job == NULL || strcmp(inventory->job, job) == 0;
+}
+
+/* All jobs that have checkpoints or savepoints in a directory or below it. They are the jobs that
+ * maintenance/usage/survey.h finds. */
+HF_MUST_USE enum hf_status hf_inventory_of_directory(struct hf_inventory *inventory,
+                                                     const char *directory, struct hf_error *err);
+/* One job's directory in a mirror. `point` is the name of the only candidate, or NULL. */
+HF_MUST_USE enum hf_status hf_inventory_of_mirror(struct hf_inventory *inventory, const char *uri,
+                                                  const char *point, struct hf_error *err);
+
+#endif

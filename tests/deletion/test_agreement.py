@@ -1,0 +1,126 @@
+"""All commands and the daemon give the same answer about the same job (invariant I19), and that answer is what was written."""
+import json
+import os
+import time
+
+from tests.deletion import flink_format
+from tests.deletion.clock import DAY
+from tests.deletion.estate import STORAGE_DIRS, Estate
+from tests.deletion.programs import TIMEOUT_S
+from tests.deletion.scenario import Scenario
+from tests.lib import seeds
+from tests.lib.failure import require
+
+ALL_SOURCES = "--holdfast", "--kubernetes", "-A", "--zookeeper", "daemon"
+SOURCE = {"kubernetes": ("--kubernetes",), "zookeeper": ("--zookeeper", "daemon"), "plugin": ()}
+
+
+def verdict(is_restorable):
+    return "restorable" if is_restorable else "not restorable"
+
+
+class Agreement(Scenario):
+    def json(self, *arguments):
+        output = self.holdfast(*arguments, "-o", "json").output
+        start = output.find("{\n")
+        self.check(start >= 0, "the command printed no JSON")
+        return json.JSONDecoder().raw_decode(output[start:])[0]
+
+    def agree(self, what, found, expected):
+        """Both are dictionaries."""
+        differences = {key: (found.get(key), expected.get(key)) for key in {*found, *expected} if found.get(key) != expected.get(key)}
+        self.assertFalse(differences, self.sandbox.abbreviate(f"{what}: (found, expected) differ\n{''.join(self.transcript[-1:])[:2000]}"))
+
+
+class GeneratedTrees(Agreement):
+    def estates(self):
+        """Each storageDir on a file system and in a bucket. With HF_STRIDE=5, one of them."""
+        first = seeds.default()
+        for offset in seeds.sample(range(2 * len(STORAGE_DIRS))):
+            print(f"HF_SEED={first}, estate {offset}")
+            self.transcript.clear()
+            self.sandbox.reset(in_bucket=offset % 2 == 1, door=True)
+            self.zookeeper.use_endpoint()
+            yield Estate(self, first + offset, STORAGE_DIRS[offset % len(STORAGE_DIRS)])
+
+    def path(self, uri):
+        return self.storage.path_of(uri)
+
+    def test_the_same_jobs_and_the_same_newest_checkpoint(self):
+        for estate in self.estates():
+            root = self.uri(estate.root)
+            counts = {job.directory: len(job.checkpoints) for job in estate.jobs}
+            newest = {job.directory: job.checkpoints[0] for job in estate.jobs}
+            restorable = {job.directory: job.newest_restorable for job in estate.jobs}
+            self.wait(2 * DAY)
+
+            usage = self.json("usage", root)
+            self.agree("usage", {self.path(each["uri"]): each["checkpoints"] for each in usage["directories"] if each["kind"] == "job"}, counts)
+            self.agree("the problems of usage", {f"{estate.root}/{each['path']}": True for each in usage["problems"]},
+                       {job.directory: True for job in estate.jobs if job.fault == "state"})
+
+            plan = self.json("gc", "plan", "--folder", root, "--holdfast")
+            self.agree("gc plan", {f"{estate.root}/{each['path']}": each["newest"] for each in plan["jobs"] if each["kind"] == "job"}, newest)
+
+            listed = {}
+            for each in self.json("checkpoints", "list", root)["checkpoints"]:
+                listed.setdefault(os.path.dirname(self.path(each["folder"])), []).append((each["id"], each["verdict"]))
+            self.agree("checkpoints list", listed, {
+                job.directory: [(number, verdict(rank > 0 or job.fault != "state")) for rank, number in enumerate(job.checkpoints)] for job in estate.jobs})
+
+            advice = self.json("checkpoints", "restore-advice", "--folder", root)["jobs"]
+            self.agree("restore-advice", {self.path(each["directory"]): (each["restore"]["from"] or {}).get("id") for each in advice}, restorable)
+
+            mirrored = self.json("checkpoints", "mirror", root, self.uri(self.cp2))["jobs"]
+            self.agree("mirror", {self.path(each["directory"]): each["checkpoint"] for each in mirrored}, restorable)
+
+            self.sandbox.restart_daemon({"usage.directories": root, "usage.interval": "1min"})
+            self.daemon.run_timers(61)
+            entries = self.daemon.get("/v1/usage")["entries"]
+            self.agree("the daemon's survey", {self.path(each["uri"]): each["checkpoints"] for each in entries if each["kind"] == "job"}, counts)
+
+    def daemon_verdicts(self):
+        since = self.daemon.call("POST", "/v1/verify", {})[1]["since_ms"]
+        deadline = time.monotonic() + TIMEOUT_S
+        while not self.daemon.call("POST", "/v1/verify", {"since_ms": since})[1]["done"]:
+            require(time.monotonic() < deadline, "the daemon has not checked its jobs")
+            self.daemon.run_timers(1)
+        return {each["id"]: each["recovery"]["verdict"] for each in self.daemon.get("/v1/verify/jobs")["jobs"]}
+
+    def test_the_same_verdict(self):
+        for estate in self.estates():
+            self.agree("the daemon", self.daemon_verdicts(), {job.id: verdict(not job.fault) for job in estate.jobs if job.ha in ("plugin", "zookeeper")})
+            for job in (job for job in estate.jobs if job.ha):
+                cluster = job.cluster, *SOURCE[job.ha]
+                found = {"verify": self.json("checkpoints", "verify", *cluster)["verdict"]}
+                expected = {"verify": verdict(not job.fault), "advice": job.newest_restorable}
+                advice, = self.json("checkpoints", "restore-advice", *cluster, "--folder", self.uri(job.directory))["jobs"]
+                found["advice"] = (advice["restore"]["from"] or {}).get("id")
+                if job.ha != "plugin":
+                    source = ("--from", "zookeeper:daemon", "--standalone") if job.ha == "zookeeper" else ()
+                    explained = self.json("orphans", "explain", job.cluster, *source, "--no-rest")
+                    found["orphans"] = [(each["id"], each["next_start"] == "fails", each["verdict"]) for each in explained["jobs"]]
+                    expected["orphans"] = [(job.id, job.fault in ("handle", "graph"), expected["verify"])]
+                self.agree(f"{job.ha}, {job.history}, fault '{job.fault}'", found, expected)
+
+    def test_nothing_deletes_what_usage_calls_needed(self):
+        for estate in self.estates():
+            top = self.uri(self.storage.root)
+            self.wait(40 * DAY)
+            for has_corrupt_handles in (True, False):
+                usage = self.json("usage", top, *ALL_SOURCES, "--older-than", "30d")
+                needed = {each["uri"]: each["needed"] for each in usage["directories"] if each["needed"]["files"]}
+                self.holdfast("gc", "run", "--folder", top, *ALL_SOURCES, "--older-than", "30d", "--apply")
+                self.holdfast("gc", "run", "--ha-folder", self.uri(estate.storage_dir), *ALL_SOURCES, "--apply")
+                self.holdfast("gc", "run", "--ha-folder", self.uri(flink_format.quoted(estate.storage_dir)), *ALL_SOURCES, "--apply")
+                self.wait(40 * DAY)
+                self.holdfast("gc", "purge", "--folder", top, *ALL_SOURCES, "--older-than", "0s")
+                self.assert_exist(*(path for job in estate.jobs for path in job.files))
+                after = self.json("usage", top, *ALL_SOURCES, "--older-than", "30d")["directories"]
+                self.agree("usage after the cleanup", {each["uri"]: True for each in after if each["uri"] in needed and
+                                                       each["total"]["files"] >= needed[each["uri"]]["files"]}, dict.fromkeys(needed, True))
+                for job in estate.jobs:  # a corrupt file may reference anything, so it can prevent every deletion
+                    if has_corrupt_handles and job.fault in ("handle", "graph"):
+                        getattr(self, job.ha).drop(job.cluster)
+                        job.files = []
+            self.assert_deleted(*(f"{job.newest}/_metadata" for job in estate.jobs if not job.ha))
