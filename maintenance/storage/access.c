@@ -51,17 +51,13 @@ static enum hf_status get(struct copying *c, const char *path, size_t size,
     return hf_access_get(c->files, prefix(c, path, size), out, c->err);
 }
 
-static bool is_root(const struct hf_file_access *access)
-{
-    return strcmp(access->owner, "0") == 0;
-}
-
 /* The directories in the trash belong to the user of the run if that user could not set their owner,
  * or used version 0.7.0 or earlier. A moved file has kept its owner, and shows the right one. An empty
  * directory that had the owner of its parent gets the owner of its new parent. */
 static enum hf_status find_rightful(struct copying *c, const struct hf_file_access *entry)
 {
     struct hf_file_access parent;
+    struct hf_file_access top;
 
     enum hf_status status = get(c, c->from, parent_size(c->from, strlen(c->from)), &parent);
     if (status != HF_OK || entry->is_directory != (strcmp(parent.owner, entry->owner) == 0))
@@ -69,7 +65,11 @@ static enum hf_status find_rightful(struct copying *c, const struct hf_file_acce
     c->rightful = *entry;
     if (entry->is_directory)
         status = get(c, c->to, parent_size(c->to, strlen(c->to)), &c->rightful);
-    if (status == HF_OK && !is_root(&c->rightful) && strcmp(c->rightful.owner, parent.owner) != 0)
+    if (status != HF_OK || strcmp(c->rightful.owner, parent.owner) == 0)
+        return status == HF_NOT_FOUND ? HF_OK : status;
+    /* The superuser, who owns "/", can have put a file into any directory. */
+    status = get(c, "", 0, &top);
+    if (status == HF_OK && strcmp(c->rightful.owner, top.owner) != 0)
         memcpy(c->mover, parent.owner, sizeof c->mover);
     return status == HF_NOT_FOUND ? HF_OK : status;
 }
@@ -134,6 +134,6 @@ enum hf_status hf_access_copy_directories(struct hf_gc_files *files, const char 
     if (status != HF_OK || to_size == 0 ||
         (status = get(c, to, to_size, &existing)) != HF_NOT_FOUND)
         return status;
-    status = from != NULL ? find_rightful(c, &entry) : HF_OK;
+    status = strstr(c->from, "/.holdfast/trash/") != NULL ? find_rightful(c, &entry) : HF_OK;
     return status == HF_OK ? make(c, from_size, to_size) : status;
 }

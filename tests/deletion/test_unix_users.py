@@ -119,14 +119,23 @@ class Users(Tree):
         for in_hdfs in (False, True):
             self.sandbox.reset({}, in_hdfs=in_hdfs)
             job, other = self.ended_job(), self.ended_job(self.cp2, JOB_B)
-            give(self.storage.root)
+            give(self.cp1)
             give(other, OPERATOR, SHARED, 0o770, 0o640)
+            for path in glob.glob(f"{job}/shared/*"):  # root has copied it back from a mirror
+                os.chown(path, 0, 0)
             before = self.accesses()
             run = self.retention()
             self.assert_deleted(f"{job}/shared")
             self.prepare("undo", run)
             self.assertEqual(self.accesses(), before)
-            self.assertEqual(access(f"{self.storage.root}/.holdfast"), (FLINK, FLINK, 0o755))
+
+    def test_the_hdfs_superuser_gives_its_directories_to_the_owner(self):
+        self.sandbox.reset({}, in_hdfs=True)
+        job = self.ended_job()
+        give(self.cp1, FLINK, SHARED, 0o775)
+        self.prepare("checkpoints", "pin", self.uri(f"{job}/chk-1"), "--ended")
+        self.prepare("checkpoints", "copy", self.uri(f"{job}/chk-1"), self.uri(f"{self.cp1}/copy"))
+        self.assertEqual({access(path) for path in entries(self.cp1) if os.path.isdir(path)}, {(FLINK, SHARED, 0o775)})
 
     def test_flink_undoes_and_purges_the_runs_of_root(self):
         layouts = ((FLINK, FLINK, 0o755), (0, SHARED, 0o2775), (0, 0, 0o777), (0, 0, 0o1777))

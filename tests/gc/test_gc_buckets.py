@@ -682,6 +682,23 @@ class OnHdfs(Tests, InBucket):
             status = self.call("GET", f"{self.key(self.dir)}/{name}", "GETFILESTATUS")["FileStatus"]
             self.assertEqual(status["permission"], "755" if name.endswith("/") else "644", name)
 
+    def test_an_undo_restores_owners_and_modes(self):
+        self.checkpoint(9)
+        self.file("chk-7")
+        directory = f"{self.key(self.job)}/chk-7"
+
+        def access(path):
+            status = self.call("GET", path, "GETFILESTATUS")["FileStatus"]
+            return status["owner"], status["group"], status["permission"]
+        self.gc("plan")  # uploads the files
+        for path, mode in ((directory, 750), (self.key(self.dir), 775)):
+            self.call("PUT", path, "SETOWNER&owner=flink&group=jobs")
+            self.call("PUT", path, f"SETPERMISSION&permission={mode}")
+        run = self.run_gc()
+        self.assertNotIn(f"{JOB}/chk-7/", self.listed())
+        self.gc("undo", run["plan"])
+        self.assertEqual((access(directory), access(f"{self.key(self.dir)}/.holdfast/plans")), (("flink", "jobs", "750"), ("flink", "jobs", "775")))
+
     def test_the_folder_of_a_checkpoint_goes_with_its_last_file(self):
         self.checkpoint(9)
         self.file("chk-7"), self.file("chk-7"), self.file("chk-8")
