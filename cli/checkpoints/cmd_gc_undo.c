@@ -49,9 +49,12 @@ int hf_gc_undo(struct hf_cli *cli, const char *id)
         return hf_cli_end(status, &err);
     hf_cli_print(cli->out, "%" PRIu64 " file(s) %s\n", undone.files,
                  cli->opt.dry_run ? "would be restored" : "restored");
-    if (undone.incomplete[0] != '\0')
-        hf_cli_warn("%s, which this run did not move. The checkpoint is not restorable",
-                    undone.incomplete);
+    if (undone.verdicts.text[HF_UNDO_INCOMPLETE][0] != '\0')
+        hf_cli_warn("%s. The checkpoint is not restorable, and this run is not the cause",
+                    undone.verdicts.text[HF_UNDO_INCOMPLETE]);
+    if (undone.verdicts.text[HF_UNDO_NOT_CHECKED][0] != '\0')
+        hf_cli_warn("%s. Check it with `holdfast checkpoints verify`",
+                    undone.verdicts.text[HF_UNDO_NOT_CHECKED]);
     status = hf_gc_undone_check(&undone, &err);
     if (status == HF_OK && undone.was_undone)
         hf_cli_warn("run %s was already undone", id);
@@ -84,6 +87,6 @@ const struct hf_cli_command hf_command_gc_undo = {
     .exits = {{4, "the run does not exist, or belongs to another job than --job-folder"},
               {5,
                "not all files could be restored, a restored checkpoint lacks a shared file, or "
-               "another run "
-               "holds the lock"}},
+               "another run holds the lock"},
+              {10, "a restored checkpoint has a corrupt file"}},
 };

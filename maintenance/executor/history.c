@@ -7,11 +7,11 @@
 #include "base/mutant.h"
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/nested_directories.h"
-#include "maintenance/executor/restored_checkpoint.h"
 #include "maintenance/executor/trash_directories.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
+#include "maintenance/verify/verifier.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -405,25 +405,22 @@ static enum hf_status count_lost(struct walk *w)
 static enum hf_status verify_one(void *arg, size_t index, struct hf_error *err)
 {
     struct walk *w = arg;
-    char missing[sizeof w->result.missing];
-    bool is_incomplete = false;
+    char path[HF_GC_FILES_PATH_MAX];
 
-    if (w->result.missing[0] != '\0')
+    if (w->result.verdicts.text[HF_UNDO_MISSING][0] != '\0')
         return HF_OK;
-    enum hf_status status = hf_restored_checkpoint_check(
-        w->store, w->run.head.roots[0], w->restored[index], w->lacks_moved_file, missing,
-        sizeof missing, &is_incomplete, err);
-    char *first = is_incomplete ? w->result.incomplete : w->result.missing;
-    if (first[0] == '\0')
-        snprintf(first, sizeof missing, "%s", missing);
-    return status;
+    enum hf_status status = hf_gc_path_in(path, err, w->run.head.roots[0], w->restored[index]);
+    return status == HF_OK
+               ? hf_undo_verdict_add(w->store, path, w->lacks_moved_file, &w->result.verdicts, err)
+               : status;
 }
 
 /* Checks the collected checkpoints unless `status` is a failure, and forgets them. */
 static enum hf_status verify_flush(struct walk *w, enum hf_status status)
 {
     if (status == HF_OK)
-        status = hf_gc_files_each(w->store->files, w->restored_count, verify_one, w, w->err);
+        status = hf_concurrent_each_limited(w->restored_count, HF_VERIFY_CONCURRENT_MAX, verify_one,
+                                            w, w->err);
     while (w->restored_count > 0)
         hf_free(w->restored[--w->restored_count]);
     hf_free((void *)w->restored);
@@ -506,11 +503,14 @@ enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone, struct hf_e
                             "the trash. Check that all directories of the job are mounted, or "
                             "restore the files from a backup",
                             undone->lost);
-    if (undone->missing[0] != '\0')
+    if (undone->verdicts.text[HF_UNDO_MISSING][0] != '\0')
         return hf_error_set(err, HF_CONFLICT,
                             "%s. If a later run moved that file to the trash, undo that run too; "
                             "`holdfast gc status DIR` lists the runs",
-                            undone->missing);
+                            undone->verdicts.text[HF_UNDO_MISSING]);
+    if (undone->verdicts.text[HF_UNDO_CORRUPT][0] != '\0')
+        return hf_error_set(err, HF_CORRUPT, "%s. Restore that file from a backup or a mirror",
+                            undone->verdicts.text[HF_UNDO_CORRUPT]);
     return HF_OK;
 }
 

@@ -5,6 +5,7 @@
 
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/executor/recheck.h"
+#include "maintenance/executor/undo_verdict.h"
 
 /* One plan, as its first line and the marks beside it tell. */
 struct hf_gc_history {
@@ -55,13 +56,11 @@ struct hf_gc_undone {
     uint64_t lost;
     /* An earlier undo had completed, and nothing was left to restore. */
     bool was_undone;
-    /* Names a file that a restored checkpoint lacks; "" if there is none. */
-    char missing[400];
-    /* The same for an exclusive file that no trash has, which the run cannot have removed. It is
-     * no failure. */
-    char incomplete[400];
+    /* Of the restored checkpoints. */
+    struct hf_undo_verdicts verdicts;
 };
-/* Fails unless the undo has restored everything. */
+/* Fails unless the undo has restored everything. HF_UNDO_INCOMPLETE and HF_UNDO_NOT_CHECKED are no
+ * failures. HF_CORRUPT: a restored checkpoint has a corrupt file. */
 HF_MUST_USE enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone,
                                               struct hf_error *err);
 

@@ -247,6 +247,30 @@ class Trash(TrashScenario):
         output = self.prepare("undo", self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))).output
         self.check("not restorable" in output and os.path.basename(exclusive) in output, "the undo did not warn")
 
+    def test_undo_agrees_with_verify_on_a_corrupt_file(self):
+        damages = ((lambda path: os.truncate(path, 3), "too short"), (lambda path: self.storage.write(path, b"x" * 99), "too long"),
+                   (lambda path: self.storage.write(path, bytes(36)), "zeros"))
+        for storage, (damage, problem) in (*(({}, each) for each in damages), ({"in_bucket": True}, damages[0]), ({"in_hdfs": True}, damages[0])):
+            self.sandbox.reset({}, **storage)
+            shared = self.state_file(f"{self.cp1}/{JOB_A}/shared")
+            checkpoint = self.uri(self.checkpoint(f"{self.cp1}/{JOB_A}", 4, [shared]))
+            run = self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))
+            damage(shared)
+            undone = self.holdfast("undo", run)
+            self.check(undone.code == self.holdfast("checkpoints", "verify", checkpoint).code == 10 and problem in undone.output, "undo and verify disagree")
+
+    def test_undo_verifies_a_checkpoint_on_another_mount(self):
+        shared = self.state_file(f"{self.cp1}/{JOB_A}/shared")
+        run = self.undo_id(self.prepare("checkpoints", "delete", self.checkpoint(f"{self.cp1}/{JOB_A}", 4, [shared]), "--ended"))
+        os.truncate(shared, 3)
+        with self.storage.mounted_elsewhere() as root:
+            self.check(self.holdfast("undo", run, "--folder", f"{root}/cp1").code == 10, "the truncated file was not reported")
+
+    def test_undo_warns_about_a_checkpoint_that_it_cannot_check(self):
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 4, [f"{self.sandbox.work}/unmounted/cp/{JOB_B}/shared/file"])
+        output = self.prepare("undo", self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))).output
+        self.check("not checked" in output, "the undo did not warn")
+
     def test_undo_after_a_purge_that_was_killed(self):
         for number in itertools.count(1):
             self.reset()

@@ -1,0 +1,31 @@
+/* maintenance/executor/undo_verdict.h: what the verifier's verdict on a restored checkpoint means for
+ * the undo. While the checkpoint was in the trash, Flink or a sweep may have deleted its shared files. */
+#ifndef HF_MAINTENANCE_EXECUTOR_UNDO_VERDICT_H
+#define HF_MAINTENANCE_EXECUTOR_UNDO_VERDICT_H
+
+#include "maintenance/executor/work_dir.h"
+
+enum hf_undo_fault {
+    HF_UNDO_MISSING, /* a file, which another undo may restore */
+    HF_UNDO_CORRUPT, /* a file that exists */
+    /* The checkpoint was unusable before the run: its `_metadata` is corrupt, or one of its exclusive
+     * files is missing and in no trash. */
+    HF_UNDO_INCOMPLETE,
+    HF_UNDO_NOT_CHECKED,
+    HF_UNDO_FAULT_COUNT
+};
+
+/* For each fault, a sentence about the first checkpoint that has it; "": none. */
+struct hf_undo_verdicts {
+    char text[HF_UNDO_FAULT_COUNT][HF_ERROR_TEXT_MAX];
+};
+
+/* Verifies the checkpoint whose `_metadata` is at this path of the store's storage, if it exists.
+ * Other remote storages are not opened. lacks_moved_file: a file that the run had moved no longer
+ * exists, so a missing file is never HF_UNDO_INCOMPLETE. */
+HF_MUST_USE enum hf_status hf_undo_verdict_add(const struct hf_gc_store *store,
+                                               const char *metadata, bool lacks_moved_file,
+                                               struct hf_undo_verdicts *verdicts,
+                                               struct hf_error *err);
+
+#endif
