@@ -123,7 +123,8 @@ struct hf_object_op {
      * loop's time. */
     char body_hash[2 * HF_HASH_SIZE + 1];
     char body_md5[HF_S3_MD5_TEXT_SIZE];
-    char time[40]; /* of the signature, which goes into a header as well */
+    bool omits_md5; /* until the server refuses the request */
+    char time[40];  /* of the signature, which goes into a header as well */
     struct hf_buf authorization;
 
     /* ---- the answer */
@@ -198,6 +199,7 @@ struct hf_object_store {
     uint64_t request_ms;
     size_t part_bytes;
     bool has_archives;       /* a listing has shown an archive storage class */
+    bool requires_md5;       /* it has refused a body without Content-MD5 */
     bool has_told_versioned; /* a bucket with versions has been logged once */
     enum hf_object_fitness fitness;
     /* Only for Flink's files: put-if-absent may not work, so a write looks for its name first. */

@@ -147,8 +147,15 @@ static enum hf_object_refusal s3_parse_error(struct hf_object_op *op)
         return HF_OBJECT_FULL;
     if (said_is_of(op, bad_keys))
         return HF_OBJECT_BAD_CREDENTIALS;
-    /* The body came too slowly. */
-    return code == 400 && said_is(op, "RequestTimeout") ? HF_OBJECT_TRANSIENT : HF_OBJECT_BY_CODE;
+    if (code == 400 && said_is(op, "RequestTimeout")) /* the body came too slowly */
+        return HF_OBJECT_TRANSIENT;
+    /* Servers use different codes to demand Content-MD5, and so can a bucket policy. */
+    if ((code == 400 || code == 403) && op->omits_md5) {
+        op->store->requires_md5 = true;
+        op->store->dialect->hash_body(op);
+        return HF_OBJECT_TRANSIENT;
+    }
+    return HF_OBJECT_BY_CODE;
 }
 
 /* <VersioningConfiguration><Status>Enabled</Status></…>: any status, "Suspended" too, means

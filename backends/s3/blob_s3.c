@@ -13,15 +13,20 @@
 
 #include <string.h>
 
-/* The hash is part of the signature. DeleteObjects also requires Content-MD5, and so do puts and
- * parts in a bucket with Object Lock. */
+enum { MD5_ALWAYS_MAX = 1024 * 1024 };
+
+/* The hash is part of the signature, and the server checks it. DeleteObjects also requires
+ * Content-MD5, and so do puts and parts in a bucket with Object Lock. MD5 takes most of the CPU time
+ * of a copy, so a large body has it only after the bucket has refused one without it. */
 static void s3_hash_body(struct hf_object_op *op)
 {
     struct hf_hash hash = hf_hash_of(op->body);
 
     hf_hex_encode(hash.bytes, HF_HASH_SIZE, op->body_hash);
-    if (op->call == HF_OBJECT_REMOVE_MANY || op->call == HF_OBJECT_CREATE ||
-        op->call == HF_OBJECT_PART)
+    const bool is_upload = op->call == HF_OBJECT_CREATE || op->call == HF_OBJECT_PART;
+    op->omits_md5 = is_upload && op->body.size > MD5_ALWAYS_MAX &&
+                    op->store->base.has_foreign_names && !op->store->requires_md5;
+    if (op->call == HF_OBJECT_REMOVE_MANY || (is_upload && !op->omits_md5))
         (void)hf_s3_md5(op->body, op->body_md5);
 }
 
