@@ -3,8 +3,8 @@ package main
 import "sort"
 
 type object struct {
-	key      string // "bucket/name"
-	data     []byte // nil: zeros
+	key      string   // "bucket/name"
+	parts    [][]byte // nil: filler
 	size     int64
 	modified string // as a listing has it
 }

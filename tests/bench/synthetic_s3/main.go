@@ -42,6 +42,7 @@ var (
 	received int
 	latency  time.Duration
 	buffers  = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+	filler   = bytes.Repeat([]byte{1}, 1<<20) // the content of an object that was loaded without one
 	keyTag   = regexp.MustCompile(`<Key>(.*?)</Key>`)
 )
 
@@ -61,7 +62,8 @@ func load(body io.Reader) {
 		o := &object{key: string(fields[0]), modified: modified}
 		o.size, _ = strconv.ParseInt(string(fields[1]), 10, 64)
 		if len(fields) > 3 {
-			o.data, _ = base64.StdEncoding.DecodeString(string(fields[3]))
+			data, _ := base64.StdEncoding.DecodeString(string(fields[3]))
+			o.parts = [][]byte{data}
 		}
 		objects.put(o)
 	}
@@ -153,15 +155,27 @@ func refuse(out *bytes.Buffer, code int, name string) int {
 	return code
 }
 
-func create(r *http.Request, key string, data []byte, size int64, out *bytes.Buffer, result string) int {
+func create(r *http.Request, key string, parts [][]byte, out *bytes.Buffer, result string) int {
 	if r.Header.Get("If-None-Match") == "*" && objects.get(key) != nil {
 		return refuse(out, 412, "PreconditionFailed")
 	}
-	objects.put(&object{key, data, size, now()})
+	o := &object{key: key, parts: parts, modified: now()}
+	for _, part := range parts {
+		o.size += int64(len(part))
+	}
+	objects.put(o)
 	if result != "" {
 		fmt.Fprintf(out, "<%s><ETag>e</ETag></%[1]s>", result)
 	}
 	return 200
+}
+
+func writeAtMost(out *bytes.Buffer, data []byte, most int64) int64 {
+	if int64(len(data)) > most {
+		data = data[:most]
+	}
+	out.Write(data)
+	return int64(len(data))
 }
 
 func read(r *http.Request, o *object, header http.Header, out *bytes.Buffer) int {
@@ -176,10 +190,19 @@ func read(r *http.Request, o *object, header http.Header, out *bytes.Buffer) int
 	header.Set("Last-Modified", modified.Format(http.TimeFormat))
 	if r.Method == "HEAD" {
 		header.Set("Content-Length", strconv.FormatInt(to+1-from, 10))
-	} else if o.data != nil {
-		out.Write(o.data[from : to+1])
-	} else {
-		out.Write(make([]byte, to+1-from))
+		return code
+	}
+	left := to + 1 - from
+	for _, part := range o.parts {
+		if size := int64(len(part)); from < size {
+			left -= writeAtMost(out, part[from:], left)
+			from = 0
+		} else {
+			from -= size
+		}
+	}
+	for left > 0 {
+		left -= writeAtMost(out, filler, left)
 	}
 	return code
 }
@@ -198,12 +221,12 @@ func execute(r *http.Request, body []byte, header http.Header, out *bytes.Buffer
 		uploads[key][number] = body
 		return "PUT", 200
 	case query.Has("uploadId") && r.Method == "POST":
-		var data []byte
+		var parts [][]byte
 		for number := 1; uploads[key][number] != nil; number++ {
-			data = append(data, uploads[key][number]...)
+			parts = append(parts, uploads[key][number])
 		}
 		delete(uploads, key)
-		return "PUT", create(r, key, data, int64(len(data)), out, "CompleteMultipartUploadResult")
+		return "PUT", create(r, key, parts, out, "CompleteMultipartUploadResult")
 	case query.Has("delete"):
 		out.WriteString("<DeleteResult>")
 		quiet := bytes.Contains(body, []byte("<Quiet>true"))
@@ -217,11 +240,15 @@ func execute(r *http.Request, body []byte, header http.Header, out *bytes.Buffer
 	case r.Method == "PUT" && r.Header.Get("x-amz-copy-source") != "":
 		source, _ := url.PathUnescape(strings.TrimPrefix(r.Header.Get("x-amz-copy-source"), "/"))
 		if o := objects.get(source); o != nil {
-			return "COPY", create(r, key, o.data, o.size, out, "CopyObjectResult")
+			code := create(r, key, o.parts, out, "CopyObjectResult")
+			if code == 200 {
+				objects.get(key).size = o.size
+			}
+			return "COPY", code
 		}
 		return "COPY", refuse(out, 404, "NoSuchKey")
 	case r.Method == "PUT":
-		return "PUT", create(r, key, body, int64(len(body)), out, "")
+		return "PUT", create(r, key, [][]byte{body}, out, "")
 	case r.Method == "DELETE":
 		objects.remove(key)
 		return "DELETE", 204
@@ -240,7 +267,13 @@ func serve(w http.ResponseWriter, r *http.Request) {
 		control(w, r)
 		return
 	}
-	body, _ := io.ReadAll(r.Body)
+	var body []byte
+	if r.ContentLength >= 0 {
+		body = make([]byte, r.ContentLength)
+		io.ReadFull(r.Body, body)
+	} else {
+		body, _ = io.ReadAll(r.Body)
+	}
 	out := buffers.Get().(*bytes.Buffer)
 	defer buffers.Put(out)
 	out.Reset()
