@@ -2,6 +2,7 @@
 #include "maintenance/copy/copy.h"
 
 #include "base/memory.h"
+#include "gc/formats/blank_files.h"
 #include "base/mutant.h"
 #include "base/uri.h"
 #include "gc/formats/metadata.h"
@@ -59,6 +60,7 @@ static void merge(struct hf_copy_file *file, const struct hf_copy_file *same)
     file->size = same->size > file->size ? same->size : file->size;
     file->is_merged = file->is_merged || same->is_merged;
     file->is_shared = file->is_shared && same->is_shared;
+    file->rejects_zeros = file->rejects_zeros && same->rejects_zeros;
 }
 
 static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
@@ -71,7 +73,8 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
     struct hf_copy_file file = {.size = handle->offset + handle->size,
                                 .is_merged = handle->kind == HF_METADATA_SEGMENT,
                                 .is_shared = handle->role == HF_METADATA_SHARED,
-                                .is_relative = handle->kind == HF_METADATA_RELATIVE};
+                                .is_relative = handle->kind == HF_METADATA_RELATIVE,
+                                .rejects_zeros = hf_blank_is_fault(handle)};
 
     if (handle->kind == HF_METADATA_INLINE)
         return HF_OK;

@@ -3,6 +3,8 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/uri.h"
+#include "gc/formats/blank_files.h"
 #include "loop/clock.h"
 #include "loop/thread.h"
 #include "maintenance/copy/source_guard.h"
@@ -181,6 +183,17 @@ static enum hf_status source_failed(const struct copier *w, enum hf_status statu
                         w->file->source);
 }
 
+/* The verifier reads the beginning of a file only on a mounted file system. */
+static enum hf_status check_head(const struct copier *w, size_t size, struct hf_error *err)
+{
+    const bool is_enough = size >= HF_BLANK_HEAD_SIZE || size >= w->file->size;
+
+    return w->file->rejects_zeros && is_enough &&
+                   hf_blank_is_head((struct hf_bytes){w->piece, size})
+               ? hf_error_set(err, HF_CORRUPT, "%.400s is filled with zeros", w->file->source)
+               : HF_OK;
+}
+
 static enum hf_status next_piece(void *arg, struct hf_bytes *out, struct hf_error *err)
 {
     struct copier *w = arg;
@@ -196,6 +209,8 @@ static enum hf_status next_piece(void *arg, struct hf_bytes *out, struct hf_erro
         status = HF_NOT_FOUND;
     if (status != HF_OK)
         return source_failed(w, status, err);
+    if (w->bytes_read == 0 && check_head(w, size, err) != HF_OK)
+        return HF_CORRUPT;
     w->bytes_read += size;
     *out = (struct hf_bytes){w->piece, size};
     return size > 0 ? pace(w->run, size, err) : HF_OK;
@@ -270,6 +285,19 @@ static enum hf_status stream_file(struct copier *w, const char *from, const char
     return status;
 }
 
+static enum hf_status read_head(struct copier *w, const char *from, struct hf_error *err)
+{
+    size_t size = 0;
+    enum hf_status status =
+        w->source->ops->open_range(w->source, from, 0, HF_BLANK_HEAD_SIZE, &w->stream, err);
+
+    if (status != HF_OK)
+        return source_failed(w, status, err);
+    status = w->source->ops->read(w->stream, w->piece, HF_BLANK_HEAD_SIZE, &size, err);
+    w->source->ops->close(w->stream);
+    return status == HF_OK ? check_head(w, size, err) : source_failed(w, status, err);
+}
+
 /* HF_FOREIGN: the file has to be streamed. */
 static enum hf_status copy_on_server(struct copier *w, const char *from, const char *to,
                                      struct hf_error *err)
@@ -280,7 +308,12 @@ static enum hf_status copy_on_server(struct copier *w, const char *from, const c
         w->sources->config != w->targets->config)
         return HF_FOREIGN;
     enum hf_status status =
-        w->target->ops->create_copy(w->target, to, w->source, from, w->file->size, err);
+        w->file->rejects_zeros && w->file->size > 0 && hf_uri_is_remote(w->file->source)
+            ? read_head(w, from, err)
+            : HF_OK;
+    if (status != HF_OK)
+        return status;
+    status = w->target->ops->create_copy(w->target, to, w->source, from, w->file->size, err);
     w->bytes_read = w->file->size;
     if (status == HF_NOT_FOUND)
         return source_failed(w, status, err);

@@ -31,6 +31,8 @@ struct hf_copy_file {
     bool is_merged;
     bool is_shared;
     bool is_relative;
+    /* It is corrupt if it begins with zeros (gc/formats/blank_files.h). */
+    bool rejects_zeros;
     /* TO has a file with this name, of `size_there` bytes. */
     bool is_there;
     uint64_t size_there;
@@ -73,8 +75,8 @@ struct hf_copy_transfer {
     uint64_t bytes_copied;
 };
 
-/* HF_GONE: a source was deleted or truncated. HF_CONFLICT: an existing file differs. HF_FOREIGN: a
- * symbolic link leads to a file that may not be copied. */
+/* HF_GONE: a source was deleted or truncated. HF_CORRUPT: a source is filled with zeros. HF_CONFLICT:
+ * an existing file differs. HF_FOREIGN: a symbolic link leads to a file that may not be copied. */
 HF_MUST_USE enum hf_status hf_copy_transfer(struct hf_copy_transfer *transfer,
                                             struct hf_error *err);
 

@@ -1,11 +1,14 @@
 #include "maintenance/executor/mirror_files.h"
 
 #include "base/mutant.h"
+#include "loop/clock.h"
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/empty_directories.h"
 #include "maintenance/storage/files_folder.h"
 
 #include <string.h>
+
+enum { REFRESH_FACTOR = 20, REFRESH_BURST_MS = 3000 };
 
 /* A move, unlike a create, fails once a cleanup has deleted the pending file. */
 enum hf_status hf_mirror_publish(struct hf_gc_files *files, const char *point, struct hf_error *err)
@@ -40,6 +43,25 @@ void hf_mirror_deleter_init(struct hf_mirror_deleter *d, struct hf_executor_sour
 void hf_mirror_deleter_release(struct hf_mirror_deleter *d)
 {
     hf_recheck_release(&d->recheck);
+}
+
+bool hf_mirror_deleter_is_newer(const struct hf_mirror_deleter *d, uint64_t at)
+{
+    return d->recheck.references == NULL || d->recheck.loaded_at - d->recheck.load_ms > at;
+}
+
+bool hf_mirror_deleter_refresh(struct hf_mirror_deleter *d, uint64_t at, bool is_forced)
+{
+    const uint64_t now = hf_clock_now_ms();
+
+    if (hf_mirror_deleter_is_newer(d, at))
+        return true;
+    if (d->spent_until > now + REFRESH_FACTOR * REFRESH_BURST_MS && !is_forced)
+        return false;
+    d->spent_until =
+        (d->spent_until > now ? d->spent_until : now) + REFRESH_FACTOR * d->recheck.load_ms;
+    hf_recheck_release(&d->recheck);
+    return true;
 }
 
 static enum hf_status remove_part(struct hf_gc_files *files, const char *point, const char *suffix,

@@ -18,12 +18,20 @@ struct hf_mirror_deleter {
     struct hf_recheck recheck;
     struct hf_gc_store store;
     const char *directory;
+    /* Until when the early loads of the roots have used up their share of the time. */
+    uint64_t spent_until;
 };
 /* `uri` and `path` are those of the whole mirror, and are borrowed. A dry run deletes nothing. */
 void hf_mirror_deleter_init(struct hf_mirror_deleter *deleter, struct hf_executor_sources sources,
                             struct hf_gc_files *files, const char *uri, const char *path,
                             bool dry_run);
 void hf_mirror_deleter_release(struct hf_mirror_deleter *deleter);
+
+/* Whether the next deletion uses roots whose loading began after the monotonic time `at`. */
+bool hf_mirror_deleter_is_newer(const struct hf_mirror_deleter *deleter, uint64_t at);
+/* Makes that so, and returns true. Unless `is_forced`, it returns false instead if such loads
+ * would take more than a twentieth of the time in the long run. */
+bool hf_mirror_deleter_refresh(struct hf_mirror_deleter *deleter, uint64_t at, bool is_forced);
 
 /* Deletes the record and the pending _metadata of a restore point, and with `is_visible` its
  * _metadata, unless a root needs the restore point. *out is valid until the next call. */

@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "loop/clock.h"
 #include "maintenance/mirror/inspection.h"
 
 #include <string.h>
@@ -21,6 +22,8 @@ struct cleaning {
     struct hf_mirror_work *work;
     /* Another process has changed the series, and cleans it up. */
     bool is_outrun;
+    /* The roots are older than the deletion of restore points in this cleanup. */
+    bool keeps_expired_files;
 };
 
 static void on_unknown(void *arg, const struct hf_need *need)
@@ -246,7 +249,7 @@ static enum hf_status delete_files(struct cleaning *c, struct hf_error *err)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     for (size_t i = 0; i < s->point_count; i++) {
         const struct hf_mirror_point *point = &s->points[i];
-        if (point->is_deleted ||
+        if ((point->is_deleted && !c->keeps_expired_files) ||
             (!point->is_visible && point->has_pending && HF_MUTANT(mirror_ignores_attempts)))
             continue;
         has_attempt = has_attempt || (point->has_pending && !point->is_visible);
@@ -267,19 +270,33 @@ static enum hf_status delete_files(struct cleaning *c, struct hf_error *err)
     return count > 0 ? delete_garbage(c, garbage, count, err) : HF_OK;
 }
 
-void hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_retention *retention,
-                     struct hf_mirror_deleter *deleter, struct hf_mirror_teams *teams,
-                     struct hf_mirror_work *work)
+/* A job can be restored from a restore point until that is deleted. Only roots that were loaded
+ * afterwards show whether such a job uses its files. */
+bool hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_retention *retention,
+                     struct hf_mirror_deleter *deleter, struct hf_mirror_teams *teams, bool is_last,
+                     struct hf_mirror_state *state)
 {
-    struct cleaning c = {series, deleter, teams, work, series->unread.status == HF_CONFLICT};
+    struct hf_mirror_work *work = &state->work;
+    struct cleaning c = {.series = series,
+                         .deleter = deleter,
+                         .teams = teams,
+                         .work = work,
+                         .is_outrun = series->unread.status == HF_CONFLICT};
     struct hf_error err =
         HF_MUTANT(mirror_ignores_unreadable_records) ? (struct hf_error){0} : series->unread;
+    const uint64_t deleted_before = work->points_deleted;
+    const uint64_t expired_before = state->expired_at_ms;
     enum hf_status status = err.status;
 
     if (status == HF_OK)
         status = delete_points(&c, retention, &err);
-    if (status == HF_OK)
+    if (work->points_deleted > deleted_before && !deleter->recheck.dry_run)
+        state->expired_at_ms = hf_clock_now_ms();
+    c.keeps_expired_files = !hf_mirror_deleter_refresh(deleter, state->expired_at_ms, is_last);
+    if (status == HF_OK &&
+        (!c.keeps_expired_files || hf_mirror_deleter_is_newer(deleter, expired_before)))
         status = delete_files(&c, &err);
     if (status != HF_OK && !c.is_outrun)
         hf_error_set(&work->cleanup, status, "%s", err.text);
+    return !c.keeps_expired_files;
 }

@@ -8,10 +8,10 @@
 #include "maintenance/mirror/series.h"
 #include "maintenance/mirror/teams.h"
 
-/* Adds to the counts of `work`, and sets its `cleanup`. What the verifier rejects is added to
- * series->faults. */
-void hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_retention *retention,
-                     struct hf_mirror_deleter *deleter, struct hf_mirror_teams *teams,
-                     struct hf_mirror_work *work);
+/* Adds to the counts of state->work, and sets its `cleanup`. What the verifier rejects is added to
+ * series->faults. False: files were left for a later call, which cannot happen with `is_last`. */
+bool hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_retention *retention,
+                     struct hf_mirror_deleter *deleter, struct hf_mirror_teams *teams, bool is_last,
+                     struct hf_mirror_state *state);
 
 #endif

@@ -15,13 +15,19 @@
 #include "maintenance/mirror/inspection.h"
 #include "maintenance/mirror/layout.h"
 #include "maintenance/mirror/record.h"
+#include "maintenance/mirror/twins.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/confinement.h"
+#include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
 #include "maintenance/verify/selection.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
+
+#define MARK_NAME ".holdfast-mirror"
 
 /* Flink closes a merged file only after the checkpoint has completed, and an object is invisible
  * until then. */
@@ -43,6 +49,7 @@ struct hf_mirror {
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_mirror_deleter deleter;
     struct hf_reference_cache *cache;
+    struct hf_mirror_twins twins;
 };
 
 /* One call of hf_mirror_run. */
@@ -62,6 +69,8 @@ struct run {
     bool is_checked;
     /* The cleanup has found the newest restore point unusable. */
     bool needs_repair;
+    /* The cleanup has left files for the next call. */
+    bool has_garbage;
     /* The identities of the checkpoints that could not be copied. */
     json_t *failed;
     /* Of the attempt in progress. */
@@ -149,6 +158,7 @@ void hf_mirror_close(struct hf_mirror *m)
     if (m->deleter.directory != NULL)
         hf_mirror_deleter_release(&m->deleter);
     hf_reference_cache_free(m->cache);
+    hf_mirror_twins_release(&m->twins);
     hf_mirror_teams_release(&m->teams);
     hf_files_by_uri_release(&m->source);
     hf_files_by_uri_release(&m->others);
@@ -185,6 +195,35 @@ enum hf_status hf_mirror_check(struct hf_mirror *m, const char *from, struct hf_
 }
 
 /* ---------------------------------------------------------------------------- the target */
+
+bool hf_mirror_mark(struct hf_mirror *m)
+{
+    struct hf_bytes empty = {0};
+    const struct hf_gc_content content = hf_files_content_of(&empty);
+    char uri[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+
+    if (hf_uri_is_remote(m->to) || hf_gc_path_in(uri, NULL, m->to, MARK_NAME) != HF_OK ||
+        hf_files_by_uri_find(&m->target, uri, &files, path, NULL) != HF_OK)
+        return false;
+    const enum hf_status status = hf_files_create_inheriting(files, path, &content, NULL);
+    return status == HF_OK || status == HF_EXISTS;
+}
+
+enum hf_status hf_mirror_require_mark(struct hf_mirror *m, struct hf_error *err)
+{
+    const char *directory = hf_uri_local_path(m->to);
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (directory == NULL || hf_gc_path_in(path, NULL, directory, MARK_NAME) != HF_OK ||
+        access(path, F_OK) == 0 || errno != ENOENT)
+        return HF_OK;
+    return hf_error_set(err, HF_UNAVAILABLE,
+                        "%.300s is missing. Mount the file system of the mirror; or, to start a "
+                        "new mirror there, create that file",
+                        path);
+}
 
 static enum hf_status name_series(struct run *r, struct hf_error *err)
 {
@@ -526,6 +565,9 @@ static enum hf_status copy_checkpoint(struct run *r, const struct hf_mirror_chec
     r->total = 0;
     if (status == HF_OK)
         status = read_series(r, err);
+    if (status == HF_OK && r->job->owner == NULL && r->series.point_count == 0)
+        status = hf_mirror_twins_refuse(&r->mirror->twins, &r->mirror->target, r->mirror->to,
+                                        r->name, r->job->directory, err);
     if (status == HF_OK)
         status = hf_gc_path_in(uri, err, c->uri, "_metadata");
     if (status == HF_OK && hf_confinement_check(uri, err) != HF_OK)
@@ -643,6 +685,18 @@ struct progress {
     bool is_settled;
 };
 
+/* A bucket's times are whole seconds. */
+static bool is_older(const struct hf_mirror_checkpoint *c, const struct hf_mirror_checkpoint *than)
+{
+    uint64_t id;
+    uint64_t other;
+
+    if (c->completed_ms != than->completed_ms)
+        return c->completed_ms < than->completed_ms;
+    return hf_gc_chk_parse(HF_BYTES_OF_STRING(hf_location_name(c->uri)), &id) &&
+           hf_gc_chk_parse(HF_BYTES_OF_STRING(hf_location_name(than->uri)), &other) && id < other;
+}
+
 /* Returns whether to try the next checkpoint: a newer one, or after a failure an older one. */
 static bool step(struct run *r, struct progress *p)
 {
@@ -670,7 +724,7 @@ static bool step(struct run *r, struct progress *p)
         return false;
     const bool is_lost = status == HF_GONE || status == HF_CORRUPT || status == HF_FOREIGN;
     if (p->outcome.status == HF_OK || p->outcome.status == HF_CONFLICT || job->acquire != NULL ||
-        c.completed_ms >= p->newest.completed_ms || (status != HF_OK && !is_lost)) {
+        !is_older(&c, &p->newest) || (status != HF_OK && !is_lost)) {
         r->state->work.skipped += p->outcome.status == HF_GONE;
         p->newest = c;
         hf_error_set(&p->outcome, status, "%s", status != HF_OK ? err.text : "");
@@ -691,7 +745,8 @@ static void clean(struct run *r)
         return;
     }
     const struct hf_mirror_point *newest = hf_mirror_series_newest(&r->series);
-    hf_mirror_clean(&r->series, &m->options.retention, &m->deleter, &m->teams, &r->state->work);
+    r->has_garbage = !hf_mirror_clean(&r->series, &m->options.retention, &m->deleter, &m->teams,
+                                      r->job->has_ended, r->state);
     r->needs_repair = newest != hf_mirror_series_newest(&r->series);
     report(r);
 }
@@ -743,7 +798,8 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
         state->settled_at_ms = hf_clock_now_ms();
     const bool may_appear =
         status == HF_CORRUPT && p.newest.completed_ms + FILES_APPEAR_MS > hf_clock_wall_ms();
-    if (!p.is_settled && is_final && !may_appear && r.is_current && !r.needs_repair) {
+    if (!p.is_settled && is_final && !may_appear && r.is_current && !r.needs_repair &&
+        !r.has_garbage) {
         identify(&p.newest, state->settled);
         state->settled_at_ms = hf_clock_now_ms();
         state->settled_as = p.outcome;

@@ -74,6 +74,8 @@ struct hf_mirror_job {
     const char *flink_version;
     /* {kind, namespace, name} of the FlinkDeployment or FlinkSessionJob. */
     const json_t *resource;
+    /* No further call is expected, so no cleanup is left for later. */
+    bool has_ended;
     /* Returns the newest checkpoint, and may hold it until `release`, which follows each HF_OK.
      * HF_NOT_FOUND: the job has none. NULL: `directory` is listed. Both run on the calling thread. */
     enum hf_status (*acquire)(void *arg, struct hf_mirror_checkpoint *out, struct hf_error *err);
@@ -112,6 +114,8 @@ struct hf_mirror_state {
     /* Private: when the newest copy is next verified, and a hidden cause next logged. */
     uint64_t verify_at_ms;
     uint64_t log_at_ms;
+    /* Private: when a restore point was last deleted. */
+    uint64_t expired_at_ms;
 };
 
 struct hf_mirror;
@@ -125,6 +129,12 @@ void hf_mirror_close(struct hf_mirror *mirror); /* accepts NULL */
  * checks this for the job's directory before it writes. */
 HF_MUST_USE enum hf_status hf_mirror_check(struct hf_mirror *mirror, const char *from,
                                            struct hf_error *err);
+
+/* An absent mount leaves an empty directory, or none. A mark file tells it from the mirror.
+ * hf_mirror_mark returns whether the target is a directory that now has the mark.
+ * hf_mirror_require_mark fails with HF_UNAVAILABLE if the target is a directory that lacks it. */
+bool hf_mirror_mark(struct hf_mirror *mirror);
+HF_MUST_USE enum hf_status hf_mirror_require_mark(struct hf_mirror *mirror, struct hf_error *err);
 
 /* Copies the job's newest checkpoint unless the mirror has it, and applies the retention.
  *

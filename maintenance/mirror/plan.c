@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/uri.h"
+#include "gc/formats/blank_files.h"
 #include "loop/clock.h"
 #include "maintenance/roots/locations.h"
 
@@ -22,6 +23,7 @@ struct range {
     char *source;
     bool is_segment;
     bool is_shared;
+    bool rejects_zeros;
     /* The file in the series that contains the range, and the offset in the source at which that
      * file begins. */
     const char *name;
@@ -131,6 +133,7 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
     const struct range range = {.start = handle->offset,
                                 .end = handle->offset + handle->size,
                                 .is_segment = is_segment,
+                                .rejects_zeros = hf_blank_is_fault(handle),
                                 .is_shared = is_segment ? strstr(source, "/shared/") != NULL
                                                         : handle->role == HF_METADATA_SHARED};
     if (ranges_add(&p->needed, range, key) != HF_OK)
@@ -197,6 +200,7 @@ static enum hf_status add_copy(struct planning *p, const struct range *r)
                                   .name = hf_strdup(name),
                                   .is_range = r->is_segment,
                                   .offset = r->start,
+                                  .rejects_zeros = r->rejects_zeros,
                                   .is_shared = true};
     return copy->source != NULL && copy->name != NULL ? HF_OK : HF_NO_MEMORY;
 }

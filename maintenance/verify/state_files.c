@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/uri.h"
 #include "backends/common/json_buf.h"
+#include "gc/formats/blank_files.h"
 #include "loop/clock.h"
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_folder.h"
@@ -26,9 +27,6 @@ enum {
     /* Files of a checkpoint that are read to test their encryption key. */
     SAMPLES_MAX = 4,
     SAMPLE_AGE_MS = 60 * 60 * 1000,
-    /* No file that Flink or RocksDB writes begins with this many zeros. */
-    HEAD_BYTES = 4096,
-    HEAD_BYTES_MIN = 8,
 };
 
 /* Beyond enum hf_state_flags. */
@@ -176,12 +174,10 @@ static void look_up_storages(struct hf_state_files *s)
 
 /* ------------------------------------------------------------------------ single files */
 
-/* A crash of the host can leave a file of the right size that contains only zeros. */
 static enum hf_status read_head(const struct hf_located *at, bool *out_is_zero,
                                 struct hf_error *why)
 {
-    static const uint8_t zeros[HEAD_BYTES];
-    uint8_t head[HEAD_BYTES];
+    uint8_t head[HF_BLANK_HEAD_SIZE];
     struct hf_file_source file;
     size_t size = 0;
 
@@ -190,7 +186,7 @@ static enum hf_status read_head(const struct hf_located *at, bool *out_is_zero,
         return status;
     status = file.source.read(file.source.arg, head, sizeof head, &size, why);
     hf_file_source_close(&file);
-    *out_is_zero = status == HF_OK && size >= HEAD_BYTES_MIN && memcmp(head, zeros, size) == 0;
+    *out_is_zero = status == HF_OK && hf_blank_is_head((struct hf_bytes){head, size});
     return status == HF_OK ? HF_OK : HF_UNAVAILABLE;
 }
 

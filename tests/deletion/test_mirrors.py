@@ -402,7 +402,8 @@ class TwoBuckets(MirrorScenario):
         originals, copies = self.storage.snapshot(self.job), self.storage.snapshot(self.to)
         self.check(sorted(data for path, data in copies.items() if "/files/" in path) == sorted(data for path, data in originals.items() if "_metadata" not in path),
                    "the copies differ")
-        return [not any(each.method == "GET" and each.path.endswith(os.path.basename(path)) for each in requests) for path in copies if "/files/" in path]
+        downloads = [each for each in requests if each.method == "GET" and each.headers.get("range") != "bytes=0-4095"]  # the check for zeros
+        return [not any(each.path.endswith(os.path.basename(path)) for each in downloads) for path in copies if "/files/" in path]
 
     def test_the_server_copies_between_its_buckets(self):
         self.check(self.mirror() == [True, True], "a file passed through the host")
