@@ -258,6 +258,12 @@ static json_t *service_verify(struct hf_service *service, const struct hf_verify
     return hf_checker_request(hf_daemon_of(service)->checker, query);
 }
 
+static void service_commit_refused(struct hf_service *service, const char *cluster_path,
+                                   const char *job, const char *uri)
+{
+    hf_checker_commit_refused(hf_daemon_of(service)->checker, cluster_path, job, uri);
+}
+
 static bool service_mirror_hold(struct hf_service *service, const char *cluster_path,
                                 const char *job, uint64_t *out_id)
 {
@@ -307,6 +313,7 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .recovery = service_recovery,
     .verify_jobs = service_verify_jobs,
     .verify = service_verify,
+    .commit_refused = service_commit_refused,
     .mirror_hold = service_mirror_hold,
     .mirror_jobs = service_mirror_jobs,
 };

@@ -25,8 +25,8 @@
 enum { DENIED_LOG_MS = 1000 };
 
 /* Logs at most one refusal a second, with the number of all so far, so that a client that keeps
- * trying does not fill the log. */
-static void denied_log(struct hf_call *call, enum hf_status status)
+ * trying does not fill the log. `directory` is one that no `folder` rule allows, or NULL. */
+static void denied_log(struct hf_call *call, enum hf_status status, const char *directory)
 {
     struct hf_rpc *rpc = call->rpc;
     uint64_t now = rpc->service->ops->now_ms(rpc->service);
@@ -34,10 +34,12 @@ static void denied_log(struct hf_call *call, enum hf_status status)
     rpc->denied++;
     if (rpc->denied_logged_ms != 0 && now < rpc->denied_logged_ms + DENIED_LOG_MS)
         return;
-    hf_log_warn("access.denied", "status=%s who=%s address=%s method=%s path=%s in_all=%" PRIu64,
+    hf_log_warn("access.denied",
+                "status=%s who=%s address=%s method=%s path=%s in_all=%" PRIu64 " directory=%s",
                 hf_status_name(status), hf_log_quote(call->who.name).text,
                 hf_http_address(call->req), hf_http_method(call->req),
-                hf_log_quote(hf_http_path(call->req)).text, rpc->denied);
+                hf_log_quote(hf_http_path(call->req)).text, rpc->denied,
+                hf_log_quote(directory != NULL ? directory : "").text);
     rpc->denied_logged_ms = now;
 }
 
@@ -55,7 +57,7 @@ static bool offers_sign_in(const struct hf_call *call)
 
 static void call_unknown(struct hf_call *call, const char *why)
 {
-    denied_log(call, HF_UNAUTHENTICATED);
+    denied_log(call, HF_UNAUTHENTICATED, NULL);
     if (!offers_sign_in(call)) {
         hf_call_refuse(call, HF_UNAUTHENTICATED, "%s", why);
         return;
@@ -80,7 +82,7 @@ static void call_authorize(struct hf_call *call)
         call_start(call);
         return;
     }
-    denied_log(call, HF_FORBIDDEN);
+    denied_log(call, HF_FORBIDDEN, NULL);
     if (ns != NULL && !hf_clusters_fit(call->who.clusters, ns, call->params[1]))
         hf_call_refuse(call, HF_FORBIDDEN, "%s is not allowed to access cluster %s/%s",
                        call->who.name, ns, call->params[1]);
@@ -205,7 +207,7 @@ void hf_guard(struct hf_call *call, enum hf_access_need need, bool of_cluster)
     call->of_cluster = of_cluster;
     const char *refused = hf_cross_site_refuses(call);
     if (refused != NULL) {
-        denied_log(call, HF_FORBIDDEN);
+        denied_log(call, HF_FORBIDDEN, NULL);
         hf_call_refuse(call, HF_FORBIDDEN, "%s", refused);
     } else if (call->service->access == NULL) {
         /* Without an access file every caller is an administrator of all clusters;
@@ -229,7 +231,7 @@ bool hf_guard_folder(struct hf_call *call, const char *folder)
     if (access == NULL || folder == NULL || folder[0] == '\0' ||
         hf_access_allows_folder(access, call->params[0], call->params[1], folder))
         return true;
-    denied_log(call, HF_FORBIDDEN);
+    denied_log(call, HF_FORBIDDEN, folder);
     return hf_call_refuse(call, HF_FORBIDDEN,
                           "cluster %s/%s is not allowed to store state in %.300s: no `folder` rule "
                           "in the daemon's security.access-file grants it that directory",

@@ -214,6 +214,9 @@ struct hf_service_ops {
     /* New references: the responses to GET /v1/verify/jobs and to POST /v1/verify. */
     json_t *(*verify_jobs)(struct hf_service *service, const struct hf_verify_query *query);
     json_t *(*verify)(struct hf_service *service, const struct hf_verify_query *query);
+    /* A checkpoint of the job was refused, because no `folder` rule allows `uri`. May be NULL. */
+    void (*commit_refused)(struct hf_service *service, const char *cluster_path, const char *job,
+                           const char *uri);
     /* Whether checkpoints of the cluster can be held. *out_id is the job's checkpoint that is being
      * copied to the mirror, or 0. May be NULL. */
     bool (*mirror_hold)(struct hf_service *service, const char *cluster_path, const char *job,

@@ -31,6 +31,7 @@ void hf_mirror_progress_wire(struct hf_wire *w, struct hf_mirror_progress *progr
 {
     HF_WIRE(w, progress->state);
     hf_wire_text(w, &progress->directory);
+    HF_WIRE(w, progress->is_marked);
     hf_wire_error(w, &progress->outcome);
 }
 
@@ -172,6 +173,8 @@ static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress
         status = checkpoint_find(c, err);
     if (status == HF_OK && !only_lists)
         status = directory_find(c, progress, err);
+    if (status == HF_OK && order->expects_mark)
+        status = hf_mirror_require_mark(c->mirror, err);
     if (status != HF_OK)
         return status;
     json_auto_t *resource = resource_of(order->owner.name);
@@ -191,6 +194,7 @@ static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress
                                 .cluster = cluster.text,
                                 .flink_version = order->flink_version,
                                 .resource = resource,
+                                .has_ended = order->has_ended,
                                 .acquire = acquire,
                                 .release = release,
                                 .arg = c};
@@ -204,6 +208,7 @@ static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress
         if (status == HF_OK && state->work.doubt.status == HF_UNAVAILABLE)
             status = hf_error_set(err, HF_CORRUPT, "%s", state->work.doubt.text);
     }
+    progress->is_marked = status == HF_OK && !order->expects_mark && hf_mirror_mark(c->mirror);
     /* The HA metadata of a running job has a checkpoint, so an empty directory is a fault or a race. */
     return status == HF_NOT_FOUND && !order->has_ended ? HF_GONE : status;
 }

@@ -26,11 +26,14 @@ struct hf_mirror_order {
     /* No other job is known to use the directory, so a listing may find a newer checkpoint. */
     bool may_list;
     bool has_ended;
+    /* The daemon has marked the target's directory, so a directory without the mark is another. */
+    bool expects_mark;
 };
 
 struct hf_mirror_progress {
     struct hf_mirror_state state;
     char *directory; /* of the job, which `state` is about; NULL: unknown */
+    bool is_marked;  /* the target is a directory, and has the mark */
     /* HF_NOT_FOUND: there is nothing to copy. */
     struct hf_error outcome;
 };

@@ -34,8 +34,7 @@ static struct hf_mirrorer *mirrorer_of(struct hf_job_table *table)
 
 /* ---------------------------------------------------------------------------- the order */
 
-/* False: in this state, the job has ended or has no checkpoint. */
-static bool order_fill(const struct hf_mirrorer *m, struct hf_keyspace ks,
+bool hf_mirrorer_order(const struct hf_mirrorer *m, struct hf_keyspace ks,
                        const struct hf_listed_job *job, struct hf_mirror_order *out)
 {
     struct hf_observed_cluster observed;
@@ -97,13 +96,23 @@ static void end_note(struct hf_job_table *table, struct hf_mirrored_job *job)
     const struct hf_mirrorer *m = mirrorer_of(table);
     hf_auto_free struct hf_mirror_order *order = hf_malloc(sizeof *order);
 
-    if (order == NULL || !order_fill(m, table->previous, &job->entry.listed, order))
+    if (order == NULL || !hf_mirrorer_order(m, table->previous, &job->entry.listed, order))
         return;
     order->has_ended = true;
     order->held_id = 0;
     job->last_order = order;
     order = NULL;
-    job->ended_at = hf_clock_now_ms();
+    job->ended_ms = hf_clock_wall_ms();
+    news_note(job);
+}
+
+/* The job has ended under the previous leader, or since. */
+static void inherited_end_note(struct hf_mirrored_job *job)
+{
+    if (!job->is_inherited)
+        return;
+    job->is_inherited = false;
+    job->ended_ms = job->ended_ms != 0 ? job->ended_ms : hf_clock_wall_ms();
     news_note(job);
 }
 
@@ -120,11 +129,14 @@ static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
         job->backs_off = false;
         entry->task.due_at = HF_NEVER;
     }
-    if (listed->after_newest == 0)
+    if (listed->after_newest == 0) {
+        inherited_end_note(job);
         return;
+    }
     hf_free(job->last_order);
     job->last_order = NULL;
-    job->is_last_copy = false;
+    job->is_last_copy = job->is_inherited = false;
+    job->ended_ms = 0;
     if (!entry->is_listed || listed->after_newest != entry->listed.after_newest ||
         listed->graph_revision != entry->listed.graph_revision)
         news_note(job);
@@ -136,7 +148,10 @@ static bool job_outlives(struct hf_job_table *table, struct hf_tabled_job *entry
 
     if (entry->is_listed && entry->listed.after_newest != 0)
         end_note(table, job);
-    return job->last_order != NULL;
+    inherited_end_note(job);
+    if (job->last_order == NULL)
+        entry->task.due_at = HF_NEVER;
+    return job->last_order != NULL || job->saved_version != 0 || job->is_saving;
 }
 
 static void job_release(struct hf_tabled_job *entry)
@@ -169,7 +184,8 @@ static struct hf_mirrored_job *job_of(const struct hf_run *run)
 static bool owns_directory(const struct hf_mirrorer *m, const struct hf_mirrored_job *job)
 {
     for (size_t i = 0; i < m->table.count; i++) {
-        if (hf_mirrorer_job(m, i) != job && hf_mirrorer_job(m, i)->directory == job->directory)
+        const struct hf_mirrored_job *other = hf_mirrorer_job(m, i);
+        if (other != job && other->directory == job->directory && hf_mirrored_job_is_shown(other))
             return false;
     }
     return job->directory != 0;
@@ -184,8 +200,8 @@ static void copy_start(struct hf_run *run)
 
     if (job->last_order != NULL) {
         order = *job->last_order;
-    } else if (!order_fill(m, m->service->ops->confirmed(m->service, NULL), &job->entry.listed,
-                           &order)) {
+    } else if (!hf_mirrorer_order(m, m->service->ops->confirmed(m->service, NULL),
+                                  &job->entry.listed, &order)) {
         job->entry.task.due_at = hf_clock_now_ms() + UNCHANGED_MS;
         hf_run_end(run);
         return;
@@ -194,6 +210,7 @@ static void copy_start(struct hf_run *run)
     /* In a directory that is not named after the job, a later checkpoint may be its successor's. */
     if (order.may_list && order.has_ended)
         order.may_list = strstr(job->progress.directory, order.id) != NULL;
+    order.expects_mark = m->has_marked;
     job->is_last_copy = order.has_ended && job->directory != 0;
     job->news_at = 0;
     HF_WIRE(&request, order);
@@ -257,12 +274,19 @@ static bool is_finished(const struct hf_mirrored_job *job)
         return job->is_last_copy || job->directory == 0;
     if (status == HF_GONE || status == HF_CORRUPT || status == HF_FOREIGN || status == HF_INVALID)
         return job->entry.task.failures > QUIET_FAILURES;
-    return hf_clock_now_ms() > job->ended_at + ENDED_MS;
+    return hf_clock_wall_ms() > job->ended_ms + ENDED_MS;
+}
+
+void hf_mirrored_job_note_directory(struct hf_mirrored_job *job)
+{
+    const char *directory = job->progress.directory;
+
+    job->directory =
+        directory != NULL ? hf_text_hash(HF_TEXT_HASH, directory, strlen(directory)) | 1 : 0;
 }
 
 static void progress_take(struct hf_mirrored_job *job, struct hf_mirror_progress *progress)
 {
-    const char *directory = progress->directory;
     const struct hf_mirror_state *state = &progress->state;
 
     if (state->work.has_published)
@@ -270,11 +294,10 @@ static void progress_take(struct hf_mirrored_job *job, struct hf_mirror_progress
                      "cluster=%s job=%s checkpoint=%" PRIu64 " files=%" PRIu64 " bytes=%" PRIu64,
                      hf_cluster_label(job->entry.listed.cluster).text, job->entry.listed.id,
                      state->newest_id, state->work.files_copied, state->work.bytes_copied);
-    job->directory =
-        directory != NULL ? hf_text_hash(HF_TEXT_HASH, directory, strlen(directory)) | 1 : 0;
     hf_free(job->progress.directory);
     job->progress = *progress;
     progress->directory = NULL;
+    hf_mirrored_job_note_directory(job);
 }
 
 static void copy_done(struct hf_run *run, struct hf_wire *result, const struct hf_error *failure)
@@ -285,6 +308,7 @@ static void copy_done(struct hf_run *run, struct hf_wire *result, const struct h
 
     if (result != NULL)
         hf_mirror_progress_wire(result, &progress);
+    m->has_marked = m->has_marked || progress.is_marked;
     m->copies_total += progress.state.work.has_published;
     m->bytes_total += progress.state.work.bytes_copied;
     if (job != NULL && result != NULL && hf_wire_is_good(result))
@@ -299,12 +323,14 @@ static void copy_done(struct hf_run *run, struct hf_wire *result, const struct h
     job_reschedule(m, job);
     if (!is_finished(job))
         return;
+    if (job->behind_at != 0 && job->error != NULL)
+        hf_log_error("mirror.abandoned", "cluster=%s job=%s error=%s",
+                     hf_cluster_label(job->entry.listed.cluster).text, job->entry.listed.id,
+                     hf_log_quote(job->error).text);
     hf_free(job->last_order);
     job->last_order = NULL;
     job->behind_at = 0;
     job->entry.task.due_at = HF_NEVER;
-    if (!job->entry.is_listed)
-        hf_job_table_remove(&m->table, &job->entry);
 }
 
 bool hf_mirrorer_hold(const struct hf_mirrorer *m, const char *cluster_path, const char *job,
@@ -332,10 +358,17 @@ static void mirrorer_tick(void *owner)
     m->service->ops->confirmed(m->service, &revision);
     if (now >= m->lists_at + (revision == m->listed_revision ? UNCHANGED_MS : 0))
         hf_job_table_refresh(&m->table);
+    if (m->is_listed)
+        hf_mirrorer_records_save(m);
     if (m->is_listed && now >= m->alerts_at) {
         m->alerts_at = now + ALERTS_MS;
         hf_mirrorer_alert(m);
     }
+}
+
+static void mirrorer_lead(void *owner)
+{
+    hf_mirrorer_records_load(owner);
 }
 
 static void mirrorer_lost_lead(void *owner)
@@ -401,6 +434,7 @@ enum hf_status hf_mirrorer_new(struct hf_mirrorer **out, struct hf_runner *runne
                                             .done = copy_done,
                                             .tick = mirrorer_tick,
                                             .tick_ms = TICK_MS,
+                                            .lead = mirrorer_lead,
                                             .lost_lead = mirrorer_lost_lead,
                                             .free = mirrorer_free};
     static const struct hf_job_table_ops table_ops = {.job_size = sizeof(struct hf_mirrored_job),

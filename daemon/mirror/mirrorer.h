@@ -1,6 +1,5 @@
 /* daemon/mirror/mirrorer.h: the leading replica copies the checkpoints of running jobs to
- * mirror.target, in a task process. It stores nothing: a new leader continues from what the mirror
- * contains. See docs/concepts/mirroring.md. Loop thread only.
+ * mirror.target, in a task process. See docs/concepts/mirroring.md. Loop thread only.
  *
  * Without mirror.target there is no mirrorer, and all functions accept NULL. */
 #ifndef HF_DAEMON_MIRROR_MIRRORER_H

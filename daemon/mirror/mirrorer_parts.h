@@ -2,12 +2,14 @@
  *
  *   mirrorer.c          the table of jobs, and their schedule
  *   mirror_task.c       one copy, in the task process
+ *   mirrorer_records.c  the records for the next leader
  *   mirrorer_report.c   the alert, JSON and metrics
  *
  * Times that end in _at are monotonic, and those that end in _ms are wall times or durations. */
 #ifndef HF_DAEMON_MIRROR_MIRRORER_PARTS_H
 #define HF_DAEMON_MIRROR_MIRRORER_PARTS_H
 
+#include "daemon/common/internal_txn.h"
 #include "daemon/mirror/mirror_task.h"
 #include "daemon/mirror/mirrorer.h"
 #include "daemon/verify/job_table.h"
@@ -23,7 +25,12 @@ struct hf_mirrored_job {
     uint64_t directory; /* a hash of progress.directory, or 0 */
     /* Not NULL: the job has ended, and stays until its last checkpoint has been copied. */
     struct hf_mirror_order *last_order;
-    uint64_t ended_at;
+    uint64_t ended_ms;
+    /* last_order is from the previous leader's record, and the job has not been listed since. */
+    bool is_inherited;
+    /* Of the job's record; 0: there is none. An entry stays until its record is deleted. */
+    uint64_t saved_version;
+    bool is_saving;
     /* Since when the job has had a checkpoint that the mirror lacks. 0: it has none. */
     uint64_t behind_at;
     /* When the listing first showed a checkpoint after the start of the last copy; or 0. */
@@ -46,12 +53,40 @@ struct hf_mirrorer {
     uint64_t lists_at;
     uint64_t alerts_at;
     uint64_t copies_total, bytes_total, failures_total;
+    bool has_marked; /* see struct hf_mirror_order */
+    bool is_mark_saved;
+    /* The transaction that writes the records. */
+    struct hf_internal_txn save;
+    bool is_saving;
+    bool saves_mark;
+    uint64_t saves_at;
 };
 
 static inline struct hf_mirrored_job *hf_mirrorer_job(const struct hf_mirrorer *m, size_t index)
 {
     return (struct hf_mirrored_job *)m->table.jobs[index];
 }
+
+/* False: the entry only waits for the deletion of its record. */
+static inline bool hf_mirrored_job_is_shown(const struct hf_mirrored_job *job)
+{
+    return job->entry.is_listed || job->last_order != NULL;
+}
+
+/* mirrorer.c */
+
+/* False: in this state, the job has ended or has no checkpoint. */
+bool hf_mirrorer_order(const struct hf_mirrorer *m, struct hf_keyspace ks,
+                       const struct hf_listed_job *job, struct hf_mirror_order *out);
+/* Sets job->directory from job->progress. */
+void hf_mirrored_job_note_directory(struct hf_mirrored_job *job);
+
+/* mirrorer_records.c */
+
+/* Fills the empty table with the jobs that the previous leader has not finished. */
+void hf_mirrorer_records_load(struct hf_mirrorer *m);
+/* Writes the records that have changed, and removes the entries that need none. */
+void hf_mirrorer_records_save(struct hf_mirrorer *m);
 
 /* mirrorer_report.c: one round of the alert. */
 void hf_mirrorer_alert(const struct hf_mirrorer *m);

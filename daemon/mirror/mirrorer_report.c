@@ -104,6 +104,7 @@ json_t *hf_mirrorer_jobs(const struct hf_mirrorer *m, const char *clusters, cons
     for (size_t i = hf_job_table_place(&m->table, cluster, id); i < m->table.count; i++) {
         const struct hf_mirrored_job *job = hf_mirrorer_job(m, i);
         if (hf_listed_job_order(&job->entry.listed, cluster, id) == 0 ||
+            !hf_mirrored_job_is_shown(job) ||
             !hf_clusters_fit_path(clusters, job->entry.listed.cluster))
             continue;
         if (last != NULL && json_array_size(list) >= limit) {
@@ -133,7 +134,8 @@ void hf_mirrorer_metrics(const struct hf_mirrorer *m, const char *clusters, stru
                    "omitted if more than metrics.jobs.limit jobs are mirrored.");
     for (size_t i = 0; i < m->table.count; i++) {
         const struct hf_mirrored_job *job = hf_mirrorer_job(m, i);
-        if (!hf_clusters_fit_path(clusters, job->entry.listed.cluster))
+        if (!hf_mirrored_job_is_shown(job) ||
+            !hf_clusters_fit_path(clusters, job->entry.listed.cluster))
             continue;
         jobs++;
         late += lag_of(job) >= m->config->alerts_mirror_lag;

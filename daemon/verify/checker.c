@@ -150,6 +150,18 @@ static bool source_read(struct hf_attempt *check, struct hf_stored_job *out)
     return false;
 }
 
+static void refusal_apply(struct hf_checked_job *job, struct hf_stored_job *source)
+{
+    if (job->refused_graph_revision != source->graph_revision ||
+        job->refused_after_newest != hf_stored_job_after_newest(source)) {
+        hf_free(job->refused);
+        job->refused = NULL;
+    }
+    if (job->refused != NULL)
+        hf_error_set(&source->job.recovery.obstacle, HF_CORRUPT,
+                     HF_VERIFY_REFUSED ", because no `folder` rule allows %.200s", job->refused);
+}
+
 static void order_send(struct hf_attempt *check, struct hf_stored_job *source)
 {
     const struct hf_checker *c = check->run->owner;
@@ -174,6 +186,7 @@ static void order_send(struct hf_attempt *check, struct hf_stored_job *source)
             "the job's checkpoints were removed from the HA metadata, as Flink does when a "
             "job ends");
     }
+    refusal_apply(job, source);
     check->graph_revision = source->graph_revision;
     check->after_newest = hf_stored_job_after_newest(source);
     hf_check_order_wire(&request, &order);
@@ -263,6 +276,31 @@ static void check_start(struct hf_run *run)
         graph_read_next(c);
     else
         check_prove(check);
+}
+
+void hf_checker_commit_refused(struct hf_checker *c, const char *cluster_path, const char *id,
+                               const char *uri)
+{
+    struct hf_stored_job source;
+
+    if (!c->leads || !hf_job_id_is_valid(id) ||
+        !hf_stored_job_read(c->service->ops->confirmed(c->service, NULL), c->config, cluster_path,
+                            id, &source))
+        return;
+    const uint64_t after_newest = hf_stored_job_after_newest(&source);
+    hf_job_recovery_release(&source.job.recovery);
+    struct hf_tabled_job *entry = hf_job_table_find(&c->table, cluster_path, id);
+    if (entry == NULL && (entry = hf_job_table_add(&c->table, cluster_path, id)) == NULL)
+        return;
+    struct hf_checked_job *job = (struct hf_checked_job *)entry;
+    if (!entry->is_listed)
+        c->lists_at = 0;
+    else if (job->refused == NULL)
+        entry->task.due_at = 0;
+    hf_free(job->refused);
+    job->refused = hf_strndup(uri, strnlen(uri, HF_ERROR_TEXT_MAX));
+    job->refused_graph_revision = source.graph_revision;
+    job->refused_after_newest = after_newest;
 }
 
 json_t *hf_checker_request(struct hf_checker *c, const struct hf_verify_query *query)

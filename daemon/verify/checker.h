@@ -19,6 +19,9 @@ struct hf_checker *hf_checker_new(struct hf_runner *runner, struct hf_service *s
 json_t *hf_checker_recovery(const struct hf_checker *c, const char *cluster_path, const char *id);
 json_t *hf_checker_jobs(const struct hf_checker *c, const struct hf_verify_query *query);
 json_t *hf_checker_request(struct hf_checker *c, const struct hf_verify_query *query);
+/* The job is not restorable from now on, until it stores a checkpoint or is submitted again. */
+void hf_checker_commit_refused(struct hf_checker *c, const char *cluster_path, const char *id,
+                               const char *uri);
 /* Appends Prometheus text. clusters: patterns as in hf_identity. */
 void hf_checker_metrics(const struct hf_checker *c, const char *clusters, struct hf_buf *out);
 

@@ -57,6 +57,9 @@ static void alert_raise(struct hf_checker *c, const struct hf_checked_job *job)
         needs_quorum ? label.text + strlen("default/") : label.text, l->id,
         needs_quorum ? " --zookeeper HOSTS" : "",
         resubmits ? "" : ", with --folder for that savepoint");
+    if (strstr(job->failure, HF_VERIFY_REFUSED) != NULL)
+        snprintf(advice, sizeof advice,
+                 "Add a rule to security.access-file, or change the job's checkpoint directory");
     hf_job_name_get(c->service, c->service->ops->confirmed(c->service, NULL), l->cluster, l->id,
                     name);
     size_t used = strnlen(name, HF_ALERT_NAME_SIZE - 1) + strlen(advice) + sizeof ": .... ";
@@ -107,11 +110,11 @@ void hf_checker_alert(struct hf_checker *c, struct hf_checked_job *job)
 
 /* ---------------------------------------------------------------------------- the record */
 
-/* False: the record is not sorted, or there is no memory. */
+/* False: the record has the job twice, or there is no memory. */
 static bool failure_load(struct hf_checker *c, const struct hf_verify_failure *failure)
 {
     struct hf_checked_job *job =
-        (struct hf_checked_job *)hf_job_table_append(&c->table, failure->cluster, failure->job);
+        (struct hf_checked_job *)hf_job_table_add(&c->table, failure->cluster, failure->job);
 
     if (job == NULL)
         return false;

@@ -118,7 +118,7 @@ static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
         job->checked_at = hf_clock_now_ms();
         entry->task.due_at = is_periodic ? job->checked_at + delay % period : HF_NEVER;
     } else if (!entry->is_listed) {
-        entry->task.due_at = 0; /* the previous leader had an alert for it */
+        entry->task.due_at = 0; /* it has an inherited alert, or a refused commit */
     } else if (job->attempts == 0 && is_periodic && job->checked_ms != 0 && is_news(job, listed)) {
         entry->task.due_at = min_of(entry->task.due_at, job->checked_at + NEWS_MS);
     }
@@ -141,6 +141,7 @@ static void job_release(struct hf_tabled_job *entry)
     hf_job_history_release(&job->history);
     hf_job_verdict_release(&job->result);
     hf_free(job->failure);
+    hf_free(job->refused);
 }
 
 static void table_listed(struct hf_job_table *table, bool is_merged)

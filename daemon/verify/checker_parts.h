@@ -20,8 +20,11 @@ enum {
     HF_VERIFY_ALERTS_MAX = 1000,
 };
 
+/* Begins the reason of a job with a refused checkpoint. */
+#define HF_VERIFY_REFUSED "the daemon refuses the job's checkpoints"
+
 struct hf_checked_job {
-    /* Not listed: it is known only from the previous leader's record. */
+    /* Not listed: it is known only from the previous leader's record, or from a refused commit. */
     struct hf_tabled_job entry;
     bool is_alerting;
     bool had_checkpoints; /* since its job graph was stored */
@@ -32,6 +35,9 @@ struct hf_checked_job {
     uint64_t checked_ms;
     uint64_t checked_at; /* without a result, when the job was first listed */
     char *failure;       /* the reason of the alert, or NULL */
+    /* The URI of a checkpoint that the daemon has refused, or NULL; and the job at that time. */
+    char *refused;
+    uint64_t refused_graph_revision, refused_after_newest;
 };
 
 /* One attempt to verify a job, in one slot of the runner. */

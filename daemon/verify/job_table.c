@@ -50,10 +50,11 @@ static void job_free(const struct hf_job_table *t, struct hf_tabled_job *job)
     hf_free(job);
 }
 
-struct hf_tabled_job *hf_job_table_append(struct hf_job_table *t, const char *cluster,
-                                          const char *id)
+struct hf_tabled_job *hf_job_table_add(struct hf_job_table *t, const char *cluster, const char *id)
 {
-    if (hf_job_table_place(t, cluster, id) != t->count)
+    const size_t at = hf_job_table_place(t, cluster, id);
+
+    if (hf_job_table_find(t, cluster, id) != NULL)
         return NULL;
     struct hf_tabled_job **jobs = hf_grow((void *)t->jobs, t->count, sizeof *jobs);
     if (jobs == NULL)
@@ -67,7 +68,8 @@ struct hf_tabled_job *hf_job_table_append(struct hf_job_table *t, const char *cl
     }
     job->listed.cluster = copy;
     snprintf(job->listed.id, sizeof job->listed.id, "%s", id);
-    jobs[t->count++] = job;
+    memmove((void *)(jobs + at + 1), (void *)(jobs + at), (t->count++ - at) * sizeof *jobs);
+    jobs[at] = job;
     return job;
 }
 

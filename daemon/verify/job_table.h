@@ -69,10 +69,9 @@ size_t hf_job_table_place(const struct hf_job_table *table, const char *cluster,
 /* NULL: the job is not in the table. */
 struct hf_tabled_job *hf_job_table_find(const struct hf_job_table *table, const char *cluster,
                                         const char *id);
-/* Adds an entry that is not listed and never due, before the first listing. NULL: no memory, or the
- * entry would not be the last. */
-struct hf_tabled_job *hf_job_table_append(struct hf_job_table *table, const char *cluster,
-                                          const char *id);
+/* Adds an entry that is not listed and never due. NULL: no memory, or the table has the job. */
+struct hf_tabled_job *hf_job_table_add(struct hf_job_table *table, const char *cluster,
+                                       const char *id);
 void hf_job_table_remove(struct hf_job_table *table, struct hf_tabled_job *job);
 
 #endif

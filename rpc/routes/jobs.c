@@ -172,6 +172,17 @@ static void commit_hold(struct hf_call *call, struct hf_commit *commit)
         commit->held = 0;
 }
 
+static bool commit_may_use(struct hf_call *call, const char *uri)
+{
+    struct hf_service *service = call->service;
+
+    if (uri != NULL && uri[0] != '\0' && service->access != NULL &&
+        service->ops->commit_refused != NULL &&
+        !hf_access_allows_folder(service->access, call->params[0], call->params[1], uri))
+        service->ops->commit_refused(service, call->ref.path, call->params[2], uri);
+    return hf_guard_folder(call, uri);
+}
+
 /* A completed checkpoint: one request and one transaction for the new entry, retention, finished
  * discards and the reservation of ids. */
 void hf_handler_checkpoint_commit(struct hf_call *call)
@@ -193,10 +204,10 @@ void hf_handler_checkpoint_commit(struct hf_call *call)
     commit_properties(t.properties, &commit.checkpoint);
     /* Only where the daemon may have to delete the files: a savepoint may lie in a foreign
      * folder. */
-    if (commit.checkpoint.discard_on_subsume && !hf_guard_folder(call, t.pointer))
+    if (commit.checkpoint.discard_on_subsume && !commit_may_use(call, t.pointer))
         return;
     /* The daemon reads the object of every entry, with its own storage permissions. */
-    if (!hf_guard_folder(call, t.object))
+    if (!commit_may_use(call, t.object))
         return;
     if (!ids_of(call, t.discarded, &discarded, &commit.discarded_count))
         return;

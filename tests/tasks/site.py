@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from tests.compat import keyspace
 from tests.deletion import flink_format
 from tests.lib import fake_s3, family, recovery_files
 from tests.lib.failure import wait_until
@@ -83,6 +84,12 @@ class Site:
         code, body, _ = self.daemon.call("GET", path)
         assert code == 200, (path, body)
         return body
+
+    def keys(self, prefix: str) -> list[str]:
+        """Of the metadata store."""
+        code, backup, _ = self.daemon.call("POST", "/v1/backup")
+        assert code == 200, backup
+        return [key for key in keyspace.of_backup(backup) if key.startswith(prefix)]
 
     def wait(self, condition: Callable[[], Any], what: str, bound_s: float = BOUND_S) -> Any:
         return wait_until(condition, bound_s, lambda: f"{what}\n{self.daemon.log_text()[-3000:]}", poll=0.05)

@@ -227,3 +227,18 @@ def test_a_link_in_the_mirror_is_not_followed(ruled, part, target):
     job.complete()
     ruled.wait(lambda: "symbolic link" in (job.entry("/v1/mirror/jobs").get("error") or ""), "the refusal")
     assert listing() == before
+
+
+def test_a_job_whose_checkpoints_are_refused_is_not_healthy():
+    with sites.running() as site:
+        site.start({"verify.interval": "1h"}, [f"{site.work}/allowed"])
+        job = Job(site, "a/orders", f"{site.work}/allowed")
+        job.complete()
+        with pytest.raises(AssertionError, match="not allowed"):
+            job.commit(site.checkpoint(f"{site.work}/elsewhere/{job.id}", 2))
+        alert, = site.wait(lambda: site.alerts("job-not-restorable"), "the alert")
+        assert f"{site.work}/elsewhere" in alert["text"] and "security.access-file" in alert["text"]
+        assert (job.verdict()["verdict"], job.entry("/v1/jobs")["health"]) == ("not restorable", "critical")
+        assert f"directory=file:{site.work}/elsewhere" in site.daemon.log_text().replace('"', "")
+        job.complete()
+        assert job.verdict()["verdict"] == "restorable" and not site.alerts("job-not-restorable")
