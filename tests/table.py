@@ -309,7 +309,7 @@ SUITES = [
           pytest("tests/verify/test_continuous.py"), "",
           "a missing file raises an alert that survives a new leader; fast or ending jobs and hanging storage raise none; verify -A"),
     Suite("mirror", "the daemon's mirror", "integration", "release", "junit", 300,
-          pytest("tests/mirror/test_daemon.py", "tests/mirror/test_ended_jobs.py"), "",
+          pytest("tests/mirror/test_daemon.py", "tests/mirror/test_ended_jobs.py", "tests/mirror/test_faults.py"), "",
           "jobs on each kind of HA are mirrored; holds are bounded; a silent target fails no commit; the alert fires and resolves"),
     Suite("tasks", "paths of two teams", "integration", "release", "junit", 300,
           pytest("tests/tasks/test_confinement.py"), "",

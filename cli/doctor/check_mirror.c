@@ -253,19 +253,13 @@ static enum hf_doctor_state check_job(struct hf_doctor *d, const json_t *job, bo
     return state;
 }
 
-static void check_jobs(struct hf_doctor *d, bool is_configured)
+static void check_jobs(struct hf_doctor *d, const json_t *answer, bool is_configured)
 {
-    json_auto_t *answer = NULL;
-    struct hf_error err = {0};
     enum hf_doctor_state worst = HF_DOCTOR_OK;
     size_t problems = 0;
     const json_t *job;
     size_t i;
 
-    if (hf_cli_get_all(d->cli, "/v1/mirror/jobs", &answer, &err) != HF_OK) {
-        hf_doctor_not_asked(d, "mirror.jobs", "not checked: %s", err.text);
-        return;
-    }
     if (hf_json_text(answer, "target")[0] == '\0') {
         hf_doctor_find(d, "mirror.jobs", is_configured ? HF_DOCTOR_WARN : HF_DOCTOR_SKIPPED,
                        "restart the replicas with these settings",
@@ -290,6 +284,8 @@ static void check_jobs(struct hf_doctor *d, bool is_configured)
 
 void hf_doctor_mirror(struct hf_doctor *d)
 {
+    json_auto_t *answer = NULL;
+    struct hf_error err = {0};
     const char *target = d->config_is_good ? d->config->mirror_target : "";
     const char *path = hf_uri_local_path(target);
 
@@ -303,10 +299,13 @@ void hf_doctor_mirror(struct hf_doctor *d)
     } else if (hf_doctor_wants(d, "mirror.target")) {
         check_remote(d, target);
     }
-    if (!hf_doctor_wants(d, "mirror.jobs"))
-        return;
     if (d->has_no_daemon)
         hf_doctor_skip(d, "mirror.jobs", "no daemon is reachable");
+    else if (!hf_doctor_wants(d, "mirror.jobs") && !hf_doctor_wants(d, "mirror.points"))
+        return;
+    else if (hf_cli_get_all(d->cli, "/v1/mirror/jobs", &answer, &err) != HF_OK)
+        hf_doctor_not_asked(d, "mirror.jobs", "not checked: %s", err.text);
     else
-        check_jobs(d, target[0] != '\0');
+        check_jobs(d, answer, target[0] != '\0');
+    hf_doctor_mirror_points(d, target, answer);
 }

@@ -193,6 +193,8 @@ void hf_doctor_election(struct hf_doctor *doctor);
 void hf_doctor_door(struct hf_doctor *doctor);
 void hf_doctor_daemon(struct hf_doctor *doctor);
 void hf_doctor_mirror(struct hf_doctor *doctor);
+/* target: "" if none is set. answer: the daemon's mirrored jobs, or NULL. */
+void hf_doctor_mirror_points(struct hf_doctor *doctor, const char *target, const json_t *answer);
 void hf_doctor_flink(struct hf_doctor *doctor);
 
 /* The HA type as this version of Flink reads it (0: any version); NULL: not set. */

@@ -98,6 +98,8 @@ const struct hf_doctor_check hf_doctor_checks[] = {
      "Flink runs as another user, and cannot restore from files that it cannot read"},
     {"mirror.jobs", "the mirror of each job is up to date and has no error",
      "the loss of the checkpoint storage would lose more progress than planned"},
+    {"mirror.points", "the newest restore point of each job in the mirror is restorable",
+     "the daemon neither verifies nor repairs the restore points of a job that has ended"},
     {"flink.file", "Flink's configuration is readable",
      "Flink does not start, or skips the lines that it cannot parse"},
     {"flink.ha-type", "high availability is enabled",

@@ -433,6 +433,14 @@ class Mirrors(DoctorTest):
             self.bad(self.look("s3://bucket/mirror", **settings), "mirror.target", "AccessDenied", "FAIL")
             self.fine(self.look("s3://bucket/mirror", "--no-write", **settings), "mirror.target")
 
+    @breaks("mirror.points")
+    def test_a_job_without_a_restore_point(self):
+        (target := self.work / "mirror").mkdir()
+        config = self.config(mirror_target=str(target))
+        self.fine(self.doctor("--only", "mirror.points", "--config", config), "mirror.points")
+        (target / "team" / "mirror-0123456789abcdef").mkdir(parents=True)
+        self.bad(self.doctor("--only", "mirror.points", "--config", config), "mirror.points", "no restore point", "FAIL")
+
     @breaks("mirror.jobs")
     def test_the_jobs_of_the_daemon(self):
         good = {"namespace": "a", "cluster": "b", "id": "c", "copy": {}, "lag_ms": 10, "error": None}

@@ -35,7 +35,7 @@ def test_a_checkpoint_that_completes_just_before_the_end(site):
 
 
 def test_a_job_that_ends_while_the_target_refuses_writes(site):
-    site.s3.server.before_request = lambda request: fake_s3.ACCESS_DENIED if request.method == "PUT" else None
+    site.s3.server.before_request = refuse_writes
     job = Job(site, "a/orders", f"{site.work}/checkpoints")
     job.complete()
     site.wait(lambda: job.entry("/v1/mirror/jobs").get("error"), "the failure")
@@ -54,3 +54,47 @@ def test_a_job_that_deletes_its_checkpoints_keeps_its_restore_points(site):
     cancel(job)
     site.wait(lambda: not job.entry("/v1/mirror/jobs"), "the end of the job")
     assert points(site) == [1] and "mirror.failed" not in site.daemon.log_text()
+
+
+def refuse_writes(request):
+    return fake_s3.ACCESS_DENIED if request.method == "PUT" else None
+
+
+def records(site):
+    """The jobs that the next leader inherits."""
+    return site.keys("/mirror/jobs/")
+
+
+@pytest.mark.parametrize("has_copy", [False, True])
+@pytest.mark.parametrize("is_end_seen", [False, True])
+def test_the_next_leader_makes_the_last_copy(site, has_copy, is_end_seen):
+    jobs = [Job(site, cluster, f"{site.work}/checkpoints") for cluster in ("a/orders", "a/orders-2", "a-b/orders")]
+    for job in jobs if has_copy else []:
+        job.complete()
+        site.wait(job.is_mirrored, "the first copy")
+    site.s3.server.before_request = refuse_writes
+    for job in jobs:
+        job.complete()
+        site.wait(lambda job=job: job.entry("/v1/mirror/jobs").get("error"), "the failure")
+    site.wait(lambda: len(records(site)) == len(jobs), "the records")
+    for job in jobs:
+        job.complete()
+        cancel(job)
+    if is_end_seen:
+        site.wait(lambda: not site.get("/v1/verify/jobs")["jobs"], "the end of the jobs")
+    site.daemon.kill()
+    site.s3.server.before_request = None
+    site.daemon.start()
+    site.wait(lambda: points(site).count(2 + has_copy) == len(jobs) and not records(site), "the last copies")
+    assert not site.get("/v1/mirror/jobs")["jobs"] and "mirror.abandoned" not in site.daemon.log_text()
+
+
+def test_a_cluster_that_is_no_longer_mirrored_loses_its_records(site):
+    job = Job(site, "a/orders", f"{site.work}/checkpoints")
+    job.complete()
+    site.wait(lambda: job.is_mirrored() and records(site), "the record")
+    site.daemon.stop()
+    site.daemon.settings["mirror.clusters"] = "b/*"
+    site.daemon.start()
+    site.wait(lambda: not records(site), "the deletion of the record")
+    assert points(site) == [1]

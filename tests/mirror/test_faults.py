@@ -1,0 +1,119 @@
+"""Faults of a mirror that must not look like success: an absent mount, files of zeros, damage after a job's end, and a second series."""
+import json
+import shutil
+import subprocess
+import time
+import uuid
+from pathlib import Path
+
+import pytest
+
+from tests.lib import fake_s3
+from tests.mirror.test_ended_jobs import cancel
+from tests.rpc.harness import CLI
+from tests.tasks import site as sites
+from tests.tasks.site import ADMIN, Job
+
+
+@pytest.fixture(name="site")
+def running():
+    with sites.running() as site:
+        yield site
+
+
+def cli(*arguments):
+    done = subprocess.run([CLI, *map(str, arguments)], capture_output=True, text=True, check=False)
+    return done.returncode, done.stdout + done.stderr
+
+
+def settings_file(site, name="storage.yaml", **more):
+    settings = {"s3.endpoint": site.s3.endpoint, "s3.access-key": "key", "s3.secret-key": "secret", "s3.path.style.access": "true", "s3.region": "us-east-1", **more}
+    return site.write(f"{site.work}/{name}", "".join(f"{key}: {value}\n" for key, value in settings.items()).encode())
+
+
+@pytest.mark.parametrize("has_mount_point", [False, True])
+@pytest.mark.parametrize("restarts", [False, True])
+def test_nothing_is_copied_while_the_mount_is_absent(site, has_mount_point, restarts):
+    target = site.work / "mirror"
+    site.start({"mirror.target": target})
+    job = Job(site, "a/orders", f"{site.work}/checkpoints")
+    job.complete()
+    site.wait(lambda: job.is_mirrored() and site.keys("/mirror/target"), "the first copy")
+    if restarts:
+        site.daemon.stop()
+    volume = target.rename(site.work / "volume")
+    if has_mount_point:
+        target.mkdir()
+    if restarts:
+        site.daemon.start()
+    other = Job(site, "b/orders", f"{site.work}/checkpoints")
+    other.complete()
+    assert ".holdfast-mirror is missing" in site.wait(lambda: other.entry("/v1/mirror/jobs").get("error"), "the failure")
+    assert not list(target.glob("*")) and target.exists() == has_mount_point
+    volume.rename(target)
+    site.wait(other.is_mirrored, "the copy after the mount")
+
+
+@pytest.mark.parametrize("route", ["in one bucket", "between buckets", "between servers", "to a directory"])
+def test_a_file_of_zeros_in_a_bucket_displaces_no_restore_point(site, route):
+    job, config = f"s3://flink/checkpoints/{uuid.uuid4().hex}", settings_file(site)
+    site.s3.objects.clock = lambda now=time.time(): now  # both checkpoints have the same time
+    target = {"in one bucket": "s3://flink/mirror", "to a directory": f"{site.work}/mirror"}.get(route, "s3://backup/mirror")
+    options = "--config", config, *(("--to-config", settings_file(site, "dr.yaml")) if route == "between servers" else ())
+    site.checkpoint(job, 1, [site.state_file(f"{job}/shared")])
+    assert cli("checkpoints", "mirror", job, target, "--keep", "1", *options)[0] == 0
+    blank = site.write(site.state_file(f"{job}/shared"), bytes(36))
+    newest = site.checkpoint(job, 2, [blank])
+    code, text = cli("checkpoints", "mirror", job, target, "--keep", "1", *options)
+    assert code == 10 and f"{blank} is filled with zeros" in text, text
+    code, text = cli("checkpoints", "verify", target, "--config", config, "-o", "json")
+    assert (code, [each["checkpoint"] for each in json.loads(text)["jobs"]]) == (0, [1])
+    code, text = cli("checkpoints", "copy", newest, f"{target}-copy", *options)
+    assert code == 10 and "is filled with zeros" in text, text
+
+
+def test_a_job_that_is_restored_while_its_restore_point_expires_keeps_the_files(site):
+    original, restored = (f"s3://flink/checkpoints/{digit * 32}" for digit in "12")
+    mirror = "checkpoints", "mirror", "s3://flink/checkpoints", "s3://backup/mirror", "--keep", "1", "--config", settings_file(site)
+    shared = site.state_file(f"{original}/shared")
+    site.checkpoint(original, 1, [shared])
+    site.checkpoint(restored, 1)
+    assert cli(*mirror)[0] == 0
+    claimed, = (f"s3://{key}" for key in list(site.s3.objects) if key.startswith("backup/") and key.endswith(Path(shared).name))
+    site.checkpoint(original, 2)
+
+    def restore(request):
+        if request.method == "DELETE" and fake_s3.target_of(request)[1].endswith(".json") and not site.exists(f"{restored}/chk-2/_metadata"):
+            site.checkpoint(restored, 2, [claimed])
+    site.s3.server.before_request = restore
+    cli(*mirror)
+    assert site.exists(f"{restored}/chk-2/_metadata") and site.exists(claimed)
+
+
+def doctor(site):
+    config = settings_file(site, "daemon.yaml", **{"mirror.target": site.work / "mirror", "store": site.work / "store"})
+    token = site.write(f"{site.work}/token", ADMIN.encode())
+    return cli("doctor", "--only", "mirror.points", "--config", config, "--endpoint", f"http://127.0.0.1:{site.daemon.port}", "--token-file", token)
+
+
+def test_the_damaged_mirror_of_an_ended_job_is_reported_and_repaired(site):
+    target = site.work / "mirror"
+    site.start({"mirror.target": target})
+    job = Job(site, "a/orders", f"{site.work}/checkpoints")
+    job.complete()
+    site.wait(job.is_mirrored, "the first copy")
+    cancel(job)
+    site.wait(lambda: not job.entry("/v1/mirror/jobs"), "the end of the job")
+    assert doctor(site)[0] == 0
+    state, = (path for path in target.glob("a/*/files/*/*"))
+    state.write_bytes(bytes(36))
+    code, text = doctor(site)
+    assert code != 0 and job.id in text and "--cluster-id 'a/orders'" in " ".join(text.split()), text
+
+    code, text = cli("checkpoints", "mirror", job.directory, target)
+    assert code == 2 and "a/orders" in text and "--cluster-id" in text and not list(target.glob("mirror-*")), text
+    assert cli("checkpoints", "mirror", job.directory, target, "--cluster-id", "a/orders")[0] == 0
+    assert doctor(site)[0] == 0
+
+    shutil.copytree(target, site.work / "copy")
+    assert f"written as file:{target}/a/" in cli("checkpoints", "verify", site.work / "copy")[1]
