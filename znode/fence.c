@@ -10,21 +10,19 @@ bool hf_znode_is_counter(struct hf_bytes path)
 {
     struct hf_flink_path job;
 
-    return hf_flink_path_match(path, hf_flink_counters[0], &job) ||
-           hf_flink_path_match(path, hf_flink_counters[1], &job);
+    return hf_flink_path_is(path, HF_FLINK_COUNTER, &job);
 }
 
 /* Whether the request adds a checkpoint or sets the counter, and of which job. */
 static bool is_of_leader(const struct hf_znode_request *request, struct hf_flink_path *out_job)
 {
-    const char *const *forms =
-        request->type == HF_ZNODE_OP_SET_DATA ? hf_flink_counters : hf_flink_checkpoints;
+    const enum hf_flink_znode kind =
+        request->type == HF_ZNODE_OP_SET_DATA ? HF_FLINK_COUNTER : HF_FLINK_CHECKPOINT;
 
     if (request->type != HF_ZNODE_OP_SET_DATA && request->type != HF_ZNODE_OP_CREATE &&
         request->type != HF_ZNODE_OP_CREATE2)
         return false;
-    return hf_flink_path_match(request->path, forms[0], out_job) ||
-           hf_flink_path_match(request->path, forms[1], out_job);
+    return hf_flink_path_is(request->path, kind, out_job);
 }
 
 /* Flink adds one checkpoint with a `multi`, so the first one decides. */
@@ -59,11 +57,11 @@ static struct place place_of(struct hf_keyspace ks, struct hf_bytes path, uint64
     struct place place = {0};
 
     for (; folder.cluster.size > 0; folder.cluster = hf_znode_parent(folder.cluster)) {
-        for (size_t i = 0; i < HF_COUNT_OF(hf_flink_latches); i++) {
-            bool is_of_job = strchr(hf_flink_latches[i], '*') != NULL;
-            struct hf_bytes latch = is_of_job
-                                        ? (struct hf_bytes){0}
-                                        : hf_flink_path_make(&folder, hf_flink_latches[i], text);
+        for (const struct hf_flink_form *form = NULL;
+             (form = hf_flink_form_next(HF_FLINK_LATCH, form)) != NULL;) {
+            bool is_of_job = strchr(form->path, '*') != NULL;
+            struct hf_bytes latch =
+                is_of_job ? (struct hf_bytes){0} : hf_flink_path_make(&folder, form->path, text);
             bool waits = false;
             uint64_t first = latch.size > 0 ? hf_flink_latch_first(ks, latch, session, &waits) : 0;
             if (first == session)
@@ -86,21 +84,12 @@ static bool is_of_election(struct hf_bytes below)
            hf_bytes_start_with(below, HF_BYTES_OF_STRING("/leaderlatch/"));
 }
 
-/* Whether one of the forms, filled in for this cluster and job, is an existing node. */
 static bool has_node(struct hf_keyspace ks, const struct hf_flink_path *job,
-                     const char *const *forms, size_t count)
+                     enum hf_flink_znode kind)
 {
-    char text[HF_ZNODE_PATH_MAX + 1];
     struct hf_znode_node node;
 
-    for (size_t i = 0; i < count; i++) {
-        if (job->id.size == 0 && strchr(forms[i], '*') != NULL)
-            continue;
-        struct hf_bytes path = hf_flink_path_make(job, forms[i], text);
-        if (path.size > 0 && hf_znode_node_get(ks, path, &node))
-            return true;
-    }
-    return false;
+    return hf_flink_node_get(ks, job, kind, &node);
 }
 
 enum hf_znode_role hf_znode_role_after_read(struct hf_keyspace ks,
@@ -113,7 +102,7 @@ enum hf_znode_role hf_znode_role_after_read(struct hf_keyspace ks,
 
     /* A listing with a watch comes from one of a JobManager's caches, not from a deletion. */
     return role == HF_ZNODE_ROLE_UNKNOWN && lists && !request->watch &&
-                   has_node(ks, &listed, hf_flink_latches, HF_COUNT_OF(hf_flink_latches))
+                   has_node(ks, &listed, HF_FLINK_LATCH)
                ? HF_ZNODE_ROLE_OWNER
                : role;
 }
@@ -124,11 +113,9 @@ static bool is_state_of_stored_job(struct hf_keyspace ks, struct hf_bytes path)
     struct hf_flink_path job;
 
     for (; path.size > 0; path = hf_znode_parent(path)) {
-        for (size_t i = 0; i < HF_COUNT_OF(hf_flink_counters); i++) {
-            if (hf_flink_path_match(path, hf_flink_checkpoint_stores[i], &job) ||
-                hf_flink_path_match(path, hf_flink_counters[i], &job))
-                return has_node(ks, &job, hf_flink_job_graphs, HF_COUNT_OF(hf_flink_job_graphs));
-        }
+        if (hf_flink_path_is(path, HF_FLINK_CHECKPOINTS, &job) ||
+            hf_flink_path_is(path, HF_FLINK_COUNTER, &job))
+            return has_node(ks, &job, HF_FLINK_JOB_GRAPH);
     }
     return false;
 }
@@ -167,8 +154,9 @@ uint64_t hf_znode_fence(struct hf_keyspace pending, const struct hf_znode_reques
         return deletion_fence(pending, request->path, asker);
     if (!job_find(request, &job))
         return 0;
-    for (size_t i = 0; i < HF_COUNT_OF(hf_flink_latches); i++) {
-        struct hf_bytes latch = hf_flink_path_make(&job, hf_flink_latches[i], text);
+    for (const struct hf_flink_form *form = NULL;
+         (form = hf_flink_form_next(HF_FLINK_LATCH, form)) != NULL;) {
+        struct hf_bytes latch = hf_flink_path_make(&job, form->path, text);
         uint64_t first =
             latch.size > 0 ? hf_flink_latch_first(pending, latch, asker->session, &waits) : 0;
         if (first == asker->session)

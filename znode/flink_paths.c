@@ -6,71 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum {
-    JOB_SIZE = 32,      /* hexadecimal digits of a job's id */
-    LATCH_NODES = 1000, /* with more nodes, the leader of a latch is unknown */
-};
-
-const char *const hf_flink_checkpoints[] = {
-    "/jobs/*/checkpoints/#", /* since 1.14 */
-    "/checkpoints/*/#",
-};
-const char *const hf_flink_checkpoint_stores[] = {
-    "/jobs/*/checkpoints", /* since 1.14 */
-    "/checkpoints/*",
-};
-const char *const hf_flink_job_graphs[] = {
-    "/execution-plans/*", /* since 2.0 */
-    "/jobgraphs/*",
-};
-const char *const hf_flink_counters[] = {
-    "/jobs/*/checkpoint_id_counter", /* since 1.14 */
-    "/checkpoint-counter/*",
-};
-const char *const hf_flink_latches[] = {
-    "/leader/latch", /* since 1.15: one for the process */
-    "/jobs/*/leader/latch",
-    "/leader/dispatcher/latch", /* 1.14 */
-    "/leaderlatch/*/job_manager_lock",
-    "/leaderlatch/dispatcher_lock", /* up to 1.13 */
-};
-
-static size_t size_of(char form)
-{
-    return form == '*' ? JOB_SIZE : form == '#' ? HF_FLINK_NUMBER_SIZE : 1;
-}
-
-static bool are_digits(struct hf_bytes text)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        if (memchr("0123456789abcdef", text.data[i], text.size == JOB_SIZE ? 16 : 10) == NULL)
-            return false;
-    }
-    return true;
-}
-
-bool hf_flink_path_match(struct hf_bytes path, const char *form, struct hf_flink_path *out_job)
-{
-    size_t size = 0;
-
-    for (const char *at = form; *at != '\0'; at++)
-        size += size_of(*at);
-    if (path.size < size)
-        return false;
-    *out_job = (struct hf_flink_path){.cluster = {path.data, path.size - size}};
-    const uint8_t *end = path.data + path.size - size;
-    for (const char *at = form; *at != '\0'; at++) {
-        struct hf_bytes part = {end, size_of(*at)};
-        if (part.size == 1 ? *end != (uint8_t)*at : !are_digits(part))
-            return false;
-        if (part.size == JOB_SIZE)
-            out_job->id = part;
-        if (part.size == HF_FLINK_NUMBER_SIZE)
-            out_job->checkpoint = path;
-        end += part.size;
-    }
-    return true;
-}
+enum { LATCH_NODES = 1000 }; /* with more nodes, the leader of a latch is unknown */
 
 /* As Curator sorts: by what stands behind "latch-", since a random id stands before it. */
 static struct hf_bytes number_of(struct hf_bytes name)
@@ -128,15 +64,43 @@ struct hf_bytes hf_flink_path_make(const struct hf_flink_path *job, const char *
     return size > 0 && hf_znode_path_is_valid(path) ? path : (struct hf_bytes){0};
 }
 
-static bool is_one_of(struct hf_bytes path, const char *const forms[2])
+bool hf_flink_path_init(struct hf_flink_path *out, const char *root, const char *cluster_id,
+                        const char *job, char text[HF_ZNODE_PATH_MAX + 1])
 {
-    struct hf_flink_path job;
+    const size_t size = (size_t)snprintf(text, HF_ZNODE_PATH_MAX + 1, "%.*s/%s",
+                                         (int)hf_path_size(root, 0), root, cluster_id);
 
-    return hf_flink_path_match(path, forms[0], &job) || hf_flink_path_match(path, forms[1], &job);
+    *out = (struct hf_flink_path){.cluster = {(const uint8_t *)text, size},
+                                  .id = HF_BYTES_OF_STRING(job)};
+    return size <= HF_ZNODE_PATH_MAX && hf_znode_path_is_valid(out->cluster);
+}
+
+struct hf_bytes hf_flink_node_find(struct hf_keyspace ks, const struct hf_flink_path *job,
+                                   enum hf_flink_znode kind, char text[HF_ZNODE_PATH_MAX + 1],
+                                   struct hf_znode_node *out_node)
+{
+    for (const struct hf_flink_form *form = NULL;
+         (form = hf_flink_form_next(kind, form)) != NULL;) {
+        if (job->id.size == 0 && strchr(form->path, '*') != NULL)
+            continue;
+        struct hf_bytes path = hf_flink_path_make(job, form->path, text);
+        if (path.size > 0 && hf_znode_node_get(ks, path, out_node))
+            return path;
+    }
+    return (struct hf_bytes){0};
+}
+
+bool hf_flink_node_get(struct hf_keyspace ks, const struct hf_flink_path *job,
+                       enum hf_flink_znode kind, struct hf_znode_node *out_node)
+{
+    char text[HF_ZNODE_PATH_MAX + 1];
+
+    return hf_flink_node_find(ks, job, kind, text, out_node).size > 0;
 }
 
 bool hf_flink_write_is_routine(const struct hf_znode_write *write)
 {
+    struct hf_flink_path job;
     struct hf_znode_event event;
     struct hf_reader events;
 
@@ -144,9 +108,9 @@ bool hf_flink_write_is_routine(const struct hf_znode_write *write)
     if (!hf_znode_event_next(&events, &event))
         return false;
     if (event.type == HF_ZNODE_DATA_CHANGED)
-        return is_one_of(event.path, hf_flink_counters);
+        return hf_flink_path_is(event.path, HF_FLINK_COUNTER, &job);
     /* A lock is up to two levels below its checkpoint. */
-    for (int up = 0; !is_one_of(event.path, hf_flink_checkpoints); up++) {
+    for (int up = 0; !hf_flink_path_is(event.path, HF_FLINK_CHECKPOINT, &job); up++) {
         if (event.type != HF_ZNODE_DELETED || up == 2)
             return false;
         while (event.path.size > 0 && event.path.data[--event.path.size] != '/')

@@ -1,34 +1,27 @@
-/* znode/flink_paths.h: recognizes the nodes of Flink's ZooKeeper HA. Pure.
- *
- * A node is recognized by the end of its path, because a cluster's own path can have any depth.
- * In a form such as "/checkpoints/<job>/<number>", `*` stands for the job ID and `#` for the
- * checkpoint's number. */
+/* znode/flink_paths.h: finds the nodes of Flink's ZooKeeper HA (base/flink_znodes.h) in the tree. Pure. */
 #ifndef HF_ZNODE_FLINK_PATHS_H
 #define HF_ZNODE_FLINK_PATHS_H
 
+#include "base/flink_znodes.h"
+#include "znode/storage_format.h"
 #include "znode/tree.h"
 
-/* The forms of all Flink versions, newest first. */
-extern const char *const hf_flink_checkpoints[2];
-extern const char *const hf_flink_checkpoint_stores[2];
-extern const char *const hf_flink_counters[2];
-extern const char *const hf_flink_job_graphs[2];
-/* Those without `*` elect the cluster's leader, the others the leader of one job. */
-extern const char *const hf_flink_latches[5];
-
-/* The parts of a recognized path, borrowed from it. */
-struct hf_flink_path {
-    struct hf_bytes cluster;    /* path */
-    struct hf_bytes id;         /* of the job */
-    struct hf_bytes checkpoint; /* the whole path, if it is that of a checkpoint; else empty */
-};
-enum { HF_FLINK_NUMBER_SIZE = 19 }; /* digits of a checkpoint's number */
-
-bool hf_flink_path_match(struct hf_bytes path, const char *form, struct hf_flink_path *out_job);
+/* Describes a cluster below `root`, and one of its jobs or "". The result borrows `text` and `job`.
+ * False: no node can have the cluster's path. */
+bool hf_flink_path_init(struct hf_flink_path *out, const char *root, const char *cluster_id,
+                        const char *job, char text[HF_ZNODE_PATH_MAX + 1]);
 /* The path of that form for the same cluster and job, in `text`. A `#` is copied. Empty: too long
  * for a node. */
 struct hf_bytes hf_flink_path_make(const struct hf_flink_path *job, const char *form,
                                    char text[HF_ZNODE_PATH_MAX + 1]);
+
+/* Finds the cluster's or the job's node of a kind, in the first form that exists. Returns its path,
+ * which is in `text`. Empty: there is none. */
+struct hf_bytes hf_flink_node_find(struct hf_keyspace ks, const struct hf_flink_path *job,
+                                   enum hf_flink_znode kind, char text[HF_ZNODE_PATH_MAX + 1],
+                                   struct hf_znode_node *out_node);
+bool hf_flink_node_get(struct hf_keyspace ks, const struct hf_flink_path *job,
+                       enum hf_flink_znode kind, struct hf_znode_node *out_node);
 
 /* Whether the write is one that each checkpoint causes: it sets the counter, creates a checkpoint,
  * or deletes a checkpoint or its locks. A new leader's lock on a checkpoint is not. */

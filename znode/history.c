@@ -11,12 +11,6 @@
 /* A JobManager changes one latch of a cluster. This bounds the work for other clients. */
 enum { LATCHES_MAX = 16 };
 
-static const char *const addresses[] = {
-    "/leader/job-*/connection_info", "/leader/*/connection_info",
-    "/jobs/*/leader/connection_info", /* 1.14 */
-    "/leader/*/job_manager_lock",     /* up to 1.13 */
-};
-
 struct history {
     struct hf_keyspace before;
     struct hf_keyspace after; /* made when it is first needed */
@@ -41,34 +35,24 @@ static bool cluster_find(struct history *h, struct hf_bytes cluster)
            hf_observed_ref_find(&h->ref, h->before, "default", name);
 }
 
-static bool job_match(struct history *h, struct hf_bytes path, const char *const *forms,
-                      size_t count, struct hf_flink_path *out)
+static bool job_match(struct history *h, struct hf_bytes path, enum hf_flink_znode kind,
+                      struct hf_flink_path *out)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (hf_flink_path_match(path, forms[i], out))
-            return cluster_find(h, out->cluster);
-    }
-    return false;
+    return hf_flink_path_is(path, kind, out) && cluster_find(h, out->cluster);
 }
 
-/* The revision at which the job's node of one of these forms was last written; 0: there is none. */
+/* The revision at which the job's node of this kind was last written; 0: there is none. */
 static uint64_t job_node_revision(const struct history *h, const struct hf_flink_path *job,
-                                  const char *const *forms, size_t count)
+                                  enum hf_flink_znode kind)
 {
-    char text[HF_ZNODE_PATH_MAX + 1];
     struct hf_znode_node node;
 
-    for (size_t i = 0; i < count; i++) {
-        struct hf_bytes path = hf_flink_path_make(job, forms[i], text);
-        if (path.size > 0 && hf_znode_node_get(h->before, path, &node))
-            return node.modified;
-    }
-    return 0;
+    return hf_flink_node_get(h->before, job, kind, &node) ? node.modified : 0;
 }
 
 static uint64_t counter_revision(const struct history *h, const struct hf_flink_path *job)
 {
-    return job_node_revision(h, job, hf_flink_counters, HF_COUNT_OF(hf_flink_counters));
+    return job_node_revision(h, job, HF_FLINK_COUNTER);
 }
 
 /* False: no memory, and the write goes without this event. */
@@ -106,12 +90,12 @@ static bool is_cluster_latch(struct history *h, struct hf_bytes path)
     struct hf_flink_path found;
 
     /* The latch of a job in Flink 1.14 ends like that of a cluster in later versions. */
-    for (size_t i = 0; i < HF_COUNT_OF(hf_flink_latches); i++) {
-        if (strchr(hf_flink_latches[i], '*') != NULL &&
-            hf_flink_path_match(path, hf_flink_latches[i], &found))
+    for (const struct hf_flink_form *form = NULL;
+         (form = hf_flink_form_next(HF_FLINK_LATCH, form)) != NULL;) {
+        if (strchr(form->path, '*') != NULL && hf_flink_path_match(path, form->path, &found))
             return false;
     }
-    return job_match(h, path, hf_flink_latches, HF_COUNT_OF(hf_flink_latches), &found);
+    return job_match(h, path, HF_FLINK_LATCH, &found);
 }
 
 static void latch_changed(struct history *h, struct hf_bytes latch)
@@ -181,8 +165,9 @@ static void source_find(const struct history *h, const struct hf_flink_path *job
     int64_t locked = -1;
     int64_t newest;
 
-    for (size_t i = 0; i < HF_COUNT_OF(hf_flink_checkpoints); i++) {
-        struct hf_bytes any = hf_flink_path_make(job, hf_flink_checkpoints[i], text);
+    for (const struct hf_flink_form *form = NULL;
+         (form = hf_flink_form_next(HF_FLINK_CHECKPOINT, form)) != NULL;) {
+        struct hf_bytes any = hf_flink_path_make(job, form->path, text);
         if (any.size == 0)
             continue;
         struct hf_bytes below = {any.data, any.size - 1}; /* without the `#` */
@@ -230,7 +215,7 @@ static void checkpoint_created(struct history *h, struct hf_bytes path,
     /* The adaptive scheduler adds the snapshot of the restore path after the address is published.
      * It cannot be the job's own checkpoint, because the job has not used its counter yet. */
     if (hf_znode_counts_get(h->before, hf_znode_parent(path)).children == 0 &&
-        counter_revision(h, job) < job_node_revision(h, job, addresses, HF_COUNT_OF(addresses))) {
+        counter_revision(h, job) < job_node_revision(h, job, HF_FLINK_JOB_ADDRESS)) {
         struct hf_event event = {.time_ms = wall_ms,
                                  .source = HF_SOURCE_CHECKPOINT,
                                  .checkpoint = (uint64_t)id,
@@ -255,11 +240,10 @@ void hf_znode_history_add(struct hf_znode_write *write, struct hf_keyspace pendi
             if (is_cluster_latch(&h, change.path))
                 latch_changed(&h, change.path);
         } else if (change.type != HF_ZNODE_DELETED &&
-                   job_match(&h, change.path, addresses, HF_COUNT_OF(addresses), &job)) {
+                   job_match(&h, change.path, HF_FLINK_JOB_ADDRESS, &job)) {
             address_written(&h, change.path, &job);
         } else if (change.type == HF_ZNODE_CREATED &&
-                   job_match(&h, change.path, hf_flink_checkpoints,
-                             HF_COUNT_OF(hf_flink_checkpoints), &job)) {
+                   job_match(&h, change.path, HF_FLINK_CHECKPOINT, &job)) {
             checkpoint_created(&h, change.path, &job);
         }
     }

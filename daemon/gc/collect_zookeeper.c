@@ -1,23 +1,16 @@
-/* The nodes of a job, below orphans.zookeeper.path.root:
- *
- *   <cluster-id>/jobs/<job>/checkpoints/<19 digits>    names the file of a retained checkpoint
- *   <cluster-id>/jobgraphs/<job>, execution-plans/…    the job runs, or will with the next leader
- *   <cluster-id>/leader/rest_server/connection_info    a JobManager leads */
 #include "daemon/gc/collect_zookeeper.h"
 
 #include "base/memory.h"
 #include "maintenance/sources/flink_files.h"
 #include "daemon/gc/collect_facts.h"
 #include "store/observed.h"
-#include "znode/storage_format.h"
+#include "znode/flink_paths.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define COUNTS "/zk/c"
-#define CHECKPOINTS "/checkpoints"
-#define JOBS "/jobs/"
 
 bool hf_collect_zookeeper_has_jobs(const struct hf_config *config)
 {
@@ -26,24 +19,15 @@ bool hf_collect_zookeeper_has_jobs(const struct hf_config *config)
 
 /* ---------------------------------------------------------------------------- finding */
 
-/* Takes a path like "/flink/orders/jobs/<job>/checkpoints" apart. `name`: the cluster-id. */
-static bool job_of(const char *path, size_t root, char id[HF_JOB_ID_SIZE],
-                   char name[HF_NAME_MAX + 1])
+/* Recognizes the parent of a job's checkpoints. `root` is the length of the root's path. */
+static bool job_of(const char *path, size_t root, struct hf_flink_path *out,
+                   char id[HF_JOB_ID_SIZE], char cluster_id[HF_NAME_MAX + 1])
 {
-    size_t size = strlen(path);
-    size_t end = strlen(JOBS) + HF_JOB_ID_SIZE - 1 + strlen(CHECKPOINTS);
-
-    if (size <= root + 1 + end || strcmp(path + size - strlen(CHECKPOINTS), CHECKPOINTS) != 0 ||
-        strncmp(path + size - end, JOBS, strlen(JOBS)) != 0 || size - end - root - 1 > HF_NAME_MAX)
-        return false;
-    snprintf(id, HF_JOB_ID_SIZE, "%s", path + size - end + strlen(JOBS));
-    snprintf(name, HF_NAME_MAX + 1, "%.*s", (int)(size - end - root - 1), path + root + 1);
-    return hf_job_id_is_valid(id);
-}
-
-static bool node_get(struct hf_keyspace ks, const char *path, struct hf_znode_node *out)
-{
-    return hf_znode_node_get(ks, HF_BYTES_OF_STRING(path), out);
+    return hf_flink_path_is(HF_BYTES_OF_STRING(path), HF_FLINK_CHECKPOINTS, out) &&
+           out->cluster.size > root + 1 && hf_bytes_text(out->id, id, HF_JOB_ID_SIZE) &&
+           hf_bytes_text(
+               (struct hf_bytes){out->cluster.data + root + 1, out->cluster.size - root - 1},
+               cluster_id, HF_NAME_MAX + 1);
 }
 
 /* Every node that has had children has an entry with their number, and there are far fewer of those
@@ -54,8 +38,8 @@ bool hf_collect_zookeeper_job_next(struct hf_keyspace ks, const struct hf_config
 {
     char prefix[HF_CONFIG_TEXT_MAX + 16];
     char key[HF_KEY_SIZE_MAX + 1];
-    char path[HF_KEY_SIZE_MAX + 64];
     char name[HF_NAME_MAX + 1];
+    struct hf_flink_path job;
     struct hf_keyspace_iter iter;
     struct hf_cluster_ref ref;
     struct hf_entry entry;
@@ -73,14 +57,13 @@ bool hf_collect_zookeeper_job_next(struct hf_keyspace ks, const struct hf_config
         snprintf(key, sizeof key, "%.*s", (int)entry.key.size, (const char *)entry.key.data);
         snprintf(cursor, HF_KEY_SIZE_MAX + 2, "%s\x01", key);
         const char *at = key + strlen(COUNTS);
-        if (!job_of(at, (size_t)root, out->id, name) ||
+        if (!job_of(at, (size_t)root, &job, out->id, name) ||
             hf_znode_counts_get(ks, HF_BYTES_OF_STRING(at)).children == 0 ||
             !hf_observed_ref_find(&ref, ks, "default", name))
             continue;
         memcpy(out->cluster, ref.path, sizeof out->cluster);
-        snprintf(path, sizeof path, "%.*s/%s/leader/rest_server/connection_info", root,
-                 config->orphans_zookeeper_root, name);
-        out->led_since = node_get(ks, path, &node) ? node.created : 0;
+        out->led_since =
+            hf_flink_node_get(ks, &job, HF_FLINK_REST_ADDRESS, &node) ? node.created : 0;
         return true;
     }
     return false;
@@ -88,33 +71,17 @@ bool hf_collect_zookeeper_job_next(struct hf_keyspace ks, const struct hf_config
 
 /* ---------------------------------------------------------------------------- on the loop */
 
-/* The cluster's node, of a path like "/clusters/default/orders". False: it is none. */
-static bool base_of(const struct hf_collect_task *task, const char *cluster,
-                    char out[HF_KEY_SIZE_MAX])
+static bool has_plan(const struct hf_collect_task *task, struct hf_keyspace ks)
 {
     char ns[HF_NAME_MAX + 1];
     char name[HF_NAME_MAX + 1];
-
-    if (!hf_cluster_ref_names(cluster, ns, name, sizeof ns))
-        return false;
-    const char *root = task->config->orphans_zookeeper_root;
-    int n = snprintf(out, HF_KEY_SIZE_MAX, "%.*s/%s", (int)hf_path_size(root, 0), root, name);
-    return n > 0 && n < HF_KEY_SIZE_MAX - 128;
-}
-
-static bool has_plan(const struct hf_collect_task *task, struct hf_keyspace ks)
-{
-    static const char *const folders[] = {"jobgraphs", "execution-plans"};
-    char base[HF_KEY_SIZE_MAX];
-    char path[HF_KEY_SIZE_MAX + 64];
+    char text[HF_ZNODE_PATH_MAX + 1];
+    struct hf_flink_path job;
     struct hf_znode_node node;
-    bool has = false;
 
-    for (size_t i = 0; base_of(task, task->cluster, base) && i < HF_COUNT_OF(folders); i++) {
-        snprintf(path, sizeof path, "%s/%s/%s", base, folders[i], task->id);
-        has = has || node_get(ks, path, &node);
-    }
-    return has;
+    return hf_cluster_ref_names(task->cluster, ns, name, sizeof ns) &&
+           hf_flink_path_init(&job, task->config->orphans_zookeeper_root, name, task->id, text) &&
+           hf_flink_node_get(ks, &job, HF_FLINK_JOB_GRAPH, &node);
 }
 
 /* When the tasks were last restarted is not known to the tree: folders of merged files that a

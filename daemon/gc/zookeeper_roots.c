@@ -1,9 +1,5 @@
 /* Flink stores handles in these znodes. Their parents' names are configurable, so a handle is
- * recognized by its content, and the path only tells which job it belongs to.
- *
- *   <cluster>/jobs/<job>/checkpoints/<id>   Flink 1.13 and later
- *   <cluster>/checkpoints/<job>/<id>        Flink 1.12
- *   <cluster>/jobgraphs/<job>, <cluster>/execution-plans/<job>, <cluster>/applications/<id> */
+ * recognized by its content, and the path only tells which job it belongs to. */
 #include "daemon/gc/zookeeper_roots.h"
 
 #include "base/memory.h"
@@ -12,7 +8,7 @@
 #include "gc/formats/handle.h"
 #include "loop/background.h"
 #include "store/catalog.h"
-#include "znode/storage_format.h"
+#include "znode/flink_paths.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,6 +36,9 @@ static const char *segment_cut(char *path)
 
 static void place_parse(const char *path, struct place *out)
 {
+    const struct hf_bytes whole = HF_BYTES_OF_STRING(path);
+    struct hf_flink_path parts;
+
     *out = (struct place){.checkpoint = 0};
     snprintf(out->cluster, sizeof out->cluster, "%s", path);
     const char *name = segment_cut(out->cluster);
@@ -47,7 +46,7 @@ static void place_parse(const char *path, struct place *out)
 
     if (hf_job_id_is_valid(name)) {
         memcpy(out->job, name, sizeof out->job);
-        out->is_application = strcmp(parent, "applications") == 0;
+        out->is_application = hf_flink_path_is(whole, HF_FLINK_APPLICATION, &parts);
         return;
     }
     if (name[strspn(name, "0123456789")] != '\0')
@@ -58,7 +57,7 @@ static void place_parse(const char *path, struct place *out)
         return;
     memcpy(out->job, job, sizeof out->job);
     out->checkpoint = strtoull(name, NULL, 10);
-    out->is_checkpoint = strcmp(job == parent ? above : parent, "checkpoints") == 0;
+    out->is_checkpoint = hf_flink_path_is(hf_znode_parent(whole), HF_FLINK_CHECKPOINTS, &parts);
     if (job == above)
         segment_cut(out->cluster);
 }
@@ -67,20 +66,17 @@ static void place_parse(const char *path, struct place *out)
  * submitted. 0: the cluster has no leader. */
 static uint64_t run_of(struct hf_keyspace ks, const struct place *place)
 {
-    static const char *const graphs[] = {"jobgraphs", "execution-plans"};
-    char path[HF_ZNODE_PATH_MAX + 64];
-    struct hf_znode_node node;
+    const struct hf_flink_path job = {.cluster = HF_BYTES_OF_STRING(place->cluster),
+                                      .id = HF_BYTES_OF_STRING(place->job)};
+    struct hf_znode_node leader;
+    struct hf_znode_node graph;
 
-    snprintf(path, sizeof path, "%s/leader/rest_server/connection_info", place->cluster);
-    if (!hf_znode_node_get(ks, HF_BYTES_OF_STRING(path), &node))
+    if (!hf_flink_node_get(ks, &job, HF_FLINK_REST_ADDRESS, &leader))
         return 0;
-    uint64_t run = node.modified;
-    for (size_t i = 0; i < HF_COUNT_OF(graphs); i++) {
-        snprintf(path, sizeof path, "%s/%s/%s", place->cluster, graphs[i], place->job);
-        if (hf_znode_node_get(ks, HF_BYTES_OF_STRING(path), &node) && node.modified > run)
-            run = node.modified;
-    }
-    return run;
+    return hf_flink_node_get(ks, &job, HF_FLINK_JOB_GRAPH, &graph) &&
+                   graph.modified > leader.modified
+               ? graph.modified
+               : leader.modified;
 }
 
 /* Flink writes the file of a handle to "<storageDir>/<cluster-id>". */

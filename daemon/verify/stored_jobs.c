@@ -20,7 +20,7 @@
 #include "rpc/patterns.h"
 #include "store/clusters.h"
 #include "store/observed.h"
-#include "znode/storage_format.h"
+#include "znode/flink_paths.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,8 +29,6 @@
 #define ZNODE_COUNTS "/zk/c"
 
 enum { PATH_SIZE = HF_ZNODE_PATH_MAX + 128 };
-
-static const char *const graph_parents[] = {"jobgraphs", "execution-plans"};
 
 /* ---------------------------------------------------------------------------- the catalog */
 
@@ -212,16 +210,13 @@ static bool tree_read(struct hf_keyspace ks, const char *base, struct hf_stored_
     struct hf_znode_node node;
     struct hf_handle handle;
     struct children c;
-    bool has_graph = false;
+    const struct hf_flink_path of = {.cluster = HF_BYTES_OF_STRING(base),
+                                     .id = HF_BYTES_OF_STRING(job->recovery.job)};
+    const bool has_graph =
+        hf_flink_node_find(ks, &of, HF_FLINK_JOB_GRAPH, graph_path, &graph).size > 0;
 
-    for (size_t i = 0; i < HF_COUNT_OF(graph_parents) && !has_graph; i++) {
-        snprintf(graph_path, sizeof graph_path, "%s/%s/%s", base, graph_parents[i],
-                 job->recovery.job);
-        has_graph = hf_znode_node_get(ks, HF_BYTES_OF_STRING(graph_path), &graph);
-    }
-    snprintf(parent, sizeof parent, "%s/checkpoints/%s", base, job->recovery.job); /* Flink 1.12 */
-    if (!hf_znode_node_get(ks, HF_BYTES_OF_STRING(parent), &node))
-        snprintf(parent, sizeof parent, "%s/jobs/%s/checkpoints", base, job->recovery.job);
+    if (hf_flink_node_find(ks, &of, HF_FLINK_CHECKPOINTS, parent, &node).size == 0)
+        parent[0] = '\0';
     bool uses_locks = has_graph && has_locks(ks, graph_path);
     for (bool is = children_init(&c, ks, parent); is && !uses_locks && children_next(&c);)
         uses_locks = has_locks(ks, c.path);
@@ -396,47 +391,43 @@ static void catalog_list(struct hf_keyspace ks, struct hf_job_listing *l)
     }
 }
 
-/* Cuts the last segment off the path and returns it; "" if there is only one. */
-static const char *segment_cut(char *path)
+/* `root` is the length of the root's path. */
+static bool tree_cluster_find(struct hf_keyspace ks, struct hf_bytes cluster, size_t root,
+                              struct hf_cluster_ref *out)
 {
-    char *slash = strrchr(path, '/');
+    char name[HF_KEY_SIZE_MAX + 1];
 
-    if (slash == NULL)
-        return "";
-    *slash = '\0';
-    return slash + 1;
+    return cluster.size > root + 1 &&
+           hf_bytes_text((struct hf_bytes){cluster.data + root + 1, cluster.size - root - 1}, name,
+                         sizeof name) &&
+           hf_observed_ref_find(out, ks, "default", name);
 }
 
-/* Only znodes with children have an entry below ZNODE_COUNTS. `name` becomes the cluster ID. */
+/* Only znodes with children have an entry below ZNODE_COUNTS. */
 static void tree_list(struct hf_keyspace ks, const char *root, struct hf_job_listing *l)
 {
+    const size_t root_size = hf_path_size(root, 0);
     char prefix[HF_CONFIG_TEXT_MAX + 16];
-    char name[HF_KEY_SIZE_MAX + 1];
-    char path[sizeof prefix + sizeof name];
+    char path[sizeof prefix + HF_KEY_SIZE_MAX + 1];
+    char id[HF_JOB_ID_SIZE];
     struct hf_cluster_ref ref;
+    struct hf_flink_path found;
     struct hf_walk walk;
     struct children c;
 
-    snprintf(prefix, sizeof prefix, ZNODE_COUNTS "%.*s/", (int)hf_path_size(root, 0), root);
+    snprintf(prefix, sizeof prefix, ZNODE_COUNTS "%.*s/", (int)root_size, root);
     for (hf_walk_init(&walk, ks, prefix, ""); hf_walk_step(&walk);) {
-        memcpy(name, walk.rest, sizeof name);
-        const char *last = segment_cut(name);
-        if (strcmp(last, graph_parents[0]) == 0 || strcmp(last, graph_parents[1]) == 0) {
-            snprintf(path, sizeof path, "%s%s", prefix + strlen(ZNODE_COUNTS), walk.rest);
-            bool is =
-                hf_observed_ref_find(&ref, ks, "default", name) && children_init(&c, ks, path);
+        snprintf(path, sizeof path, "%s%s", prefix + strlen(ZNODE_COUNTS), walk.rest);
+        if (hf_flink_path_is(HF_BYTES_OF_STRING(path), HF_FLINK_JOB_GRAPHS, &found)) {
+            bool is = tree_cluster_find(ks, found.cluster, root_size, &ref) &&
+                      children_init(&c, ks, path);
             while (is && children_next(&c))
                 candidate_add(l, ref.path, c.walk.rest);
-            continue;
-        }
-        const char *above = segment_cut(name);
-        const char *id = NULL;
-        if (strcmp(last, "checkpoints") == 0 && strcmp(segment_cut(name), "jobs") == 0)
-            id = above;
-        else if (strcmp(above, "checkpoints") == 0)
-            id = last;
-        if (id != NULL && hf_job_id_is_valid(id) && hf_observed_ref_find(&ref, ks, "default", name))
+        } else if (hf_flink_path_is(HF_BYTES_OF_STRING(path), HF_FLINK_CHECKPOINTS, &found) &&
+                   hf_bytes_text(found.id, id, sizeof id) &&
+                   tree_cluster_find(ks, found.cluster, root_size, &ref)) {
             candidate_add(l, ref.path, id);
+        }
     }
 }
 

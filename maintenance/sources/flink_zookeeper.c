@@ -12,6 +12,7 @@
  * passed over. */
 #include "maintenance/sources/flink_zookeeper.h"
 
+#include "base/flink_znodes.h"
 #include "base/memory.h"
 #include "base/text.h"
 #include "gc/formats/handle.h"
@@ -65,82 +66,12 @@ enum node {
     NODE_REGISTRY, /* state of a job, up to 1.14 */
 };
 
-/* Segments that stand for several. NUMBER: Flink writes ids of checkpoints with 19 digits, so that
- * names sort like numbers. */
-#define ANY "*"
-#define ID "<id>"
-#define NUMBER "<number>"
-
-/* What the paths below a cluster mean. The longest one that a node's path begins with counts; of
- * two of the same length the later one. */
-static const struct rule {
-    const char *path[4];
-    enum node node;
-    enum hf_ev_role role;
-    enum hf_ev_layout layout;
-} rules[] = {
-    {{"leader"}, NODE_FOLDER, HF_EV_ROLE_LEADER, HF_EV_LAYOUT_UNKNOWN},
-    {{"leader", ANY}, NODE_FOLDER, HF_EV_ROLE_LEADER, HF_EV_LAYOUT_UNKNOWN},
-    {{"leader", ANY, "connection_info"}, NODE_LEADER, HF_EV_ROLE_LEADER, HF_EV_LAYOUT_UNKNOWN},
-    {{"leader", ANY, "latch"}, NODE_FOLDER, HF_EV_ROLE_LEADER, HF_EV_LAYOUT_1_14},
-    {{"leader", "latch"}, NODE_LATCH, HF_EV_ROLE_LEADER, HF_EV_LAYOUT_UNKNOWN},
-    {{"leader", "latch", ANY}, NODE_LATCH, HF_EV_ROLE_LEADER, HF_EV_LAYOUT_UNKNOWN},
-    {{"jobgraphs"}, NODE_FOLDER, HF_EV_ROLE_OTHER, HF_EV_LAYOUT_1_15},
-    {{"jobgraphs", ID}, NODE_JOB_GRAPH, HF_EV_ROLE_ENTRY, HF_EV_LAYOUT_1_15},
-    {{"execution-plans"}, NODE_FOLDER, HF_EV_ROLE_OTHER, HF_EV_LAYOUT_2_0},
-    {{"execution-plans", ID}, NODE_PLAN, HF_EV_ROLE_ENTRY, HF_EV_LAYOUT_2_0},
-    {{"applications"}, NODE_FOLDER, HF_EV_ROLE_OTHER, HF_EV_LAYOUT_2_3},
-    {{"applications", ID}, NODE_APPLICATION, HF_EV_ROLE_ENTRY, HF_EV_LAYOUT_2_3},
-    {{"jobs"}, NODE_FOLDER, HF_EV_ROLE_OTHER, HF_EV_LAYOUT_UNKNOWN},
-    {{"jobs", ANY}, NODE_FOREIGN, HF_EV_ROLE_JOB, HF_EV_LAYOUT_UNKNOWN},
-    {{"jobs", ID}, NODE_FOLDER, HF_EV_ROLE_JOB, HF_EV_LAYOUT_UNKNOWN},
-    {{"jobs", ID, "checkpoints"}, NODE_FOLDER, HF_EV_ROLE_JOB, HF_EV_LAYOUT_UNKNOWN},
-    {{"jobs", ID, "checkpoints", NUMBER}, NODE_CHECKPOINT, HF_EV_ROLE_ENTRY, HF_EV_LAYOUT_UNKNOWN},
-    {{"jobs", ID, "checkpoint_id_counter"}, NODE_COUNTER, HF_EV_ROLE_ENTRY, HF_EV_LAYOUT_UNKNOWN},
-    {{"jobs", ID, "leader"}, NODE_LATCH, HF_EV_ROLE_LEADER, HF_EV_LAYOUT_1_14},
-    {{"jobs", ID, "leader", "connection_info"}, NODE_LEADER, HF_EV_ROLE_LEADER, HF_EV_LAYOUT_1_14},
-    {{"running_job_registry"}, NODE_FOLDER, HF_EV_ROLE_OTHER, HF_EV_LAYOUT_1_14},
-    {{"running_job_registry", ID}, NODE_REGISTRY, HF_EV_ROLE_ENTRY, HF_EV_LAYOUT_1_14},
-    {{"checkpoint-counter"}, NODE_FOLDER, HF_EV_ROLE_OTHER, HF_EV_LAYOUT_1_14},
-    {{"checkpoint-counter", ID}, NODE_COUNTER, HF_EV_ROLE_ENTRY, HF_EV_LAYOUT_1_14},
-    {{"checkpoints"}, NODE_FOLDER, HF_EV_ROLE_OTHER, HF_EV_LAYOUT_1_14},
-    {{"checkpoints", ID}, NODE_FOLDER, HF_EV_ROLE_OTHER, HF_EV_LAYOUT_1_14},
-    {{"checkpoints", ID, NUMBER}, NODE_CHECKPOINT, HF_EV_ROLE_ENTRY, HF_EV_LAYOUT_1_14},
-    {{"leaderlatch"}, NODE_LATCH, HF_EV_ROLE_LEADER, HF_EV_LAYOUT_1_14},
-};
-
-static bool segment_fits(const char *segment, const char *rule)
-{
-    if (strcmp(rule, ID) == 0)
-        return hf_observation_is_id(segment);
-    if (strcmp(rule, NUMBER) == 0)
-        return strlen(segment) == 19 && strspn(segment, "0123456789") == 19;
-    return strcmp(rule, ANY) == 0 || strcmp(rule, segment) == 0;
-}
-
-/* How many segments the rule has; 0: the path does not begin with them. */
-static size_t rule_size(const struct rule *rule, const struct segments *s)
-{
-    size_t size = 0;
-
-    while (size < HF_COUNT_OF(rule->path) && rule->path[size] != NULL) {
-        if (size == s->count || !segment_fits(s->at[size], rule->path[size]))
-            return 0;
-        size++;
-    }
-    return size;
-}
-
 /* Names below a cluster. One such child makes a node a cluster. */
 static bool is_of_flink(const char *name)
 {
-    const struct segments only = {.at = {name}, .count = 1};
+    size_t size;
 
-    for (size_t i = 0; i < HF_COUNT_OF(rules); i++) {
-        if (rule_size(&rules[i], &only) == 1)
-            return true;
-    }
-    return false;
+    return hf_flink_form_of(&name, 1, &size) != NULL;
 }
 
 /* What the path of a node tells. The texts point into the segments. */
@@ -152,33 +83,63 @@ struct known {
     const char *component; /* whose leader it is about; "": nobody's */
 };
 
+static struct known known_of_form(const struct hf_flink_form *form)
+{
+    static const struct {
+        enum node node;
+        enum hf_ev_role role;
+    } kinds[] = {
+        [HF_FLINK_JOB_GRAPH] = {NODE_JOB_GRAPH, HF_EV_ROLE_ENTRY},
+        [HF_FLINK_APPLICATION] = {NODE_APPLICATION, HF_EV_ROLE_ENTRY},
+        [HF_FLINK_CHECKPOINT] = {NODE_CHECKPOINT, HF_EV_ROLE_ENTRY},
+        [HF_FLINK_COUNTER] = {NODE_COUNTER, HF_EV_ROLE_ENTRY},
+        [HF_FLINK_JOB_STATE] = {NODE_REGISTRY, HF_EV_ROLE_ENTRY},
+        [HF_FLINK_JOB_GRAPHS] = {NODE_FOLDER, HF_EV_ROLE_OTHER},
+        [HF_FLINK_CHECKPOINTS] = {NODE_FOLDER, HF_EV_ROLE_OTHER},
+        [HF_FLINK_DIRECTORY] = {NODE_FOLDER, HF_EV_ROLE_OTHER},
+        [HF_FLINK_NOT_A_JOB] = {NODE_FOREIGN, HF_EV_ROLE_OTHER},
+        [HF_FLINK_ELECTION] = {NODE_FOLDER, HF_EV_ROLE_LEADER},
+        [HF_FLINK_CONTENDERS] = {NODE_LATCH, HF_EV_ROLE_LEADER},
+        [HF_FLINK_ADDRESS] = {NODE_LEADER, HF_EV_ROLE_LEADER},
+    };
+    static const enum hf_ev_layout layouts[] = {
+        [HF_FLINK_ANY_VERSION] = HF_EV_LAYOUT_UNKNOWN,
+        [HF_FLINK_UP_TO_1_14] = HF_EV_LAYOUT_1_14,
+        [HF_FLINK_1_X] = HF_EV_LAYOUT_1_15,
+        [HF_FLINK_SINCE_2_0] = HF_EV_LAYOUT_2_0,
+        [HF_FLINK_SINCE_2_3] = HF_EV_LAYOUT_2_3,
+    };
+    hf_assert((size_t)form->kind < HF_COUNT_OF(kinds));
+    struct known known = {kinds[form->kind].node, kinds[form->kind].role, layouts[form->era], "",
+                          ""};
+
+    if (known.node == NODE_JOB_GRAPH && form->era == HF_FLINK_SINCE_2_0)
+        known.node = NODE_PLAN;
+    if (known.role == HF_EV_ROLE_OTHER && strncmp(form->path, "/jobs/", 6) == 0)
+        known.role = HF_EV_ROLE_JOB;
+    return known;
+}
+
 /* An entry of one of Flink's stores has the child "locks", and no other. */
 static struct known known_of(const struct segments *s)
 {
-    static const struct rule cluster = {
-        {NULL}, NODE_FOLDER, HF_EV_ROLE_CLUSTER, HF_EV_LAYOUT_UNKNOWN};
-    static const struct rule foreign = {
-        {NULL}, NODE_FOREIGN, HF_EV_ROLE_OTHER, HF_EV_LAYOUT_UNKNOWN};
-    const struct rule *rule = s->count == 0 ? &cluster : &foreign;
+    struct known known = {NODE_FOLDER, s->count == 0 ? HF_EV_ROLE_CLUSTER : HF_EV_ROLE_OTHER,
+                          HF_EV_LAYOUT_UNKNOWN, "", ""};
     size_t size = 0;
+    const struct hf_flink_form *form =
+        s->count < SEGMENTS_MAX ? hf_flink_form_of(s->at, s->count, &size) : NULL;
 
-    for (size_t i = 0; i < HF_COUNT_OF(rules) && s->count < SEGMENTS_MAX; i++) {
-        size_t its = rule_size(&rules[i], s);
-        if (its > 0 && its >= size) {
-            rule = &rules[i];
-            size = its;
-        }
-    }
-    struct known known = {rule->node, rule->role, rule->layout, "", ""};
+    if (form != NULL)
+        known = known_of_form(form);
     if (size > 1 && strcmp(s->at[0], "leader") == 0)
-        known.component = rule->node != NODE_LATCH ? s->at[1] : "";
+        known.component = known.node != NODE_LATCH ? s->at[1] : "";
     else if (size > 0 && s->count > 1 && hf_observation_is_id(s->at[1]))
         known.job = s->at[1];
-    if (size > 1 && rule->role == HF_EV_ROLE_LEADER && known.job[0] != '\0')
+    if (size > 1 && known.role == HF_EV_ROLE_LEADER && known.job[0] != '\0')
         known.component = "job";
-    if (rule->role == HF_EV_ROLE_ENTRY && s->count == size + 1 && strcmp(s->at[size], "locks") == 0)
+    if (known.role == HF_EV_ROLE_ENTRY && s->count == size + 1 && strcmp(s->at[size], "locks") == 0)
         known.node = NODE_FOLDER;
-    else if (s->count > size && rule->node != NODE_LATCH)
+    else if (s->count > size && known.node != NODE_LATCH)
         known.node = NODE_FOREIGN;
     return known;
 }

@@ -102,8 +102,10 @@ bool hf_job_cluster_next(const struct hf_job_cluster *c, char id[HF_JOB_ID_SIZE]
         snprintf(prefix, sizeof prefix, "%s%s", c->ref.path, plugin_parts[i]);
         id_find(c->ks, prefix, id, best);
     }
-    for (size_t i = 0; c->source == HF_SOURCE_ZOOKEEPER && i < HF_ZOOKEEPER_GRAPH_PARENTS; i++) {
-        if (hf_zookeeper_graphs_prefix(c->service->config, c->name, i, prefix))
+    for (const struct hf_flink_form *form = NULL;
+         c->source == HF_SOURCE_ZOOKEEPER &&
+         (form = hf_flink_form_next(HF_FLINK_JOB_GRAPHS, form)) != NULL;) {
+        if (hf_zookeeper_graphs_prefix(c->service->config, c->name, form, prefix))
             id_find(c->ks, prefix, id, best);
     }
     if (c->source == HF_SOURCE_OBSERVED) {

@@ -1,19 +1,15 @@
 /* Only a znode that has had children has a key with its child count. The walk reads these keys, and
- * finds a cluster at the first of its `landmarks` that has one. */
+ * finds a cluster at the first of its landmarks that has one. */
 #include "rpc/jobs/zookeeper_clusters.h"
 
 #include "base/text.h"
 #include "store/catalog.h"
-#include "znode/storage_format.h"
+#include "znode/flink_paths.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #define COUNTS "/zk/c"
-
-/* In the order of their keys. */
-static const char *const landmarks[] = {"/execution-plans", "/jobgraphs", "/jobs",
-                                        "/leader/rest_server"};
 
 /* Empty: no znode can have this path. */
 static struct hf_bytes path_make(const struct hf_config *config, const char *id, const char *rest,
@@ -41,8 +37,9 @@ static struct hf_znode_key cluster_key(struct hf_keyspace ks, const struct hf_co
     struct hf_znode_key key = {""};
     struct hf_entry entry;
 
-    for (size_t i = 0; i < HF_COUNT_OF(landmarks); i++) {
-        struct hf_bytes path = path_make(config, id, landmarks[i], text);
+    for (const struct hf_flink_form *form = NULL;
+         (form = hf_flink_form_next(HF_FLINK_LANDMARK, form)) != NULL;) {
+        struct hf_bytes path = path_make(config, id, form->path, text);
         if (path.size == 0)
             continue;
         key = hf_znode_key_counts(path);
@@ -55,9 +52,10 @@ static struct hf_znode_key cluster_key(struct hf_keyspace ks, const struct hf_co
 /* `rest` is what follows the root in a key. False: it is not a cluster ID with a landmark. */
 static bool id_of(struct hf_bytes rest, char out[HF_ZOOKEEPER_ID_SIZE])
 {
-    for (size_t i = 0; i < HF_COUNT_OF(landmarks); i++) {
-        size_t size = strlen(landmarks[i]);
-        if (rest.size > size && memcmp(rest.data + rest.size - size, landmarks[i], size) == 0)
+    for (const struct hf_flink_form *form = NULL;
+         (form = hf_flink_form_next(HF_FLINK_LANDMARK, form)) != NULL;) {
+        size_t size = strlen(form->path);
+        if (rest.size > size && memcmp(rest.data + rest.size - size, form->path, size) == 0)
             return hf_bytes_text((struct hf_bytes){rest.data, rest.size - size}, out,
                                  HF_ZOOKEEPER_ID_SIZE);
     }
@@ -107,40 +105,45 @@ bool hf_zookeeper_rest_address(struct hf_keyspace ks, const struct hf_config *co
                                uint64_t *out_since_ms)
 {
     char text[HF_ZNODE_PATH_MAX + 1];
-    struct hf_bytes path = path_make(config, id, "/leader/rest_server/connection_info", text);
+    const struct hf_flink_path of = {.cluster = path_make(config, id, "", text)};
     struct hf_znode_node node;
     struct hf_error ignored;
 
-    if (!hf_zookeeper_is_served(config) || path.size == 0 || !hf_znode_node_get(ks, path, &node) ||
-        node.owner == 0 || node.data.size == 0 ||
-        hf_handle_leader_read(node.data, rest, &ignored) != HF_OK)
+    if (!hf_zookeeper_is_served(config) || of.cluster.size == 0 ||
+        !hf_flink_node_get(ks, &of, HF_FLINK_REST_ADDRESS, &node) || node.owner == 0 ||
+        node.data.size == 0 || hf_handle_leader_read(node.data, rest, &ignored) != HF_OK)
         return false;
     hf_text_mend(rest);
     *out_since_ms = node.ctime_ms;
     return true;
 }
 
-/* Since Flink 1.13, each job has a znode with its checkpoints. */
+/* Each job has a znode for its checkpoints. */
 static void jobs_count(struct hf_keyspace ks, const struct hf_config *config, const char *id,
                        json_int_t *out_jobs, json_int_t *out_checkpoints)
 {
+    char base[HF_ZNODE_PATH_MAX + 1];
     char text[HF_ZNODE_PATH_MAX + 1];
-    char rest[HF_KEY_SIZE_MAX + 32];
-    struct hf_bytes path = path_make(config, id, "/jobs", text);
+    char parent[32];
+    struct hf_flink_path job = {.cluster = path_make(config, id, "", base)};
     struct hf_walk walk;
 
     *out_jobs = *out_checkpoints = 0;
-    if (path.size == 0)
-        return;
-    hf_walk_init(&walk, ks, hf_znode_key_children(path).text, "");
-    while (hf_walk_step(&walk)) {
-        if (!hf_job_id_is_valid(walk.rest))
+    for (const struct hf_flink_form *form = NULL;
+         (form = hf_flink_form_next(HF_FLINK_CHECKPOINTS, form)) != NULL;) {
+        snprintf(parent, sizeof parent, "%.*s", (int)strcspn(form->path, "*") - 1, form->path);
+        struct hf_bytes path = path_make(config, id, parent, text);
+        if (path.size == 0 || job.cluster.size == 0)
             continue;
-        snprintf(rest, sizeof rest, "/jobs/%s/checkpoints", walk.rest);
-        path = path_make(config, id, rest, text);
-        (*out_jobs)++;
-        if (path.size > 0)
-            *out_checkpoints += (json_int_t)hf_znode_counts_get(ks, path).children;
+        for (hf_walk_init(&walk, ks, hf_znode_key_children(path).text, ""); hf_walk_step(&walk);) {
+            if (!hf_job_id_is_valid(walk.rest))
+                continue;
+            job.id = HF_BYTES_OF_STRING(walk.rest);
+            path = hf_flink_path_make(&job, form->path, text);
+            (*out_jobs)++;
+            if (path.size > 0)
+                *out_checkpoints += (json_int_t)hf_znode_counts_get(ks, path).children;
+        }
     }
 }
 

@@ -4,13 +4,13 @@
 #define HF_RPC_JOBS_ZOOKEEPER_JOBS_H
 
 #include "base/config.h"
+#include "base/flink_znodes.h"
 #include "store/catalog.h"
 
-/* Flink 1.x and 2.x store job graphs below different znodes. */
-enum { HF_ZOOKEEPER_GRAPH_PARENTS = 2 };
-/* Writes the key prefix that the job IDs below one of them follow. False: it is too long. */
-bool hf_zookeeper_graphs_prefix(const struct hf_config *config, const char *cluster, size_t parent,
-                                char out[HF_KEY_SIZE_MAX + 1]);
+/* Writes the key prefix that the job IDs below a form of HF_FLINK_JOB_GRAPHS follow. False: it is too
+ * long. */
+bool hf_zookeeper_graphs_prefix(const struct hf_config *config, const char *cluster,
+                                const struct hf_flink_form *parent, char out[HF_KEY_SIZE_MAX + 1]);
 
 /* Whether a JobManager leads. `out` receives its REST address, or "". */
 bool hf_zookeeper_leader(struct hf_keyspace ks, const struct hf_config *config, const char *cluster,

@@ -4,10 +4,10 @@ import os
 import time
 
 from tests.deletion import flink_format
-from tests.deletion.clock import DAY
+from tests.deletion.clock import DAY, HOUR
 from tests.deletion.estate import STORAGE_DIRS, Estate
 from tests.deletion.programs import TIMEOUT_S
-from tests.deletion.scenario import Scenario
+from tests.deletion.scenario import JOB_A, Scenario
 from tests.lib import seeds
 from tests.lib.failure import require
 
@@ -30,6 +30,14 @@ class Agreement(Scenario):
         """Both are dictionaries."""
         differences = {key: (found.get(key), expected.get(key)) for key in {*found, *expected} if found.get(key) != expected.get(key)}
         self.assertFalse(differences, self.sandbox.abbreviate(f"{what}: (found, expected) differ\n{''.join(self.transcript[-1:])[:2000]}"))
+
+    def daemon_verdicts(self):
+        since = self.daemon.call("POST", "/v1/verify", {})[1]["since_ms"]
+        deadline = time.monotonic() + TIMEOUT_S
+        while not self.daemon.call("POST", "/v1/verify", {"since_ms": since})[1]["done"]:
+            require(time.monotonic() < deadline, "the daemon has not checked its jobs")
+            self.daemon.run_timers(1)
+        return {each["id"]: each["recovery"]["verdict"] for each in self.daemon.get("/v1/verify/jobs")["jobs"]}
 
 
 class GeneratedTrees(Agreement):
@@ -79,14 +87,6 @@ class GeneratedTrees(Agreement):
             entries = self.daemon.get("/v1/usage")["entries"]
             self.agree("the daemon's survey", {self.path(each["uri"]): each["checkpoints"] for each in entries if each["kind"] == "job"}, counts)
 
-    def daemon_verdicts(self):
-        since = self.daemon.call("POST", "/v1/verify", {})[1]["since_ms"]
-        deadline = time.monotonic() + TIMEOUT_S
-        while not self.daemon.call("POST", "/v1/verify", {"since_ms": since})[1]["done"]:
-            require(time.monotonic() < deadline, "the daemon has not checked its jobs")
-            self.daemon.run_timers(1)
-        return {each["id"]: each["recovery"]["verdict"] for each in self.daemon.get("/v1/verify/jobs")["jobs"]}
-
     def test_the_same_verdict(self):
         for estate in self.estates():
             self.agree("the daemon", self.daemon_verdicts(), {job.id: verdict(not job.fault) for job in estate.jobs if job.ha in ("plugin", "zookeeper")})
@@ -124,3 +124,19 @@ class GeneratedTrees(Agreement):
                         getattr(self, job.ha).drop(job.cluster)
                         job.files = []
             self.assert_deleted(*(f"{job.newest}/_metadata" for job in estate.jobs if not job.ha))
+
+
+class ZnodeLayouts(Agreement):
+    def test_every_reader_knows_the_layout_of_flink_1_12(self):
+        self.sandbox.reset({"gc.policy": "clean", "gc.interval": "10min"}, door=True)
+        garbage = self.state_file(f"{self.cp1}/{JOB_A}/shared")
+        self.clock.advance(wall=2 * DAY)
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 5, [self.state_file(f"{self.cp1}/{JOB_A}/shared")])
+        self.store_job(self.zookeeper, "orders", JOB_A, checkpoint)
+        self.zookeeper.use_layout_of_flink_1_12("orders", JOB_A)
+        self.assertEqual(list(self.daemon_verdicts()), [JOB_A])
+        self.assertEqual([(each["cluster"], each["jobs"], each["checkpoints"]) for each in self.json("clusters")["unmodified"]], [("orders", 1, 1)])
+        self.assertEqual([each["restore"]["from"]["path"] for each in self.json("checkpoints", "restore-advice")["jobs"]], [self.uri(checkpoint)])
+        self.run_daemon_for(HOUR)
+        self.assert_deleted(garbage)
+        self.assert_intact(checkpoint)

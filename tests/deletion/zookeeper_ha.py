@@ -133,6 +133,15 @@ class ZooKeeperHa(FlinkHaStore):
             self._create(path, value)
             self._create(path + "/locks")
 
+    def use_layout_of_flink_1_12(self, cluster: str, job: str) -> None:
+        """Moves the job's checkpoints and counter to their old paths, and removes its job graph, as in application mode."""
+        base = f"{ROOT}/{cluster}"
+        for number in self._children(f"{base}/jobs/{job}/checkpoints"):
+            self._create(f"{base}/checkpoints/{job}/{number}", self._client.raw(f"{base}/jobs/{job}/checkpoints/{number}"))
+        self._create(f"{base}/checkpoint-counter/{job}", self._client.raw(f"{base}/jobs/{job}/checkpoint_id_counter"))
+        self._remove(f"{base}/jobs")
+        self._remove(f"{base}/jobgraphs")
+
     def set_counter(self, cluster: str, job: str, value: int) -> None:
         self._create(f"{ROOT}/{cluster}/jobs/{job}/checkpoint_id_counter", struct.pack(">i", value))
 
