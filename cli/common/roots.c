@@ -22,13 +22,14 @@ bool hf_cli_stock_ha_is_source(const struct hf_cli *cli)
     return hf_ha_sources_given(cli) || saved->kubernetes || saved->zookeeper != NULL;
 }
 
-static void add_stock_ha(struct hf_cli *cli, enum hf_orphans_roots which, struct hf_roots *roots)
+static void add_stock_ha(struct hf_cli *cli, struct hf_cli_options named,
+                         enum hf_orphans_roots which, struct hf_roots *roots)
 {
     const struct hf_cli_options own = cli->opt;
     struct hf_ha_sources *sources = NULL;
     struct hf_error err = {0};
 
-    cli->opt = hf_installation_sources(cli);
+    cli->opt = named;
     enum hf_status status = hf_ha_sources_new(cli, &sources, &err);
     cli->opt = own;
     if (status == HF_OK)
@@ -71,7 +72,7 @@ static enum hf_status load(void *arg, struct hf_roots *out, struct hf_error *err
 
     (void)err;
     if (hf_cli_stock_ha_is_source(cli))
-        add_stock_ha(cli, HF_ORPHANS_ALL_ROOTS, out);
+        add_stock_ha(cli, hf_installation_sources(cli), HF_ORPHANS_ALL_ROOTS, out);
     if (hf_cli_daemon_is_source(cli) &&
         !(hf_ha_sources_given(cli) && HF_MUTANT(sources_replace_daemon)))
         hf_cli_daemon_roots(cli, out);
@@ -87,7 +88,7 @@ struct hf_roots_loader hf_cli_roots_loader(struct hf_cli *cli)
 bool hf_cli_ha_files_load(struct hf_cli *cli, struct hf_roots *out)
 {
     if (hf_cli_stock_ha_is_source(cli))
-        add_stock_ha(cli, HF_ORPHANS_HA_FILES, out);
+        add_stock_ha(cli, hf_installation_sources(cli), HF_ORPHANS_HA_FILES, out);
     bool is_partial = out->not_checked[0] != '\0';
     if (hf_cli_daemon_is_source(cli))
         hf_cli_daemon_roots(cli, out);
@@ -107,14 +108,38 @@ struct hf_roots_loader hf_cli_ha_files_loader(struct hf_cli *cli)
     return (struct hf_roots_loader){load_ha_files, cli};
 }
 
-static enum hf_status load_daemon(void *arg, struct hf_roots *out, struct hf_error *err)
+/* The context's services of the kinds that the command does not read itself. */
+static struct hf_cli_options unread_services(const struct hf_cli *cli)
 {
+    struct hf_cli_options others = hf_installation_sources(cli);
+
+    if (hf_ha_names_kubernetes(&cli->opt)) {
+        others.kubernetes = false;
+        others.kubeconfig = others.context = NULL;
+    }
+    if (cli->opt.zookeeper != NULL)
+        others.zookeeper = others.zookeeper_root = NULL;
+    return others;
+}
+
+static enum hf_status load_others(void *arg, struct hf_roots *out, struct hf_error *err)
+{
+    struct hf_cli *cli = arg;
+    const struct hf_cli_options others = unread_services(cli);
+
     (void)err;
-    hf_cli_daemon_roots(arg, out);
+    if (others.kubernetes || others.zookeeper != NULL)
+        add_stock_ha(cli, others, HF_ORPHANS_HA_FILES, out);
+    if (hf_cli_daemon_is_source(cli))
+        hf_cli_daemon_roots(cli, out);
     return HF_OK;
 }
 
-struct hf_roots_loader hf_cli_daemon_loader(struct hf_cli *cli)
+struct hf_roots_loader hf_cli_other_sources_loader(struct hf_cli *cli)
 {
-    return (struct hf_roots_loader){hf_cli_daemon_is_source(cli) ? load_daemon : NULL, cli};
+    const struct hf_cli_options others = unread_services(cli);
+    const bool has_any =
+        hf_cli_daemon_is_source(cli) || others.kubernetes || others.zookeeper != NULL;
+
+    return (struct hf_roots_loader){has_any ? load_others : NULL, cli};
 }

@@ -23,8 +23,8 @@ void hf_cli_check_unrelated(const struct hf_cli *cli, const struct hf_roots *roo
 struct hf_roots_loader hf_cli_ha_files_loader(struct hf_cli *cli);
 /* One load of that loader. Returns whether Kubernetes or ZooKeeper was read only in part. */
 bool hf_cli_ha_files_load(struct hf_cli *cli, struct hf_roots *out);
-/* The daemon alone, for a command that reads Kubernetes and ZooKeeper itself. `load` is NULL if the
- * daemon is no source. */
-struct hf_roots_loader hf_cli_daemon_loader(struct hf_cli *cli);
+/* For a command that reads the Kubernetes and ZooKeeper of its options itself: the daemon, and the HA
+ * files of the context's other services. `load` is NULL if there is no such source. */
+struct hf_roots_loader hf_cli_other_sources_loader(struct hf_cli *cli);
 
 #endif

@@ -38,7 +38,7 @@ static enum hf_status command_open(struct hf_orphans_command *c, struct hf_error
     s->standalone = cli->opt.standalone;
     s->keeps_files = cli->opt.keep_files;
     s->needed = hf_import_files_needed;
-    s->more_roots = hf_cli_daemon_loader(cli);
+    s->more_roots = hf_cli_other_sources_loader(cli);
     s->skips_rest = s->file_count > 0 || cli->opt.no_rest;
     s->call_ms = 0; /* the default: a scan of all clusters has long answers */
     c->adds_tree =

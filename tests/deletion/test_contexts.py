@@ -6,11 +6,13 @@ import shlex
 import subprocess
 
 from tests.deletion import programs
-from tests.deletion.clock import DAY
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.ha_store import COUNTER
 from tests.deletion.programs import USAGE_ERROR, Result
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib.failure import require
 from tests.lib.ports import free_port
+from tests.rpc.harness import Daemon
 
 JOB_C, JOB_D = "c" * 32, "d" * 32
 MONTH = "--older-than 30d"
@@ -153,6 +155,19 @@ class Sources(Installation):
         self.assert_exist(claimed)
         self.assert_deleted(garbage)
 
+    def test_an_orphan_keeps_the_files_that_another_service_references(self):
+        self.fill()
+        for (job, number), value in self.kubernetes.entries("audit").items():
+            if number != COUNTER:
+                self.zookeeper.put("copy", job, number, value)
+        job = self.kubernetes.jobs("audit")[JOB_C]
+        self.save_context()
+        self.succeeds("holdfast orphans list --no-rest")
+        self.clock.advance(wall=HOUR)
+        self.succeeds("holdfast orphans clean audit --no-rest --yes")
+        self.assertFalse(self.kubernetes.jobs("audit"))
+        self.assert_exist(job.graph_file, job.checkpoints[0].handle_file)
+
     def test_a_cluster_is_found_on_any_service(self):
         self.fill()
         self.save_context()
@@ -210,3 +225,19 @@ class PrintedCommands(Installation):
         self.save_context()
         self.succeeds(self.printed(self.succeeds("holdfast clusters delete orders --yes"), "undo(?! ID)"), "colleague")
         self.assertIn(JOB_A[:6], self.succeeds("holdfast jobs orders"))
+
+    def test_the_token_file_of_the_context(self):
+        self.stopped, self.ended = [], self.job_in(self.cp1, JOB_D)
+        self.clock.advance(wall=40 * DAY)
+        os.mkdir(f"{self.sandbox.work}/operator")
+        token = "the-token-of-the-operator"
+        for name, text in (("access", f"ops admin * token {token}\n"), ("operator/ops.token", token)):
+            with open(os.open(f"{self.sandbox.work}/{name}", os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
+                file.write(text)
+        daemon = Daemon(**{"security.access-file": f"{self.sandbox.work}/access"})
+        self.addCleanup(daemon.remove)
+        self.save_context(f"--holdfast --endpoint http://127.0.0.1:{daemon.start().port}")
+        self.assertEqual(self.shell("holdfast usage").code, 3)
+        self.assertNotIn(token, self.succeeds(f"holdfast usage {MONTH}", HOLDFAST_TOKEN=token))
+        self.succeeds("holdfast context set prod --token-file ops.token")
+        self.clean_up_as_colleague(f"holdfast usage {MONTH}")
