@@ -4,7 +4,7 @@ file(GLOB sim_sources CONFIGURE_DEPENDS *.c)
 file(GLOB sim_core CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/store/*.c ${CMAKE_SOURCE_DIR}/election/*.c
     ${CMAKE_SOURCE_DIR}/znode/*.c)
 add_executable(hf_sim ${sim_sources} ${sim_core}
-    ${CMAKE_SOURCE_DIR}/base/bytes.c
+    ${CMAKE_SOURCE_DIR}/base/bytes.c ${CMAKE_SOURCE_DIR}/base/flink_znodes.c
     ${CMAKE_SOURCE_DIR}/base/error.c ${CMAKE_SOURCE_DIR}/base/redact.c ${CMAKE_SOURCE_DIR}/base/status.c ${CMAKE_SOURCE_DIR}/base/text.c
     ${CMAKE_SOURCE_DIR}/base/uri.c)
 target_include_directories(hf_sim PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
