@@ -29,12 +29,13 @@ PRIVATE_SIZE = 20 << 10
 
 
 @contextlib.contextmanager
-def server(work: Path, latency_ms: int) -> Iterator[Fleet]:
+def server(work: Path, args: argparse.Namespace) -> Iterator[Fleet]:
     work.mkdir()
     with subprocess.Popen([programs.synthetic_s3()], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdout is not None
         bucket = Fleet(int(process.stdout.readline()), work)
-        bucket.control(f"/_latency?{latency_ms}")
+        bucket.control(f"/_latency?{args.latency_ms}")
+        bucket.control(f"/_errors?{args.error_percent}")
         yield bucket
 
 
@@ -89,10 +90,11 @@ def main() -> int:
     parser.add_argument("--file-kib", type=int, default=2048, help="the target's server holds both copies in memory")
     parser.add_argument("--checkpoints", type=int, default=5)
     parser.add_argument("--latency-ms", type=int, default=30)
+    parser.add_argument("--error-percent", type=int, default=0, help="of the requests to each server")
     parser.add_argument("--json", metavar="FILE")
     args = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="holdfast-bench-") as work, server(Path(work, "source"), args.latency_ms) as source, \
-            server(Path(work, "target"), args.latency_ms) as target:
+    with tempfile.TemporaryDirectory(prefix="holdfast-bench-") as work, server(Path(work, "source"), args) as source, \
+            server(Path(work, "target"), args) as target:
         bench = Bench(target, Path(work))
         targets = run(bench, Job(source, args.files, args.file_kib << 10), args.checkpoints)
     for text, is_met in targets.items():

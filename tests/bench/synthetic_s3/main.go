@@ -3,6 +3,7 @@
 //
 //	POST /_load          lines of "BUCKET/KEY SIZE UNIX_TIME [BASE64]"
 //	GET  /_latency?MS    delays every later response
+//	GET  /_errors?N      fails N of 100 later requests with 500 or 503, at random
 //	GET  /_count?PREFIX  [objects, bytes]
 //	GET  /_requests      the number of requests of each kind since the last call
 //	GET  /_received      the bytes of all request bodies since the last call
@@ -16,6 +17,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math/rand"
 	"net"
 	"net/http"
 	"net/url"
@@ -41,6 +43,7 @@ var (
 	buckets  = map[string]int{}
 	received int
 	latency  time.Duration
+	errors   int
 	buffers  = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 	filler   = bytes.Repeat([]byte{1}, 1<<20) // the content of an object that was loaded without one
 	keyTag   = regexp.MustCompile(`<Key>(.*?)</Key>`)
@@ -79,6 +82,8 @@ func control(w http.ResponseWriter, r *http.Request) {
 	case "/_latency":
 		ms, _ := strconv.Atoi(r.URL.RawQuery)
 		latency = time.Duration(ms) * time.Millisecond
+	case "/_errors":
+		errors, _ = strconv.Atoi(r.URL.RawQuery)
 	case "/_count":
 		var sum [2]int64
 		objects.each(r.URL.RawQuery, func(o *object) bool {
@@ -279,7 +284,13 @@ func serve(w http.ResponseWriter, r *http.Request) {
 	out.Reset()
 	w.Header().Set("ETag", `"e"`)
 	lock.Lock()
-	kind, code := execute(r, body, w.Header(), out)
+	var kind string
+	var code int
+	if rand.Intn(100) < errors {
+		kind, code = "FAILED", refuse(out, 500+3*rand.Intn(2), "InternalError")
+	} else {
+		kind, code = execute(r, body, w.Header(), out)
+	}
 	requests[kind]++
 	received += len(body)
 	bucket, _, _ := strings.Cut(r.URL.Path[1:], "/")
