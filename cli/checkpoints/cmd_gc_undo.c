@@ -31,20 +31,12 @@ static enum hf_status undo_run(struct hf_cli *cli, const struct hf_gc_runs *runs
     return hf_gc_history_undo(store, runs->id, HF_GC_PERFORM, out, err);
 }
 
-int hf_gc_undo(struct hf_cli *cli, const char *id)
+int hf_gc_undo(struct hf_cli *cli, const struct hf_gc_runs *runs)
 {
     struct hf_error err = {0};
     struct hf_gc_undone undone = {0};
-    struct hf_gc_scope scope;
-    struct hf_gc_runs runs;
 
-    if (hf_gc_scope_take(cli, 0, &scope, &err) != HF_OK ||
-        hf_gc_runs_open(cli, &scope, id, &runs, &err) != HF_OK)
-        return hf_cli_fail(&err);
-    if (hf_gc_scope_has_folder(&scope))
-        hf_gc_without_daemon(cli);
-    enum hf_status status = undo_run(cli, &runs, &undone, &err);
-    hf_gc_target_free(runs.target);
+    enum hf_status status = undo_run(cli, runs, &undone, &err);
     if (status != HF_OK)
         return hf_cli_end(status, &err);
     hf_cli_print(cli->out, "%" PRIu64 " file(s) %s\n", undone.files,
@@ -57,13 +49,20 @@ int hf_gc_undo(struct hf_cli *cli, const char *id)
                     undone.verdicts.text[HF_UNDO_NOT_CHECKED]);
     status = hf_gc_undone_check(&undone, &err);
     if (status == HF_OK && undone.was_undone)
-        hf_cli_warn("run %s was already undone", id);
+        hf_cli_warn("run %s was already undone", runs->id);
     return hf_cli_end(status, &err);
 }
 
 static int run_gc_undo(struct hf_cli *cli)
 {
-    return hf_gc_undo(cli, cli->args[0]);
+    struct hf_error err = {0};
+    struct hf_gc_runs runs;
+
+    if (hf_gc_undo_find(cli, cli->args[0], &runs, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    int code = hf_gc_undo(cli, &runs);
+    hf_gc_target_free(runs.target);
+    return code;
 }
 
 const struct hf_cli_command hf_command_gc_undo = {
@@ -71,9 +70,9 @@ const struct hf_cli_command hf_command_gc_undo = {
     .args = "ID",
     .summary = "Restore the files of a GC run from the trash",
     .description =
-        "`gc run` prints the run ID, and `gc status` lists it. Without a directory option, the run "
-        "is searched for in the directories that this user has cleaned, and then in those that the "
-        "daemon knows. Existing files are never overwritten.",
+        "`gc run` prints the run ID, and `holdfast undo` lists it. Without a directory option, the "
+        "run is searched for in the directories that this user has cleaned, those that the daemon "
+        "knows, and the context's storage. Existing files are never overwritten.",
     .run = run_gc_undo,
     .options = HF_CLI_DAEMON "config state-dir job-folder folder ha-folder",
     .ignored = "namespace",

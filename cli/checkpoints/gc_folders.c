@@ -3,26 +3,23 @@
  *
  *   <state-dir>/gc-folders/<digest>   {"folder": "/checkpoints", "config": FILE, "flink_conf": FILE}
  *
- * One file for each folder, made once. So runs at the same time do not disturb each other. What
- * the daemon collects by itself is in the checkpoint folders of its clusters. */
+ * Each directory has its own file, which is written once, so concurrent runs do not conflict. */
 #include "cli/checkpoints/gc_folders.h"
 
-#include "base/date.h"
 #include "base/memory.h"
 #include "base/uri.h"
-#include "cli/checkpoints/gc.h"
 #include "cli/common/client.h"
+#include "cli/common/installation.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
+#include "gc/paths.h"
 #include "maintenance/storage/files_by_uri.h"
 #include "maintenance/storage/files_folder.h"
-#include "maintenance/executor/history.h"
 
 #include <dirent.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 /* The file of one folder; name "": the folder of these files. False: there is no such place. */
 static bool note_path(const struct hf_cli *cli, const char *name, char out[HF_GC_FILES_PATH_MAX])
@@ -67,136 +64,118 @@ void hf_gc_folder_note(const struct hf_cli *cli, const char *uri, bool is_inside
     }
 }
 
-/* The place of the store in a folder, without opening its storage. */
-static bool store_in(const struct hf_cli *cli, const char *folder, struct hf_gc_store *store)
-{
-    char state[HF_GC_FILES_PATH_MAX];
-    char uri[HF_GC_FILES_PATH_MAX];
-    char place[HF_GC_FILES_PATH_MAX];
-    struct hf_error err;
-
-    if (folder[0] == '\0' || hf_gc_path_in(uri, &err, folder, "x") != HF_OK ||
-        hf_cli_state_dir(cli, state, &err) != HF_OK ||
-        hf_gc_target_place(uri, state, place, &err) != HF_OK)
-        return false;
-    hf_gc_store_init(store, place);
-    return true;
-}
-
-static bool has_run(const struct hf_cli *cli, const char *folder, const char *id)
-{
-    struct hf_gc_store store;
-    struct hf_error err;
-    char path[HF_GC_FILES_PATH_MAX];
-
-    return store_in(cli, folder, &store) &&
-           hf_gc_store_path(&store, "plans", id, "plan", path, &err) == HF_OK &&
-           access(path, F_OK) == 0;
-}
-
-/* The daemon's runs on remote storage have no plan in this user's state directory. */
-static bool has_remote_run(struct hf_cli *cli, const char *folder, const char *id)
-{
-    char uri[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_plan_state state;
-    struct hf_error ignored;
-
-    if (!hf_uri_is_remote(folder) || strstr(id, "-auto") == NULL || !hf_gc_store_id_is_valid(id))
-        return false;
-    struct hf_gc_target *target = hf_gc_target_new();
-    bool is_found = target != NULL && hf_gc_path_in(uri, &ignored, folder, "x") == HF_OK &&
-                    hf_gc_add_root(cli, target, uri, &ignored) == HF_OK &&
-                    hf_gc_target_ready(target, &ignored) == HF_OK &&
-                    hf_gc_plan_state(&target->store, id, false, &state, &ignored) == HF_OK &&
-                    state.is_remote;
-    hf_gc_target_free(target);
-    return is_found;
-}
-
-/* All notes, as an array. The caller's. */
-static json_t *notes_read(const struct hf_cli *cli)
+void hf_gc_folders_add_noted(const struct hf_cli *cli, json_t *places)
 {
     char path[HF_GC_FILES_PATH_MAX];
     const struct dirent *entry;
-    json_t *notes = json_array();
     DIR *dir = note_path(cli, "", path) ? opendir(path) : NULL;
 
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
-        json_t *note = note_path(cli, entry->d_name, path) ? json_load_file(path, 0, NULL) : NULL;
-        if (note != NULL)
-            json_array_append_new(notes, note);
+        json_auto_t *note =
+            note_path(cli, entry->d_name, path) ? json_load_file(path, 0, NULL) : NULL;
+        if (hf_cli_text(note, "folder", "")[0] != '\0' &&
+            json_object_set_new(note, "noted", json_true()) == 0)
+            json_array_append(places, note);
     }
     if (dir != NULL)
         closedir(dir);
-    return notes;
 }
 
-json_t *hf_gc_folder_of(struct hf_cli *cli, const char *id)
+/* Shortens a URI of *size bytes to its parent. False: it is a root. The root of a mounted file system
+ * has no runs. */
+static bool go_up(const char *uri, size_t *size)
 {
-    json_auto_t *notes = notes_read(cli);
-    json_auto_t *answer = NULL;
-    json_auto_t *searched = json_object();
-    json_t *found = NULL;
-    json_t *entry;
+    const char *path = hf_uri_is_remote(uri) ? hf_uri_parse(uri).path : hf_uri_local_path(uri);
+    const char *slash = path != NULL && path < uri + *size
+                            ? memrchr(path, '/', (size_t)(uri + *size - path))
+                            : NULL;
+
+    if (slash == NULL || (slash == path && !hf_uri_is_remote(uri)))
+        return false;
+    *size = (size_t)(slash - uri);
+    return true;
+}
+
+void hf_gc_folders_add_above(const char *uri, json_t *places)
+{
+    const size_t whole = hf_path_size(uri, 1);
+
+    for (size_t size = whole; go_up(uri, &size);)
+        json_array_append_new(places, json_pack("{s:s%, s:b, s:s%}", "folder", uri, size, "above",
+                                                true, "below", uri + size + 1, whole - size - 1));
+}
+
+/* `known` has the places by their URIs. */
+static void register_directory(json_t *known, const char *uri, size_t size)
+{
+    char text[HF_GC_FILES_PATH_MAX];
+
+    if (size == 0 || hf_gc_path(text, NULL, "%.*s", (int)size, uri) != HF_OK)
+        return;
+    json_object_set_new(known, text, json_pack("{s:s, s:b}", "folder", text, "registered", true));
+    while (go_up(text, &size)) {
+        text[size] = '\0';
+        if (json_object_get(known, text) != NULL)
+            return;
+        json_object_set_new(known, text, json_pack("{s:s, s:b}", "folder", text, "above", true));
+    }
+}
+
+static void register_members(json_t *known, const json_t *entries, const char *key)
+{
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(entries, i, entry)
+    {
+        const char *uri = hf_cli_text(entry, key, "");
+        register_directory(known, uri, hf_path_size(uri, 0));
+    }
+}
+
+/* A cluster on the ZooKeeper-compatible endpoint registers no directory, so its checkpoints show it. */
+static void register_roots(json_t *known, const json_t *roots)
+{
+    const json_t *root;
+    size_t i;
+
+    json_array_foreach(roots, i, root)
+    {
+        const char *uri = hf_cli_text(root, "uri", "");
+        size_t job = strlen(uri);
+        if (strcmp(hf_cli_text(root, "kind", ""), "checkpoint") == 0 &&
+            hf_gc_path_job(HF_BYTES_OF_STRING(uri), &job) && job > 1)
+            register_directory(known, uri, job - 1);
+    }
+}
+
+/* A daemon that cannot be reached adds nothing. The list of its trash reports that. */
+static void register_daemon(struct hf_cli *cli, json_t *known)
+{
+    json_auto_t *clusters = NULL;
+    json_auto_t *usage = NULL;
+    json_auto_t *roots = NULL;
     struct hf_error ignored;
-    size_t i;
 
-    json_array_foreach(notes, i, entry)
-    {
-        if (found == NULL && has_run(cli, hf_cli_text(entry, "folder", ""), id))
-            found = json_incref(entry);
-    }
-    if (found == NULL && hf_cli_get_all(cli, "/v1/clusters", &answer, &ignored) == HF_OK)
-        json_array_foreach(json_object_get(answer, "clusters"), i, entry)
-        {
-            const char *folder = hf_cli_text(entry, "checkpoint_dir", "");
-            if (found != NULL || json_object_get(searched, folder) != NULL)
-                continue;
-            json_object_set_new(searched, folder, json_true());
-            if (has_run(cli, folder, id) || has_remote_run(cli, folder, id))
-                found = json_pack("{s:s}", "folder", folder);
-        }
-    return found;
+    if (hf_cli_get_all(cli, "/v1/clusters", &clusters, &ignored) != HF_OK)
+        return;
+    register_members(known, json_object_get(clusters, "clusters"), "checkpoint_dir");
+    register_members(known, json_object_get(clusters, "clusters"), "storage_dir");
+    if (hf_cli_get(cli, "/v1/usage?limit=1", &usage, &ignored) == HF_OK)
+        register_members(known, json_object_get(usage, "directories"), "uri");
+    if (hf_cli_get_all(cli, "/v1/roots", &roots, &ignored) == HF_OK)
+        register_roots(known, json_object_get(roots, "roots"));
 }
 
-/* ------------------------------------------------------------------------------ the list */
-
-struct listing {
-    json_t *list;
-    const char *folder;
-};
-
-/* Those of the daemon are left out: it empties their trash by itself, and there may be many. */
-static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
+void hf_gc_folders_add_registered(struct hf_cli *cli, json_t *places)
 {
-    const struct listing *listing = arg;
-    const char *job = strrchr(run->head.roots[0], '/');
-    uint64_t at_ms = 0;
-    bool can_be_undone = strcmp(run->state, "done") == 0 || strcmp(run->state, "interrupted") == 0;
+    const struct hf_cli_values *storage = &hf_installation_options(cli)->storage;
+    json_auto_t *known = json_object();
+    const char *uri;
+    json_t *place;
 
-    hf_date_parse(run->head.created, &at_ms);
-    if (run->head.trash && can_be_undone && strstr(run->id, "-auto") == NULL)
-        json_array_append_new(
-            listing->list,
-            json_pack("{s:s, s:s, s:s?, s:n, s:s, s:I}", "id", run->id, "what", "gc run", "job",
-                      job != NULL && !run->head.inside ? job + 1 : NULL, "cluster", "folder",
-                      listing->folder, "at_ms", (json_int_t)at_ms));
-    return HF_OK;
-}
-
-void hf_gc_folders_list(const struct hf_cli *cli, json_t *list)
-{
-    json_auto_t *notes = notes_read(cli);
-    const json_t *note;
-    size_t i;
-
-    json_array_foreach(notes, i, note)
-    {
-        struct listing listing = {list, hf_cli_text(note, "folder", "")};
-        struct hf_gc_store store;
-        struct hf_error ignored;
-        if (store_in(cli, listing.folder, &store) &&
-            hf_gc_history_list(&store, HF_GC_HEADS, on_run, &listing, &ignored) != HF_OK)
-            continue; /* not mounted, perhaps */
-    }
+    for (size_t i = 0; i < storage->count; i++)
+        register_directory(known, storage->at[i], hf_path_size(storage->at[i], 0));
+    register_daemon(cli, known);
+    json_object_foreach(known, uri, place) json_array_append(places, place);
 }

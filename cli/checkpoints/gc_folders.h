@@ -1,6 +1,13 @@
-/* cli/checkpoints/gc_folders.h: in which folder a run of the garbage collection was. Its plan and its trash
- * lie beside the folders of the jobs (maintenance/executor/work_dir.h), and the id of a run does not tell where
- * that is. */
+/* cli/checkpoints/gc_folders.h: the directories that can have GC runs. A run's plan and trash are on the
+ * storage (maintenance/executor/work_dir.h), and its ID does not show where.
+ *
+ * A *place* is a JSON object with the URI `folder` of a directory that may contain a `.holdfast`, and:
+ *
+ *   noted, config, flink_conf   this user has cleaned it, with these options
+ *   above                       it is above a known directory, so only its runs for whole trees count
+ *   below                       only runs that changed this relative path count
+ *   registered                  the daemon or the context names it, so it should be accessible
+ *   named                       the command line names it */
 #ifndef HF_CLI_CHECKPOINTS_GC_FOLDERS_H
 #define HF_CLI_CHECKPOINTS_GC_FOLDERS_H
 
@@ -11,12 +18,11 @@
  * folder, too. */
 void hf_gc_folder_note(const struct hf_cli *cli, const char *uri, bool is_inside);
 
-/* Finds the folder that a run was in: where this user has run `gc run`, or in the checkpoint
- * folders that the daemon knows. Returns the options for an undo, {"folder": …, "config": …}, the
- * caller's. NULL: it is in none of them. */
-json_t *hf_gc_folder_of(struct hf_cli *cli, const char *id);
-
-/* Appends the runs of this user that can be undone, as `holdfast undo` lists them. */
-void hf_gc_folders_list(const struct hf_cli *cli, json_t *list);
+/* These append to an array of places. */
+void hf_gc_folders_add_noted(const struct hf_cli *cli, json_t *places);
+/* The context's storage roots, the directories that the daemon knows, and those above them. */
+void hf_gc_folders_add_registered(struct hf_cli *cli, json_t *places);
+/* The directories above `uri`, for the runs that changed it. */
+void hf_gc_folders_add_above(const char *uri, json_t *places);
 
 #endif

@@ -1,7 +1,8 @@
 #include "cli/checkpoints/gc_runs.h"
 
 #include "cli/checkpoints/gc_folders.h"
-#include "cli/common/flink_access.h"
+#include "cli/checkpoints/gc_search.h"
+#include "cli/common/installation.h"
 #include "cli/common/output.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/usage/survey.h"
@@ -43,27 +44,59 @@ static enum hf_status open_store(struct hf_cli *cli, const char *folder, bool is
     return hf_gc_target_ready(runs->target, err);
 }
 
-/* A bucket is opened with the configuration file of the run, unless --config is given. */
+static void add_nested(struct hf_cli *cli, const char *folder, json_t *places)
+{
+    json_auto_t *nested = hf_gc_runs_find_nested(cli, &(struct hf_gc_scope){.folder = folder});
+    json_t *uri;
+    size_t i;
+
+    json_array_foreach(nested, i, uri)
+        json_array_append_new(places, json_pack("{s:O}", "folder", uri));
+}
+
+static void add_below_storage(struct hf_cli *cli, json_t *places)
+{
+    const struct hf_cli_values *storage = &hf_installation_options(cli)->storage;
+
+    for (size_t i = 0; i < storage->count; i++)
+        add_nested(cli, storage->at[i], places);
+}
+
+static enum hf_status open_place(struct hf_cli *cli, const json_t *place, struct hf_gc_runs *runs,
+                                 struct hf_error *err)
+{
+    json_auto_t *access = NULL;
+    struct hf_cli with_access;
+
+    enum hf_status status = hf_gc_search_access(cli, place, &with_access, &access, err);
+    return status == HF_OK
+               ? open_store(&with_access, hf_cli_text(place, "folder", ""), false, runs, err)
+               : status;
+}
+
+/* Searches the places of hf_gc_runs_list, the cheapest first. */
 static enum hf_status search_store(struct hf_cli *cli, struct hf_gc_runs *runs,
                                    struct hf_error *err)
 {
-    json_auto_t *place = hf_gc_folder_of(cli, runs->id);
-    json_auto_t *access = NULL;
-    struct hf_cli with_config = *cli;
+    json_auto_t *place = NULL;
 
-    if (place == NULL)
-        return hf_error_set(err, HF_NOT_FOUND,
-                            "unknown ID %.40s. For a GC run, specify its --folder, --job-folder or "
-                            "--ha-folder; if the command had a --state-dir, specify that too",
-                            runs->id);
-    if (cli->opt.config == NULL && cli->opt.flink_conf == NULL) {
-        const char *flink_conf = hf_cli_text(place, "flink_conf", NULL);
-        with_config.opt.config = hf_cli_text(place, "config", NULL);
-        if (flink_conf != NULL && hf_flink_access_read(flink_conf, &access, err) != HF_OK)
-            return err->status;
-        with_config.flink_access = access;
+    for (int step = 0; step < 3 && place == NULL && hf_gc_store_id_is_valid(runs->id); step++) {
+        json_auto_t *places = json_array();
+        if (step == 0)
+            hf_gc_folders_add_noted(cli, places);
+        else if (step == 1)
+            hf_gc_folders_add_registered(cli, places);
+        else
+            add_below_storage(cli, places);
+        place = hf_gc_search_find(cli, places, runs->id);
     }
-    return open_store(&with_config, hf_cli_text(place, "folder", ""), false, runs, err);
+    if (place != NULL)
+        return open_place(cli, place, runs, err);
+    return hf_error_set(err, HF_NOT_FOUND,
+                        "unknown ID '%.100s'; `holdfast undo` lists the IDs. For a GC run, specify "
+                        "its --folder, --job-folder or --ha-folder; if the command had a "
+                        "--state-dir, specify that too",
+                        runs->id);
 }
 
 static enum hf_status check_run(const struct hf_gc_runs *runs, struct hf_error *err)
@@ -207,5 +240,64 @@ enum hf_status hf_gc_runs_open(struct hf_cli *cli, const struct hf_gc_scope *sco
         out->target = NULL;
         err->status = status;
     }
+    return status;
+}
+
+/* ---------------------------------------------------------------------------- for an undo */
+
+static const char *directory_of(const struct hf_gc_scope *scope)
+{
+    return scope->job_folder != NULL  ? scope->job_folder
+           : scope->ha_folder != NULL ? scope->ha_folder
+                                      : scope->folder;
+}
+
+enum hf_status hf_gc_runs_list(struct hf_cli *cli, json_t *list, struct hf_error *err)
+{
+    json_auto_t *places = json_array();
+    struct hf_gc_scope scope;
+    struct hf_gc_runs runs;
+
+    if (hf_gc_scope_take(cli, 0, &scope, err) != HF_OK)
+        return err->status;
+    const char *directory = directory_of(&scope);
+    if (directory == NULL) {
+        hf_gc_folders_add_registered(cli, places);
+        add_below_storage(cli, places);
+        hf_gc_folders_add_noted(cli, places);
+        return hf_gc_search_list(cli, places, list, err);
+    }
+    hf_gc_without_daemon(cli);
+    json_array_append_new(places, json_pack("{s:s, s:b}", "folder", directory, "named", true));
+    hf_gc_folders_add_above(directory, places);
+    if (scope.folder != NULL)
+        add_nested(cli, scope.folder, places);
+    enum hf_status status = hf_gc_search_list(cli, places, list, err);
+    if (status != HF_OK || json_array_size(list) > 0)
+        return status;
+    status = hf_gc_runs_open(cli, &scope, NULL, &runs, err); /* detects a mistyped directory */
+    hf_gc_target_free(runs.target);
+    return status;
+}
+
+/* A run for a whole tree keeps its trash above the directories that it changed. */
+enum hf_status hf_gc_undo_find(struct hf_cli *cli, const char *id, struct hf_gc_runs *out,
+                               struct hf_error *err)
+{
+    json_auto_t *places = json_array();
+    struct hf_gc_scope scope;
+
+    if (hf_gc_scope_take(cli, 0, &scope, err) != HF_OK)
+        return err->status;
+    const char *directory = directory_of(&scope);
+    enum hf_status status = hf_gc_runs_open(cli, &scope, id, out, err);
+    if (status == HF_NOT_FOUND && directory != NULL)
+        hf_gc_folders_add_above(directory, places);
+    json_auto_t *place = hf_gc_search_find(cli, places, id);
+    if (place != NULL)
+        status = hf_gc_runs_open(
+            cli, &(struct hf_gc_scope){.folder = hf_cli_text(place, "folder", "")}, id, out, err);
+    if (status == HF_OK && directory != NULL)
+        hf_gc_without_daemon(cli);
     return status;
 }

@@ -43,9 +43,14 @@ HF_MUST_USE enum hf_status hf_gc_runs_each(struct hf_cli *cli, const struct hf_g
                                            const json_t *nested, hf_gc_runs_visit visit, void *arg,
                                            struct hf_error *err);
 
-/* Restores the files of a run from the trash, as `gc undo ID` does, and returns the exit code.
- * Honours --job-folder, --folder, --ha-folder, --config, --state-dir and --dry-run. Never asks for
- * confirmation. */
-int hf_gc_undo(struct hf_cli *cli, const char *id);
+/* Appends the runs of all users that can be undone: those that changed the directory of an option, or
+ * else those in all known directories. After a failure, the list has the runs that could be read. */
+HF_MUST_USE enum hf_status hf_gc_runs_list(struct hf_cli *cli, json_t *list, struct hf_error *err);
+/* Opens a run of that list, in any state. On HF_OK, free out->target. */
+HF_MUST_USE enum hf_status hf_gc_undo_find(struct hf_cli *cli, const char *id,
+                                           struct hf_gc_runs *out, struct hf_error *err);
+/* Restores the files of that run from the trash, and returns the exit code. Honours --dry-run, and
+ * never asks for confirmation. */
+int hf_gc_undo(struct hf_cli *cli, const struct hf_gc_runs *runs);
 
 #endif

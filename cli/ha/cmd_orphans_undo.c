@@ -84,8 +84,8 @@ int hf_cli_cleanup_undo(struct hf_cli *cli, const struct hf_ha_address *address,
 
 /* ---------------------------------------------------------------------------------- a batch */
 
-static enum hf_status store_of(const struct hf_cli *cli, struct hf_gc_store *out,
-                               struct hf_error *err)
+enum hf_status hf_cli_archive_store(const struct hf_cli *cli, struct hf_gc_store *out,
+                                    struct hf_error *err)
 {
     char state[HF_GC_FILES_PATH_MAX];
     enum hf_status status = hf_cli_state_dir(cli, state, err);
@@ -98,7 +98,7 @@ bool hf_cli_is_batch(const struct hf_cli *cli, const char *id)
     struct hf_gc_store store;
     struct hf_error err;
     json_auto_t *members =
-        store_of(cli, &store, &err) == HF_OK ? hf_archive_members(&store, id) : NULL;
+        hf_cli_archive_store(cli, &store, &err) == HF_OK ? hf_archive_members(&store, id) : NULL;
 
     return json_array_size(members) > 0;
 }
@@ -163,7 +163,7 @@ int hf_cli_batch_undo(struct hf_cli *cli, const char *id, bool is_trusted)
     struct hf_gc_store store;
     struct hf_error err = {0};
     json_auto_t *manifest = NULL;
-    enum hf_status status = store_of(cli, &store, &err);
+    enum hf_status status = hf_cli_archive_store(cli, &store, &err);
 
     if (status == HF_OK)
         status = batch_address(cli, &store, id, is_trusted, &manifest, &address, &err);

@@ -1,119 +1,12 @@
-/* `holdfast undo ID` undoes an operation of any command. The ID determines the operation:
- *
- *   an archive    of `orphans clean`, `repair` or `import`: its path, or its ID below --state-dir
- *   a batch       of `orphans clean` with several clusters
- *   a GC run      such as 20261223T171500Z-04d2
- *   anything else a cluster, a job or a quarantine in the daemon's trash
- *
- * The checks and the confirmation are those of the command's own undo. */
-#include "cli/checkpoints/gc_folders.h"
-#include "cli/checkpoints/gc_runs.h"
-#include "cli/common/client.h"
+/* `holdfast undo` lists the records of all kinds (undo_table.h), and `holdfast undo ID` undoes one. */
+#include "base/memory.h"
 #include "cli/common/command.h"
-#include "cli/common/contexts.h"
 #include "cli/common/list.h"
 #include "cli/common/output.h"
-#include "cli/common/settings.h"
-#include "cli/common/table.h"
-#include "cli/ha/import_notes.h"
-#include "cli/ha/undo.h"
-#include "cli/service/trash.h"
+#include "cli/ha/undo_table.h"
 
+#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-
-/* Folders below --state-dir: those of clean-ups and repairs, and notes of imports. */
-static const char *const kinds[] = {"archives", "imports"};
-
-/* Where they are. False: that cannot be told. */
-static bool store_of(const struct hf_cli *cli, struct hf_gc_store *out)
-{
-    char state[HF_GC_FILES_PATH_MAX];
-    struct hf_error err;
-
-    return hf_cli_state_dir(cli, state, &err) == HF_OK &&
-           hf_orphans_place(out, state, &err) == HF_OK;
-}
-
-/* ------------------------------------------------------------------------------ the list */
-
-/* Adds the entries of the daemon's trash. */
-static enum hf_status list_trash(struct hf_cli *cli, json_t *list, struct hf_error *err)
-{
-    json_auto_t *answer = NULL;
-    json_t *entry;
-    size_t i;
-
-    enum hf_status status = hf_cli_get_all(cli, "/v1/trash", &answer, err);
-    if (status != HF_OK)
-        return hf_error_wrap(err, status, "the daemon's trash is not listed");
-    json_array_foreach(json_object_get(answer, "trash"), i, entry)
-    {
-        char cluster[HF_CLI_CELL_SIZE];
-        const char *job = hf_cli_text(entry, "job", NULL);
-        json_array_append_new(
-            list, json_pack("{s:s, s:s, s:s?, s:s, s:I}", "id", hf_cli_text(entry, "id", "-"),
-                            "what", hf_cli_trash_kind(entry), "job", job, "cluster",
-                            hf_cli_cluster_cell(entry, cluster), "at_ms",
-                            hf_json_int(entry, "deleted_ms")));
-    }
-    return HF_OK;
-}
-
-static const char *what_of(const json_t *manifest)
-{
-    switch (hf_json_int(manifest, "version")) {
-    case HF_ARCHIVE_REPAIR:
-        return "repair";
-    case HF_ARCHIVE_IMPORT:
-        return "import";
-    default:
-        return "clean-up";
-    }
-}
-
-/* Adds another member to the entry of its batch. */
-static void count_member(json_t *entry)
-{
-    json_int_t count = hf_json_int(entry, "clusters") + 1;
-
-    json_object_set_new(entry, "clusters", json_integer(count));
-    if (count > 1)
-        json_object_set_new(entry, "cluster",
-                            json_sprintf("%" JSON_INTEGER_FORMAT " clusters", count));
-}
-
-/* Those that were undone already are left out. The archives of a batch are one entry. */
-static void list_archives(const struct hf_gc_store *store, const char *kind, json_t *list)
-{
-    char path[HF_GC_FILES_PATH_MAX];
-    char batch[HF_GC_ID_SIZE];
-    json_auto_t *entries = json_object();
-    DIR *dir = hf_archives_open(store, kind);
-    json_t *next;
-    struct stat made;
-    bool undone;
-
-    while (dir != NULL && (next = hf_archives_next(store, kind, dir, path, &undone)) != NULL) {
-        json_auto_t *manifest = next;
-        const char *name = strrchr(path, '/') + 1;
-        const char *id = hf_archive_member_of(name, batch) != 0 ? batch : name;
-        if (undone || stat(path, &made) != 0)
-            continue;
-        if (json_object_get(entries, id) == NULL) {
-            json_t *entry =
-                json_pack("{s:s, s:s, s:n, s:s, s:I}", "id", id, "what", what_of(manifest), "job",
-                          "cluster", hf_cli_text(manifest, "cluster", "-"), "at_ms",
-                          (json_int_t)made.st_mtim.tv_sec * 1000);
-            json_object_set(entries, id, entry);
-            json_array_append_new(list, entry);
-        }
-        if (id == batch)
-            count_member(json_object_get(entries, id));
-    }
-    if (dir != NULL)
-        closedir(dir);
-}
 
 static const char *place_cell(const json_t *found, char *out)
 {
@@ -121,174 +14,133 @@ static const char *place_cell(const json_t *found, char *out)
     return hf_cli_text(found, "cluster", hf_cli_text(found, "folder", "-"));
 }
 
+static int oldest_first(const void *a, const void *b)
+{
+    const json_t *one = *(json_t *const *)a;
+    const json_t *other = *(json_t *const *)b;
+    const json_int_t one_ms = hf_json_int(one, "at_ms");
+    const json_int_t other_ms = hf_json_int(other, "at_ms");
+    const int order = strcmp(hf_cli_text(one, "id", ""), hf_cli_text(other, "id", ""));
+
+    if (one_ms != other_ms)
+        return one_ms < other_ms ? -1 : 1;
+    return order != 0 ? order
+                      : strcmp(hf_cli_text(one, "folder", ""), hf_cli_text(other, "folder", ""));
+}
+
+static json_t *sorted(const json_t *list)
+{
+    const size_t count = json_array_size(list);
+    json_t **entries = (json_t **)hf_calloc(count + 1, sizeof *entries);
+    json_t *out = json_array();
+
+    hf_assert(entries != NULL);
+    for (size_t i = 0; i < count; i++)
+        entries[i] = json_array_get(list, i);
+    qsort((void *)entries, count, sizeof *entries, oldest_first);
+    for (size_t i = 0; i < count; i++)
+        json_array_append(out, entries[i]);
+    hf_free((void *)entries);
+    return out;
+}
+
+static bool has_directory(const struct hf_cli *cli)
+{
+    return cli->opt.folder != NULL || cli->opt.job_folder != NULL || cli->opt.ha_folder != NULL;
+}
+
+/* Only what the user has named must be readable. A daemon need not exist at the default endpoint, and
+ * its directories need not be accessible from here. */
+static void kind_list(struct hf_cli *cli, const struct hf_undo_kind *kind, json_t *list,
+                      struct hf_error *failure)
+{
+    json_auto_t *own = json_array();
+    struct hf_error err = {0};
+    json_t *entry;
+    size_t i;
+
+    enum hf_status status = kind->list(cli, own, &err);
+    json_array_foreach(own, i, entry)
+    {
+        if (json_object_get(entry, "kept_until") == NULL)
+            json_object_set_new(entry, "kept_until", json_string(kind->kept_until));
+    }
+    json_array_extend(list, own);
+    if (status == HF_OK)
+        return;
+    if (kind->is_on_storage ? has_directory(cli)
+                            : status != HF_UNAVAILABLE || cli->endpoints_are_given)
+        *failure = err;
+    else
+        hf_cli_warn("%s", err.text);
+}
+
 static int list_all(struct hf_cli *cli)
 {
     static const struct hf_cli_list undo_list = {
         .name = {.key = "id"},
+        .spare = "KEPT UNTIL",
         .columns = {{"ID", .key = "id"},
                     {"WHAT", .key = "what"},
                     {"CLUSTER OR DIRECTORY", .cell = place_cell},
                     {"JOB", .key = "job", .none = ""},
-                    {"SINCE", .key = "at_ms", HF_CLI_WHEN}},
+                    {"SINCE", .key = "at_ms", HF_CLI_WHEN},
+                    {"KEPT UNTIL", .key = "kept_until"}},
     };
-    json_t *list = json_array();
-    struct hf_gc_store store;
-    struct hf_error err = {0};
+    json_auto_t *all = json_array();
+    struct hf_error failure = {0};
 
-    for (size_t kind = 0; store_of(cli, &store) && kind < HF_COUNT_OF(kinds); kind++)
-        list_archives(&store, kinds[kind], list);
-    hf_gc_folders_list(cli, list);
-    enum hf_status status = list_trash(cli, list, &err);
+    for (const struct hf_undo_kind *kind = hf_undo_kinds; kind->list != NULL; kind++) {
+        if (kind->is_on_storage || !has_directory(cli))
+            kind_list(cli, kind, all, &failure);
+    }
+    json_t *list = sorted(all);
     struct hf_cli_table *table = hf_cli_list_table(cli, &undo_list, list);
-    if (cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE)
+    if (json_array_size(list) == 0 && failure.status == HF_OK &&
+        (cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE))
         hf_cli_print(
-            stderr, "%s`holdfast gc status` lists the daemon's GC runs, which can be undone too.\n",
-            json_array_size(list) == 0 ? "No archives or trash entries were found. " : "");
+            stderr, "No operation that can be undone was found.%s\n",
+            has_directory(cli) ? "" : " For the GC runs in a directory, add --folder DIR.");
     int code = hf_cli_list_end(cli, table, json_pack("{s:o}", "undo", list));
-    /* A daemon need not exist at the default endpoint. */
-    if (status == HF_UNAVAILABLE && !cli->endpoints_are_given)
-        hf_cli_warn("%s", err.text);
-    else if (status != HF_OK)
-        code = hf_cli_fail(&err);
-    return code;
+    return failure.status == HF_OK ? code : hf_cli_fail(&failure);
 }
 
 const struct hf_cli_command hf_command_undo_list = {
     .name = "undo list",
     .summary = "List the operations that can be undone",
     .description =
-        "Lists the archives and GC runs in --state-dir, and the daemon's trash. If a "
-        "configured daemon cannot be reached, the command prints the rest and fails.",
+        "Lists the daemon's trash, the archives in --state-dir, and the GC runs of all users and "
+        "of "
+        "the daemon. GC runs are read from the storage: the context's roots, the directories that "
+        "the daemon knows, and those that this user has cleaned. With a directory option, lists "
+        "only the GC runs that changed that directory. If a configured daemon cannot be reached, "
+        "the command prints the rest and fails.",
     .run = list_all,
-    .options = HF_CLI_DAEMON "state-dir no-headers",
+    .options = HF_CLI_DAEMON "state-dir no-headers config job-folder folder ha-folder",
     .outputs = "wide json name",
     .ignored = "changelog-folder standalone",
     .is_default = true,
-    .examples = {{"undo", "List the operations and their IDs"}},
+    .rules = {{"folder", .excludes = "ha-folder"},
+              {"job-folder", .help = "the checkpoint directory of one job"},
+              {"ha-folder",
+               .help = "the high-availability.storageDir directory of `gc run --ha-folder`"}},
+    .examples = {{"undo", "List the operations and their IDs"},
+                 {"undo --folder /checkpoints", "List the GC runs in a directory, at any depth"}},
+    .exits = {{4, "the directory does not exist"}},
 };
-
-/* --------------------------------------------------------------------------- one operation */
-
-#define CLEANUP_OPTIONS HF_CLI_HA_SOURCE "namespace config state-dir storage-dir "
-#define REPAIR_OPTIONS CLEANUP_OPTIONS "holdfast cluster-id wait skew "
-
-/* Rejects the options that do not apply to this kind of operation. */
-static enum hf_status check_options(const struct hf_cli *cli, const char *operation,
-                                    const char *honoured, struct hf_error *err)
-{
-    for (const struct hf_cli_option *option = hf_cli_options; option->name != NULL; option++) {
-        if (option->class != HF_OPTION_GLOBAL && hf_cli_option_is_set(&cli->opt, option) &&
-            strcmp(option->name, "dry-run") != 0 &&
-            !hf_cli_has_word(honoured,
-                             strcmp(option->name, "flink-conf") == 0 ? "config" : option->name))
-            return hf_cli_unused(cli, err, "--%s for %s", option->name, operation);
-    }
-    return HF_OK;
-}
-
-/* is_trusted: the archive is below --state-dir, where no other user can have written it. Only then
- * does the server in its manifest receive the token, or the passwords of --config. */
-static int undo_archive(struct hf_cli *cli, const char *archive, const json_t *manifest,
-                        bool is_trusted)
-{
-    static const struct kind {
-        const char *operation;
-        const char *options;
-        int (*undo)(struct hf_cli *cli, const struct hf_ha_address *address, const char *path);
-    } cleanup = {"a clean-up", CLEANUP_OPTIONS "ha-folder", hf_cli_cleanup_undo},
-      repair = {"a repair", REPAIR_OPTIONS, hf_cli_repair_undo},
-      import = {"an import", REPAIR_OPTIONS "to rewrite", hf_cli_import_undo};
-    json_int_t version = hf_json_int(manifest, "version");
-    bool is_import = version == HF_ARCHIVE_IMPORT || version == HF_ARCHIVE_EXPORT;
-    const struct kind *kind = is_import                      ? &import
-                              : version == HF_ARCHIVE_REPAIR ? &repair
-                                                             : &cleanup;
-    struct hf_ha_address address;
-    struct hf_error err = {0};
-
-    if (check_options(cli, kind->operation, kind->options, &err) != HF_OK ||
-        hf_ha_address_of_archive(cli, manifest, is_trusted, &address, &err) != HF_OK)
-        return hf_cli_fail(&err);
-    if (kind == &repair && cli->opt.storage_dir != NULL)
-        hf_cli_warn("'undo' does not use --storage-dir for a repair");
-    if (is_trusted && !cli->endpoints_are_given &&
-        strcmp(hf_cli_text(manifest, "backend", ""), "holdfast") == 0)
-        (void)!hf_cli_endpoints_take(cli, hf_cli_text(manifest, "store", ""));
-    return kind->undo(cli, &address, archive);
-}
-
-/* Finds the archive that `id` names: by its folder, or below --state-dir. A
- * folder below --state-dir is told by its last name too, so that both ways to
- * name it are the same. */
-static json_t *find_archive(const struct hf_cli *cli, const char *id,
-                            char out[HF_GC_FILES_PATH_MAX], bool *out_is_ours)
-{
-    const char *slash = strrchr(id, '/');
-    const char *name = slash != NULL ? slash + 1 : id;
-    json_t *manifest = NULL;
-    struct hf_gc_store store;
-    bool has_store = hf_gc_store_id_is_valid(name) && store_of(cli, &store);
-
-    for (size_t kind = 0; has_store && manifest == NULL && kind < HF_COUNT_OF(kinds); kind++) {
-        if (hf_gc_store_path(&store, kinds[kind], name, "", out, NULL) == HF_OK &&
-            (slash == NULL || strcmp(out, id) == 0))
-            manifest = hf_archive_manifest(out);
-    }
-    *out_is_ours = manifest != NULL;
-    if (manifest == NULL && snprintf(out, HF_GC_FILES_PATH_MAX, "%s", id) < HF_GC_FILES_PATH_MAX)
-        manifest = hf_archive_manifest(out);
-    return manifest;
-}
-
-/* "<ID>.part" is an archive or a note that was not completed, even if it has a manifest. */
-static bool is_incomplete(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    const char *name = slash != NULL ? slash + 1 : path;
-    const char *suffix = strrchr(name, '.');
-    char id[HF_GC_ID_SIZE];
-
-    return suffix != NULL && strcmp(suffix, ".part") == 0 &&
-           snprintf(id, sizeof id, "%.*s", (int)(suffix - name), name) < (int)sizeof id &&
-           hf_gc_store_id_is_valid(id);
-}
 
 static int undo_run(struct hf_cli *cli)
 {
-    char archive[HF_GC_FILES_PATH_MAX];
-    const char *id = cli->args[0];
+    struct hf_undo_record record = {.id = cli->args[0]};
+    const struct hf_undo_kind *kind = hf_undo_kinds;
     struct hf_error err = {0};
-    bool is_ours;
-    json_auto_t *manifest = find_archive(cli, id, archive, &is_ours);
+    enum hf_status status;
 
-    if (is_incomplete(id))
-        return hf_cli_refuse(
-            HF_NOT_FOUND,
-            "there is nothing to undo: the command that wrote %.500s was "
-            "interrupted before it changed anything. You can delete that directory",
-            id);
-    if (manifest != NULL)
-        return undo_archive(cli, archive, manifest, is_ours);
-    if (hf_cli_is_batch(cli, id))
-        return check_options(cli, "a clean-up", CLEANUP_OPTIONS "ha-folder", &err) == HF_OK
-                   ? hf_cli_batch_undo(cli, id, true)
-                   : hf_cli_fail(&err);
-    if (strchr(id, '/') != NULL)
-        return hf_cli_refuse(HF_NOT_FOUND, "%.1000s is not an archive: it has no manifest.json",
-                             id);
-    if (!hf_gc_is_run_id(id))
-        return check_options(cli, "an entry of the daemon's trash", "namespace config", &err) ==
-                       HF_OK
-                   ? hf_cli_trash_restore(cli, id)
-                   : hf_cli_fail(&err);
-    if (check_options(cli, "an ID that is not an archive in --state-dir",
-                      "namespace config state-dir job-folder folder ha-folder", &err) != HF_OK)
-        return hf_cli_fail(&err);
-    if (cli->opt.namespace_ != NULL)
-        hf_cli_warn("'undo' does not use --namespace for a GC run");
-    if (cli->output == HF_CLI_JSON)
-        hf_cli_warn("'undo' does not use -o %s for a GC run", cli->opt.output);
-    return hf_gc_undo(cli, id);
+    while ((status = kind->find(cli, &record, &err)) == HF_FOREIGN && kind[1].find != NULL)
+        kind++;
+    int code = status == HF_OK ? kind->undo(cli, &record) : hf_cli_fail(&err);
+    hf_undo_record_release(&record);
+    return code;
 }
 
 const struct hf_cli_command hf_command_undo = {
@@ -300,7 +152,7 @@ const struct hf_cli_command hf_command_undo = {
         "rejected. "
         "The undo of a clean-up, repair or import asks for confirmation.",
     .run = undo_run,
-    .options = HF_CLI_DAEMON REPAIR_OPTIONS "to rewrite job-folder folder ha-folder",
+    .options = HF_CLI_DAEMON HF_UNDO_REPAIR_OPTIONS "to rewrite job-folder folder ha-folder",
     .outputs = "json",
     .ignored = "changelog-folder standalone",
     .changes = true,
@@ -320,5 +172,7 @@ const struct hf_cli_command hf_command_undo = {
               {5,
                "a name is in use again, the cluster has run since, or the source of an import "
                "cannot recover a job"},
-              {10, "the archive is corrupt, or a restored job cannot be recovered"}},
+              {10,
+               "the archive or a restored checkpoint is corrupt, or a restored job cannot be "
+               "recovered"}},
 };

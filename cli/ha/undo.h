@@ -5,6 +5,10 @@
 
 #include "cli/ha/ha_address.h"
 
+/* The place of the archives in --state-dir, which is not opened. */
+HF_MUST_USE enum hf_status hf_cli_archive_store(const struct hf_cli *cli, struct hf_gc_store *out,
+                                                struct hf_error *err);
+
 /* name: the path of the archive, or its ID below --state-dir. */
 int hf_cli_cleanup_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *name);
 /* Whether the ID is that of a clean-up of several clusters below --state-dir. */

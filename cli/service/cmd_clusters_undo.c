@@ -86,6 +86,11 @@ const char *hf_cli_trash_kind(const json_t *entry)
                        hf_cli_text(entry, "job", NULL) != NULL ? "job" : "quarantine");
 }
 
+bool hf_cli_trash_id_is_valid(const char *id)
+{
+    return strlen(id) == ID_DIGITS && strspn(id, "0123456789abcdef") == ID_DIGITS;
+}
+
 int hf_cli_trash_restore(struct hf_cli *cli, const char *id)
 {
     char path[HF_CLI_PATH_MAX];
@@ -93,7 +98,7 @@ int hf_cli_trash_restore(struct hf_cli *cli, const char *id)
     json_auto_t *entry = NULL;
     json_auto_t *done = NULL;
 
-    if (strlen(id) != ID_DIGITS || strspn(id, "0123456789abcdef") != ID_DIGITS)
+    if (!hf_cli_trash_id_is_valid(id))
         return hf_cli_refuse(HF_NOT_FOUND, "unknown ID '%.100s'; `holdfast undo` lists the IDs",
                              id);
     if ((cli->opt.dry_run || cli->opt.namespace_ != NULL) &&

@@ -4,6 +4,7 @@
 
 #include "cli/common/cli.h"
 
+bool hf_cli_trash_id_is_valid(const char *id);
 /* Restores the cluster, job or quarantine with this trash ID, and prints the result. Honours --dry-run and
  * -n, and never asks for confirmation. Returns the exit code. */
 int hf_cli_trash_restore(struct hf_cli *cli, const char *id);

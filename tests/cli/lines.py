@@ -196,7 +196,7 @@ BASELINES = {
                only("file complete", "-f {etc}/default.json --complete --cluster-id broken --dry-run"),
                only("undo", "--kubernetes --cluster-id repaired"),
                only("wait", "--kubernetes --cluster-id running", code=5)],
-    "undo list": [""],
+    "undo list": [only("timeout", "--state-dir {dir}/other-state"), "", JOB, BUCKET, HA, "--folder {dir}/checkpoints"],
     "undo": ["{clean_up_id}", "{zoo_clean_up_id}", "{repair_id}", "{import}", *(Baseline(each, asks=False) for each in ("{run}", "{bucket_run}", "{trash}")),
              f"legacy.export --to kubernetes {IMPORTED}", only(f"{CONNECTION} namespace", "{trash}"), only("job-folder folder ha-folder", "{run}"),
              only("wait", "legacy.export --to kubernetes --cluster-id running", code=5)],

@@ -1,0 +1,73 @@
+"""`holdfast undo` lists the same GC runs for every user, and each listed ID can be undone."""
+import json
+import os
+
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.test_contexts import JOB_C, JOB_D, Installation
+
+
+class Runs(Installation):
+    def listed(self, *options, user="alice"):
+        result = self.attempt("undo", "-o", "json", *options, user=user, confirm=False)
+        self.check(result.code == 0, "the list failed")
+        return json.loads(result.output)["undo"]
+
+    def ids(self, *options, user="alice"):
+        return {entry["id"] for entry in self.listed(*options, user=user)}
+
+    def retention(self):
+        """Expires the job JOB_B in cp2."""
+        self.ended = self.job_in(self.cp2, JOB_B)
+        self.clock.advance(wall=40 * DAY)
+        return self.undo_id(self.prepare("gc", "run", "--folder", self.uri(self.storage.root), "--older-than", "30d", "--holdfast"))
+
+    def test_another_user_sees_the_runs_of_a_colleague_and_of_the_daemon(self):
+        for storage in ({}, {"in_bucket": True}, {"in_hdfs": True}):
+            self.sandbox.reset({"gc.policy": "clean", "gc.interval": "1h"}, **storage)
+            job = PluginJob(self, "orders", JOB_A, self.cp1)
+            job.complete(1, [job.shared_file()])
+            retention, garbage = self.retention(), job.shared_file()
+            job.complete_later(2)
+            self.run_daemon_for(2 * HOUR)
+            self.assert_deleted(garbage)
+            listed = self.listed(user="bob")
+            self.assertEqual(listed, self.listed())
+            self.assertEqual({entry["kept_until"] for entry in listed}, {"gc purge", "trash.keep"})
+            self.assertEqual(listed[0]["id"], retention)
+            for entry in listed:
+                self.check(self.attempt("undo", entry["id"], user="bob").code == 0, "a listed run was not undone")
+            self.assert_exist(garbage)
+            self.assert_intact(self.ended)
+            self.assertEqual(self.listed(), [])
+
+    def test_a_directory_selects_the_runs_that_changed_it(self):
+        for storage in ({}, {"in_bucket": True}):
+            self.sandbox.reset({}, **storage)
+            retention = self.retention()
+            deletion = self.undo_id(self.prepare("checkpoints", "delete", self.uri(self.job_in(self.cp1, JOB_C)), "--ended"))
+            self.job_in(self.cp1, JOB_D)
+            for option, directory, runs in (("--folder", self.storage.root, {retention, deletion}), ("--folder", self.cp1, {deletion}),
+                                            ("--folder", self.cp2, {retention}), ("--job-folder", f"{self.cp2}/{JOB_B}", {retention}),
+                                            ("--job-folder", f"{self.cp1}/{JOB_C}", {deletion}), ("--job-folder", f"{self.cp1}/{JOB_D}", set())):
+                self.assertEqual(self.ids(option, self.uri(directory), user="bob"), runs, directory)
+            other, own = (("--job-folder", self.uri(directory)) for directory in (f"{self.cp1}/{JOB_D}", f"{self.cp2}/{JOB_B}"))
+            self.assertEqual([self.attempt(*command, retention, *options, user="bob").code
+                              for command, options in ((("undo",), other), (("gc", "purge"), own), (("undo",), own))], [4, 4, 0])
+            self.assert_intact(self.ended)
+
+    def test_a_context_finds_runs_at_any_depth(self):
+        checkpoint = self.job_in(f"{self.storage.root}/apps/orders", JOB_A)
+        run = self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))
+        self.save_context("--no-ha")
+        uninformed = {"HOLDFAST_ENDPOINT": self.endpoint}  # the daemon knows no directory
+        self.assertIn(run, self.succeeds("holdfast undo", **uninformed))
+        self.succeeds(f"holdfast undo {run}", **uninformed)
+        self.assert_intact(checkpoint)
+
+    def test_a_directory_that_cannot_be_read_is_reported(self):
+        self.assertEqual(self.attempt("undo", "--folder", f"{self.cp1}/mistyped", confirm=False).code, 4)
+        self.cancelled_job()
+        os.rename(self.cp1, self.cp2)
+        result = self.attempt("undo", confirm=False)
+        self.check(result.code == 0 and f"not listed: file:{self.cp1}" in result.output, "the list does not say that it is incomplete")
