@@ -48,6 +48,7 @@ static void exit_cb(uv_process_t *process, int64_t code, int signal)
     struct hf_program *p = process->data;
 
     p->has_exited = true;
+    p->exit_code = code;
     if (p->error.status == HF_OK && signal != 0)
         hf_error_set(&p->error, HF_UNAVAILABLE, "was terminated by signal %d", signal);
     else if (p->error.status == HF_OK && code != 0)
@@ -76,14 +77,20 @@ static void read_cb(uv_stream_t *stream, ssize_t size, const uv_buf_t *piece)
 
 void hf_program_start(struct hf_program *p, uv_loop_t *loop, char **arguments, uint64_t limit_ms)
 {
+    const uv_stdio_container_t ignored = {.flags = UV_IGNORE};
+    const uv_stdio_container_t input = {.flags = UV_INHERIT_FD, .data.fd = STDIN_FILENO};
+    const uv_stdio_container_t errors = {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO};
+    const uv_stdio_container_t collected = {.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE,
+                                            .data.stream = (uv_stream_t *)&p->pipe};
     uv_stdio_container_t streams[] = {
-        {.flags = isatty(STDIN_FILENO) == 1 ? UV_INHERIT_FD : UV_IGNORE, .data.fd = STDIN_FILENO},
-        {.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE, .data.stream = (uv_stream_t *)&p->pipe},
-        {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO},
+        !p->has_no_input && isatty(STDIN_FILENO) == 1 ? input : ignored,
+        p->collects_errors ? ignored : collected,
+        p->collects_errors ? collected : errors,
     };
     const uv_process_options_t options = {.exit_cb = exit_cb,
                                           .file = arguments[0],
                                           .args = arguments,
+                                          .env = p->environment,
                                           .stdio_count = 3,
                                           .stdio = streams};
 
@@ -92,10 +99,12 @@ void hf_program_start(struct hf_program *p, uv_loop_t *loop, char **arguments, u
     p->error = (struct hf_error){0};
     p->is_running = true;
     p->has_exited = p->is_at_end = false;
+    p->exit_code = 0;
     p->process.data = p->pipe.data = p->timer.data = p;
     uv_timer_init(loop, &p->timer);
     uv_pipe_init(loop, &p->pipe, 0);
     int failure = uv_spawn(loop, &p->process, &options);
+    p->has_started = failure == 0;
     if (failure != 0) {
         hf_error_set(&p->error, HF_UNAVAILABLE, "cannot be run: %s", uv_strerror(failure));
         p->has_exited = true;

@@ -1,4 +1,4 @@
-/* loop/program.h: runs a program without a shell and collects its standard output, on the loop. The
+/* loop/program.h: runs a program without a shell and collects its output, on the loop. By default, the
  * program inherits the environment and standard error, and standard input if that is a terminal. */
 #ifndef HF_LOOP_PROGRAM_H
 #define HF_LOOP_PROGRAM_H
@@ -12,11 +12,17 @@
 struct hf_program {
     /* Set by the caller. */
     struct hf_buf *output;
+    char **environment; /* NULL: that of this process */
+    bool has_no_input;
+    /* `output` receives standard error, and standard output is discarded. */
+    bool collects_errors;
     /* Runs once, never within hf_program_start. error.status is HF_OK after exit code 0. */
     void (*done)(struct hf_program *program);
 
     struct hf_error error;
-    bool is_running; /* from hf_program_start until `done` */
+    bool has_started;
+    int64_t exit_code; /* 0 if it did not exit by itself */
+    bool is_running;   /* from hf_program_start until `done` */
 
     /* private */
     uv_process_t process;

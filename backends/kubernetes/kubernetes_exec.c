@@ -3,20 +3,16 @@
  * certificate to its standard output.
  *
  * Each program has a small loop of its own. The CLI runs that loop until the program has ended;
- * the daemon gives it a turn now and then, and never waits.
- *
- * A run is over when the process has exited and its output has ended. One that takes too long is
- * killed. One that has exited, while a child still holds its output open, counts as ended after
- * LAST_BYTES_MS. */
+ * the daemon gives it a turn now and then, and never waits. */
 #include "backends/kubernetes/kubernetes_exec.h"
 
 #include "backends/common/json_buf.h"
 #include "backends/kubernetes/kubernetes_config.h"
 #include "backends/kubernetes/kubernetes_json.h"
 #include "base/memory.h"
+#include "loop/program.h"
 #include "loop/wait.h"
 
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,8 +20,7 @@
 #include <uv.h>
 
 enum {
-    WORDS_MAX = 4096,     /* arguments, or variables */
-    LAST_BYTES_MS = 1000, /* after the exit: how long its output may still come */
+    WORDS_MAX = 4096, /* arguments, or variables */
     /* KUBERNETES_EXEC_INFO, which can hold an authority. */
     INFO_BYTES_MAX = 2 * HF_KUBE_CONFIG_BYTES_MAX,
 };
@@ -44,18 +39,10 @@ struct hf_kube_exec {
     bool is_talking; /* standard input is a terminal, and the program may use it */
 
     uv_loop_t loop;
-    uv_process_t process;
-    uv_pipe_t pipe;
-    uv_timer_t timer;
+    struct hf_program program;
     struct hf_buf output;
-    char piece[4096];
-    bool is_running;
-    bool has_exited;
-    bool is_at_end; /* of its output */
-    bool is_late;   /* ran into its time limit, and was killed */
-    bool is_done;   /* exited and all output read, or killed */
-    int64_t code;
-    int signal;
+    bool is_running; /* until its result has been taken */
+    bool is_done;
 };
 
 /* Every error names the kubeconfig and the program, so that a user knows which tool to mend. */
@@ -235,100 +222,21 @@ enum hf_status hf_kube_exec_new(struct hf_kube_exec **out_exec,
 
 /* ------------------------------------------------------------------------------------- run */
 
-/* Sets is_done, which hf_kube_exec_run waits for. */
-static void run_look(struct hf_kube_exec *exec)
+static void done_cb(struct hf_program *program)
 {
-    exec->is_done = exec->has_exited && (exec->is_at_end || exec->is_late);
+    HF_CONTAINER_OF(program, struct hf_kube_exec, program)->is_done = true;
 }
 
-/* Runs at the time limit, and once more after the exit, for output that does not end. */
-static void time_cb(uv_timer_t *timer)
+static void run_start(struct hf_kube_exec *exec)
 {
-    struct hf_kube_exec *exec = timer->data;
-
-    /* A child of the program can hold its output open for longer than the program lives. What
-     * has come by now is taken as all. */
-    exec->is_at_end = exec->has_exited;
-    exec->is_late = !exec->has_exited;
-    if (exec->is_late)
-        uv_process_kill(&exec->process, SIGKILL);
-    run_look(exec);
-}
-
-static void exit_cb(uv_process_t *process, int64_t code, int signal)
-{
-    struct hf_kube_exec *exec = process->data;
-
-    exec->code = code;
-    exec->signal = signal;
-    exec->has_exited = true;
-    uv_timer_start(&exec->timer, time_cb, LAST_BYTES_MS, 0);
-    run_look(exec);
-}
-
-static void alloc_cb(uv_handle_t *handle, size_t size, uv_buf_t *out)
-{
-    struct hf_kube_exec *exec = handle->data;
-
-    (void)size;
-    *out = uv_buf_init(exec->piece, sizeof exec->piece);
-}
-
-static void read_cb(uv_stream_t *stream, ssize_t size, const uv_buf_t *piece)
-{
-    struct hf_kube_exec *exec = stream->data;
-
-    if (size > 0)
-        /* beyond the limit: run_outcome() reports it */
-        hf_buf_append(&exec->output, piece->base, (size_t)size);
-    exec->is_at_end = exec->is_at_end || size < 0;
-    run_look(exec);
-}
-
-/* Closes the handles and lets their close callbacks run, so that the next run can use the memory
- * again. */
-static void run_finish(struct hf_kube_exec *exec)
-{
-    if (!exec->is_running)
-        return;
-    uv_close((uv_handle_t *)&exec->process, NULL);
-    uv_close((uv_handle_t *)&exec->pipe, NULL);
-    uv_close((uv_handle_t *)&exec->timer, NULL);
-    uv_run(&exec->loop, UV_RUN_DEFAULT);
-    exec->is_running = false;
-}
-
-static enum hf_status run_start(struct hf_kube_exec *exec, struct hf_error *err)
-{
-    uv_stdio_container_t streams[] = {
-        {.flags = exec->is_talking ? UV_INHERIT_FD : UV_IGNORE, .data.fd = STDIN_FILENO},
-        {.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE, .data.stream = (uv_stream_t *)&exec->pipe},
-        /* messages of the program go where this process writes its own */
-        {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO},
-    };
-    const uv_process_options_t options = {.exit_cb = exit_cb,
-                                          .file = exec->command,
-                                          .args = exec->arguments,
-                                          .env = exec->variables,
-                                          .stdio_count = 3,
-                                          .stdio = streams};
-
     hf_buf_init(&exec->output, HF_KUBE_EXEC_OUTPUT_MAX);
-    exec->has_exited = exec->is_at_end = exec->is_late = exec->is_done = false;
-    exec->process.data = exec->pipe.data = exec->timer.data = exec;
-    uv_timer_init(&exec->loop, &exec->timer);
-    uv_pipe_init(&exec->loop, &exec->pipe, 0);
+    exec->program = (struct hf_program){.output = &exec->output,
+                                        .environment = exec->variables,
+                                        .has_no_input = !exec->is_talking,
+                                        .done = done_cb};
     exec->is_running = true;
-    int failure = uv_spawn(&exec->loop, &exec->process, &options);
-    if (failure == 0) {
-        uv_update_time(&exec->loop);
-        uv_timer_start(&exec->timer, time_cb, exec->limit_ms, 0);
-        uv_read_start((uv_stream_t *)&exec->pipe, alloc_cb, read_cb);
-        return HF_OK;
-    }
-    run_finish(exec);
-    return failed(exec, err, "cannot be run: %s%s%.250s", uv_strerror(failure),
-                  exec->hint[0] != '\0' ? ". " : "", exec->hint);
+    exec->is_done = false;
+    hf_program_start(&exec->program, &exec->loop, exec->arguments, exec->limit_ms);
 }
 
 /* Checks the program's answer. Errors never quote it: it may hold a secret. */
@@ -358,16 +266,16 @@ static enum hf_status answer_check(const struct hf_kube_exec *exec, const json_t
 static enum hf_status run_outcome(const struct hf_kube_exec *exec, json_t **out_status,
                                   struct hf_error *err)
 {
-    if (exec->is_late)
+    const struct hf_program *p = &exec->program;
+
+    if (p->error.status == HF_TIMEOUT)
         return failed(exec, err, "timed out after %llu s",
                       (unsigned long long)(exec->limit_ms + 999) / 1000);
-    if (exec->signal != 0)
-        return failed(exec, err, "was terminated by signal %d", exec->signal);
-    if (exec->code != 0)
-        return failed(exec, err, "failed with exit code %lld; see its output above",
-                      (long long)exec->code);
-    if (exec->output.failed != HF_OK)
-        return failed(exec, err, "wrote more than %d bytes", HF_KUBE_EXEC_OUTPUT_MAX);
+    if (!p->has_started && exec->hint[0] != '\0')
+        return failed(exec, err, "%s. %.250s", p->error.text, exec->hint);
+    if (p->error.status != HF_OK)
+        return failed(exec, err, "%s%s", p->error.text,
+                      p->exit_code != 0 ? "; see its output above" : "");
     json_auto_t *answer = json_loadb((const char *)exec->output.data, exec->output.size, 0, NULL);
     enum hf_status status = answer_check(exec, answer, err);
     if (status == HF_OK)
@@ -378,19 +286,17 @@ static enum hf_status run_outcome(const struct hf_kube_exec *exec, json_t **out_
 enum hf_status hf_kube_exec_run(struct hf_kube_exec *exec, bool waits, json_t **out_status,
                                 struct hf_error *err)
 {
-    enum hf_status status = exec->is_running ? HF_OK : run_start(exec, err);
-
     *out_status = NULL;
-    if (status != HF_OK)
-        return status;
-    if (waits)
+    if (!exec->is_running)
+        run_start(exec);
+    if (waits || !exec->program.has_started)
         hf_loop_run_until(&exec->loop, &exec->is_done);
     else
         uv_run(&exec->loop, UV_RUN_NOWAIT);
     if (!exec->is_done)
         return HF_OK;
-    run_finish(exec);
-    status = run_outcome(exec, out_status, err);
+    exec->is_running = false;
+    enum hf_status status = run_outcome(exec, out_status, err);
     hf_buf_release(&exec->output);
     return status;
 }
@@ -409,11 +315,10 @@ void hf_kube_exec_free(struct hf_kube_exec *exec)
 {
     if (exec == NULL)
         return;
-    if (exec->is_running && !exec->has_exited) {
-        uv_process_kill(&exec->process, SIGKILL);
-        hf_loop_run_until(&exec->loop, &exec->has_exited);
+    if (exec->is_running) {
+        hf_program_cancel(&exec->program);
+        hf_loop_run_until(&exec->loop, &exec->is_done);
     }
-    run_finish(exec);
     uv_loop_close(&exec->loop);
     hf_buf_release(&exec->output);
     json_decref(exec->words);

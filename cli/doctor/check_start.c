@@ -3,43 +3,41 @@
  * and not by the next restart. */
 #include "cli/doctor/doctor.h"
 
+#include "loop/program.h"
+
 #include <errno.h>
-#include <fcntl.h>
-#include <spawn.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-extern char **environ;
+enum { CHECK_MS = 2 * 60 * 1000, OUTPUT_BYTES_MAX = 1024 * 1024 };
 
-/* Runs `holdfastd --config FILE --check` and keeps the last line that it says.
- * Returns the exit code; -1: it could not be run. */
+static void done_cb(struct hf_program *program)
+{
+    (void)program;
+}
+
+/* Runs `holdfastd --config FILE --check` and keeps the last line of its errors.
+ * Returns the exit code; -1: it could not be run, or did not exit by itself. */
 static int check_run(const char *config, char *said, size_t size)
 {
     const char *arguments[] = {"holdfastd", "--config", config, "--check", NULL};
-    posix_spawn_file_actions_t actions;
-    int pipe_fds[2];
-    int status = 0;
-    pid_t child;
+    hf_auto_buf struct hf_buf output = HF_BUF(OUTPUT_BYTES_MAX);
+    struct hf_program program = {
+        .output = &output, .has_no_input = true, .collects_errors = true, .done = done_cb};
+    uv_loop_t loop;
 
-    if (pipe2(pipe_fds, O_CLOEXEC) != 0)
+    if (uv_loop_init(&loop) != 0)
         return -1;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-    posix_spawn_file_actions_adddup2(&actions, pipe_fds[1], STDERR_FILENO);
-    /* Its type is of a time before const; it changes nothing. */
-    int error = posix_spawnp(&child, arguments[0], &actions, NULL,
-                             (char *const *)(uintptr_t)arguments, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    close(pipe_fds[1]);
-    FILE *errors = fdopen(pipe_fds[0], "r");
-    while (errors != NULL && fgets(said, (int)size, errors) != NULL)
-        said[strcspn(said, "\n")] = '\0';
-    if (errors != NULL)
-        fclose(errors);
-    if (error != 0 || waitpid(child, &status, 0) != child)
-        return -1;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+    hf_program_start(&program, &loop, (char **)(uintptr_t)arguments, CHECK_MS);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    uv_loop_close(&loop);
+    if (output.size > 0) {
+        const char *text = (const char *)output.data;
+        const char *end = text + output.size - (text[output.size - 1] == '\n');
+        const char *newline = memrchr(text, '\n', (size_t)(end - text));
+        const char *line = newline != NULL ? newline + 1 : text;
+        snprintf(said, size, "%.*s", (int)(end - line), line);
+    }
+    return program.error.status == HF_OK ? 0 : program.exit_code != 0 ? (int)program.exit_code : -1;
 }
 
 void hf_doctor_start(struct hf_doctor *d)
