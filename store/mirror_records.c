@@ -8,7 +8,8 @@
 #define DUTIES "/mirror/jobs/"
 #define CLUSTERS "/clusters/"
 
-static const struct hf_field duty_fields[] = {HF_FIELD(BYTES, struct hf_mirror_duty, name),
+static const struct hf_field duty_fields[] = {HF_FIELD(BYTES, struct hf_mirror_duty, id),
+                                              HF_FIELD(BYTES, struct hf_mirror_duty, name),
                                               HF_FIELD(BYTES, struct hf_mirror_duty, flink_version),
                                               HF_FIELD(BYTES, struct hf_mirror_duty, owner),
                                               HF_FIELD(BYTES, struct hf_mirror_duty, checkpoint),

@@ -6,6 +6,7 @@
 #include "cli/common/command.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
+#include "maintenance/mirror/marks.h"
 
 enum { KEEP_DEFAULT = 3, INTERVAL_MS_DEFAULT = 5000, INTERVAL_MS_MIN = 100, BANDWIDTH_MIN = 1024 };
 
@@ -14,6 +15,7 @@ struct mirroring {
     struct hf_mirror *mirror;
     struct hf_cli_mirror_jobs jobs;
     struct hf_cli_progress progress;
+    bool has_copied;
     bool is_misused;   /* the search has failed with HF_INVALID */
     uint64_t reported; /* as in struct hf_cli_mirrored, for the search */
 };
@@ -94,6 +96,7 @@ static enum hf_status mirror_job(struct mirroring *m, size_t index, json_t *entr
 
     enum hf_status status = hf_mirror_run(m->mirror, &job, &mirrored->state, &err);
     hf_cli_progress_end(&m->progress);
+    m->has_copied |= mirrored->state.points > 0;
     if (status == HF_NOT_FOUND)
         return HF_OK;
     if (status == HF_GONE)
@@ -127,7 +130,10 @@ static int mirror_all(struct mirroring *m)
     json_auto_t *entries = json_array();
     struct hf_error err = {0};
 
-    enum hf_status status = hf_cli_mirror_jobs_find(&m->jobs, &err);
+    enum hf_status status =
+        m->has_copied ? hf_mirror_require_content(hf_mirror_uri(m->mirror), &err) : HF_OK;
+    if (status == HF_OK)
+        status = hf_cli_mirror_jobs_find(&m->jobs, &err);
     m->is_misused = status == HF_INVALID;
     int code = m->jobs.is_incomplete ? hf_status_exit(HF_UNAVAILABLE) : 0;
     for (size_t i = 0; status == HF_OK && i < m->jobs.count; i++) {
@@ -219,6 +225,7 @@ static int run_mirror(struct hf_cli *cli)
         .target_config = access.target,
         .retention = {hf_cli_number_or(cli->opt.keep, KEEP_DEFAULT), cli->opt.keep_every.value,
                       cli->opt.keep_for.value},
+        .has_default_retention = !cli->opt.keep.given && !cli->opt.keep_every.given,
         .roots = &roots,
         .rate = &rate,
         .dry_run = cli->opt.dry_run,
@@ -263,7 +270,8 @@ const struct hf_cli_command hf_command_checkpoints_mirror = {
          HF_COPY_ACCESS_RULE,
          {"follow", .excludes = "dry-run"},
          {"interval", .needs = "follow"},
-         {"keep", .help = "keep the newest N restore points of each job (default: 3)"},
+         {"keep", .help = "keep the newest N restore points of each job (default: 3, or more if "
+                          "the daemon keeps more)"},
          {"keep-every", .needs = "keep-for"},
          {"keep-for", .needs = "keep-every"},
          {"cluster-id",

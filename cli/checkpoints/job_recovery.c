@@ -80,6 +80,17 @@ static void take_blob_dir(const json_t *cluster, struct hf_job_recovery *out)
         out->blob_dir = keep(out, directory);
 }
 
+/* Only the daemon knows this. It applies until the job stores another checkpoint. */
+static void take_refusal(const json_t *recovery, struct hf_job_recovery *out)
+{
+    const char *reason = hf_json_text(recovery, "reason");
+    const json_int_t checked = hf_json_int(json_object_get(recovery, "checkpoint"), "id");
+
+    if (strncmp(reason, HF_VERIFY_REFUSED, strlen(HF_VERIFY_REFUSED)) == 0 &&
+        out->checkpoint_id <= (uint64_t)checked)
+        hf_error_set(&out->obstacle, HF_CORRUPT, "%s", reason);
+}
+
 enum hf_status hf_cli_job_recovery(struct hf_cli *cli, const char *path, const char *job,
                                    struct hf_job_recovery *out, struct hf_error *err)
 {
@@ -100,6 +111,7 @@ enum hf_status hf_cli_job_recovery(struct hf_cli *cli, const char *path, const c
     if (status != HF_OK)
         return status;
     take_checkpoint(lists, out);
+    take_refusal(json_object_get(about, "recovery"), out);
     take_blob_dir(cluster, out);
     return HF_OK;
 }

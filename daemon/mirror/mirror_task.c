@@ -3,16 +3,22 @@
 #include "base/config_mirror.h"
 #include "base/memory.h"
 #include "base/text.h"
+#include "base/uri.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/tasks/cluster_rules.h"
 #include "gc/formats/ha_files.h"
+#include "maintenance/mirror/marks.h"
 #include "maintenance/mirror/series.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/file_source.h"
+#include "maintenance/storage/mounts.h"
 
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+
+/* By this much the storage's clock may be ahead. A successor takes longer to write a checkpoint. */
+enum { END_SLACK_MS = 2000 };
 
 /* The state of a slot, which keeps its connections between copies. */
 struct copier {
@@ -27,11 +33,30 @@ struct copier {
 /* Of all slots. */
 static struct hf_copy_rate rate;
 
+static void namespace_of(const char *cluster, char out[HF_PATH_MAX])
+{
+    const char *encoded = cluster + strlen("/clusters/");
+
+    snprintf(out, HF_PATH_MAX, "%.*s", (int)strcspn(encoded, "/"), encoded);
+}
+
+void hf_mirror_mark_name(const char *cluster, size_t index, char out[HF_MIRROR_PREFIX_SIZE])
+{
+    char ns[HF_PATH_MAX];
+
+    namespace_of(cluster, ns);
+    hf_mirror_prefix(ns, out);
+    out[strcspn(out, "/")] = '\0';
+    if (index == 0)
+        snprintf(out, HF_MIRROR_PREFIX_SIZE, HF_MIRROR_TOP);
+}
+
 void hf_mirror_progress_wire(struct hf_wire *w, struct hf_mirror_progress *progress)
 {
     HF_WIRE(w, progress->state);
     hf_wire_text(w, &progress->directory);
     HF_WIRE(w, progress->is_marked);
+    HF_WIRE(w, progress->may_be_unmounted);
     hf_wire_error(w, &progress->outcome);
 }
 
@@ -42,6 +67,7 @@ enum hf_status hf_mirror_options_read(const struct hf_config *config, struct hf_
 
     *out = (struct hf_mirror_options){
         .to = config->mirror_target,
+        .is_daemon = true,
         .source_config = config,
         .target_config = *out_target != NULL ? *out_target : config,
         .retention = {config->mirror_keep, config->mirror_keep_every, config->mirror_keep_for}};
@@ -117,7 +143,7 @@ static enum hf_status checkpoint_find(struct copier *c, struct hf_error *err)
     }
     const char *uri = order->is_handle ? completed.directory : order->uri;
     if (strchr(uri, '/') == NULL)
-        return hf_error_set(err, HF_INVALID,
+        return hf_error_set(err, HF_FOREIGN,
                             "the job keeps its checkpoints in the JobManager; set "
                             "execution.checkpointing.dir");
     c->checkpoint.completed_ms = completed.completed_ms;
@@ -159,6 +185,41 @@ static json_t *resource_of(const char *owner)
                      (size_t)(slash - ns), "name", slash + 1);
 }
 
+static enum hf_status marks_require(const struct copier *c, struct hf_error *err)
+{
+    char name[HF_MIRROR_PREFIX_SIZE];
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < HF_MIRROR_MARKS; i++) {
+        hf_mirror_mark_name(c->order.cluster, i, name);
+        if (c->order.expects_mark[i])
+            status = hf_mirror_require_mark(hf_mirror_uri(c->mirror), name, err);
+    }
+    return status;
+}
+
+static void marks_write(const struct copier *c, struct hf_mirror_progress *progress)
+{
+    char name[HF_MIRROR_PREFIX_SIZE];
+
+    for (size_t i = 0; i < HF_MIRROR_MARKS; i++) {
+        hf_mirror_mark_name(c->order.cluster, i, name);
+        progress->is_marked[i] =
+            !c->order.expects_mark[i] && hf_mirror_mark(hf_mirror_uri(c->mirror), name);
+    }
+}
+
+/* A directory that is not named after its job is the configured one. */
+static bool may_be_unmounted(const char *directory, bool is_configured)
+{
+    const char *local = hf_uri_local_path(directory);
+    char path[HF_GC_FILES_PATH_MAX];
+
+    return local != NULL &&
+           hf_gc_path(path, NULL, "%s%s", local, is_configured ? "/shared" : "") == HF_OK &&
+           hf_mount_of_directory(path) == HF_MOUNT_UNKNOWN;
+}
+
 static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress,
                            struct hf_error *err)
 {
@@ -166,15 +227,19 @@ static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress
     const struct hf_cluster_label cluster = hf_cluster_label(order->cluster);
     struct hf_mirror_state *state = &progress->state;
     /* The HA metadata of an ended job is gone, and may have had a later checkpoint. */
-    const bool only_lists = order->has_ended && order->may_list;
+    const bool ends = order->has_ended && order->may_list;
+    const bool only_lists = ends && strcmp(hf_location_name(progress->directory), order->id) == 0;
 
     enum hf_status status = c->mirror == NULL ? mirror_open(c, err) : HF_OK;
     if (status == HF_OK && !only_lists)
         status = checkpoint_find(c, err);
-    if (status == HF_OK && !only_lists)
+    const bool is_found = status == HF_OK && !only_lists;
+    if (is_found)
         status = directory_find(c, progress, err);
-    if (status == HF_OK && order->expects_mark)
-        status = hf_mirror_require_mark(c->mirror, err);
+    else if (status == HF_GONE && ends)
+        status = HF_OK;
+    if (status == HF_OK)
+        status = marks_require(c, err);
     if (status != HF_OK)
         return status;
     json_auto_t *resource = resource_of(order->owner.name);
@@ -183,32 +248,38 @@ static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress
     char owner[sizeof cluster.text + sizeof order->id];
     snprintf(owner, sizeof owner, "%s%s%s", cluster.text, may_share ? " " : "",
              may_share ? order->id : "");
-    const char *encoded = order->cluster + strlen("/clusters/");
-    char prefix[sizeof order->cluster];
-    snprintf(prefix, sizeof prefix, "%.*s", (int)strcspn(encoded, "/"), encoded);
-    struct hf_mirror_job job = {.directory = progress->directory,
-                                .owner = owner,
-                                .prefix = prefix,
-                                .id = order->id,
-                                .name = order->name,
-                                .cluster = cluster.text,
-                                .flink_version = order->flink_version,
-                                .resource = resource,
-                                .has_ended = order->has_ended,
-                                .acquire = acquire,
-                                .release = release,
-                                .arg = c};
-    status = only_lists ? HF_GONE : hf_mirror_run(c->mirror, &job, state, err);
+    char prefix[HF_PATH_MAX];
+    namespace_of(order->cluster, prefix);
+    struct hf_mirror_job job = {
+        .directory = progress->directory,
+        .owner = owner,
+        .prefix = prefix,
+        .id = order->id,
+        .name = order->name,
+        .cluster = cluster.text,
+        .flink_version = order->flink_version,
+        .resource = resource,
+        .until_ms = order->has_ended && may_share ? order->ended_ms + END_SLACK_MS : 0,
+        .has_ended = order->has_ended,
+        .acquire = acquire,
+        .release = release,
+        .arg = c};
+    status = is_found ? hf_mirror_run(c->mirror, &job, state, err) : HF_GONE;
     /* The job has already replaced the reported checkpoint, and only a listing finds the next. */
-    if (status == HF_GONE && order->may_list) {
+    if ((status == HF_GONE && order->may_list) || (status == HF_OK && ends)) {
         const uint64_t bytes = state->work.bytes_copied;
+        const bool has_published = state->work.has_published;
         job.acquire = NULL;
         status = hf_mirror_run(c->mirror, &job, state, err);
         state->work.bytes_copied += bytes;
+        state->work.has_published |= has_published;
         if (status == HF_OK && state->work.doubt.status == HF_UNAVAILABLE)
             status = hf_error_set(err, HF_CORRUPT, "%s", state->work.doubt.text);
     }
-    progress->is_marked = status == HF_OK && !order->expects_mark && hf_mirror_mark(c->mirror);
+    if (status == HF_OK)
+        marks_write(c, progress);
+    progress->may_be_unmounted =
+        status == HF_NOT_FOUND && ends && may_be_unmounted(progress->directory, may_share);
     /* The HA metadata of a running job has a checkpoint, so an empty directory is a fault or a race. */
     return status == HF_NOT_FOUND && !order->has_ended ? HF_GONE : status;
 }
@@ -230,6 +301,8 @@ static void copy_run(struct hf_slot *slot, struct hf_wire *request, struct hf_wi
     if (hf_wire_is_good(request)) {
         progress.state.work = (struct hf_mirror_work){0};
         progress.outcome = (struct hf_error){0};
+        progress.may_be_unmounted = false;
+        memset(progress.is_marked, 0, sizeof progress.is_marked);
         hf_confinement_set(&confinement);
         progress.outcome.status = copy(c, &progress, &progress.outcome);
         hf_confinement_set(NULL);

@@ -5,10 +5,16 @@
 #define HF_DAEMON_MIRROR_MIRROR_TASK_H
 
 #include "daemon/tasks/kind.h"
+#include "maintenance/mirror/layout.h"
 #include "maintenance/mirror/mirror.h"
 #include "rpc/jobs/job_view.h"
 
 enum { HF_MIRROR_SLOTS = 8, HF_MIRROR_SLOTS_PER_STORAGE = 6 };
+
+/* A copy passes the mirror's directory, and then that of the job's namespace. */
+enum { HF_MIRROR_MARKS = 2 };
+/* Writes the name of one of them. `cluster` is a path. */
+void hf_mirror_mark_name(const char *cluster, size_t index, char out[HF_MIRROR_PREFIX_SIZE]);
 
 extern const struct hf_task_kind hf_mirror_kind;
 
@@ -26,14 +32,17 @@ struct hf_mirror_order {
     /* No other job is known to use the directory, so a listing may find a newer checkpoint. */
     bool may_list;
     bool has_ended;
-    /* The daemon has marked the target's directory, so a directory without the mark is another. */
-    bool expects_mark;
+    uint64_t ended_ms;
+    /* Which directories must have their marks (maintenance/mirror/marks.h). */
+    bool expects_mark[HF_MIRROR_MARKS];
 };
 
 struct hf_mirror_progress {
     struct hf_mirror_state state;
     char *directory; /* of the job, which `state` is about; NULL: unknown */
-    bool is_marked;  /* the target is a directory, and has the mark */
+    bool is_marked[HF_MIRROR_MARKS];
+    /* The directory of an ended job is absent, and may be deleted or not mounted. */
+    bool may_be_unmounted;
     /* HF_NOT_FOUND: there is nothing to copy. */
     struct hf_error outcome;
 };

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/text.h"
+#include "base/uri.h"
 #include "daemon/tasks/cluster_rules.h"
 #include "loop/clock.h"
 #include "rpc/patterns.h"
@@ -103,6 +104,7 @@ static void end_note(struct hf_job_table *table, struct hf_mirrored_job *job)
     job->last_order = order;
     order = NULL;
     job->ended_ms = hf_clock_wall_ms();
+    job->was_mirrored = job->behind_at == 0;
     news_note(job);
 }
 
@@ -114,6 +116,23 @@ static void inherited_end_note(struct hf_mirrored_job *job)
     job->is_inherited = false;
     job->ended_ms = job->ended_ms != 0 ? job->ended_ms : hf_clock_wall_ms();
     news_note(job);
+}
+
+/* A new run with the same job ID may have another directory, so the ended run still needs its copy. */
+static void end_displace(struct hf_mirrorer *m, struct hf_mirrored_job *job)
+{
+    struct hf_mirrored_job *list = hf_grow(m->displaced, m->displaced_count, sizeof *list);
+
+    if (list == NULL)
+        return;
+    m->displaced = list;
+    list[m->displaced_count++] = (struct hf_mirrored_job){
+        .last_order = job->last_order,
+        .ended_ms = job->ended_ms,
+        .was_mirrored = job->was_mirrored,
+        .progress.directory =
+            job->progress.directory != NULL ? hf_strdup(job->progress.directory) : NULL};
+    job->last_order = NULL;
 }
 
 /* Flink removes the checkpoints from the HA metadata before it removes the job. */
@@ -133,6 +152,8 @@ static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
         inherited_end_note(job);
         return;
     }
+    if (job->last_order != NULL && job->ended_ms != 0)
+        end_displace(mirrorer_of(table), job);
     hf_free(job->last_order);
     job->last_order = NULL;
     job->is_last_copy = job->is_inherited = false;
@@ -163,10 +184,38 @@ static void job_release(struct hf_tabled_job *entry)
     hf_free(job->last_order);
 }
 
+/* The table cannot change during a listing. */
+static void displaced_add(struct hf_mirrorer *m)
+{
+    char id[HF_JOB_ID_SIZE];
+
+    for (size_t i = 0; i < m->displaced_count; i++) {
+        struct hf_mirrored_job *ended = &m->displaced[i];
+        hf_random_hex(id, (HF_JOB_ID_SIZE - 1) / 2);
+        struct hf_mirrored_job *job =
+            (struct hf_mirrored_job *)hf_job_table_add(&m->table, ended->last_order->cluster, id);
+        if (job == NULL) {
+            job_release(&ended->entry);
+            continue;
+        }
+        job->last_order = ended->last_order;
+        job->ended_ms = ended->ended_ms;
+        job->was_mirrored = ended->was_mirrored;
+        job->progress.directory = ended->progress.directory;
+        job->entry.task.storage = hf_task_storage(job->last_order->uri);
+        hf_mirrored_job_note_directory(job);
+        news_note(job);
+    }
+    hf_free(m->displaced);
+    m->displaced = NULL;
+    m->displaced_count = 0;
+}
+
 static void table_listed(struct hf_job_table *table, bool is_merged)
 {
     struct hf_mirrorer *m = mirrorer_of(table);
 
+    displaced_add(m);
     m->is_listed = m->is_listed || is_merged;
     m->listed_revision = is_merged ? table->revision : 0;
     m->lists_at = hf_clock_now_ms() + table->cpu_ms * LISTING_PAUSE_FACTOR;
@@ -185,7 +234,9 @@ static bool owns_directory(const struct hf_mirrorer *m, const struct hf_mirrored
 {
     for (size_t i = 0; i < m->table.count; i++) {
         const struct hf_mirrored_job *other = hf_mirrorer_job(m, i);
-        if (other != job && other->directory == job->directory && hf_mirrored_job_is_shown(other))
+        if (other->directory == job->directory && hf_mirrored_job_is_shown(other) &&
+            (strcmp(hf_mirrored_job_id(other), hf_mirrored_job_id(job)) != 0 ||
+             strcmp(other->entry.listed.cluster, job->entry.listed.cluster) != 0))
             return false;
     }
     return job->directory != 0;
@@ -197,6 +248,7 @@ static void copy_start(struct hf_run *run)
     struct hf_mirrored_job *job = job_of(run);
     struct hf_wire request = hf_wire_writer();
     struct hf_mirror_order order;
+    char name[HF_MIRROR_PREFIX_SIZE];
 
     if (job->last_order != NULL) {
         order = *job->last_order;
@@ -207,10 +259,11 @@ static void copy_start(struct hf_run *run)
         return;
     }
     order.may_list = order.held_id == 0 && owns_directory(m, job);
-    /* In a directory that is not named after the job, a later checkpoint may be its successor's. */
-    if (order.may_list && order.has_ended)
-        order.may_list = strstr(job->progress.directory, order.id) != NULL;
-    order.expects_mark = m->has_marked;
+    order.ended_ms = job->ended_ms;
+    for (size_t i = 0; i < HF_MIRROR_MARKS; i++) {
+        hf_mirror_mark_name(order.cluster, i, name);
+        order.expects_mark[i] = json_object_get(m->marks, name) != NULL;
+    }
     job->is_last_copy = order.has_ended && job->directory != 0;
     job->news_at = 0;
     HF_WIRE(&request, order);
@@ -224,10 +277,17 @@ static void job_error_set(struct hf_mirrored_job *job, const struct hf_error *er
 {
     if (error->status != HF_OK && job->error == NULL)
         hf_log_warn("mirror.failed", "cluster=%s job=%s error=%s",
-                    hf_cluster_label(job->entry.listed.cluster).text, job->entry.listed.id,
+                    hf_cluster_label(job->entry.listed.cluster).text, hf_mirrored_job_id(job),
                     hf_log_quote(error->text).text);
     hf_free(job->error);
     job->error = error->status != HF_OK ? hf_strdup(error->text) : NULL;
+}
+
+/* Flink also deletes the directory of a job that retains nothing, so this raises no alert. */
+static bool waits_for_mount(const struct hf_mirrored_job *job)
+{
+    return job->progress.outcome.status == HF_NOT_FOUND && job->progress.may_be_unmounted &&
+           job->last_order != NULL && !job->was_mirrored;
 }
 
 static void job_reschedule(struct hf_mirrorer *m, struct hf_mirrored_job *job)
@@ -241,7 +301,15 @@ static void job_reschedule(struct hf_mirrorer *m, struct hf_mirrored_job *job)
     const bool lacks_file = status == HF_GONE || status == HF_CORRUPT;
 
     job->backs_off = false;
-    if (status == HF_OK || status == HF_NOT_FOUND) {
+    if (waits_for_mount(job)) {
+        struct hf_error why;
+        hf_error_set(&why, HF_UNAVAILABLE,
+                     "the job has ended, and %.300s is either deleted or not mounted",
+                     job->progress.directory);
+        job_error_set(job, &why);
+        job->behind_at = 0;
+        task->due_at = now + hf_task_fail(task);
+    } else if (status == HF_OK || status == HF_NOT_FOUND) {
         task->failures = 0;
         job->has_succeeded = true;
         job->behind_at = job->news_at;
@@ -270,9 +338,9 @@ static bool is_finished(const struct hf_mirrored_job *job)
 
     if (job->last_order == NULL || job->news_at != 0)
         return false;
-    if (status == HF_OK || status == HF_NOT_FOUND)
+    if (status == HF_OK || (status == HF_NOT_FOUND && !waits_for_mount(job)))
         return job->is_last_copy || job->directory == 0;
-    if (status == HF_GONE || status == HF_CORRUPT || status == HF_FOREIGN || status == HF_INVALID)
+    if (status == HF_GONE || status == HF_CORRUPT || status == HF_FOREIGN)
         return job->entry.task.failures > QUIET_FAILURES;
     return hf_clock_wall_ms() > job->ended_ms + ENDED_MS;
 }
@@ -292,7 +360,7 @@ static void progress_take(struct hf_mirrored_job *job, struct hf_mirror_progress
     if (state->work.has_published)
         hf_log_debug("mirror.copied",
                      "cluster=%s job=%s checkpoint=%" PRIu64 " files=%" PRIu64 " bytes=%" PRIu64,
-                     hf_cluster_label(job->entry.listed.cluster).text, job->entry.listed.id,
+                     hf_cluster_label(job->entry.listed.cluster).text, hf_mirrored_job_id(job),
                      state->newest_id, state->work.files_copied, state->work.bytes_copied);
     hf_free(job->progress.directory);
     job->progress = *progress;
@@ -308,7 +376,12 @@ static void copy_done(struct hf_run *run, struct hf_wire *result, const struct h
 
     if (result != NULL)
         hf_mirror_progress_wire(result, &progress);
-    m->has_marked = m->has_marked || progress.is_marked;
+    for (size_t i = 0; job != NULL && i < HF_MIRROR_MARKS; i++) {
+        char name[HF_MIRROR_PREFIX_SIZE];
+        hf_mirror_mark_name(job->entry.listed.cluster, i, name);
+        if (progress.is_marked[i] && json_object_get(m->marks, name) == NULL)
+            json_object_set_new(m->marks, name, json_false());
+    }
     m->copies_total += progress.state.work.has_published;
     m->bytes_total += progress.state.work.bytes_copied;
     if (job != NULL && result != NULL && hf_wire_is_good(result))
@@ -323,9 +396,9 @@ static void copy_done(struct hf_run *run, struct hf_wire *result, const struct h
     job_reschedule(m, job);
     if (!is_finished(job))
         return;
-    if (job->behind_at != 0 && job->error != NULL)
+    if ((job->behind_at != 0 || waits_for_mount(job)) && job->error != NULL)
         hf_log_error("mirror.abandoned", "cluster=%s job=%s error=%s",
-                     hf_cluster_label(job->entry.listed.cluster).text, job->entry.listed.id,
+                     hf_cluster_label(job->entry.listed.cluster).text, hf_mirrored_job_id(job),
                      hf_log_quote(job->error).text);
     hf_free(job->last_order);
     job->last_order = NULL;
@@ -382,6 +455,7 @@ static void mirrorer_lost_lead(void *owner)
 
 static void mirrorer_free(void *owner)
 {
+    json_decref(((struct hf_mirrorer *)owner)->marks);
     hf_free(((struct hf_mirrorer *)owner)->clusters);
     hf_free(owner);
 }
@@ -454,6 +528,8 @@ enum hf_status hf_mirrorer_new(struct hf_mirrorer **out, struct hf_runner *runne
     m->service = service;
     m->alerts = alerts;
     m->observer = observer;
+    m->marks = json_object();
+    hf_uri_canonical(m->config->mirror_target, m->canonical, sizeof m->canonical);
     enum hf_status status = clusters_read(m->config->mirror_clusters, &m->clusters, err);
     m->table = (struct hf_job_table){.ops = &table_ops,
                                      .service = service,

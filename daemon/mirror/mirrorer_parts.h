@@ -26,6 +26,7 @@ struct hf_mirrored_job {
     /* Not NULL: the job has ended, and stays until its last checkpoint has been copied. */
     struct hf_mirror_order *last_order;
     uint64_t ended_ms;
+    bool was_mirrored; /* see struct hf_mirror_duty */
     /* last_order is from the previous leader's record, and the job has not been listed since. */
     bool is_inherited;
     /* Of the job's record; 0: there is none. An entry stays until its record is deleted. */
@@ -53,12 +54,15 @@ struct hf_mirrorer {
     uint64_t lists_at;
     uint64_t alerts_at;
     uint64_t copies_total, bytes_total, failures_total;
-    bool has_marked; /* see struct hf_mirror_order */
-    bool is_mark_saved;
+    /* {name: whether its record is saved} of the directories that have a mark. */
+    json_t *marks;
+    char canonical[HF_GC_FILES_PATH_MAX]; /* of mirror.target */
+    /* Ended runs whose entries a new run with the same job ID has taken in the current listing. */
+    struct hf_mirrored_job *displaced;
+    size_t displaced_count;
     /* The transaction that writes the records. */
     struct hf_internal_txn save;
     bool is_saving;
-    bool saves_mark;
     uint64_t saves_at;
 };
 
@@ -71,6 +75,12 @@ static inline struct hf_mirrored_job *hf_mirrorer_job(const struct hf_mirrorer *
 static inline bool hf_mirrored_job_is_shown(const struct hf_mirrored_job *job)
 {
     return job->entry.is_listed || job->last_order != NULL;
+}
+
+/* The entry of a displaced run has a substitute. */
+static inline const char *hf_mirrored_job_id(const struct hf_mirrored_job *job)
+{
+    return job->last_order != NULL ? job->last_order->id : job->entry.listed.id;
 }
 
 /* mirrorer.c */

@@ -39,7 +39,7 @@ static void job_load(void *arg, const char *cluster, const char *id,
         return;
     }
     snprintf(order->cluster, sizeof order->cluster, "%s", cluster);
-    snprintf(order->id, sizeof order->id, "%s", id);
+    (void)hf_bytes_text(duty->id, order->id, sizeof order->id);
     (void)hf_bytes_text(duty->name, order->name, sizeof order->name);
     (void)hf_bytes_text(duty->flink_version, order->flink_version, sizeof order->flink_version);
     (void)hf_bytes_text(duty->owner, order->owner.name, sizeof order->owner.name);
@@ -48,6 +48,7 @@ static void job_load(void *arg, const char *cluster, const char *id,
     order->has_ended = true; /* unless the first listing has a checkpoint of the job */
     job->last_order = order;
     job->ended_ms = duty->ended_ms;
+    job->was_mirrored = duty->flags.was_mirrored;
     job->is_inherited = true;
     job->entry.task.storage = hf_task_storage(order->uri);
     if (duty->directory.size > 0)
@@ -60,11 +61,13 @@ static void job_load(void *arg, const char *cluster, const char *id,
 void hf_mirrorer_records_load(struct hf_mirrorer *m)
 {
     const struct hf_keyspace ks = m->service->ops->confirmed(m->service, NULL);
-    struct hf_entry entry;
+    struct hf_walk walk;
 
-    m->has_marked = m->is_mark_saved =
-        hf_key_get(ks, HF_MIRROR_TARGET_KEY, &entry) &&
-        hf_bytes_equal(entry.value, HF_BYTES_OF_STRING(m->config->mirror_target));
+    json_object_clear(m->marks);
+    for (hf_walk_init(&walk, ks, HF_MIRROR_MARKS_PREFIX, ""); hf_walk_step(&walk);) {
+        if (hf_bytes_equal(walk.entry.value, HF_BYTES_OF_STRING(m->canonical)))
+            json_object_set_new(m->marks, walk.rest, json_true());
+    }
     hf_mirror_duties_each(ks, job_load, m);
 }
 
@@ -78,15 +81,16 @@ static bool job_put(struct hf_mirrorer *m, const struct hf_mirrored_job *job)
                                                 &job->entry.listed, &current))
         return false;
     const struct hf_mirror_duty duty = {
+        .id = HF_BYTES_OF_STRING(order->id),
         .name = HF_BYTES_OF_STRING(order->name),
         .flink_version = HF_BYTES_OF_STRING(order->flink_version),
         .owner = HF_BYTES_OF_STRING(order->owner.name),
         .checkpoint = HF_BYTES_OF_STRING(order->uri),
-        .flags.is_handle = order->is_handle,
+        .flags = {order->is_handle, job->was_mirrored},
         .completed_ms = order->completed_ms,
         .directory = HF_BYTES_OF_STRING(hf_text_or(job->progress.directory, "")),
         .ended_ms = job->ended_ms};
-    hf_mirror_duty_put(&m->save.txn, order->cluster, order->id, &duty);
+    hf_mirror_duty_put(&m->save.txn, order->cluster, job->entry.listed.id, &duty);
     return true;
 }
 
@@ -97,12 +101,28 @@ static void save_done(struct hf_internal_txn *save, enum hf_status status)
 
     m->is_saving = false;
     m->saves_at = status == HF_OK ? 0 : hf_clock_now_ms() + SAVE_PAUSE_MS;
-    m->is_mark_saved = m->is_mark_saved && (status == HF_OK || !m->saves_mark);
+    for (void *at = json_object_iter(m->marks); at != NULL && status != HF_OK;
+         at = json_object_iter_next(m->marks, at))
+        json_object_iter_set_new(m->marks, at, json_false());
     for (size_t i = 0; i < m->table.count; i++) {
         struct hf_mirrored_job *job = hf_mirrorer_job(m, i);
         if (job->is_saving && status != HF_OK)
             job->saved_version = UINT64_MAX;
         job->is_saving = false;
+    }
+}
+
+static void marks_put(struct hf_mirrorer *m)
+{
+    char key[sizeof HF_MIRROR_MARKS_PREFIX + HF_MIRROR_PREFIX_SIZE];
+
+    for (void *at = json_object_iter(m->marks); at != NULL;
+         at = json_object_iter_next(m->marks, at)) {
+        if (json_is_true(json_object_iter_value(at)))
+            continue;
+        snprintf(key, sizeof key, HF_MIRROR_MARKS_PREFIX "%s", json_object_iter_key(at));
+        hf_txn_put(&m->save.txn, key, HF_BYTES_OF_STRING(m->canonical));
+        json_object_iter_set_new(m->marks, at, json_true());
     }
 }
 
@@ -113,11 +133,7 @@ void hf_mirrorer_records_save(struct hf_mirrorer *m)
     if (m->is_saving || hf_clock_now_ms() < m->saves_at)
         return;
     hf_internal_txn_init(&m->save);
-    m->saves_mark = m->has_marked && !m->is_mark_saved;
-    m->is_mark_saved = m->has_marked;
-    if (m->saves_mark)
-        hf_txn_put(&m->save.txn, HF_MIRROR_TARGET_KEY,
-                   HF_BYTES_OF_STRING(m->config->mirror_target));
+    marks_put(m);
     for (size_t i = m->table.count; i-- > 0 && m->save.txn.op_count < RECORDS_PER_TXN;) {
         struct hf_mirrored_job *job = hf_mirrorer_job(m, i);
         const uint64_t version = record_version(job);

@@ -4,6 +4,7 @@
 #include "base/metric.h"
 #include "base/text.h"
 #include "loop/clock.h"
+#include "maintenance/mirror/marks.h"
 #include "rpc/patterns.h"
 
 #include <inttypes.h>
@@ -34,7 +35,7 @@ void hf_mirrorer_alert(const struct hf_mirrorer *m)
     for (size_t i = 0; i < m->table.count && raised < HF_MIRROR_ALERTS_MAX; i++) {
         const struct hf_mirrored_job *job = hf_mirrorer_job(m, i);
         const struct hf_alert_labels labels = {.path = job->entry.listed.cluster,
-                                               .job = job->entry.listed.id};
+                                               .job = hf_mirrored_job_id(job)};
         char copy[80] = "no complete copy is known";
         if (job->behind_at == 0 ||
             (lag_of(job) < m->config->alerts_mirror_lag &&
@@ -82,7 +83,7 @@ static json_t *job_json(const struct hf_mirrorer *m, const struct hf_mirrored_jo
     hf_mirrorer_hold(m, job->entry.listed.cluster, job->entry.listed.id, &held);
     return json_pack(
         "{s:s, s:s, s:s, s:s?, s:s, s:o, s:I, s:I, s:b, s:o?, s:o?}", "namespace", ns, "cluster",
-        name, "id", job->entry.listed.id, "name", hf_text_or(job_name, NULL), "ha",
+        name, "id", hf_mirrored_job_id(job), "name", hf_text_or(job_name, NULL), "ha",
         hf_job_source_name(job->entry.listed.kind), "copy", copy_json(m, job), "restore_points",
         (json_int_t)job->progress.state.points, "lag_ms", (json_int_t)lag_of(job), "copying",
         job->entry.task.run != NULL, "held", held != 0 ? json_integer((json_int_t)held) : NULL,
@@ -101,6 +102,14 @@ json_t *hf_mirrorer_jobs(const struct hf_mirrorer *m, const char *clusters, cons
 
     if (m == NULL || page == NULL)
         return page;
+    json_t *marks = json_array();
+    for (void *at = json_object_iter(m->marks); at != NULL;
+         at = json_object_iter_next(m->marks, at)) {
+        const char *name = json_object_iter_key(at);
+        if (strcmp(clusters, "*") == 0 || strcmp(name, HF_MIRROR_TOP) == 0)
+            json_array_append_new(marks, json_string(name));
+    }
+    json_object_set_new(page, "marks", marks);
     for (size_t i = hf_job_table_place(&m->table, cluster, id); i < m->table.count; i++) {
         const struct hf_mirrored_job *job = hf_mirrorer_job(m, i);
         if (hf_listed_job_order(&job->entry.listed, cluster, id) == 0 ||
@@ -143,7 +152,8 @@ void hf_mirrorer_metrics(const struct hf_mirrorer *m, const char *clusters, stru
         if (job->progress.state.newest_ms == 0)
             continue;
         age_max = age_of(job) > age_max ? age_of(job) : age_max;
-        if (m->table.count <= m->config->metrics_jobs)
+        if (m->table.count <= m->config->metrics_jobs &&
+            strcmp(hf_mirrored_job_id(job), job->entry.listed.id) == 0)
             hf_metric_value(out, "holdfast_mirror_copy_age_seconds",
                             hf_listed_job_labels(&job->entry.listed, labels), age_of(job), true);
     }

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "daemon/tasks/cluster_rules.h"
 #include "loop/clock.h"
+#include "rpc/access.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -150,16 +151,29 @@ static bool source_read(struct hf_attempt *check, struct hf_stored_job *out)
     return false;
 }
 
-static void refusal_apply(struct hf_checked_job *job, struct hf_stored_job *source)
+static bool is_allowed(const struct hf_checker *c, const struct hf_checked_job *job)
 {
-    if (job->refused_graph_revision != source->graph_revision ||
+    char ns[HF_NAME_MAX + 1];
+    char name[HF_NAME_MAX + 1];
+
+    return c->service->access == NULL ||
+           (hf_cluster_ref_names(job->entry.listed.cluster, ns, name, sizeof ns) &&
+            hf_access_allows_folder(c->service->access, ns, name, job->refused));
+}
+
+static void refusal_apply(const struct hf_checker *c, struct hf_checked_job *job,
+                          struct hf_stored_job *source)
+{
+    if (job->refused == NULL)
+        return;
+    if (is_allowed(c, job) || job->refused_graph_revision != source->graph_revision ||
         job->refused_after_newest != hf_stored_job_after_newest(source)) {
         hf_free(job->refused);
         job->refused = NULL;
     }
     if (job->refused != NULL)
-        hf_error_set(&source->job.recovery.obstacle, HF_CORRUPT,
-                     HF_VERIFY_REFUSED ", because no `folder` rule allows %.200s", job->refused);
+        hf_error_set(&source->job.recovery.obstacle, HF_CORRUPT, HF_VERIFY_REFUSED "%.400s",
+                     job->refused);
 }
 
 static void order_send(struct hf_attempt *check, struct hf_stored_job *source)
@@ -186,7 +200,7 @@ static void order_send(struct hf_attempt *check, struct hf_stored_job *source)
             "the job's checkpoints were removed from the HA metadata, as Flink does when a "
             "job ends");
     }
-    refusal_apply(job, source);
+    refusal_apply(c, job, source);
     check->graph_revision = source->graph_revision;
     check->after_newest = hf_stored_job_after_newest(source);
     hf_check_order_wire(&request, &order);
@@ -278,29 +292,41 @@ static void check_start(struct hf_run *run)
         check_prove(check);
 }
 
-void hf_checker_commit_refused(struct hf_checker *c, const char *cluster_path, const char *id,
-                               const char *uri)
+bool hf_checker_refusal_set(const struct hf_checker *c, struct hf_checked_job *job, const char *uri)
 {
     struct hf_stored_job source;
 
-    if (!c->leads || !hf_job_id_is_valid(id) ||
-        !hf_stored_job_read(c->service->ops->confirmed(c->service, NULL), c->config, cluster_path,
-                            id, &source))
-        return;
-    const uint64_t after_newest = hf_stored_job_after_newest(&source);
-    hf_job_recovery_release(&source.job.recovery);
-    struct hf_tabled_job *entry = hf_job_table_find(&c->table, cluster_path, id);
-    if (entry == NULL && (entry = hf_job_table_add(&c->table, cluster_path, id)) == NULL)
-        return;
-    struct hf_checked_job *job = (struct hf_checked_job *)entry;
-    if (!entry->is_listed)
-        c->lists_at = 0;
-    else if (job->refused == NULL)
-        entry->task.due_at = 0;
+    if (!hf_stored_job_read(c->service->ops->confirmed(c->service, NULL), c->config,
+                            job->entry.listed.cluster, job->entry.listed.id, &source))
+        return false;
     hf_free(job->refused);
     job->refused = hf_strndup(uri, strnlen(uri, HF_ERROR_TEXT_MAX));
     job->refused_graph_revision = source.graph_revision;
-    job->refused_after_newest = after_newest;
+    job->refused_after_newest = hf_stored_job_after_newest(&source);
+    hf_job_recovery_release(&source.job.recovery);
+    return true;
+}
+
+void hf_checker_commit_refused(struct hf_checker *c, const char *cluster_path, const char *id,
+                               const char *uri)
+{
+    if (!c->leads || !hf_job_id_is_valid(id))
+        return;
+    struct hf_tabled_job *known = hf_job_table_find(&c->table, cluster_path, id);
+    struct hf_tabled_job *entry =
+        known != NULL ? known : hf_job_table_add(&c->table, cluster_path, id);
+    struct hf_checked_job *job = (struct hf_checked_job *)entry;
+    if (job == NULL)
+        return;
+    const bool is_new = job->refused == NULL;
+    if (!hf_checker_refusal_set(c, job, uri)) {
+        if (known == NULL)
+            hf_job_table_remove(&c->table, entry);
+    } else if (!entry->is_listed) {
+        c->lists_at = 0;
+    } else if (is_new) {
+        entry->task.due_at = 0;
+    }
 }
 
 json_t *hf_checker_request(struct hf_checker *c, const struct hf_verify_query *query)

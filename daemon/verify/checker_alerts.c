@@ -118,6 +118,8 @@ static bool failure_load(struct hf_checker *c, const struct hf_verify_failure *f
 
     if (job == NULL)
         return false;
+    if (strncmp(failure->reason, HF_VERIFY_REFUSED, strlen(HF_VERIFY_REFUSED)) == 0)
+        (void)hf_checker_refusal_set(c, job, failure->reason + strlen(HF_VERIFY_REFUSED));
     job->checked_at = c->leads_at;
     job->checked_ms = failure->checked_ms;
     hf_job_verdict_set(&job->result, HF_NOT_RESTORABLE, "%s", failure->reason);

@@ -20,9 +20,6 @@ enum {
     HF_VERIFY_ALERTS_MAX = 1000,
 };
 
-/* Begins the reason of a job with a refused checkpoint. */
-#define HF_VERIFY_REFUSED "the daemon refuses the job's checkpoints"
-
 struct hf_checked_job {
     /* Not listed: it is known only from the previous leader's record, or from a refused commit. */
     struct hf_tabled_job entry;
@@ -78,6 +75,12 @@ static inline struct hf_checked_job *hf_checker_job(const struct hf_checker *c, 
 {
     return (struct hf_checked_job *)c->table.jobs[index];
 }
+
+/* checker.c */
+
+/* Records a refused checkpoint of a job as it is now. False: the job does not exist. */
+bool hf_checker_refusal_set(const struct hf_checker *c, struct hf_checked_job *job,
+                            const char *uri);
 
 /* checker_jobs.c */
 

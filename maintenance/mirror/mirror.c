@@ -18,16 +18,11 @@
 #include "maintenance/mirror/twins.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/confinement.h"
-#include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
 #include "maintenance/verify/selection.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include <unistd.h>
-
-#define MARK_NAME ".holdfast-mirror"
 
 /* Flink closes a merged file only after the checkpoint has completed, and an object is invisible
  * until then. */
@@ -195,35 +190,6 @@ enum hf_status hf_mirror_check(struct hf_mirror *m, const char *from, struct hf_
 }
 
 /* ---------------------------------------------------------------------------- the target */
-
-bool hf_mirror_mark(struct hf_mirror *m)
-{
-    struct hf_bytes empty = {0};
-    const struct hf_gc_content content = hf_files_content_of(&empty);
-    char uri[HF_GC_FILES_PATH_MAX];
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
-
-    if (hf_uri_is_remote(m->to) || hf_gc_path_in(uri, NULL, m->to, MARK_NAME) != HF_OK ||
-        hf_files_by_uri_find(&m->target, uri, &files, path, NULL) != HF_OK)
-        return false;
-    const enum hf_status status = hf_files_create_inheriting(files, path, &content, NULL);
-    return status == HF_OK || status == HF_EXISTS;
-}
-
-enum hf_status hf_mirror_require_mark(struct hf_mirror *m, struct hf_error *err)
-{
-    const char *directory = hf_uri_local_path(m->to);
-    char path[HF_GC_FILES_PATH_MAX];
-
-    if (directory == NULL || hf_gc_path_in(path, NULL, directory, MARK_NAME) != HF_OK ||
-        access(path, F_OK) == 0 || errno != ENOENT)
-        return HF_OK;
-    return hf_error_set(err, HF_UNAVAILABLE,
-                        "%.300s is missing. Mount the file system of the mirror; or, to start a "
-                        "new mirror there, create that file",
-                        path);
-}
 
 static enum hf_status name_series(struct run *r, struct hf_error *err)
 {
@@ -423,16 +389,19 @@ static json_t *names_of(const struct run *r)
                                     {"cluster", job->cluster},
                                     {"flink_version", job->flink_version},
                                     {"directory", job->directory}};
-    const json_t *previous = NULL;
+    const struct hf_mirror_retention *keep = &r->mirror->options.retention;
     json_t *names = json_object();
 
-    for (size_t i = 0; i < r->series.point_count; i++)
-        previous = r->series.points[i].record != NULL ? r->series.points[i].record : previous;
-    json_object_update(names, json_object_get(previous, "job"));
+    json_object_update(names, hf_mirror_series_names(&r->series));
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
         if (hf_text_or(texts[i][1], NULL) != NULL)
             json_object_set_new(names, texts[i][0], json_string(texts[i][1]));
     }
+    if (r->mirror->options.is_daemon)
+        json_object_set_new(
+            names, "retention",
+            json_pack("{s:I, s:I, s:I}", "keep", (json_int_t)keep->count, "every_ms",
+                      (json_int_t)keep->every_ms, "for_ms", (json_int_t)keep->for_ms));
     if (job->resource != NULL)
         json_object_set_new(
             names, "resource",
@@ -551,6 +520,40 @@ static enum hf_status copy_metadata(struct run *r, const struct hf_mirror_checkp
     return status;
 }
 
+/* Before a command starts a series. For a directory that is not named after its job, the daemon's
+ * series has the job's ID in its key. */
+static enum hf_status consider_twin(struct run *r, struct hf_error *err)
+{
+    struct hf_mirror *m = r->mirror;
+    const char *owner = hf_text_or(r->job->owner, "");
+    const char *uri = NULL;
+    const json_t *names =
+        hf_mirror_twins_find(&m->twins, &m->target, m->to, r->name, r->job->directory, owner, &uri);
+    const char *cluster = hf_json_text(names, "cluster");
+
+    if (names == NULL)
+        return HF_OK;
+    if (r->job->owner == NULL)
+        return hf_error_set(err, HF_INVALID,
+                            "%.200s is already mirrored for the cluster %.100s. To continue that "
+                            "mirror, specify that name with --cluster-id; for a separate one, "
+                            "specify another",
+                            r->job->directory, cluster);
+    const char *name = hf_location_name(uri);
+    const char *prefix = uri + hf_path_size(m->to, 0) + 1;
+    if (strcmp(cluster, owner) != 0 || strlen(r->prefix) != (size_t)(name - prefix) ||
+        strncmp(prefix, r->prefix, strlen(r->prefix)) != 0) {
+        hf_error_set(&r->state->work.doubt, HF_CONFLICT,
+                     "%.200s is also mirrored for the cluster %.100s, so the job now has two "
+                     "directories in the mirror",
+                     r->job->directory, cluster);
+        return HF_OK;
+    }
+    snprintf(r->name, sizeof r->name, "%s", name);
+    r->is_current = false;
+    return read_series(r, err);
+}
+
 /* _metadata is read as late as possible, because the job soon deletes the checkpoint. */
 static enum hf_status copy_checkpoint(struct run *r, const struct hf_mirror_checkpoint *c,
                                       struct hf_error *err)
@@ -565,9 +568,8 @@ static enum hf_status copy_checkpoint(struct run *r, const struct hf_mirror_chec
     r->total = 0;
     if (status == HF_OK)
         status = read_series(r, err);
-    if (status == HF_OK && r->job->owner == NULL && r->series.point_count == 0)
-        status = hf_mirror_twins_refuse(&r->mirror->twins, &r->mirror->target, r->mirror->to,
-                                        r->name, r->job->directory, err);
+    if (status == HF_OK && r->series.point_count == 0 && !r->mirror->options.is_daemon)
+        status = consider_twin(r, err);
     if (status == HF_OK)
         status = hf_gc_path_in(uri, err, c->uri, "_metadata");
     if (status == HF_OK && hf_confinement_check(uri, err) != HF_OK)
@@ -655,7 +657,7 @@ static enum hf_status find_newest(struct run *r, struct hf_mirror_checkpoint *ou
     {
         snprintf(out->uri, sizeof out->uri, "%s", hf_json_text(entry, "path"));
         out->completed_ms = (uint64_t)hf_json_int(entry, "written_ms");
-        if (has_failed(r, out))
+        if (has_failed(r, out) || (r->job->until_ms != 0 && out->completed_ms > r->job->until_ms))
             continue;
         doubt_order(r, found, i, out);
         return HF_OK;
@@ -734,6 +736,19 @@ static bool step(struct run *r, struct progress *p)
     return is_lost || status == HF_CONFLICT;
 }
 
+static struct hf_mirror_retention retention_of(const struct run *r)
+{
+    const json_t *recorded = json_object_get(hf_mirror_series_names(&r->series), "retention");
+    const struct hf_mirror_options *options = &r->mirror->options;
+    const uint64_t count = (uint64_t)hf_json_int(recorded, "keep");
+
+    if (!options->has_default_retention || recorded == NULL)
+        return options->retention;
+    return (struct hf_mirror_retention){
+        count > options->retention.count ? count : options->retention.count,
+        (uint64_t)hf_json_int(recorded, "every_ms"), (uint64_t)hf_json_int(recorded, "for_ms")};
+}
+
 static void clean(struct run *r)
 {
     struct hf_mirror *m = r->mirror;
@@ -745,7 +760,8 @@ static void clean(struct run *r)
         return;
     }
     const struct hf_mirror_point *newest = hf_mirror_series_newest(&r->series);
-    r->has_garbage = !hf_mirror_clean(&r->series, &m->options.retention, &m->deleter, &m->teams,
+    const struct hf_mirror_retention retention = retention_of(r);
+    r->has_garbage = !hf_mirror_clean(&r->series, &retention, &m->deleter, &m->teams,
                                       r->job->has_ended, r->state);
     r->needs_repair = newest != hf_mirror_series_newest(&r->series);
     report(r);

@@ -36,6 +36,10 @@ struct hf_mirror_options {
     const struct hf_config *source_config;
     const struct hf_config *target_config;
     struct hf_mirror_retention retention;
+    /* The daemon records its retention in each restore point. A command that was given no retention
+     * keeps at least what the recorded one keeps. */
+    bool is_daemon;
+    bool has_default_retention;
     /* The cleanup keeps what these roots need, and they lead to the files behind wrong paths
      * (maintenance/copy/wrong_paths.h). May be NULL. */
     const struct hf_roots_loader *roots;
@@ -74,6 +78,8 @@ struct hf_mirror_job {
     const char *flink_version;
     /* {kind, namespace, name} of the FlinkDeployment or FlinkSessionJob. */
     const json_t *resource;
+    /* A listing ignores the checkpoints that were written later. 0: none is ignored. */
+    uint64_t until_ms;
     /* No further call is expected, so no cleanup is left for later. */
     bool has_ended;
     /* Returns the newest checkpoint, and may hold it until `release`, which follows each HF_OK.
@@ -129,12 +135,6 @@ void hf_mirror_close(struct hf_mirror *mirror); /* accepts NULL */
  * checks this for the job's directory before it writes. */
 HF_MUST_USE enum hf_status hf_mirror_check(struct hf_mirror *mirror, const char *from,
                                            struct hf_error *err);
-
-/* An absent mount leaves an empty directory, or none. A mark file tells it from the mirror.
- * hf_mirror_mark returns whether the target is a directory that now has the mark.
- * hf_mirror_require_mark fails with HF_UNAVAILABLE if the target is a directory that lacks it. */
-bool hf_mirror_mark(struct hf_mirror *mirror);
-HF_MUST_USE enum hf_status hf_mirror_require_mark(struct hf_mirror *mirror, struct hf_error *err);
 
 /* Copies the job's newest checkpoint unless the mirror has it, and applies the retention.
  *

@@ -92,6 +92,15 @@ struct hf_mirror_point *hf_mirror_series_find(const struct hf_mirror_series *s, 
     return NULL;
 }
 
+json_t *hf_mirror_series_names(const struct hf_mirror_series *s)
+{
+    for (size_t i = s->point_count; i-- > 0;) {
+        if (s->points[i].record != NULL)
+            return json_object_get(s->points[i].record, "job");
+    }
+    return NULL;
+}
+
 struct hf_mirror_point *hf_mirror_series_newest(const struct hf_mirror_series *s)
 {
     for (size_t i = s->point_count; i-- > 0;) {

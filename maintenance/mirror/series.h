@@ -125,6 +125,8 @@ struct hf_mirror_point *hf_mirror_series_find(const struct hf_mirror_series *ser
                                               const char *name, size_t size);
 const struct hf_mirror_file *hf_mirror_series_file(const struct hf_mirror_series *series,
                                                    const char *name);
+/* The member "job" of the newest record. */
+json_t *hf_mirror_series_names(const struct hf_mirror_series *series);
 /* The newest restore point in the state HF_POINT_COMPLETE. */
 struct hf_mirror_point *hf_mirror_series_newest(const struct hf_mirror_series *series);
 

@@ -58,8 +58,10 @@ static enum hf_status find_newest(const struct surveying *s, const char *uri, js
         const struct hf_mirror_point *point = &series.points[i];
         const json_t *names = json_object_get(point->record, "job");
         if (names != NULL)
-            json_object_update_new(job, json_pack("{s:s, s:s}", "id", hf_json_text(names, "id"),
-                                                  "cluster", hf_json_text(names, "cluster")));
+            json_object_update_new(
+                job, json_pack("{s:s, s:s, s:s}", "id", hf_json_text(names, "id"), "cluster",
+                               hf_json_text(names, "cluster"), "source",
+                               hf_json_text(names, "directory")));
         if (point->state == HF_POINT_CLAIMED && !point->is_visible)
             json_object_set_new(job, "claimed", json_true());
         if (point->is_visible) {

@@ -6,6 +6,7 @@
 
 struct hf_mirror_survey {
     /* [{id, cluster, directory, path, checkpoint, verdict, reason}], and as far as they apply:
+     * "source": the job's checkpoint directory.
      * "claimed": a job has claimed one of the restore points, and may have deleted files.
      * "original": the directory whose files the restore point references, if that is another. */
     json_t *jobs;

@@ -29,10 +29,11 @@ static const json_t *names_of(struct hf_mirror_twins *t, struct hf_files_by_uri 
     if (json_object_get(t->names, uri) != NULL)
         return json_object_get(t->names, uri);
     const enum hf_status status = hf_mirror_series_read(&series, places, uri, &ignored);
-    for (size_t i = 0; status == HF_OK && i < series.point_count; i++) {
-        json_t *names = json_object_get(series.points[i].record, "job");
-        if (names != NULL)
-            json_object_set_nocheck(t->names, uri, names);
+    json_t *names = status == HF_OK ? json_copy(hf_mirror_series_names(&series)) : NULL;
+    if (names != NULL) {
+        const uint64_t newest_ms = hf_mirror_point_time(&series.points[series.point_count - 1]);
+        json_object_set_new(names, "newest_ms", json_integer((json_int_t)newest_ms));
+        json_object_set_new_nocheck(t->names, uri, names);
     }
     hf_mirror_series_release(&series);
     return json_object_get(t->names, uri);
@@ -47,10 +48,20 @@ static bool is_same(const char *one, const char *other)
            hf_location_spell(HF_BYTES_OF_STRING(other), second) && strcmp(first, second) == 0;
 }
 
-enum hf_status hf_mirror_twins_refuse(struct hf_mirror_twins *t, struct hf_files_by_uri *places,
-                                      const char *to, const char *name, const char *directory,
-                                      struct hf_error *err)
+static bool is_better(const json_t *names, const json_t *than, const char *cluster)
 {
+    const int own = strcmp(hf_json_text(names, "cluster"), cluster) == 0;
+    const int other = strcmp(hf_json_text(than, "cluster"), cluster) == 0;
+
+    return own != other ? own > other
+                        : hf_json_int(names, "newest_ms") > hf_json_int(than, "newest_ms");
+}
+
+const json_t *hf_mirror_twins_find(struct hf_mirror_twins *t, struct hf_files_by_uri *places,
+                                   const char *to, const char *name, const char *directory,
+                                   const char *cluster, const char **out_uri)
+{
+    const json_t *best = NULL;
     struct hf_error ignored;
 
     if (t->uris == NULL || hf_clock_now_ms() - t->listed_at > LISTING_MS) {
@@ -61,14 +72,13 @@ enum hf_status hf_mirror_twins_refuse(struct hf_mirror_twins *t, struct hf_files
     for (size_t i = 0; i < json_array_size(t->uris); i++) {
         const char *uri = json_string_value(json_array_get(t->uris, i));
         const json_t *names = is_candidate(uri, to, name) ? names_of(t, places, uri) : NULL;
-        if (names != NULL && is_same(hf_json_text(names, "directory"), directory))
-            return hf_error_set(err, HF_INVALID,
-                                "%.200s is already mirrored for the cluster %.100s. To continue "
-                                "that mirror, specify that name with --cluster-id; for a separate "
-                                "one, specify another",
-                                directory, hf_json_text(names, "cluster"));
+        if (names != NULL && is_same(hf_json_text(names, "directory"), directory) &&
+            (best == NULL || is_better(names, best, cluster))) {
+            best = names;
+            *out_uri = uri;
+        }
     }
-    return HF_OK;
+    return best;
 }
 
 void hf_mirror_twins_release(struct hf_mirror_twins *t)

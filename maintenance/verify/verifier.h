@@ -29,6 +29,10 @@ enum {
     HF_VERIFY_ATTEMPTS_MAX = 4,
 };
 
+/* The reason of a job whose checkpoint the daemon has refused. The checkpoint's URI follows. */
+#define HF_VERIFY_REFUSED \
+    "the daemon refuses the job's checkpoints, because no `folder` rule allows "
+
 enum hf_restorability { HF_RESTORABLE, HF_NOT_RESTORABLE, HF_NOT_CHECKED };
 /* "restorable", "not restorable", "not checked": the words of tables and JSON. */
 const char *hf_restorability_name(enum hf_restorability verdict);

@@ -1,9 +1,11 @@
 """The mirror copies the last checkpoint of a job that ends."""
+import os
 import shutil
+import time
 
 import pytest
 
-from tests.lib import fake_s3
+from tests.lib import fake_s3, recovery_files
 from tests.tasks import site as sites
 from tests.tasks.site import Job
 
@@ -98,3 +100,50 @@ def test_a_cluster_that_is_no_longer_mirrored_loses_its_records(site):
     site.daemon.start()
     site.wait(lambda: not records(site), "the deletion of the record")
     assert points(site) == [1]
+
+
+def test_the_last_checkpoint_in_a_directory_that_is_not_named_after_the_job(site):
+    job = Job(site, "a/orders", f"{site.work}/checkpoints")
+    job.directory = f"{site.work}/checkpoints"
+    job.complete()
+    site.wait(job.is_mirrored, "the first copy")
+    successor = site.checkpoint(job.directory, 3)
+    os.utime(f"{successor}/_metadata", (time.time() + 50,) * 2)
+    job.complete()
+    cancel(job)
+    site.wait(lambda: not job.entry("/v1/mirror/jobs"), "the last copy")
+    assert points(site) == [1, 2]
+
+
+def ended_with_a_pending_copy(site):
+    site.s3.server.before_request = refuse_writes
+    job = Job(site, "a/orders", f"{site.work}/checkpoints")
+    job.complete()
+    site.wait(lambda: job.entry("/v1/mirror/jobs").get("error") and records(site), "the failure")
+    cancel(job)
+    site.wait(lambda: not job.entry("/v1/verify/jobs"), "the end of the job")
+    return job
+
+
+def test_a_pending_copy_waits_for_the_mount_of_its_source(site):
+    job = ended_with_a_pending_copy(site)
+    site.daemon.stop()
+    site.s3.server.before_request = None
+    volume = (site.work / "checkpoints").rename(site.work / "volume")
+    site.daemon.start()
+    site.wait(lambda: job.directory in (job.entry("/v1/mirror/jobs").get("error") or ""), "the failure")
+    volume.rename(site.work / "checkpoints")
+    site.wait(lambda: points(site) == [1] and not records(site), "the last copy")
+
+
+def test_a_pending_copy_outlasts_a_new_run_with_the_same_id(site):
+    job = ended_with_a_pending_copy(site)
+    time.sleep(1)  # the mirror's own listing has seen the end
+    job.directory = f"{site.work}/other/{job.id}"
+    job.call("PUT", f"/graphs/{job.id}", recovery_files.graph(job.id), {"Content-Type": "application/octet-stream"})
+    job.complete()
+    site.wait(lambda: len(records(site)) == 2, "the records of both runs")
+    site.daemon.stop()
+    site.s3.server.before_request = None
+    site.daemon.start()
+    site.wait(lambda: points(site) == [1, 2] and len(records(site)) == 1, "the copies of both runs")

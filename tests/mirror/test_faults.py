@@ -1,5 +1,7 @@
 """Faults of a mirror that must not look like success: an absent mount, files of zeros, damage after a job's end, and a second series."""
 import json
+import re
+import shlex
 import shutil
 import subprocess
 import time
@@ -9,8 +11,9 @@ from pathlib import Path
 import pytest
 
 from tests.lib import fake_s3
+from tests.lib.failure import wait_until
 from tests.mirror.test_ended_jobs import cancel
-from tests.rpc.harness import CLI
+from tests.rpc.harness import BOUND_S, CLI
 from tests.tasks import site as sites
 from tests.tasks.site import ADMIN, Job
 
@@ -38,14 +41,16 @@ def test_nothing_is_copied_while_the_mount_is_absent(site, has_mount_point, rest
     site.start({"mirror.target": target})
     job = Job(site, "a/orders", f"{site.work}/checkpoints")
     job.complete()
-    site.wait(lambda: job.is_mirrored() and site.keys("/mirror/target"), "the first copy")
+    site.wait(lambda: job.is_mirrored() and site.keys("/mirror/marks/"), "the first copy")
     if restarts:
         site.daemon.stop()
     volume = target.rename(site.work / "volume")
     if has_mount_point:
         target.mkdir()
     if restarts:
+        site.daemon.settings["mirror.target"] = f"file:{target}/"
         site.daemon.start()
+    assert ".holdfast-mirror" in doctor(site)[1]
     other = Job(site, "b/orders", f"{site.work}/checkpoints")
     other.complete()
     assert ".holdfast-mirror is missing" in site.wait(lambda: other.entry("/v1/mirror/jobs").get("error"), "the failure")
@@ -96,24 +101,60 @@ def doctor(site):
     return cli("doctor", "--only", "mirror.points", "--config", config, "--endpoint", f"http://127.0.0.1:{site.daemon.port}", "--token-file", token)
 
 
-def test_the_damaged_mirror_of_an_ended_job_is_reported_and_repaired(site):
+@pytest.mark.parametrize("has_own_directory", [False, True])
+def test_the_damaged_mirror_of_an_ended_job_is_reported_and_repaired(site, has_own_directory):
     target = site.work / "mirror"
-    site.start({"mirror.target": target})
+    site.start({"mirror.target": target, "mirror.keep": 5})
     job = Job(site, "a/orders", f"{site.work}/checkpoints")
-    job.complete()
-    site.wait(job.is_mirrored, "the first copy")
+    job.directory = job.directory if has_own_directory else f"{site.work}/checkpoints"
+    for _ in range(5):
+        last = job.complete()
+        site.wait(job.is_mirrored, "a copy")
     cancel(job)
     site.wait(lambda: not job.entry("/v1/mirror/jobs"), "the end of the job")
     assert doctor(site)[0] == 0
-    state, = (path for path in target.glob("a/*/files/*/*"))
+    state, = (copy for path in Path(last).iterdir() for copy in target.glob(f"a/*/files/*/{path.name}"))
     state.write_bytes(bytes(36))
     code, text = doctor(site)
-    assert code != 0 and job.id in text and "--cluster-id 'a/orders'" in " ".join(text.split()), text
+    assert code != 0 and job.id in text, text
+    repair = shlex.split(re.findall("`holdfast ([^`]*)`", " ".join(text.split()))[0])
 
     code, text = cli("checkpoints", "mirror", job.directory, target)
     assert code == 2 and "a/orders" in text and "--cluster-id" in text and not list(target.glob("mirror-*")), text
-    assert cli("checkpoints", "mirror", job.directory, target, "--cluster-id", "a/orders")[0] == 0
-    assert doctor(site)[0] == 0
+    assert cli(*repair)[0] == 0
+    assert doctor(site)[0] == 0 and len(list(target.glob("a/*"))) == 1 and len(list(target.rglob("_metadata"))) >= 5
 
     shutil.copytree(target, site.work / "copy")
     assert f"written as file:{target}/a/" in cli("checkpoints", "verify", site.work / "copy")[1]
+
+
+def test_a_namespace_on_another_file_system_has_its_own_mark(site):
+    volume, link = site.work / "volume", site.work / "mirror" / "a"
+    volume.mkdir()
+    link.parent.mkdir()
+    link.symlink_to(volume)
+    site.start({"mirror.target": link.parent})
+    job = Job(site, "a/orders", f"{site.work}/checkpoints")
+    job.complete()
+    site.wait(job.is_mirrored, "the first copy")
+    volume.rename(site.work / "unmounted")
+    volume.mkdir()
+    job.complete()
+    site.wait(lambda: job.entry("/v1/mirror/jobs")["error"], "the failure")
+    assert not list(volume.iterdir())
+
+
+def test_follow_copies_nothing_to_a_target_that_has_disappeared(site):
+    job, target, log = f"{site.work}/checkpoints/{uuid.uuid4().hex}", site.work / "mirror", site.work / "follow.log"
+    site.checkpoint(job, 1)
+    with log.open("w") as out, subprocess.Popen([CLI, "checkpoints", "mirror", job, target, "--follow", "--interval", "100ms"], stdout=out, stderr=out) as follow:
+        try:
+            wait_until(log.read_text, BOUND_S, "the first copy")
+            volume = target.rename(site.work / "volume")
+            wait_until(lambda: "disappeared" in log.read_text(), BOUND_S, "the failure")
+            site.checkpoint(job, 2)
+            assert not target.exists()
+            volume.rename(target)
+            wait_until(lambda: len(list(target.rglob("_metadata"))) == 2, BOUND_S, "the copy after the mount")
+        finally:
+            follow.terminate()

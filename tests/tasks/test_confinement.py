@@ -1,6 +1,7 @@
 """Team a names files that are not its own, in each place where Flink's formats have a path. The daemon must neither copy, describe nor delete them."""
 import os
 import re
+import subprocess
 import uuid
 from pathlib import Path
 
@@ -9,6 +10,7 @@ import pytest
 from tests.deletion import flink_format
 from tests.lib import recovery_files
 from tests.lib.zookeeper_client import Client
+from tests.rpc.harness import CLI
 from tests.tasks import site as sites
 from tests.tasks.site import ADMIN, Job, as_uri
 
@@ -240,5 +242,12 @@ def test_a_job_whose_checkpoints_are_refused_is_not_healthy():
         assert f"{site.work}/elsewhere" in alert["text"] and "security.access-file" in alert["text"]
         assert (job.verdict()["verdict"], job.entry("/v1/jobs")["health"]) == ("not restorable", "critical")
         assert f"directory=file:{site.work}/elsewhere" in site.daemon.log_text().replace('"', "")
+        token = site.write(f"{site.work}/token", ADMIN.encode())
+        verify = [CLI, "checkpoints", "verify", "a/orders", job.id, "--endpoint", f"http://127.0.0.1:{site.daemon.port}", "--token-file", token]
+        assert subprocess.run(verify, capture_output=True, check=False).returncode == 10
+        site.wait(lambda: site.keys("/verify/failures"), "the record of the alert")
+        site.daemon.stop()
+        site.daemon.start()
+        assert job.verdict()["verdict"] == "not restorable"
         job.complete()
         assert job.verdict()["verdict"] == "restorable" and not site.alerts("job-not-restorable")
