@@ -235,6 +235,7 @@ class PrintedCommands(Installation):
             with open(os.open(f"{self.sandbox.work}/{name}", os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
                 file.write(text)
         daemon = Daemon(**{"security.access-file": f"{self.sandbox.work}/access"})
+        daemon.headers = {"Authorization": f"Bearer {token}"}
         self.addCleanup(daemon.remove)
         self.save_context(f"--holdfast --endpoint http://127.0.0.1:{daemon.start().port}")
         self.assertEqual(self.shell("holdfast usage").code, 3)
