@@ -16,6 +16,7 @@
 #include "base/version.h"
 #include "daemon/capacity.h"
 #include "daemon/check.h"
+#include "daemon/common/state_dir.h"
 #include "daemon/daemon_parts.h"
 #include "daemon/limits.h"
 #include "daemon/systemd.h"
@@ -346,5 +347,6 @@ int hf_daemon_run(const struct hf_config *config, const char *const *settings_fi
     int closed = uv_loop_close(&d->loop);
     hf_assert(closed == 0);
     daemon_free(d);
+    hf_state_dir_remove();
     return code;
 }

@@ -1,6 +1,3 @@
-/* A configured folder is taken as it is and made by the code that writes into it. A temporary
- * one is made here, for its owner only (mkdtemp), and removed with everything in it.
- */
 #include "daemon/common/state_dir.h"
 
 #include "base/log.h"
@@ -9,22 +6,32 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-bool hf_state_dir_make(struct hf_state_dir *dir, const char *configured, const char *name)
+/* "": it has not been created. */
+static char temporary[HF_CONFIG_TEXT_MAX];
+
+static void name_write(const char *suffix, char out[HF_CONFIG_TEXT_MAX])
 {
     const char *base = getenv("TMPDIR");
 
-    if (dir->path[0] != '\0')
-        return true;
-    if (configured[0] != '\0') {
-        snprintf(dir->path, sizeof dir->path, "%s", configured);
-        return true;
+    snprintf(out, HF_CONFIG_TEXT_MAX, "%.900s/holdfastd-state-%s",
+             base != NULL && base[0] == '/' ? base : "/tmp", suffix);
+}
+
+void hf_state_dir_pattern(char out[HF_CONFIG_TEXT_MAX])
+{
+    name_write("*", out);
+}
+
+const char *hf_state_dir(const char *configured)
+{
+    if (configured[0] != '\0')
+        return configured;
+    if (temporary[0] == '\0') {
+        name_write("XXXXXX", temporary);
+        if (mkdtemp(temporary) == NULL)
+            temporary[0] = '\0';
     }
-    snprintf(dir->path, sizeof dir->path, "%.900s/holdfastd-%s-XXXXXX",
-             base != NULL && base[0] == '/' ? base : "/tmp", name);
-    dir->is_temporary = mkdtemp(dir->path) != NULL;
-    if (!dir->is_temporary)
-        dir->path[0] = '\0';
-    return dir->is_temporary;
+    return temporary;
 }
 
 /* Goes on after a failure, to remove as much as possible. */
@@ -39,9 +46,9 @@ static int remove_cb(const char *path, const struct stat *st, int type, struct F
 }
 
 /* FTW_PHYS: a symbolic link is removed, what it points to stays. */
-void hf_state_dir_close(struct hf_state_dir *dir)
+void hf_state_dir_remove(void)
 {
-    if (dir->is_temporary)
-        nftw(dir->path, remove_cb, 8, FTW_DEPTH | FTW_PHYS);
-    *dir = (struct hf_state_dir){0};
+    if (temporary[0] != '\0')
+        nftw(temporary, remove_cb, 8, FTW_DEPTH | FTW_PHYS);
+    temporary[0] = '\0';
 }

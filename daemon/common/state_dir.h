@@ -1,26 +1,19 @@
-/* daemon/common/state_dir.h: a folder in which a part of the daemon keeps plans, archives and what
- * it has seen: the folder that a setting names (gc.state-dir, orphans.state-dir), or else a
- * temporary one that is removed when the daemon stops.
- */
+/* daemon/common/state_dir.h: the daemon's state directories, which hold its locks, audit logs, copies of
+ * plans, archives and scan history. A feature whose setting is empty uses the one temporary directory
+ * of the process, so sweeps and retention runs take the same locks. For the event loop's thread. */
 #ifndef HF_DAEMON_COMMON_STATE_DIR_H
 #define HF_DAEMON_COMMON_STATE_DIR_H
 
 #include "base/config.h"
 
-/* Zeroed: not made yet. `path` is valid after hf_state_dir_make has returned true. */
-struct hf_state_dir {
-    char path[HF_CONFIG_TEXT_MAX];
-    bool is_temporary;
-};
+/* `configured` is the value of gc.state-dir or orphans.state-dir. It is not checked here: the code that
+ * first writes to the directory creates it. Returns a borrowed path, or "" if the temporary directory
+ * cannot be created. */
+const char *hf_state_dir(const char *configured);
+/* Removes the temporary directory with its content, once all tasks have ended. */
+void hf_state_dir_remove(void);
 
-/* configured: path from the setting, taken as it is; "" for a temporary folder,
- * $TMPDIR/holdfastd-<name>-XXXXXX. False: the folder cannot be made. Calling this again is
- * cheap and changes nothing. A configured folder is neither made nor looked at here: whoever
- * writes into it first does that, and reports what is wrong with it. */
-HF_MUST_USE bool hf_state_dir_make(struct hf_state_dir *dir, const char *configured,
-                                   const char *name);
-
-/* Removes a temporary folder with all files in it. A configured one stays. */
-void hf_state_dir_close(struct hf_state_dir *dir);
+/* Writes a pattern for glob() that matches the temporary directories of all daemons. */
+void hf_state_dir_pattern(char out[HF_CONFIG_TEXT_MAX]);
 
 #endif

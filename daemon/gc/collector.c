@@ -18,6 +18,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
+#include "daemon/common/state_dir.h"
 #include "daemon/gc/collect_zookeeper.h"
 #include "daemon/gc/collect_facts.h"
 #include "daemon/gc/collect_folder.h"
@@ -426,7 +427,7 @@ static void task_fill(struct hf_collector *c, struct hf_collect_task *task)
     if (!filled)
         task->status = hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
     else if (task->status == HF_OK && (task->root != NULL || task->is_on_door) &&
-             c->state_dir.path[0] == '\0')
+             hf_state_dir(c->config->gc_state_dir)[0] == '\0')
         task->status = hf_error_set(&task->err, HF_UNAVAILABLE,
                                     "cannot create a temporary directory; check gc.state-dir");
     hf_collect_task_wire(&c->request, task);
@@ -478,8 +479,7 @@ static void pass_start(struct hf_collector *c, struct hf_watched *w, enum hf_col
                         now - c->roots_since < ROOTS_MS;
     if (!head.reuses_roots)
         c->roots_since = now;
-    if (hf_state_dir_make(&c->state_dir, c->config->gc_state_dir, "gc"))
-        memcpy(head.state_dir, c->state_dir.path, sizeof head.state_dir);
+    snprintf(head.state_dir, sizeof head.state_dir, "%s", hf_state_dir(c->config->gc_state_dir));
     HF_WIRE(&c->request, head);
     w->asked = false;
     c->filling = STAILQ_FIRST(&c->pass.tasks);
@@ -550,7 +550,6 @@ static void collector_free(void *owner)
     struct hf_collector *c = owner;
 
     hf_root_pages_expire(&c->pages, true);
-    hf_state_dir_close(&c->state_dir);
     hf_free(c->jobs);
     hf_free(c);
 }

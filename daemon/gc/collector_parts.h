@@ -15,7 +15,6 @@
 #include "daemon/gc/collector.h"
 #include "daemon/gc/root_pages.h"
 #include "daemon/common/internal_txn.h"
-#include "daemon/common/state_dir.h"
 #include "loop/background.h"
 
 /* How a job's last task went, for the routes. took_ms has the task's share of the pass in which the
@@ -111,7 +110,6 @@ struct hf_collector {
     struct hf_internal_txn strike; /* takes what the task has finished off the state */
     /* Before each pass, so that its facts are of a moment at which this replica led. */
     struct hf_internal_txn barrier;
-    struct hf_state_dir state_dir; /* for plans and audits of buckets */
     /* Totals since the start of the process; runs by enum hf_collect_what. */
     uint64_t struck;
     uint64_t files;

@@ -73,7 +73,6 @@ struct hf_scanner {
     json_t *replaced;  /* clusters of an earlier scan, which `freeing` releases */
     struct hf_slices freeing;
     struct hf_error error; /* of the newest scan; HF_OK: it was complete */
-    struct hf_state_dir state_dir;
     uint64_t scans;
     uint64_t failures;
     uint64_t cleaned;
@@ -303,13 +302,14 @@ static void scan_start(struct hf_run *run)
         hf_run_end(run);
         return;
     }
-    if (!hf_state_dir_make(&scanner->state_dir, scanner->config->orphans_state_dir, "orphans")) {
+    snprintf(order.state_dir, sizeof order.state_dir, "%s",
+             hf_state_dir(scanner->config->orphans_state_dir));
+    if (order.state_dir[0] == '\0') {
         scan_end(scanner, &(struct hf_error){
                               HF_UNAVAILABLE,
                               "cannot create a temporary directory; check orphans.state-dir"});
         return;
     }
-    memcpy(order.state_dir, scanner->state_dir.path, sizeof order.state_dir);
     snprintf(order.zookeeper, sizeof order.zookeeper, "%s", zookeeper);
     memcpy(order.door_identity, scanner->door_identity, sizeof order.door_identity);
     HF_WIRE(&scanner->wire, order);
@@ -403,7 +403,6 @@ static void scanner_free(void *owner)
     scan_free(scanner->loaded);
     json_decref(scanner->replaced);
     hf_wire_release(&scanner->wire);
-    hf_state_dir_close(&scanner->state_dir);
     hf_free(scanner);
 }
 

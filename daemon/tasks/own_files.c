@@ -3,6 +3,7 @@
 #include "base/config_mirror.h"
 #include "base/memory.h"
 #include "base/uri.h"
+#include "daemon/common/state_dir.h"
 #include "gc/files.h"
 #include "maintenance/storage/confinement.h"
 
@@ -78,14 +79,12 @@ static bool environment_protect(void)
 
 static bool state_dirs_protect(const struct hf_config *config)
 {
-    const char *base = getenv("TMPDIR");
     char pattern[HF_CONFIG_TEXT_MAX];
     bool is_good =
         hf_own_file_protect(config->gc_state_dir) && hf_own_file_protect(config->orphans_state_dir);
     glob_t found;
 
-    snprintf(pattern, sizeof pattern, "%.900s/holdfastd-orphans-??????",
-             base != NULL && base[0] == '/' ? base : "/tmp");
+    hf_state_dir_pattern(pattern);
     if (glob(pattern, GLOB_NOSORT, NULL, &found) != 0)
         return is_good;
     for (size_t i = 0; i < found.gl_pathc; i++)

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "daemon/common/state_dir.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/usage/known_jobs.h"
 
@@ -31,9 +32,9 @@ static void survey_start(struct hf_run *run)
     struct hf_survey_order order = {.directory = s->directories.at[measured_of(run) - s->measured],
                                     .store_made_ms = *s->store_made_ms};
 
-    if ((order.directory.has_retention || HF_MUTANT(retention_covers_measured_directories)) &&
-        hf_state_dir_make(&s->state_dir, s->service->config->gc_state_dir, "retention"))
-        memcpy(order.state_dir, s->state_dir.path, sizeof order.state_dir);
+    if (order.directory.has_retention || HF_MUTANT(retention_covers_measured_directories))
+        snprintf(order.state_dir, sizeof order.state_dir, "%s",
+                 hf_state_dir(s->service->config->gc_state_dir));
     HF_WIRE(&request, order);
     hf_run_send(run, &request, 0);
 }
@@ -143,7 +144,6 @@ static void surveyor_lost_lead(void *owner)
 
 static void surveyor_free(void *owner)
 {
-    hf_state_dir_close(&((struct hf_surveyor *)owner)->state_dir);
     hf_free(owner);
 }
 

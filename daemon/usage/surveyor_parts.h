@@ -2,7 +2,6 @@
 #ifndef HF_DAEMON_USAGE_SURVEYOR_PARTS_H
 #define HF_DAEMON_USAGE_SURVEYOR_PARTS_H
 
-#include "daemon/common/state_dir.h"
 #include "daemon/usage/survey_task.h"
 #include "daemon/usage/surveyor.h"
 
@@ -26,7 +25,6 @@ struct hf_surveyor {
     uv_loop_t *loop;
     bool leads;
     const uint64_t *store_made_ms;
-    struct hf_state_dir state_dir;
     /* Moved to the trash since the process started. */
     uint64_t files;
     uint64_t bytes;
