@@ -207,6 +207,22 @@ static enum hf_status lock_link_target(struct hf_gc_store *store, struct hf_erro
     return lock_take(fileno(store->target_lock), path, err);
 }
 
+/* Adds the remedy if this user may not write to an existing `.holdfast`. */
+static enum hf_status explain(const char *folder, enum hf_status status, struct hf_error *err)
+{
+    struct stat st;
+
+    if (err == NULL || status != HF_UNAVAILABLE || strstr(err->text, strerror(EACCES)) == NULL ||
+        lstat(folder, &st) != 0 || st.st_uid == geteuid())
+        return status;
+    const struct hf_error cause = *err;
+    return hf_error_set(
+        err, status,
+        "%.300s. `.holdfast` belongs to user %u: run the command as that user or as "
+        "root, or change its owner with `chown -R`",
+        cause.text, (unsigned)st.st_uid);
+}
+
 enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX + 16];
@@ -214,12 +230,11 @@ enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err)
 
     store->is_new = lstat(store->folder, &st) != 0;
     enum hf_status status = open_folder(store, err);
-    if (status != HF_OK)
-        return status;
     snprintf(path, sizeof path, "%s/lock", store->folder);
-    status = hf_safe_open(path, O_RDWR | O_CREAT, 0666, &store->lock, err);
+    if (status == HF_OK)
+        status = hf_safe_open(path, O_RDWR | O_CREAT, 0666, &store->lock, err);
     if (status != HF_OK)
-        return status;
+        return explain(store->folder, status, err);
     status = lock_take(store->lock, path, err);
     if (status == HF_OK)
         status = lock_link_target(store, err);
@@ -268,7 +283,7 @@ enum hf_status hf_gc_lock_take(struct hf_gc_lock *lock, const char *folder, stru
     if (status == HF_OK)
         status = hf_safe_open(path, O_RDWR | O_CREAT, 0666, &fd, err);
     if (status != HF_OK)
-        return status;
+        return explain(folder, status, err);
     status = lock_take(fd, path, err);
     if (status == HF_OK)
         lock->fd = fd;

@@ -98,8 +98,8 @@ class Users(Tree):
         finally:
             os.umask(umask)
 
-    def run_as(self, user, *arguments, before=()):
-        """Runs a command that must succeed. `before` is a program that starts it."""
+    def run_as(self, user, *arguments, before=(), code=0):
+        """`before` is a program that starts it."""
         environment = {"PATH": os.defpath, "HOME": f"{self.sandbox.work}/home/{user}", "HOLDFAST_ENDPOINT": f"http://127.0.0.1:{self.daemon.port}",
                        "LD_PRELOAD": self.shim, "SHIM_CONTROL": self.clock.path}
         os.makedirs(environment["HOME"], exist_ok=True)
@@ -108,8 +108,8 @@ class Users(Tree):
         done = subprocess.run([*before, self.program, *arguments], user=user, group=user, extra_groups=[SHARED], umask=0o077, env=environment, cwd=self.top,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=programs.TIMEOUT_S, check=False)
         self.transcript.append(f"{user}$ holdfast {' '.join(arguments)}\n{done.stdout}[exit code {done.returncode}]")
-        self.check(done.returncode == 0, f"the command failed for user {user}")
-        return Result(0, done.stdout)
+        self.check(done.returncode == code, f"expected exit code {code} for user {user}")
+        return Result(code, done.stdout)
 
     def assert_owned(self, top, user=FLINK):
         others = {path: access(path) for path in entries(top) if access(path)[0] != user}
@@ -184,7 +184,9 @@ class Users(Tree):
         run = self.retention()
         for path in filter(os.path.isdir, entries(f"{self.storage.root}/.holdfast")):
             os.chown(path, 0, 0)
-            os.chmod(path, 0o700)
+            os.chmod(path, 0o755 if path.endswith((".holdfast", "plans", f"plans/{run}")) else 0o700)
+        os.chown(f"{self.storage.root}/.holdfast/lock", 0, 0)
+        self.assertIn("chown -R", self.run_as(FLINK, "undo", run, "--folder", self.storage.root, code=8).output)
         self.prepare("undo", run)
         self.assertEqual({access(path) for path in entries(job) if os.path.isdir(path)}, {(FLINK, FLINK, 0o755)})
 
