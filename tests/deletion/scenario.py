@@ -125,6 +125,12 @@ class Scenario(unittest.TestCase):
             self.clock.advance(wall=5 * MINUTE)
             self.daemon.run_timers(5 * MINUTE)
 
+    def run_daemon_until_deleted(self, path: str, hours: int = 12) -> None:
+        for _ in range(hours):
+            if os.path.exists(path):
+                self.run_daemon_for(HOUR)
+        self.check(not os.path.exists(path), f"the daemon did not delete {path}: {self.daemon.get('/v1/gc/jobs')}")
+
     # Files and jobs
 
     def state_file(self, directory: str) -> str:

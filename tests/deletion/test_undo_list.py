@@ -2,7 +2,7 @@
 import json
 import os
 
-from tests.deletion.clock import DAY, HOUR
+from tests.deletion.clock import DAY
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_contexts import JOB_C, JOB_D, Installation
 
@@ -29,8 +29,7 @@ class Runs(Installation):
             job.complete(1, [job.shared_file()])
             retention, garbage = self.retention(), job.shared_file()
             job.complete_later(2)
-            self.run_daemon_for(2 * HOUR)
-            self.assert_deleted(garbage)
+            self.run_daemon_until_deleted(garbage)
             listed = self.listed(user="bob")
             self.assertEqual(listed, self.listed())
             self.assertEqual({entry["kept_until"] for entry in listed}, {"gc purge", "trash.keep"})

@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 from tests.deletion import programs
-from tests.deletion.clock import DAY, HOUR
+from tests.deletion.clock import DAY
 from tests.deletion.programs import Result
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib.failure import require
@@ -221,8 +221,7 @@ class Users(Tree):
             os.chmod(self.cp1, mode)
             self.prepare("checkpoints", "pin", checkpoint, "--ended")
             self.assert_owned(f"{self.cp1}/.holdfast")
-            self.run_daemon_for(2 * HOUR)
-            self.assert_deleted(garbage)
+            self.run_daemon_until_deleted(garbage)
 
     def test_pins_and_copies(self):
         job = self.ended_job()
