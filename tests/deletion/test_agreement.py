@@ -54,6 +54,13 @@ class GeneratedTrees(Agreement):
     def path(self, uri):
         return self.storage.path_of(uri)
 
+    def drop_corrupt_jobs(self, estate):
+        """A corrupt file may reference anything, so it can prevent every deletion. The jobs have then ended."""
+        for job in estate.jobs:
+            if job.fault in ("handle", "graph"):
+                getattr(self, job.ha).drop(job.cluster)
+                job.ha, job.fault, job.files = "", "", []
+
     def test_the_same_jobs_and_the_same_newest_checkpoint(self):
         for estate in self.estates():
             root = self.uri(estate.root)
@@ -87,6 +94,25 @@ class GeneratedTrees(Agreement):
             entries = self.daemon.get("/v1/usage")["entries"]
             self.agree("the daemon's survey", {self.path(each["uri"]): each["checkpoints"] for each in entries if each["kind"] == "job"}, counts)
 
+    def test_an_undo_agrees_with_verify_and_keeps_the_newest_checkpoint(self):
+        for estate in self.estates():
+            root = self.uri(estate.root)
+            self.drop_corrupt_jobs(estate)
+            self.wait(40 * DAY)
+            run = self.undo_id(self.holdfast("gc", "run", "--folder", root, *ALL_SOURCES, "--older-than", "30d", "--apply"))
+            ended = [job for job in estate.jobs if not job.ha]
+            self.assert_deleted(*(f"{job.newest}/_metadata" for job in ended))
+            undone = self.holdfast("gc", "undo", run, "--folder", root)
+            verified = [self.holdfast("checkpoints", "verify", self.uri(job.newest)).code for job in ended]
+            self.assertEqual((undone.code == 0, [code == 0 for code in verified]),
+                             (all(job.fault != "state" for job in ended), [job.fault != "state" for job in ended]), self.explain("undo and verify disagree"))
+            # A bucket gives restored objects new times, and only the times show which run is the later one.
+            expected = {job.directory: job.newest_restorable for job in ended if job.history != "restarted" or not self.storage.is_remote}
+            advice = self.json("checkpoints", "restore-advice", "--folder", root)["jobs"]
+            self.agree("restore-advice", {path: each["restore"]["from"]["id"] for each in advice if (path := self.path(each["directory"])) in expected}, expected)
+            mirrored = self.json("checkpoints", "mirror", root, self.uri(self.cp2))["jobs"]
+            self.agree("mirror", {path: each["checkpoint"] for each in mirrored if (path := self.path(each["directory"])) in expected}, expected)
+
     def test_the_same_verdict(self):
         for estate in self.estates():
             self.agree("the daemon", self.daemon_verdicts(), {job.id: verdict(not job.fault) for job in estate.jobs if job.ha in ("plugin", "zookeeper")})
@@ -107,7 +133,7 @@ class GeneratedTrees(Agreement):
         for estate in self.estates():
             top = self.uri(self.storage.root)
             self.wait(40 * DAY)
-            for has_corrupt_handles in (True, False):
+            for _ in "with corrupt HA files", "without":
                 usage = self.json("usage", top, *ALL_SOURCES, "--older-than", "30d")
                 needed = {each["uri"]: each["needed"] for each in usage["directories"] if each["needed"]["files"]}
                 self.holdfast("gc", "run", "--folder", top, *ALL_SOURCES, "--older-than", "30d", "--apply")
@@ -119,10 +145,7 @@ class GeneratedTrees(Agreement):
                 after = self.json("usage", top, *ALL_SOURCES, "--older-than", "30d")["directories"]
                 self.agree("usage after the cleanup", {each["uri"]: True for each in after if each["uri"] in needed and
                                                        each["total"]["files"] >= needed[each["uri"]]["files"]}, dict.fromkeys(needed, True))
-                for job in estate.jobs:  # a corrupt file may reference anything, so it can prevent every deletion
-                    if has_corrupt_handles and job.fault in ("handle", "graph"):
-                        getattr(self, job.ha).drop(job.cluster)
-                        job.files = []
+                self.drop_corrupt_jobs(estate)
             self.assert_deleted(*(f"{job.newest}/_metadata" for job in estate.jobs if not job.ha))
 
 

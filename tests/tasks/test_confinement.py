@@ -145,7 +145,7 @@ def test_a_path_in_server_mode(ruled, place):
     team = "b" if "handle" in place else "default"
     files = [(as_uri(foreign(ruled)), len(SECRET))] if place == "state file" else []
     file = ruled.write(f"{ruled.work}/teams/{team}/ha/completedCheckpoint{job.id[:12]}", recovery_files.completed(job.id, 1, pointer, files))
-    uri = as_uri(file).replace("/teams/b/", "/teams/default/%2E%2E/b/" if place == "encoded handle" else "/teams/b/")
+    uri = as_uri(file).replace("/teams/b/", "/teams/default/DOTDOT/b/" if place == "encoded handle" else "/teams/b/")
     with Client(int(re.search(r"event=door.listening .*?port=(\d+)", ruled.daemon.log_text())[1])) as client:
         client.prove(f"ops:{ADMIN}")
         path = ""
@@ -153,7 +153,7 @@ def test_a_path_in_server_mode(ruled, place):
             if name not in client.children(path or "/"):
                 client.create(f"{path}/{name}")
             path += f"/{name}"
-        client.create(f"{path}/{1:019}", flink_format.state_handle(uri, 1, False))
+        client.create(f"{path}/{1:019}", flink_format.state_handle(uri, 1, False).replace(b"DOTDOT", b"%2E%2E"))
     if place == "pointer":  # Flink recovers from the completedCheckpoint file alone, so only the mirror follows the pointer.
         assert job.verdict()["verdict"] == "restorable"
         assert_not_copied(ruled, job)
