@@ -217,7 +217,7 @@ static bool may_be_unmounted(const char *directory, bool is_configured)
 
     return local != NULL &&
            hf_gc_path(path, NULL, "%s%s", local, is_configured ? "/shared" : "") == HF_OK &&
-           hf_mount_of_directory(path) == HF_MOUNT_UNKNOWN;
+           hf_mount_of_directory(path) < HF_MOUNT_IN_USE;
 }
 
 static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress,
