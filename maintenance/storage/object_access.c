@@ -46,7 +46,7 @@ static enum hf_status access_set(struct hf_gc_files *files, const char *path,
                                  struct hf_file_access wanted, bool is_copy, struct hf_error *err)
 {
     struct hf_object_files *of = HF_CONTAINER_OF(files, struct hf_object_files, files);
-    struct hf_file_access now;
+    struct hf_file_access now = {0};
 
     enum hf_status status = call(files, HF_ACCESS_GET, path, &now, err);
     if (status != HF_OK)
