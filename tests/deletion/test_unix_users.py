@@ -5,6 +5,7 @@ import shutil
 import stat
 import subprocess
 import unittest
+from unittest import mock
 
 from tests.deletion import programs
 from tests.deletion.clock import DAY
@@ -222,6 +223,33 @@ class Users(Tree):
             self.prepare("checkpoints", "pin", checkpoint, "--ended")
             self.assert_owned(f"{self.cp1}/.holdfast")
             self.run_daemon_until_deleted(garbage)
+
+    def test_the_daemons_own_user_sweeps_after_root_and_others_see_its_runs(self):
+        """The daemon has the umask of the packaged unit. Its user owns the jobs' files, as in a pod with a volume of root."""
+        def start(settings, environment, log):
+            options = [word for key, value in settings.items() for word in ("-D", f"{key}={value}")]
+            with open(log, "ab") as output:
+                return subprocess.Popen(["setpriv", f"--reuid={FLINK}", f"--regid={FLINK}", f"--groups={SHARED}", "--pdeathsig=KILL", "--", daemon, *options],
+                                        env={**environment, "LD_PRELOAD": self.shim}, umask=0o077, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+
+        daemon, home = shutil.copy(programs.HOLDFASTD, self.top), f"{self.sandbox.work}/var"
+        checkpoint = self.ended_job(job=JOB_B) + "/chk-1"
+        os.mkdir(home)
+        give(home)
+        os.chmod(self.clock.path, 0o666)
+        with mock.patch.object(programs, "start_daemon", start):
+            self.sandbox.restart_daemon({"store": f"file://{home}/store", "gc.state-dir": f"{home}/state", "gc.policy": "clean", "gc.interval": "1h"})
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        garbage = job.shared_file()
+        job.complete_later(1)
+        give(self.cp1, FLINK, SHARED, 0o2775)
+        os.chown(self.cp1, 0, SHARED)
+        self.prepare("checkpoints", "pin", checkpoint, "--ended")
+        self.run_daemon_until_deleted(garbage)
+        (run,) = self.run_as(OPERATOR, "undo", "-o", "name").output.split()
+        self.prepare("undo", run)
+        self.assert_exist(garbage)
+        self.assert_owned(f"{self.cp1}/.holdfast")
 
     def test_pins_and_copies(self):
         job = self.ended_job()
