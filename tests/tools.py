@@ -68,7 +68,7 @@ TOOLS = {
                    "ARGS: --kills N --flink VERSION --mode rocksdb|changelog|filemerging|unaligned --beside zookeeper kubernetes --json FILE"),
     "deletion-histories": Suite("deletion-histories", "deletion, fresh histories", "tool", "release", "exit", 24 * 3600,
                                 script("tests/deletion/generate.py"), "",
-                                "ARGS: --seeds N --from N --jobs N --administrator sources|also --with FEATURES --without FEATURES --shrink --trace --json FILE"),
+                                "ARGS: --seeds N --from N --jobs N --with FEATURES --without FEATURES --shrink --trace --json FILE"),
     "claimed-files": Suite("claimed-files", "claimed files, real Flink", "tool", "release", "exit", 1800,
                            script("tests/e2e/claimed_files.py"), "java",
                            "ARGS: --flink VERSION --json FILE; a job that was restored with CLAIM survives a sweep of its predecessor, five upgrades and a retention"),

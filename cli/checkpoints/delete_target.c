@@ -111,6 +111,7 @@ static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_writ
         hf_gc_checkpoints_list(c->files, c->target->roots[0], NULL, &there, err);
     const struct hf_gc_checkpoint *own = hf_gc_checkpoints_find(&there, c->id);
     *out_written_ms = own != NULL ? own->modified_ms : 0;
+    c->target->removes_last = own != NULL && there.count == 1;
     *out_is_newest = may_be_newest(&there, c->id);
     if (status == HF_OK && own == NULL)
         status = c->files->ops->stat(c->files, c->folder, &entry, err);
@@ -127,11 +128,11 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
     char uri[HF_GC_FILES_PATH_MAX];
     char why[2 * HF_ERROR_TEXT_MAX];
     struct hf_gc_discard discard = {.uri = uri};
-    const struct hf_gc_target_facts facts = {
+    struct hf_gc_target_facts facts = {
         .roots = &evidence->roots,
         .discards = &discard,
         .discard_count = 1,
-        .discards_only = true,
+        .goal = HF_GC_DELETE_CHECKPOINT,
         .registrations = hf_gc_registrations(cli),
         .storages = &evidence->storages,
     };
@@ -145,6 +146,7 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
     *out_is_complete = written_ms != 0;
     if (status == HF_OK)
         status = hf_gc_evidence_load(cli, target->uri, evidence, err);
+    facts.stored = evidence->stored;
     if (status == HF_OK)
         status = hf_gc_target_fill(target, &facts, err);
     if (status != HF_OK)

@@ -47,6 +47,7 @@ enum hf_status hf_cli_survey(struct hf_cli *cli, struct hf_survey_options option
     options.storages = &evidence->storages;
     options.roots = &evidence->roots;
     options.cache = evidence->cache;
+    options.is_unclaimed = cli->opt.unclaimed;
     options.registrations = hf_gc_registrations(cli);
     return hf_survey_run(&options, out, err);
 }
@@ -55,6 +56,8 @@ int hf_cli_survey_end(const struct hf_survey *survey)
 {
     if (survey->not_checked[0] != '\0')
         hf_cli_warn("not checked: %s", survey->not_checked);
+    if (survey->unexplained[0] != '\0')
+        hf_cli_warn("jobs are kept because " HF_SURVEY_UNEXPLAINED, survey->unexplained);
     if (survey->skipped == 0)
         return 0;
     if (survey->skipped == 1)

@@ -6,7 +6,7 @@
 #include "cli/checkpoints/scope.h"
 #include "maintenance/executor/apply.h"
 #include "maintenance/sweep/planning.h"
-#include "maintenance/sweep/target_roots.h"
+#include "maintenance/sweep/review.h"
 #include "gc/sweep/sweep.h"
 
 /* The roots of all sources that a command names, and what is needed to read their checkpoints. Zeroed
@@ -17,6 +17,9 @@ struct hf_gc_evidence {
     struct hf_config *config;
     struct hf_files_by_uri storages;
     struct hf_reference_cache *cache;
+    struct hf_stored_roots *stored;
+    /* Set before the first load if it serves the plans of several jobs. */
+    bool is_shared;
 };
 
 /* Sets everything but the roots. */
@@ -42,7 +45,7 @@ HF_MUST_USE enum hf_status hf_gc_take_ended(const struct hf_cli *cli, struct hf_
 HF_MUST_USE enum hf_status hf_gc_add_changelog(struct hf_cli *cli, struct hf_gc_target *target,
                                                struct hf_error *err);
 
-/* The daemon's clusters, if the daemon is a source. */
+/* The daemon's clusters, if the daemon is a source, and the storage roots of the context. */
 struct hf_registrations hf_gc_registrations(struct hf_cli *cli);
 
 /* The larger of --min-age and --older-than, or `fallback_ms` if neither is given. */

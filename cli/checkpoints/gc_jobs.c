@@ -1,6 +1,6 @@
 /* `gc plan CLUSTER`, or --folder with an option for single jobs (gc_tree.h): one line for each job folder, each
- * judged as a whole by the same rules as with `gc plan CLUSTER JOB`, after one
- * pass over the checkpoints of all (gc/sweep/sibling_jobs.h). Old folders are found as well:
+ * judged as a whole by the same rules as with `gc plan CLUSTER JOB`. All jobs share one
+ * search of the storage. Old folders are found as well:
  * a job that was cancelled and submitted again has a new id, and what the former
  * one left is in a folder that the daemon does not list.
  *
@@ -22,16 +22,9 @@ enum { JOBS_MAX = 10 * 1000 };
 /* Attempts to read the listed checkpoints of a job that replaces them meanwhile. */
 enum { TRIES = 3 };
 
-/* One folder that was found. Without a plan, `err` says why. */
 struct job {
     char id[33];
     bool is_known; /* by the daemon, as a job of the cluster */
-    bool is_found; /* `settings` has its state */
-    struct hf_gc_plan *plan;
-    struct hf_gc_needs *needs;
-    struct hf_gc_settings settings;
-    struct hf_error unreadable;
-    struct hf_error err;
 };
 
 /* The folders that were found, and the list that is made of them. */
@@ -43,8 +36,6 @@ struct jobs {
     const char *cluster;
     struct job *jobs;
     size_t count;
-    /* A checkpoint is read once, and not for each job beside it. */
-    struct hf_gc_recall *recall;
     struct hf_gc_evidence evidence;
     json_t *list;
 };
@@ -143,107 +134,28 @@ static struct hf_gc_target *find_one(struct jobs *jobs, const struct job *job, s
     return hf_gc_find(jobs->cli, &scope, &jobs->evidence, err);
 }
 
-/* Reads the job's own checkpoints. The target is freed, because each has its own connection.
- * HF_CONFLICT: the roots list a checkpoint that has been deleted. */
-static enum hf_status mark_once(struct jobs *jobs, struct job *job)
-{
-    struct hf_gc_target *target = find_one(jobs, job, &job->err);
-
-    if (target == NULL)
-        return HF_OK;
-    target->sweep.recall = jobs->recall;
-    target->sweep.storage = jobs->uri;
-    enum hf_status status = hf_gc_sweep_mark_own(&target->sweep, &job->plan, &job->err);
-    if (status == HF_OK) {
-        job->unreadable = target->sweep.unreadable;
-        job->needs = target->needs;
-        target->needs = NULL;
-    }
-    job->settings = target->sweep.settings;
-    job->is_found = true;
-    hf_gc_target_free(target);
-    return status;
-}
-
-static void mark_job(struct jobs *jobs, struct job *job)
-{
-    job->is_known = is_known(jobs, job->id);
-    for (int tries = 1; mark_once(jobs, job) == HF_CONFLICT && tries < TRIES; tries++)
-        jobs->evidence.is_loaded = false;
-}
-
-/* Reads the checkpoints of all jobs once, for the plans of all. */
-static void mark_beside(struct jobs *jobs)
-{
-    hf_auto_free struct hf_gc_plan **plans = hf_calloc(jobs->count + 1, sizeof *plans);
-    struct hf_gc_target *target = hf_gc_target_new();
-    struct hf_gc_beside beside = {
-        .recall = jobs->recall, .storage = jobs->uri, .now_ms = hf_clock_wall_ms(), .plans = plans};
-    struct hf_error err = {0};
-    char folder[HF_GC_FILES_PATH_MAX];
-
-    hf_assert(plans != NULL && target != NULL);
-    for (size_t i = 0; i < jobs->count; i++) {
-        if (jobs->jobs[i].plan != NULL)
-            plans[beside.count++] = jobs->jobs[i].plan;
-    }
-    hf_gc_path_in(folder, NULL, jobs->uri, jobs->count > 0 ? jobs->jobs[0].id : "");
-    enum hf_status status =
-        beside.count > 0 ? hf_gc_add_root(jobs->cli, target, folder, &err) : HF_OK;
-    if (status == HF_OK && beside.count > 0) {
-        beside.files = target->sweep.files;
-        beside.root = target->roots[0];
-        status = hf_gc_beside_mark(&beside, &err);
-    }
-    for (size_t i = 0; i < jobs->count; i++) {
-        struct job *job = &jobs->jobs[i];
-        if (job->plan != NULL && status != HF_OK) {
-            hf_gc_plan_free(job->plan);
-            job->plan = NULL;
-            job->err = err;
-        } else if (job->unreadable.text[0] == '\0') {
-            job->unreadable = beside.unreadable;
-        }
-    }
-    hf_gc_target_free(target);
-}
-
-/* A target with the job's directories and what mark_job has found. NULL: job->err has the cause. */
-static struct hf_gc_target *open_marked(struct jobs *jobs, struct job *job)
-{
-    struct hf_gc_target *target = hf_gc_target_new();
-    char folder[HF_GC_FILES_PATH_MAX];
-
-    hf_assert(target != NULL);
-    hf_gc_path_in(folder, NULL, jobs->uri, job->id);
-    if (hf_gc_add_root(jobs->cli, target, folder, &job->err) != HF_OK ||
-        hf_gc_add_changelog(jobs->cli, target, &job->err) != HF_OK) {
-        hf_gc_target_free(target);
-        return NULL;
-    }
-    target->sweep.settings = job->settings;
-    target->sweep.unreadable = job->unreadable;
-    target->needs = job->needs;
-    job->needs = NULL;
-    return target;
-}
-
-/* Judges the files of one job by its marks. */
+/* A job is tried again if the roots list a checkpoint that has been deleted. */
 static void judge_job(struct jobs *jobs, struct job *job)
 {
     static const char *const states[] = {"unknown", "running", "ended"};
-    struct hf_gc_planning p = {.marked_plan = job->plan};
-    const char *state = !job->is_found                            ? "-"
-                        : !job->is_known && jobs->cluster != NULL ? "not listed"
-                                                                  : states[job->settings.state];
-    const char *note = job->err.text;
+    struct hf_gc_planning p = {.target = NULL};
+    struct hf_error err = {0};
     char text[2 * HF_ERROR_TEXT_MAX];
+    enum hf_status status = HF_CONFLICT;
 
-    if (job->plan != NULL)
-        p.target = open_marked(jobs, job);
-    if (p.target != NULL && hf_gc_planning_make(&p, &job->err) == HF_OK)
-        note = hf_gc_plan_obstacle(&p, text, sizeof text);
-    add_job(jobs, job->id, state, &p, note);
+    job->is_known = is_known(jobs, job->id);
+    for (int tries = 0; status == HF_CONFLICT && tries < TRIES; tries++) {
+        jobs->evidence.is_loaded = jobs->evidence.is_loaded && tries == 0;
+        hf_gc_target_free(p.target);
+        p = (struct hf_gc_planning){.target = find_one(jobs, job, &err)};
+        status = p.target != NULL ? hf_gc_planning_make(&p, &err) : HF_INVALID;
+    }
+    const char *state = p.target == NULL ? "-"
+                        : !job->is_known && jobs->cluster != NULL
+                            ? "not listed"
+                            : states[p.target->sweep.settings.state];
+    add_job(jobs, job->id, state, &p,
+            status == HF_OK ? hf_gc_plan_obstacle(&p, text, sizeof text) : err.text);
     hf_gc_target_free(p.target);
 }
 
@@ -263,7 +175,11 @@ int hf_gc_plan_jobs(struct hf_cli *cli, const struct hf_gc_scope *scope)
     };
     char uri[HF_GC_FILES_PATH_MAX];
     hf_auto_free struct job *found = hf_calloc(JOBS_MAX, sizeof *found);
-    struct jobs jobs = {.cli = cli, .uri = uri, .cluster = scope->cluster, .jobs = found};
+    struct jobs jobs = {.cli = cli,
+                        .uri = uri,
+                        .cluster = scope->cluster,
+                        .jobs = found,
+                        .evidence.is_shared = true};
     json_auto_t *cluster = NULL;
     struct hf_error err = {0};
 
@@ -288,19 +204,11 @@ int hf_gc_plan_jobs(struct hf_cli *cli, const struct hf_gc_scope *scope)
     if (jobs.cluster != NULL)
         omit_other_clusters(&jobs);
     jobs.list = json_array();
-    jobs.recall = hf_gc_recall_new(); /* NULL: each is read again */
     for (size_t i = 0; i < jobs.count; i++)
-        mark_job(&jobs, &jobs.jobs[i]);
-    mark_beside(&jobs);
-    for (size_t i = 0; i < jobs.count; i++) {
         judge_job(&jobs, &jobs.jobs[i]);
-        hf_gc_plan_free(jobs.jobs[i].plan);
-        hf_gc_needs_free(jobs.jobs[i].needs);
-    }
     if (jobs.evidence.roots.not_checked[0] != '\0')
         hf_cli_warn("not checked: %s", jobs.evidence.roots.not_checked);
     hf_gc_evidence_release(&jobs.evidence);
-    hf_gc_recall_free(jobs.recall);
     return hf_cli_list_print(cli, &list, json_pack("{s:o}", "jobs", jobs.list), "jobs",
                              "no jobs have files in %.300s; deeper directories were not searched",
                              uri);

@@ -9,6 +9,7 @@
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "maintenance/executor/work_dir.h"
+#include "maintenance/sweep/claims.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -105,6 +106,23 @@ static uint64_t count_unlisted(const struct hf_gc_planning *plan)
     return plan->marks.names - plan->count[HF_GC_NAMED];
 }
 
+/* "": no file was unreferenced, so the storage was not searched. */
+static const char *searched_root(const struct hf_gc_cli_plan *p)
+{
+    return p->evidence.stored != NULL ? hf_stored_roots_extent(p->evidence.stored)->root : "";
+}
+
+void hf_gc_print_extent(FILE *out, const struct hf_stored_extent *extent)
+{
+    if (extent->root[0] == '\0')
+        return;
+    hf_cli_print(out, "searched for other jobs' checkpoints: %s", extent->root);
+    if (extent->further > 0)
+        hf_cli_print(out, " and %" PRIu64 " other known director%s", extent->further,
+                     extent->further == 1 ? "y" : "ies");
+    hf_cli_print(out, "%s%s\n", extent->left_out[0] != '\0' ? ", except " : "", extent->left_out);
+}
+
 /* Closes the JSON that on_marked began: it is written piece by piece, as the
  * list of files may not fit into memory. */
 static void show_summary_json(struct hf_gc_cli_plan *p)
@@ -133,6 +151,8 @@ static void show_summary_json(struct hf_gc_cli_plan *p)
     if (count_unlisted(&p->plan) > 0)
         json_object_set_new(summary, "referenced_not_found",
                             json_integer((json_int_t)count_unlisted(&p->plan)));
+    if (searched_root(p)[0] != '\0')
+        json_object_set_new(summary, "searched", json_string(searched_root(p)));
     if (hf_gc_cli_plan_warning(p) != NULL)
         json_object_set_new(summary, "warning", json_string(p->warning));
     fputs("],\n\"summary\": ", out);
@@ -153,7 +173,7 @@ const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p)
         plan->leftovers != NULL)
         return NULL;
     if (roots->source_count == 0)
-        unchecked = "other checkpoint directories were not scanned, and no HA metadata was read";
+        unchecked = "no HA metadata was read";
     else if (unchecked[0] == '\0' && !hf_cli_stock_ha_is_source(p->cli))
         unchecked = "jobs on Kubernetes HA or ZooKeeper HA";
     if (unread[0] != '\0')
@@ -161,12 +181,13 @@ const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p)
                         unchecked[0] != '\0' ? "; " : "");
     if (unchecked[0] == '\0')
         return used > 0 ? p->warning : NULL;
-    snprintf(
-        p->warning + used, sizeof p->warning - (size_t)used,
-        "not checked: %s. A job that was restored from this job in CLAIM mode may still use these "
-        "files; name its HA service with %s--kubernetes or --zookeeper%s",
-        unchecked, hf_cli_daemon_is_source(p->cli) ? "" : "--endpoint, ",
-        plan->discarded ? "" : ", or its directory with --also");
+    snprintf(p->warning + used, sizeof p->warning - (size_t)used,
+             "not checked: %s. A job that was restored from this job in CLAIM mode and writes "
+             "outside the "
+             "searched directories may still use these files; name its HA service with "
+             "%s--kubernetes or --zookeeper%s",
+             unchecked, hf_cli_daemon_is_source(p->cli) ? "" : "--endpoint, ",
+             plan->discarded ? "" : ", or its directory with --also");
     return p->warning;
 }
 
@@ -187,6 +208,8 @@ static void show_summary(struct hf_gc_cli_plan *p)
                      "checkpoints read: %" PRIu64 " kept, %" PRIu64 " discarded, %" PRIu64
                      " elsewhere; they reference %" PRIu64 " file(s) here\n",
                      marks->kept, marks->discarded, marks->elsewhere, marks->names);
+    if (p->evidence.stored != NULL)
+        hf_gc_print_extent(out, hf_stored_roots_extent(p->evidence.stored));
     if (count_unlisted(&p->plan) > 0)
         hf_cli_print(
             out,
@@ -252,6 +275,9 @@ void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
         show_summary_json(p);
     else if (p->show)
         show_summary(p);
+    if (p->plan.count[HF_GC_MAYBE_CLAIMED] > 0)
+        hf_cli_warn("%" PRIu64 " file(s) are kept: " HF_CLAIM_NOTE,
+                    p->plan.count[HF_GC_MAYBE_CLAIMED]);
 }
 
 bool hf_gc_cli_plan_find(struct hf_gc_cli_plan *p, struct hf_cli *cli,

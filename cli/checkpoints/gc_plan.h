@@ -12,7 +12,7 @@
 #define HF_GC_PLAN_OPTIONS                                                             \
     HF_CLI_DAEMON HF_CLI_HA_SOURCE HF_GC_RETENTION_OPTIONS                             \
         "holdfast namespace all-namespaces config job-folder folder changelog-folder " \
-        "also unrelated min-age older-than ended unlisted ha-folder sole ended-cluster "
+        "also unrelated unclaimed min-age older-than ended unlisted ha-folder sole ended-cluster "
 /* clang-format off */
 #define HF_GC_PLAN_RULES \
     HF_CLI_HA_SOURCE_RULES, \
@@ -22,6 +22,7 @@
     {"changelog-folder", .excludes = "ha-folder"}, \
     {"also", .excludes = "ha-folder"}, \
     {"unrelated", .excludes = "ha-folder"}, \
+    {"unclaimed", .excludes = "ha-folder"}, \
     {"ended", .excludes = "ha-folder"}, \
     {"unlisted", .excludes = "ha-folder"}, \
     {"sole", .needs = "ha-folder"}, \
@@ -66,6 +67,9 @@ void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p);
 const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p);
 /* Why the plan keeps files that may be garbage: a checkpoint could not be read. "" if all were. */
 const char *hf_gc_plan_obstacle(const struct hf_gc_planning *plan, char *out, size_t size);
+
+/* Prints how wide the search of the storage was, if there was one. */
+void hf_gc_print_extent(FILE *out, const struct hf_stored_extent *extent);
 
 /* Adds files and bytes of each verdict: "keep": {"files": 3, "bytes": 4096}, … */
 void hf_gc_add_sums(json_t *object, const struct hf_gc_planning *plan);

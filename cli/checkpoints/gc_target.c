@@ -13,6 +13,7 @@
 #include "cli/checkpoints/job_owner.h"
 #include "cli/common/client.h"
 #include "cli/common/ha_sources.h"
+#include "cli/common/installation.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
@@ -171,7 +172,13 @@ enum hf_status hf_gc_evidence_open(struct hf_cli *cli, const char *directory,
     evidence->storages.config = evidence->config;
     if (evidence->cache == NULL)
         evidence->cache = hf_reference_cache_new();
-    return HF_OK;
+    if (evidence->stored == NULL)
+        evidence->stored = hf_stored_roots_new(
+            &(struct hf_stored_options){.storages = &evidence->storages,
+                                        .cache = evidence->cache,
+                                        .registrations = hf_gc_registrations(cli),
+                                        .is_shared = evidence->is_shared});
+    return evidence->stored != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "out of memory");
 }
 
 enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,
@@ -187,8 +194,11 @@ enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,
         *err = evidence->roots.incomplete;
         status = err->status;
     }
-    if (status == HF_OK)
+    if (status == HF_OK) {
         hf_cli_check_unrelated(cli, &evidence->roots);
+        hf_stored_roots_forget(evidence->stored);
+        hf_stored_roots_explain(evidence->stored, &evidence->roots);
+    }
     evidence->is_loaded = status == HF_OK;
     return status;
 }
@@ -196,6 +206,7 @@ enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,
 void hf_gc_evidence_release(struct hf_gc_evidence *evidence)
 {
     hf_roots_release(&evidence->roots);
+    hf_stored_roots_free(evidence->stored);
     hf_files_by_uri_release(&evidence->storages);
     hf_reference_cache_free(evidence->cache);
     hf_free(evidence->config);
@@ -541,23 +552,27 @@ static enum hf_status each_registration(void *arg, const char *job, hf_registrat
                                         void *visit_arg, struct hf_error *err)
 {
     struct hf_cli *cli = arg;
+    const struct hf_cli_values *storage = &hf_installation_options(cli)->storage;
     json_auto_t *answer = NULL;
     const json_t *cluster;
     size_t i;
 
-    enum hf_status status = hf_cli_get_all(cli, "/v1/clusters", &answer, err);
+    for (size_t k = 0; job == NULL && k < storage->count; k++)
+        visit(visit_arg, storage->at[k], true);
+    enum hf_status status =
+        hf_cli_daemon_is_source(cli) ? hf_cli_get_all(cli, "/v1/clusters", &answer, err) : HF_OK;
     json_array_foreach(json_object_get(answer, "clusters"), i, cluster)
     {
         const char *directory = hf_cli_text(cluster, "checkpoint_dir", "");
         if (directory[0] != '\0')
-            visit(visit_arg, directory, has_had_job(cli, cluster, job));
+            visit(visit_arg, directory, job != NULL && has_had_job(cli, cluster, job));
     }
     return status;
 }
 
 struct hf_registrations hf_gc_registrations(struct hf_cli *cli)
 {
-    return (struct hf_registrations){hf_cli_daemon_is_source(cli) ? each_registration : NULL, cli};
+    return (struct hf_registrations){each_registration, cli};
 }
 
 static enum hf_status fill(struct hf_cli *cli, const struct hf_gc_scope *scope,
@@ -570,6 +585,8 @@ static enum hf_status fill(struct hf_cli *cli, const struct hf_gc_scope *scope,
         .cluster = owner->source != NULL ? owner->cluster : NULL,
         .job = scope->job,
         .registered_uri = owner->registered[0] != '\0' ? owner->registered : NULL,
+        .is_unclaimed = cli->opt.unclaimed,
+        .stored = evidence->stored,
         .registrations = hf_gc_registrations(cli),
         .storages = &evidence->storages,
         .cache = evidence->cache,

@@ -15,6 +15,7 @@
 #include "cli/common/space.h"
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/retention/run.h"
+#include "maintenance/sweep/claims.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -268,6 +269,11 @@ static int report_gaps(const struct hf_gc_tree *t)
 {
     int code = hf_cli_survey_end(t->survey);
 
+    if (t->planned.files > 0 && !t->cli->opt.quiet &&
+        (t->cli->output == HF_CLI_TABLE || t->cli->output == HF_CLI_WIDE))
+        hf_gc_print_extent(t->cli->notes, &t->survey->extent);
+    if (t->planned.maybe_claimed > 0)
+        hf_cli_warn("%" PRIu64 " file(s) are kept: " HF_CLAIM_NOTE, t->planned.maybe_claimed);
     if (t->planned.left_out > 0)
         hf_cli_warn("%" PRIu64 " file(s) are kept because their path is not UTF-8 or contains '..'",
                     t->planned.left_out);
@@ -322,12 +328,13 @@ bool hf_gc_tree_describe(const struct hf_gc_tree *tree, struct hf_gc_tree_change
     change->warnings[0] = sum->checkpoints + sum->savepoints > 0 ? sum->expired : NULL;
     if (cli->opt.no_ha)
         change->warnings[1] =
-            "not checked: jobs outside this directory. One that was restored in "
-            "CLAIM mode may use files in it; name its directory with --also";
+            "not checked: jobs outside the searched directories. One that was restored in "
+            "CLAIM mode may use these files; name its directory with --also";
     else if (!hf_cli_stock_ha_is_source(cli))
         change->warnings[1] =
             "not checked: jobs on Kubernetes HA or ZooKeeper HA. A stopped job on "
-            "such a service counts as ended; name it with --kubernetes or --zookeeper";
+            "such a service counts as ended unless its HA files were found; name it with "
+            "--kubernetes or --zookeeper";
     if (tree->survey->not_checked[0] != '\0')
         change->warnings[2] = "a stopped job that was not checked counts as ended";
     return tree->planned.files + tree->planned.empty_directories > 0;
@@ -441,6 +448,8 @@ static enum hf_status store_init(struct hf_gc_tree *t, struct hf_error *err)
     enum hf_status status =
         hf_uri_is_remote(t->uri) ? hf_cli_state_dir(t->cli, state_dir, err) : HF_OK;
 
+    if (status == HF_OK)
+        status = hf_retention_check_sources(t->survey, err);
     return status == HF_OK ? hf_retention_store_init(&t->store, t->survey, state_dir, err) : status;
 }
 

@@ -1,5 +1,6 @@
 #include "cli/checkpoints/pin_check.h"
 
+#include "base/uri.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "cli/checkpoints/delete_target.h"
@@ -8,6 +9,7 @@
 #include "cli/common/output.h"
 #include "gc/sweep/checkpoints.h"
 #include "maintenance/copy/copy.h"
+#include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/locations.h"
 
 #include <inttypes.h>
@@ -80,6 +82,22 @@ static void home_of(const char *uri, char out[HF_GC_FILES_PATH_MAX])
         hf_location_parent(uri, out);
 }
 
+/* Whether a search that starts in the checkpoint directory `other` finds the pinned checkpoint. */
+static bool leaves_note(const struct check *k, const struct hf_location *own,
+                        const struct hf_location *other)
+{
+    char a[HF_GC_FILES_PATH_MAX];
+    char b[HF_GC_FILES_PATH_MAX];
+
+    if (other->spelled == NULL)
+        return false;
+    if (hf_uri_storage(own->spelled, a, sizeof a) && hf_uri_storage(other->spelled, b, sizeof b))
+        return strcmp(a, b) == 0;
+    return own->is_visible && other->is_visible &&
+           hf_gc_path_in(a, NULL, own->resolved, k->c->job) == HF_OK &&
+           (k->cli->opt.dry_run || hf_borrower_note_add(other->resolved, a, NULL) == HF_OK);
+}
+
 /* A sweep reads only the pins and checkpoints beside the directory that it sweeps. */
 static void check_foreign_files(struct check *k)
 {
@@ -103,6 +121,7 @@ static void check_foreign_files(struct check *k)
         is_own =
             hf_location_init(&other, parent) &&
             hf_location_compare(&k->evidence.storages, &own, &other, NULL) != HF_LOCATION_DIFFERENT;
+        is_own = is_own || leaves_note(k, &own, &other);
         hf_location_release(&other);
         if (!is_own)
             limit(k,

@@ -69,6 +69,7 @@ void hf_cli_daemon_roots(struct hf_cli *cli, struct hf_roots *roots)
     if (listed.not_checked[0] != '\0')
         hf_roots_not_checked(roots, "%s", listed.not_checked);
     roots->source_count += status == HF_OK;
+    roots->services |= HF_SERVICE_HOLDFAST;
     roots->objects = listed.objects;
     hf_roots_release(&listed);
 }

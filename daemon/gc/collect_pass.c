@@ -1,9 +1,5 @@
-/* The order is that of gc/sweep/sibling_jobs.c: each job's own checkpoints first, then those of all
- * jobs in the folder. It may take minutes, and the last task may run hours after the marks, which
- * then still are right: what no checkpoint names is never named again.
- *
- * Pins are looked for only where the pass has seen a folder .holdfast. A task whose checkpoint
- * turns out to be pinned is marked anew, with that one as a checkpoint that stays. */
+/* Marking may take minutes, and the last task may run hours later. The marks are still right then,
+ * because a file that no checkpoint references is never referenced again. */
 #include "daemon/gc/collect_pass.h"
 
 #include "base/memory.h"
@@ -37,59 +33,11 @@ static void task_put_off(struct hf_collect_task *task)
     task->is_put_off = true;
 }
 
-/* Marks what the jobs beside each other name, in all plans of `only`: all tasks, or those that
- * were marked anew. */
-static bool mark_beside(struct hf_collect_pass *pass, bool only_anew)
-{
-    hf_auto_free struct hf_gc_plan **plans = hf_calloc(pass->count, sizeof *plans);
-    const struct hf_collect_task *first = NULL;
-    struct hf_collect_task *task;
-    char storage[HF_COLLECT_STORAGE_SIZE];
-    struct hf_gc_beside beside = {
-        .recall = STAILQ_FIRST(&pass->tasks)->shared->recall, .plans = plans, .storage = storage};
-    struct hf_error err = {0};
-    enum hf_status status = HF_OK;
-
-    if (plans == NULL)
-        status = hf_error_set(&err, HF_NO_MEMORY, "no memory");
-    STAILQ_FOREACH(task, &pass->tasks, next) {
-        if (plans == NULL || task->plan == NULL || (only_anew && !task->is_anew))
-            continue;
-        if (first == NULL)
-            first = task;
-        else if (!are_beside(first->path, task->path)) {
-            task_put_off(task);
-            continue;
-        }
-        plans[beside.count++] = task->plan;
-    }
-    if (first != NULL) {
-        hf_collect_storage(first->root, storage);
-        beside.files = hf_collect_task_files(first);
-        beside.root = first->path;
-        beside.now_ms = first->settings.now_ms;
-        beside.go_on = hf_slot_goes_on;
-        beside.arg = first->shared->slot;
-        status = hf_gc_beside_mark(&beside, &err);
-        if (status != HF_OK && err.status == HF_OK)
-            hf_error_set(&err, status, "no memory for the jobs in the directory of %.300s",
-                         first->root);
-    }
-    STAILQ_FOREACH(task, &pass->tasks, next) {
-        if (task->plan == NULL || (only_anew && !task->is_anew))
-            continue;
-        if (status != HF_OK)
-            task_give_up(task, status, &err);
-        else if (task->unreadable.text[0] == '\0')
-            task->unreadable = beside.unreadable;
-    }
-    return beside.has_store;
-}
-
 static void roots_forget(struct hf_collect_shared *shared)
 {
     hf_root_index_free(shared->roots);
     shared->roots = NULL;
+    hf_stored_roots_forget(shared->stored);
 }
 
 /* Fails the task if the roots cannot be loaded. */
@@ -101,8 +49,10 @@ static bool roots_load(struct hf_collect_task *task)
     if (shared->roots != NULL)
         return true;
     task->status = shared->loader.load(shared->loader.arg, &roots, &task->err);
-    if (task->status == HF_OK)
+    if (task->status == HF_OK) {
+        hf_stored_roots_explain(shared->stored, &roots);
         shared->roots = hf_root_index_new(&roots);
+    }
     if (task->status == HF_OK && shared->roots == NULL)
         task->status = hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
     hf_roots_release(&roots);
@@ -196,31 +146,9 @@ static void mark_own(struct hf_collect_pass *pass)
     hf_roots_release(&roots);
 }
 
-static void pins_heed(struct hf_collect_pass *pass)
-{
-    struct hf_collect_task *task;
-    struct hf_roots roots = {0};
-    bool is_anew = false;
-
-    STAILQ_FOREACH(task, &pass->tasks, next) {
-        if (task->plan == NULL || task->what != HF_COLLECT_DISCARDS ||
-            !hf_collect_task_heed_pins(task))
-            continue;
-        if (task->status == HF_OK && task->discard_count > 0 && own_roots_take(task, &roots))
-            task_mark(task, &roots, false);
-        task->is_anew = task->plan != NULL;
-        is_anew = is_anew || task->is_anew;
-    }
-    hf_roots_release(&roots);
-    if (is_anew)
-        mark_beside(pass, true);
-}
-
 void hf_collect_pass_mark(struct hf_collect_pass *pass)
 {
     if (!pass->reuses_roots)
         roots_forget(STAILQ_FIRST(&pass->tasks)->shared);
     mark_own(pass);
-    if (mark_beside(pass, false))
-        pins_heed(pass);
 }

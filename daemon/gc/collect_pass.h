@@ -1,8 +1,8 @@
 /* daemon/gc/collect_pass.h: marks many jobs of one checkpoint directory, in the task process.
  *
- * Jobs in one directory may use each other's files, so each job has to know what all others
- * reference. A pass reads every job once for all tasks, so the requests grow linearly with the number
- * of jobs. Each task judges the files of its job afterwards. */
+ * Each task judges the files of its job afterwards. Jobs may use each other's files, so the first task
+ * that finds an unreferenced file searches the storage. All passes that share a load of the roots share
+ * that search, so the requests grow linearly with the number of jobs. */
 #ifndef HF_DAEMON_GC_COLLECT_PASS_H
 #define HF_DAEMON_GC_COLLECT_PASS_H
 

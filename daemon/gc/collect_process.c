@@ -83,10 +83,16 @@ static void collect_run(struct hf_slot *slot, struct hf_wire *request, struct hf
     shared.storages.config = slot->config;
     if (shared.cache == NULL)
         shared.cache = hf_reference_cache_new();
-    if (shared.recall == NULL)
-        shared.recall = hf_gc_recall_new();
+    if (shared.stored == NULL)
+        shared.stored = hf_stored_roots_new(
+            &(struct hf_stored_options){.storages = &shared.storages,
+                                        .cache = shared.cache,
+                                        .go_on = hf_slot_goes_on,
+                                        .arg = slot,
+                                        .registrations = hf_registrations_of(slot),
+                                        .is_shared = true});
     HF_WIRE(request, head);
-    if (!hf_wire_is_good(request) || shared.cache == NULL || shared.recall == NULL)
+    if (!hf_wire_is_good(request) || shared.cache == NULL || shared.stored == NULL)
         return;
     if (head.ticket != 0)
         task_run(head.ticket, result);
@@ -102,7 +108,7 @@ static void collect_release(struct hf_slot *slot)
         hf_files_object_close(shared.bucket);
     hf_files_by_uri_release(&shared.storages);
     hf_root_index_free(shared.roots);
-    hf_gc_recall_free(shared.recall);
+    hf_stored_roots_free(shared.stored);
     hf_reference_cache_free(shared.cache);
 }
 

@@ -1,6 +1,6 @@
 /* The task process's side of garbage collection for one job, in two steps. hf_collect_task_mark fills a
- * target from the roots (maintenance/sweep/target_roots.h) and reads the job's own checkpoints. The
- * pass then reads the sibling jobs, for many tasks at once. hf_collect_task_run judges the files and gives the
+ * target from the roots (maintenance/sweep/target_roots.h) and reads the job's own checkpoints.
+ * hf_collect_task_run judges the files, searches the storage if any is unreferenced, and gives the
  * plan to the executor, which loads the roots again.
  *
  * If something cannot be read, the task fails with the cause and is retried later. */
@@ -40,8 +40,6 @@ static void task_unmark(struct hf_collect_task *task)
     hf_gc_needs_free(task->needs);
     task->needs = NULL;
     hf_gc_found_release(&task->found);
-    hf_free(task->path);
-    task->path = NULL;
 }
 
 void hf_collect_task_free(struct hf_collect_task *task)
@@ -308,6 +306,19 @@ static void borrowers_check(struct hf_collect_task *task, const struct hf_gc_tar
     }
 }
 
+/* A discard is permanent. The shared files of an ended job, or in another job's directory, may have been
+ * claimed, so they are left to a sweep and its trash. */
+static enum hf_gc_goal goal_of(const struct hf_collect_task *task)
+{
+    const bool has_ended = task->settings.state == HF_GC_ENDED || task->is_final;
+
+    if (task->what != HF_COLLECT_DISCARDS)
+        return HF_GC_SWEEP;
+    return task->is_foreign || (has_ended && !HF_MUTANT(gc_discard_releases_after_the_end))
+               ? HF_GC_DISCARD_EXCLUSIVE
+               : HF_GC_DISCARD_ALL;
+}
+
 static enum hf_status target_fill(struct hf_collect_task *task, struct hf_gc_target *target,
                                   const struct hf_roots *roots)
 {
@@ -317,7 +328,8 @@ static enum hf_status target_fill(struct hf_collect_task *task, struct hf_gc_tar
         .source = task->is_on_door ? "zookeeper" : "holdfast",
         .cluster = task->is_foreign ? NULL : cluster.text,
         .job = task->id,
-        .discards_only = task->what == HF_COLLECT_DISCARDS,
+        .goal = goal_of(task),
+        .stored = task->shared->stored,
         .finds_misplaced_files = task->finds_misplaced_files || task->is_foreign,
         .registrations = hf_registrations_of(task->shared->slot),
         .storages = &task->shared->storages,
@@ -331,7 +343,6 @@ static enum hf_status target_fill(struct hf_collect_task *task, struct hf_gc_tar
     target->sweep.go_on = hf_slot_goes_on;
     target->sweep.arg = task->shared->slot;
     target->managed = true;
-    target->pins_later = true;
     if (status == HF_OK)
         status = hf_gc_target_root(target, task->root, task->config, task->shared->state_dir,
                                    &task->err);
@@ -380,7 +391,6 @@ static enum hf_status task_mark(struct hf_collect_task *task, struct hf_gc_targe
                                 const struct hf_roots *roots)
 {
     struct hf_gc_sweep *sweep = &target->sweep;
-    char storage[HF_COLLECT_STORAGE_SIZE];
 
     enum hf_status status = target_fill(task, target, roots);
     if (status != HF_OK)
@@ -388,12 +398,9 @@ static enum hf_status task_mark(struct hf_collect_task *task, struct hf_gc_targe
     take_discards(task, target);
     if (task->what == HF_COLLECT_DISCARDS && task->discard_count == 0)
         return HF_OK;
-    hf_collect_storage(task->root, storage);
-    sweep->recall = task->shared->recall;
-    sweep->storage = storage;
     if (task->what == HF_COLLECT_DISCARDS)
         sweep->found = &task->found;
-    status = folder_look(task, target, hf_gc_sweep_mark_own(sweep, &task->plan, &task->err));
+    status = folder_look(task, target, hf_gc_sweep_mark(sweep, &task->plan, &task->err));
     if (status == HF_TOO_LARGE)
         return hf_error_set(&task->err, status,
                             "not checked: %.200s exceeds the daemon's limit of %d referenced files "
@@ -403,9 +410,6 @@ static enum hf_status task_mark(struct hf_collect_task *task, struct hf_gc_targe
         return status;
     task->needs = target->needs;
     target->needs = NULL;
-    task->path = hf_strdup(target->roots[0]);
-    if (task->path == NULL)
-        return hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
     task->settings = sweep->settings;
     task->unreadable = sweep->unreadable;
     return HF_OK;
@@ -438,11 +442,6 @@ void hf_collect_task_mark(struct hf_collect_task *task, const struct hf_roots *r
     hf_confinement_set(NULL);
 }
 
-struct hf_gc_files *hf_collect_task_files(const struct hf_collect_task *task)
-{
-    return hf_uri_is_remote(task->root) ? task->shared->bucket : hf_files_folder();
-}
-
 /* A target that knows where the files are, and nothing else. */
 static enum hf_status target_place(struct hf_collect_task *task, struct hf_gc_target *target)
 {
@@ -452,27 +451,6 @@ static enum hf_status target_place(struct hf_collect_task *task, struct hf_gc_ta
         status = hf_gc_target_root(target, task->root, task->config, task->shared->state_dir,
                                    &task->err);
     return status == HF_OK ? hf_gc_target_ready(target, &task->err) : status;
-}
-
-bool hf_collect_task_heed_pins(struct hf_collect_task *task)
-{
-    struct hf_gc_target *target = hf_gc_target_new();
-    size_t before = task->discard_count;
-
-    hf_confinement_set(&task->confinement);
-    if (target == NULL)
-        task->status = hf_error_set(&task->err, HF_NO_MEMORY, "no memory");
-    else
-        task->status = target_place(task, target);
-    if (task->status == HF_OK)
-        task->status =
-            hf_gc_target_heed_pins(target, task->discards, &task->discard_count, &task->err);
-    hf_confinement_set(NULL);
-    hf_gc_target_free(target);
-    if (task->status == HF_OK && task->discard_count == before)
-        return false;
-    task_unmark(task);
-    return true;
 }
 
 /* Also for a plan that failed: the counts say how far it came. */
@@ -491,7 +469,8 @@ static struct hf_executor_sources sources_of(const struct hf_collect_task *task)
     return (struct hf_executor_sources){
         .roots = HF_MUTANT(gc_daemon_skips_recheck) ? NULL : &task->shared->loader,
         .storages = &task->shared->storages,
-        .cache = task->shared->cache};
+        .cache = task->shared->cache,
+        .registrations = hf_registrations_of(task->shared->slot)};
 }
 
 /* The plan is on disk already. Files are counted also when the run ends early. */
@@ -543,7 +522,7 @@ static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_targ
     snprintf(task->result.plan_id, sizeof task->result.plan_id, "%.25s" HF_COLLECT_PLAN_SUFFIX, id);
     status = hf_gc_planning_store(p, task->result.plan_id, task->result.trash, &task->err);
     take_counts(task, p);
-    task->result.waiting = task->is_foreign ? 0 : p->waiting;
+    task->result.waiting = p->released ? p->waiting : 0;
     if (status == HF_OK && p->marks.unreadable > 0)
         status = hf_error_set(&task->err, HF_CORRUPT, "nothing is deleted: %.400s",
                               target->sweep.unreadable.text);
@@ -604,9 +583,8 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
     if (task->what == HF_COLLECT_DISCARDS) {
         target->sweep.found = &task->found;
         p.discarded = true;
-        /* The job that claimed the shared files may have ended, and have retained a checkpoint. A
-         * discard is permanent, so after an incomplete check it leaves them to a sweep too. */
-        p.released = !task->is_foreign &&
+        /* After an incomplete check, the shared files are left to a sweep too. */
+        p.released = hf_gc_needs_goal(target->needs) == HF_GC_DISCARD_ALL &&
                      (not_checked[0] == '\0' || HF_MUTANT(gc_discard_ignores_not_checked));
         return run_stored(task, target, &p);
     }

@@ -14,7 +14,7 @@
 #include "daemon/tasks/runner.h"
 #include "maintenance/roots/root_index.h"
 #include "maintenance/storage/confinement.h"
-#include "maintenance/sweep/target_roots.h"
+#include "maintenance/sweep/review.h"
 #include "store/borrowed_files.h"
 #include "store/directory_loans.h"
 
@@ -48,7 +48,8 @@ struct hf_collect_shared {
     struct hf_gc_files *bucket;
     struct hf_files_by_uri storages; /* of the roots */
     struct hf_reference_cache *cache;
-    struct hf_gc_recall *recall;
+    /* The checkpoints on the storage, for as long as `roots`. */
+    struct hf_stored_roots *stored;
 };
 
 /* A job that was restored from the task's directory (store/borrowed_files.h). */
@@ -123,10 +124,8 @@ struct hf_collect_task {
     struct hf_gc_plan *plan;
     struct hf_gc_needs *needs;
     struct hf_gc_found found;   /* files of the discards, where the storage need not be listed */
-    char *path;                 /* of the root, on its storage */
     struct hf_error unreadable; /* a checkpoint that keeps everything; "": none */
     bool is_gone;               /* the job's folder does not exist */
-    bool is_anew;               /* the pass has marked it twice */
     /* Only in the daemon. */
     struct hf_task marked; /* in the queue between the two steps */
     uint64_t marks_ms;     /* the task's part of the time that the marks took */
@@ -171,13 +170,6 @@ struct hf_cluster_label hf_collect_task_cluster(const struct hf_collect_task *ta
 void hf_collect_task_mark(struct hf_collect_task *task, const struct hf_roots *roots);
 /* Requires a plan. Sets task->status and task->result. */
 void hf_collect_task_run(struct hf_collect_task *task);
-/* In the task process: the storage that the marked job is on. Borrowed until the next task is marked or
- * run, which may open another bucket. */
-struct hf_gc_files *hf_collect_task_files(const struct hf_collect_task *task);
-/* In the task process: takes checkpoints that a person has pinned (`holdfast checkpoints pin`) out of
- * the discards; their deletion stays recorded. True: the marks are no longer right and are gone,
- * because there was one or it is not known. */
-bool hf_collect_task_heed_pins(struct hf_collect_task *task);
 
 /* The job's folder from the pointer to one of its checkpoints: "s3://b/cp/<job>" of
  * "s3://b/cp/<job>/chk-7". False: the pointer has another form, a savepoint's for example,

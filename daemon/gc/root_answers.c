@@ -64,7 +64,7 @@ static void registrations_write(struct hf_job *job)
         hf_background_yield();
         if (!hf_cluster_get(a->ks, &ref, &info) || directory[0] == '\0')
             continue;
-        bool has_had_job = hf_collect_has_had_job(a->ks, &ref, id);
+        bool has_had_job = id[0] != '\0' && hf_collect_has_had_job(a->ks, &ref, id);
         hf_wire_borrowed(reply, &directory);
         HF_WIRE(reply, has_had_job);
     }

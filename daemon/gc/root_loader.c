@@ -1,5 +1,6 @@
 #include "daemon/gc/root_loader.h"
 
+#include "base/config_usage.h"
 #include "base/log.h"
 #include "base/mutant.h"
 #include "daemon/common/orphan_sources.h"
@@ -31,6 +32,7 @@ void hf_roots_wire(struct hf_wire *w, struct hf_roots *roots)
     size_t count = roots->count;
 
     HF_WIRE(w, roots->source_count);
+    HF_WIRE(w, roots->services);
     HF_WIRE(w, roots->objects);
     hf_wire_error(w, &roots->incomplete);
     HF_WIRE_CHARS(w, roots->not_checked);
@@ -73,6 +75,9 @@ static enum hf_status load_with(struct hf_slot *slot, const struct hf_roots *mor
         return status;
     hf_roots_wire(&w, out);
     hf_roots_append(out, more);
+    out->services |= HF_SERVICE_HOLDFAST;
+    if (slot->config->door_listen[0] != '\0' && slot->config->door_upstream[0] == '\0')
+        out->services |= HF_SERVICE_ZOOKEEPER;
     if (out->incomplete.status == HF_OK)
         return HF_OK;
     hf_log_warn("gc.roots_incomplete", "error=%s", out->incomplete.text);
@@ -123,6 +128,17 @@ void hf_root_loader_forget(void)
     external_until = 0;
 }
 
+static void visit_configured(const struct hf_slot *slot, hf_registration_visit visit, void *arg)
+{
+    struct hf_usage_directories all;
+    struct hf_error ignored;
+
+    if (hf_config_usage_directories(slot->config, &all, &ignored) != HF_OK)
+        return;
+    for (size_t i = 0; i < all.count; i++)
+        visit(arg, all.at[i].uri, true);
+}
+
 /* The directories of other clusters are visited only to keep files. */
 static enum hf_status each_registration(void *slot, const char *job, hf_registration_visit visit,
                                         void *visit_arg, struct hf_error *err)
@@ -131,6 +147,10 @@ static enum hf_status each_registration(void *slot, const char *job, hf_registra
     const char *directory = NULL;
     bool has_had_job = false;
 
+    if (job == NULL) {
+        visit_configured(slot, visit, visit_arg);
+        job = "";
+    }
     hf_wire_borrowed(&w, &job);
     enum hf_status status = ask(slot, &w, "the clusters' checkpoint directories", err);
     const struct hf_confinement *confinement = hf_confinement_set(NULL);

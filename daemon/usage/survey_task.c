@@ -249,8 +249,10 @@ static enum hf_status retain_in(struct survey_task *task, struct hf_gc_store *st
                                 struct hf_error *err)
 {
     const struct hf_roots_loader loader = {roots_load_for_deletion, task};
-    const struct hf_executor_sources sources = {
-        .roots = &loader, .storages = &task->storages, .cache = task->cache};
+    const struct hf_executor_sources sources = {.roots = &loader,
+                                                .storages = &task->storages,
+                                                .cache = task->cache,
+                                                .registrations = hf_registrations_of(task->slot)};
     struct hf_error why = {0};
 
     enum hf_status status = goes_on(task) ? hf_gc_store_open(store, err) : HF_CANCELED;

@@ -8,7 +8,9 @@
 #define HF_GC_SWEEP_CHECKPOINTS_H
 
 #include "gc/files.h"
-#include "gc/sweep/cross_job_refs.h"
+#include "gc/formats/metadata.h"
+#include "gc/paths.h"
+#include "gc/sweep/refs.h"
 
 enum {
     /* chk-N folders in one job's folder. More end the sweep. */
@@ -46,7 +48,7 @@ struct hf_gc_checkpoint *hf_gc_checkpoints_find(const struct hf_gc_checkpoints *
  * storages with flat names, where many are deleted with one call and need no look. When they
  * do not fit into HF_GC_FOUND_MAX, hf_gc_sweep_list goes through the whole folder after all. */
 struct hf_gc_found {
-    /* Ids of the discarded checkpoints; borrowed. hf_gc_sweep_mark_own sets them. */
+    /* Ids of the discarded checkpoints; borrowed. hf_gc_sweep_mark sets them. */
     const uint64_t *discards;
     size_t discard_count;
     /* Files in the folders of these checkpoints, as the last listing had them. */

@@ -298,18 +298,6 @@ enum hf_status hf_gc_plan_discarded(struct hf_gc_plan *plan, uint64_t id)
     return hf_gc_refs_add(&plan->discarded, id_bytes(&id));
 }
 
-enum hf_status hf_gc_plan_link(struct hf_gc_plan *plan, struct hf_gc_ref name, bool is_folder)
-{
-    return hf_gc_refs_add_ref(is_folder ? &plan->folders : &plan->named, name);
-}
-
-void hf_gc_plan_beside(struct hf_gc_plan *plan, enum hf_status status)
-{
-    plan->marks.elsewhere++;
-    plan->marks.unreadable += status != HF_OK;
-    plan->marks.names = plan->named.count;
-}
-
 void hf_gc_plan_found(struct hf_gc_plan *plan, struct hf_gc_found *found)
 {
     plan->found = found;

@@ -104,6 +104,8 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
     X(NO_TIME, UNCERTAIN, "its age is unknown")                                                    \
     X(NO_CHECKPOINT, UNCERTAIN,                                                                    \
       "no completed checkpoint to compare with, and the job may be running")                       \
+    X(MAYBE_CLAIMED, UNCERTAIN, "its last checkpoint is gone, so a job may have claimed it")       \
+    X(HA_UNEXPLAINED, UNCERTAIN, "a job with this ID may run on an HA service that was not named") \
     X(DISCARDED, DELETE, "its checkpoint is discarded")                                            \
     X(RELEASED, DELETE, "shared, but referenced only by discarded checkpoints")                    \
     X(ABORTED, DELETE, "belongs to a checkpoint that never completed")                             \
@@ -164,16 +166,6 @@ void hf_gc_plan_written(struct hf_gc_plan *plan, uint64_t modified_ms);
  * the rest of its folder may go. Call after the marks; a checkpoint that was marked as
  * kept stays kept. */
 HF_MUST_USE enum hf_status hf_gc_plan_discarded(struct hf_gc_plan *plan, uint64_t id);
-
-/* Keeps a file of this job, or a folder of merged files, that a checkpoint of another job
- * names. `name` is that of its path below the job's folder, hf_gc_path_canonical.
- * HF_TOO_LARGE, HF_NO_MEMORY: it is not kept. Pass the status to hf_gc_plan_beside, or the
- * file may be deleted. */
-HF_MUST_USE enum hf_status hf_gc_plan_link(struct hf_gc_plan *plan, struct hf_gc_ref name,
-                                           bool is_folder);
-/* Counts a checkpoint of another job after all of its links. If the status is not HF_OK,
- * they may not be all, and this plan deletes nothing. */
-void hf_gc_plan_beside(struct hf_gc_plan *plan, enum hf_status status);
 
 /* From the next mark on, notes there the files that only a discarded checkpoint owns; NULL ends
  * that. */

@@ -3,12 +3,8 @@
  * 1. check_roots: every folder has to be named by the same job id.
  * 2. Mark the job's own checkpoints first. Without a list from the daemon, list and
  *    read the folder again and again until two listings in a row show nothing unread.
- * 3. Mark the checkpoints of all jobs in the folders beside this one, and those named
- *    by `also`.
- * 4. hf_gc_sweep_list goes through the files and has each judged by the plan.
- *
- * Own checkpoints come before those of other jobs, because a job that is started
- * meanwhile starts from a checkpoint that was read already, or from a newer one.
+ * 3. Mark the checkpoints in `also`.
+ * 4. hf_gc_sweep_list goes through the files and has each judged by the plan and the review.
  *
  * What must hold: no checkpoint that can still be restored is left unread. A file may
  * be left over by mistake, as the next sweep finds it again; the reverse loses data. */
@@ -17,7 +13,6 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "gc/sweep/linked_files.h"
-#include "gc/sweep/sibling_jobs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -47,22 +42,15 @@ static enum hf_status go_on(const struct hf_gc_sweep *sweep, struct hf_error *er
     return hf_error_set(err, HF_CANCELED, "cancelled on request");
 }
 
-/* Has the plan see a checkpoint. Its links to other jobs are noted on the way: the pass over the
- * jobs beside each other then need not read it again. A discarded checkpoint does not own the targets of symbolic links. */
-static enum hf_status checkpoint_see(struct marking *m, const char *folder, bool discarded,
-                                     const char *path, const struct hf_metadata_source *source,
-                                     const struct hf_gc_checkpoint *one,
-                                     const struct hf_metadata_visitor *plan, struct hf_error *why)
+/* A discarded checkpoint does not own the targets of symbolic links. */
+static enum hf_status checkpoint_read(const struct hf_gc_sweep *sweep, const char *folder,
+                                      bool discarded, const struct hf_metadata_source *source,
+                                      const struct hf_gc_checkpoint *one,
+                                      const struct hf_metadata_visitor *plan, struct hf_error *why)
 {
-    const struct hf_gc_sweep *sweep = m->sweep;
-    struct hf_gc_linking linking = {
-        .folder = folder, .files = discarded ? NULL : sweep->files, .next = plan};
-
-    if (sweep->recall == NULL || one == NULL)
-        return hf_gc_metadata_read_linked(linking.files, folder, source, plan, why);
-    const struct hf_gc_identity identity = {sweep->storage, path, one->size, one->modified_ms,
-                                            sweep->settings.now_ms};
-    return hf_gc_links_read(sweep->recall, &identity, &linking, source, why);
+    if (sweep->review.read != NULL && one != NULL)
+        return sweep->review.read(sweep->review.arg, folder, one, discarded, source, plan, why);
+    return hf_gc_metadata_read_linked(discarded ? NULL : sweep->files, folder, source, plan, why);
 }
 
 /* Reads one checkpoint into the plan. HF_NOT_FOUND: its `_metadata` has been deleted,
@@ -85,7 +73,7 @@ static enum hf_status checkpoint_mark(struct marking *m, const char *folder, boo
         return status;
     status = hf_gc_plan_mark(m->plan, folder, discarded, &plan);
     if (status == HF_OK) {
-        status = checkpoint_see(m, folder, discarded, path, &file.source, one, &plan, &why);
+        status = checkpoint_read(m->sweep, folder, discarded, &file.source, one, &plan, &why);
         hf_gc_plan_mark_end(m->plan, status);
     }
     hf_gc_source_close(&file);
@@ -263,8 +251,8 @@ static enum hf_status failure_tell(const struct hf_gc_sweep *sweep, enum hf_stat
     return status;
 }
 
-enum hf_status hf_gc_sweep_mark_own(struct hf_gc_sweep *sweep, struct hf_gc_plan **out_plan,
-                                    struct hf_error *err)
+enum hf_status hf_gc_sweep_mark(struct hf_gc_sweep *sweep, struct hf_gc_plan **out_plan,
+                                struct hf_error *err)
 {
     struct marking m = {.sweep = sweep, .err = err};
 
@@ -288,37 +276,6 @@ enum hf_status hf_gc_sweep_mark_own(struct hf_gc_sweep *sweep, struct hf_gc_plan
         return failure_tell(sweep, status, err);
     }
     *out_plan = m.plan;
-    return HF_OK;
-}
-
-enum hf_status hf_gc_sweep_mark(struct hf_gc_sweep *sweep, struct hf_gc_plan **out_plan,
-                                struct hf_error *err)
-{
-    struct hf_gc_plan *plan = NULL;
-    struct hf_gc_beside beside = {
-        .files = sweep->files,
-        .root = sweep->roots[0],
-        .storage = sweep->storage,
-        .recall = sweep->recall,
-        .plans = &plan,
-        .count = 1,
-        .now_ms = sweep->settings.now_ms,
-        .go_on = sweep->go_on,
-        .arg = sweep->arg,
-    };
-
-    enum hf_status status = hf_gc_sweep_mark_own(sweep, &plan, err);
-    if (status != HF_OK)
-        return status;
-    if (!HF_MUTANT(gc_skips_neighbours))
-        status = failure_tell(sweep, hf_gc_beside_mark(&beside, err), err);
-    if (status == HF_OK && sweep->unreadable.text[0] == '\0')
-        sweep->unreadable = beside.unreadable;
-    if (status != HF_OK) {
-        hf_gc_plan_free(plan);
-        return status;
-    }
-    *out_plan = plan;
     return HF_OK;
 }
 

@@ -2,17 +2,16 @@
  * them names, then goes through all files of the job and gives a reason for each
  * (gc/sweep/plan.h). Deletes nothing.
  *
- * hf_gc_sweep_mark does it for one job alone. For many jobs in one folder, call
- * hf_gc_sweep_mark_own for each, then hf_gc_beside_mark (gc/sweep/sibling_jobs.h) once with all
- * plans: in this order, for the reasons given in gc/sweep/sibling_jobs.c. The number of requests then grows with the jobs, and not with their
- * square.
+ * The plan knows only the job's own checkpoints. Other jobs may use its files too, so the caller's
+ * review has to search the storage after the marks (gc/sweep/storage_search.h).
  *
  * Memory grows with the number of files that checkpoints name, some 32 bytes for each,
  * and not with the files that are there. */
 #ifndef HF_GC_SWEEP_SWEEP_H
 #define HF_GC_SWEEP_SWEEP_H
 
-#include "gc/sweep/sibling_jobs.h"
+#include "gc/sweep/checkpoints.h"
+#include "gc/sweep/plan.h"
 
 enum { HF_GC_ROOTS_MAX = 8 };
 
@@ -20,6 +19,10 @@ enum { HF_GC_ROOTS_MAX = 8 };
 struct hf_gc_review {
     /* False: this checkpoint only has the number of a discarded one, and is kept. */
     bool (*is_discarded)(void *arg, const struct hf_gc_checkpoint *checkpoint);
+    /* Replaces hf_gc_metadata_read_linked for each checkpoint in roots[0]. */
+    enum hf_status (*read)(void *arg, const char *folder, const struct hf_gc_checkpoint *checkpoint,
+                           bool is_discarded, const struct hf_metadata_source *source,
+                           const struct hf_metadata_visitor *plan, struct hf_error *err);
     /* Returns the plan's reason for a file, or one that keeps the file. */
     enum hf_gc_reason (*file)(void *arg, size_t root, const struct hf_gc_entry *entry,
                               enum hf_gc_reason reason);
@@ -52,9 +55,6 @@ struct hf_gc_sweep {
     /* NULL, or for a sweep that is only about `discards`: gets their files, which
      * hf_gc_sweep_list then goes through instead of the whole folder, where that is enough. */
     struct hf_gc_found *found;
-    /* Links that were read before, see struct hf_gc_beside; may be NULL. */
-    struct hf_gc_recall *recall;
-    const char *storage;
     /* Called before each checkpoint that is read and for each file. False ends the sweep
      * with HF_CANCELED. May be NULL. */
     bool (*go_on)(void *arg);
@@ -64,9 +64,7 @@ struct hf_gc_sweep {
     struct hf_error unreadable;
 };
 
-/* Reads the checkpoints of this job, of all jobs beside it, and of those named in
- * `also`. A job that was started from another one's checkpoint may own
- * or use that job's files, so reading only its own would delete too much.
+/* Reads the checkpoints of this job, and those in `also`.
  *
  * Checkpoints may come and go meanwhile. With a list, all of it has to be read; a newer
  * checkpoint names only files that one of these names, or young ones. Without a list,
@@ -78,11 +76,6 @@ struct hf_gc_sweep {
  * of `also`. On HF_OK, free *out_plan with hf_gc_plan_free. */
 HF_MUST_USE enum hf_status hf_gc_sweep_mark(struct hf_gc_sweep *sweep, struct hf_gc_plan **out_plan,
                                             struct hf_error *err);
-
-/* Marks the checkpoints of the job itself, and those of `also`. Statuses as above. The plan is
- * not complete yet: before a file is judged by it, hf_gc_beside_mark has to follow. */
-HF_MUST_USE enum hf_status hf_gc_sweep_mark_own(struct hf_gc_sweep *sweep,
-                                                struct hf_gc_plan **out_plan, struct hf_error *err);
 
 /* The plan's reason for one file or empty directory of roots[root], after the review. */
 enum hf_gc_reason hf_gc_sweep_judge(const struct hf_gc_sweep *sweep, const struct hf_gc_plan *plan,

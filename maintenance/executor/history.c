@@ -587,8 +587,7 @@ static enum hf_status check_trash_not_needed(struct purging *p, struct walk *w)
                 .covers_many_jobs = w->run.head.inside},
     };
 
-    if (p->purge->sources.roots == NULL || !w->run.head.trash || w->run.marks.purging ||
-        HF_MUTANT(purge_ignores_roots))
+    if (!w->run.head.trash || w->run.marks.purging || HF_MUTANT(purge_ignores_roots))
         return HF_OK;
     for (size_t i = 0; i < w->run.head.root_count; i++) {
         if (i == 0 || w->run.head.roots[i][0] != '\0')

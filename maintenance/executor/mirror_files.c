@@ -37,6 +37,7 @@ void hf_mirror_deleter_init(struct hf_mirror_deleter *d, struct hf_executor_sour
                                      .directories = &d->directory,
                                      .directory_count = 1,
                                      .has_no_misplaced_files = true,
+                                     .searches_storage = true,
                                      .dry_run = dry_run};
 }
 

@@ -165,6 +165,7 @@ static bool take_head(const struct reading *r, const json_t *line)
     head->trash = json_is_true(json_object_get(line, "trash"));
     head->inside = json_is_true(json_object_get(line, "inside"));
     head->is_tree = json_is_true(json_object_get(line, "tree"));
+    head->removes_last = json_is_true(json_object_get(line, "removes_last"));
     head->job_has_ended = strcmp(hf_json_text(line, "job"), "ended") == 0;
     if (json_array_size(roots) == 0 || json_array_size(roots) > HF_GC_ROOTS_MAX)
         return false;

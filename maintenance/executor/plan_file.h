@@ -21,6 +21,8 @@ struct hf_gc_plan_head {
     bool inside;
     /* The first root has checkpoint directories below it (nested_directories.h). */
     bool is_tree;
+    /* It removes the last checkpoint of a job on a user's request (maintenance/sweep/claims.h). */
+    bool removes_last;
     bool job_has_ended;
 };
 

@@ -5,11 +5,14 @@
 #include "base/uri.h"
 #include "gc/sweep/sweep.h"
 #include "maintenance/executor/pins.h"
+#include "maintenance/roots/recorded_sources.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-enum { URI_SIZE = HF_GC_FILES_PATH_MAX + 400, RENEW_FACTOR = 20 };
+enum { URI_SIZE = HF_GC_FILES_PATH_MAX + 400, RENEW_FACTOR = 20, QUICK_MS = 200 };
+_Static_assert((int)HF_RECHECK_DIRECTORIES_MAX == (int)HF_GC_ROOTS_MAX,
+               "the directories of a plan");
 
 static void uri_of(const struct hf_recheck *r, const char *path, char out[URI_SIZE])
 {
@@ -43,6 +46,20 @@ static void add_pin(void *arg, const char *job_folder, uint64_t id, enum hf_pin_
                                                       .is_checkpoint_zero = id == 0});
 }
 
+/* The daemon purges only its own runs, which have read the same sources. */
+static enum hf_status check_sources(const struct hf_recheck *r, const struct hf_roots *roots,
+                                    struct hf_error *err)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+
+    if (!r->is_for_trash || r->store->guarded || roots->incomplete.status != HF_OK)
+        return HF_OK;
+    snprintf(directory, sizeof directory, "%s", r->store->home);
+    *strrchr(directory, '/') = '\0';
+    return hf_recorded_sources_check(r->store->files, r->uri, directory, true, roots->services,
+                                     err);
+}
+
 static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_error *err)
 {
     const struct hf_recheck *r = arg;
@@ -52,9 +69,52 @@ static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_erro
 
     if (loader != NULL && !HF_MUTANT(executor_ignores_roots))
         status = loader->load(loader->arg, out, err);
+    if (status == HF_OK)
+        status = check_sources(r, out, err);
+    if (r->stored != NULL)
+        hf_stored_roots_explain(r->stored, out);
     if (status != HF_OK || !r->affects_pins || HF_MUTANT(executor_ignores_pins))
         return status;
     return hf_pins_each(r->store->files, r->store->home, r->job, add_pin, &pinned, err);
+}
+
+static enum hf_status stored_open(struct hf_recheck *r, const struct hf_references_options *given,
+                                  struct hf_error *err)
+{
+    bool has_scope = true;
+
+    if (r->stored != NULL || !(r->is_for_trash || r->searches_storage))
+        return HF_OK;
+    for (size_t i = 0; i < given->scope_count; i++) {
+        hf_free(r->scope[i]);
+        r->scope[i] = hf_strdup(given->scope[i]);
+        has_scope = has_scope && r->scope[i] != NULL;
+    }
+    if (has_scope)
+        r->stored = hf_stored_roots_new(
+            &(struct hf_stored_options){.storages = given->storages,
+                                        .cache = given->cache,
+                                        .has_no_misplaced_files = given->has_no_misplaced_files,
+                                        .scope = (const char *const *)r->scope,
+                                        .scope_count = given->scope_count,
+                                        .registrations = r->sources.registrations});
+    return r->stored != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+}
+
+/* A search is repeated after a load of the roots, but takes at most a twentieth of the time. */
+static enum hf_status stored_search(struct hf_recheck *r, struct hf_error *err)
+{
+    const uint64_t begin = hf_clock_now_ms();
+
+    if (r->has_searched ||
+        (r->search_ms > QUICK_MS && begin - r->searched_at < RENEW_FACTOR * r->search_ms))
+        return HF_OK;
+    hf_stored_roots_forget(r->stored);
+    enum hf_status status = hf_stored_roots_search(r->stored, r->scope[0], HF_STORED_JOBS, err);
+    r->has_searched = status == HF_OK;
+    r->searched_at = hf_clock_now_ms();
+    r->search_ms = status == HF_OK ? r->searched_at - begin : 0;
+    return status;
 }
 
 static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
@@ -87,8 +147,10 @@ static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
     };
     hf_references_free(r->references);
     r->references = NULL;
-    enum hf_status status =
-        announces ? hf_pins_announce(r->store, r->job, r->id, r->announcement, err) : HF_OK;
+    r->has_searched = false;
+    enum hf_status status = stored_open(r, &options, err);
+    if (status == HF_OK && announces)
+        status = hf_pins_announce(r->store, r->job, r->id, r->announcement, err);
     if (status == HF_OK)
         status = hf_references_load(&loader, &options, &r->references, err);
     r->loaded_at = hf_clock_now_ms();
@@ -110,6 +172,12 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
     if (status != HF_OK)
         return status;
     *out = hf_references_find_path(r->references, r->uri, path);
+    if (out->kind == HF_NOT_NEEDED && r->stored != NULL && !HF_MUTANT(executor_ignores_storage)) {
+        status = stored_search(r, err);
+        if (status != HF_OK)
+            return status;
+        *out = hf_stored_roots_find(r->stored, r->uri, path, NULL);
+    }
     const char *objection = out->kind == HF_NOT_NEEDED && r->sources.objection != NULL
                                 ? r->sources.objection(r->sources.objection_arg, path)
                                 : NULL;
@@ -135,6 +203,13 @@ void hf_recheck_renew(struct hf_recheck *r)
 void hf_recheck_release(struct hf_recheck *r)
 {
     hf_pins_withdraw(r->store, r->announcement);
+    hf_stored_roots_free(r->stored);
+    r->stored = NULL;
+    r->search_ms = 0;
+    for (size_t i = 0; i < HF_COUNT_OF(r->scope); i++) {
+        hf_free(r->scope[i]);
+        r->scope[i] = NULL;
+    }
     hf_references_free(r->references);
     r->references = NULL;
 }

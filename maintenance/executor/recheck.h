@@ -4,10 +4,11 @@
 #define HF_MAINTENANCE_EXECUTOR_RECHECK_H
 
 #include "maintenance/executor/work_dir.h"
-#include "maintenance/roots/references.h"
+#include "maintenance/roots/stored_roots.h"
 
 /* How old the roots and pins may be when a file is checked against them. */
 enum { HF_RECHECK_MS = 30 * 1000 };
+enum { HF_RECHECK_DIRECTORIES_MAX = 8 };
 
 /* Where the executor gets its evidence. */
 struct hf_executor_sources {
@@ -18,6 +19,8 @@ struct hf_executor_sources {
     struct hf_files_by_uri *storages;
     /* May be NULL. */
     struct hf_reference_cache *cache;
+    /* For the search of the storage before a permanent deletion. */
+    struct hf_registrations registrations;
     /* Called for a file that no root needs. Returns why the file must be kept nevertheless, or NULL.
      * May be NULL. */
     const char *(*objection)(void *arg, const char *path);
@@ -44,6 +47,8 @@ struct hf_recheck {
     bool is_for_trash;
     bool covers_many_jobs;
     bool has_no_misplaced_files;
+    /* No plan has searched the storage for these files (stored_roots.h). Implied by is_for_trash. */
+    bool searches_storage;
     /* Write nothing to the storage. */
     bool dry_run;
 
@@ -51,6 +56,11 @@ struct hf_recheck {
     struct hf_references *references;
     struct hf_files_by_uri own_storages;
     struct hf_gc_files *own_files;
+    struct hf_stored_roots *stored;
+    char *scope[HF_RECHECK_DIRECTORIES_MAX];
+    bool has_searched;
+    uint64_t searched_at;
+    uint64_t search_ms;
     uint64_t loaded_at;
     uint64_t load_ms;
     char announcement[HF_GC_FILES_PATH_MAX];

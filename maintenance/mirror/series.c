@@ -10,6 +10,7 @@
 #include "maintenance/storage/checkpoint_files.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/file_source.h"
+#include "gc/sweep/storage_search.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,11 +25,8 @@ static bool is_hex(const void *text, size_t size)
 
 bool hf_mirror_is_series_name(struct hf_bytes name)
 {
-    const size_t job = name.size > 7 + HF_MIRROR_KEY_SIZE ? HF_GC_JOB_SIZE + 1 : 0;
-
-    return name.size == 7 + job + HF_MIRROR_KEY_SIZE && memcmp(name.data, "mirror-", 7) == 0 &&
-           (job == 0 || (is_hex(name.data + 7, job - 1) && name.data[6 + job] == '-')) &&
-           is_hex(name.data + 7 + job, HF_MIRROR_KEY_SIZE);
+    _Static_assert((int)HF_MIRROR_KEY_SIZE == (int)HF_GC_SERIES_KEY_SIZE, "one name");
+    return hf_gc_is_series_name(name);
 }
 
 const char *hf_mirror_series_part(const char *path)

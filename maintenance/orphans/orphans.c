@@ -524,6 +524,8 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
     if (o->files != NULL && is_all)
         hf_roots_not_checked(roots, "changes in Kubernetes since the files were saved");
     roots->source_count += (size_t)(o->kube != NULL) + (size_t)(o->zk != NULL);
+    roots->services |= (o->kube != NULL ? HF_SERVICE_KUBERNETES : 0u) |
+                       (o->zk != NULL ? HF_SERVICE_ZOOKEEPER : 0u);
     if (!is_all)
         hf_roots_reduce_to_ha_files(roots);
 }

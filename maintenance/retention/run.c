@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "maintenance/executor/nested_directories.h"
 #include "maintenance/executor/plan_file.h"
+#include "maintenance/roots/recorded_sources.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/sweep/target.h"
 
@@ -15,6 +16,25 @@
 
 /* A run spends at most one part in this many on repeated surveys. */
 enum { SURVEY_SHARE = 10 };
+
+/* Each `.holdfast` of the listing may have a record, and so may each directory above the URI. */
+enum hf_status hf_retention_check_sources(const struct hf_survey *survey, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status = hf_recorded_sources_check(survey->files, survey->uri, survey->path,
+                                                      true, survey->services, err);
+    for (size_t i = 0; status == HF_OK && i < survey->count; i++) {
+        const struct hf_survey_directory *directory = survey->directories[i];
+        if (!directory->has_recorded_sources || strchr(directory->path, '/') == NULL)
+            continue;
+        hf_survey_path(survey, directory, path);
+        *strrchr(path, '/') = '\0';
+        status = hf_recorded_sources_check(survey->files, survey->uri, path, false,
+                                           survey->services, err);
+    }
+    return status;
+}
 
 static enum hf_status survey_with(struct hf_retention_run *run, struct hf_survey_options options,
                                   struct hf_survey **out, struct hf_error *err)
@@ -141,6 +161,7 @@ static enum hf_status plan_entry(void *arg, const struct hf_gc_entry *entry,
     struct hf_gc_entry planned = *entry;
     const bool is_file = entry->kind == HF_GC_FILE;
 
+    p->planned->maybe_claimed += reason == HF_GC_MAYBE_CLAIMED;
     if (reason == HF_GC_UNREADABLE && p->planned->unreadable++ == 0)
         p->planned->unreadable_why = p->directory->note;
     if (hf_gc_reason_verdict(reason) != HF_GC_DELETE)
@@ -290,6 +311,13 @@ static enum hf_status survey_again(struct applying *a, struct hf_error *err)
     enum hf_status status = survey_with(a->run, options, &survey, err);
     if (status != HF_OK)
         return status;
+    status = hf_retention_check_sources(survey, err);
+    if (status == HF_OK && !a->has_surveyed && !a->apply->store->guarded)
+        status = hf_recorded_sources_add(survey->files, survey->path, survey->services, err);
+    if (status != HF_OK) {
+        hf_survey_free(survey);
+        return status;
+    }
     for (size_t i = 0; status == HF_OK && i < survey->count; i++) {
         a->directory = survey->directories[i];
         status = hf_survey_each_file(a->directory, note_reclaimable, a);

@@ -24,6 +24,12 @@ struct hf_retention_run {
 HF_MUST_USE enum hf_status hf_retention_survey(struct hf_retention_run *run, struct hf_survey **out,
                                                struct hf_error *err);
 
+/* HF_CONFLICT: an earlier run in, above or below the URI has read an HA service that the survey has not
+ * (maintenance/roots/recorded_sources.h). hf_retention_apply checks this too, and records the sources
+ * of a user's run. */
+HF_MUST_USE enum hf_status hf_retention_check_sources(const struct hf_survey *survey,
+                                                      struct hf_error *err);
+
 /* Sets the place of the store, which borrows the survey's storage. `state_dir` is used for remote
  * storage. HF_INVALID: the URI is the directory of one job. */
 HF_MUST_USE enum hf_status hf_retention_store_init(struct hf_gc_store *store,
@@ -36,6 +42,7 @@ struct hf_retention_planned {
     uint64_t empty_directories;
     /* Reclaimable files whose path a plan cannot hold (hf_gc_plan_can_hold). They are kept. */
     uint64_t left_out;
+    uint64_t maybe_claimed; /* HF_GC_MAYBE_CLAIMED */
     /* Files that a root which cannot be read may reference, and the note of the first one's directory.
      * The note belongs to the survey. */
     uint64_t unreadable;

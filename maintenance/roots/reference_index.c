@@ -62,6 +62,9 @@ struct hf_references {
     size_t tree_count;
     struct unknown *unknowns;
     size_t unknown_count;
+    bool serves_all_jobs;
+    char *except_uri;
+    struct hf_location except;
     /* Until the index is finished. */
     struct hf_gc_refs added;
     enum hf_status failed;
@@ -115,6 +118,8 @@ void hf_references_free(struct hf_references *references)
         hf_free(references->unknowns[i].cause);
     }
     hf_location_release(&references->queried);
+    hf_location_release(&references->except);
+    hf_free(references->except_uri);
     hf_gc_refs_release(&references->added);
     hf_roots_release(&references->roots);
     hf_free(references->last_covered);
@@ -124,6 +129,48 @@ void hf_references_free(struct hf_references *references)
     hf_free(references->trees);
     hf_free(references->unknowns);
     hf_free(references);
+}
+
+bool hf_reference_index_is_empty(const struct hf_references *index)
+{
+    return index->roots.count == 0 && index->failed == HF_OK;
+}
+
+void hf_reference_index_serve_all_jobs(struct hf_references *index)
+{
+    index->serves_all_jobs = true;
+}
+
+bool hf_reference_index_except(struct hf_references *index, const char *job_uri)
+{
+    if (job_uri == NULL ? index->except_uri == NULL
+                        : index->except_uri != NULL && strcmp(index->except_uri, job_uri) == 0)
+        return true;
+    hf_location_release(&index->queried);
+    hf_location_release(&index->except);
+    hf_free(index->except_uri);
+    index->except_uri = NULL;
+    if (job_uri != NULL && hf_location_init(&index->except, job_uri))
+        index->except_uri = hf_strdup(job_uri);
+    return job_uri == NULL || index->except_uri != NULL;
+}
+
+/* The directory that contains a root's checkpoint, if the index keeps the jobs apart. */
+static struct hf_bytes home_of(const struct hf_references *index, const struct hf_root *root)
+{
+    const char *slash = index->serves_all_jobs ? strrchr(root->uri, '/') : NULL;
+
+    return (struct hf_bytes){(const uint8_t *)root->uri,
+                             slash != NULL ? (size_t)(slash - root->uri) : 0};
+}
+
+static bool is_excepted(const struct hf_references *index, uint32_t root)
+{
+    const struct hf_bytes home = home_of(index, &index->roots.at[root]);
+
+    return index->except_uri != NULL &&
+           (hf_bytes_equal(home, HF_BYTES_OF_STRING(index->except.spelled)) ||
+            hf_bytes_equal(home, HF_BYTES_OF_STRING(index->except.resolved)));
 }
 
 const struct hf_location *hf_reference_index_scope(const struct hf_references *index,
@@ -225,6 +272,8 @@ static enum hf_status file_add(struct hf_references *index, const struct hf_root
     size_t before = index->added.count;
 
     ref.high = (uint64_t)directory + 1;
+    if (index->serves_all_jobs)
+        ref.high |= hf_gc_ref_of(home_of(index, root)).low << 33;
     enum hf_status status = hf_gc_refs_add_ref(&index->added, ref);
     if (status != HF_OK || index->added.count == before)
         return status;
@@ -266,7 +315,9 @@ void hf_reference_index_add_tree(struct hf_references *index, const struct hf_ro
     if (index->failed != HF_OK || !hf_reference_index_overlaps(index, uri))
         return;
     for (size_t i = 0; i < index->tree_count; i++) {
-        if (strcmp(index->trees[i].location.spelled, uri) == 0)
+        if (strcmp(index->trees[i].location.spelled, uri) == 0 &&
+            hf_bytes_equal(home_of(index, &index->roots.at[index->trees[i].root]),
+                           home_of(index, root)))
             return;
     }
     struct tree *trees = hf_grow(index->trees, index->tree_count, sizeof *trees);
@@ -324,6 +375,7 @@ static int by_name(const void *a, const void *b)
 enum hf_status hf_reference_index_finish(struct hf_references *index)
 {
     hf_gc_refs_release(&index->added);
+    hf_location_release(&index->queried);
     if (index->file_count > 0)
         qsort(index->files, index->file_count, sizeof *index->files, by_name);
     return index->failed;
@@ -355,6 +407,43 @@ static bool is_within(struct hf_references *index, const struct hf_location *inn
     return false;
 }
 
+/* Writes a directory's path from its job ID on. 0: it is in no job's directory. */
+static size_t tail_of(const char *directory, char out[HF_GC_PATH_MAX])
+{
+    size_t at = strlen(directory);
+    size_t size = 0;
+
+    return hf_gc_path_job(HF_BYTES_OF_STRING(directory), &at) &&
+                   hf_gc_path_canonical(HF_BYTES_OF_STRING(directory + at), out, HF_GC_PATH_MAX,
+                                        &size)
+               ? size
+               : 0;
+}
+
+static size_t common_directories(const char *one, const char *other)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; one[i] != '\0' && one[i] == other[i]; i++)
+        count += one[i] == '/';
+    return count;
+}
+
+/* In a tree that was copied or moved, the checkpoints still have the old paths. Such a checkpoint is
+ * nearer to the queried directory than to the one that it references. */
+static bool has_queried_tail(const struct hf_references *index, const struct hf_location *other,
+                             uint32_t root)
+{
+    const char *checkpoint = index->roots.at[root].uri;
+    char one[HF_GC_PATH_MAX];
+    char two[HF_GC_PATH_MAX];
+    const size_t size = index->serves_all_jobs ? tail_of(index->queried.spelled, one) : 0;
+
+    return size > 0 && tail_of(other->spelled, two) == size && memcmp(one, two, size) == 0 &&
+           (!other->is_visible || common_directories(checkpoint, index->queried.resolved) >
+                                      common_directories(checkpoint, other->resolved));
+}
+
 static bool query_directory(struct hf_references *index, const char *directory)
 {
     if (index->queried.spelled != NULL && strcmp(index->queried.spelled, directory) == 0)
@@ -365,7 +454,9 @@ static bool query_directory(struct hf_references *index, const char *directory)
     if (!hf_location_init(&index->queried, directory))
         return false;
     for (size_t i = 0; index->queried_tree == NULL && i < index->tree_count; i++) {
-        if (is_within(index, &index->queried, &index->trees[i].location))
+        if (!is_excepted(index, index->trees[i].root) &&
+            (has_queried_tail(index, &index->trees[i].location, index->trees[i].root) ||
+             is_within(index, &index->queried, &index->trees[i].location)))
             index->queried_tree = &index->trees[i];
     }
     return true;
@@ -390,11 +481,16 @@ static const struct file *file_find(struct hf_references *index, const char *nam
         name = metadata;
     }
     for (; i < index->file_count && index->files[i].name == key.name; i++) {
+        if (is_excepted(index, index->files[i].root))
+            continue;
         if (index->files[i].directory == ANY_DIRECTORY)
             return &index->files[i];
         struct directory *directory = index->directories[index->files[i].directory];
+        if (has_queried_tail(index, &directory->location, index->files[i].root))
+            return &index->files[i];
         if (directory->generation != index->generation || !is_state_file(name)) {
             directory->matches =
+
                 hf_location_compare(index->storages, &index->queried, &directory->location, name) !=
                 HF_LOCATION_DIFFERENT;
             directory->generation = is_state_file(name) ? index->generation : 0;
@@ -465,7 +561,7 @@ static struct hf_need need_of(struct hf_references *references, const char *uri)
          i++) {
         const struct unknown *unknown = &references->unknowns[i];
         const struct hf_root *root = &references->roots.at[unknown->root];
-        if (may_reference(root, parent, name) &&
+        if (may_reference(root, parent, name) && !is_excepted(references, unknown->root) &&
             (!unknown->is_within_job || strstr(parent, root->job) != NULL ||
              strstr(references->queried.resolved, root->job) != NULL) &&
             (unknown->within.spelled == NULL
@@ -526,6 +622,11 @@ const char *hf_need_text(const struct hf_need *need, char *out, size_t size)
         snprintf(out, size, "%s", need->cause);
     else if (need->kind == HF_NEEDED)
         snprintf(out, size, "it is needed by %s", hf_root_text(need->root, root, sizeof root));
+    else if (strcmp(need->root->source, HF_SOURCE_STORAGE) == 0)
+        snprintf(out, size,
+                 "it may be needed by a checkpoint that cannot be read: %s. Make it readable, or "
+                 "delete it if it is no longer needed",
+                 need->cause);
     else if (need->root->kind == HF_ROOT_BORROWER)
         snprintf(out, size,
                  "it may be needed by %s, which cannot be read: %s. Mount or configure that "

@@ -8,9 +8,17 @@
 
 /* An empty index. NULL: no memory, or a directory of the scope is too long. */
 struct hf_references *hf_reference_index_new(const struct hf_references_options *options);
-/* Call after the last addition and before the first query. Returns the first failure of an
+/* Call between an addition and the next query. Returns the first failure of an
  * addition: HF_NO_MEMORY or HF_TOO_LARGE. */
 HF_MUST_USE enum hf_status hf_reference_index_finish(struct hf_references *index);
+
+/* Whether nothing was added, and no addition has failed. */
+bool hf_reference_index_is_empty(const struct hf_references *index);
+/* For an index without a scope. A query can then leave out one job's checkpoints. A file also matches
+ * by its path from the job ID on, so that a copy of a directory counts as the original does. */
+void hf_reference_index_serve_all_jobs(struct hf_references *index);
+/* The following queries ignore the roots in this job's directory; NULL: none. False: no memory. */
+HF_MUST_USE bool hf_reference_index_except(struct hf_references *index, const char *job_uri);
 
 const struct hf_location *hf_reference_index_scope(const struct hf_references *index,
                                                    size_t *out_count);

@@ -274,7 +274,7 @@ static void read_writers(struct hf_root_reader *r, const struct job *job)
     }
 }
 
-/* A sweep reads the job directories beside its own by itself. */
+/* A sweep finds the job directories beside its own on the storage (stored_roots.h). */
 static bool is_beside_first_scope(const struct hf_root_reader *r, const char *uri)
 {
     char parent[HF_GC_FILES_PATH_MAX];
@@ -399,30 +399,6 @@ static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *
     return HF_OK;
 }
 
-/* A sweep reads the jobs beside the path that it was given. If that path is a symbolic link, other
- * jobs are beside the link's target. */
-static enum hf_status read_jobs_beside_link_target(struct hf_root_reader *r)
-{
-    hf_auto_buf struct hf_buf directories = HF_BUF(SIZE_MAX / 2);
-    char target[HF_GC_FILES_PATH_MAX];
-    struct hf_root root = {
-        .kind = HF_ROOT_BORROWER, .source = "storage", .cluster = "", .lender = "", .uri = target};
-
-    if (!r->options->skips_first_scope || hf_uri_is_remote(r->scope[0].spelled) ||
-        !hf_location_link_target(r->scope[0].spelled, target) ||
-        HF_MUTANT(references_skip_jobs_beside_link_target))
-        return HF_OK;
-    root.job = hf_location_name(r->scope[0].spelled);
-    if (hf_root_list_siblings(r, target, &directories) != HF_OK)
-        add_unknown(r, &root, r->why.text);
-    for (size_t at = 0; at < directories.size; at += strlen(root.uri) + 1) {
-        root.uri = (const char *)directories.data + at;
-        if (hf_root_read_writer(r, &root, root.uri, 0) > HF_ROOT_GONE)
-            add_unknown(r, &root, r->why.text);
-    }
-    return directories.failed;
-}
-
 /* ---------------------------------------------------------------------------- all roots */
 
 /* Roots without a cluster come last, because a message names the first root that needs a file. */
@@ -518,8 +494,6 @@ static enum hf_status read_roots(const struct hf_roots *roots,
         r.scope = hf_reference_index_scope(r.index, &r.scope_count);
         status = read_jobs(&r, roots);
     }
-    if (status == HF_OK)
-        status = read_jobs_beside_link_target(&r);
     if (status == HF_OK)
         status = hf_reference_index_finish(r.index);
     hf_confinement_set(confinement);

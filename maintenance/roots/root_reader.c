@@ -124,46 +124,6 @@ bool hf_root_is_vacant(struct hf_root_reader *r, const char *directory)
             files->ops->list(files, path, false, on_any_entry, NULL, &ignored) != HF_EXISTS);
 }
 
-struct siblings {
-    const char *parent;
-    const char *own;
-    struct hf_buf *out;
-    bool has_parent;
-};
-
-static enum hf_status on_sibling(void *arg, const struct hf_gc_entry *entry)
-{
-    struct siblings *s = arg;
-    uint64_t checkpoint;
-
-    if (!s->has_parent && hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &checkpoint)) {
-        s->has_parent = true; /* a job with create-subdir: false */
-        hf_buf_append(s->out, s->parent, strlen(s->parent) + 1);
-        return s->out->failed;
-    }
-    if (entry->kind == HF_GC_FILE || strcmp(entry->path, s->own) == 0 ||
-        !hf_gc_job_is_valid(HF_BYTES_OF_STRING(entry->path)))
-        return HF_OK;
-    hf_buf_append(s->out, s->parent, strlen(s->parent));
-    hf_buf_append(s->out, "/", 1);
-    hf_buf_append(s->out, entry->path, strlen(entry->path) + 1);
-    return s->out->failed;
-}
-
-enum hf_status hf_root_list_siblings(struct hf_root_reader *r, const char *directory,
-                                     struct hf_buf *out)
-{
-    char parent[HF_GC_FILES_PATH_MAX];
-    char path[HF_GC_FILES_PATH_MAX];
-    struct siblings siblings = {parent, hf_location_name(directory), out, false};
-    struct hf_gc_files *files;
-
-    hf_location_parent(directory, parent);
-    enum hf_status status = locate(r, parent, &files, path);
-    return status == HF_OK ? files->ops->list(files, path, false, on_sibling, &siblings, &r->why)
-                           : status;
-}
-
 /* `home` is the directory that a missing file belongs to. */
 static bool is_mounted(struct hf_root_reader *r, const char *home)
 {

@@ -47,10 +47,6 @@ bool hf_root_is_read_by_caller(const struct hf_root_reader *r, const char *home)
 bool hf_root_home_is_gone(struct hf_root_reader *r, const char *home);
 /* Whether a local directory is missing or empty, as a mount point is on another host. */
 bool hf_root_is_vacant(struct hf_root_reader *r, const char *directory);
-/* Appends the path of each other job directory in the parent of a local directory, with a NUL. The
- * parent itself is one if it has checkpoints. */
-HF_MUST_USE enum hf_status hf_root_list_siblings(struct hf_root_reader *r, const char *directory,
-                                                 struct hf_buf *out);
 /* Adds the handle file to the index, and writes the checkpoint pointer or restore path in it; "" if
  * it has none. */
 enum hf_root_outcome hf_root_read_handle(struct hf_root_reader *r, const struct hf_root *root,

@@ -48,6 +48,7 @@ void hf_roots_append(struct hf_roots *roots, const struct hf_roots *more)
     for (size_t i = 0; i < more->count; i++)
         hf_roots_add(roots, &more->at[i]);
     roots->source_count += more->source_count;
+    roots->services |= more->services;
     if (more->objects > roots->objects)
         roots->objects = more->objects;
     if (more->incomplete.status != HF_OK)
@@ -116,6 +117,10 @@ const char *hf_root_text(const struct hf_root *root, char *out, size_t size)
                  root->uri[0] != '\0' ? root->uri : "an unknown directory",
                  root->job[0] != '\0' ? "job " : "",
                  root->job[0] != '\0' ? root->job : root->lender);
+    else if (strcmp(root->source, HF_SOURCE_STORAGE) == 0 && root->cluster[0] != '\0')
+        snprintf(out, size,
+                 "cluster %s, whose HA files point to it and whose HA service was not named",
+                 root->cluster);
     else if (!has_subject && root->cluster[0] == '\0')
         snprintf(out, size, "%s (%s%s)", root->uri, root->source, notes[root->state]);
     else

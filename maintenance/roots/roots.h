@@ -42,6 +42,9 @@ enum hf_root_state {
     HF_ROOT_PINNED,
 };
 
+/* The source of the roots in stored_roots.h. */
+#define HF_SOURCE_STORAGE "storage"
+
 /* In a struct hf_roots no text is NULL; "" means unknown or not applicable. */
 struct hf_root {
     enum hf_root_kind kind;
@@ -86,12 +89,16 @@ static inline bool hf_root_has_checkpoint(const struct hf_root *root)
     return root->checkpoint != 0 || root->is_checkpoint_zero;
 }
 
+enum { HF_SERVICE_HOLDFAST = 1, HF_SERVICE_KUBERNETES = 2, HF_SERVICE_ZOOKEEPER = 4 };
+
 /* Zeroed: no roots, and no source was read. */
 struct hf_roots {
     struct hf_root *at;
     size_t count;
     /* How many sources were read. Without a source, only the storage itself is evidence. */
     size_t source_count;
+    /* The kinds of those sources, as a set of HF_SERVICE_… */
+    unsigned services;
     /* Whether a daemon was read, and listed the objects of its entries. */
     enum hf_root_objects { HF_OBJECTS_NO_DAEMON, HF_OBJECTS_LISTED, HF_OBJECTS_OMITTED } objects;
     /* Why a source that was named could not be read completely. Nothing may be deleted unless its
@@ -106,6 +113,18 @@ struct hf_roots {
  * before it deletes. A source that cannot be read makes the roots incomplete, or fails the call. */
 struct hf_roots_loader {
     enum hf_status (*load)(void *arg, struct hf_roots *out, struct hf_error *err);
+    void *arg;
+};
+
+/* Receives a checkpoint directory, and whether it is to be read on any storage. */
+typedef void (*hf_registration_visit)(void *arg, const char *directory, bool is_on_any_storage);
+
+/* The checkpoint directories that clusters have registered with the daemon. */
+struct hf_registrations {
+    /* With a job ID, the directories of the clusters that have had that job are to be read on any
+     * storage. With NULL, the configured storage roots are, and are visited too. May be NULL. */
+    enum hf_status (*each)(void *arg, const char *job, hf_registration_visit visit, void *visit_arg,
+                           struct hf_error *err);
     void *arg;
 };
 

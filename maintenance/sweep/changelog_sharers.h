@@ -7,17 +7,6 @@
 #include "maintenance/roots/roots.h"
 #include "maintenance/sweep/target.h"
 
-/* Receives the checkpoint directory of one cluster, and whether that cluster has had the job. */
-typedef void (*hf_registration_visit)(void *arg, const char *directory, bool has_had_job);
-
-/* The clusters that have registered a checkpoint directory with the daemon. */
-struct hf_registrations {
-    /* NULL: the daemon is no source. */
-    enum hf_status (*each)(void *arg, const char *job, hf_registration_visit visit, void *visit_arg,
-                           struct hf_error *err);
-    void *arg;
-};
-
 /* Whether a file, given by its path below the target's directory `root`, belongs to a changelog. */
 bool hf_changelog_has(size_t root, const char *path);
 /* Adds an HF_ROOT_BORROWER for each directory in which a job with the target's ID may have

@@ -16,6 +16,7 @@
 #include "maintenance/executor/apply.h"
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/sweep/leftovers.h"
+#include "maintenance/sweep/review.h"
 
 #include <string.h>
 
@@ -78,7 +79,8 @@ static enum hf_status judge(struct hf_gc_planning *p, const struct hf_gc_plan *p
     if (p->marked != NULL)
         p->marked(p->arg);
     p->marks = hf_gc_plan_marks(plan);
-    return hf_gc_sweep_list(&p->target->sweep, plan, on_judged, p, err);
+    enum hf_status status = hf_gc_sweep_list(&p->target->sweep, plan, on_judged, p, err);
+    return status == HF_OK ? hf_gc_review_end(p->target, &p->marks, err) : status;
 }
 
 enum hf_status hf_gc_planning_make(struct hf_gc_planning *p, struct hf_error *err)
@@ -120,6 +122,8 @@ static enum hf_status write_head(FILE *file, const struct hf_gc_target *target, 
                                   created, "roots", roots, "trash", trash, "inside", inside, "job",
                                   states[target->sweep.settings.state], "min_age_ms",
                                   (json_int_t)target->sweep.settings.min_age_ms);
+    if (target->removes_last)
+        json_object_set_new(head, "removes_last", json_true());
     bool written = head != NULL &&
                    json_array_size(json_object_get(head, "roots")) == target->sweep.root_count &&
                    json_dumpf(head, file, JSON_COMPACT) == 0 && fputc('\n', file) != EOF;

@@ -10,7 +10,7 @@
 
 struct hf_gc_planning {
     struct hf_gc_target *target;
-    /* The marks, when they were made already (gc/sweep/sweep.h, "for many jobs"); the caller frees
+    /* The marks, when they were made already; the caller frees
      * them. NULL: they are made here. */
     const struct hf_gc_plan *marked_plan;
     /* Only files of discarded checkpoints, not the whole sweep. */

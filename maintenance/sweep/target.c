@@ -9,7 +9,7 @@
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
-#include "maintenance/sweep/target_roots.h"
+#include "maintenance/sweep/review.h"
 #include "base/memory.h"
 #include "base/text.h"
 #include "base/uri.h"
@@ -26,8 +26,10 @@ struct hf_gc_target *hf_gc_target_new(void)
     target->store.lock = -1;
     target->sweep.files = hf_files_folder();
     target->sweep.also = (const char *const *)target->also;
-    target->sweep.review =
-        (struct hf_gc_review){hf_gc_needs_is_discarded, hf_gc_needs_review, target};
+    target->sweep.review = (struct hf_gc_review){.is_discarded = hf_gc_review_is_discarded,
+                                                 .read = hf_gc_review_read,
+                                                 .file = hf_gc_review_file,
+                                                 .arg = target};
     return target;
 }
 
@@ -223,8 +225,8 @@ static void on_pin(void *arg, const char *job_folder, uint64_t id, enum hf_pin_s
     pins->count = kept;
 }
 
-enum hf_status hf_gc_target_heed_pins(const struct hf_gc_target *target, uint64_t *discards,
-                                      size_t *count, struct hf_error *err)
+static enum hf_status heed_pins(const struct hf_gc_target *target, uint64_t *discards,
+                                size_t *count, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
     struct pins pins = {discards, *count};
@@ -243,9 +245,7 @@ enum hf_status hf_gc_target_ready(struct hf_gc_target *target, struct hf_error *
 {
     hf_gc_store_init(&target->store, target->store_place);
     hf_gc_store_attach(&target->store, target->sweep.files, target->roots[0]);
-    enum hf_status status = HF_OK;
-    if (!target->pins_later)
-        status = hf_gc_target_heed_pins(target, target->discards, &target->discard_count, err);
+    enum hf_status status = heed_pins(target, target->discards, &target->discard_count, err);
     target->sweep.discards = target->discards;
     target->sweep.discard_count = target->discard_count;
     return status;

@@ -40,9 +40,8 @@ struct hf_gc_target {
     char uri[HF_GC_FILES_PATH_MAX];
     char store_place[HF_GC_FILES_PATH_MAX];
     char roots[HF_GC_ROOTS_MAX][HF_GC_FILES_PATH_MAX];
-    /* hf_gc_target_ready leaves the pins to the caller, who asks for them only where a pass
-     * over the folder has shown that there may be any. */
-    bool pins_later;
+    /* The user deletes the only checkpoint in the directory. */
+    bool removes_last;
 };
 
 /* NULL: no memory. */
@@ -72,12 +71,6 @@ HF_MUST_USE enum hf_status hf_gc_target_look(const struct hf_gc_target *target, 
 /* The path of a URI on the target's storage; NULL: it is elsewhere. `out` has
  * HF_GC_FILES_PATH_MAX bytes. */
 const char *hf_gc_target_path(const struct hf_gc_target *target, const char *uri, char *out);
-
-/* Takes pinned checkpoints out of a list of discards: they are not deleted, whoever orders
- * it. Asks the storage, unless the list is empty. */
-HF_MUST_USE enum hf_status hf_gc_target_heed_pins(const struct hf_gc_target *target,
-                                                  uint64_t *discards, size_t *count,
-                                                  struct hf_error *err);
 
 /* Call last, before the sweep: removes pinned checkpoints from the discards, and gives
  * the lists to `sweep`. */

@@ -4,55 +4,11 @@
 #include "base/mutant.h"
 #include "base/text.h"
 #include "base/uri.h"
-#include "maintenance/roots/locations.h"
+#include "maintenance/sweep/needs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-struct limit {
-    uint64_t id;
-    uint64_t written_by_ms;
-};
-
-struct hf_gc_needs {
-    struct hf_references *references;
-    struct hf_files_by_uri *storages;
-    /* The target's first directory, and its spelling in the job's own records. */
-    struct hf_location here;
-    struct hf_location registered;
-    /* One for each accepted discard. */
-    struct limit *limits;
-    size_t limit_count;
-    struct hf_need unknown;
-    /* The references of the jobs that share the changelog, or why they could not be read. */
-    struct hf_registrations registrations;
-    struct hf_references *sharers;
-    struct hf_error sharers_error;
-};
-
-void hf_gc_needs_free(struct hf_gc_needs *needs)
-{
-    if (needs == NULL)
-        return;
-    hf_references_free(needs->references);
-    hf_references_free(needs->sharers);
-    hf_location_release(&needs->here);
-    hf_location_release(&needs->registered);
-    hf_free(needs->limits);
-    hf_free(needs);
-}
-
-struct hf_need hf_gc_needs_unknown(const struct hf_gc_needs *needs)
-{
-    return needs != NULL ? needs->unknown : (struct hf_need){HF_NOT_NEEDED, NULL, ""};
-}
-
-const char *hf_gc_needs_not_checked(const struct hf_gc_needs *needs)
-{
-    return needs != NULL && needs->references != NULL ? hf_references_not_checked(needs->references)
-                                                      : "";
-}
 
 static enum hf_status no_memory(struct hf_error *err)
 {
@@ -104,56 +60,6 @@ static enum hf_status compare(const struct hf_gc_needs *needs, const char *direc
         *out = HF_LOCATION_SAME;
     hf_location_release(&other);
     return HF_OK;
-}
-
-/* The URIs of the target's directories. */
-struct scope {
-    char uris[HF_GC_ROOTS_MAX][HF_GC_FILES_PATH_MAX];
-    const char *at[HF_GC_ROOTS_MAX];
-};
-
-/* Sets the options that follow from the target. They point into *out_scope, which the caller frees. */
-static enum hf_status options_init(const struct hf_gc_target *target, struct scope **out_scope,
-                                   struct hf_references_options *out, struct hf_error *err)
-{
-    char storage[HF_GC_FILES_PATH_MAX];
-    struct scope *scope = *out_scope = hf_malloc(sizeof *scope);
-    enum hf_status status = HF_OK;
-
-    if (scope == NULL)
-        return no_memory(err);
-    if (!hf_uri_storage(target->uri, storage, sizeof storage))
-        storage[0] = '\0';
-    for (size_t i = 0; status == HF_OK && i < target->sweep.root_count; i++) {
-        status = hf_gc_path(scope->uris[i], err, "%s%s", storage, target->roots[i]);
-        scope->at[i] = scope->uris[i];
-    }
-    *out = (struct hf_references_options){.storages = target->needs->storages,
-                                          .scope = scope->at,
-                                          .scope_count = target->sweep.root_count,
-                                          .skips_first_scope = true,
-                                          .go_on = target->sweep.go_on,
-                                          .arg = target->sweep.arg};
-    return status;
-}
-
-static struct hf_need sharers_find(const struct hf_gc_target *target, const char *path)
-{
-    struct hf_gc_needs *needs = target->needs;
-    struct hf_error *err = &needs->sharers_error;
-
-    if (needs->sharers == NULL && err->status == HF_OK) {
-        hf_auto_free struct scope *scope = NULL;
-        struct hf_references_options options;
-        struct hf_roots roots = {0};
-        hf_changelog_sharers_add(target, &needs->registrations, &roots);
-        err->status = options_init(target, &scope, &options, err);
-        if (err->status == HF_OK)
-            err->status = hf_references_read(&roots, &options, &needs->sharers, err);
-        hf_roots_release(&roots);
-    }
-    return needs->sharers != NULL ? hf_references_find_path(needs->sharers, target->uri, path)
-                                  : (struct hf_need){HF_NEED_UNKNOWN, NULL, err->text};
 }
 
 /* ---------------------------------------------------------------------------- discards */
@@ -220,65 +126,12 @@ enum hf_status hf_gc_target_add_discard(struct hf_gc_target *target, struct hf_g
     if (discard->need.kind != HF_NOT_NEEDED && !HF_MUTANT(gc_discards_a_root))
         return HF_OK;
     discard->result = HF_GC_DISCARD_ACCEPTED;
-    struct limit *limits = hf_grow(needs->limits, needs->limit_count, sizeof *limits);
+    struct hf_gc_limit *limits = hf_grow(needs->limits, needs->limit_count, sizeof *limits);
     if (limits == NULL)
         return no_memory(err);
     needs->limits = limits;
-    limits[needs->limit_count++] = (struct limit){id, discard->written_by_ms};
+    limits[needs->limit_count++] = (struct hf_gc_limit){id, discard->written_by_ms};
     return ids_add(&target->discards, &target->discard_count, id, err);
-}
-
-/* Whether a file of chk-<id> was written after the checkpoint that is to be discarded. */
-static bool is_later(const struct hf_gc_needs *needs, uint64_t id, uint64_t modified_ms)
-{
-    bool later = false;
-
-    for (size_t i = 0; needs != NULL && i < needs->limit_count; i++) {
-        const struct limit *limit = &needs->limits[i];
-        if (limit->id != id)
-            continue;
-        if (limit->written_by_ms == 0 || modified_ms <= limit->written_by_ms)
-            return false;
-        later = true;
-    }
-    return later && !HF_MUTANT(gc_discard_ignores_time);
-}
-
-bool hf_gc_needs_is_discarded(void *arg, const struct hf_gc_checkpoint *checkpoint)
-{
-    const struct hf_gc_target *target = arg;
-
-    return !is_later(target->needs, checkpoint->id, checkpoint->modified_ms);
-}
-
-enum hf_gc_reason hf_gc_needs_review(void *arg, size_t root, const struct hf_gc_entry *entry,
-                                     enum hf_gc_reason reason)
-{
-    const struct hf_gc_target *target = arg;
-    struct hf_gc_needs *needs = target->needs;
-    const struct hf_bytes top = {(const uint8_t *)entry->path, strcspn(entry->path, "/")};
-    char path[HF_GC_FILES_PATH_MAX];
-    uint64_t id;
-
-    if (needs == NULL || hf_gc_reason_verdict(reason) == HF_GC_UNCERTAIN ||
-        (hf_gc_reason_verdict(reason) == HF_GC_KEEP && reason != HF_GC_RELEASED_YOUNG))
-        return reason;
-    if (reason == HF_GC_DISCARDED && hf_gc_chk_parse(top, &id) &&
-        is_later(needs, id, entry->modified_ms))
-        return HF_GC_PENDING;
-    if (hf_gc_path(path, NULL, "%s/%s", target->roots[root], entry->path) != HF_OK)
-        return HF_GC_FOREIGN;
-    struct hf_need need = hf_references_find_path(needs->references, target->uri, path);
-    if (need.kind == HF_NOT_NEEDED && entry->kind == HF_GC_FILE &&
-        hf_changelog_has(root, entry->path))
-        need = sharers_find(target, path);
-    if (need.kind == HF_NOT_NEEDED || HF_MUTANT(gc_ignores_roots))
-        return reason;
-    if (need.kind == HF_NEEDED)
-        return HF_GC_NAMED;
-    if (needs->unknown.kind == HF_NOT_NEEDED)
-        needs->unknown = need;
-    return HF_GC_UNREADABLE;
 }
 
 /* ---------------------------------------------------------------------------- roots */
@@ -322,6 +175,7 @@ static void on_root(void *arg, const struct hf_root *root)
     struct resident resident = {.is_owners = is_owners(f->facts, root)};
     char directory[HF_GC_FILES_PATH_MAX];
 
+    f->target->needs->has_claimant |= hf_claim_is_recorded(root, f->target->uri);
     if (f->status != HF_OK || root->state != HF_ROOT_ACTIVE)
         return;
     if (resident.is_owners && root->kind == HF_ROOT_CHECKPOINT)
@@ -418,7 +272,7 @@ static enum hf_status take_writers(struct filling *f)
             snprintf(target->shared_with, sizeof target->shared_with, "%s",
                      hf_text_or(writer->root->cluster, "(hidden)"));
     }
-    if (target->shared_with[0] == '\0' || f->facts->discards_only)
+    if (target->shared_with[0] == '\0' || f->facts->goal != HF_GC_SWEEP)
         return HF_OK;
     return hf_error_set(
         f->err, HF_CONFLICT,
@@ -430,10 +284,10 @@ static enum hf_status take_writers(struct filling *f)
 static enum hf_status read_references(struct filling *f)
 {
     struct hf_gc_target *target = f->target;
-    hf_auto_free struct scope *scope = NULL;
+    hf_auto_free struct hf_gc_scope_uris *scope = NULL;
     struct hf_references_options options;
 
-    enum hf_status status = options_init(target, &scope, &options, f->err);
+    enum hf_status status = hf_gc_needs_options(target, &scope, &options, f->err);
     if (status != HF_OK)
         return status;
     if (!hf_location_init(&target->needs->here, scope->uris[0]) ||
@@ -459,6 +313,9 @@ enum hf_status hf_gc_target_fill(struct hf_gc_target *target,
         return no_memory(err);
     target->needs->storages = facts->storages;
     target->needs->registrations = facts->registrations;
+    target->needs->stored = facts->stored;
+    target->needs->goal = facts->goal;
+    target->needs->is_unclaimed = facts->is_unclaimed;
     target->needs->unknown.cause = "";
     enum hf_status status = read_references(&f);
     for (size_t i = 0; status == HF_OK && i < f.copies.count; i++)

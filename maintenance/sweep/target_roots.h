@@ -2,13 +2,12 @@
  * hf_gc_target_fill, after the target has its directories and settings and before
  * hf_gc_target_ready.
  *
- * The plan (gc/sweep/plan.h) classifies a file by the checkpoints in and beside the job's directory.
- * The references of all roots (maintenance/roots/references.h) then override each verdict that would
- * delete it. */
+ * The plan (gc/sweep/plan.h) classifies a file by the checkpoints in the job's directory. review.h
+ * then overrides each verdict that would delete a file that anything else needs. */
 #ifndef HF_MAINTENANCE_SWEEP_TARGET_ROOTS_H
 #define HF_MAINTENANCE_SWEEP_TARGET_ROOTS_H
 
-#include "maintenance/roots/references.h"
+#include "maintenance/roots/stored_roots.h"
 #include "maintenance/sweep/changelog_sharers.h"
 
 enum hf_gc_discard_result {
@@ -32,6 +31,16 @@ struct hf_gc_discard {
     struct hf_need need;
 };
 
+/* All but a sweep are permitted in a directory that several clusters write to. */
+enum hf_gc_goal {
+    HF_GC_SWEEP,
+    /* The exclusive files of a checkpoint that a user deletes. */
+    HF_GC_DELETE_CHECKPOINT,
+    /* Recorded discards, without or with the shared files that they release. */
+    HF_GC_DISCARD_EXCLUSIVE,
+    HF_GC_DISCARD_ALL,
+};
+
 struct hf_gc_target_facts {
     const struct hf_roots *roots;
     /* The job that the sweep is about, as its roots name it. NULL: only the directory is known. */
@@ -42,9 +51,12 @@ struct hf_gc_target_facts {
     const char *registered_uri;
     struct hf_gc_discard *discards;
     size_t discard_count;
-    /* Only discards will be carried out, which is permitted in a directory that several clusters
-     * write to. */
-    bool discards_only;
+    enum hf_gc_goal goal;
+    /* The user states that no job has claimed a checkpoint that is gone (claims.h). */
+    bool is_unclaimed;
+    /* Searched when the first file is about to be deleted. It must outlive target->needs. NULL: the
+     * caller applies the evidence on the storage itself. */
+    struct hf_stored_roots *stored;
     /* See struct hf_references_options. It costs a second read of each _metadata without an object. */
     bool finds_misplaced_files;
     /* Read when the first changelog file is about to be deleted. Its `arg` must outlive
@@ -59,7 +71,7 @@ struct hf_gc_target_facts {
  * begun_ms. If a job other than the named one writes to the directory, the state becomes
  * HF_GC_RUNNING. Uses sweep.go_on.
  *
- * HF_CONFLICT: several clusters write to the directory, and discards_only is false; the message does
+ * HF_CONFLICT: several clusters write to the directory, and the goal is a sweep; the message does
  * not name them. Other failures are those of hf_references_read. */
 HF_MUST_USE enum hf_status hf_gc_target_fill(struct hf_gc_target *target,
                                              const struct hf_gc_target_facts *facts,
@@ -69,19 +81,5 @@ HF_MUST_USE enum hf_status hf_gc_target_fill(struct hf_gc_target *target,
 HF_MUST_USE enum hf_status hf_gc_target_add_discard(struct hf_gc_target *target,
                                                     struct hf_gc_discard *discard,
                                                     struct hf_error *err);
-
-/* target->needs may be moved to another target of the same directories, which then judges files in
- * the same way. */
-void hf_gc_needs_free(struct hf_gc_needs *needs); /* accepts NULL */
-/* The first root that could not be read and has kept a file; kind HF_NOT_NEEDED if there is none.
- * Call after the files were judged. Accepts NULL. */
-struct hf_need hf_gc_needs_unknown(const struct hf_gc_needs *needs);
-/* See hf_references_not_checked. Accepts NULL. */
-const char *hf_gc_needs_not_checked(const struct hf_gc_needs *needs);
-
-/* The callbacks of struct hf_gc_review; `arg` is the target. */
-bool hf_gc_needs_is_discarded(void *arg, const struct hf_gc_checkpoint *checkpoint);
-enum hf_gc_reason hf_gc_needs_review(void *arg, size_t root, const struct hf_gc_entry *entry,
-                                     enum hf_gc_reason reason);
 
 #endif

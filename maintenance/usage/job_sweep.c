@@ -9,7 +9,7 @@
 #include "maintenance/roots/root_index.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/files_folder.h"
-#include "maintenance/sweep/target_roots.h"
+#include "maintenance/sweep/review.h"
 
 #include <inttypes.h>
 #include <stdio.h>

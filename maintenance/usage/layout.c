@@ -84,7 +84,8 @@ static bool find_trash(const struct segments *s, struct hf_layout *out)
         if (slash != NULL)
             next.size = (size_t)(slash - next.data);
         if (IS(next, "trash") || IS(next, "replaced") || IS(next, "plans") || IS(next, "pins") ||
-            IS(next, "running") || IS(next, "audit") || IS(next, "lock")) {
+            IS(next, "running") || IS(next, "sources") || IS(next, "borrowers") ||
+            IS(next, "audit") || IS(next, "lock")) {
             *out = (struct hf_layout){
                 .kind = HF_SURVEY_TRASH, .size = size > s->top ? size : s->top, .is_certain = true};
             return true;

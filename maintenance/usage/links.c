@@ -1,4 +1,5 @@
-/* A link is identified by the job ID and the path below the job's directory, as in gc/sweep/plan.h.
+/* The references are collected in maintenance/roots/stored_roots.h, as for a sweep. The survey reads the
+ * checkpoints below its URI itself, because it has listed them and knows which have expired.
  *
  * A checkpoint that cannot be read may reference any file, so nothing is reclaimable. One that is
  * corrupt for certain cannot be restored, and affects only the jobs beside it, as in a sweep. */
@@ -6,8 +7,9 @@
 
 #include "base/mutant.h"
 #include "base/text.h"
-#include "gc/formats/misplaced_files.h"
+#include "maintenance/roots/locations.h"
 #include "maintenance/storage/concurrent.h"
+#include "maintenance/sweep/claims.h"
 #include "maintenance/usage/layout.h"
 #include "maintenance/usage/problems.h"
 
@@ -15,41 +17,141 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Listings after the first. See gc/sweep/sibling_jobs.c. */
+/* Listings after the first. See gc/sweep/storage_search.h. */
 enum { CONFIRMATIONS = 2 };
 
 struct hf_survey_links {
-    struct hf_gc_refs lenders; /* job IDs */
-    struct hf_gc_refs files;
-    struct hf_gc_refs folders;    /* of merged files */
-    struct hf_gc_refs savepoints; /* names */
-    struct hf_gc_refs misplaced;  /* names of files, in any checkpoint or savepoint */
-    bool has_expired_savepoint;
+    struct hf_stored_roots *stored;
+    struct hf_removals removals;
     /* Each `_metadata` that was read, by its path, size and time. */
     struct hf_gc_refs read;
     /* The directories whose jobs lie beside a corrupt checkpoint. */
     struct hf_gc_refs corrupt_parents;
 };
 
+static enum hf_status search_outside(struct hf_surveying *s, struct hf_error *err)
+{
+    enum hf_stored_start start = HF_STORED_SURVEYED_TREE;
+
+    for (size_t i = 0; start != HF_STORED_JOB && i < s->job_count; i++) {
+        const char *path = s->jobs[i]->is.path;
+        if (strchr(path, '/') == NULL)
+            start = path[0] == '\0' ? HF_STORED_JOB : HF_STORED_SURVEYED_JOBS;
+    }
+    for (size_t i = 0; i < s->is.count; i++) {
+        char uri[HF_GC_FILES_PATH_MAX];
+        if (s->is.directories[i]->kind != HF_SURVEY_TRASH)
+            continue;
+        hf_location_parent(hf_survey_uri(&s->is, s->is.directories[i], uri), uri);
+        hf_stored_roots_take_notes(s->links->stored, uri);
+    }
+    return hf_stored_roots_search(s->links->stored, s->is.uri, start, err);
+}
+
+struct ha_files {
+    const char *directory;
+    struct hf_buf uris;
+};
+
+static enum hf_status add_ha_file(void *arg, const struct hf_gc_entry *entry,
+                                  enum hf_gc_reason *reason)
+{
+    struct ha_files *files = arg;
+
+    (void)reason;
+    if (entry->kind != HF_GC_FILE)
+        return HF_OK;
+    hf_buf_append(&files->uris, files->directory, strlen(files->directory));
+    hf_buf_append(&files->uris, "/", 1);
+    hf_buf_append(&files->uris, entry->path, strlen(entry->path) + 1);
+    return files->uris.failed;
+}
+
+static enum hf_status read_ha_directory(void *arg, size_t index, struct hf_error *err)
+{
+    struct hf_surveying *s = arg;
+    struct hf_surveyed *d = HF_SURVEYED(s->is.directories[index]);
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (d->is.kind != HF_SURVEY_HA)
+        return HF_OK;
+    struct ha_files files = {hf_survey_uri(&s->is, &d->is, uri), HF_BUF(SIZE_MAX / 2)};
+    enum hf_status status =
+        hf_records_each(&d->records, add_ha_file, &files) == HF_OK
+            ? hf_stored_roots_read_ha(s->links->stored, hf_buf_bytes(&files.uris), err)
+            : hf_surveying_no_memory(err);
+    hf_buf_release(&files.uris);
+    return status;
+}
+
+/* A job has not ended while HA files that no source explains reference it. */
+static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *err)
+{
+    struct hf_stored_roots *stored = s->links->stored;
+    char note[HF_ERROR_TEXT_MAX];
+    bool may_expire = false;
+
+    for (size_t i = 0; i < s->is.count; i++) {
+        const struct hf_survey_directory *d = s->is.directories[i];
+        may_expire = may_expire || d->state == HF_SURVEY_ENDED || d->kind == HF_SURVEY_SAVEPOINT;
+    }
+    if (!may_expire || (s->is.services == 0 && !s->options->is_without_ha))
+        return HF_OK;
+    enum hf_status status = hf_concurrent_each(s->is.count, read_ha_directory, s, err);
+    if (status == HF_OK)
+        status = search_outside(s, err);
+    for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
+        struct hf_survey_directory *d = &s->jobs[i]->is;
+        const char *cluster = hf_stored_roots_unexplained(stored, d->job, true);
+        if (cluster == NULL || d->state != HF_SURVEY_ENDED)
+            continue;
+        snprintf(note, sizeof note, HF_SURVEY_UNEXPLAINED, cluster);
+        d->state = HF_SURVEY_UNKNOWN;
+        d->cluster = hf_text_or(hf_surveying_text(s, cluster), "");
+        d->note = hf_text_or(hf_surveying_text(s, note), "");
+        s->is.unexplained = hf_text_or(s->is.unexplained, d->cluster);
+    }
+    return status;
+}
+
+/* Below the URI, the listing has shown every `.holdfast`. */
+static bool may_have_plans(const void *arg, const char *directory)
+{
+    const struct hf_surveying *s = arg;
+    const char *below = hf_surveying_below(s->is.path, directory);
+    char path[HF_GC_FILES_PATH_MAX];
+
+    return below == NULL ||
+           (hf_gc_path(path, NULL, "%s%s.holdfast", below, below[0] != '\0' ? "/" : "") == HF_OK &&
+            hf_surveying_find(s, HF_SURVEY_TRASH, HF_BYTES_OF_STRING(path)) != NULL);
+}
+
 enum hf_status hf_survey_links_open(struct hf_surveying *s, struct hf_error *err)
 {
+    const struct hf_survey_options *options = s->options;
     struct hf_survey_links *links = s->links = hf_calloc(1, sizeof *links);
 
     if (links == NULL)
         return hf_surveying_no_memory(err);
-    hf_gc_refs_init(&links->lenders, HF_GC_REFS_MAX);
-    hf_gc_refs_init(&links->files, HF_GC_REFS_MAX);
-    hf_gc_refs_init(&links->folders, HF_GC_REFS_MAX);
-    hf_gc_refs_init(&links->savepoints, HF_GC_REFS_MAX);
-    hf_gc_refs_init(&links->misplaced, HF_GC_REFS_MAX);
     hf_gc_refs_init(&links->read, HF_GC_REFS_MAX);
     hf_gc_refs_init(&links->corrupt_parents, HF_GC_REFS_MAX);
-    for (size_t i = 0; i < s->is.count; i++) {
-        const struct hf_survey_directory *d = s->is.directories[i];
-        if (d->kind == HF_SURVEY_SAVEPOINT && d->is_expired)
-            links->has_expired_savepoint = true;
+    links->removals = (struct hf_removals){.may_have_plans = may_have_plans, .arg = s};
+    links->stored =
+        hf_stored_roots_new(&(struct hf_stored_options){.storages = options->storages,
+                                                        .cache = s->cache,
+                                                        .go_on = options->go_on,
+                                                        .arg = options->arg,
+                                                        .registrations = options->registrations});
+    if (links->stored == NULL)
+        return hf_surveying_no_memory(err);
+    if (options->roots != NULL)
+        hf_stored_roots_explain(links->stored, options->roots);
+    for (size_t i = 0; i < options->known_count; i++) {
+        if (options->known[i].has_ended)
+            hf_stored_roots_explain_end(links->stored, options->known[i].cluster,
+                                        options->known[i].job);
     }
-    return HF_OK;
+    return keep_unexplained(s, err);
 }
 
 void hf_survey_links_close(struct hf_surveying *s)
@@ -58,27 +160,14 @@ void hf_survey_links_close(struct hf_surveying *s)
 
     if (links == NULL)
         return;
-    hf_gc_refs_release(&links->lenders);
-    hf_gc_refs_release(&links->files);
-    hf_gc_refs_release(&links->folders);
-    hf_gc_refs_release(&links->savepoints);
-    hf_gc_refs_release(&links->misplaced);
+    if (links->stored != NULL)
+        s->is.extent = *hf_stored_roots_extent(links->stored);
+    hf_stored_roots_free(links->stored);
+    hf_removals_release(&links->removals);
     hf_gc_refs_release(&links->read);
     hf_gc_refs_release(&links->corrupt_parents);
     hf_free(links);
     s->links = NULL;
-}
-
-static struct hf_bytes job_bytes(const char *job)
-{
-    return (struct hf_bytes){(const uint8_t *)job, HF_GC_JOB_SIZE};
-}
-
-static struct hf_bytes key_of(const char *job, struct hf_gc_ref name,
-                              uint8_t out[HF_GC_JOB_SIZE + sizeof name])
-{
-    memcpy(mempcpy(out, job, HF_GC_JOB_SIZE), &name, sizeof name);
-    return (struct hf_bytes){out, HF_GC_JOB_SIZE + sizeof name};
 }
 
 static struct hf_gc_ref identity_of(const char *folder, const struct hf_gc_checkpoint *checkpoint)
@@ -108,57 +197,15 @@ static struct hf_bytes parent_of(const struct hf_surveyed *d)
 /* ---------------------------------------------------------------------------- one checkpoint */
 
 struct reading {
-    struct hf_survey_links *links;
-    const char *name; /* of the checkpoint's directory */
     struct hf_metadata_visitor plan;
     struct hf_survey_wanted *wanted; /* may be NULL */
 };
 
-static enum hf_status on_link(void *arg, const struct hf_gc_link *link)
-{
-    const struct reading *r = arg;
-    uint8_t key[HF_GC_JOB_SIZE + sizeof link->name];
-
-    if (link->kind == HF_GC_LINK_UNCLEAR)
-        return HF_INVALID;
-    enum hf_status status = hf_gc_refs_add(&r->links->lenders, job_bytes(link->job));
-    if (status != HF_OK)
-        return status;
-    return hf_gc_refs_add(link->kind == HF_GC_LINK_FOLDER ? &r->links->folders : &r->links->files,
-                          key_of(link->job, link->name, key));
-}
-
-/* A job that has claimed a native savepoint continues to use its files. */
-static enum hf_status note_savepoints(const struct reading *r, struct hf_bytes path)
-{
-    static const char prefix[] = "savepoint-";
-    const uint8_t *end = path.data + path.size;
-    enum hf_status status = HF_OK;
-
-    for (const uint8_t *at = path.data;
-         status == HF_OK &&
-         (at = memmem(at, (size_t)(end - at), prefix, sizeof prefix - 1)) != NULL;
-         at++) {
-        const uint8_t *slash = memchr(at, '/', (size_t)(end - at));
-        const struct hf_bytes name = {at, (size_t)((slash != NULL ? slash : end) - at)};
-        if (!hf_bytes_equal(name, HF_BYTES_OF_STRING(r->name)))
-            status = hf_gc_refs_add(&r->links->savepoints, name);
-    }
-    return status;
-}
-
 static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
 {
     const struct reading *r = arg;
-    enum hf_status status = HF_OK;
+    enum hf_status status = r->wanted != NULL ? hf_survey_wanted_add(r->wanted, handle) : HF_OK;
 
-    if (r->links->has_expired_savepoint && handle->kind != HF_METADATA_INLINE &&
-        handle->path.size > 0)
-        status = note_savepoints(r, handle->path);
-    if (status == HF_OK && hf_handle_may_be_misplaced(handle, r->name))
-        status = hf_gc_refs_add(&r->links->misplaced, handle->path);
-    if (status == HF_OK && r->wanted != NULL)
-        status = hf_survey_wanted_add(r->wanted, handle);
     return status == HF_OK && r->plan.handle != NULL ? r->plan.handle(r->plan.arg, handle) : status;
 }
 
@@ -214,20 +261,22 @@ enum hf_status hf_survey_links_read(struct hf_surveying *s, struct hf_surveyed *
                                     const char *folder, const struct hf_gc_checkpoint *checkpoint,
                                     struct hf_gc_plan *plan, struct hf_error *err)
 {
-    struct reading r = {.links = s->links, .name = strrchr(folder, '/') + 1};
+    struct reading r = {.wanted = NULL};
     const struct hf_metadata_visitor visitor = {
         .arg = &r, .handle = on_handle, .folder = on_folder};
-    struct hf_gc_linking linking = {
-        .folder = folder,
-        .files = s->is.files,
-        .found = on_link,
-        .arg = &r,
-        .next = &visitor,
-        .includes_own = plan == NULL || (d->has_namesake && !HF_MUTANT(survey_ignores_namesakes))};
     const struct hf_gc_ref identity = identity_of(folder, checkpoint);
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_survey_wanted wanted;
     struct hf_gc_source file;
+    const struct hf_stored_checkpoint stored = {
+        .files = s->is.files,
+        .storage_uri = s->is.uri,
+        .folder = folder,
+        .checkpoint = checkpoint,
+        .source = &file.source,
+        .next = &visitor,
+        .is_root = true,
+        .is_late = plan == NULL && d != NULL && d->is.kind == HF_SURVEY_JOB};
     struct hf_error why = {0};
 
     enum hf_status status = hf_surveying_go_on(s, err);
@@ -241,8 +290,7 @@ enum hf_status hf_survey_links_read(struct hf_surveying *s, struct hf_surveyed *
         r.wanted = s->options->finds_problems && is_newest(d, checkpoint) ? &wanted : NULL;
         status = plan != NULL ? hf_gc_plan_mark(plan, folder, false, &r.plan) : HF_OK;
         if (status == HF_OK) {
-            status = hf_gc_links_read(NULL, &(struct hf_gc_identity){.path = path}, &linking,
-                                      &file.source, &why);
+            status = hf_stored_roots_parse(s->links->stored, &stored, &why);
             if (plan != NULL)
                 hf_gc_plan_mark_end(plan, status == HF_NOT_FOUND ? HF_OK : status);
         }
@@ -441,17 +489,10 @@ static enum hf_status read_new(struct hf_surveying *s, const char *directory, st
     return status;
 }
 
-/* If the URI is the directory of one job, the jobs beside it count as they do in a sweep. */
-static enum hf_status read_outside(struct hf_surveying *s, struct hf_error *err)
+static enum hf_status read_linked(struct hf_surveying *s, struct hf_error *err)
 {
-    char parent[HF_GC_FILES_PATH_MAX];
     enum hf_status status = HF_OK;
 
-    if (hf_surveying_find(s, HF_SURVEY_JOB, HF_BYTES_OF_STRING("")) != NULL) {
-        snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(s->is.path, '/') - s->is.path),
-                 s->is.path);
-        status = read_new(s, parent, err);
-    }
     for (size_t i = 0; status == HF_OK && i < s->linked_count; i++) {
         status = read_new(s, s->linked[i], err);
         if (status != HF_OK && status != HF_NO_MEMORY && status != HF_CANCELED) {
@@ -492,6 +533,25 @@ static enum hf_status read_blocked(struct hf_surveying *s, struct hf_error *err)
     return status;
 }
 
+static enum hf_status stop_at_deletion(void *arg, const struct hf_gc_entry *entry,
+                                       enum hf_gc_reason *reason)
+{
+    (void)arg;
+    return entry->kind == HF_GC_FILE && hf_gc_reason_verdict(*reason) == HF_GC_DELETE ? HF_EXISTS
+                                                                                      : HF_OK;
+}
+
+static bool may_delete(const struct hf_surveying *s)
+{
+    for (size_t i = 0; i < s->is.count; i++) {
+        struct hf_surveyed *d = HF_SURVEYED(s->is.directories[i]);
+        if (d->is.is_expired ||
+            (d->is.job[0] != '\0' && hf_records_each(&d->records, stop_at_deletion, NULL) != HF_OK))
+            return true;
+    }
+    return false;
+}
+
 enum hf_status hf_survey_links_complete(struct hf_surveying *s, struct hf_error *err)
 {
     const int passes =
@@ -499,11 +559,15 @@ enum hf_status hf_survey_links_complete(struct hf_surveying *s, struct hf_error 
     enum hf_status status = hf_concurrent_each(s->is.count, read_other_directory, s, err);
 
     if (status == HF_OK)
-        status = read_outside(s, err);
+        status = read_linked(s, err);
+    if (s->options->is_for_deletion)
+        hf_stored_roots_repeat(s->links->stored);
+    if (status == HF_OK && may_delete(s))
+        status = search_outside(s, err);
     for (int pass = 0; status == HF_OK && pass < passes; pass++) {
         status = read_new(s, s->is.path, err);
         if (status == HF_OK)
-            status = read_outside(s, err);
+            status = read_linked(s, err);
     }
     return status == HF_OK ? read_blocked(s, err) : status;
 }
@@ -511,56 +575,44 @@ enum hf_status hf_survey_links_complete(struct hf_surveying *s, struct hf_error 
 /* ---------------------------------------------------------------------------- results */
 
 struct applying {
-    const struct hf_survey_links *links;
-    const char *job;
-    bool is_lender;
+    struct hf_surveying *s;
+    struct hf_surveyed *d;
+    /* The directory's path, and the URI of the job whose plan has judged its files. */
+    char path[HF_GC_FILES_PATH_MAX];
+    char job_uri[HF_GC_FILES_PATH_MAX];
     bool is_blocked;
     bool has_kept;
+    /* A checkpoint references one of its files. */
+    bool is_used;
+    uint64_t removed_ms;
+    struct hf_need need;
 };
 
-static bool is_in(const struct applying *a, const struct hf_gc_refs *set, const char *path,
-                  size_t size)
+static struct hf_need need_of(const struct applying *a, const struct hf_gc_entry *entry)
 {
-    uint8_t key[HF_GC_JOB_SIZE + sizeof(struct hf_gc_ref)];
+    char path[HF_GC_FILES_PATH_MAX];
 
-    return set->count > 0 &&
-           hf_gc_refs_has(
-               set,
-               key_of(a->job, hf_gc_ref_of((struct hf_bytes){(const uint8_t *)path, size}), key));
-}
-
-static bool is_misplaced(const struct hf_survey_links *links, const struct hf_gc_entry *entry)
-{
-    const char *slash = strrchr(entry->path, '/');
-
-    return links->misplaced.count > 0 &&
-           hf_gc_refs_has(&links->misplaced,
-                          HF_BYTES_OF_STRING(slash != NULL ? slash + 1 : entry->path));
+    if (hf_gc_path_in(path, NULL, a->path, entry->path) != HF_OK)
+        return (struct hf_need){HF_NEED_UNKNOWN, NULL, "its path is too long"};
+    return hf_stored_roots_find(a->s->links->stored, a->s->is.uri, path,
+                                a->job_uri[0] != '\0' ? a->job_uri : NULL);
 }
 
 static enum hf_status apply_to_file(void *arg, const struct hf_gc_entry *entry,
                                     enum hf_gc_reason *reason)
 {
     struct applying *a = arg;
-    const enum hf_gc_verdict verdict = hf_gc_reason_verdict(*reason);
-    char path[HF_GC_PATH_MAX];
-    size_t size;
 
-    if (verdict == HF_GC_KEEP)
-        return HF_OK;
-    if (is_misplaced(a->links, entry))
-        *reason = HF_GC_NAMED;
-    if (a->is_lender &&
-        hf_gc_path_canonical(HF_BYTES_OF_STRING(entry->path), path, sizeof path, &size)) {
-        const char *slash = memrchr(path, '/', size);
-        size_t folder = entry->kind == HF_GC_DIRECTORY ? size
-                        : slash != NULL                ? (size_t)(slash - path)
-                                                       : 0;
-        if (is_in(a, &a->links->files, path, size))
+    if (hf_gc_reason_verdict(*reason) != HF_GC_KEEP && !HF_MUTANT(survey_ignores_links)) {
+        const struct hf_need need = need_of(a, entry);
+        if (need.kind == HF_NEEDED) {
             *reason = HF_GC_NAMED;
-        else if (is_in(a, &a->links->folders, path, folder))
-            *reason = HF_GC_FOLDER_IN_USE;
+        } else if (need.kind == HF_NEED_UNKNOWN && hf_gc_reason_verdict(*reason) == HF_GC_DELETE) {
+            *reason = HF_GC_UNREADABLE;
+            a->need = need;
+        }
     }
+    a->is_used = a->is_used || *reason == HF_GC_NAMED;
     if (a->is_blocked && hf_gc_reason_verdict(*reason) == HF_GC_DELETE) {
         *reason = HF_GC_UNREADABLE;
         a->has_kept = true;
@@ -568,34 +620,69 @@ static enum hf_status apply_to_file(void *arg, const struct hf_gc_entry *entry,
     return HF_OK;
 }
 
-void hf_survey_links_apply(struct hf_surveying *s, struct hf_surveyed *d)
-{
-    struct applying a = {.links = s->links,
-                         .job = d->is.job,
-                         .is_lender = hf_gc_refs_has(&s->links->lenders, job_bytes(d->is.job)) &&
-                                      !HF_MUTANT(survey_ignores_links),
-                         .is_blocked = is_blocked(s, d)};
-
-    if (a.is_lender || a.is_blocked || s->links->misplaced.count > 0)
-        hf_records_each(&d->records, apply_to_file, &a);
-    if (a.has_kept && d->is.note[0] == '\0')
-        d->is.note = s->blocked != NULL ? s->blocked : "a checkpoint of a job beside it is corrupt";
-}
-
-static enum hf_status stop_at_misplaced(void *links, const struct hf_gc_entry *entry,
+static enum hf_status keep_if_claimable(void *arg, const struct hf_gc_entry *entry,
                                         enum hf_gc_reason *reason)
 {
-    (void)reason;
-    return is_misplaced(links, entry) ? HF_EXISTS : HF_OK;
+    struct applying *a = arg;
+
+    if (hf_claim_may_cover(entry, *reason) && entry->modified_ms > a->removed_ms) {
+        *reason = HF_GC_MAYBE_CLAIMED;
+        a->d->is.note = hf_text_or(a->d->is.note, HF_CLAIM_NOTE);
+    }
+    return HF_OK;
 }
 
-bool hf_survey_links_use_savepoint(const struct hf_surveying *s, struct hf_surveyed *d)
+static bool has_recorded_claim(const struct applying *a)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-    const char *name = strrchr(hf_survey_path(&s->is, &d->is, path), '/') + 1;
+    const struct hf_roots *roots = a->s->options->roots;
 
-    return s->blocked != NULL ||
-           hf_records_each(&d->records, stop_at_misplaced, s->links) != HF_OK ||
-           (hf_gc_refs_has(&s->links->savepoints, HF_BYTES_OF_STRING(name)) &&
-            !HF_MUTANT(survey_ignores_claimed_savepoints));
+    for (size_t i = 0; roots != NULL && i < roots->count; i++) {
+        if (strcmp(roots->at[i].job, a->d->is.job) == 0 &&
+            hf_claim_is_recorded(&roots->at[i], a->job_uri))
+            return true;
+    }
+    return false;
+}
+
+void hf_survey_links_apply(struct hf_surveying *s, struct hf_surveyed *d)
+{
+    const struct hf_surveyed *job =
+        d->is.kind == HF_SURVEY_CHANGELOG && d->partner != NULL ? d->partner : d;
+    struct applying a = {.s = s, .d = d, .is_blocked = is_blocked(s, d)};
+    char path[HF_GC_FILES_PATH_MAX];
+    char why[2 * HF_ERROR_TEXT_MAX];
+
+    hf_survey_path(&s->is, &d->is, a.path);
+    hf_survey_uri(&s->is, &job->is, a.job_uri);
+    hf_records_each(&d->records, apply_to_file, &a);
+    if (a.has_kept && d->is.note[0] == '\0')
+        d->is.note = s->blocked != NULL ? s->blocked : "a checkpoint of a job beside it is corrupt";
+    if (a.need.kind != HF_NOT_NEEDED && d->is.note[0] == '\0')
+        d->is.note = hf_text_or(hf_surveying_text(s, hf_need_text(&a.need, why, sizeof why)), "");
+    if (job->is.checkpoint_count > 0 || a.is_used || s->options->is_unclaimed ||
+        hf_records_each(&d->records, stop_at_deletion, NULL) == HF_OK || has_recorded_claim(&a))
+        return;
+    a.removed_ms = hf_removals_find(&s->links->removals, s->is.files, NULL,
+                                    hf_survey_path(&s->is, &job->is, path));
+    hf_records_each(&d->records, keep_if_claimable, &a);
+}
+
+static enum hf_status stop_at_need(void *arg, const struct hf_gc_entry *entry,
+                                   enum hf_gc_reason *reason)
+{
+    struct applying *a = arg;
+
+    (void)reason;
+    a->need = need_of(a, entry);
+    return a->need.kind == HF_NOT_NEEDED ? HF_OK : HF_EXISTS;
+}
+
+/* A job that has claimed a native savepoint continues to use its files. */
+bool hf_survey_links_use_savepoint(struct hf_surveying *s, struct hf_surveyed *d)
+{
+    struct applying a = {.s = s, .d = d};
+
+    hf_survey_path(&s->is, &d->is, a.path);
+    return s->blocked != NULL || (hf_records_each(&d->records, stop_at_need, &a) != HF_OK &&
+                                  !HF_MUTANT(survey_ignores_claimed_savepoints));
 }

@@ -5,6 +5,7 @@
 
 #include "maintenance/usage/survey_parts.h"
 
+/* Call when the states are known. A job that unexplained HA files reference does not count as ended. */
 HF_MUST_USE enum hf_status hf_survey_links_open(struct hf_surveying *s, struct hf_error *err);
 void hf_survey_links_close(struct hf_surveying *s);
 
@@ -26,6 +27,6 @@ HF_MUST_USE enum hf_status hf_survey_links_complete(struct hf_surveying *s, stru
 /* Overrides the reasons of a job's files that other checkpoints reference or may reference. */
 void hf_survey_links_apply(struct hf_surveying *s, struct hf_surveyed *d);
 /* Whether a checkpoint references a file of this expired savepoint, or may do so. */
-bool hf_survey_links_use_savepoint(const struct hf_surveying *s, struct hf_surveyed *d);
+bool hf_survey_links_use_savepoint(struct hf_surveying *s, struct hf_surveyed *d);
 
 #endif

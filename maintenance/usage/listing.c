@@ -101,6 +101,7 @@ static enum hf_status trash_take(struct listing *l, const struct hf_gc_entry *en
         sum_add(&l->last->trash, entry);
         return HF_OK;
     }
+    l->last->is.has_recorded_sources |= strstr(entry->path, "/.holdfast/sources/") != NULL;
     if (pin == NULL)
         return HF_OK;
     snprintf(name, sizeof name, "%.*s/%s", (int)(pin - entry->path), entry->path,

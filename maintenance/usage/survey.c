@@ -1,5 +1,5 @@
 /* The order of the steps matters: the roots are older than the listing, and a job's own checkpoints
- * are read before the last search for those of other jobs (gc/sweep/sibling_jobs.c). */
+ * are read before the last search for those of other jobs (gc/sweep/storage_search.h). */
 #include "maintenance/usage/survey.h"
 
 #include "base/uri.h"
@@ -101,10 +101,10 @@ static enum hf_status classify(struct hf_surveying *s, struct hf_error *err)
 {
     enum hf_status status = hf_survey_identify(s, err);
 
-    if (status == HF_OK && s->options->expire != NULL)
-        s->options->expire(s->options->expire_arg, &s->is);
     if (status == HF_OK)
         status = hf_survey_links_open(s, err);
+    if (status == HF_OK && s->options->expire != NULL)
+        s->options->expire(s->options->expire_arg, &s->is);
     if (status == HF_OK)
         status = hf_survey_sweep_jobs(s, err);
     if (status == HF_OK)
@@ -126,8 +126,10 @@ static enum hf_status classify_with_roots(struct hf_surveying *s, struct hf_erro
 
     s->cache = own != NULL ? own : s->options->cache;
     s->top = &top;
-    if (s->options->roots != NULL)
+    if (s->options->roots != NULL) {
         memcpy(s->is.not_checked, s->options->roots->not_checked, sizeof s->is.not_checked);
+        s->is.services = s->options->roots->services;
+    }
     if (status == HF_OK)
         status = classify(s, err);
     hf_survey_links_close(s);
@@ -149,6 +151,7 @@ static enum hf_status survey_make(const struct hf_survey_options *options, bool 
         return hf_surveying_no_memory(err);
     s->options = options;
     s->is.storages = options->storages;
+    s->is.unexplained = "";
     s->is.now_ms = hf_clock_wall_ms();
     hf_gc_refs_init(&s->pins, HF_GC_REFS_MAX);
     enum hf_status status = locate(s, &why);

@@ -3,14 +3,15 @@
  *
  * The survey has no rules of its own. A job's files are judged by gc/sweep/plan.h and reviewed
  * against the roots by maintenance/sweep/target_roots.h, as in a sweep of that job. In addition,
- * each checkpoint and savepoint below the URI keeps what it references in any other directory.
+ * each checkpoint and savepoint on the storage keeps what it references in any other directory
+ * (maintenance/roots/stored_roots.h).
  *
  * It writes nothing. All calls block, and a survey serves one thread at a time. */
 #ifndef HF_MAINTENANCE_USAGE_SURVEY_H
 #define HF_MAINTENANCE_USAGE_SURVEY_H
 
 #include "gc/sweep/plan.h"
-#include "maintenance/roots/references.h"
+#include "maintenance/roots/stored_roots.h"
 #include "maintenance/sweep/changelog_sharers.h"
 
 enum {
@@ -98,6 +99,8 @@ struct hf_survey_directory {
     bool is_per_deployment;
     /* It has files of a copy that `holdfast checkpoints copy` has made. */
     bool has_copy;
+    /* TRASH: it records HA sources (maintenance/roots/recorded_sources.h). */
+    bool has_recorded_sources;
     /* In ascending order of IDs. */
     struct hf_survey_checkpoint *checkpoints;
     size_t checkpoint_count;
@@ -141,7 +144,16 @@ struct hf_survey {
     char skipped_why[HF_ERROR_TEXT_MAX];
     /* What the sources do not cover (hf_roots.not_checked, hf_references_not_checked). */
     char not_checked[HF_ERROR_TEXT_MAX];
+    /* As in the roots. */
+    unsigned services;
+    /* The first cluster whose HA files have kept a job from counting as ended; "": none. */
+    const char *unexplained;
+    struct hf_stored_extent extent;
 };
+
+#define HF_SURVEY_UNEXPLAINED                                                                     \
+    "cluster %.200s has HA files that no named HA service explains. Name its service, or remove " \
+    "the files with `holdfast gc run --ha-folder` if the cluster has ended"
 
 /* A job that the daemon knows. Roots have no job names, do not show that an observed job runs, and
  * do not include an ended job. */
@@ -161,6 +173,8 @@ struct hf_survey_options {
     const struct hf_roots *roots;
     /* The user states that no HA service knows the jobs, which then count as ended. */
     bool is_without_ha;
+    /* The user states that no job has claimed a checkpoint that is gone (maintenance/sweep/claims.h). */
+    bool is_unclaimed;
     const struct hf_survey_known_job *known;
     size_t known_count;
     struct hf_registrations registrations;

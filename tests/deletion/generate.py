@@ -18,7 +18,7 @@ from collections import Counter
 from multiprocessing.connection import Connection, wait
 from typing import NamedTuple
 
-from tests.deletion.generator import history
+from tests.deletion.generator import history, oracle
 from tests.deletion.generator.play import play
 from tests.deletion.sandbox import Sandbox
 from tests.lib import junit
@@ -47,8 +47,6 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--seeds", type=positive, default=100, metavar="N", help="the number of histories; default 100")
     parser.add_argument("--from", dest="first", type=int, default=secrets.randbelow(10**9), metavar="N", help="the first seed; default: a random one")
     parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)), metavar="N", help="parallel histories; default: one for each CPU")
-    parser.add_argument("--administrator", choices=("sources", "also"), default="sources",
-                        help="sources (default): names every HA source and never passes --also; also: passes --also wherever docs/concepts/gc.md requires it")
     parser.add_argument("--with", dest="enabled", type=feature_list, default=[], metavar="FEATURE,...", help="enable these features in every history")
     parser.add_argument("--without", dest="disabled", type=feature_list, default=[], metavar="FEATURE,...", help="disable these features")
     parser.add_argument("--only", default="", metavar="REGEX", help="report only the kinds of finding that match")
@@ -68,7 +66,7 @@ def play_seeds(args: argparse.Namespace, index: int, results: Connection, stop: 
         for seed in range(args.first + index, args.first + args.seeds, args.jobs):
             drawn = history.draw(seed, args.enabled, args.disabled)
             try:
-                world = play(sandbox, drawn, args.administrator == "also")
+                world = play(sandbox, drawn)
             except Exception as error:
                 if stop.value:
                     break
@@ -117,7 +115,7 @@ def shrunk_trace(args: argparse.Namespace, seed: int, kind: str) -> str | None:
     sandbox, traces = Sandbox(forks=True), []
 
     def fails(candidate: history.History) -> bool:
-        world = play(sandbox, candidate, args.administrator == "also")
+        world = play(sandbox, candidate)
         if kind in world.findings:
             traces.append(sandbox.abbreviate("\n  ".join([f"features: {' '.join(sorted(candidate.features))}", *world.trace[:world.findings[kind]]])))
         return kind in world.findings
@@ -151,12 +149,13 @@ def main() -> int:
         print(f"{len(finding['seeds']):6}  {kind}  (seeds {', '.join(map(str, finding['seeds'][:5]))})")
     counts = sum((each.counts for each in played), Counter[str]())
     print(f"{len(played)} histories, {counts['steps']} steps, {counts['commands']} commands, {seconds:.0f} s, {cpu_seconds:.1f} s of CPU")
+    print(f"{counts[oracle.RELEASED]} {oracle.RELEASED}, {counts[oracle.RESIDUAL]} {oracle.RESIDUAL}")
     if stop.value:
         print(f"Stopped by SIGTERM after {len(played)} of {args.seeds} histories.")
     if args.json:
         with open(args.json, "w", encoding="utf-8") as file:
             json.dump({"from": args.first, "requested": args.seeds, "histories": len(played), "stopped_early": stop.value,
-                       "administrator": args.administrator, "seconds": seconds, "cpu_seconds": cpu_seconds,
+                       "seconds": seconds, "cpu_seconds": cpu_seconds,
                        "counts": dict(sorted(counts.items())), "findings": findings}, file, indent=2)
     if stop.value:
         return 128 + signal.SIGTERM

@@ -29,6 +29,8 @@ _CONFIRMING = ("gc run", "gc purge", "checkpoints delete", "orphans clean", "imp
                "clusters delete", "jobs delete")
 #: The commands that need --config to read HA files in a bucket. The others use the AWS variables.
 _CONFIGURED = ("gc", "import", "export", "repair", "undo", "orphans", "usage")
+#: This user's environment does not name the daemon.
+CRON = "cron"
 
 
 class Sandbox:
@@ -134,7 +136,8 @@ class Sandbox:
             arguments = [*arguments, "--yes"]
         if self.storage.is_remote and arguments[0] in _CONFIGURED + ("checkpoints",) * (self.storage.scheme == "hdfs"):
             arguments = [*arguments, "--config", self._storage_config]
-        return arguments, {**self._environment, "XDG_STATE_HOME": os.path.dirname(self.state_directory(user)), **(fault.environment() if fault else {})}
+        inherited = {name: value for name, value in self._environment.items() if (user, name) != (CRON, "HOLDFAST_ENDPOINT")}
+        return arguments, {**inherited, "XDG_STATE_HOME": os.path.dirname(self.state_directory(user)), **(fault.environment() if fault else {})}
 
     def start(self, arguments: Sequence[str], fault: Fault | None = None, user: str = "alice", confirm: bool = True) -> Command:
         return Command(*self._invocation(arguments, fault, user, confirm), self._top)

@@ -94,3 +94,13 @@ class Storage:
             yield self.other_mount
         finally:
             os.rename(self.other_mount, self.root)
+
+    @contextlib.contextmanager
+    def hidden(self, directory: str) -> Iterator[None]:
+        """The view of a host that does not have this directory."""
+        self.snapshot()
+        os.rename(directory, elsewhere := f"{os.path.dirname(self.root)}/hidden")
+        try:
+            yield
+        finally:
+            os.rename(elsewhere, directory)

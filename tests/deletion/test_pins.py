@@ -109,6 +109,7 @@ class Pins(Scenario):
 
     def test_a_pin_reports_the_files_that_it_does_not_protect(self):
         checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1, [self.state_file(f"{self.cp2}/{JOB_B}/shared")])
+        self.storage.write(f"{self.cp2}/.holdfast", b"no note can be stored here")
         self.assert_pinned(checkpoint, "--ended", result=LIMITED, warning=f"does not protect the checkpoint's files in {self.cp2}/{JOB_B}")
 
     def test_a_pin_on_another_mount(self):

@@ -79,8 +79,8 @@ class Spellings(Claimed):
         self.assert_only_garbage_is_swept()
 
     def test_the_warning_does_not_suggest_a_daemon_that_was_named(self):
-        output = self.sweep().output
-        self.check("--kubernetes or --zookeeper" in output and "--endpoint" not in output, "the warning is wrong")
+        warning = next(line for line in self.sweep().output.splitlines() if "--kubernetes or --zookeeper" in line)
+        self.check("--endpoint" not in warning, "the warning is wrong")
 
     def test_through_a_mount_that_is_missing_here(self):
         self.green_references(self.shared.replace(self.cp1, f"{self.storage.root}/mnt/nas"))
@@ -88,7 +88,7 @@ class Spellings(Claimed):
 
     def test_a_copy_is_another_file(self):
         copy = f"{self.storage.root}/copy/{JOB_A}"
-        shutil.copytree(self.blue, copy)
+        shutil.copytree(f"{self.blue}/shared", f"{copy}/shared")
         self.green_references(self.shared.replace(self.blue, copy))
         self.sweep()
         self.assert_deleted(self.shared)

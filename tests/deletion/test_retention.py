@@ -73,7 +73,7 @@ class Policy(Retention):
         self.reset(in_bucket=True)
         self.ended(self.cp1)
         self.prepare("gc", "purge", self.undo_id(self.retain(*MONTH, "--no-ha")))
-        self.assertEqual([path for path in self.storage.snapshot() if "/plans/" not in path], [])
+        self.assertEqual([path for path in self.storage.snapshot() if "/plans/" not in path and "/sources/" not in path], [])
 
     def test_a_daemon_in_the_environment_is_not_a_statement_about_all_jobs(self):
         checkpoint, _ = self.ended(self.cp1)
@@ -104,7 +104,7 @@ class Policy(Retention):
         self.state_file(f"{self.cp1}/{FIXED_ID}/shared")  # a job without a checkpoint does not count
         PluginJob(self, "running", "d" * 32, self.cp1).complete(1)  # nor does a running job
         self.clock.advance(wall=40 * DAY)
-        self.retain(*MONTH, "--keep", "2", "--holdfast")
+        self.retain(*MONTH, "--keep", "2", "--holdfast", "--unclaimed")
         for checkpoint in (alone, *kept):
             self.assert_intact(checkpoint)
         self.assert_deleted(oldest, f"{self.cp1}/{FIXED_ID}")
@@ -299,7 +299,8 @@ class Afterwards(Retention):
             self.reset(in_bucket=in_bucket)
             _, lent = self.ended(self.cp1)
             claimer, own = self.ended(self.cp2, JOB_B, [lent])
-            self.assertIn("not checked: jobs outside", self.prepare("gc", "run", "--folder", self.uri(self.cp1), *MONTH, "--no-ha").output)
+            with self.storage.hidden(self.cp2):
+                self.assertIn("not checked: jobs outside", self.prepare("gc", "run", "--folder", self.uri(self.cp1), *MONTH, "--no-ha").output)
             self.assertNotIn("gc purge", self.usage())
             self.follow(self.usage(), "undo")
             self.assert_intact(claimer)

@@ -95,7 +95,8 @@ class NeededTrash(TrashScenario):
         if store:
             self.store_job(store, "blue", JOB_A, checkpoint)
         self.clock.advance(wall=3 * DAY)
-        return checkpoint, self.undo_id(self.prepare("gc", "run", "--folder", self.uri(self.cp1), "--older-than", "1d", "--holdfast"))
+        with self.storage.hidden(self.storage.ha_directory):
+            return checkpoint, self.undo_id(self.prepare("gc", "run", "--folder", self.uri(self.cp1), "--older-than", "1d", "--holdfast"))
 
     def test_a_purge_keeps_a_retained_checkpoint_that_is_in_the_trash(self):
         for name, in_bucket in (("kubernetes", False), ("zookeeper", True)):

@@ -80,7 +80,7 @@ class Sweeps(Unreadable):
 
     def sweep(self, *options):
         self.wait(2 * DAY)
-        return self.holdfast("gc", "run", "--job-folder", self.directory, "--ended", *options)
+        return self.holdfast("gc", "run", "--job-folder", self.directory, "--ended", "--unclaimed", *options)
 
     def assert_swept(self, *options):
         result = self.sweep(*options)
@@ -221,6 +221,7 @@ class MountForEachCluster(Sweeps):
     def setUp(self):
         super().setUp()
         self.unreadable_ha_directory(self.checkpoint(f"{self.cp2}/{JOB_B}", 9, [self.garbage]))
+        shutil.rmtree(self.cp2)
         os.makedirs(f"{self.storage.ha_directory}/visible")
 
     def test_a_cluster_with_a_leader_keeps_shared_state(self):

@@ -3,7 +3,7 @@
 add_executable(gc_sim sim.c world.c fake.c ${CMAKE_SOURCE_DIR}/gc/formats/java.c ${CMAKE_SOURCE_DIR}/gc/formats/metadata.c
     ${CMAKE_SOURCE_DIR}/gc/formats/misplaced_files.c
     ${CMAKE_SOURCE_DIR}/gc/sweep/plan.c ${CMAKE_SOURCE_DIR}/gc/sweep/refs.c ${CMAKE_SOURCE_DIR}/gc/sweep/sweep.c
-    ${CMAKE_SOURCE_DIR}/gc/sweep/sibling_jobs.c ${CMAKE_SOURCE_DIR}/gc/sweep/checkpoints.c ${CMAKE_SOURCE_DIR}/gc/sweep/cross_job_refs.c
+    ${CMAKE_SOURCE_DIR}/gc/sweep/storage_search.c ${CMAKE_SOURCE_DIR}/gc/sweep/checkpoints.c
     ${CMAKE_SOURCE_DIR}/gc/sweep/linked_files.c ${CMAKE_SOURCE_DIR}/gc/files.c ${CMAKE_SOURCE_DIR}/gc/paths.c)
 target_include_directories(gc_sim PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(gc_sim PRIVATE HF_MUTANTS)

@@ -7,6 +7,7 @@
 #include "world.h"
 
 #include "base/mutant.h"
+#include "gc/sweep/storage_search.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -123,32 +124,57 @@ static void strike_off(struct world *w, const uint64_t *ids, size_t count)
     }
 }
 
-/* As the daemon does it for many jobs of a folder: the marks of one job, a while later those of all jobs beside it, for
- * all plans at once, and a while later the files are judged. */
-static enum hf_status mark_in_a_pass(struct world *w, struct hf_gc_sweep *s,
-                                     struct hf_gc_plan **out_plan, struct hf_error *err)
-{
-    struct hf_gc_settings settings = s->settings;
-    struct hf_gc_plan *plans[2] = {NULL, NULL};
+struct searching {
+    struct hf_gc_files *files;
+    struct hf_gc_plan *plan;
+};
 
-    enum hf_status status = hf_gc_sweep_mark_own(s, &plans[0], err);
+static enum hf_status mark_found(void *arg, const char *folder, const struct hf_gc_checkpoint *one,
+                                 struct hf_error *err)
+{
+    const struct searching *s = arg;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_metadata_visitor visitor;
+    struct hf_gc_source file;
+
+    (void)one;
+    snprintf(path, sizeof path, "%s/_metadata", folder);
+    enum hf_status status = hf_gc_source_open(&file, s->files, path, err);
     if (status != HF_OK)
         return status;
-    *out_plan = plans[0];
-    snprintf(settings.job, sizeof settings.job, "%s", OTHER);
-    plans[1] = hf_gc_plan_new(&settings);
-    struct hf_gc_plan *other = plans[1];
-    struct hf_gc_beside beside = {
-        .files = s->files, .root = s->roots[0], .storage = "", .plans = plans, .count = 2};
-    world_steps(w, 50);
-    if (!HF_MUTANT(gc_skips_neighbours))
-        status = hf_gc_beside_mark(&beside, err);
-    hf_gc_plan_free(other);
-    world_steps(w, 100);
-    if (status != HF_OK) {
-        hf_gc_plan_free(*out_plan);
-        *out_plan = NULL;
+    status = hf_gc_plan_mark(s->plan, folder, false, &visitor);
+    if (status == HF_OK) {
+        status = hf_metadata_read(&file.source, &visitor, err);
+        hf_gc_plan_mark_end(s->plan, status);
     }
+    hf_gc_source_close(&file);
+    return status == HF_INVALID || status == HF_FOREIGN ? HF_OK : status;
+}
+
+static bool is_other_job(void *arg, const char *directory)
+{
+    (void)arg;
+    return strcmp(directory, "/ck/" JOB) != 0;
+}
+
+/* The marks of the job, and then the search for other jobs. In the daemon, time passes in between. */
+static enum hf_status mark(struct world *w, struct hf_gc_sweep *s, bool waits,
+                           struct hf_gc_plan **out_plan, struct hf_error *err)
+{
+    enum hf_status status = hf_gc_sweep_mark(s, out_plan, err);
+    if (status != HF_OK)
+        return status;
+    struct searching searching = {s->files, *out_plan};
+    struct hf_gc_search search = {
+        .files = s->files, .read = mark_found, .enters = is_other_job, .arg = &searching};
+    if (waits)
+        world_steps(w, 50);
+    status = hf_gc_search_add(&search, "/ck", false, err);
+    if (status == HF_OK)
+        status = hf_gc_search_confirm(&search, err);
+    hf_gc_search_release(&search);
+    if (waits)
+        world_steps(w, 100);
     return status;
 }
 
@@ -191,8 +217,7 @@ static void sweep(struct world *w, enum hf_gc_state state, bool collects)
     s.settings.now_ms = w->now_ms + (state == HF_GC_ENDED ? SKEW_MS : 0);
     run.doomed = malloc(FILES_MAX * sizeof *run.doomed);
     hf_gc_found_init(&found);
-    enum hf_status status = world_chance(w, 50) ? hf_gc_sweep_mark(&s, &plan, &err)
-                                                : mark_in_a_pass(w, &s, &plan, &err);
+    enum hf_status status = mark(w, &s, world_chance(w, 50), &plan, &err);
     if (status == HF_OK)
         status = hf_gc_sweep_list(&s, plan, on_judged, &run, &err);
     bool unread = status == HF_OK && hf_gc_plan_marks(plan).unreadable > 0;

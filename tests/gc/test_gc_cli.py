@@ -306,7 +306,7 @@ class Folders(Base):
         damaged = self.checkpoint(3, job=other) / "_metadata"
         damaged.write_bytes(damaged.read_bytes()[:-1])
         reasons, summary = self.plan("--ended")
-        self.assertEqual(set(reasons.values()), {"UNREADABLE"})
+        self.assertEqual(set(reasons.values()), {"METADATA", "UNREADABLE"})
         self.assertIn(str(damaged), summary["unreadable"])
         before = self.tree()
         self.assertIn(str(damaged), self.gc("run", "--yes", "--ended", code=10))
@@ -375,7 +375,8 @@ class Folders(Base):
     def test_an_ended_job_without_checkpoints_goes_whole(self):
         self.file("shared"), self.file("chk-3"), self.file("taskowned")
         self.assertEqual(self.plan()[1]["delete"]["files"], 0)
-        self.assertEqual(self.run_gc("--ended")["files"], 3)
+        self.assertEqual(sorted(self.plan("--ended")[0].values()), ["ABORTED", "MAYBE_CLAIMED", "MAYBE_CLAIMED"])
+        self.assertEqual(self.run_gc("--ended", "--unclaimed")["files"], 3)
         self.assertFalse(self.job.exists())
 
     def test_the_changelogs_folder_goes_with_the_job(self):

@@ -2,6 +2,7 @@
 #include "tests/lib/hf_test.h"
 
 #include "base/memory.h"
+#include "gc/sweep/storage_search.h"
 #include "gc/sweep/sweep.h"
 
 #include <stdio.h>
@@ -250,12 +251,54 @@ static enum hf_status on_judged(void *arg, size_t root, const struct hf_gc_entry
     return HF_OK;
 }
 
+static enum hf_status mark_found(void *plan, const char *folder, const struct hf_gc_checkpoint *one,
+                                 struct hf_error *why)
+{
+    char path[512];
+    struct hf_metadata_visitor visitor;
+    struct hf_gc_source file;
+
+    (void)one;
+    snprintf(path, sizeof path, "%s/_metadata", folder);
+    enum hf_status status = hf_gc_source_open(&file, &fake, path, why);
+    if (status != HF_OK)
+        return status;
+    status = hf_gc_plan_mark(plan, folder, false, &visitor);
+    if (status == HF_OK) {
+        status = hf_metadata_read(&file.source, &visitor, why);
+        hf_gc_plan_mark_end(plan, status);
+    }
+    hf_gc_source_close(&file);
+    return status;
+}
+
+static bool is_other_job(void *arg, const char *directory)
+{
+    (void)arg;
+    return strcmp(directory, "/ck/" JOB) != 0;
+}
+
+/* Marks the checkpoints of the other jobs below /ck in the plan. */
+static enum hf_status search_others(struct hf_gc_plan *plan, bool is_deep)
+{
+    struct hf_gc_search search = {
+        .files = &fake, .read = mark_found, .enters = is_other_job, .arg = plan};
+    enum hf_status status = hf_gc_search_add(&search, "/ck", is_deep, &err);
+
+    if (status == HF_OK)
+        status = hf_gc_search_confirm(&search, &err);
+    hf_gc_search_release(&search);
+    return status;
+}
+
 static enum hf_status run(void)
 {
     struct hf_gc_plan *plan = NULL;
 
     verdicts[0] = '\0';
     enum hf_status status = hf_gc_sweep_mark(&sweep, &plan, &err);
+    if (status == HF_OK)
+        status = search_others(plan, true);
     if (status == HF_OK)
         status = hf_gc_sweep_list(&sweep, plan, on_judged, NULL, &err);
     hf_gc_plan_free(plan);
@@ -311,16 +354,16 @@ HF_TEST(gc_sweep, keeps_what_savepoints_elsewhere_name)
     cr_expect_eq(run(), HF_NOT_FOUND);
 }
 
-HF_TEST(gc_sweep, one_damaged_metadata_next_door_keeps_everything)
+HF_TEST(gc_sweep, a_deep_search_finds_jobs_at_any_depth_and_skips_the_trash)
 {
     start();
     shared_files();
     checkpoint(JOB, 5, SHARED(1));
-    checkpoint(OTHER, 2, SHARED(2));
-    find("/ck/" OTHER "/chk-2/_metadata")->size -= 3;
+    put_metadata("/ck/" OTHER "/checkpoints/" OTHER "/chk-2", SHARED(2));
+    put_metadata("/ck/.holdfast/trash/run/" OTHER "/chk-1", SHARED(3));
     cr_assert_eq(run(), HF_OK, "%s", err.text);
-    expect("shared/" UUID(3) " UNREADABLE");
-    cr_expect_not_null(strstr(sweep.unreadable.text, OTHER "/chk-2"), "%s", sweep.unreadable.text);
+    expect("shared/" UUID(2) " NAMED");
+    expect("shared/" UUID(3) " UNNAMED");
 }
 
 HF_TEST(gc_sweep, a_savepoint_named_by_a_path_that_climbs_keeps_everything)
@@ -493,113 +536,6 @@ HF_TEST(gc_sweep, the_changelogs_folder_is_swept_with_the_jobs)
 
 #define THIRD "00000000000000000000000000000003"
 
-static unsigned opened;
-
-static void count_opened(const char *path)
-{
-    (void)path;
-    opened++;
-}
-
-static struct hf_gc_plan *plans[2];
-
-/* The marks of JOB, and with `both` of OTHER, as far as they are their own. */
-static void mark_own(bool both)
-{
-    struct hf_gc_sweep other = sweep;
-
-    cr_assert_eq(hf_gc_sweep_mark_own(&sweep, &plans[0], &err), HF_OK, "%s", err.text);
-    other.roots[0] = "/ck/" OTHER;
-    if (both)
-        cr_assert_eq(hf_gc_sweep_mark_own(&other, &plans[1], &err), HF_OK, "%s", err.text);
-}
-
-static void mark_beside(bool both)
-{
-    struct hf_gc_plan *sorted[] = {plans[0], plans[1]};
-    struct hf_gc_beside beside = {.files = &fake,
-                                  .root = "/ck/" JOB,
-                                  .recall = sweep.recall,
-                                  .storage = "",
-                                  .now_ms = sweep.settings.now_ms,
-                                  .plans = sorted,
-                                  .count = both ? 2 : 1};
-
-    cr_assert_eq(hf_gc_beside_mark(&beside, &err), HF_OK, "%s", err.text);
-}
-
-static void judge_and_free(void)
-{
-    verdicts[0] = '\0';
-    cr_assert_eq(hf_gc_sweep_list(&sweep, plans[0], on_judged, NULL, &err), HF_OK, "%s", err.text);
-    hf_gc_plan_free(plans[0]);
-    hf_gc_plan_free(plans[1]);
-    plans[0] = plans[1] = NULL;
-}
-
-HF_TEST(gc_sweep, a_pass_without_plans_reads_nothing)
-{
-    struct hf_gc_beside beside = {.has_store = true};
-
-    cr_assert_eq(hf_gc_beside_mark(&beside, &err), HF_OK);
-    cr_assert(!beside.has_store);
-}
-
-HF_TEST(gc_sweep, one_pass_over_a_folder_reads_each_checkpoint_once_for_all_jobs)
-{
-    start();
-    shared_files();
-    checkpoint(JOB, 5, SHARED(1));
-    checkpoint(OTHER, 2, SHARED(2));
-    checkpoint(THIRD, 1, "file:/ck/" OTHER "/shared/" UUID(4));
-    put("/ck/" OTHER "/shared/" UUID(4), OLD);
-    sweep.storage = "";
-    sweep.recall = hf_gc_recall_new();
-    sweep.settings.now_ms = OLD + 100 * 1000;
-    for (int pass = 0; pass < 2; pass++) {
-        const struct hf_gc_file of_other = {HF_BYTES_OF_STRING("shared/" UUID(4)), OLD, false};
-        opened = 0;
-        before_open = count_opened;
-        mark_own(true);
-        cr_expect_eq(opened, 2);
-        mark_beside(true);
-        cr_expect_eq(opened, pass == 0 ? 3 : 2, "pass %d: %u", pass, opened);
-        cr_expect_eq(hf_gc_plan_judge(plans[1], &of_other), HF_GC_NAMED);
-        judge_and_free();
-        expect("shared/" UUID(1) " NAMED");
-        expect("shared/" UUID(2) " NAMED");
-        expect("shared/" UUID(3) " UNNAMED");
-    }
-    /* Written anew: the time tells. */
-    checkpoint(THIRD, 1, SHARED(3));
-    find("/ck/" THIRD "/chk-1/_metadata")->modified_ms = OLD + 1;
-    mark_own(true);
-    mark_beside(true);
-    judge_and_free();
-    expect("shared/" UUID(3) " NAMED");
-    hf_gc_recall_free(sweep.recall);
-}
-
-HF_TEST(gc_sweep, what_was_written_moments_ago_is_read_again)
-{
-    start();
-    shared_files();
-    checkpoint(JOB, 5, SHARED(1));
-    checkpoint(OTHER, 2, SHARED(2));
-    sweep.storage = "";
-    sweep.recall = hf_gc_recall_new();
-    sweep.settings.now_ms = OLD + 1000;
-    mark_own(false);
-    mark_beside(false);
-    judge_and_free();
-    checkpoint(OTHER, 2, SHARED(3)); /* within the same tick of the storage's clock */
-    mark_own(false);
-    mark_beside(false);
-    judge_and_free();
-    expect("shared/" UUID(3) " NAMED");
-    hf_gc_recall_free(sweep.recall);
-}
-
 /* Between the listings of THIRD and of OTHER, THIRD takes over what OTHER had. */
 static void take_over(const char *folder)
 {
@@ -629,18 +565,21 @@ HF_TEST(gc_sweep, marks_stay_right_while_checkpoints_go_on)
     start();
     shared_files();
     checkpoint(JOB, 5, SHARED(2));
-    mark_own(false);
+    struct hf_gc_plan *plan = NULL;
+    cr_assert_eq(hf_gc_sweep_mark(&sweep, &plan, &err), HF_OK, "%s", err.text);
     /* Another job goes on from chk-5, which is deleted then. */
     checkpoint(OTHER, 1, SHARED(2));
     drop("/ck/" JOB "/chk-5/_metadata");
     checkpoint(JOB, 6, SHARED(1));
-    mark_beside(false);
+    cr_assert_eq(search_others(plan, false), HF_OK, "%s", err.text);
     /* That one's is taken over in turn, and this job completes one with a new file. */
     checkpoint(THIRD, 1, SHARED(2));
     drop("/ck/" OTHER "/chk-1/_metadata");
     put("/ck/" JOB "/shared/" UUID(4), NOW + 1);
     checkpoint(JOB, 7, SHARED(4));
-    judge_and_free();
+    verdicts[0] = '\0';
+    cr_assert_eq(hf_gc_sweep_list(&sweep, plan, on_judged, NULL, &err), HF_OK, "%s", err.text);
+    hf_gc_plan_free(plan);
     expect("shared/" UUID(2) " NAMED");
     expect("shared/" UUID(4) " YOUNG");
     expect("shared/" UUID(3) " UNNAMED");

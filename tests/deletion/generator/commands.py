@@ -13,6 +13,7 @@ from tests.deletion.generator import oracle
 from tests.deletion.generator.oracle import Actor, Change, Snapshot
 from tests.deletion.generator.world import World, is_of_copy
 from tests.deletion.programs import USAGE_ERROR, Fault, Result
+from tests.deletion.sandbox import CRON
 
 
 @dataclass
@@ -42,11 +43,13 @@ def _records(world: World, user: str) -> set[str]:
     """The plans of remote storage are in the user's state directory."""
     state = world.sandbox.state_directory(user)
     roots = _children(f"{state}/{world.storage.scheme[:2]}") if world.storage.is_remote else [world.storage.root]
-    plans = [f"{each}/.holdfast/plans" for root in roots for each in (root, *_children(root))]
+    plans = [f"{each}/.holdfast/plans" for root in roots for each in (root, *_children(root), world.checkpoint_directory(2).replace(world.storage.root, root))]
     return {path for directory in (*plans, f"{state}/orphans/archives", f"{state}/orphans/imports") for path in _children(directory)}
 
 
-def choose_user(world: World, rng: random.Random) -> str:
+def choose_user(world: World, rng: random.Random, may_be_cron: bool = False) -> str:
+    if may_be_cron and world.has("forgets") and rng.random() < .4:
+        return CRON
     return rng.choice(["alice", "bob"]) if world.has("two-users") else "alice"
 
 

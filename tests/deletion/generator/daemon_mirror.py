@@ -5,8 +5,8 @@ import dataclasses
 import hashlib
 
 from tests.deletion import mirror_format
-from tests.deletion.generator import mirror_checks, oracle
-from tests.deletion.generator.oracle import Actor, Change, Need, Snapshot
+from tests.deletion.generator import mirror_checks
+from tests.deletion.generator.oracle import Actor, Change, Snapshot
 from tests.deletion.generator.world import World
 
 NAME = "the daemon's mirror"
@@ -24,12 +24,7 @@ def extend(world: World, actor: Actor) -> Actor:
     """Returns an actor that also mirrors. Call it before the daemon works."""
     if not world.has("daemon-mirror"):
         return actor
-    evident, target = mirror_checks.evident_files(world, actor.sources), mirror_checks.target(world) + "/"
-
-    def knows(need: Need, lost: str) -> bool:
-        return mirror_checks.is_restore_point(need) or lost in evident if lost.startswith(target) else oracle.could_know(world, actor, need, lost)
-
-    return dataclasses.replace(actor, knows=knows, may_remove=lambda need: mirror_checks.has_expired(need) or actor.may_remove(need))
+    return dataclasses.replace(actor, may_remove=lambda need: mirror_checks.has_expired(need) or actor.may_remove(need))
 
 
 def check(world: World, before: Snapshot, change: Change) -> None:

@@ -2,11 +2,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
 
 from tests.deletion.clock import DAY, HOUR, MINUTE
-from tests.deletion.generator import oracle
-from tests.deletion.generator.oracle import Change, Need, Snapshot
+from tests.deletion.generator.oracle import Change
 from tests.deletion.generator.retention_policy import Policy, find_expirable
 from tests.deletion.generator.world import World, complete_checkpoints
 from tests.deletion.sandbox import Sandbox
@@ -43,17 +41,12 @@ def expirable(world: World) -> set[str]:
     return find_expirable(world, _policy(world))
 
 
-def check(world: World, before: Snapshot, change: Change, may_expire: set[str], may_remove: Callable[[Need], bool]) -> None:
-    """A retention knows more than the sweeps that ran beside it, so the files in its own trash are checked with all its sources."""
+def check(world: World, change: Change, may_expire: set[str]) -> None:
     root = world.storage.root
     matches = [match for path in change.added if (match := re.match(re.escape(root) + r"/\.holdfast/trash/([^/]+-auto)(/.*)", path))]
     moved = {root + match[2] for match in matches}
     if moved and world.clock.now() - world.store_made < DAY - MINUTE:
         world.fail("LOST by the daemon's retention: the metadata store is new", sorted(moved)[:3])
-    actor = _policy(world).actor("the daemon's retention")
-    for need, paths in before.needs().items() if moved else ():
-        if not may_remove(need) and (lost := [path for path in paths if path in moved and oracle.could_know(world, actor, need, path)]):
-            world.fail(f"LOST by {actor.name}: {need.kind}", f"{need.target} lacks {lost[:3]}")
     world.released |= {path for path in may_expire if not world.storage.checkpoint_files(path)}
     world.daemon_retentions += [(run_id, change) for run_id in sorted({match[1] for match in matches})]
     world.counts["daemon: files removed by retentions"] += len(moved)

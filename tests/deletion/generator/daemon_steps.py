@@ -48,9 +48,7 @@ def is_orphaned(world: World, need: Need) -> bool:
 
 
 def _daemon_actor(world: World, name: str, expirable: set[str]) -> Actor:
-    sources = ["holdfast", *["zookeeper"] * world.has("door")]
-    return Actor(name, sources, is_daemon=True,
-                 may_remove=lambda need: is_given_up(need, expirable) or world.has("orphan-policy") and is_orphaned(world, need) and not _is_listed(world, need))
+    return Actor(name, lambda need: is_given_up(need, expirable) or world.has("orphan-policy") and is_orphaned(world, need) and not _is_listed(world, need))
 
 
 def _is_listed(world: World, need: Need) -> bool:
@@ -65,7 +63,7 @@ def _watch(world: World, name: str, work: Callable[[], object]) -> Change:
     oracle.check(world, actor, before, change)
     daemon_mirror.check(world, before, change)
     if world.has("daemon-retention"):
-        daemon_retention.check(world, before, change, expirable, actor.may_remove)
+        daemon_retention.check(world, change, expirable)
     if change:
         in_trash = {os.path.basename(path) for path in change.added if "/.holdfast/trash/" in path}
         on_zookeeper = {job_id for store, _, job_id, _ in before.jobs if store == "zookeeper"} - {job_id for store, _, job_id, _ in before.jobs if store == "holdfast"}

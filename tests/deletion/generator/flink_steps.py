@@ -128,7 +128,7 @@ def _choose_cluster(world: World, rng: random.Random) -> Cluster | None:
         favorite = world.zookeeper if world.has("door") else world.daemon
         others = [each.store for each in world.clusters if isinstance(each.store, FlinkHaStore)] or [world.kubernetes, world.zookeeper]
         cluster.store = rng.choice([favorite, *world.stores, *others * 12 * world.has("one-flink-ha")]) if world.has("flink-ha") and not cluster.is_application else world.daemon
-        directory = world.spell(rng, f"{world.storage.root}/cp{rng.randrange(3) if world.has('directories') else 0}")
+        directory = world.spell(rng, world.checkpoint_directory(rng.randrange(3) if world.has("directories") else 0))
         cluster.checkpoint_directory = re.sub("^(file:/*|/)", "file:/", directory.rstrip("/"))
         cluster.creates_subdirectory = not (world.has("no-subdir") and rng.random() < .4)
     return cluster

@@ -34,30 +34,24 @@ def source_options(stores: list[HaStore]) -> list[str]:
     return [word for store in stores for word in store.options] + ["--apply"] * any(isinstance(store, FlinkHaStore) for store in stores)
 
 
-def _named_sources(world: World) -> list[HaStore]:
-    """The external HA sources that the administrator has and names. The daemon is named by HOLDFAST_ENDPOINT."""
-    return [world.kubernetes, world.zookeeper] if world.has("flink-ha") and not world.uses_also else []
+def _named_sources(world: World, rng: random.Random | None = None) -> list[HaStore]:
+    """The external HA sources that the administrator names; without `rng`, all. The daemon is named by HOLDFAST_ENDPOINT."""
+    stores: list[HaStore] = [world.kubernetes, world.zookeeper] if world.has("flink-ha") or world.has("forgets") else []
+    return [store for store in stores if not (rng and world.has("forgets") and rng.random() < .6)]
 
 
-def _borrowers(world: World, files: dict[str, bytes], directories: list[str]) -> list[str]:
-    """The checkpoints outside the checkpoint directory of directories[0] that reference a file in one of these directories."""
-    prefixes, parent = tuple(each + "/" for each in directories), os.path.dirname(directories[0])
-    return [checkpoint for checkpoint in complete_checkpoints(files) if os.path.dirname(job_directory(checkpoint)) != parent
-            and any(path.startswith(prefixes) for path in world.references(checkpoint, files))]
+def _choose_user(world: World, rng: random.Random, sources: list[HaStore]) -> str:
+    """--zookeeper daemon requires the daemon's address."""
+    return commands.choose_user(world, rng, may_be_cron=not (world.has("tree-by-api") and world.zookeeper in sources))
 
 
-def _job_directory_options(world: World, rng: random.Random, directory: str, actor: Actor, other_host: bool, daemon_knows_job: bool) -> list[str]:
-    """--changelog-folder and --also."""
-    files, changelog = world.storage.snapshot(), world.changelog_directory(os.path.basename(directory))
-    changelogs = [changelog] if any(path.startswith(changelog + "/") for path in files) else []
-    if changelogs:
-        world.swept_with_changelog.add(os.path.dirname(directory))
-    if world.uses_also:
-        actor.also = sorted({job_directory(checkpoint) or checkpoint for checkpoint in _borrowers(world, files, [directory, *changelogs])
-                             if not (daemon_knows_job and checkpoint in world.known_to_daemon)})
+def _changelog_options(world: World, rng: random.Random, directory: str, other_host: bool) -> list[str]:
+    changelog = world.changelog_directory(os.path.basename(directory))
+    if not any(path.startswith(changelog + "/") for path in world.storage.snapshot()):
+        return []
+    world.swept_with_changelog.add(os.path.dirname(directory))
     # Another authority may be another HDFS, and the command refuses a changelog directory there.
-    return [word for option, paths in (("--changelog-folder", changelogs), ("--also", actor.also)) for path in paths
-            for word in (option, world.storage.uri(path) if world.has("hdfs") and path in changelogs else commands.location(world, rng, path, other_host))]
+    return ["--changelog-folder", world.storage.uri(changelog) if world.has("hdfs") else commands.location(world, rng, changelog, other_host)]
 
 
 def gc(world: World, rng: random.Random) -> None:
@@ -73,12 +67,13 @@ def gc(world: World, rng: random.Random) -> None:
     holders = [(store, cluster) for store, cluster, stored_id, _ in world.stored_jobs() if stored_id == job_id]
     ended = [(world.daemon, cluster) for cluster in world.clusters if world.daemon.get_stored(f"{cluster_path(cluster.name)}/jobs/{job_id}").get("state") == "ended"]
     holder = pick(rng, [*holders, *ended]) if rng.random() < .7 else None
-    sources = _named_sources(world) or ([holder[0]] if holder and holder[0] is not world.daemon else [])
-    actor = Actor("gc run CLUSTER JOB" if holder else "gc run --job-folder", ["holdfast", *(store.name for store in sources)],
-                  checkpoint_directory=os.path.dirname(directory))
+    sources = _named_sources(world, rng)
+    if holder and holder[0] is not world.daemon and holder[0] not in sources:
+        sources.append(holder[0])
+    actor, user = Actor("gc run CLUSTER JOB" if holder else "gc run --job-folder"), "" if holder else _choose_user(world, rng, sources)
     on_daemon = bool(holder and holder[0] is world.daemon)
     arguments = ["gc", "run", *([holder[1].name, job_id] if holder else []), *source_options(sources),
-                 *_job_directory_options(world, rng, directory, actor, other_host, on_daemon)]
+                 *_changelog_options(world, rng, directory, other_host)]
     registered = holder and on_daemon and world.daemon.get_stored(cluster_path(holder[1].name)).get("checkpoint_dir")
     if not (registered and world.storage.path_of(registered) == os.path.dirname(directory) and not other_host and rng.random() < .7):
         arguments += ["--job-folder", commands.location(world, rng, directory, other_host)]
@@ -91,7 +86,7 @@ def gc(world: World, rng: random.Random) -> None:
         actor.may_remove = lambda need: need.kind == oracle.COMPLETE and job_directory(need.target) == directory
     permanent = rng.random() < .2
     arguments += ["--delete"] * permanent
-    outcome = commands.run(world, rng, actor, arguments, calls=30, dry_run=.15, other_host=other_host, undoable=True)
+    outcome = commands.run(world, rng, actor, arguments, calls=30, dry_run=.15, user=user, other_host=other_host, undoable=True)
     note_run(world, outcome, ("--job-folder", directory), permanent)
     if outcome.succeeded_undisturbed and rng.random() < .3:
         again = commands.run(world, rng, actor, arguments, user=outcome.user, other_host=other_host, undoable=True)
@@ -156,9 +151,10 @@ def delete(world: World, rng: random.Random) -> None:
     checkpoint = pick(rng, [path for path in complete_checkpoints(world.storage.snapshot()) if job_directory(path) and path not in retained])
     if not checkpoint:
         return
-    sources, other_host = _named_sources(world), commands.on_other_host(world, rng)
-    actor = Actor("checkpoints delete", ["holdfast", *(store.name for store in sources)],
-                  may_remove=lambda need: need.kind == oracle.COMPLETE and need.target == checkpoint)
+    sources, other_host = _named_sources(world, rng), commands.on_other_host(world, rng)
+    named = {"holdfast", *(store.name for store in sources)}
+    # The argument releases the checkpoint, but does not override a named source or a pin.
+    actor = Actor("checkpoints delete", lambda need: need.target == checkpoint and (need.kind == oracle.COMPLETE or need.kind == oracle.RETAINED and need.store not in named))
     arguments = ["checkpoints", "delete", commands.location(world, rng, checkpoint, other_host), *source_options(sources)]
     was_released = checkpoint in world.released
     # A copy that still references its original ends with that original.
@@ -227,14 +223,14 @@ def copy(world: World, rng: random.Random) -> None:
             world.storage.remove(path)
 
 
-def _wanted_from_trash(world: World, stores: list[HaStore]) -> set[str]:
-    """The files in a trash that a job on these HA stores lacks for its newest checkpoint. A purge that has begun cannot be stopped."""
+def _wanted_from_trash(world: World) -> set[str]:
+    """The files in a trash that a complete checkpoint references, or that a job lacks for its newest checkpoint. A purge that has begun cannot be stopped."""
     files = world.storage.snapshot()
     trashed = [(path, f"{match[1]}/{match[3]}") for path in files if (match := re.fullmatch(r"(.*?)/\.holdfast/trash/([^/]+)/(.*)", path))
                and f"{match[1]}/.holdfast/plans/{match[2]}/purging" not in files and "/changelog/" not in path]
-    wanted = set()
-    for store, _, _, job in world.stored_jobs() if trashed else ():
-        if store in stores and job.checkpoints and (uri := job.checkpoints[-1].uri):
+    wanted = {path for checkpoint in complete_checkpoints(files) if trashed for path in world.references(checkpoint, files)}
+    for *_, job in world.stored_jobs() if trashed else ():
+        if job.checkpoints and (uri := job.checkpoints[-1].uri):
             checkpoint = world.storage.path_of(uri)
             is_newest = not any(job_directory(each) == job_directory(checkpoint) for each in complete_checkpoints(files))
             wanted |= {*world.references(checkpoint, files), *[checkpoint + "/_metadata"] * is_newest}
@@ -245,8 +241,8 @@ def _purge(world: World, rng: random.Random, directory: str, user: str = "") -> 
     """With a user, the purge runs without faults."""
     other_host = not user and commands.on_other_host(world, rng)
     arguments = ["gc", "purge", "--folder", commands.location(world, rng, directory, other_host), "--older-than", "1s"]
-    arguments += [word for store in _named_sources(world) if not user for word in store.options]
-    wanted = _wanted_from_trash(world, [world.daemon, *_named_sources(world) * (not user)])
+    arguments += [word for store in (world.stores[1:] if user else _named_sources(world, rng)) for word in store.options]
+    wanted = _wanted_from_trash(world)
     outcome = commands.run(world, rng, Actor("gc purge"), arguments, calls=0 if user else 15, dry_run=0 if user else .4, user=user, other_host=other_host)
     if outcome.change.removed_user_files:
         world.fail("LOST by gc purge: a file outside the trash", outcome.change.removed_user_files[:3])
@@ -282,7 +278,7 @@ def _purge_after_a_mistake(world: World, rng: random.Random) -> None:
 
 
 def _purge_without_the_borrower(world: World, rng: random.Random) -> None:
-    """The administrator sweeps a lender without the daemon, purges on a host that lacks the borrower's storage, and undoes the run."""
+    """The administrator sweeps a lender without the daemon and purges, both on a host that lacks the borrower's storage, and undoes the run."""
     files, retained = world.storage.snapshot(), world.retained_checkpoints()
     loans = [(checkpoint, path) for checkpoint in complete_checkpoints(files)
              if checkpoint in world.known_to_daemon and checkpoint not in retained and job_directory(checkpoint)
@@ -292,19 +288,18 @@ def _purge_without_the_borrower(world: World, rng: random.Random) -> None:
         return
     checkpoint, borrowed = rng.choice(loans)
     daemon_steps.pass_time(world, rng, 2 * DAY)
-    arguments = ["gc", "run", "--job-folder", job_directory(borrowed), *world.sandbox.uninformed]
-    outcome = commands.run(world, rng, Actor("gc run by mistake", may_remove=lambda need: True), arguments, user="alice")
-    for run in outcome.result.undo_ids:
-        if borrowed in outcome.change.removed and os.path.exists(checkpoint + "/_metadata"):
+    if not os.path.exists(checkpoint + "/_metadata"):
+        return
+    before = dict(world.storage.snapshot())
+    with world.storage.hidden(os.path.dirname(job_directory(checkpoint))):
+        result = world.sandbox.run(["gc", "run", "--job-folder", job_directory(borrowed), "--unclaimed", *world.sandbox.uninformed])
+        world.log(f"alice, without the storage of {checkpoint}: holdfast gc run {job_directory(borrowed)} --unclaimed  -> {result.summary}")
+        for run in result.undo_ids if not os.path.exists(borrowed) else ():
             world.counts["purges without the borrower's storage"] += 1
-            storage, unmounted = os.path.dirname(job_directory(checkpoint)), f"{world.sandbox.work}/unmounted"
-            os.rename(storage, unmounted)
-            try:
-                world.log(f"alice, without {storage}: holdfast gc purge {run}  -> {world.sandbox.run(['gc', 'purge', run]).summary}")
-            finally:
-                os.rename(unmounted, storage)
+            world.log(f"alice, without that storage: holdfast gc purge {run}  -> {world.sandbox.run(['gc', 'purge', run]).summary}")
+    for run in result.undo_ids:
         commands.run(world, rng, Actor("undo of gc run"), ["undo", run], user="alice")
-        if lost := [path for path in outcome.change.removed_user_files if read(path) != outcome.change.removed[path]]:
+        if lost := [path for path, data in before.items() if is_user_file(path) and read(path) != data]:
             world.fail("LOST by gc purge: a file of a borrower that is not mounted", lost[:3])
 
 
@@ -323,14 +318,7 @@ def gc_ha_directory(world: World, rng: random.Random) -> None:
     if rng.random() < .7:
         daemon_steps.age_files(world, rng)
     sources = [rng.choice(world.stores)] if world.has("few-sources") and rng.random() < .6 else world.stores
-
-    named = [*sources, *[world.zookeeper] * (world.has("door") and world.daemon in sources)]
-
-    def is_hidden_by_a_copy(need: Need) -> bool:
-        """A named source has HA data of the same cluster, which proves the directory, and the need's source was not named."""
-        return need.store not in actor.sources and need.store != "" and any(store.jobs(need.owner) for store in named)
-
-    actor = Actor("gc run --ha-folder", [store.name for store in named], may_remove=is_hidden_by_a_copy)
+    actor = Actor("gc run --ha-folder")
     arguments = ["gc", "run", "--ha-folder", world.spell(rng, world.storage.ha_directory), *source_options(sources)]
     note_run(world, commands.run(world, rng, actor, arguments, calls=40, dry_run=.15, undoable=True), ("--ha-folder", world.storage.ha_directory))
 
@@ -416,7 +404,7 @@ def _collect_ha_directory(world: World, rng: random.Random) -> None:
 
     if garbage():
         arguments = ["gc", "run", "--ha-folder", world.storage.uri(world.storage.ha_directory), "--sole", "--delete", *source_options(world.stores)]
-        outcome = commands.run(world, rng, Actor("gc run --ha-folder", [store.name for store in world.stores]), arguments)
+        outcome = commands.run(world, rng, Actor("gc run --ha-folder"), arguments)
         world.counts["files removed from storageDir at the end"] += len(outcome.change.removed_user_files)
         if remaining := garbage():
             world.report("GARBAGE remains in high-availability.storageDir", remaining[:3])
@@ -432,11 +420,19 @@ def _recreate_deleted_directory(world: World, output: str) -> bool:
     return True
 
 
+def _is_beyond_the_search(world: World, directory: str, need: Need) -> bool:
+    """--unclaimed releases the files of a directory without checkpoints, unless the search of the manual finds their claimant."""
+    roots = [os.path.dirname(os.path.dirname(directory)), *(each for each in world.recorded_roots if directory.startswith(each + "/"))]
+    return (need.kind == oracle.COMPLETE and not world.storage.is_remote and not complete_checkpoints(world.storage.snapshot(directory))
+            and not any(need.target.startswith(root + "/") for root in roots))
+
+
 def collect_all(world: World, rng: random.Random) -> None:
     """The last step: all jobs end, the trash is emptied, and every directory with garbage is swept. No garbage may remain."""
     _end_all_jobs(world)
     daemon_steps.pass_time(world, rng, 30 * DAY)
     world.clock.advance(wall=MINUTE)  # ages what the daemon has just moved to the trash
+    _collect_ha_directory(world, rng)  # HA files that no source explains keep their jobs
     for user in ("alice", "bob", "daemon"):  # the plans for a bucket are in each user's state directory
         for directory in _directories_with_trash(world):
             while _recreate_deleted_directory(world, _purge(world, rng, directory, user).result.output):
@@ -448,13 +444,11 @@ def collect_all(world: World, rng: random.Random) -> None:
     swept = set()
     for directory in world.job_directories(world.storage.snapshot()):
         if os.path.basename(directory) in garbage_ids:
-            sources = _named_sources(world)
-            actor = Actor("gc run --job-folder", ["holdfast", *(store.name for store in sources)], checkpoint_directory=os.path.dirname(directory))
-            options = _job_directory_options(world, rng, directory, actor, other_host=False, daemon_knows_job=False)
-            arguments = ["gc", "run", "--job-folder", world.storage.uri(directory), "--ended", "--delete", *source_options(sources), *options]
+            actor = Actor("gc run --unclaimed", functools.partial(_is_beyond_the_search, world, directory))
+            options = _changelog_options(world, rng, directory, other_host=False)
+            arguments = ["gc", "run", "--job-folder", world.storage.uri(directory), "--ended", "--unclaimed", "--delete", *source_options(_named_sources(world)), *options]
             while _recreate_deleted_directory(world, commands.run(world, rng, actor, arguments).result.output):
                 pass
             swept |= {directory, world.changelog_directory(os.path.basename(directory))}
     if garbage := [path for path in _garbage(world) if job_directory(path) in swept]:
         world.report("GARBAGE remains after gc run", garbage[:3])
-    _collect_ha_directory(world, rng)

@@ -95,7 +95,7 @@ def migrate(world: World, rng: random.Random) -> None:
         return has_arrived() or cluster is not None and bool(resumed) and _job_states(world, target, cluster) == resumed[0]
 
     origin = (source.name, cluster.name)
-    actor = Actor("import --move" if move else "import", ["holdfast", source.name, target.name],
+    actor = Actor("import --move" if move else "import",
                   may_remove=lambda need: move and (need.store, need.owner) == origin and has_moved(),
                   before_resume=lambda: resumed.append(cluster and source and _job_states(world, source, cluster)))
     target_was_empty = not target.jobs(cluster.name)
@@ -144,7 +144,7 @@ def _undo_import(world: World, record: Record, rng: random.Random) -> None:
             return metadata in imported or metadata in record.old_files and read(metadata) == record.old_files[metadata]
         return (need.store, need.owner) == (store.name, cluster.name) and (cluster.starts == record.starts or is_unchanged)
 
-    actor = Actor("undo of import" + ", a second time" * record.is_undone, ["holdfast", store.name], may_remove=was_imported)
+    actor = Actor("undo of import" + ", a second time" * record.is_undone, may_remove=was_imported)
     outcome = commands.run(world, rng, actor, ["undo", record.path], calls=50, dry_run=.15, user=record.user)
     if foreign := [path for path in outcome.change.removed_user_files if path not in imported]:
         world.report("LOST by undo of import: a file that no import had written", foreign[:3])
@@ -205,7 +205,7 @@ def clean_orphan(world: World, rng: random.Random) -> None:
     commands.run(world, rng, Actor("orphans list"), ["orphans", "list", *options], user="alice")
     daemon_steps.pass_time(world, rng, 20 * MINUTE)
     old_entries, starts = dict(store.entries(cluster.name)), cluster.starts
-    actor = Actor("orphans clean", ["holdfast", store.name], may_remove=functools.partial(_is_unowned, world, store, [cluster]))
+    actor = Actor("orphans clean", may_remove=functools.partial(_is_unowned, world, store, [cluster]))
     outcome = commands.run(world, rng, actor, ["orphans", "clean", cluster.name, *options], calls=60, dry_run=.15, user="alice", undoable=True)
     if outcome.succeeded_undisturbed and store.entries(cluster.name):
         world.fail("EXIT 0, NOT DONE: orphans clean")
@@ -234,7 +234,7 @@ def clean_orphans(world: World, rng: random.Random) -> None:
     options += [*["--older-than", f"{age}s"] * bool(age), *["--keep-files"] * (rng.random() < .15)]
     records = [Record("", "alice", cluster, store, cluster.starts, {}, dict(store.entries(cluster.name))) for cluster in selected]
     due = [record.cluster for record in records if age < DAY or world.half_cleaned.get((store.name, record.cluster.name)) == record.old_entries]
-    actor = Actor("orphans clean of several", ["holdfast", store.name], may_remove=functools.partial(_is_unowned, world, store, due))
+    actor = Actor("orphans clean of several", may_remove=functools.partial(_is_unowned, world, store, due))
     arguments = ["orphans", "clean", *([cluster.name for cluster in named] or ["--all"]), *options]
     outcome = commands.run(world, rng, actor, arguments, calls=150, dry_run=.15, user="alice", undoable=True)
     if outcome.succeeded_undisturbed:
@@ -286,7 +286,7 @@ def repair(world: World, rng: random.Random) -> None:
         world.log(f"a file of {pointer.uri} is lost")
     old_entries = dict(store.entries(cluster.name)) if isinstance(store, FlinkHaStore) else {}
     arguments = ["repair", "--in", store.location, "--cluster-id", cluster.name]
-    outcome = commands.run(world, rng, Actor("repair", ["holdfast", store.name]), arguments, calls=50, dry_run=.15, undoable=True)
+    outcome = commands.run(world, rng, Actor("repair"), arguments, calls=50, dry_run=.15, undoable=True)
     _remember_archives(world, outcome, cluster, store, starts, old_entries)
 
 

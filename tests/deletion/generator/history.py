@@ -49,6 +49,8 @@ FEATURES = {
     "damage": .2,  # a state file is lost before a repair
     "tree-by-api": .6,  # with "door", commands use --zookeeper daemon
     "daemon-mirror": .3,  # with "mirror", mirror.target
+    "forgets": .5,  # the administrator omits HA sources, and cron runs commands without the daemon's address
+    "deep-directory": .15,  # one checkpoint directory is two levels further down
 }
 #: Step -> weight.
 STEPS = {"submit": 8, "checkpoint": 12, "begin_checkpoint": 2, "crash": 4, "start": 5, "suspend": 5, "cancel": 5, "savepoint": 1,
@@ -66,7 +68,7 @@ _IMPLIED = {"one-flink-ha": "flink-ha", "door": "flink-ha", "orphan-policy": "fl
 #: The steps that occur only with a feature.
 _REQUIRED = {"failover": "replicas", "retire": "retire", "retention": "retention", "usage": "retention", "mirror": "mirror", "restore_from_mirror": "mirror"}
 #: The features that have their own random numbers, so that they do not change the steps of a recorded seed.
-_DRAWN_APART = {"tree-by-api", "daemon-mirror"}
+_DRAWN_APART = {"tree-by-api", "daemon-mirror", "forgets", "deep-directory"}
 #: The features that replace another one.
 _EXCLUDED = {"hdfs": "bucket", "replicas": "door"}
 

@@ -2,11 +2,11 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 
 from tests.deletion import mirror_format
 from tests.deletion.generator import oracle
-from tests.deletion.generator.oracle import Change, Need, Snapshot
+from tests.deletion.generator.oracle import Change, Need
 from tests.deletion.generator.world import World, complete_checkpoints
 
 
@@ -21,18 +21,6 @@ def is_restore_point(need: Need) -> bool:
 def has_expired(need: Need) -> bool:
     """check_retention() decides whether the restore point was allowed to expire."""
     return is_restore_point(need) and not os.path.exists(need.target + "/_metadata")
-
-
-def evident_files(world: World, stores: Collection[str], source: str = "") -> set[str]:
-    """The files that one of the HA stores, a checkpoint in the source, or a restore point that Flink has deleted shows to be in use."""
-    if not os.path.isdir(target(world)):
-        return set()
-    world.forget_expired_quarantines()
-    snapshot = Snapshot(world)
-    files = snapshot.files
-    claimed = {path for point, record in mirror_format.records(files).items() if f"{point}/_metadata" not in files and f"{point}.pending" not in files
-               for path in mirror_format.files_of(point, record)}
-    return claimed | {path for need, paths in snapshot.needs().items() if need.store in stores or source and need.target.startswith(source + "/") for path in paths}
 
 
 def check_new_points(world: World, name: str, before: Mapping[str, bytes], change: Change) -> int:

@@ -34,11 +34,7 @@ def _check_done(world: World, source: str, touched: set[str]) -> None:
 
 def _mirror(world: World, rng: random.Random, source: str) -> None:
     stores = [store for store in (world.kubernetes, world.zookeeper) if world.has("flink-ha") and rng.random() < .7]
-    actor, keep = Actor("checkpoints mirror", ["holdfast", *(store.name for store in stores)], rivals=["mirror"] * 6), rng.choice([1, 1, 2])
-    evident = mirror_checks.evident_files(world, actor.sources, source)
-    actor.before_resume = lambda: evident.intersection_update(mirror_checks.evident_files(world, actor.sources, source))
-    actor.may_remove = mirror_checks.has_expired
-    actor.knows = lambda need, lost: mirror_checks.is_restore_point(need) or lost in evident
+    actor, keep = Actor("checkpoints mirror", mirror_checks.has_expired, rivals=["mirror"] * 6), rng.choice([1, 1, 2])
     locations = [world.storage.uri(path) if world.has("hdfs") or rng.random() < .8 else world.spell(rng, path) for path in (source, target(world))]
     arguments = ["checkpoints", "mirror", *locations, "--keep", str(keep), *["--keep-every", "1h", "--keep-for", "1d"] * (rng.random() < .2),
                  *(word for store in stores for word in store.options)]

@@ -1,20 +1,20 @@
-"""The oracle: what was needed and intact before an action is intact after it, if the actor could have known that it was needed.
+"""The oracle: what was needed and intact before an action is intact after it.
 
-Needs are read from the HA stores and the files, as a JobManager would read them.
+Needs are read from the HA stores and the files, as a JobManager would read them. It does not matter what the actor was told. A loss is
+excused, and counted, only if an option or setting has released it, or in the residual case of docs/concepts/gc.md.
 """
 from __future__ import annotations
 
-import os
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from tests.deletion.clock import HOUR
-from tests.deletion.generator.world import World, complete_checkpoints, is_user_file, job_directory
+from tests.deletion.generator.world import Diverged, World, complete_checkpoints, is_user_file
 
 GRAPH, JAR, PENDING_FILE, RETAINED, QUARANTINED, QUARANTINED_JAR = (
     "job graph", "JAR", "file of a pending checkpoint", "retained checkpoint", "checkpoint of a quarantined job", "JAR of a quarantined job")
 COMPLETE, PINNED, SAVEPOINT = "complete checkpoint", "pinned checkpoint", "savepoint"
+RELEASED, RESIDUAL = "losses that an explicit option released", "losses in the residual case"
 
 
 class Need(NamedTuple):
@@ -26,15 +26,11 @@ class Need(NamedTuple):
 
 @dataclass
 class Actor:
-    """A command or a task of the daemon, and what it was given."""
+    """A command or a task of the daemon."""
 
     name: str
-    sources: Collection[str] = ("holdfast",)  # HOLDFAST_ENDPOINT is always set
-    also: Collection[str] = ()
-    checkpoint_directory: str = ""  # the directory of the job that it sweeps
     may_remove: Callable[[Need], bool] = lambda need: False  # what the user asked it to remove
-    is_daemon: bool = False
-    knows: Callable[[Need, str], bool] | None = None  # replaces could_know()
+    is_residual: Callable[[Need, list[str]], bool] = lambda need, lost: False  # only a retention sets it
     rivals: Sequence[str] = ()  # further steps that run while the command is paused
     before_resume: Callable[[], None] = lambda: None  # other steps have run while the command was paused
 
@@ -103,43 +99,6 @@ class Snapshot:
         return sorted(self.files[path] for path in paths if not path.endswith("/_metadata") and path in self.files)
 
 
-def _shows_unnamed_writer(world: World, lost: str) -> bool:
-    """Whether the storage shows that a job on an HA store that is not named may still use a pending file."""
-    if not (directory := job_directory(lost)):
-        return True
-    if any(world.storage.path_of(f"{cluster.checkpoint_directory}/{job_id}") == directory
-           for store, cluster, job_id, job in world.stored_jobs(with_abandoned=True) if store is world.daemon and job.has_graph):
-        return "/shared/job_" not in lost  # the restart of the daemon's own job frees older merged files
-    return any(world.clock.now() - os.path.getmtime(f"{path}/_metadata") < HOUR for path in complete_checkpoints(world.storage.snapshot(directory)))
-
-
-def _is_other_users_import(world: World, actor: Actor, need: Need, lost: list[str]) -> bool:
-    """Only the other user's notes show that an import into an HA store that is not named shares a file with the undone import."""
-    return (actor.name.startswith("undo of import") and world.has("two-users") and need.store not in ("", *actor.sources)
-            and all(path.startswith(world.storage.ha_directory + "/") for path in lost))
-
-
-def could_know(world: World, actor: Actor, need: Need, lost: str) -> bool:
-    """Whether anything that the actor was given shows that the need includes the lost file."""
-    if actor.knows:
-        return actor.knows(need, lost)
-    if need.kind == RETAINED:
-        return need.store in actor.sources or lost.startswith(world.storage.ha_directory + "/")
-    if need.kind == PENDING_FILE and need.store not in actor.sources and actor.is_daemon:
-        return _shows_unnamed_writer(world, lost)
-    if need.kind not in (COMPLETE, PINNED, SAVEPOINT):
-        return True
-    checkpoint = need.target
-    scanned = {os.path.dirname(job_directory(lost)), actor.checkpoint_directory} - {""}
-    is_known = checkpoint in world.known_to_daemon
-    if job_directory(lost) == world.changelog_directory(os.path.basename(job_directory(checkpoint)) or world.written_by_flink.get(checkpoint, "")):
-        # A job's use of its own changelog directory is not a claim. Only a cluster's present registration leads to its checkpoints.
-        registered = {world.storage.path_of(each["checkpoint_dir"]) for each in world.daemon.get("/v1/clusters")["clusters"] if each.get("checkpoint_dir")}
-        is_known = os.path.dirname(job_directory(checkpoint) or checkpoint) in registered
-    return (not job_directory(lost) or os.path.dirname(job_directory(checkpoint) or checkpoint) in scanned or is_known
-            or any(f"{checkpoint}/".startswith(path + "/") for path in actor.also))
-
-
 def check(world: World, actor: Actor, before: Snapshot, change: Change) -> None:
     """Compares the present state with `before`, and adds the differences to `change`. No step of the model may have run in between."""
     world.sandbox.invalidate()
@@ -157,10 +116,13 @@ def check(world: World, actor: Actor, before: Snapshot, change: Change) -> None:
     world.forget_expired_quarantines()
     remaining = after.needs()
     for need, paths in before.needs().items():
-        if need in remaining and set(before.state(paths)) <= set(after.state(remaining[need])) or actor.may_remove(need):
+        if need in remaining and set(before.state(paths)) <= set(after.state(remaining[need])):
             continue
         lost = [path for path in paths if path not in after.files]
-        if _is_other_users_import(world, actor, need, lost) or lost and not any(could_know(world, actor, need, path) for path in lost):
-            world.counts["losses that no source could have revealed"] += 1
+        if actor.may_remove(need):
+            world.counts[RELEASED] += 1
+        elif lost and actor.is_residual(need, lost):
+            world.counts[RESIDUAL] += 1
+            raise Diverged  # the job cannot continue
         else:
             world.fail(f"LOST by {actor.name}: {need.kind}", f"{' '.join(filter(None, need[1:]))} lacks {lost[:3] or 'its HA entry'}")

@@ -26,14 +26,14 @@ def _run_step(world: World, name: str, seed: int) -> None:
     _STEPS[name](world, random.Random(seed))
 
 
-def play(sandbox: Sandbox, history: History, uses_also: bool) -> World:
+def play(sandbox: Sandbox, history: History) -> World:
     """An exception of the model is a finding too, so that it is shrunk and never passes."""
     features = history.features
     sandbox.reset(daemon_steps.settings(sandbox, features), in_bucket="bucket" in features, door="door" in features, in_hdfs="hdfs" in features,
                   replicas=3 if "third-replica" in features and "replicas" in features else 1 + ("replicas" in features))
     if {"door", "tree-by-api"} <= features:
         sandbox.zookeeper.use_endpoint()
-    world = World(sandbox, features, uses_also, _run_step)
+    world = World(sandbox, features, _run_step)
     try:
         with contextlib.suppress(Diverged):
             for name, seed in history.steps:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from tests.deletion.clock import MINUTE
 from tests.deletion.generator import oracle
-from tests.deletion.generator.oracle import Actor, Need
+from tests.deletion.generator.oracle import Need
 from tests.deletion.generator.world import World, complete_checkpoints, is_of_copy, is_user_file, job_directory
 from tests.deletion.ha_store import HaStore
 
@@ -25,9 +25,6 @@ class Policy:
         for option, seconds in (("--older-than", self.job_age), ("--savepoints-older-than", self.savepoint_age)):
             words += [option, f"{seconds}s"] if seconds else []
         return words + (["--keep", str(self.keep)] if self.keep else [])
-
-    def actor(self, name: str) -> Actor:
-        return Actor(name, ["holdfast", *(store.name for store in self.sources)], also=[self.top])
 
 
 def find_expirable(world: World, policy: Policy) -> set[str]:
@@ -57,3 +54,14 @@ def find_expirable(world: World, policy: Policy) -> set[str]:
 
 def is_given_up(need: Need, expirable: set[str]) -> bool:
     return need.kind in (oracle.COMPLETE, oracle.SAVEPOINT) and need.target in expirable
+
+
+def is_residual(world: World, policy: Policy, expirable: set[str], need: Need, lost: list[str]) -> bool:
+    """The job is on an HA service that was never named, all its own files are outside every known root, and the retention has expired a checkpoint
+    that it uses. The known roots are taken from the manual."""
+    if world.storage.is_remote or need.store in world.named_stores | {store.name for store in policy.sources}:
+        return False
+    roots = {policy.top if policy.top == world.storage.root else os.path.dirname(policy.top), *(each for each in world.recorded_roots if f"{policy.top}/".startswith(each + "/"))}
+    own = [world.storage.ha_directory] if need.target in expirable else [need.target, *[world.storage.ha_directory] * bool(need.store)]
+    return (not any(f"{path}/".startswith(root + "/") for path in own for root in roots)
+            and all(any(job_directory(path) == job_directory(each) for each in expirable) for path in lost))

@@ -6,9 +6,9 @@ import os
 import random
 
 from tests.deletion.clock import DAY, HOUR
-from tests.deletion.generator import commands, daemon_steps, flink_steps, gc_steps, oracle
+from tests.deletion.generator import commands, daemon_steps, flink_steps, gc_steps
 from tests.deletion.generator.oracle import Actor, Snapshot
-from tests.deletion.generator.retention_policy import Policy, find_expirable, is_given_up
+from tests.deletion.generator.retention_policy import Policy, find_expirable, is_given_up, is_residual
 from tests.deletion.generator.world import World, complete_checkpoints, is_user_file, pick
 from tests.deletion.storage import read
 
@@ -20,13 +20,19 @@ def _draw_policy(world: World, rng: random.Random) -> Policy | None:
     if not top:
         return None
     sources = world.stores if world.has("flink-ha") or world.has("migrate") else [world.daemon] if rng.random() < .7 else []
+    if world.has("forgets") and rng.random() < .6:
+        sources = rng.sample(world.stores, rng.randint(1, 2))
     job_age, savepoint_age = rng.choice([0, HOUR, HOUR, DAY, DAY, 7 * DAY]), rng.choice([0, 0, DAY])
     return Policy(top, sources, job_age, savepoint_age, rng.choice([0, 0, 1, 2]) if job_age or savepoint_age else 0)
 
 
-def _usage(world: World, rng: random.Random, policy: Policy, expirable: set[str]) -> int | None:
+def _choose_user(world: World, rng: random.Random, policy: Policy) -> str:
+    return commands.choose_user(world, rng, may_be_cron=bool(policy.sources) and world.daemon not in policy.sources and not world.has("tree-by-api"))
+
+
+def _usage(world: World, rng: random.Random, policy: Policy, expirable: set[str], user: str) -> int | None:
     """Returns the reclaimable bytes, after checking that no directory counts a needed file among them."""
-    outcome = commands.run(world, rng, Actor("usage"), ["usage", world.spell(rng, policy.top), *policy.options(), "-o", "json"])
+    outcome = commands.run(world, rng, Actor("usage"), ["usage", world.spell(rng, policy.top), *policy.options(), "-o", "json"], user=user)
     if outcome.change:
         world.report("CHANGED by usage")
     output = outcome.result.output
@@ -34,9 +40,9 @@ def _usage(world: World, rng: random.Random, policy: Policy, expirable: set[str]
         return None
     report = json.JSONDecoder().raw_decode(output, output.index("{\n"))[0]
     world.forget_expired_quarantines()
-    snapshot, actor = Snapshot(world), policy.actor("usage")
+    snapshot = Snapshot(world)
     needed = {path for need, paths in snapshot.needs().items() if not is_given_up(need, expirable)
-              for path in paths if oracle.could_know(world, actor, need, path)}
+              for path in paths if not is_residual(world, policy, expirable, need, [path])}
     for directory in report["directories"]:
         prefix = os.path.join(policy.top, directory["path"], "")
         spare = [data for path, data in snapshot.files.items() if path.startswith(prefix) and is_user_file(path) and path not in needed]
@@ -47,7 +53,7 @@ def _usage(world: World, rng: random.Random, policy: Policy, expirable: set[str]
 
 def usage(world: World, rng: random.Random) -> None:
     if policy := _draw_policy(world, rng):
-        _usage(world, rng, policy, find_expirable(world, policy))
+        _usage(world, rng, policy, find_expirable(world, policy), _choose_user(world, rng, policy))
 
 
 def retention(world: World, rng: random.Random) -> None:
@@ -63,20 +69,22 @@ def retention(world: World, rng: random.Random) -> None:
 
 
 def _retain(world: World, rng: random.Random, policy: Policy) -> None:
-    expirable = find_expirable(world, policy)
-    reclaimable = _usage(world, rng, policy, expirable) if rng.random() < .3 else None
+    expirable, user = find_expirable(world, policy), _choose_user(world, rng, policy)
+    reclaimable = _usage(world, rng, policy, expirable, user) if rng.random() < .3 else None
     intact = {path for path in expirable - world.released if world.storage.checkpoint_files(path)}
     other_host, permanent = commands.on_other_host(world, rng), rng.random() < .15
-    actor = policy.actor("retention")
-    actor.may_remove = lambda need: is_given_up(need, expirable)
+    actor = Actor("retention", lambda need: is_given_up(need, expirable), lambda need, lost: is_residual(world, policy, expirable, need, lost))
     actor.before_resume = lambda: expirable.update(find_expirable(world, policy))
     arguments = ["gc", "run", "--folder", commands.location(world, rng, policy.top, other_host), *policy.options(),
-                 *["--apply"] * (len(policy.sources) > 1), *["--delete"] * permanent]
+                 *["--apply"] * any(store is not world.daemon for store in policy.sources), *["--delete"] * permanent]
     # No job is restored from these during a pause, which can begin after the last check. Flink may subsume those that a job retains.
     withheld = intact - world.retained_checkpoints(with_abandoned=True)
     world.released |= withheld
     contents = {path: read(path + "/_metadata") for path in withheld}  # during a pause, a job can write and subsume another at that path
-    outcome = commands.run(world, rng, actor, arguments, calls=60, dry_run=.1, other_host=other_host, undoable=True)
+    outcome = commands.run(world, rng, actor, arguments, calls=60, dry_run=.1, user=user, other_host=other_host, undoable=True)
+    if outcome.change.removed_user_files:
+        world.named_stores |= {store.name for store in policy.sources}
+        world.recorded_roots.add(policy.top)
     world.released -= {path for path in withheld if world.storage.checkpoint_files(path) and read(path + "/_metadata") == contents[path]}
     world.released |= {path for path in expirable if not world.storage.checkpoint_files(path)}
     world.intact_when_deleted |= intact & set(complete_checkpoints(outcome.change.removed))

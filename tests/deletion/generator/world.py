@@ -120,10 +120,8 @@ class Record:
 
 
 class World:
-    def __init__(self, sandbox: Sandbox, features: frozenset[str], uses_also: bool, run_step: Callable[[World, str, int], None]) -> None:
+    def __init__(self, sandbox: Sandbox, features: frozenset[str], run_step: Callable[[World, str, int], None]) -> None:
         self.sandbox, self.features, self.run_step = sandbox, features, functools.partial(run_step, self)
-        #: True: the administrator passes --also wherever docs/concepts/gc.md requires it. False: the administrator names all HA sources instead.
-        self.uses_also = uses_also
         self.storage, self.clock, self.daemon = sandbox.storage, sandbox.clock, sandbox.daemon
         self.kubernetes, self.zookeeper = sandbox.kubernetes, sandbox.zookeeper
         self.stores: list[HaStore] = [self.daemon, self.kubernetes, self.zookeeper]
@@ -142,6 +140,8 @@ class World:
         self.intact_when_deleted: set[str] = set()  # by checkpoints delete or a retention
         self.swept_with_changelog: set[str] = set()  # checkpoint directories
         self.periodic_sweeps = 0
+        self.named_stores: set[str] = set()  # by a retention that has moved files
+        self.recorded_roots: set[str] = set()  # the directories of those retentions
         self.has_undone_retention = False
         self.store_made = self.clock.now()  # when the daemon's metadata store was created or restored
         self.daemon_retentions: list[tuple[str, Change]] = []  # the runs that are not in `undos` yet
@@ -216,3 +216,7 @@ class World:
 
     def changelog_directory(self, job_id: str) -> str:
         return f"{self.storage.root}/changelog/{job_id}"
+
+    def checkpoint_directory(self, number: int) -> str:
+        """With the feature deep-directory, a command that starts in the last one has no reason to search the others."""
+        return f"{self.storage.root}/cp{number}" + "/team/checkpoints" * (number == 2 and self.has("deep-directory"))

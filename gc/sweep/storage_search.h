@@ -1,0 +1,66 @@
+/* gc/sweep/storage_search.h: finds the completed checkpoints below some directories while jobs
+ * replace them, and has each one read.
+ *
+ * A file that no checkpoint references stays unreferenced, because a new checkpoint references only
+ * young files and those of the checkpoint that its job continues from. While a job takes over a
+ * claimed checkpoint, the files are referenced by the old checkpoint, then by both, and then by the
+ * new one alone. A reader that visits the new job first and the old one later could miss both. So:
+ *
+ * 1. The caller reads the checkpoints of the directory that it sweeps.
+ * 2. hf_gc_search_add visits each other job once.
+ * 3. hf_gc_search_confirm visits each job again, until nothing is new.
+ *
+ * The result stays valid, as long as ages count from before step 1 (hf_gc_settings.now_ms). */
+#ifndef HF_GC_SWEEP_STORAGE_SEARCH_H
+#define HF_GC_SWEEP_STORAGE_SEARCH_H
+
+#include "gc/sweep/checkpoints.h"
+
+enum {
+    /* Requests of one search for directories that are neither a job's nor given by the caller. */
+    HF_GC_SEARCH_LISTINGS_MAX = 10 * 1000,
+};
+
+/* Zero the private members. The callbacks may run as concurrent tasks (gc/files.h), and a status
+ * other than HF_OK ends the search. Paths are absolute; the root of the storage is "". */
+struct hf_gc_search {
+    struct hf_gc_files *files;
+    /* Reads the `_metadata` in `folder`. The ID is 0 unless the directory is called chk-N.
+     * HF_NOT_FOUND: it has been deleted, and the search looks for a successor. Another failure is
+     * passed to `failed`. */
+    enum hf_status (*read)(void *arg, const char *folder, const struct hf_gc_checkpoint *checkpoint,
+                           struct hf_error *err);
+    /* Decides whether a directory that could not be read ends the search. NULL: it does. */
+    enum hf_status (*failed)(void *arg, const char *directory, const struct hf_error *why);
+    /* False: the directory is skipped. May be NULL. */
+    bool (*enters)(void *arg, const char *directory);
+    /* Receives each file outside the directories of jobs. Must not call the storage. May be NULL. */
+    enum hf_status (*file)(void *arg, const char *path);
+    /* False ends the search with HF_CANCELED. May be NULL. */
+    bool (*go_on)(void *arg);
+    void *arg;
+    /* Out: directories were left out because of HF_GC_SEARCH_LISTINGS_MAX. */
+    bool is_truncated;
+
+    /* Private. */
+    struct hf_gc_search_directory **directories;
+    size_t count;
+    size_t visited;
+    struct hf_gc_refs paths;
+    uint64_t listings;
+};
+
+/* Searches a directory, nearer subdirectories first. Without `is_deep`, it enters only the
+ * directories of jobs. It skips what an earlier call has searched, state files, `.holdfast` and
+ * mirrors. It follows the symbolic links that are directly in `directory` or are named after a job. */
+HF_MUST_USE enum hf_status hf_gc_search_add(struct hf_gc_search *search, const char *directory,
+                                            bool is_deep, struct hf_error *err);
+/* Call once, after the last hf_gc_search_add. */
+HF_MUST_USE enum hf_status hf_gc_search_confirm(struct hf_gc_search *search, struct hf_error *err);
+void hf_gc_search_release(struct hf_gc_search *search);
+
+/* "mirror-[<job ID>-]<key>", the directory of one job in a mirror. */
+enum { HF_GC_SERIES_KEY_SIZE = 16 };
+bool hf_gc_is_series_name(struct hf_bytes name);
+
+#endif

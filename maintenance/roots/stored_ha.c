@@ -1,0 +1,273 @@
+/* A file in high-availability.storageDir is explained if a source shows its cluster running, lists its
+ * job in that cluster, or points to the file. Any other file may belong to an HA service that was not
+ * named, so it keeps its job and the checkpoint that it points to. */
+#include "maintenance/roots/stored_parts.h"
+
+#include "base/memory.h"
+#include "base/text.h"
+#include "gc/formats/ha_files.h"
+#include "gc/sweep/storage_dir.h"
+#include "maintenance/storage/concurrent.h"
+#include "maintenance/storage/file_source.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { NAME_SIZE = 256, KEY_SIZE = 3 * NAME_SIZE };
+
+/* What the path of an HA file, or of the directory of a job's JARs or objects, shows. */
+struct ha_path {
+    enum { NOT_HA, JARS, OBJECTS, COMPLETED_CHECKPOINT, JOB_GRAPH } kind;
+    char cluster[NAME_SIZE];
+    char job[HF_GC_JOB_SIZE + 1]; /* "": only the content shows it */
+    const char *name;
+};
+
+static bool take_job(struct hf_bytes name, const char *prefix, struct ha_path *out)
+{
+    const size_t size = strlen(prefix);
+
+    if (name.size != size + HF_GC_JOB_SIZE || memcmp(name.data, prefix, size) != 0 ||
+        !hf_gc_job_is_valid((struct hf_bytes){name.data + size, HF_GC_JOB_SIZE}))
+        return false;
+    memcpy(out->job, name.data + size, HF_GC_JOB_SIZE);
+    return true;
+}
+
+static struct ha_path parse(const char *path)
+{
+    struct ha_path ha = {.kind = NOT_HA};
+    struct hf_bytes at[4] = {{0}}; /* the last segment first */
+    const char *end = path + strlen(path);
+    size_t cluster = 0;
+
+    for (size_t i = 0; i < HF_COUNT_OF(at); i++) {
+        const char *slash = memrchr(path, '/', (size_t)(end - path));
+        if (slash == NULL)
+            break;
+        at[i] = (struct hf_bytes){(const uint8_t *)slash + 1, (size_t)(end - slash - 1)};
+        end = slash;
+    }
+    ha.name = at[0].data != NULL ? (const char *)at[0].data : "";
+    for (size_t i = 0; i < 2 && ha.kind == NOT_HA; i++) {
+        if (hf_bytes_equal(at[i + 1], HF_BYTES_OF_STRING("blob")) && take_job(at[i], "job_", &ha))
+            ha.kind = JARS;
+        else if ((i == 0 || hf_storage_dir_is_object(at[1], at[0])) &&
+                 take_job(at[i], "checkpoints_", &ha))
+            ha.kind = OBJECTS;
+        cluster = i + 1 + (ha.kind == JARS);
+    }
+    if (ha.kind == NOT_HA && at[0].size > 0 && hf_storage_dir_state_name(at[0]) == at[0].size &&
+        strncmp(ha.name, "submittedApplication", 20) != 0) {
+        ha.kind = ha.name[0] == 'c' ? COMPLETED_CHECKPOINT : JOB_GRAPH;
+        cluster = 1;
+    }
+    if (ha.kind != NOT_HA && at[cluster].size > 0)
+        snprintf(ha.cluster, sizeof ha.cluster, "%.*s", (int)at[cluster].size,
+                 (const char *)at[cluster].data);
+    return ha;
+}
+
+/* ---------------------------------------------------------------------------- the sources */
+
+/* The directory is named after the last segment of a cluster's name. */
+static struct hf_bytes key_of(const char *kind, const char *cluster, const char *what,
+                              char out[KEY_SIZE])
+{
+    const char *slash = strrchr(cluster, '/');
+
+    snprintf(out, KEY_SIZE, "%s/%.255s/%.255s", kind, slash != NULL ? slash + 1 : cluster, what);
+    return HF_BYTES_OF_STRING(out);
+}
+
+/* Without memory, the files stay unexplained and keep their job. */
+static void explain(struct hf_stored_roots *stored, const char *kind, const char *cluster,
+                    const char *what)
+{
+    char key[KEY_SIZE];
+
+    (void)!hf_gc_refs_add(&stored->explained, key_of(kind, cluster, what, key));
+}
+
+static bool is_explained(const struct hf_stored_roots *stored, const char *kind,
+                         const char *cluster, const char *what)
+{
+    char key[KEY_SIZE];
+
+    return hf_gc_refs_has(&stored->explained, key_of(kind, cluster, what, key));
+}
+
+void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *root)
+{
+    if (root->kind == HF_ROOT_BORROWER || root->cluster[0] == '\0')
+        return;
+    explain(stored, "job", root->cluster, root->job);
+    if (root->kind == HF_ROOT_WRITER)
+        explain(stored, "running", root->cluster, "");
+    if (root->kind == HF_ROOT_HANDLE)
+        explain(stored, "file", "", hf_location_name(root->uri));
+}
+
+void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *cluster,
+                                 const char *job)
+{
+    explain(stored, "ended", cluster, job);
+}
+
+static bool is_unexplained(const struct hf_stored_roots *stored, const struct ha_path *ha)
+{
+    return stored->reads_ha && ha->kind != NOT_HA &&
+           !is_explained(stored, "running", ha->cluster, "") &&
+           !is_explained(stored, "file", "", ha->name) &&
+           (ha->job[0] == '\0' || !is_explained(stored, "job", ha->cluster, ha->job)) &&
+           (ha->kind > OBJECTS || !is_explained(stored, "ended", ha->cluster, ha->job));
+}
+
+bool hf_stored_ha_is_unexplained(const struct hf_stored_roots *stored, const char *path)
+{
+    const struct ha_path ha = parse(path);
+
+    return is_unexplained(stored, &ha);
+}
+
+bool hf_stored_ha_is_job_directory(const char *path)
+{
+    const struct ha_path ha = parse(path);
+
+    return ha.job[0] != '\0' && strstr(ha.name, ha.job) != NULL;
+}
+
+/* ---------------------------------------------------------------------------- the files */
+
+static enum hf_status skip_blob(void *arg, const struct hf_blob_key *key, struct hf_error *err)
+{
+    (void)arg;
+    (void)key;
+    (void)err;
+    return HF_OK;
+}
+
+/* Adds the job's ID, and writes the checkpoint or restore path. The cache has both, each with a NUL:
+ * these files have random names and never change. */
+static enum hf_status read_pointer(struct hf_stored_roots *stored, const char *uri,
+                                   struct ha_path *ha, char out[HF_GC_FILES_PATH_MAX],
+                                   struct hf_error *err)
+{
+    struct hf_completed_file completed = {.file = NULL};
+    struct hf_graph_file graph = {.blob = skip_blob};
+    struct hf_gc_ref key = hf_gc_ref_of(HF_BYTES_OF_STRING(uri));
+    char texts[sizeof ha->job + HF_GC_FILES_PATH_MAX] = "";
+    struct hf_file_source file;
+    struct hf_bytes cached;
+    uint64_t unused;
+
+    if (!hf_reference_cache_get(stored->options.cache, key, &unused, &cached)) {
+        enum hf_status status = hf_file_source_open(&file, stored->options.storages, uri, 0, err);
+        if (status != HF_OK)
+            return status;
+        status = ha->kind == JOB_GRAPH ? hf_graph_file_read(&file.source, &graph, err)
+                                       : hf_completed_file_read(&file.source, &completed, err);
+        hf_file_source_close(&file);
+        if (status != HF_OK)
+            return file.failed ? status : HF_CORRUPT;
+        memcpy(texts, ha->kind == JOB_GRAPH ? graph.job : completed.job, sizeof ha->job);
+        const char *pointer = ha->kind == JOB_GRAPH ? graph.restore_path : completed.directory;
+        memcpy(texts + sizeof ha->job, pointer, strlen(pointer) + 1);
+        cached = (struct hf_bytes){(const uint8_t *)texts, sizeof ha->job + strlen(pointer) + 1};
+        hf_reference_cache_put(stored->options.cache, key, 0, cached);
+    }
+    if (ha->job[0] == '\0')
+        memcpy(ha->job, cached.data, sizeof ha->job);
+    memcpy(out, cached.data + sizeof ha->job, cached.size - sizeof ha->job);
+    return HF_OK;
+}
+
+static enum hf_status keep_job(struct hf_stored_roots *stored, const char *job,
+                               const struct ha_path *ha)
+{
+    char shown[4 * NAME_SIZE];
+    json_auto_t *name = json_string(hf_text_show(ha->cluster, shown, sizeof shown));
+
+    return job[0] == '\0' || (json_object_set(stored->unexplained, job, name) == 0 &&
+                              (ha->kind == OBJECTS ||
+                               json_object_set(stored->unexplained_by_flink, job, name) == 0))
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
+/* A survey keeps the whole directory of a job. Any other checkpoint is kept by its path. */
+static enum hf_status keep_snapshot(struct hf_stored_roots *stored, const char *directory,
+                                    const char *cluster)
+{
+    const struct hf_root root = {.state = HF_ROOT_DECLARED,
+                                 .uri = directory,
+                                 .source = HF_SOURCE_STORAGE,
+                                 .cluster = cluster,
+                                 .job = ""};
+    struct hf_references *index = hf_stored_index(stored);
+
+    if (index == NULL)
+        return HF_NO_MEMORY;
+    hf_reference_index_add_tree(index, &root, directory);
+    return HF_OK;
+}
+
+static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri)
+{
+    struct ha_path ha = parse(uri);
+    char pointer[HF_GC_FILES_PATH_MAX] = "";
+    char directory[HF_GC_FILES_PATH_MAX] = "";
+    char owner[HF_GC_JOB_SIZE + 1] = "";
+    struct hf_error why = {0};
+
+    if (!is_unexplained(stored, &ha))
+        return HF_OK;
+    why.status = ha.kind != JARS ? read_pointer(stored, uri, &ha, pointer, &why) : HF_OK;
+    if (why.status != HF_OK && why.status != HF_NOT_FOUND && why.status != HF_CORRUPT)
+        hf_stored_note_failure(stored, uri, &why);
+    if (pointer[0] != '\0' && hf_location_spell(HF_BYTES_OF_STRING(pointer), directory) &&
+        strcmp(hf_location_name(directory), "_metadata") == 0)
+        hf_location_parent(directory, directory);
+    size_t at = strlen(directory);
+    if (hf_gc_path_job(HF_BYTES_OF_STRING(directory), &at))
+        memcpy(owner, directory + at, HF_GC_JOB_SIZE);
+    if (ha.job[0] == '\0' && ha.kind == COMPLETED_CHECKPOINT)
+        memcpy(ha.job, owner, sizeof owner);
+    if (!is_unexplained(stored, &ha))
+        return HF_OK;
+    enum hf_status status = keep_job(stored, ha.job, &ha);
+    if (status != HF_OK || directory[0] == '\0')
+        return status;
+    return owner[0] != '\0' && stored->options.scope_count == 0
+               ? keep_job(stored, owner, &ha)
+               : keep_snapshot(stored, directory, ha.cluster);
+}
+
+struct reading {
+    struct hf_stored_roots *stored;
+    const char **uris;
+};
+
+static enum hf_status read_task(void *arg, size_t index, struct hf_error *err)
+{
+    const struct reading *r = arg;
+
+    return read_file(r->stored, r->uris[index]) == HF_OK
+               ? HF_OK
+               : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+}
+
+enum hf_status hf_stored_roots_read_ha(struct hf_stored_roots *stored, struct hf_bytes uris,
+                                       struct hf_error *err)
+{
+    size_t count = 0;
+
+    for (size_t at = 0; at < uris.size; at++)
+        count += uris.data[at] == '\0';
+    hf_auto_free const char **all = hf_calloc(count + 1, sizeof *all);
+    if (all == NULL || hf_stored_index(stored) == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    for (size_t i = 0, at = 0; i < count; at += strlen(all[i++]) + 1)
+        all[i] = (const char *)uris.data + at;
+    return hf_concurrent_each(count, read_task, &(struct reading){stored, all}, err);
+}

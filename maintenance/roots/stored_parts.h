@@ -1,0 +1,55 @@
+/* maintenance/roots/stored_parts.h: the state behind stored_roots.h. Private to this directory.
+ *
+ *   stored_search.c   chooses the directories, and decides what a failure means
+ *   stored_ha.c       reads the HA files that no source explains
+ *   stored_roots.c    reads one checkpoint into the index, and answers the queries */
+#ifndef HF_MAINTENANCE_ROOTS_STORED_PARTS_H
+#define HF_MAINTENANCE_ROOTS_STORED_PARTS_H
+
+#include "maintenance/roots/reference_index.h"
+#include "maintenance/roots/stored_roots.h"
+
+struct hf_stored_roots {
+    struct hf_stored_options options;
+    /* NULL until something is read. */
+    struct hf_references *index;
+    bool is_sorted;
+    /* The identities of the checkpoints that the index has. */
+    struct hf_gc_refs read;
+    /* The sum of hf_stored_checkpoint_sum, by the URI of the job's directory. */
+    json_t *sums;
+    /* The URIs of the directories that searches have covered, completely or only for their jobs. */
+    struct hf_gc_refs searched;
+    struct hf_gc_refs neighbourhoods;
+    /* Keys: the checkpoint directories of the HA sources' roots. */
+    json_t *known;
+    bool has_asked_registrations;
+    /* What the sources list (stored_ha.c), and the cluster of each unexplained job ID. */
+    bool reads_ha;
+    struct hf_gc_refs explained;
+    json_t *unexplained;
+    /* The same without the checkpoint objects. */
+    json_t *unexplained_by_flink;
+    /* The cause, by the URIs of the checkpoint directory and of the job's directory. */
+    json_t *corrupt;
+    struct hf_stored_extent extent;
+};
+
+/* The URI of a path on the storage of `storage_uri`, as hf_location_spell writes it. */
+bool hf_stored_uri(const char *storage_uri, const char *path, char out[HF_GC_FILES_PATH_MAX]);
+/* Prepares the index for additions. NULL: no memory. */
+struct hf_references *hf_stored_index(struct hf_stored_roots *stored);
+/* Opens and parses a checkpoint, unless it is known. HF_CORRUPT: Flink cannot read it either. */
+HF_MUST_USE enum hf_status hf_stored_read(struct hf_stored_roots *stored,
+                                          struct hf_stored_checkpoint one, struct hf_error *err);
+
+/* Whether a path is that of an HA file, or of the directory of one job's HA files, and no source is
+ * known to explain it. */
+bool hf_stored_ha_is_unexplained(const struct hf_stored_roots *stored, const char *path);
+bool hf_stored_ha_is_job_directory(const char *path);
+void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *root);
+/* The effect of something that could not be read outside the checkpoint directory. */
+void hf_stored_note_failure(struct hf_stored_roots *stored, const char *uri,
+                            const struct hf_error *why);
+
+#endif

@@ -1,0 +1,441 @@
+#include "maintenance/roots/stored_parts.h"
+
+#include "base/memory.h"
+#include "base/mutant.h"
+#include "base/text.h"
+#include "base/uri.h"
+#include "gc/formats/misplaced_files.h"
+#include "gc/sweep/linked_files.h"
+#include "loop/clock.h"
+#include "maintenance/roots/root_reader.h"
+#include "maintenance/storage/denial.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* A younger file could be replaced by one with the same size and time. */
+enum { SETTLED_MS = 60 * 1000 };
+
+struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *options)
+{
+    struct hf_stored_roots *stored = hf_calloc(1, sizeof *stored);
+
+    if (stored == NULL)
+        return NULL;
+    stored->options = *options;
+    hf_gc_refs_init(&stored->read, SIZE_MAX);
+    hf_gc_refs_init(&stored->searched, SIZE_MAX);
+    hf_gc_refs_init(&stored->neighbourhoods, SIZE_MAX);
+    hf_gc_refs_init(&stored->explained, SIZE_MAX);
+    stored->sums = json_object();
+    stored->known = json_object();
+    stored->unexplained = json_object();
+    stored->unexplained_by_flink = json_object();
+    stored->corrupt = json_object();
+    if (stored->sums != NULL && stored->known != NULL && stored->unexplained != NULL &&
+        stored->unexplained_by_flink != NULL && stored->corrupt != NULL)
+        return stored;
+    hf_stored_roots_free(stored);
+    return NULL;
+}
+
+void hf_stored_roots_repeat(struct hf_stored_roots *stored)
+{
+    hf_gc_refs_release(&stored->searched);
+    hf_gc_refs_release(&stored->neighbourhoods);
+    stored->extent.further = 0;
+}
+
+void hf_stored_roots_forget(struct hf_stored_roots *stored)
+{
+    hf_references_free(stored->index);
+    stored->index = NULL;
+    hf_gc_refs_release(&stored->read);
+    hf_stored_roots_repeat(stored);
+    json_object_clear(stored->sums);
+    json_object_clear(stored->unexplained);
+    json_object_clear(stored->unexplained_by_flink);
+    json_object_clear(stored->corrupt);
+    stored->extent = (struct hf_stored_extent){.further = 0};
+}
+
+void hf_stored_roots_free(struct hf_stored_roots *stored)
+{
+    if (stored == NULL)
+        return;
+    hf_stored_roots_forget(stored);
+    hf_gc_refs_release(&stored->explained);
+    json_decref(stored->sums);
+    json_decref(stored->known);
+    json_decref(stored->unexplained);
+    json_decref(stored->unexplained_by_flink);
+    json_decref(stored->corrupt);
+    hf_free(stored);
+}
+
+void hf_stored_roots_explain(struct hf_stored_roots *stored, const struct hf_roots *roots)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+
+    stored->reads_ha = true;
+    stored->has_asked_registrations = false;
+    hf_gc_refs_release(&stored->explained);
+    json_object_clear(stored->known);
+    for (size_t i = 0; i < roots->count; i++) {
+        const struct hf_root *root = &roots->at[i];
+        hf_stored_ha_explain(stored, root);
+        if ((root->kind != HF_ROOT_WRITER && root->kind != HF_ROOT_BORROWER) ||
+            !hf_location_spell(HF_BYTES_OF_STRING(root->uri), directory) || directory[0] == '\0')
+            continue;
+        if (hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(directory))))
+            hf_location_parent(directory, directory);
+        json_object_set_new_nocheck(stored->known, directory, json_false());
+    }
+}
+
+bool hf_stored_uri(const char *storage_uri, const char *path, char out[HF_GC_FILES_PATH_MAX])
+{
+    char storage[HF_GC_FILES_PATH_MAX];
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (!hf_uri_storage(storage_uri, storage, sizeof storage))
+        snprintf(storage, sizeof storage, "/");
+    return hf_gc_path(uri, NULL, "%s%s", storage, path + (path[0] == '/')) == HF_OK &&
+           hf_location_spell(HF_BYTES_OF_STRING(uri), out);
+}
+
+struct hf_references *hf_stored_index(struct hf_stored_roots *stored)
+{
+    const struct hf_stored_options *given = &stored->options;
+
+    if (stored->index == NULL) {
+        stored->index = hf_reference_index_new(&(struct hf_references_options){
+            .storages = given->storages, .scope = given->scope, .scope_count = given->scope_count});
+        if (stored->index != NULL && given->scope_count == 0)
+            hf_reference_index_serve_all_jobs(stored->index);
+    }
+    stored->is_sorted = false;
+    return stored->index;
+}
+
+void hf_stored_note_failure(struct hf_stored_roots *stored, const char *uri,
+                            const struct hf_error *why)
+{
+    const struct hf_root root = {.uri = uri, .source = HF_SOURCE_STORAGE, .cluster = "", .job = ""};
+    const bool is_denied = hf_storage_is_denial(why) || why->status == HF_GONE;
+
+    if (!is_denied && !HF_MUTANT(stored_ignores_failures))
+        hf_reference_index_add_unknown(hf_stored_index(stored), &root, NULL, why->text);
+    else if (stored->extent.left_out[0] == '\0')
+        hf_text_copy(stored->extent.left_out, sizeof stored->extent.left_out, why->text);
+}
+
+/* ---------------------------------------------------------------------------- one checkpoint */
+
+struct parsing {
+    struct hf_stored_roots *stored;
+    const struct hf_stored_checkpoint *one;
+    /* NULL: the references are not recorded. */
+    struct hf_references *index;
+    struct hf_root root;
+    char directory[HF_GC_FILES_PATH_MAX];
+    struct hf_location home;
+    bool counts_own_files;
+    bool has_foreign_files;
+    /* Consecutive handles are mostly in one directory. This is the last, as the handle spells it. */
+    char parent[HF_GC_FILES_PATH_MAX];
+    size_t parent_size;
+    bool is_parent_own;
+};
+
+/* With create-subdir: false, the job's directory may also contain the directories of other jobs. */
+static bool is_state_directory_of(const char *directory, const char *home)
+{
+    static const char *const own[] = {"/shared", "/taskowned", "/dstl", "/chk-"};
+
+    if (strcmp(directory, home) == 0)
+        return true;
+    for (size_t i = 0; i < HF_COUNT_OF(own) && hf_path_is_below(directory, home); i++) {
+        if (strncmp(directory + hf_path_size(home, 0), own[i], strlen(own[i])) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_own(const struct parsing *p, const char *directory)
+{
+    struct hf_location location;
+
+    if (p->counts_own_files)
+        return false;
+    if (is_state_directory_of(directory, p->home.spelled) ||
+        hf_path_is_below(directory, p->directory))
+        return true;
+    if (directory[0] != '/' || !hf_location_init(&location, directory))
+        return false;
+    const bool result = is_state_directory_of(location.resolved, p->home.resolved);
+    hf_location_release(&location);
+    return result;
+}
+
+static enum hf_status take_file(struct parsing *p, struct hf_bytes path)
+{
+    const uint8_t *slash = path.size > 0 ? memrchr(path.data, '/', path.size) : NULL;
+    const size_t size = slash != NULL ? (size_t)(slash - path.data) + 1 : 0;
+    const bool is_known = size > 0 && size == p->parent_size && !memcmp(path.data, p->parent, size);
+    char uri[HF_GC_FILES_PATH_MAX];
+    char parent[HF_GC_FILES_PATH_MAX];
+
+    if (is_known && p->is_parent_own)
+        return HF_OK;
+    if (!hf_location_spell(path, uri))
+        return HF_INVALID;
+    if (!is_known) {
+        hf_location_parent(uri, parent);
+        p->is_parent_own = is_own(p, parent);
+        p->parent_size = size;
+        if (size > 0)
+            memcpy(p->parent, path.data, size);
+    }
+    p->has_foreign_files |= !p->is_parent_own;
+    if (!p->is_parent_own && p->index != NULL)
+        hf_reference_index_add_file(p->index, &p->root, uri);
+    return HF_OK;
+}
+
+static enum hf_status take_relative(struct parsing *p, const struct hf_metadata_handle *handle)
+{
+    const struct hf_bytes name = handle->path;
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (hf_gc_path(uri, NULL, "%s/%.*s", p->directory, (int)name.size, (const char *)name.data) !=
+        HF_OK)
+        return HF_INVALID;
+    if (hf_handle_may_be_misplaced(handle, p->directory)) {
+        p->has_foreign_files = true;
+        if (p->index != NULL && !p->stored->options.has_no_misplaced_files)
+            hf_reference_index_add_name(p->index, &p->root, hf_location_name(uri));
+    }
+    return p->counts_own_files || strstr(uri, "..") != NULL ? take_file(p, HF_BYTES_OF_STRING(uri))
+                                                            : HF_OK;
+}
+
+static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
+{
+    struct parsing *p = arg;
+    const struct hf_metadata_visitor *next = p->one->next;
+    enum hf_status status = HF_OK;
+
+    if (handle->kind == HF_METADATA_RELATIVE)
+        status = take_relative(p, handle);
+    else if (handle->kind != HF_METADATA_INLINE)
+        status = take_file(p, handle->path);
+    return status == HF_OK && next != NULL ? next->handle(next->arg, handle) : status;
+}
+
+/* In a job's own directory, gc/sweep/plan.h decides which merged files are in use. */
+static enum hf_status on_merged_directory(void *arg, struct hf_bytes path, bool shared)
+{
+    struct parsing *p = arg;
+    const struct hf_metadata_visitor *next = p->one->next;
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (!hf_location_spell(path, uri))
+        return HF_INVALID;
+    if (p->stored->options.scope_count == 0 && !is_own(p, uri)) {
+        p->has_foreign_files = true;
+        if (p->index != NULL)
+            hf_reference_index_add_tree(p->index, &p->root, uri);
+    }
+    return next != NULL ? next->folder(next->arg, path, shared) : HF_OK;
+}
+
+static struct hf_gc_ref identity_of(const char *directory, const struct hf_gc_checkpoint *one)
+{
+    char text[HF_GC_FILES_PATH_MAX + 64];
+
+    snprintf(text, sizeof text, "stored %" PRIu64 " %" PRIu64 " %s", one->size, one->modified_ms,
+             directory);
+    return hf_gc_ref_of(HF_BYTES_OF_STRING(text));
+}
+
+static struct hf_bytes bytes_of(const struct hf_gc_ref *ref)
+{
+    return (struct hf_bytes){(const uint8_t *)ref, sizeof *ref};
+}
+
+/* Records that the index has all references of a checkpoint. */
+static enum hf_status note_read(struct hf_stored_roots *stored, const char *directory,
+                                const struct hf_gc_checkpoint *one)
+{
+    const struct hf_gc_ref identity = identity_of(directory, one);
+    const size_t known = stored->read.count;
+    char home[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status = hf_gc_refs_add(&stored->read, bytes_of(&identity));
+    if (status != HF_OK || stored->read.count == known)
+        return status;
+    stored->extent.checkpoints++;
+    if (!stored->options.is_shared)
+        return HF_OK;
+    hf_root_home(directory, home);
+    const uint64_t sum = (uint64_t)json_integer_value(json_object_get(stored->sums, home)) +
+                         hf_stored_checkpoint_sum(one->id);
+    return json_object_set_new_nocheck(stored->sums, home, json_integer((json_int_t)sum)) == 0
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
+/* The cache shows only that a checkpoint references nothing outside its job's directory. */
+static bool counts_own_files(struct hf_stored_roots *stored, const char *directory)
+{
+    return stored->options.scope_count > 0 &&
+           hf_reference_index_covers(hf_stored_index(stored), directory) &&
+           !HF_MUTANT(stored_skips_own_directory);
+}
+
+enum hf_status hf_stored_roots_parse(struct hf_stored_roots *stored,
+                                     const struct hf_stored_checkpoint *one, struct hf_error *err)
+{
+    struct parsing p = {.stored = stored, .one = one};
+    const struct hf_metadata_visitor visitor = {
+        .arg = &p, .handle = on_handle, .folder = on_merged_directory};
+    const struct hf_gc_checkpoint *checkpoint = one->checkpoint;
+    char home[HF_GC_FILES_PATH_MAX];
+    char metadata[HF_GC_FILES_PATH_MAX];
+
+    if (!hf_stored_uri(one->storage_uri, one->folder, p.directory))
+        return HF_INVALID;
+    hf_root_home(p.directory, home);
+    p.root =
+        (struct hf_root){.uri = p.directory, .source = HF_SOURCE_STORAGE, .cluster = "", .job = ""};
+    /* With its _metadata as the URI, a query does not take it for one of the job's own checkpoints. */
+    if (one->is_late && hf_gc_path(metadata, NULL, "%s/_metadata", p.directory) == HF_OK)
+        p.root.uri = metadata;
+    p.index = one->is_root ? hf_stored_index(stored) : NULL;
+    if ((one->is_root && p.index == NULL) || !hf_location_init(&p.home, home))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    p.counts_own_files = one->is_late || (one->is_root && counts_own_files(stored, p.directory));
+    enum hf_status status =
+        hf_gc_metadata_read_linked(one->files, one->folder, one->source, &visitor, err);
+    hf_location_release(&p.home);
+    if (status != HF_OK)
+        return status;
+    if (!p.has_foreign_files && stored->options.is_shared && checkpoint->modified_ms != 0 &&
+        checkpoint->modified_ms + SETTLED_MS <= hf_clock_wall_ms())
+        hf_reference_cache_put(stored->options.cache, identity_of(p.directory, checkpoint), 0,
+                               (struct hf_bytes){0});
+    stored->is_sorted = stored->is_sorted && !one->is_root;
+    if (one->is_root && note_read(stored, p.directory, checkpoint) != HF_OK)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    return HF_OK;
+}
+
+static bool is_damaged(struct hf_gc_files *files, const char *path)
+{
+    struct hf_gc_source file;
+    struct hf_error ignored;
+
+    if (hf_gc_source_open(&file, files, path, &ignored) != HF_OK)
+        return false;
+    const bool result = hf_metadata_is_damaged(&file.source, &ignored);
+    hf_gc_source_close(&file);
+    return result;
+}
+
+enum hf_status hf_stored_read(struct hf_stored_roots *stored, struct hf_stored_checkpoint one,
+                              struct hf_error *err)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_error why = {0};
+    struct hf_gc_source file;
+    struct hf_bytes none;
+    uint64_t unused;
+
+    if (!hf_stored_uri(one.storage_uri, one.folder, directory) ||
+        hf_gc_path(path, NULL, "%s/_metadata", one.folder) != HF_OK)
+        return hf_error_set(err, HF_INVALID, "%.300s: the path is too long", one.folder);
+    const struct hf_gc_ref identity = identity_of(directory, one.checkpoint);
+    if (hf_gc_refs_has(&stored->read, bytes_of(&identity)) ||
+        (!counts_own_files(stored, directory) &&
+         hf_reference_cache_get(stored->options.cache, identity, &unused, &none)))
+        return note_read(stored, directory, one.checkpoint);
+    enum hf_status status = hf_gc_source_open(&file, one.files, path, err);
+    if (status != HF_OK)
+        return status;
+    one.source = &file.source;
+    one.is_root = true;
+    status = hf_stored_roots_parse(stored, &one, &why);
+    hf_gc_source_close(&file);
+    if (status == HF_INVALID && is_damaged(one.files, path))
+        status = HF_CORRUPT;
+    return status == HF_OK ? HF_OK
+                           : hf_error_set(err, status, "%.250s/_metadata: %s", directory,
+                                          hf_text_or(why.text, "a path in it is too long"));
+}
+
+void hf_stored_roots_expect(struct hf_stored_roots *stored, const char *job_uri, uint64_t sum)
+{
+    struct hf_location home;
+
+    if (!stored->options.is_shared || HF_MUTANT(stored_outlives_a_claim))
+        return;
+    if (!hf_location_init(&home, job_uri) ||
+        (uint64_t)json_integer_value(json_object_get(stored->sums, home.resolved)) != sum)
+        hf_stored_roots_forget(stored);
+    hf_location_release(&home);
+}
+
+/* ---------------------------------------------------------------------------- results */
+
+struct hf_need hf_stored_roots_find(struct hf_stored_roots *stored, const char *storage_uri,
+                                    const char *path, const char *except)
+{
+    if (stored->index == NULL || hf_reference_index_is_empty(stored->index))
+        return (struct hf_need){HF_NOT_NEEDED, NULL, ""};
+    if ((!stored->is_sorted && hf_reference_index_finish(stored->index) != HF_OK) ||
+        !hf_reference_index_except(stored->index, except))
+        return (struct hf_need){HF_NEED_UNKNOWN, NULL,
+                                "the checkpoints on the storage reference too many files"};
+    stored->is_sorted = true;
+    return hf_references_find_path(stored->index, storage_uri, path);
+}
+
+const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, const char *job,
+                                        bool counts_objects)
+{
+    const json_t *jobs = counts_objects ? stored->unexplained : stored->unexplained_by_flink;
+
+    return HF_MUTANT(stored_ignores_ha_files) ? NULL
+                                              : json_string_value(json_object_get(jobs, job));
+}
+
+const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stored,
+                                              const char *job_uri)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+    struct hf_location own;
+    const char *result = NULL;
+    const char *home;
+    json_t *cause;
+
+    if (json_object_size(stored->corrupt) == 0)
+        return NULL;
+    if (!hf_location_init(&own, job_uri))
+        return "out of memory";
+    hf_location_parent(own.resolved, parent);
+    json_object_foreach(json_object_get(stored->corrupt, parent), home, cause)
+    {
+        if (strcmp(home, own.resolved) != 0)
+            result = json_string_value(cause);
+    }
+    hf_location_release(&own);
+    return result;
+}
+
+const struct hf_stored_extent *hf_stored_roots_extent(const struct hf_stored_roots *stored)
+{
+    return &stored->extent;
+}

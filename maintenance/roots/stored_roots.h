@@ -1,0 +1,132 @@
+/* maintenance/roots/stored_roots.h: the storage as a source of roots. Every completed checkpoint on
+ * it keeps the files that it references in other directories, whether or not an HA service lists its
+ * job. Sweeps, surveys, purges and mirrors all use this collector. See
+ * docs/decisions/0036-the-storage-is-evidence.md.
+ *
+ * Only references between directories take memory, so one instance can serve many sweeps. All calls
+ * block, and an instance serves one thread. */
+#ifndef HF_MAINTENANCE_ROOTS_STORED_ROOTS_H
+#define HF_MAINTENANCE_ROOTS_STORED_ROOTS_H
+
+#include "gc/sweep/checkpoints.h"
+#include "maintenance/roots/references.h"
+
+struct hf_stored_roots;
+
+struct hf_stored_options {
+    /* As in struct hf_references_options. */
+    struct hf_files_by_uri *storages;
+    struct hf_reference_cache *cache;
+    bool (*go_on)(void *arg);
+    void *arg;
+    bool has_no_misplaced_files;
+    /* With a scope, the references of its own checkpoints count too. It must outlive the instance. */
+    const char *const *scope;
+    size_t scope_count;
+    /* The known checkpoint directories and the configured storage roots. */
+    struct hf_registrations registrations;
+    /* The instance serves the sweeps of several jobs. */
+    bool is_shared;
+};
+
+/* NULL: no memory. */
+struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *options);
+void hf_stored_roots_free(struct hf_stored_roots *stored); /* accepts NULL */
+/* Drops all that was read. Earlier results of hf_stored_roots_find become invalid. */
+void hf_stored_roots_forget(struct hf_stored_roots *stored);
+
+/* Takes what the HA sources list. Their checkpoint directories are searched too, and their HA files
+ * count as explained. Before the first call, no HA file is read. */
+void hf_stored_roots_explain(struct hf_stored_roots *stored, const struct hf_roots *roots);
+/* The daemon has recorded the end of this job, which explains the files of the plugin. */
+void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *cluster,
+                                 const char *job);
+
+/* ---------------------------------------------------------------------------- reading */
+
+enum hf_stored_start {
+    /* The directory of a job whose checkpoints the caller has read. */
+    HF_STORED_JOB,
+    /* The same, and only the jobs beside it are read. */
+    HF_STORED_NEIGHBOURS,
+    /* A directory that contains the directories of jobs. */
+    HF_STORED_JOBS,
+    /* The same, but the caller reads everything in it. */
+    HF_STORED_SURVEYED_JOBS,
+    /* A directory further up, in which the caller reads everything. */
+    HF_STORED_SURVEYED_TREE,
+};
+/* Reads the checkpoints around `uri`, unless an earlier call has. It covers the widest prefix of a
+ * remote storage that may be listed. On a file system it covers the directory above the checkpoint
+ * directory, or the recorded root (recorded_sources.h) if that is wider. It also covers the known
+ * directories on the same storage, and the configured roots.
+ *
+ * A failure in the checkpoint directory fails the call. One elsewhere makes shared files unknown,
+ * unless the permission is missing. Earlier results of hf_stored_roots_find become invalid. */
+HF_MUST_USE enum hf_status hf_stored_roots_search(struct hf_stored_roots *stored, const char *uri,
+                                                  enum hf_stored_start start, struct hf_error *err);
+/* Has the next search cover the directories that the notes in a checkpoint directory lead to
+ * (borrower_notes.h). A search does this itself for the directory where it starts. */
+void hf_stored_roots_take_notes(struct hf_stored_roots *stored, const char *directory_uri);
+/* The next search lists everything again, and reads what is new. */
+void hf_stored_roots_repeat(struct hf_stored_roots *stored);
+
+/* A `_metadata` that the caller has opened, and reads for a purpose of its own. */
+struct hf_stored_checkpoint {
+    struct hf_gc_files *files;
+    /* Any URI on `files`, and the path of the checkpoint's directory there. */
+    const char *storage_uri;
+    const char *folder;
+    const struct hf_gc_checkpoint *checkpoint;
+    const struct hf_metadata_source *source;
+    /* Also receives each handle and directory. May be NULL. */
+    const struct hf_metadata_visitor *next;
+    /* False: it keeps no file yet, but a later search may not have to read it again. */
+    bool is_root;
+    /* No plan has seen it, so its references into its own job's directory count too. */
+    bool is_late;
+};
+/* Fails as hf_metadata_read does. */
+HF_MUST_USE enum hf_status hf_stored_roots_parse(struct hf_stored_roots *stored,
+                                                 const struct hf_stored_checkpoint *one,
+                                                 struct hf_error *err);
+/* Reads files of a high-availability.storageDir that the caller has listed. `uris` has a NUL after
+ * each. */
+HF_MUST_USE enum hf_status hf_stored_roots_read_ha(struct hf_stored_roots *stored,
+                                                   struct hf_bytes uris, struct hf_error *err);
+
+/* Identifies a set of checkpoints, as the sum of this function over them. */
+static inline uint64_t hf_stored_checkpoint_sum(uint64_t id)
+{
+    return (id + 1) * (id + 0x9e3779b97f4a7c15u);
+}
+/* Forgets everything if a search has seen other checkpoints than these in a job's directory. One of
+ * them may have been claimed since. */
+void hf_stored_roots_expect(struct hf_stored_roots *stored, const char *job_uri, uint64_t sum);
+
+/* ---------------------------------------------------------------------------- results */
+
+/* As hf_references_find_path. The checkpoints in the directory `except` do not count; it may be NULL.
+ * The result is valid until the next reading. */
+struct hf_need hf_stored_roots_find(struct hf_stored_roots *stored, const char *storage_uri,
+                                    const char *path, const char *except);
+/* The ID of a cluster whose HA files reference this job, and that no source explains. NULL: none.
+ * Without `counts_objects`, the plugin's checkpoint objects alone are no evidence. */
+const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, const char *job,
+                                        bool counts_objects);
+/* Why a checkpoint of another job in the same checkpoint directory cannot be parsed. NULL: all can. */
+const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stored,
+                                              const char *job_uri);
+
+struct hf_stored_extent {
+    /* The URI of the widest directory that was searched; "": there was no search. */
+    char root[HF_ERROR_TEXT_MAX];
+    /* Known directories and configured roots outside it. */
+    uint64_t further;
+    uint64_t checkpoints;
+    /* The first thing that was left out; "": nothing. */
+    char left_out[HF_ERROR_TEXT_MAX];
+};
+const struct hf_stored_extent *hf_stored_roots_extent(const struct hf_stored_roots *stored);
+
+#endif

@@ -1,0 +1,423 @@
+#include "maintenance/roots/stored_parts.h"
+
+#include "base/mutant.h"
+#include "base/text.h"
+#include "base/uri.h"
+#include "gc/sweep/storage_search.h"
+#include "maintenance/roots/borrower_notes.h"
+#include "maintenance/roots/recorded_sources.h"
+#include "maintenance/roots/root_reader.h"
+#include "maintenance/storage/confinement.h"
+#include "maintenance/storage/denial.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* The search of one storage. Its directories are paths there, without a slash at the end. */
+struct searching {
+    struct hf_stored_roots *stored;
+    struct hf_gc_search search;
+    const char *uri;
+    /* The checkpoint directory of the caller's jobs, and what the caller reads itself, or NULL. */
+    const char *near;
+    const char *skipped;
+    /* The directory that is being added, and whether it could not be listed. */
+    const char *given;
+    bool is_given_denied;
+    /* The URIs of unexplained HA files, each with a NUL. */
+    struct hf_buf ha_files;
+};
+
+static bool is_within(const char *path, const char *directory)
+{
+    const size_t size = strlen(directory);
+
+    return strncmp(path, directory, size) == 0 && (path[size] == '/' || path[size] == '\0');
+}
+
+/* False: the path is the root. */
+static bool go_up(char *path)
+{
+    char *slash = strrchr(path, '/');
+
+    if (slash != NULL)
+        *slash = '\0';
+    return slash != NULL;
+}
+
+static bool set_has(const struct searching *s, const struct hf_gc_refs *set, const char *path)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    return set->count > 0 && hf_stored_uri(s->uri, path, uri) &&
+           hf_gc_refs_has(set, HF_BYTES_OF_STRING(uri));
+}
+
+static enum hf_status set_add(const struct searching *s, struct hf_gc_refs *set, const char *path,
+                              struct hf_error *err)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    return hf_stored_uri(s->uri, path, uri) && hf_gc_refs_add(set, HF_BYTES_OF_STRING(uri)) == HF_OK
+               ? HF_OK
+               : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+}
+
+/* ---------------------------------------------------------------------------- callbacks */
+
+/* Whether the path is the checkpoint directory, or an entry of it that is named after a job. */
+static bool is_near(const struct searching *s, const char *path)
+{
+    const size_t size = s->near != NULL ? strlen(s->near) : 0;
+
+    return s->near != NULL && is_within(path, s->near) &&
+           (path[size] == '\0' || hf_gc_job_is_valid(HF_BYTES_OF_STRING(path + size + 1)));
+}
+
+/* Flink cannot restore from a corrupt checkpoint, but a user may still repair it. It therefore keeps
+ * the files of the jobs beside it. One in an unknown format may reference any file. */
+static bool note_unparsed(struct hf_stored_roots *stored, const char *uri, bool is_corrupt,
+                          const char *cause)
+{
+    const struct hf_root root = {.uri = uri, .source = HF_SOURCE_STORAGE, .cluster = "", .job = ""};
+    char home[HF_GC_FILES_PATH_MAX];
+    char within[HF_GC_FILES_PATH_MAX];
+
+    hf_root_home(uri, home);
+    hf_root_home(uri, within);
+    if (hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(home))))
+        hf_location_parent(home, within);
+    hf_reference_index_add_unknown(hf_stored_index(stored), &root, is_corrupt ? within : NULL,
+                                   cause);
+    if (json_object_get(stored->corrupt, within) == NULL)
+        json_object_set_new_nocheck(stored->corrupt, within, json_object());
+    return json_object_set_new_nocheck(json_object_get(stored->corrupt, within), home,
+                                       json_string_nocheck(cause)) == 0;
+}
+
+/* Other programs also write files called `_metadata`. */
+static enum hf_status on_checkpoint(void *arg, const char *folder,
+                                    const struct hf_gc_checkpoint *checkpoint, struct hf_error *err)
+{
+    struct searching *s = arg;
+    const struct hf_stored_checkpoint one = {.files = s->search.files,
+                                             .storage_uri = s->uri,
+                                             .folder = folder,
+                                             .checkpoint = checkpoint};
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status = hf_stored_read(s->stored, one, err);
+    if (status != HF_CORRUPT && status != HF_INVALID && status != HF_FOREIGN)
+        return status;
+    if (!hf_stored_uri(s->uri, folder, uri))
+        return status;
+    if (hf_root_is_checkpoint_name(hf_location_name(uri)) &&
+        !note_unparsed(s->stored, uri, status == HF_CORRUPT, err->text))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    *err = (struct hf_error){0};
+    return HF_OK;
+}
+
+static enum hf_status on_failure(void *arg, const char *directory, const struct hf_error *why)
+{
+    struct searching *s = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (is_near(s, directory) || !hf_stored_uri(s->uri, directory, uri))
+        return why->status;
+    if (s->given != NULL && strcmp(directory, s->given) == 0 && hf_storage_is_denial(why))
+        s->is_given_denied = true;
+    else
+        hf_stored_note_failure(s->stored, uri, why);
+    return HF_OK;
+}
+
+static bool enters(void *arg, const char *directory)
+{
+    const struct searching *s = arg;
+
+    if (hf_stored_ha_is_job_directory(directory))
+        return hf_stored_ha_is_unexplained(s->stored, directory);
+    return (s->skipped == NULL || !is_within(directory, s->skipped)) &&
+           !set_has(s, &s->stored->searched, directory);
+}
+
+static enum hf_status on_file(void *arg, const char *path)
+{
+    struct searching *s = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (hf_stored_ha_is_unexplained(s->stored, path) && hf_stored_uri(s->uri, path, uri))
+        hf_buf_append(&s->ha_files, uri, strlen(uri) + 1);
+    return s->ha_files.failed;
+}
+
+static bool goes_on(void *arg)
+{
+    const struct hf_stored_options *options = &((struct searching *)arg)->stored->options;
+
+    return options->go_on == NULL || options->go_on(options->arg);
+}
+
+/* ---------------------------------------------------------------------------- one storage */
+
+/* Writes the path of `uri`, with symbolic links resolved. */
+static enum hf_status locate(struct hf_stored_roots *stored, const char *uri,
+                             struct hf_gc_files **out_files, char out[HF_GC_FILES_PATH_MAX],
+                             struct hf_error *err)
+{
+    struct hf_location location;
+
+    if (!hf_location_init(&location, uri))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    enum hf_status status = hf_files_by_uri_find_to_list(stored->options.storages,
+                                                         location.resolved, out_files, out, err);
+    hf_location_release(&location);
+    if (status == HF_OK)
+        out[hf_path_size(out, 0)] = '\0';
+    return status;
+}
+
+static void searching_init(struct searching *s, struct hf_stored_roots *stored, const char *uri,
+                           struct hf_gc_files *files)
+{
+    *s = (struct searching){.stored = stored, .uri = uri, .ha_files = HF_BUF(SIZE_MAX / 2)};
+    s->search = (struct hf_gc_search){.files = files,
+                                      .read = on_checkpoint,
+                                      .failed = on_failure,
+                                      .enters = enters,
+                                      .file = stored->reads_ha ? on_file : NULL,
+                                      .go_on = goes_on,
+                                      .arg = s};
+}
+
+static enum hf_status searching_end(struct searching *s, enum hf_status status,
+                                    struct hf_error *err)
+{
+    struct hf_stored_extent *extent = &s->stored->extent;
+
+    if (status == HF_OK)
+        status = hf_gc_search_confirm(&s->search, err);
+    if (status == HF_OK)
+        status = hf_stored_roots_read_ha(s->stored, hf_buf_bytes(&s->ha_files), err);
+    if (s->search.is_truncated && extent->left_out[0] == '\0')
+        snprintf(extent->left_out, sizeof extent->left_out,
+                 "directories beyond the nearest %d (limit HF_GC_SEARCH_LISTINGS_MAX)",
+                 HF_GC_SEARCH_LISTINGS_MAX);
+    hf_gc_search_release(&s->search);
+    hf_buf_release(&s->ha_files);
+    return status;
+}
+
+static enum hf_status add(struct searching *s, const char *directory, struct hf_error *err)
+{
+    s->is_given_denied = false;
+    if (!enters(s, directory))
+        return HF_OK;
+    s->given = directory;
+    enum hf_status status = hf_gc_search_add(&s->search, directory, true, err);
+    s->given = NULL;
+    return status == HF_OK && !s->is_given_denied ? set_add(s, &s->stored->searched, directory, err)
+                                                  : status;
+}
+
+/* The directory above a checkpoint directory is not searched if it is the root directory, is on
+ * another file system, or is shared by all users as /tmp is. */
+static size_t default_root_size(const char *near)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+    struct stat below;
+    struct stat above;
+
+    snprintf(parent, sizeof parent, "%s", near);
+    return go_up(parent) && stat(parent, &above) == 0 && (above.st_mode & S_ISVTX) == 0 &&
+                   (stat(near, &below) != 0 || above.st_dev == below.st_dev)
+               ? strlen(parent)
+               : strlen(near);
+}
+
+/* Searches a directory, and then those above it up to the root of the storage. */
+static enum hf_status climb(struct searching *s, const char *from, bool has_jobs,
+                            struct hf_error *err)
+{
+    struct hf_stored_extent *extent = &s->stored->extent;
+    char path[HF_GC_FILES_PATH_MAX];
+    char uri[HF_GC_FILES_PATH_MAX];
+    size_t root_size = 0;
+    enum hf_status status;
+
+    if (!hf_uri_is_remote(s->uri)) {
+        const size_t recorded = hf_recorded_root_size(s->search.files, from);
+        root_size = has_jobs ? default_root_size(from) : strlen(from);
+        if (recorded < root_size && !HF_MUTANT(stored_ignores_recorded_root))
+            root_size = recorded;
+    }
+    snprintf(path, sizeof path, "%s", from);
+    do {
+        status = add(s, path, err);
+        if (!s->is_given_denied && hf_stored_uri(s->uri, path, uri))
+            hf_text_copy(extent->root, sizeof extent->root, uri);
+    } while (status == HF_OK && !s->is_given_denied && !s->search.is_truncated &&
+             strlen(path) > root_size && go_up(path) && !HF_MUTANT(stored_reads_only_neighbours));
+    return status;
+}
+
+/* ---------------------------------------------------------------------------- known directories */
+
+static void on_registration(void *arg, const char *directory, bool is_on_any_storage)
+{
+    struct hf_stored_roots *stored = arg;
+
+    if (is_on_any_storage || json_object_get(stored->known, directory) == NULL)
+        json_object_set_new_nocheck(stored->known, directory, json_boolean(is_on_any_storage));
+}
+
+void hf_stored_roots_take_notes(struct hf_stored_roots *stored, const char *directory_uri)
+{
+    if (!HF_MUTANT(stored_ignores_notes))
+        hf_borrower_notes_each(directory_uri, on_registration, stored);
+}
+
+static bool is_same_storage(const char *one, const char *other)
+{
+    char a[HF_GC_FILES_PATH_MAX];
+    char b[HF_GC_FILES_PATH_MAX];
+
+    return hf_stored_uri(one, "", a) && hf_stored_uri(other, "", b) && strcmp(a, b) == 0;
+}
+
+static bool is_searched(const struct searching *s, const char *directory)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+
+    snprintf(path, sizeof path, "%s", directory);
+    while (!set_has(s, &s->stored->searched, path)) {
+        if (s->search.is_truncated || !go_up(path))
+            return false;
+    }
+    return true;
+}
+
+static enum hf_status add_known(struct searching *s, const char *uri, bool is_on_any_storage,
+                                struct hf_error *err)
+{
+    const bool is_here = is_same_storage(s->uri, uri);
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error why = {0};
+    struct searching other;
+
+    if (!is_here && !is_on_any_storage)
+        return HF_OK;
+    if (locate(s->stored, uri, &files, path, &why) != HF_OK) {
+        why.status = HF_FORBIDDEN; /* the storage is not configured here */
+        hf_stored_note_failure(s->stored, uri, &why);
+        return HF_OK;
+    }
+    struct searching *there = is_here && files == s->search.files ? s : &other;
+    if (there != s)
+        searching_init(there, s->stored, uri, files);
+    const bool is_new = !is_searched(there, path) && enters(there, path);
+    enum hf_status status = is_new ? add(there, path, err) : HF_OK;
+    s->stored->extent.further += is_new && !there->is_given_denied;
+    return there != s ? searching_end(there, status, err) : status;
+}
+
+/* The checkpoint directories on other storages are left to the roots of the HA sources, so that one
+ * sweep does not depend on every bucket of a fleet. */
+static enum hf_status add_all_known(struct searching *s, struct hf_error *err)
+{
+    struct hf_stored_roots *stored = s->stored;
+    const struct hf_registrations *registrations = &stored->options.registrations;
+    enum hf_status status = HF_OK;
+    const char *uri;
+    json_t *value;
+
+    if (registrations->each != NULL && !stored->has_asked_registrations)
+        status = registrations->each(registrations->arg, NULL, on_registration, stored, err);
+    stored->has_asked_registrations = status == HF_OK;
+    json_object_foreach(stored->known, uri, value)
+    {
+        if (status == HF_OK && !HF_MUTANT(stored_skips_known_directories))
+            status = add_known(s, uri, json_is_true(value), err);
+    }
+    return status;
+}
+
+/* ---------------------------------------------------------------------------- the search */
+
+static enum hf_status add_near(struct searching *s, const char *near, enum hf_stored_start start,
+                               struct hf_error *err)
+{
+    struct hf_stored_roots *stored = s->stored;
+
+    if (start != HF_STORED_NEIGHBOURS)
+        return climb(s, near, start != HF_STORED_SURVEYED_TREE, err);
+    if (set_has(s, &stored->neighbourhoods, near) || set_has(s, &stored->searched, near))
+        return HF_OK;
+    enum hf_status status = hf_gc_search_add(&s->search, near, false, err);
+    return status == HF_OK ? set_add(s, &stored->neighbourhoods, near, err) : status;
+}
+
+/* The first directory of a wide search that an earlier one has covered on its way. */
+static bool is_covered(const struct searching *s, const char *near, enum hf_stored_start start)
+{
+    const struct hf_stored_roots *stored = s->stored;
+
+    return start == HF_STORED_JOB && stored->extent.left_out[0] == '\0' &&
+           (set_has(s, &stored->searched, near) ||
+            (hf_uri_is_remote(s->uri) && is_searched(s, near)));
+}
+
+static enum hf_status search(struct hf_stored_roots *stored, const char *uri,
+                             enum hf_stored_start start, struct hf_error *err)
+{
+    const bool is_job = start <= HF_STORED_NEIGHBOURS;
+    char parent[HF_GC_FILES_PATH_MAX];
+    char near[HF_GC_FILES_PATH_MAX];
+    char own[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct searching s;
+
+    if (hf_stored_index(stored) == NULL || !hf_location_spell(HF_BYTES_OF_STRING(uri), parent))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    if (is_job)
+        hf_location_parent(parent, parent);
+    enum hf_status status = locate(stored, uri, &files, own, err);
+    if (status == HF_OK)
+        status = locate(stored, parent, &files, near, err);
+    if (status != HF_OK)
+        return status;
+    if (start != HF_STORED_NEIGHBOURS)
+        hf_stored_roots_take_notes(stored, parent);
+    searching_init(&s, stored, uri, files);
+    if (is_covered(&s, near, start) && is_within(own, near))
+        return HF_OK;
+    s.near = near;
+    s.skipped = start == HF_STORED_JOBS || (is_job && stored->options.is_shared) ? NULL : own;
+    status = add_near(&s, near, start, err);
+    /* If the job's directory is a symbolic link, other jobs are beside its target too. */
+    if (status == HF_OK && is_job && !is_within(own, near) &&
+        !HF_MUTANT(references_skip_jobs_beside_link_target)) {
+        snprintf(parent, sizeof parent, "%s", own);
+        go_up(parent);
+        status = add_near(&s, parent, start, err);
+    }
+    if (status == HF_OK && start != HF_STORED_NEIGHBOURS)
+        status = add_all_known(&s, err);
+    return searching_end(&s, status, err);
+}
+
+/* What the checkpoints of other clusters contain can only keep files. */
+enum hf_status hf_stored_roots_search(struct hf_stored_roots *stored, const char *uri,
+                                      enum hf_stored_start start, struct hf_error *err)
+{
+    const struct hf_confinement *confinement = hf_confinement_set(NULL);
+    enum hf_status status = search(stored, uri, start, err);
+
+    hf_confinement_set(confinement);
+    if (status != HF_OK)
+        hf_stored_roots_repeat(stored);
+    return status;
+}

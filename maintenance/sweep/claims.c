@@ -1,0 +1,113 @@
+#include "maintenance/sweep/claims.h"
+
+#include "base/memory.h"
+#include "base/mutant.h"
+#include "maintenance/executor/history.h"
+#include "maintenance/roots/locations.h"
+
+#include <string.h>
+
+bool hf_claim_may_cover(const struct hf_gc_entry *entry, enum hf_gc_reason reason)
+{
+    const struct hf_bytes top = {(const uint8_t *)entry->path, strcspn(entry->path, "/")};
+    uint64_t id;
+
+    return entry->kind == HF_GC_FILE && hf_gc_reason_verdict(reason) == HF_GC_DELETE &&
+           reason != HF_GC_DISCARDED && !hf_gc_chk_parse(top, &id) &&
+           !HF_MUTANT(gc_vanished_checkpoint_is_no_claim);
+}
+
+bool hf_claim_is_recorded(const struct hf_root *root, const char *job_uri)
+{
+    struct hf_location here = {0};
+    struct hf_location lender = {0};
+    bool is_same = root->kind == HF_ROOT_BORROWER && hf_location_init(&here, job_uri) &&
+                   strcmp(root->job, hf_location_name(here.spelled)) == 0 &&
+                   (root->lender[0] == '\0' || (hf_location_init(&lender, root->lender) &&
+                                                strcmp(lender.resolved, here.resolved) == 0));
+
+    hf_location_release(&here);
+    hf_location_release(&lender);
+    return is_same;
+}
+
+/* ---------------------------------------------------------------------------- removals */
+
+struct reading {
+    struct hf_removals *removals;
+    struct hf_gc_store *store;
+    const struct hf_gc_history *run;
+};
+
+static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
+{
+    const struct reading *r = arg;
+    const json_int_t time_ms = (json_int_t)r->run->marks.changed_ms;
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (!entry->is_file || entry->root > 0 || !hf_gc_is_metadata(entry->path) ||
+        hf_gc_path_in(path, NULL, r->run->head.roots[0], entry->path) != HF_OK)
+        return HF_OK;
+    hf_location_parent(path, path);
+    hf_location_parent(path, path);
+    if (json_integer_value(json_object_get(r->removals->times, path)) < time_ms)
+        json_object_set_new_nocheck(r->removals->times, path, json_integer(time_ms));
+    return HF_OK;
+}
+
+/* A retention expires all checkpoints of a job together. */
+static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
+{
+    struct reading *r = arg;
+    struct hf_gc_plan_head head;
+    struct hf_error ignored;
+
+    r->run = run;
+    if ((run->head.is_tree || run->head.removes_last) && !run->marks.undone)
+        (void)!hf_gc_plan_read(r->store, run->id, &head, on_entry, r, &ignored);
+    return HF_OK;
+}
+
+/* A plan that cannot be read releases no file. */
+static void read_plans(struct hf_removals *removals, struct hf_gc_store *store)
+{
+    struct hf_error ignored;
+
+    if (json_object_get(removals->read, store->home) != NULL)
+        return;
+    json_object_set_new_nocheck(removals->read, store->home, json_true());
+    (void)!hf_gc_history_list(store, HF_GC_HEADS, on_run,
+                              &(struct reading){.removals = removals, .store = store}, &ignored);
+}
+
+uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *files,
+                          struct hf_gc_store *store, const char *job_path)
+{
+    hf_auto_free struct hf_gc_store *above = hf_calloc(1, sizeof *above);
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (removals->read == NULL) {
+        removals->read = json_object();
+        removals->times = json_object();
+    }
+    if (above == NULL || hf_gc_path(path, NULL, "%s", job_path) != HF_OK)
+        return 0;
+    if (store != NULL)
+        read_plans(removals, store);
+    for (char *slash; (slash = strrchr(path, '/')) != NULL;) {
+        if (files->ops->resolve != NULL)
+            hf_gc_store_init(above, path);
+        hf_gc_store_attach(above, files, path);
+        *slash = '\0';
+        if (removals->may_have_plans == NULL || removals->may_have_plans(removals->arg, path))
+            read_plans(removals, above);
+    }
+    return (uint64_t)json_integer_value(json_object_get(removals->times, job_path));
+}
+
+void hf_removals_release(struct hf_removals *removals)
+{
+    json_decref(removals->read);
+    json_decref(removals->times);
+    removals->read = removals->times = NULL;
+}

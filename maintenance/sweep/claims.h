@@ -1,0 +1,37 @@
+/* maintenance/sweep/claims.h: Flink deletes a claimed checkpoint when it is subsumed, and leaves the
+ * shared files that the claiming job still uses. A job's directory with shared files and no checkpoint
+ * is therefore evidence of a claim, unless the claimant is known or Holdfast has removed the last
+ * checkpoint itself. The GC plans show the latter. */
+#ifndef HF_MAINTENANCE_SWEEP_CLAIMS_H
+#define HF_MAINTENANCE_SWEEP_CLAIMS_H
+
+#include "gc/sweep/plan.h"
+#include "maintenance/executor/work_dir.h"
+#include "maintenance/roots/roots.h"
+
+#define HF_CLAIM_NOTE                                                                          \
+    "the job's last checkpoint is gone, so another job may have claimed its shared files. If " \
+    "none has, pass --unclaimed to `holdfast gc run`"
+
+/* Whether a claim could concern a file that would be deleted. entry->path is below the job's
+ * directory. */
+bool hf_claim_may_cover(const struct hf_gc_entry *entry, enum hf_gc_reason reason);
+/* Whether the root is the daemon's record of a job that was restored from this directory. */
+bool hf_claim_is_recorded(const struct hf_root *root, const char *job_uri);
+
+/* When runs removed the last checkpoints of jobs. Zeroed at first. */
+struct hf_removals {
+    /* Whether the directory with this path may have a `.holdfast`. NULL: any may. */
+    bool (*may_have_plans)(const void *arg, const char *directory);
+    const void *arg;
+    /* Private: the directories whose plans were read, and the times by the path of the job. */
+    json_t *read;
+    json_t *times;
+};
+/* Returns when the last such run for the job's directory was written; 0: there is none that can be
+ * read. It reads the plans of `store`, which may be NULL, and those in all directories above. */
+uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *files,
+                          struct hf_gc_store *store, const char *job_path);
+void hf_removals_release(struct hf_removals *removals);
+
+#endif

@@ -1,0 +1,60 @@
+/* maintenance/sweep/needs.h: what target_roots.c finds out for review.c. Private to this directory. */
+#ifndef HF_MAINTENANCE_SWEEP_NEEDS_H
+#define HF_MAINTENANCE_SWEEP_NEEDS_H
+
+#include "maintenance/roots/locations.h"
+#include "maintenance/sweep/claims.h"
+#include "maintenance/sweep/review.h"
+
+struct hf_gc_limit {
+    uint64_t id;
+    uint64_t written_by_ms;
+};
+
+struct hf_gc_needs {
+    /* Of the HA sources' roots. */
+    struct hf_references *references;
+    struct hf_files_by_uri *storages;
+    enum hf_gc_goal goal;
+    /* The target's first directory, and its spelling in the job's own records. */
+    struct hf_location here;
+    struct hf_location registered;
+    /* One for each accepted discard. */
+    struct hf_gc_limit *limits;
+    size_t limit_count;
+    /* Its root and its cause are copies in `unknown_copy`. */
+    struct hf_need unknown;
+    struct hf_roots unknown_copy;
+    /* The references of the jobs that share the changelog, or why they could not be read. */
+    struct hf_registrations registrations;
+    struct hf_references *sharers;
+    struct hf_error sharers_error;
+
+    /* The job's own checkpoints: how many are kept, and the sum for hf_stored_roots_expect. */
+    uint64_t kept_count;
+    uint64_t own_sum;
+    struct hf_stored_roots *stored;
+    enum { HF_GC_NOT_SEARCHED, HF_GC_SEARCHED_NEIGHBOURS, HF_GC_SEARCHED_WIDELY } searched;
+    struct hf_error search_error;
+    struct hf_error corrupt; /* a checkpoint of a job beside it */
+    /* Files that only another root needs. */
+    uint64_t needed_count;
+
+    /* claims.h */
+    bool is_unclaimed;
+    bool has_claimant;
+    bool knows_claims;
+    uint64_t removed_ms;
+};
+
+struct hf_gc_scope_uris {
+    char uris[HF_GC_ROOTS_MAX][HF_GC_FILES_PATH_MAX];
+    const char *at[HF_GC_ROOTS_MAX];
+};
+/* Sets the options that follow from the target. They point into *out_scope, which the caller frees. */
+HF_MUST_USE enum hf_status hf_gc_needs_options(const struct hf_gc_target *target,
+                                               struct hf_gc_scope_uris **out_scope,
+                                               struct hf_references_options *out,
+                                               struct hf_error *err);
+
+#endif

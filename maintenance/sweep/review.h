@@ -1,0 +1,32 @@
+/* maintenance/sweep/review.h: overrides the plan's verdict for a file that anything outside the job's
+ * own checkpoints needs or may need. In this order, it asks the roots of the HA sources, the jobs that
+ * share the changelog, the checkpoints on the storage, unexplained HA files, and claims.h. */
+#ifndef HF_MAINTENANCE_SWEEP_REVIEW_H
+#define HF_MAINTENANCE_SWEEP_REVIEW_H
+
+#include "maintenance/sweep/target_roots.h"
+
+/* The callbacks of struct hf_gc_review; `arg` is the target. */
+bool hf_gc_review_is_discarded(void *arg, const struct hf_gc_checkpoint *checkpoint);
+enum hf_status hf_gc_review_read(void *arg, const char *folder,
+                                 const struct hf_gc_checkpoint *checkpoint, bool is_discarded,
+                                 const struct hf_metadata_source *source,
+                                 const struct hf_metadata_visitor *plan, struct hf_error *err);
+enum hf_gc_reason hf_gc_review_file(void *arg, size_t root, const struct hf_gc_entry *entry,
+                                    enum hf_gc_reason reason);
+/* Call after the files were judged. Adds what the review has read to the marks, and fails if the
+ * search of the storage has. */
+HF_MUST_USE enum hf_status hf_gc_review_end(struct hf_gc_target *target, struct hf_gc_marks *marks,
+                                            struct hf_error *err);
+
+/* target->needs may be moved to another target of the same directories, which then judges files in
+ * the same way. */
+void hf_gc_needs_free(struct hf_gc_needs *needs); /* accepts NULL */
+enum hf_gc_goal hf_gc_needs_goal(const struct hf_gc_needs *needs);
+/* The first root that could not be read and has kept a file; kind HF_NOT_NEEDED if there is none.
+ * Call after the files were judged. Accepts NULL. */
+struct hf_need hf_gc_needs_unknown(const struct hf_gc_needs *needs);
+/* See hf_references_not_checked. Accepts NULL. */
+const char *hf_gc_needs_not_checked(const struct hf_gc_needs *needs);
+
+#endif

@@ -1,0 +1,296 @@
+"""Evidence on the storage keeps files, whichever HA sources a command names."""
+import json
+import os
+import shutil
+
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.ha_store import Pointer
+from tests.deletion.sandbox import CRON
+from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib.failure import require
+from tests.lib.loopback_http import Response
+
+CONFLICT, UNAVAILABLE = 5, 8
+JOB_C = "c" * 32
+MONTH = ("--older-than", "30d")
+
+
+class Evidence(Scenario):
+    @property
+    def deep(self):
+        """On a file system, a search that starts in this checkpoint directory does not reach cp1 and cp2."""
+        return f"{self.storage.root}/teams/a/checkpoints"
+
+    def lender(self, directory):
+        """An ended job with a checkpoint that no longer references the returned file."""
+        lent = self.state_file(f"{directory}/{JOB_A}/shared")
+        self.checkpoint(f"{directory}/{JOB_A}", 1)
+        return lent
+
+    def sweep(self, directory, *options):
+        self.clock.advance(wall=2 * DAY)
+        return self.attempt("gc", "run", "--job-folder", self.uri(f"{directory}/{JOB_A}"), "--ended", *options, user=CRON)
+
+    def retain(self, directory, *options):
+        self.clock.advance(wall=40 * DAY)
+        return self.attempt("gc", "run", "--folder", self.uri(directory), *MONTH, *options, user=CRON)
+
+
+class WideRead(Evidence):
+    def test_a_checkpoint_in_another_directory_keeps_its_files(self):
+        for storage in ({}, {"in_bucket": True}, {"in_hdfs": True}):
+            self.sandbox.reset({}, **storage)
+            lent, garbage = self.lender(self.cp1), self.state_file(f"{self.cp1}/{JOB_A}/shared")
+            green = self.checkpoint(f"{self.cp2}/green/{JOB_B}", 3, [lent])
+            self.sweep(self.cp1, "--delete")
+            self.assert_intact(green)
+            self.assert_deleted(garbage)
+
+    def test_a_retention_reads_outside_its_directory(self):
+        lent = self.lender(self.cp1)
+        green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
+        self.assertIn(f"searched for other jobs' checkpoints: {self.storage.root}\n", self.retain(self.cp1, "--no-ha").output)
+        self.assert_intact(green)
+        self.assert_deleted(f"{self.cp1}/{JOB_A}/chk-1")
+
+    def test_a_bucket_is_searched_up_to_its_root(self):
+        self.reset(in_bucket=True)
+        green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [self.lender(self.deep)])
+        self.sweep(self.deep)
+        self.assert_intact(green)
+
+    def test_a_run_for_a_whole_tree_records_the_root(self):
+        self.checkpoint(f"{self.cp1}/{JOB_C}", 1)
+        self.retain(self.storage.root, "--no-ha")
+        green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [self.lender(self.deep)])
+        self.sweep(self.deep)
+        self.assert_intact(green)
+
+    def test_a_registered_directory_is_searched(self):
+        PluginJob(self, "other", JOB_C, self.cp2, submit=False)
+        green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [self.lender(self.deep)])
+        self.sweep(self.deep, "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}")
+        self.assert_intact(green)
+
+    def test_a_storage_root_of_the_context_is_searched(self):
+        require(self.attempt("context", "set", "prod", "--storage", self.storage.root, "--no-ha", user=CRON).code == 0, self.explain("no context"))
+        green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [self.lender(self.deep)])
+        self.sweep(self.deep)
+        self.assert_intact(green)
+
+    def test_a_pin_leaves_a_note_in_the_directory_that_it_references(self):
+        for command in (self.sweep, lambda directory: self.retain(f"{self.storage.root}/teams", "--no-ha")):
+            self.reset()
+            green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [self.lender(self.deep)])
+            self.prepare("checkpoints", "pin", green, "--ended")
+            command(self.deep)
+            self.assert_intact(green)
+
+    def test_a_failure_elsewhere_in_a_bucket_keeps_shared_files_unless_it_is_a_denial(self):
+        for code, is_kept in (("RequestTimeTooSkewed", True), ("AccessDenied", False)):
+            refusal = Response(403, f"<Error><Code>{code}</Code></Error>".encode())
+            self.reset(in_bucket=True)
+            lent = self.lender(self.cp1)
+            self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
+            self.sandbox.bucket.server.before_request = lambda request, refusal=refusal: refusal if f"/cp2/{JOB_B}/chk-3/_metadata" in request.path else None
+            result = self.sweep(self.cp1)
+            self.check(os.path.exists(lent) == is_kept and (result.code == UNAVAILABLE) == is_kept, f"wrong outcome after {code}")
+
+    def test_a_purge_keeps_what_a_checkpoint_elsewhere_references(self):
+        lent = self.lender(self.cp1)
+        green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
+        with self.storage.hidden(self.cp2):
+            run = self.undo_id(self.sweep(self.cp1))
+        for directory in (self.cp1, self.storage.root):
+            self.check(self.attempt("gc", "purge", "--folder", directory, "--older-than", "0s", user=CRON).code == CONFLICT, "the purge was not refused")
+        self.attempt("undo", run, "--folder", self.cp1)
+        self.assert_intact(green)
+
+    def test_a_purge_reads_the_checkpoints_of_its_own_directory(self):
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1, [self.state_file(f"{self.cp1}/{JOB_A}/shared")])
+        self.clock.advance(wall=2 * DAY)
+        first = self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))
+        self.clock.advance(wall=HOUR)
+        second = self.undo_id(self.prepare("gc", "run", "--job-folder", f"{self.cp1}/{JOB_A}", "--ended"))
+        self.attempt("undo", first)
+        self.holdfast("gc", "purge", "--folder", self.cp1, "--older-than", "0s")
+        self.attempt("undo", second)
+        self.assert_intact(checkpoint)
+
+    def test_the_mirror_keeps_the_files_of_a_cancelled_claimant(self):
+        self.sandbox.reset({"mirror.target": f"file://{self.storage.root}/mirror", "mirror.clusters": "default/blue"})
+        blue = PluginJob(self, "blue", JOB_A, self.cp1)
+        blue.complete(1, [blue.shared_file()])
+        self.wait(60)
+        point = next(path[:-10] for path in self.storage.snapshot() if "/point-" in path and path.endswith("/_metadata"))
+        green, now = PluginJob(self, "green", JOB_B, self.cp2), self.clock.now_ms()
+        green.session.add_checkpoint(JOB_B, Pointer(1, self.uri(point), True), now, now, 2)
+        retained = self.checkpoint(green.directory, 2, self.storage.checkpoint_files(point)[2:])
+        green.session.add_checkpoint(JOB_B, Pointer(2, self.uri(retained), True), now, now, 2)
+        green.cancel()
+        for number in range(2, 7):
+            self.wait(60)
+            blue.complete(number, [blue.shared_file()])
+        self.wait(60)
+        require(not os.path.exists(point + "/_metadata"), "the restore point has not expired")
+        self.assert_intact(retained)
+
+
+class Claims(Evidence):
+    def claimed_on_kubernetes(self, directory, ends):
+        """Blue's JobManager does not finish the deletion of chk-1, and the job moves to Kubernetes HA from chk-2."""
+        blue = PluginJob(self, "blue", JOB_A, directory)
+        shared = blue.shared_file()
+        self.wait(3 * HOUR)
+        blue.complete(1, [shared])
+        claimed = blue.complete(2, [shared])
+        ends(blue)
+        self.store_job(self.kubernetes, "green", JOB_B, newest := self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [shared]), claims=claimed)
+        shutil.rmtree(claimed)
+        return newest
+
+    def test_the_daemon_keeps_the_files_of_a_claimant_on_another_ha_service(self):
+        for policy, in_bucket, directory in (("report", False, self.cp1), ("report", True, self.cp1), ("clean", False, self.cp1), ("clean", False, self.deep)):
+            self.reset(policy, in_bucket, interval="1h")
+            newest = self.claimed_on_kubernetes(directory, PluginJob.cancel)
+            self.wait(2 * DAY)
+            self.run_daemon_for(2 * HOUR)
+            self.assert_deleted(f"{directory}/{JOB_A}/chk-1")
+            self.assert_intact(newest)
+
+    def test_a_discard_of_an_ended_job_leaves_shared_files_to_a_sweep(self):
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        discarded = job.complete(1, [shared := job.shared_file()])
+        job.complete_later(2)
+        job.cancel()
+        self.wait(DAY)
+        self.assert_deleted(discarded)
+        self.assert_exist(shared)
+        self.sweep(self.cp1)
+        self.assert_deleted(shared)
+
+    def test_a_vanished_last_checkpoint_keeps_shared_files_until_they_are_released(self):
+        for command in (self.sweep, lambda directory, *options: self.retain(directory, "--no-ha", *options)):
+            self.reset()
+            shared, aborted = self.state_file(f"{self.cp1}/{JOB_A}/shared"), self.state_file(f"{self.cp1}/{JOB_A}/chk-2")
+            self.check("--unclaimed" in command(self.cp1).output, "the output names no remedy")
+            self.assert_exist(shared)
+            self.assert_deleted(aborted)
+            command(self.cp1, "--unclaimed")
+            self.assert_deleted(shared)
+
+    def test_the_rest_is_garbage_once_the_claimant_is_found(self):
+        for command in (self.sweep, lambda directory: self.retain(directory, "--no-ha")):
+            self.reset()
+            lent, garbage = (self.state_file(f"{self.cp1}/{JOB_A}/shared") for _ in range(2))
+            green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
+            command(self.cp1)
+            self.assert_intact(green)
+            self.assert_deleted(garbage)
+
+    def test_only_the_deletion_of_the_last_checkpoint_releases_shared_files(self):
+        shared = self.state_file(f"{self.cp1}/{JOB_A}/shared")
+        older, claimed = (self.checkpoint(f"{self.cp1}/{JOB_A}", number, [shared]) for number in (1, 2))
+        self.clock.advance(wall=HOUR)
+        self.prepare("checkpoints", "delete", older)
+        shutil.rmtree(claimed)
+        self.sweep(self.cp1)
+        self.assert_exist(shared)
+
+    def test_a_shared_search_is_repeated_after_a_claim(self):
+        """The second job's sweep begins after its checkpoint was claimed, and after the first job's search."""
+        self.reset(in_bucket=True)
+        self.lender(self.cp1)
+        lent = self.state_file(f"{self.cp1}/{JOB_C}/shared")
+        self.clock.advance(wall=2 * DAY)
+        self.checkpoint(f"{self.cp1}/{JOB_C}", 1)
+        claimed = self.checkpoint(f"{self.cp1}/{JOB_C}", 2, [lent])
+        self.clock.advance(wall=2 * DAY)
+
+        def claim():
+            self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
+            shutil.rmtree(claimed)
+
+        output = self.during_bucket_request(lambda request: request.query.get("prefix") == f"cp1/{JOB_C}/", claim,
+                                            "gc", "plan", "--folder", self.uri(self.cp1), "--ended", "-o", "json").output
+        jobs = json.JSONDecoder().raw_decode(output, output.index("{\n"))[0]["jobs"]
+        self.assertEqual({job["job"]: job["delete"]["files"] for job in jobs}, {JOB_A: 1, JOB_C: 0}, self.explain("wrong plan"))
+
+
+class UnexplainedHaFiles(Evidence):
+    def test_a_retention_keeps_a_stopped_job_of_a_service_that_is_not_named(self):
+        for in_bucket, top in ((False, self.storage.root), (False, self.cp1), (True, self.cp1)):
+            self.reset(in_bucket=in_bucket)
+            self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+            ended = self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
+            self.check("cluster billing" in self.retain(top, *self.kubernetes.options, "--apply").output, "the cluster is not named")
+            self.assert_intact(stopped)
+            self.assert_deleted(ended)
+
+    def test_a_cleanup_from_cron_keeps_the_stopped_jobs_of_the_daemon(self):
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        stopped = job.complete(1, [job.shared_file()])
+        self.jar("orders", f"job_{JOB_A}")
+        job.suspend()
+        self.retain(self.storage.root, *self.zookeeper.options, "--apply")
+        self.assert_intact(stopped)
+
+    def test_a_retention_keeps_the_snapshot_that_such_a_job_has_claimed(self):
+        for name in ("chk-5", "savepoint-aaaaaa-000000000005"):
+            self.reset()
+            claimed = self.checkpoint(f"{self.cp1}/{JOB_A}" if name == "chk-5" else f"{self.storage.root}/savepoints", 5, name=name)
+            self.store_job(self.zookeeper, "billing", JOB_B, f"{self.cp2}/{JOB_B}/chk-6", claims=claimed)
+            self.retain(self.storage.root, "--savepoints-older-than", "1d", *self.kubernetes.options, "--apply")
+            self.assert_intact(claimed)
+
+    def test_the_job_expires_after_its_ha_files_are_removed(self):
+        self.store_job(self.kubernetes, "billing", JOB_A, checkpoint := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        self.kubernetes.drop("billing")
+        self.retain(self.cp1, *self.kubernetes.options, "--apply")
+        self.assert_intact(checkpoint)
+        self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--ended-cluster", "billing", *self.kubernetes.options, "--apply")
+        self.retain(self.cp1, *self.kubernetes.options, "--apply")
+        self.assert_deleted(checkpoint)
+
+    def test_a_purge_keeps_a_checkpoint_that_ha_files_point_to(self):
+        self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        run = self.undo_id(self.prepare("checkpoints", "delete", stopped, "--ended"))
+        self.check("cluster billing" in self.holdfast("gc", "purge", run).output, "the cluster is not named")
+        self.attempt("undo", run)
+        self.assert_intact(stopped)
+
+    def test_the_end_of_one_job_does_not_free_the_merged_files_of_another_with_its_id(self):
+        self.reset(policy="clean")
+        blue = PluginJob(self, "blue", FIXED_ID, self.cp1)
+        blue.complete(1)
+        blue.cancel()
+        merged = self.state_file(f"{self.cp1}/{FIXED_ID}/shared/job_{FIXED_ID}_op_1")
+        self.store_job(self.kubernetes, "green", FIXED_ID, self.checkpoint(f"{self.cp1}/{FIXED_ID}", 2))
+        self.wait(2 * DAY)
+        self.run_daemon_for(2 * HOUR)
+        self.attempt("gc", "run", "--job-folder", f"{self.cp1}/{FIXED_ID}", "--ended")
+        self.assert_exist(merged)
+
+    def test_the_residual_case_leaves_the_checkpoint_in_the_trash(self):
+        """The job's HA service was never named, and its HA files are outside every known root."""
+        self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.deep}/{JOB_A}", 1))
+        run = self.undo_id(self.retain(self.deep, *self.kubernetes.options, "--apply"))
+        self.assert_deleted(stopped)
+        self.prepare("undo", run, "--folder", self.deep)
+        self.assert_intact(stopped)
+
+
+class RecordedSources(Evidence):
+    def test_a_run_or_purge_with_fewer_sources_is_refused_until_one_is_retired(self):
+        both = [*self.kubernetes.options, *self.zookeeper.options, "--apply"]
+        for in_bucket, first, second in ((False, self.storage.root, self.cp1), (True, self.cp1, self.storage.root), (False, self.cp1, self.cp1)):
+            self.reset(in_bucket=in_bucket)
+            self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+            run = self.undo_id(self.retain(first, *both))
+            later = self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
+            for result in (self.retain(second, *self.kubernetes.options, "--apply"), self.attempt("gc", "purge", run, *self.kubernetes.options, user=CRON)):
+                self.check(result.code == CONFLICT and "--zookeeper" in result.output and "/.holdfast/sources/zookeeper" in result.output, "it was not refused")
+            self.assert_intact(later)
+            os.remove(f"{first}/.holdfast/sources/zookeeper")
+            self.retain(second, *self.kubernetes.options, "--apply")
+            self.assert_deleted(later)
