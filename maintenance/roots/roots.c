@@ -117,7 +117,8 @@ const char *hf_root_text(const struct hf_root *root, char *out, size_t size)
                  root->uri[0] != '\0' ? root->uri : "an unknown directory",
                  root->job[0] != '\0' ? "job " : "",
                  root->job[0] != '\0' ? root->job : root->lender);
-    else if (strcmp(root->source, HF_SOURCE_STORAGE) == 0 && root->cluster[0] != '\0')
+    else if (!has_subject && strcmp(root->source, HF_SOURCE_STORAGE) == 0 &&
+             root->cluster[0] != '\0')
         snprintf(out, size,
                  "cluster %s, whose HA files point to it and whose HA service was not named",
                  root->cluster);

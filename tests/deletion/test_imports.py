@@ -543,7 +543,6 @@ class Undo(ImportScenario):
             steps.write("begun\n")
         newest = self.checkpoint(f"{self.cp2}/{JOB_A}", 2, [self.in_cp2(shared)])
         self.zookeeper.drop("orders")
-        shutil.rmtree(f"{self.storage.ha_directory}/orders")
         self.refuse("checkpoint 2", "undo", note)
         self.assert_intact(newest)
 
