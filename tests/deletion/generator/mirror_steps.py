@@ -48,6 +48,8 @@ def _mirror(world: World, rng: random.Random, source: str) -> None:
     world.counts["mirror: restore points expired"] += mirror_checks.check_retention(world, actor.name, untouched, 1 if outcome.was_paused else keep)
     if outcome.succeeded_undisturbed and not outcome.result.fault_hit and not world.is_paused:
         _check_done(world, source, {os.path.dirname(point) for point in complete_checkpoints(change.added)})
+    elif world.has("daemon-mirror") and "is already mirrored for the cluster" in outcome.result.output:
+        world.counts["mirror: left to the daemon"] += 1
     elif outcome.result.code not in (0, 4, 8, 10) and not outcome.result.fault_hit:
         world.report("NOT CONVERGED: checkpoints mirror", outcome.result.summary)
 
