@@ -14,8 +14,13 @@ struct hf_gc_search_directory {
     bool is_deep;
     /* It is named after a job, or has chk-N directories. */
     bool has_checkpoints;
+    bool is_named_job;
     /* A new job may appear in it. */
     bool has_jobs;
+    /* No checkpoint was found in it, so Flink's names below it may be a user's directories. */
+    bool may_be_tenant;
+    /* It is called "shared" or "taskowned", and its first state file ends its listing. */
+    bool may_be_state;
     bool has_failed;
     char path[];
 };
@@ -88,6 +93,9 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     char path[HF_GC_FILES_PATH_MAX];
     uint64_t id;
 
+    if (v->d->may_be_state && entry->kind == HF_GC_FILE &&
+        hf_gc_is_uuid(HF_BYTES_OF_STRING(entry->path)))
+        return HF_EXISTS;
     if (++v->entries % PAGE_SIZE == 0 && !v->d->is_given && !v->d->has_jobs && !may_list(s))
         return HF_LIMIT;
     if (entry->kind == HF_GC_FILE && strcmp(entry->path, "_metadata") == 0) {
@@ -97,7 +105,8 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
         if (v->is_first && s->file != NULL &&
             hf_gc_path(path, NULL, "%s/%s", v->d->path, entry->path) == HF_OK)
             return s->file(s->arg, path);
-    } else if (hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &id)) {
+    } else if (hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &id) &&
+               (!v->d->may_be_tenant || v->d->is_named_job)) {
         v->d->has_checkpoints |= !HF_MUTANT(gc_skips_neighbours_without_subdirectory);
     } else {
         v->d->has_jobs |= is_job(entry->path);
@@ -107,21 +116,26 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     return v->below.failed;
 }
 
-/* Only fsck writes to lost+found. */
+static bool is_state(const char *name)
+{
+    return strcmp(name, "shared") == 0 || strcmp(name, "taskowned") == 0;
+}
+
+/* Only fsck writes to lost+found. ForSt and file merging create op_* and job_* in shared/. */
 static bool may_have_checkpoints(const struct visit *v, const char *name)
 {
     static const char *const anywhere[] = {".holdfast", "lost+found", "job-result-store",
                                            "application-result-store"};
-    static const char *const state[] = {"shared", "taskowned", "dstl"};
 
     for (size_t i = 0; i < HF_COUNT_OF(anywhere); i++) {
         if (strcmp(name, anywhere[i]) == 0)
             return false;
     }
-    for (size_t i = 0; v->d->has_checkpoints && i < HF_COUNT_OF(state); i++) {
-        if (strcmp(name, state[i]) == 0)
-            return false;
-    }
+    if (v->d->has_checkpoints &&
+        (strcmp(name, "dstl") == 0 || (is_state(name) && !v->d->may_be_tenant)))
+        return false;
+    if (v->d->may_be_state && (strncmp(name, "op_", 3) == 0 || strncmp(name, "job_", 4) == 0))
+        return false;
     return is_job(name) || (v->d->is_deep && (v->d->is_given || !v->has_metadata) &&
                             !hf_gc_is_series_name(HF_BYTES_OF_STRING(name)));
 }
@@ -148,7 +162,10 @@ static enum hf_status enqueue_below(struct visit *v, enum hf_gc_kind kind, const
         return HF_OK;
     return enqueue(
         s, at,
-        (struct hf_gc_search_directory){.is_deep = v->d->is_deep, .has_checkpoints = is_job(name)});
+        (struct hf_gc_search_directory){.is_deep = v->d->is_deep,
+                                        .has_checkpoints = is_job(name),
+                                        .is_named_job = is_job(name),
+                                        .may_be_state = v->d->has_checkpoints && is_state(name)});
 }
 
 static enum hf_status list(struct visit *v)
@@ -157,7 +174,7 @@ static enum hf_status list(struct visit *v)
     const char *path = v->d->path[0] != '\0' ? v->d->path : "/";
 
     enum hf_status status = s->files->ops->list(s->files, path, false, on_entry, v, &v->why);
-    if (status == HF_LIMIT && s->is_truncated)
+    if (status == HF_EXISTS || (status == HF_LIMIT && s->is_truncated))
         status = HF_OK;
     for (size_t at = 0; status == HF_OK && at < v->below.size;) {
         const char *name = (const char *)v->below.data + at + 1;
@@ -176,19 +193,20 @@ static enum hf_status read_one(void *arg, const char *folder, const struct hf_gc
     return v->search->read(v->search->arg, folder, one, &v->why);
 }
 
-/* A name of 32 hex digits may also be that of a tenant, with checkpoint directories below it. */
+/* A name of 32 hex digits, "shared" or "chk-1" may also be that of a tenant, with checkpoint
+ * directories below it. */
 static enum hf_status visit_first(struct visit *v)
 {
     struct hf_gc_search_directory *d = v->d;
-    const bool is_named_job = d->has_checkpoints;
     enum hf_status status = HF_OK;
 
-    if (!is_named_job && (d->is_given || may_list(v->search)))
+    if (!d->is_named_job && (d->is_given || d->may_be_state || may_list(v->search)))
         status = list(v);
     if (status == HF_OK && d->has_checkpoints)
         status =
             hf_gc_reading_go_on(&d->reading, v->search->files, d->path, NULL, read_one, v, &v->why);
-    if (status == HF_OK && is_named_job && d->is_deep && d->reading.read.count == 0)
+    d->may_be_tenant = d->has_checkpoints && d->is_deep && d->reading.read.count == 0;
+    if (status == HF_OK && d->may_be_tenant)
         status = list(v);
     return status;
 }

@@ -5,9 +5,9 @@ import time
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
-from tests.deletion.estate import STORAGE_DIRS, Estate
+from tests.deletion.estate import PARENTS, STORAGE_DIRS, Estate
 from tests.deletion.programs import TIMEOUT_S
-from tests.deletion.scenario import JOB_A, Scenario
+from tests.deletion.scenario import JOB_A, JOB_B, Scenario
 from tests.lib import seeds
 from tests.lib.failure import require
 
@@ -59,6 +59,9 @@ class GeneratedTrees(Agreement):
         for job in estate.jobs:
             if job.fault in ("handle", "graph"):
                 getattr(self, job.ha).drop(job.cluster)
+                for path in job.files:
+                    if not path.startswith(estate.root):  # Flink removes the HA files of a job that has ended
+                        self.storage.remove(path)
                 job.ha, job.fault, job.files = "", "", []
 
     def test_the_same_jobs_and_the_same_newest_checkpoint(self):
@@ -147,6 +150,24 @@ class GeneratedTrees(Agreement):
                                                        each["total"]["files"] >= needed[each["uri"]]["files"]}, dict.fromkeys(needed, True))
                 self.drop_corrupt_jobs(estate)
             self.assert_deleted(*(f"{job.newest}/_metadata" for job in estate.jobs if not job.ha))
+
+
+class Purges(Agreement):
+    def test_a_purge_keeps_the_file_that_usage_finds_missing(self):
+        """Green has claimed a file of blue, and is not visible while blue is swept."""
+        for parent in PARENTS:
+            self.reset()
+            os.makedirs(f"{self.cp1}/green/env/chk-1")  # a tenant, beside the tenant "shared"
+            green_root = os.path.join(self.cp1, "green", parent)
+            shared = self.state_file(f"{self.cp1}/blue/{JOB_A}/shared")
+            green = self.checkpoint(os.path.join(green_root, JOB_B), 9, [shared])
+            self.wait(2 * DAY)
+            with self.storage.hidden(f"{self.cp1}/green"):
+                run = self.undo_id(self.prepare("gc", "run", "--job-folder", f"{self.cp1}/blue/{JOB_A}", "--ended", "--unclaimed"))
+            self.assertEqual([each["run"] for each in self.json("usage", self.cp1)["problems"]], [run], self.explain("usage names no run to undo"))
+            self.holdfast("gc", "purge", "--folder", self.cp1, "--older-than", "0s")
+            self.attempt("undo", run)
+            self.assert_intact(green)
 
 
 class ZnodeLayouts(Agreement):
