@@ -2,6 +2,7 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
+#include "base/uri.h"
 #include "cli/common/command.h"
 #include "cli/common/contexts.h"
 #include "cli/common/flink_access.h"
@@ -9,6 +10,7 @@
 #include "cli/common/installation.h"
 #include "cli/context_sources.h"
 
+#include <errno.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -385,6 +387,19 @@ enum hf_status hf_cli_command_take(struct hf_cli *cli, const struct hf_cli_line 
     return status;
 }
 
+/* A mistyped root would protect nothing. A URI is not opened here. */
+static enum hf_status check_storage(const struct hf_cli *cli, struct hf_error *err)
+{
+    for (size_t i = 0; i < cli->opt.storage.count; i++) {
+        const char *root = cli->opt.storage.at[i];
+        const char *path = strstr(root, ":/") != NULL ? hf_uri_local_path(root) : root;
+        if (path != NULL && access(path, F_OK) != 0)
+            return hf_error_set(err, errno == ENOENT ? HF_NOT_FOUND : HF_INVALID,
+                                "--storage '%.300s': %s", root, strerror(errno));
+    }
+    return HF_OK;
+}
+
 enum hf_status hf_cli_command_check(struct hf_cli *cli, struct hf_error *err)
 {
     enum hf_status status = take_flink_conf(cli, err);
@@ -400,6 +415,8 @@ enum hf_status hf_cli_command_check(struct hf_cli *cli, struct hf_error *err)
     }
     if (status == HF_OK)
         status = check_namespace(cli, err);
+    if (status == HF_OK)
+        status = check_storage(cli, err);
     if (status == HF_OK)
         hf_cli_context_sources_take(cli);
     return status;

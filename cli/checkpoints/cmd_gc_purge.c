@@ -335,7 +335,8 @@ const struct hf_cli_command hf_command_gc_purge = {
         "one.",
     .run = run_gc_purge,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
-    "holdfast namespace all-namespaces unrelated config state-dir job-folder folder ha-folder "
+    "holdfast namespace all-namespaces storage unrelated config state-dir job-folder folder "
+    "ha-folder "
     "older-than",
     .changes = true,
     .confirms = true,

@@ -196,7 +196,7 @@ const struct hf_cli_command hf_command_prune = {
         "The context or the options must name every HA service of the jobs. Jobs can keep running.",
     .run = run_prune,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE HF_GC_RETENTION_OPTIONS
-    "holdfast namespace all-namespaces config state-dir also unrelated min-age older-than "
+    "holdfast namespace all-namespaces config state-dir storage also unrelated min-age older-than "
     "no-headers",
     .outputs = "json",
     .context_sources = HF_SOURCES_OF_DIRECTORY,

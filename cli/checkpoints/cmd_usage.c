@@ -341,7 +341,8 @@ const struct hf_cli_command hf_command_usage = {
         "states require an HA source. This command is read-only.",
     .run = run_usage,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE HF_GC_RETENTION_OPTIONS
-    "holdfast namespace all-namespaces config unrelated min-age older-than summary no-headers",
+    "holdfast namespace all-namespaces config storage unrelated min-age older-than summary "
+    "no-headers",
     .outputs = "wide json name",
     .has_ha_source = true,
     .context_sources = HF_SOURCES_OF_DIRECTORY,

@@ -45,7 +45,7 @@ HF_MUST_USE enum hf_status hf_gc_take_ended(const struct hf_cli *cli, struct hf_
 HF_MUST_USE enum hf_status hf_gc_add_changelog(struct hf_cli *cli, struct hf_gc_target *target,
                                                struct hf_error *err);
 
-/* The daemon's clusters, if the daemon is a source, and the storage roots of the context. */
+/* The daemon's clusters, if the daemon is a source, and the installation's storage roots. */
 struct hf_registrations hf_gc_registrations(struct hf_cli *cli);
 
 /* The larger of --min-age and --older-than, or `fallback_ms` if neither is given. */

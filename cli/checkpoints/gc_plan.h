@@ -9,10 +9,11 @@
 #include "cli/common/ha_sources.h"
 
 /* The options that select a plan's files, and their rules. */
-#define HF_GC_PLAN_OPTIONS                                                             \
-    HF_CLI_DAEMON HF_CLI_HA_SOURCE HF_GC_RETENTION_OPTIONS                             \
-        "holdfast namespace all-namespaces config job-folder folder changelog-folder " \
-        "also unrelated unclaimed min-age older-than ended unlisted ha-folder sole ended-cluster "
+#define HF_GC_PLAN_OPTIONS                                                                   \
+    HF_CLI_DAEMON HF_CLI_HA_SOURCE HF_GC_RETENTION_OPTIONS                                   \
+        "holdfast namespace all-namespaces config job-folder folder changelog-folder "       \
+        "also storage unrelated unclaimed min-age older-than ended unlisted ha-folder sole " \
+        "ended-cluster "
 /* clang-format off */
 #define HF_GC_PLAN_RULES \
     HF_CLI_HA_SOURCE_RULES, \
@@ -21,6 +22,7 @@
     {"folder", .excludes = "job-folder ha-folder", .help = "a directory or bucket with the directories of jobs, at any depth; with CLUSTER, its checkpoint directory"}, \
     {"changelog-folder", .excludes = "ha-folder"}, \
     {"also", .excludes = "ha-folder"}, \
+    {"storage", .excludes = "ha-folder"}, \
     {"unrelated", .excludes = "ha-folder"}, \
     {"unclaimed", .excludes = "ha-folder"}, \
     {"ended", .excludes = "ha-folder"}, \

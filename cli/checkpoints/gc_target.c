@@ -548,17 +548,28 @@ static bool has_had_job(struct hf_cli *cli, const json_t *cluster, const char *j
            hf_cli_get_at(cli, &known, &ignored, "%s/jobs/%s", path, job) != HF_NOT_FOUND;
 }
 
+struct visiting {
+    hf_registration_visit visit;
+    void *arg;
+};
+
+static void on_storage_root(void *arg, const char *uri)
+{
+    const struct visiting *visiting = arg;
+
+    visiting->visit(visiting->arg, uri, true);
+}
+
 static enum hf_status each_registration(void *arg, const char *job, hf_registration_visit visit,
                                         void *visit_arg, struct hf_error *err)
 {
     struct hf_cli *cli = arg;
-    const struct hf_cli_values *storage = &hf_installation_options(cli)->storage;
     json_auto_t *answer = NULL;
     const json_t *cluster;
     size_t i;
 
-    for (size_t k = 0; job == NULL && k < storage->count; k++)
-        visit(visit_arg, storage->at[k], true);
+    if (job == NULL)
+        hf_installation_each_root(cli, on_storage_root, &(struct visiting){visit, visit_arg});
     enum hf_status status =
         hf_cli_daemon_is_source(cli) ? hf_cli_get_all(cli, "/v1/clusters", &answer, err) : HF_OK;
     json_array_foreach(json_object_get(answer, "clusters"), i, cluster)

@@ -113,10 +113,35 @@ static const char *kubeconfig_of(const struct hf_cli_options *opt)
     return variable[0] != '\0' && strchr(variable, ':') == NULL ? variable : NULL;
 }
 
+static void on_root(void *roots, const char *uri)
+{
+    json_object_set_new_nocheck(roots, uri, json_true());
+}
+
+/* A single root is omitted if the command covers it, because the suggested one then does too. */
+static void roots_add(const struct hf_cli *cli, struct hf_buf *line)
+{
+    const char *covered = cli->opt.folder != NULL ? cli->opt.folder : cli->args[0];
+    const bool covers_storage = covered == NULL && cli->opt.job_folder == NULL &&
+                                cli->opt.ha_folder == NULL && cli->opt.storage.count == 0;
+    json_auto_t *roots = json_object();
+    const char *uri;
+    json_t *value;
+
+    hf_installation_each_root(cli, on_root, roots);
+    json_object_foreach(roots, uri, value)
+    {
+        if (json_object_size(roots) > 1 ||
+            !(covers_storage || (covered != NULL && hf_installation_is_within(uri, covered))))
+            hf_cli_option_add(line, "storage", uri);
+    }
+}
+
 static void sources_add(const struct hf_cli *cli, struct hf_buf *line)
 {
     const struct hf_cli_options all = hf_installation_sources(cli);
 
+    roots_add(cli, line);
     if (hf_ha_names_kubernetes(&all)) {
         hf_buf_append_format(line, " --kubernetes%s", all.all_namespaces ? " -A" : "");
         hf_cli_location_add(line, "kubeconfig", kubeconfig_of(&all));

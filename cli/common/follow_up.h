@@ -11,7 +11,8 @@ enum hf_access_kind {
     HF_ACCESS_DAEMON = 1,
     HF_ACCESS_STORAGE = 2, /* also ZooKeeper's login and the state directory */
     HF_ACCESS_KUBERNETES = 4,
-    HF_ACCESS_SOURCES = 8, /* every HA source that protects files, with the access to it */
+    HF_ACCESS_SOURCES =
+        8, /* every HA source and storage root that protects files, with its access */
 };
 
 /* Appends " --NAME VALUE" for each value in effect that provides a kind of access in the mask

@@ -8,6 +8,8 @@
 #include "cli/common/output.h"
 #include "gc/files.h"
 
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* ---------------------------------------------------------------------------- the settings */
@@ -144,6 +146,28 @@ enum hf_status hf_installation_directories(const struct hf_cli *cli, struct hf_c
                             "$HOLDFAST_ENDPOINT names another daemon; remove that, or specify DIR",
                             cli->installation->name);
     return HF_OK;
+}
+
+static void visit_roots(const char *const *roots, size_t count,
+                        void (*visit)(void *arg, const char *uri), void *arg)
+{
+    char resolved[PATH_MAX];
+
+    for (size_t i = 0; i < count; i++) {
+        const bool is_relative = roots[i][0] != '/' && strstr(roots[i], ":/") == NULL;
+        visit(arg, is_relative && realpath(roots[i], resolved) != NULL ? resolved : roots[i]);
+    }
+}
+
+void hf_installation_each_root(const struct hf_cli *cli, void (*visit)(void *arg, const char *uri),
+                               void *arg)
+{
+    const struct hf_cli_values *saved = &hf_installation_options(cli)->storage;
+
+    visit_roots(saved->at, saved->count, visit, arg);
+    visit_roots(cli->opt.storage.at, cli->opt.storage.count, visit, arg);
+    if (cli->all_arg_count > 1 && hf_cli_has_word(cli->command->args, "[DIR...]"))
+        visit_roots(cli->all_args, cli->all_arg_count, visit, arg);
 }
 
 const struct hf_cli_options *hf_installation_access(const struct hf_cli *cli)

@@ -41,6 +41,11 @@ HF_MUST_USE enum hf_status hf_installation_directories(const struct hf_cli *cli,
                                                        struct hf_cli_values *out,
                                                        struct hf_error *err);
 
+/* Visits the storage roots whose checkpoints are evidence: the context's, those of --storage, and
+ * the directories of a command that covers several. Each is a URI or an absolute path. */
+void hf_installation_each_root(const struct hf_cli *cli, void (*visit)(void *arg, const char *uri),
+                               void *arg);
+
 /* The options that provide `config` and `flink_conf`: the command line if it has either of them, and
  * otherwise the context. */
 const struct hf_cli_options *hf_installation_access(const struct hf_cli *cli);

@@ -169,7 +169,7 @@ enum hf_cli_option_class {
     X(keep_for, "keep-for", 0, TIME, OWN, "TIME", "how long to keep the restore points of --keep-every") \
     X(bandwidth, "bandwidth", 0, TEXT, OWN, "SIZE", "copy at most this much per second, such as 50MiB") \
     X(storage, "storage", 0, LIST, OWN, "DIR", \
-      "a bucket or directory that contains the checkpoint and HA directories (repeatable)")
+      "a storage root of the installation, whose checkpoints keep the files that they reference; it is only read (repeatable)")
 /* clang-format on */
 
 struct hf_cli_values {

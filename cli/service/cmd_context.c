@@ -1,5 +1,4 @@
 /* `holdfast context`: installations by name (cli/common/contexts.h, docs/reference/cli.md). */
-#include "base/uri.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/contexts.h"
@@ -9,7 +8,6 @@
 #include "cli/common/settings.h"
 #include "cli/common/table.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,7 +71,6 @@ static json_t *file_value(const char *path)
     return json_string(hf_cli_absolute(path, whole, sizeof whole) ? whole : path);
 }
 
-/* A URI is not opened, so that a context can be saved before the credentials exist. */
 static enum hf_status set_storage(const struct hf_cli_values *roots, json_t *context,
                                   struct hf_error *err)
 {
@@ -82,12 +79,9 @@ static enum hf_status set_storage(const struct hf_cli_values *roots, json_t *con
 
     for (size_t i = 0; i < roots->count; i++) {
         const char *root = roots->at[i];
-        const char *path = strstr(root, ":/") != NULL ? hf_uri_local_path(root) : root;
-        if (path != NULL && realpath(path, resolved) == NULL)
-            return hf_error_set(err, errno == ENOENT ? HF_NOT_FOUND : HF_INVALID,
-                                "--storage '%.300s': %s", root, strerror(errno));
-        if (json_array_append_new(
-                list, json_string(path != NULL && path[0] != '/' ? resolved : root)) != 0)
+        const bool is_relative = root[0] != '/' && strstr(root, ":/") == NULL;
+        if (json_array_append_new(list,
+                                  json_string(is_relative ? realpath(root, resolved) : root)) != 0)
             return hf_error_set(err, HF_INVALID, "--storage '%.300s' is not UTF-8", root);
     }
     if (roots->count > 0)
@@ -285,20 +279,24 @@ const struct hf_cli_command hf_command_context_set = {
     .without_context = true,
     .has_ha_source = true,
     .repeats_from = true,
-    .rules = {HF_CLI_HA_SOURCE_RULES,
-              {"quiet", .help = "do not print the current context"},
-              {"endpoint", .help = "addresses of holdfastd, separated by commas"},
-              {"from", .help = "an HA service of the jobs: holdfast, kubernetes[:CONTEXT] or "
-                               "zookeeper:HOSTS[/ROOT] (repeatable)"},
-              {"all-namespaces", .needs = "kubernetes kubeconfig context",
-               .help = "delete nothing unless the HA metadata of all namespaces can be read"},
-              {"no-ha", .excludes = "holdfast kubernetes kubeconfig context zookeeper",
-               .help = "the jobs use no HA service; removes the saved services"},
-              {"namespace", .help = "default namespace"},
-              {"ca-file", .help = "PEM file with the CA of the daemon's certificate"},
-              {"cert-file", .help = "PEM file with the client certificate"},
-              {"key-file", .help = "PEM file with the key of the client certificate"},
-              {"token-file", .help = "file with the bearer token"}},
+    .rules =
+        {HF_CLI_HA_SOURCE_RULES,
+         {"quiet", .help = "do not print the current context"},
+         {"endpoint", .help = "addresses of holdfastd, separated by commas"},
+         {"storage",
+          .help =
+              "a bucket or directory that contains the checkpoint and HA directories (repeatable)"},
+         {"from", .help = "an HA service of the jobs: holdfast, kubernetes[:CONTEXT] or "
+                          "zookeeper:HOSTS[/ROOT] (repeatable)"},
+         {"all-namespaces", .needs = "kubernetes kubeconfig context",
+          .help = "delete nothing unless the HA metadata of all namespaces can be read"},
+         {"no-ha", .excludes = "holdfast kubernetes kubeconfig context zookeeper",
+          .help = "the jobs use no HA service; removes the saved services"},
+         {"namespace", .help = "default namespace"},
+         {"ca-file", .help = "PEM file with the CA of the daemon's certificate"},
+         {"cert-file", .help = "PEM file with the client certificate"},
+         {"key-file", .help = "PEM file with the key of the client certificate"},
+         {"token-file", .help = "file with the bearer token"}},
     .examples = {{"context set prod --endpoint https://hf-0:7070 --token-file ops.token",
                   "Save a daemon as prod"},
                  {"context set prod --storage s3://bucket/flink --holdfast --zookeeper zk:2181",

@@ -277,6 +277,8 @@ UNPROVEN = {
        for name in ("checkpoints delete", "checkpoints pin", "gc plan", "gc purge", "gc run", "prune", "usage")},
     **{(name, "holdfast"): "the daemon of the current context is consulted without the option too" for name in ("checkpoints delete", "checkpoints pin", "gc purge")},
     **{("gc purge", option): "it matters only if a job may need a file in the trash; see tests/deletion/test_trash.py" for option in ("kubernetes", "unrelated")},
+    **{(name, "storage"): "it matters only for a claim from another storage root; see tests/deletion/test_contexts.py"
+       for name in ("gc plan", "gc purge", "gc run", "prune", "usage")},
     **{(name, "unclaimed"): "it matters only if an ended job's last checkpoint has vanished; see tests/deletion/test_evidence.py" for name in ("gc plan", "gc run")},
     **{(name, "flink-conf"): "it matters only for a store in a bucket; see tests/contract/test_existing_access.py" for name in ("store copy", "restore")},
     **{("checkpoints mirror", option): "it changes only when files are copied; see tests/gc/test_mirror.py" for option in ("follow", "interval", "bandwidth")},

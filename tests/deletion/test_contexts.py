@@ -10,6 +10,7 @@ from tests.deletion.clock import DAY, HOUR
 from tests.deletion.ha_store import COUNTER
 from tests.deletion.programs import USAGE_ERROR, Result
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib import messages
 from tests.lib.failure import require
 from tests.lib.ports import free_port
 from tests.rpc.harness import Daemon
@@ -35,7 +36,7 @@ class Installation(Scenario):
 
     def succeeds(self, line, user="operator", **variables):
         result = self.shell(line, user, **variables)
-        self.check(result.code == 0 and "does not use" not in result.output, "the command failed, or has an unused option")
+        self.check(result.code == 0 and messages.UNUSED_OPTION not in result.output, "the command failed, or has an unused option")
         return result.output
 
     def printed(self, output, command):
@@ -242,3 +243,21 @@ class PrintedCommands(Installation):
         self.assertNotIn(token, self.succeeds(f"holdfast usage {MONTH}", HOLDFAST_TOKEN=token))
         self.succeeds("holdfast context set prod --token-file ops.token")
         self.clean_up_as_colleague(f"holdfast usage {MONTH}")
+
+    def test_a_checkpoint_in_another_storage_root_keeps_its_files(self):
+        first, second = (f"{self.storage.root}/{name}/flink" for name in ("first", "second"))
+        for form in ("prune", "gc run", "arguments", "unprotected"):
+            self.reset()
+            claimed = self.state_file(f"{first}/checkpoints/{JOB_A}/shared")
+            expired = self.checkpoint(f"{first}/checkpoints/{JOB_A}", 1, [claimed])
+            self.clock.advance(wall=40 * DAY)
+            claimant = self.checkpoint(f"{second}/checkpoints/{JOB_B}", 2, [claimed])
+            self.clock.advance(wall=2 * DAY)
+            self.save_context("--no-ha", f"{first} --storage {second}")
+            line = {"prune": self.printed(self.succeeds(f"holdfast usage {MONTH}"), "prune"),
+                    "gc run": json.loads(self.succeeds(f"holdfast usage {first} {MONTH} -o json 2>/dev/null"))["command"],
+                    "arguments": f"holdfast prune {first} {second} {MONTH} --no-ha", "unprotected": f"holdfast prune {first} {MONTH} --no-ha"}[form]
+            purge = self.printed(self.succeeds(f"{line} --yes", "colleague"), "gc purge")
+            self.assert_deleted(expired + "/_metadata")
+            self.assertEqual((bool(self.storage.checkpoint_files(claimant)), second in purge), (form != "unprotected",) * 2, self.explain(form))
+        self.assertEqual(self.shell(f"holdfast prune {first} --storage {second}x --no-ha --yes").code, 4)
