@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import subprocess
 import uuid
 from collections.abc import Sequence
@@ -73,9 +74,11 @@ def job_jar() -> Path:
 class Oracle:
     """The JVM of one Flink version. Each cluster has its own working directory, so no blob or state file is cached between clusters."""
 
-    def __init__(self, work: Path, version: str, jars: Sequence[Path] | None = None, shares_classes: bool = False, main: str = "MiniClusters") -> None:
+    def __init__(self, work: Path, version: str, jars: Sequence[Path] | None = None, shares_classes: bool = False, main: str = "MiniClusters",
+                 user: int | None = None) -> None:
         """jars: those beside Flink's own; by default the plugin. shares_classes: restart() saves the loaded classes for later JVMs.
-        main: MiniClusters, or a subclass in `jars`."""
+        main: MiniClusters, or a subclass in `jars`. user: the ID of the JVM's user and group; it requires root."""
+        self._user = user
         self._archive = work / "classes.jsa" if shares_classes else None
         self.work = work
         self.version = version
@@ -85,18 +88,35 @@ class Oracle:
         library, source = f"{maven.flink_lib(version)}/*", HERE / "MiniClusters.java"
         classes = cache.derived(f"mini-clusters-{cache.digest([source], version)}.jar",
                              lambda scratch: javac.jar(scratch / "made.jar", javac.classes("MiniClusters", [source], library, scratch / "classes")))
-        class_path = ":".join(map(str, [classes, library, *([maven.plugin_jar()] if jars is None else jars)]))
+        if user is not None:
+            os.chown(work / "tmp", user, user)
+            library = f"{self._readable(maven.flink_lib(version))}/*"
+        class_path = ":".join(map(str, [self._readable(classes), library, *map(self._readable, [maven.plugin_jar()] if jars is None else jars)]))
         self._command = [java(), "-Xms256m", "-Xmx768m", *JAVA_OPTIONS, f"-Djava.io.tmpdir={work / 'tmp'}",
                          f"-Dlog4j.configurationFile={work}/log4j.properties", "-cp", class_path, main]
         self._start_jvm()
+
+    def _readable(self, path: Path) -> Path:
+        """Another user cannot enter the cache, and gets a copy."""
+        if self._user is None:
+            return path
+        copy = self.work / path.name
+        if path.is_dir():
+            shutil.copytree(path, copy, copy_function=shutil.copyfile)
+            copy.chmod(0o755)
+        elif not copy.exists():
+            shutil.copyfile(path, copy)
+        return copy
 
     def _start_jvm(self) -> None:
         self._has_session = False
         sharing = [] if not self._archive else [
             "-Xlog:disable", f"-XX:{'SharedArchiveFile' if self._archive.exists() else 'ArchiveClassesAtExit'}={self._archive}"]
+        user = [] if self._user is None else [f"--reuid={self._user}", f"--regid={self._user}", "--clear-groups"]
         with open(self.log, "ab") as log:
-            self._jvm = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "--", self._command[0], *sharing, *self._command[1:]],
-                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True, start_new_session=True)
+            self._jvm = subprocess.Popen(["setpriv", *user, "--pdeathsig", "KILL", "--", self._command[0], *sharing, *self._command[1:]],
+                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True, start_new_session=True,
+                                         cwd=None if self._user is None else self.work)
 
     @property
     def pid(self) -> int:
@@ -138,7 +158,7 @@ class Oracle:
         self.call("start", cluster, options={**_CLUSTER_OPTIONS, **OPTIONS, **private, **options})
 
     def submit(self, cluster: str, job: str, owner: int, options: dict[str, str]) -> None:
-        self.call("submit", cluster, job=job, jar=job_jar(), owner=owner, report=self.report(job), options={**OPTIONS, **options})
+        self.call("submit", cluster, job=job, jar=self._readable(job_jar()), owner=owner, report=self.report(job), options={**OPTIONS, **options})
 
     def take_checkpoints(self, cluster: str, job: str, count: int) -> str:
         """Each checkpoint has state that the previous one does not have. Returns the path of the last."""
