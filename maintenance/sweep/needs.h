@@ -35,6 +35,8 @@ struct hf_gc_needs {
     uint64_t own_sum;
     struct hf_stored_roots *stored;
     enum { HF_GC_NOT_SEARCHED, HF_GC_SEARCHED_NEIGHBOURS, HF_GC_SEARCHED_WIDELY } searched;
+    /* The index of the last changelog directory around which the storage was searched. */
+    size_t searched_changelog;
     struct hf_error search_error;
     struct hf_error corrupt; /* a checkpoint of a job beside it */
     /* Files that only another root needs. */

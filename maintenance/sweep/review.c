@@ -152,6 +152,22 @@ static struct hf_need stored_find(const struct hf_gc_target *target, const char 
     return (struct hf_need){HF_NEED_UNKNOWN, NULL, needs->corrupt.text};
 }
 
+/* On a file system, another job with this ID may be near the changelog and far from this job. */
+static void search_around_changelog(const struct hf_gc_target *target, size_t root)
+{
+    struct hf_gc_needs *needs = target->needs;
+    struct hf_error *err = &needs->search_error;
+
+    if (needs->searched_changelog == root || err->status != HF_OK ||
+        hf_uri_is_remote(target->uri) || HF_MUTANT(stored_skips_changelog))
+        return;
+    needs->searched_changelog = root;
+    (void)stored_find(target, target->roots[root], true);
+    if (err->status == HF_OK)
+        err->status =
+            hf_stored_roots_search(needs->stored, target->roots[root], HF_STORED_JOB, err);
+}
+
 static bool is_covered_by_goal(enum hf_gc_goal goal, enum hf_gc_reason reason)
 {
     return goal == HF_GC_SWEEP || reason == HF_GC_DISCARDED ||
@@ -175,6 +191,8 @@ static struct hf_need need_of(const struct hf_gc_target *target, size_t root,
     if (need.kind != HF_NOT_NEEDED || needs->stored == NULL ||
         !is_covered_by_goal(needs->goal, reason))
         return need;
+    if (root > 0)
+        search_around_changelog(target, root);
     return stored_find(target, path,
                        needs->goal < HF_GC_DISCARD_EXCLUSIVE || reason != HF_GC_DISCARDED);
 }

@@ -53,6 +53,16 @@ class WideRead(Evidence):
         self.assert_intact(green)
         self.assert_deleted(f"{self.cp1}/{JOB_A}/chk-1")
 
+    def test_the_surroundings_of_the_changelog_are_searched(self):
+        changelog = f"{self.storage.root}/changelog/{JOB_A}"
+        used, garbage = (self.state_file(f"{changelog}/dstl") for _ in range(2))
+        namesake = self.checkpoint(f"{self.cp1}/{JOB_A}", 3, [used])
+        self.checkpoint(f"{self.deep}/{JOB_A}", 1)
+        self.clock.advance(wall=30 * DAY)
+        self.sweep(self.deep, "--changelog-folder", changelog)
+        self.assert_intact(namesake)
+        self.assert_deleted(garbage)
+
     def test_a_bucket_is_searched_up_to_its_root(self):
         self.reset(in_bucket=True)
         green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [self.lender(self.deep)])
