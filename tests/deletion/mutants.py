@@ -19,6 +19,7 @@ ROOT = DIRECTORY.parents[1]
 _SOURCES = ("cli", "daemon", "gc", "maintenance", "rpc", "store")
 #: Each of these files lists the defects that its simulator must detect.
 _SIMULATORS = ("tests/gc/sim.c", "tests/gc/verdict_sim.c", "tests/sim/mutants.c")
+_NARROW_SEARCH = "stored_reads_only_neighbours stored_skips_known_directories stored_skips_changelog"
 
 
 def planted() -> set[str]:
@@ -63,12 +64,14 @@ def problem_of(sandbox: Sandbox, cases: dict[str, type[Scenario]], mutant: str, 
         if not unit_test_passes(case, ""):
             return f"{case} does not pass without the defect"
         return f"{case} passes with the defect" if unit_test_passes(case, mutant) else ""
+    case, narrow, _ = case.partition(":narrow")
+    mask = _NARROW_SEARCH if narrow else ""
     if case not in cases:
         return f"the case {case} does not exist"
-    control = run_case(sandbox, cases[case], case, "")
+    control = run_case(sandbox, cases[case], case, mask)
     if not control.wasSuccessful() or control.skipped:
         return f"{case} does not pass without the defect: {[*control.failures, *control.errors, *control.skipped][0][1]}"
-    result = run_case(sandbox, cases[case], case, mutant)
+    result = run_case(sandbox, cases[case], case, f"{mutant} {mask}")
     if result.errors:
         return f"{case} does not reach its assertion: {result.errors[0][1]}"
     return "" if result.failures else f"{case} passes with the defect"

@@ -123,7 +123,7 @@ class DaemonRetention(Retention):
         self.sandbox.restart_daemon({"orphans.zookeeper.path.root": "/mistyped"})
         report = self.turn()
         self.assert_intact(suspended)
-        self.assertIn(f"/mistyped {messages.ROOT_IS_MISSING}", report["retention"]["error"])
+        self.assertIn(f"/mistyped {messages.ROOT_IS_MISSING}", report["retention"]["error"] or "")
 
     def test_the_daemons_retention_keeps_a_job_without_roots(self):
         job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)

@@ -46,7 +46,9 @@ def _mirror(world: World, rng: random.Random, source: str) -> None:
     world.counts["mirror: restore points"] += mirror_checks.check_new_points(world, actor.name, {} if outcome.was_paused else before, change)
     untouched = {path: data for path, data in before.items() if path not in world.deleted_by_flink or not outcome.was_paused}
     world.counts["mirror: restore points expired"] += mirror_checks.check_retention(world, actor.name, untouched, 1 if outcome.was_paused else keep)
-    if outcome.succeeded_undisturbed and not outcome.result.fault_hit and not world.is_paused:
+    if "its restore points may belong to either" in outcome.result.output:
+        world.counts["mirror: two clusters in one directory"] += 1
+    elif outcome.succeeded_undisturbed and not outcome.result.fault_hit and not world.is_paused:
         _check_done(world, source, {os.path.dirname(point) for point in complete_checkpoints(change.added)})
     elif world.has("daemon-mirror") and "is already mirrored for the cluster" in outcome.result.output:
         world.counts["mirror: left to the daemon"] += 1

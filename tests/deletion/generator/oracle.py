@@ -115,7 +115,7 @@ def check(world: World, actor: Actor, before: Snapshot, change: Change) -> None:
         world.fail(f"LOST by {actor.name}: the job graph of Flink 1.20 was written in the layout of Flink 2")
     world.forget_expired_quarantines()
     remaining = after.needs()
-    for need, paths in before.needs().items():
+    for need, paths in sorted(before.needs().items(), key=lambda each: not each[0].store):  # the store decides whether a loss is residual
         if need in remaining and set(before.state(paths)) <= set(after.state(remaining[need])):
             continue
         lost = [path for path in paths if path not in after.files]

@@ -27,7 +27,7 @@ class Policy:
         return words + (["--keep", str(self.keep)] if self.keep else [])
 
 
-def find_expirable(world: World, policy: Policy) -> set[str]:
+def find_expirable(world: World, policy: Policy, with_stopped_jobs: bool = False) -> set[str]:
     """The checkpoints and savepoints that the policy may give up. The oracle still protects those that a job or a pin needs."""
     files = [path for path in world.storage.snapshot() if path.startswith(policy.top + "/") and is_user_file(path)]
     checkpoints: dict[str, list[str]] = {}
@@ -35,7 +35,7 @@ def find_expirable(world: World, policy: Policy) -> set[str]:
         if directory := path if "/savepoint-" in path else job_directory(path):
             checkpoints.setdefault(directory, []).append(path)
     stored = {world.storage.path_of(job.directory) for _, job in world.running_jobs()}
-    if not policy.may_end_stopped_jobs:
+    if not (with_stopped_jobs or policy.may_end_stopped_jobs):
         stored |= {job_directory(path) for path in world.retained_checkpoints() if world.written_by_flink.get(path) in {each[2] for each in world.stored_jobs()}}
     newest = {directory: max(os.path.getmtime(path + "/_metadata") for path in paths) for directory, paths in checkpoints.items() if directory not in stored}
     newest = {directory: time for directory, time in newest.items() if not any(is_of_copy(path) and path.startswith(directory + "/") for path in files)}

@@ -40,9 +40,9 @@ def _usage(world: World, rng: random.Random, policy: Policy, expirable: set[str]
         return None
     report = json.JSONDecoder().raw_decode(output, output.index("{\n"))[0]
     world.forget_expired_quarantines()
-    snapshot = Snapshot(world)
+    snapshot, old = Snapshot(world), find_expirable(world, policy, with_stopped_jobs=True)
     needed = {path for need, paths in snapshot.needs().items() if not is_given_up(need, expirable)
-              for path in paths if not is_residual(world, policy, expirable, need, [path])}
+              for path in paths if not is_residual(world, policy, old, need, [path])}
     for directory in report["directories"]:
         prefix = os.path.join(policy.top, directory["path"], "")
         spare = [data for path, data in snapshot.files.items() if path.startswith(prefix) and is_user_file(path) and path not in needed]
@@ -73,7 +73,8 @@ def _retain(world: World, rng: random.Random, policy: Policy) -> None:
     reclaimable = _usage(world, rng, policy, expirable, user) if rng.random() < .3 else None
     intact = {path for path in expirable - world.released if world.storage.checkpoint_files(path)}
     other_host, permanent = commands.on_other_host(world, rng), rng.random() < .15
-    actor = Actor("retention", lambda need: is_given_up(need, expirable), lambda need, lost: is_residual(world, policy, expirable, need, lost))
+    old = find_expirable(world, policy, with_stopped_jobs=True)
+    actor = Actor("retention", lambda need: is_given_up(need, expirable), lambda need, lost: is_residual(world, policy, old | expirable, need, lost))
     actor.before_resume = lambda: expirable.update(find_expirable(world, policy))
     arguments = ["gc", "run", "--folder", commands.location(world, rng, policy.top, other_host), *policy.options(),
                  *["--apply"] * any(store is not world.daemon for store in policy.sources), *["--delete"] * permanent]
