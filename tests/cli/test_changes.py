@@ -50,7 +50,7 @@ def test_a_change_needs_confirmation(world, row):
         assert lasting(confirmed.changes), str(confirmed)
 
 
-@pytest.mark.parametrize("line", ["gc run ./changelog/{job} --ended", "gc run --ha-folder {dir}/other-ha --holdfast --sole"])
+@pytest.mark.parametrize("line", ["gc run ./changelog/{job} --ended --unclaimed", "gc run --ha-folder {dir}/other-ha --holdfast --sole"])
 def test_an_unconfirmed_run_creates_no_work_directory(world, line):
     Scene(world).state(world.dir / "changelog" / world.names["job"] / "shared")
     Scene(world).file(world.dir / "other-ha/moved/completedCheckpoint0123456789ab")
