@@ -142,11 +142,12 @@ static void take_for_cluster(struct hf_cli *cli)
         cli->opt.holdfast = true;
 }
 
-static void warn_if_unread(bool is_unread, const char *kind)
+static void warn_if_unread(struct hf_cli *cli, bool is_unread, const char *kind)
 {
-    if (is_unread)
-        hf_cli_warn("not checked: the context's clusters on %s; for those, add --from %s", kind,
-                    kind);
+    if (!is_unread)
+        return;
+    hf_cli_warn("not checked: the context's clusters on %s; for those, add --from %s", kind, kind);
+    cli->skips_service = cli->command->context_sources == HF_SOURCES_OF_JOBS;
 }
 
 /* Only `orphans list` reads the daemon and another service in one run. */
@@ -160,8 +161,8 @@ static void take_for_all_clusters(struct hf_cli *cli)
     if (is_orphans || !has_daemon(cli))
         hf_installation_add(cli, stock_kinds(cli), &cli->opt);
     cli->opt.holdfast = is_orphans && takes(cli, "holdfast") && has_daemon(cli);
-    warn_if_unread(saved->kubernetes && !cli->opt.kubernetes, "kubernetes");
-    warn_if_unread(saved->zookeeper != NULL && cli->opt.zookeeper == NULL, "zookeeper");
+    warn_if_unread(cli, saved->kubernetes && !cli->opt.kubernetes, "kubernetes");
+    warn_if_unread(cli, saved->zookeeper != NULL && cli->opt.zookeeper == NULL, "zookeeper");
 }
 
 void hf_cli_context_sources_take(struct hf_cli *cli)

@@ -149,7 +149,7 @@ static int run_line(struct hf_cli *cli, int argc, char **argv, bool check_only)
     hf_cli_progress_start(cli);
     int code = cli->opt.watch ? hf_cli_watch(cli, cli->command->run) : cli->command->run(cli);
     hf_cli_progress_stop();
-    return code;
+    return code == 0 && cli->skips_service ? hf_status_exit(HF_UNAVAILABLE) : code;
 }
 
 /* `holdfast __complete WORDS…`. The last word is being typed. The words before it are split on a

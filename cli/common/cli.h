@@ -100,6 +100,8 @@ struct hf_cli {
     json_t *contexts;
     /* The context in use (cli/common/installation.h), or NULL. Copies of this struct share it. */
     struct hf_cli_installation *installation;
+    /* The command answers for all jobs, but does not read one of the context's services. */
+    bool skips_service;
     /* What --flink-conf provides (cli/common/flink_access.h); NULL without that option. */
     json_t *flink_access;
     /* The text that `endpoints` point into. */

@@ -175,7 +175,9 @@ class Sources(Installation):
         for cluster, checkpoint in zip(("orders", "billing", "audit"), self.stopped):
             self.assertIn(checkpoint, self.succeeds(f"holdfast checkpoints restore-advice {cluster}"))
         self.assertEqual(self.shell("holdfast checkpoints restore-advice unknown").code, 4)
-        self.assertIn("--from zookeeper", self.shell("holdfast checkpoints restore-advice").output)
+        partial = self.shell("holdfast checkpoints restore-advice")
+        self.assertEqual((partial.code, "--from zookeeper" in partial.output), (8, True))
+        self.succeeds("holdfast checkpoints restore-advice --from holdfast")
         self.assertIn(JOB_B, self.succeeds("holdfast checkpoints restore-advice --from zookeeper"))
 
 
