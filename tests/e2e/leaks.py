@@ -162,7 +162,7 @@ class Leaks:
 
     def last_sweep(self):
         """The sweep after the end: nothing is young any more. Into the trash, back, and away again."""
-        how = ["--job-folder", self.folders.checkpoints, "--ended", "--min-age", "0s"]
+        how = ["--job-folder", self.folders.checkpoints, "--ended", "--unclaimed", "--min-age", "0s"]
         before = self.folders.files()
         first = self.sweep(*how)
         if first["files"]:
