@@ -34,7 +34,7 @@ struct hf_storage_dir {
      * writes them while the cluster may stay on its earlier HA service. */
     struct hf_gc_refs proven_objects;
     struct hf_job_results results;
-    /* Clusters whose directory has an imported job graph that no metadata references. */
+    /* Clusters whose directory has an imported handle file that no metadata references. */
     struct hf_gc_refs imported;
     /* Metadata of an unknown cluster was not understood: it may name any file. */
     bool all_unreadable;
@@ -421,12 +421,11 @@ static enum hf_gc_reason object_certainty(const struct hf_storage_dir *dir,
     return place->is_imported && !is_vouched_for ? HF_GC_HA_IMPORTED : sure;
 }
 
-bool hf_storage_dir_is_stray_graph(const struct hf_storage_dir *dir, const struct hf_gc_file *file)
+bool hf_storage_dir_is_stray_handle(const struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct place place = place_parse(file);
-    struct hf_bytes name = place.name;
 
-    return !dir->settings.sole && place.form == FORM_STATE && take_prefix(&name, "submitted") &&
+    return !dir->settings.sole && place.form == FORM_STATE &&
            !hf_gc_refs_has(&dir->names, place.name);
 }
 

@@ -14,7 +14,7 @@
  * Holdfast) does, so without that every file stays. Two clusters may have the same id
  * and, in different stores, different metadata, so it also has to be proven that the
  * metadata belongs to this folder: either a file that it names is there, or a person
- * confirms that no other metadata names files here. A job graph that an import wrote and that
+ * confirms that no other metadata names files here. A handle that an import wrote and that
  * no metadata references shows that a second HA service uses the cluster's directory.
  *
  * Use: report what HA metadata holds; call hf_storage_dir_show for every file; then ask
@@ -104,12 +104,13 @@ HF_MUST_USE enum hf_status hf_storage_dir_prove(struct hf_storage_dir *dir,
 HF_MUST_USE enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir,
                                                const struct hf_gc_file *file);
 
-/* Whether the file is a job graph that no metadata references. False with `sole`. */
-bool hf_storage_dir_is_stray_graph(const struct hf_storage_dir *dir, const struct hf_gc_file *file);
+/* Whether the file is a handle that no metadata references. False with `sole`. */
+bool hf_storage_dir_is_stray_handle(const struct hf_storage_dir *dir,
+                                    const struct hf_gc_file *file);
 /* Whether the metadata appears to be complete for the file's cluster. Call after every file was
  * shown. */
 bool hf_storage_dir_is_covered(const struct hf_storage_dir *dir, const struct hf_gc_file *file);
-/* Reports a stray job graph for which hf_storage_dir_is_imported holds. */
+/* Reports a stray handle file for which hf_storage_dir_is_imported holds. */
 HF_MUST_USE enum hf_status hf_storage_dir_import(struct hf_storage_dir *dir,
                                                  const struct hf_gc_file *file);
 

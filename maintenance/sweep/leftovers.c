@@ -11,8 +11,8 @@ struct scan {
     struct hf_storage_dir *dir;
     struct hf_gc_files *files;
     const char *root;
-    /* The unreferenced job graphs, relative to `root`. */
-    char **graphs;
+    /* The unreferenced handle files, relative to `root`. */
+    char **handles;
     size_t count;
 };
 
@@ -35,15 +35,15 @@ static struct hf_gc_file file_of(const struct hf_gc_entry *entry)
                                entry->kind == HF_GC_DIRECTORY};
 }
 
-static enum hf_status add_graph(struct scan *s, const char *path)
+static enum hf_status add_handle(struct scan *s, const char *path)
 {
-    char **graphs = hf_grow(s->graphs, s->count, sizeof *graphs);
+    char **handles = hf_grow(s->handles, s->count, sizeof *handles);
 
-    if (graphs == NULL)
+    if (handles == NULL)
         return HF_NO_MEMORY;
-    s->graphs = graphs;
-    graphs[s->count] = hf_strdup(path);
-    return graphs[s->count++] != NULL ? HF_OK : HF_NO_MEMORY;
+    s->handles = handles;
+    handles[s->count] = hf_strdup(path);
+    return handles[s->count++] != NULL ? HF_OK : HF_NO_MEMORY;
 }
 
 static enum hf_status on_shown(void *arg, const struct hf_gc_entry *entry)
@@ -55,21 +55,21 @@ static enum hf_status on_shown(void *arg, const struct hf_gc_entry *entry)
         return HF_OK;
     enum hf_status status = hf_storage_dir_show(s->dir, &file);
     if (status == HF_OK && entry->kind == HF_GC_FILE &&
-        hf_storage_dir_is_stray_graph(s->dir, &file))
-        status = add_graph(s, entry->path);
+        hf_storage_dir_is_stray_handle(s->dir, &file))
+        status = add_handle(s, entry->path);
     return status;
 }
 
-static enum hf_status check_graph(void *arg, size_t index, struct hf_error *err)
+static enum hf_status check_handle(void *arg, size_t index, struct hf_error *err)
 {
     struct scan *s = arg;
-    const struct hf_gc_file file = {HF_BYTES_OF_STRING(s->graphs[index]), 0, false};
+    const struct hf_gc_file file = {HF_BYTES_OF_STRING(s->handles[index]), 0, false};
     char path[HF_GC_FILES_PATH_MAX];
     char digest[HF_DIGEST_SIZE];
 
     if (!hf_storage_dir_is_covered(s->dir, &file))
         return HF_OK;
-    enum hf_status status = hf_gc_path(path, err, "%s/%s", s->root, s->graphs[index]);
+    enum hf_status status = hf_gc_path(path, err, "%s/%s", s->root, s->handles[index]);
     if (status == HF_OK)
         status = hf_files_digest(s->files, path, digest, err);
     if (status == HF_FORBIDDEN || (status == HF_OK && hf_storage_dir_is_imported(path, digest)))
@@ -84,10 +84,10 @@ enum hf_status hf_leftovers_scan(struct hf_storage_dir *dir, struct hf_gc_files 
 
     enum hf_status status = files->ops->list(files, root, true, on_shown, &s, err);
     if (status == HF_OK)
-        status = hf_concurrent_each(s.count, check_graph, &s, err);
+        status = hf_concurrent_each(s.count, check_handle, &s, err);
     for (size_t i = 0; i < s.count; i++)
-        hf_free(s.graphs[i]);
-    hf_free(s.graphs);
+        hf_free(s.handles[i]);
+    hf_free(s.handles);
     return status;
 }
 

@@ -5,7 +5,7 @@
 #include "gc/sweep/storage_dir.h"
 #include "gc/sweep/sweep.h"
 
-/* Shows each file below `root` to `dir`, and reads the job graphs that an import may have written. */
+/* Shows each file below `root` to `dir`, and reads the handles that an import may have written. */
 HF_MUST_USE enum hf_status hf_leftovers_scan(struct hf_storage_dir *dir, struct hf_gc_files *files,
                                              const char *root, struct hf_error *err);
 /* After the scan: lists `root` again, and calls `judged` for each file. */

@@ -168,6 +168,16 @@ class SharedHaFiles(Scenario):
         self.prepare(*sweep, "--sole")
         self.assert_deleted(job.graph_file)
 
+    def test_an_imported_checkpoint_handle_is_evidence_without_a_job_graph(self):
+        """A second import shares the job graph of the first, which the named source then references."""
+        self.prepare("import", "--from", "kubernetes", "--to", self.zookeeper.location, "--cluster-id", "orders")
+        job = self.zookeeper.jobs("orders")[JOB_A]
+        os.remove(job.graph_file)
+        self.storage.snapshot()
+        self.wait(2 * DAY)
+        self.prepare("gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--kubernetes", "-A", "--apply")
+        self.assert_exist(job.checkpoints[0].handle_file)
+
     def test_cleanup_keeps_the_files_of_a_copied_cluster(self):
         for (job, number), value in self.kubernetes.entries("orders").items():
             if number != COUNTER:
