@@ -67,7 +67,7 @@ static size_t quoted_size(struct hf_bytes text)
 
 void hf_append_quoted_uri(struct hf_buf *out, struct hf_bytes uri)
 {
-    size_t at = (size_t)((const uint8_t *)hf_uri_parse_bytes(uri).path - uri.data);
+    size_t at = uri.size - hf_uri_parse_bytes(uri).path_size;
 
     hf_buf_append(out, uri.data, at);
     while (at < uri.size) {
