@@ -173,7 +173,7 @@ class Story:
             for sole in (list[str](), ["--sole"]):
                 garbage = self.plant(self.data / "ha" / self.flink.cluster_id / f"completedCheckpoint{uuid.uuid4().hex[:12]}")
                 check(self.gc(cli, "--ha-folder", self.data / "ha", *sole), garbage)
-            garbage = self.plant(self.data / "checkpoints" / uuid.uuid4().hex / "shared" / str(uuid.uuid4()))
+            garbage = self.plant(self.data / "checkpoints" / uuid.uuid4().hex / "chk-1" / str(uuid.uuid4()))
             check(self.gc(cli, "--folder", self.data, "--older-than", "1s", "--savepoints-older-than", "1s"), garbage)
 
     def collect(self, name: str) -> None:
