@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "maintenance/inventory/inventory.h"
 #include "maintenance/mirror/series.h"
+#include "maintenance/roots/locations.h"
 #include "maintenance/usage/survey.h"
 
 struct search {
@@ -97,6 +98,16 @@ static bool is_single(const struct hf_survey_directory *d)
            d->checkpoint_count > 0 && d->checkpoints[0].id == 0;
 }
 
+/* Flink restores a job only from a chk-N, so any other checkpoint in its directory was set aside. */
+static bool is_renamed(const char *uri)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+
+    hf_location_parent(uri, parent);
+    return strncmp(hf_location_name(uri), "chk-", 4) == 0 ||
+           hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(parent)));
+}
+
 /* URIs keep the spelling of `top`, from which a mirror derives the names of its directories. */
 static void take_directory(struct search *s, const char *top, const struct hf_survey_directory *d)
 {
@@ -118,7 +129,7 @@ static void take_directory(struct search *s, const char *top, const struct hf_su
     } else if (d->kind == HF_SURVEY_SAVEPOINT && wants_all) {
         *strrchr(uri, '/') = '\0';
         add_savepoints(s, hf_text_or(uri, "/"));
-    } else if (wants_all && is_single(d)) {
+    } else if (wants_all && is_single(d) && !is_renamed(uri)) {
         status = refuse_single(uri, &why);
     }
     if (status != HF_OK && status != HF_NOT_FOUND)
