@@ -80,7 +80,7 @@ static enum hf_status plan(struct pruning *p, struct hf_error *err)
 static void print_heading(const struct pruning *p, size_t index)
 {
     if (p->count > 1 && p->results == NULL)
-        hf_cli_print(p->cli->out, "%s%s:\n", index > 0 ? "\n" : "", p->directories[index].uri);
+        hf_cli_print(p->cli->out, index > 0 ? "\n%s:\n" : "%s:\n", p->directories[index].uri);
 }
 
 /* False: there is nothing to do, or the user has not confirmed it. */
@@ -102,6 +102,8 @@ static bool confirm(struct pruning *p)
         purged.count += sum->files;
         purged.bytes += sum->bytes;
     }
+    for (size_t i = 0; !has_work && p->cli->opt.yes && !p->cli->opt.dry_run && i < p->count; i++)
+        hf_gc_tree_record_sources(p->directories[i].tree);
     if (!has_work && purged.count == 0)
         return false;
     snprintf(scope, sizeof scope, "%zu directories", p->count);

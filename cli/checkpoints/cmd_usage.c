@@ -315,7 +315,7 @@ static int run_usage(struct hf_cli *cli)
         return hf_cli_fail(&err);
     for (size_t i = 0; i < directories.count; i++) {
         if (is_table && cli->arg_count == 0 && !cli->opt.no_headers)
-            hf_cli_print(cli->out, "%s%s:\n", i > 0 ? "\n" : "", directories.at[i]);
+            hf_cli_print(cli->out, i > 0 ? "\n%s:\n" : "%s:\n", directories.at[i]);
         const int one = show_directory(cli, directories.at[i], results);
         code = code != 0 ? code : one;
     }

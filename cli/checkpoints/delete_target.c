@@ -101,6 +101,23 @@ static bool may_be_newest(const struct hf_gc_checkpoints *there, uint64_t id)
            (id > latest->id && hf_gc_checkpoints_find(there, id) == NULL);
 }
 
+/* As for a retention, HA files that no named source explains show a stopped job. */
+static enum hf_status check_unexplained(struct hf_cli *cli, struct hf_gc_evidence *evidence,
+                                        const struct hf_cli_checkpoint *c, struct hf_error *err)
+{
+    if (cli->opt.ended || c->target->writer[0] != '\0' || evidence->stored == NULL)
+        return HF_OK;
+    enum hf_status status =
+        hf_stored_roots_search(evidence->stored, c->target->uri, HF_STORED_JOB, err);
+    const char *cluster = hf_stored_roots_unexplained(evidence->stored, c->job, true);
+    if (status != HF_OK || cluster == NULL || hf_gc_has_ended_on_daemon(cli, evidence, c))
+        return status;
+    return hf_error_set(err, HF_CONFLICT,
+                        "cluster %.200s has HA files for this job that no named HA service "
+                        "explains. Name its service, or use --ended if the job has ended",
+                        cluster);
+}
+
 static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_written_ms,
                            bool *out_is_newest, struct hf_error *err)
 {
@@ -164,5 +181,7 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
     status = hf_gc_take_ended(cli, target, err);
     if (status == HF_OK && is_newest)
         status = check_newest(cli, evidence, c, written_ms, err);
+    if (status == HF_OK)
+        status = check_unexplained(cli, evidence, c, err);
     return status == HF_OK ? hf_gc_target_ready(target, err) : status;
 }

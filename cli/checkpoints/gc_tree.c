@@ -15,6 +15,7 @@
 #include "cli/common/space.h"
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/retention/run.h"
+#include "maintenance/roots/recorded_sources.h"
 #include "maintenance/sweep/claims.h"
 
 #include <inttypes.h>
@@ -430,12 +431,29 @@ static enum hf_status perform(struct hf_gc_tree *t, struct hf_error *err)
     return status == HF_OK ? check_done(&done, err) : status;
 }
 
+void hf_gc_tree_record_sources(struct hf_gc_tree *tree)
+{
+    const struct hf_survey *survey = tree->survey;
+    struct hf_error err = {0};
+
+    if (survey->services == 0 || survey->count == 0)
+        return;
+    enum hf_status status = hf_gc_store_open(&tree->store, &err);
+    if (status == HF_OK)
+        status = hf_recorded_sources_add(survey->files, survey->path, survey->services, &err);
+    hf_gc_store_close(&tree->store);
+    if (status != HF_OK)
+        hf_cli_warn("the HA services of %s were not recorded: %s", tree->uri, err.text);
+}
+
 int hf_gc_tree_perform(struct hf_gc_tree *tree)
 {
     struct hf_error err = {0};
 
-    if (tree->planned.files + tree->planned.empty_directories == 0)
+    if (tree->planned.files + tree->planned.empty_directories == 0) {
+        hf_gc_tree_record_sources(tree);
         return 0;
+    }
     enum hf_status status = perform(tree, &err);
     hf_gc_store_close(&tree->store);
     fflush(tree->cli->out);

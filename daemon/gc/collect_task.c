@@ -509,6 +509,19 @@ static enum hf_status unknown_fail(struct hf_collect_task *task, const struct hf
 /* Makes the plan, writes it down, and carries it out. Nothing is deleted when a checkpoint's
  * _metadata could not be read, since it may name any file. Discards wait when files that they
  * alone share are too young: a checkpoint under way may still name them. */
+/* The text may name another team's directory, so only the log has it. */
+static void log_left_out(const struct hf_collect_task *task)
+{
+    static _Atomic uint64_t due_at;
+    const char *left_out = hf_stored_roots_extent(task->shared->stored)->left_out;
+
+    if (left_out[0] == '\0' || hf_clock_now_ms() < due_at)
+        return;
+    due_at = hf_clock_now_ms() + (uint64_t)3600 * 1000;
+    hf_log_warn("gc.not_checked", "job=%s cause=the search for claims left out %s", task->id,
+                left_out);
+}
+
 static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_target *target,
                                  struct hf_gc_planning *p)
 {
@@ -598,6 +611,7 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
     }
     task->result.trash = true;
     status = run_stored(task, target, &p);
+    log_left_out(task);
     if (status == HF_OK)
         status = empty_trash(task, target);
     return status == HF_OK ? unknown_fail(task, target) : status;

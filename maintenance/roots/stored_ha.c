@@ -8,6 +8,7 @@
 #include "gc/formats/ha_files.h"
 #include "gc/sweep/storage_dir.h"
 #include "maintenance/storage/concurrent.h"
+#include "maintenance/storage/denial.h"
 #include "maintenance/storage/file_source.h"
 
 #include <stdio.h>
@@ -212,7 +213,20 @@ static enum hf_status keep_snapshot(struct hf_stored_roots *stored, const char *
     return HF_OK;
 }
 
-static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri)
+static bool is_in_configured_root(const struct hf_stored_roots *stored, const char *uri)
+{
+    const char *root;
+    json_t *is_configured;
+
+    json_object_foreach(stored->known, root, is_configured)
+    {
+        if (json_is_true(is_configured) && hf_path_is_below(uri, root))
+            return true;
+    }
+    return false;
+}
+
+static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri, bool is_required)
 {
     struct ha_path ha = parse(uri);
     char pointer[HF_GC_FILES_PATH_MAX] = "";
@@ -223,7 +237,12 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri)
     if (!is_unexplained(stored, &ha))
         return HF_OK;
     why.status = ha.kind != JARS ? read_pointer(stored, uri, &ha, pointer, &why) : HF_OK;
-    if (why.status != HF_OK && why.status != HF_NOT_FOUND && why.status != HF_CORRUPT)
+    const bool has_failed =
+        why.status != HF_OK && why.status != HF_NOT_FOUND && why.status != HF_CORRUPT;
+    if (has_failed && ha.job[0] == '\0' &&
+        (is_required || !hf_storage_is_denial(&why) || is_in_configured_root(stored, uri)))
+        hf_stored_note_unread(stored, uri, &why);
+    else if (has_failed)
         hf_stored_note_failure(stored, uri, &why);
     if (pointer[0] != '\0' && hf_location_spell(HF_BYTES_OF_STRING(pointer), directory) &&
         strcmp(hf_location_name(directory), "_metadata") == 0)
@@ -246,19 +265,20 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri)
 struct reading {
     struct hf_stored_roots *stored;
     const char **uris;
+    bool are_required;
 };
 
 static enum hf_status read_task(void *arg, size_t index, struct hf_error *err)
 {
     const struct reading *r = arg;
 
-    return read_file(r->stored, r->uris[index]) == HF_OK
+    return read_file(r->stored, r->uris[index], r->are_required) == HF_OK
                ? HF_OK
                : hf_error_set(err, HF_NO_MEMORY, "out of memory");
 }
 
 enum hf_status hf_stored_roots_read_ha(struct hf_stored_roots *stored, struct hf_bytes uris,
-                                       struct hf_error *err)
+                                       bool are_required, struct hf_error *err)
 {
     size_t count = 0;
 
@@ -269,5 +289,5 @@ enum hf_status hf_stored_roots_read_ha(struct hf_stored_roots *stored, struct hf
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     for (size_t i = 0, at = 0; i < count; at += strlen(all[i++]) + 1)
         all[i] = (const char *)uris.data + at;
-    return hf_concurrent_each(count, read_task, &(struct reading){stored, all}, err);
+    return hf_concurrent_each(count, read_task, &(struct reading){stored, all, are_required}, err);
 }

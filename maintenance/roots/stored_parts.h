@@ -33,6 +33,8 @@ struct hf_stored_roots {
     /* The cause, by the URIs of the checkpoint directory and of the job's directory. */
     json_t *corrupt;
     struct hf_stored_extent extent;
+    /* See hf_stored_roots_unread. */
+    struct hf_error unread;
 };
 
 /* The URI of a path on the storage of `storage_uri`, as hf_location_spell writes it. */
@@ -51,5 +53,8 @@ void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *
 /* The effect of something that could not be read outside the checkpoint directory. */
 void hf_stored_note_failure(struct hf_stored_roots *stored, const char *uri,
                             const struct hf_error *why);
+/* The same for what must be read, whatever the cause: a configured root, or an HA file in one. */
+void hf_stored_note_unread(struct hf_stored_roots *stored, const char *uri,
+                           const struct hf_error *why);
 
 #endif

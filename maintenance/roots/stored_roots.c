@@ -58,6 +58,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->unexplained_by_flink);
     json_object_clear(stored->corrupt);
     stored->extent = (struct hf_stored_extent){.further = 0};
+    stored->unread = (struct hf_error){0};
 }
 
 void hf_stored_roots_free(struct hf_stored_roots *stored)
@@ -129,6 +130,21 @@ void hf_stored_note_failure(struct hf_stored_roots *stored, const char *uri,
         hf_reference_index_add_unknown(hf_stored_index(stored), &root, NULL, why->text);
     else if (stored->extent.left_out[0] == '\0')
         hf_text_copy(stored->extent.left_out, sizeof stored->extent.left_out, why->text);
+}
+
+void hf_stored_note_unread(struct hf_stored_roots *stored, const char *uri,
+                           const struct hf_error *why)
+{
+    const struct hf_root root = {.uri = uri, .source = HF_SOURCE_STORAGE, .cluster = "", .job = ""};
+
+    hf_reference_index_add_unknown(hf_stored_index(stored), &root, NULL, why->text);
+    if (stored->unread.status == HF_OK)
+        hf_error_set(&stored->unread, HF_UNAVAILABLE, "%s", why->text);
+}
+
+const char *hf_stored_roots_unread(const struct hf_stored_roots *stored)
+{
+    return stored->unread.status != HF_OK ? stored->unread.text : NULL;
 }
 
 /* ---------------------------------------------------------------------------- one checkpoint */

@@ -62,7 +62,7 @@ enum hf_stored_start {
  * directories on the same storage, and the configured roots.
  *
  * A failure in the checkpoint directory fails the call. One elsewhere makes shared files unknown,
- * unless the permission is missing. Earlier results of hf_stored_roots_find become invalid. */
+ * unless the permission is missing and it is not a configured root. Earlier results of hf_stored_roots_find become invalid. */
 HF_MUST_USE enum hf_status hf_stored_roots_search(struct hf_stored_roots *stored, const char *uri,
                                                   enum hf_stored_start start, struct hf_error *err);
 /* Has the next search cover the directories that the notes in a checkpoint directory lead to
@@ -91,9 +91,10 @@ HF_MUST_USE enum hf_status hf_stored_roots_parse(struct hf_stored_roots *stored,
                                                  const struct hf_stored_checkpoint *one,
                                                  struct hf_error *err);
 /* Reads files of a high-availability.storageDir that the caller has listed. `uris` has a NUL after
- * each. */
+ * each. With `are_required`, a missing permission counts as any other failure. */
 HF_MUST_USE enum hf_status hf_stored_roots_read_ha(struct hf_stored_roots *stored,
-                                                   struct hf_bytes uris, struct hf_error *err);
+                                                   struct hf_bytes uris, bool are_required,
+                                                   struct hf_error *err);
 
 /* Identifies a set of checkpoints, as the sum of this function over them. */
 static inline uint64_t hf_stored_checkpoint_sum(uint64_t id)
@@ -114,6 +115,9 @@ struct hf_need hf_stored_roots_find(struct hf_stored_roots *stored, const char *
  * Without `counts_objects`, the plugin's checkpoint objects alone are no evidence. */
 const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, const char *job,
                                         bool counts_objects);
+/* Why a configured root or a required HA file was not read, so that any job may be in use. NULL: all
+ * were read. */
+const char *hf_stored_roots_unread(const struct hf_stored_roots *stored);
 /* Why a checkpoint of another job in the same checkpoint directory cannot be parsed. NULL: all can. */
 const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stored,
                                               const char *job_uri);

@@ -25,6 +25,7 @@ struct searching {
     /* The directory that is being added, and whether it could not be listed. */
     const char *given;
     bool is_given_denied;
+    struct hf_error denial;
     /* The URIs of unexplained HA files, each with a NUL. */
     struct hf_buf ha_files;
 };
@@ -126,10 +127,14 @@ static enum hf_status on_failure(void *arg, const char *directory, const struct 
 
     if (is_near(s, directory) || !hf_stored_uri(s->uri, directory, uri))
         return why->status;
-    if (s->given != NULL && strcmp(directory, s->given) == 0 && hf_storage_is_denial(why))
+    if (s->given != NULL && strcmp(directory, s->given) == 0 && hf_storage_is_denial(why)) {
         s->is_given_denied = true;
-    else
+        s->denial = *why;
+    } else if (json_is_true(json_object_get(s->stored->known, uri))) {
+        hf_stored_note_unread(s->stored, uri, why);
+    } else {
         hf_stored_note_failure(s->stored, uri, why);
+    }
     return HF_OK;
 }
 
@@ -200,7 +205,7 @@ static enum hf_status searching_end(struct searching *s, enum hf_status status,
     if (status == HF_OK)
         status = hf_gc_search_confirm(&s->search, err);
     if (status == HF_OK)
-        status = hf_stored_roots_read_ha(s->stored, hf_buf_bytes(&s->ha_files), err);
+        status = hf_stored_roots_read_ha(s->stored, hf_buf_bytes(&s->ha_files), false, err);
     if (s->search.is_truncated && extent->left_out[0] == '\0')
         snprintf(extent->left_out, sizeof extent->left_out,
                  "directories beyond the nearest %d (limit HF_GC_SEARCH_LISTINGS_MAX)",
@@ -312,16 +317,31 @@ static enum hf_status add_known(struct searching *s, const char *uri, bool is_on
         return HF_OK;
     if (locate(s->stored, uri, &files, path, &why) != HF_OK) {
         why.status = HF_FORBIDDEN; /* the storage is not configured here */
-        hf_stored_note_failure(s->stored, uri, &why);
+        (is_on_any_storage ? hf_stored_note_unread : hf_stored_note_failure)(s->stored, uri, &why);
         return HF_OK;
     }
     struct searching *there = is_here && files == s->search.files ? s : &other;
     if (there != s)
         searching_init(there, s->stored, uri, files);
-    const bool is_new = !is_searched(there, path) && enters(there, path);
+    /* A search from above may have left it out. */
+    const bool is_doubtful = is_on_any_storage && s->stored->extent.left_out[0] != '\0';
+    const bool is_new = (is_doubtful || !is_searched(there, path)) && enters(there, path);
     enum hf_status status = is_new ? add(there, path, err) : HF_OK;
     s->stored->extent.further += is_new && !there->is_given_denied;
+    if (is_new && there->is_given_denied && is_on_any_storage)
+        hf_stored_note_unread(s->stored, uri, &there->denial);
     return there != s ? searching_end(there, status, err) : status;
+}
+
+static enum hf_status take_registrations(struct hf_stored_roots *stored, struct hf_error *err)
+{
+    const struct hf_registrations *registrations = &stored->options.registrations;
+    enum hf_status status = HF_OK;
+
+    if (registrations->each != NULL && !stored->has_asked_registrations)
+        status = registrations->each(registrations->arg, NULL, on_registration, stored, err);
+    stored->has_asked_registrations = status == HF_OK;
+    return status;
 }
 
 /* The checkpoint directories on other storages are left to the roots of the HA sources, so that one
@@ -329,14 +349,10 @@ static enum hf_status add_known(struct searching *s, const char *uri, bool is_on
 static enum hf_status add_all_known(struct searching *s, struct hf_error *err)
 {
     struct hf_stored_roots *stored = s->stored;
-    const struct hf_registrations *registrations = &stored->options.registrations;
     enum hf_status status = HF_OK;
     const char *uri;
     json_t *value;
 
-    if (registrations->each != NULL && !stored->has_asked_registrations)
-        status = registrations->each(registrations->arg, NULL, on_registration, stored, err);
-    stored->has_asked_registrations = status == HF_OK;
     json_object_foreach(stored->known, uri, value)
     {
         if (status == HF_OK && !HF_MUTANT(stored_skips_known_directories))
@@ -396,7 +412,9 @@ static enum hf_status search(struct hf_stored_roots *stored, const char *uri,
         return HF_OK;
     s.near = near;
     s.skipped = start == HF_STORED_JOBS || (is_job && stored->options.is_shared) ? NULL : own;
-    status = add_near(&s, near, start, err);
+    status = start != HF_STORED_NEIGHBOURS ? take_registrations(stored, err) : HF_OK;
+    if (status == HF_OK)
+        status = add_near(&s, near, start, err);
     /* If the job's directory is a symbolic link, other jobs are beside its target too. */
     if (status == HF_OK && is_job && !is_within(own, near) &&
         !HF_MUTANT(references_skip_jobs_beside_link_target)) {

@@ -78,7 +78,7 @@ static enum hf_status read_ha_directory(void *arg, size_t index, struct hf_error
     struct ha_files files = {hf_survey_uri(&s->is, &d->is, uri), HF_BUF(SIZE_MAX / 2)};
     enum hf_status status =
         hf_records_each(&d->records, add_ha_file, &files) == HF_OK
-            ? hf_stored_roots_read_ha(s->links->stored, hf_buf_bytes(&files.uris), err)
+            ? hf_stored_roots_read_ha(s->links->stored, hf_buf_bytes(&files.uris), true, err)
             : hf_surveying_no_memory(err);
     hf_buf_release(&files.uris);
     return status;
@@ -100,6 +100,8 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
     enum hf_status status = hf_concurrent_each(s->is.count, read_ha_directory, s, err);
     if (status == HF_OK)
         status = search_outside(s, err);
+    if (status == HF_OK && hf_stored_roots_unread(stored) != NULL)
+        hf_surveying_skip(s, hf_stored_roots_unread(stored), true);
     for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
         struct hf_survey_directory *d = &s->jobs[i]->is;
         const char *cluster = hf_stored_roots_unexplained(stored, d->job, true);

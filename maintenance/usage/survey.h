@@ -153,7 +153,7 @@ struct hf_survey {
 
 #define HF_SURVEY_UNEXPLAINED                                                                     \
     "cluster %.200s has HA files that no named HA service explains. Name its service, or remove " \
-    "the files with `holdfast gc run --ha-folder` if the cluster has ended"
+    "the files with `holdfast gc run --ha-folder DIR --ended-cluster ID` if the cluster has ended"
 
 /* A job that the daemon knows. Roots have no job names, do not show that an observed job runs, and
  * do not include an ended job. */

@@ -237,6 +237,31 @@ class UnexplainedHaFiles(Evidence):
             self.assert_intact(stopped)
             self.assert_deleted(ended)
 
+    def test_a_stopped_job_keeps_its_checkpoint_from_a_deletion_by_name(self):
+        self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 2)
+        self.assertEqual(self.attempt("checkpoints", "delete", stopped, *self.kubernetes.options).code, CONFLICT)
+        self.assert_intact(stopped)
+
+    def test_an_ha_file_that_may_not_be_read_stops_a_retention(self):
+        denial = Response(403, b"<Error><Code>AccessDenied</Code></Error>")
+        for is_inside in (True, False):
+            self.reset(in_bucket=True)
+            self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+            self.sandbox.bucket.server.before_request = lambda request: denial if request.method == "GET" and "/billing/" in request.path else None
+            where = (self.storage.root,) if is_inside else (self.cp1, "--storage", self.uri(self.storage.root))
+            self.check(self.retain(*where, *self.kubernetes.options, "--apply").code == UNAVAILABLE, "wrong exit code")
+            self.assert_intact(stopped)
+
+    def test_a_storage_root_that_may_not_be_listed_stops_a_retention_and_a_sweep(self):
+        denial = Response(403, b"<Error><Code>AccessDenied</Code></Error>")
+        for command in (lambda *options: self.retain(self.cp1, "--no-ha", *options), lambda *options: self.sweep(self.cp1, *options)):
+            self.reset(in_bucket=True)
+            green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [self.lender(self.cp1)])
+            self.sandbox.bucket.server.before_request = lambda request: denial if "cp2" in request.query.get("prefix", "") else None
+            self.assertEqual(command("--storage", self.uri(self.cp2)).code, UNAVAILABLE)
+            self.assert_intact(green)
+
     def test_a_cleanup_from_cron_keeps_the_stopped_jobs_of_the_daemon(self):
         job = PluginJob(self, "orders", JOB_A, self.cp1)
         stopped = job.complete(1, [job.shared_file()])

@@ -72,6 +72,12 @@ class Prune(Installation):
         self.assertEqual([unattended.code, self.shell(f"holdfast prune {MONTH} --yes --apply").code], [USAGE_ERROR] * 2)
         self.assertEqual(self.storage.snapshot(), before)
 
+    def test_a_run_without_garbage_records_its_ha_services(self):
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.succeeds(f"holdfast prune {self.root} --older-than 30d --holdfast --endpoint {self.endpoint} --yes")
+        self.clock.advance(wall=40 * DAY)
+        self.assertEqual(self.shell(f"holdfast prune {self.root} --older-than 30d --no-ha --yes").code, 5)
+
     def test_it_requires_the_ha_services_and_a_storage(self):
         self.fill()
         self.assertEqual(self.shell(f"holdfast prune {MONTH} --no-ha --yes").code, USAGE_ERROR)
