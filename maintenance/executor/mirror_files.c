@@ -59,8 +59,8 @@ bool hf_mirror_deleter_refresh(struct hf_mirror_deleter *d, uint64_t at, bool is
         return true;
     if (d->spent_until > now + REFRESH_FACTOR * REFRESH_BURST_MS && !is_forced)
         return false;
-    d->spent_until =
-        (d->spent_until > now ? d->spent_until : now) + REFRESH_FACTOR * d->recheck.load_ms;
+    d->spent_until = (d->spent_until > now ? d->spent_until : now) +
+                     REFRESH_FACTOR * (d->recheck.load_ms + d->recheck.search_ms);
     hf_recheck_release(&d->recheck);
     return true;
 }
