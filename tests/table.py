@@ -408,7 +408,7 @@ SUITES = [
           "each planted defect of the deletion code fails a case that passes without it"),
     Suite("deletion", "deletion, fixed histories", "integration", "release", "junit", 900,
           script("tests/deletion/generate.py", "--from", "1", "--seeds", "{deletion_seeds}", "--jobs", "{jobs}"), "",
-          "random histories lose no file that a named source references, and leave no garbage"),
+          "random histories lose no file that a job needs, and leave no garbage"),
     Suite("deletion", "deletion, WebHDFS model", "integration", "release", "junit", 300,
           script("tests/deletion/webhdfs_conformance.py"), "hadoop",
           "the WebHDFS server of the random histories responds as a real HDFS does"),

@@ -82,7 +82,7 @@ def main() -> int:
     parser.add_argument("--jobs", type=int, default=200)
     parser.add_argument("--rounds", type=int, default=3, help="checkpoints of each job")
     parser.add_argument("--metadata-mib", type=int, default=300, help=f"of {LARGE_JOBS} jobs")
-    parser.add_argument("--target", help="an empty directory, or a URI in the model of S3; by default a directory on the disk of the metadata store")
+    parser.add_argument("--target", type=Path, help="an empty directory; by default it shares the disk of the metadata store")
     parser.add_argument("--json", type=Path)
     options = parser.parse_args()
     mirrored = measure(options, True, 0)
