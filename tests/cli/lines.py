@@ -151,7 +151,7 @@ BASELINES = {
                         only("ended", "{dir}/checkpoints/{forgotten_job}/chk-7")],
     "checkpoints unpin": ["stopped {stopped_job} 7", *checkpoint_lines(3)],
     "checkpoints delete": [*checkpoint_lines(5), Baseline("orders {job} 7", code=5),
-                           only("kubernetes kubeconfig context from in", "{dir}/checkpoints/{reachable_job}/chk-7"),
+                           only("kubernetes kubeconfig context from in", "{dir}/checkpoints/{reachable_job}/chk-7", code=5),
                            only("zookeeper zookeeper-root", f"{{dir}}/checkpoints/{{zoo_job}}/chk-7 {ZOOKEEPER} --apply", code=5),
                            only("apply", "{dir}/checkpoints/{job}/chk-5 --kubernetes --apply"),
                            only("ended", "{dir}/checkpoints/{forgotten_job}/chk-7 --ended")],
