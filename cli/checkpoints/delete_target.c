@@ -101,7 +101,7 @@ static bool may_be_newest(const struct hf_gc_checkpoints *there, uint64_t id)
            (id > latest->id && hf_gc_checkpoints_find(there, id) == NULL);
 }
 
-/* As for a retention, HA files that no named source explains show a stopped job. */
+/* HA files that no named source explains may be those of a stopped job. */
 static enum hf_status check_unexplained(struct hf_cli *cli, struct hf_gc_evidence *evidence,
                                         const struct hf_cli_checkpoint *c, struct hf_error *err)
 {
@@ -109,13 +109,14 @@ static enum hf_status check_unexplained(struct hf_cli *cli, struct hf_gc_evidenc
         return HF_OK;
     enum hf_status status =
         hf_stored_roots_search(evidence->stored, c->target->uri, HF_STORED_JOB, err);
-    const char *cluster = hf_stored_roots_unexplained(evidence->stored, c->job, true);
+    const char *cluster = hf_stored_roots_pointer(evidence->stored, c->uri);
     if (status != HF_OK || cluster == NULL || hf_gc_has_ended_on_daemon(cli, evidence, c))
         return status;
-    return hf_error_set(err, HF_CONFLICT,
-                        "cluster %.200s has HA files for this job that no named HA service "
-                        "explains. Name its service, or use --ended if the job has ended",
-                        cluster);
+    return hf_error_set(
+        err, HF_CONFLICT,
+        "cluster %.200s has HA files that point to this checkpoint, and that no "
+        "named HA service explains. Name its service, or use --ended if the job has ended",
+        cluster);
 }
 
 static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_written_ms,

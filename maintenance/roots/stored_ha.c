@@ -5,6 +5,7 @@
 
 #include "base/memory.h"
 #include "base/text.h"
+#include "base/uri.h"
 #include "gc/formats/ha_files.h"
 #include "gc/sweep/storage_dir.h"
 #include "maintenance/storage/concurrent.h"
@@ -257,6 +258,9 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     enum hf_status status = keep_job(stored, ha.job, &ha);
     if (status != HF_OK || directory[0] == '\0')
         return status;
+    if (json_object_set_new_nocheck(stored->pointed, hf_uri_parse(directory).path,
+                                    json_string_nocheck(ha.cluster)) != 0)
+        return HF_NO_MEMORY;
     return owner[0] != '\0' && stored->options.scope_count == 0
                ? keep_job(stored, owner, &ha)
                : keep_snapshot(stored, directory, ha.cluster);

@@ -32,9 +32,10 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->known = json_object();
     stored->unexplained = json_object();
     stored->unexplained_by_flink = json_object();
+    stored->pointed = json_object();
     stored->corrupt = json_object();
     if (stored->sums != NULL && stored->known != NULL && stored->unexplained != NULL &&
-        stored->unexplained_by_flink != NULL && stored->corrupt != NULL)
+        stored->unexplained_by_flink != NULL && stored->pointed != NULL && stored->corrupt != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -56,6 +57,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->sums);
     json_object_clear(stored->unexplained);
     json_object_clear(stored->unexplained_by_flink);
+    json_object_clear(stored->pointed);
     json_object_clear(stored->corrupt);
     stored->extent = (struct hf_stored_extent){.further = 0};
     stored->unread = (struct hf_error){0};
@@ -71,6 +73,7 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->known);
     json_decref(stored->unexplained);
     json_decref(stored->unexplained_by_flink);
+    json_decref(stored->pointed);
     json_decref(stored->corrupt);
     hf_free(stored);
 }
@@ -426,6 +429,15 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
 
     return HF_MUTANT(stored_ignores_ha_files) ? NULL
                                               : json_string_value(json_object_get(jobs, job));
+}
+
+const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint)
+{
+    char spelled[HF_GC_FILES_PATH_MAX];
+
+    return hf_location_spell(HF_BYTES_OF_STRING(checkpoint), spelled)
+               ? json_string_value(json_object_get(stored->pointed, hf_uri_parse(spelled).path))
+               : NULL;
 }
 
 const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stored,

@@ -115,6 +115,8 @@ struct hf_need hf_stored_roots_find(struct hf_stored_roots *stored, const char *
  * Without `counts_objects`, the plugin's checkpoint objects alone are no evidence. */
 const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, const char *job,
                                         bool counts_objects);
+/* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */
+const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
 /* Why a configured root or a required HA file was not read, so that any job may be in use. NULL: all
  * were read. */
 const char *hf_stored_roots_unread(const struct hf_stored_roots *stored);
