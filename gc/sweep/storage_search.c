@@ -5,9 +5,6 @@
 
 #include <string.h>
 
-/* Entries in one response of a bucket. */
-enum { PAGE_SIZE = 1000 };
-
 struct hf_gc_search_directory {
     struct hf_gc_reading reading;
     bool is_given;
@@ -31,7 +28,6 @@ struct visit {
     bool is_first;
     /* The subdirectories, each as its kind, its name and a NUL. */
     struct hf_buf below;
-    uint64_t entries;
     bool has_metadata;
     struct hf_gc_checkpoint metadata;
     struct hf_error why;
@@ -80,12 +76,6 @@ static enum hf_status enqueue(struct hf_gc_search *s, const char *path,
 
 /* ---------------------------------------------------------------------------- one directory */
 
-static bool may_list(struct hf_gc_search *s)
-{
-    s->is_truncated = s->is_truncated || ++s->listings > HF_GC_SEARCH_LISTINGS_MAX;
-    return !s->is_truncated;
-}
-
 static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
 {
     struct visit *v = arg;
@@ -96,8 +86,6 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     if (v->d->may_be_state && entry->kind == HF_GC_FILE &&
         hf_gc_is_uuid(HF_BYTES_OF_STRING(entry->path)))
         return HF_EXISTS;
-    if (++v->entries % PAGE_SIZE == 0 && !v->d->is_given && !v->d->has_jobs && !may_list(s))
-        return HF_LIMIT;
     if (entry->kind == HF_GC_FILE && strcmp(entry->path, "_metadata") == 0) {
         v->has_metadata = true;
         v->metadata = (struct hf_gc_checkpoint){0, entry->size, entry->modified_ms};
@@ -174,7 +162,7 @@ static enum hf_status list(struct visit *v)
     const char *path = v->d->path[0] != '\0' ? v->d->path : "/";
 
     enum hf_status status = s->files->ops->list(s->files, path, false, on_entry, v, &v->why);
-    if (status == HF_EXISTS || (status == HF_LIMIT && s->is_truncated))
+    if (status == HF_EXISTS)
         status = HF_OK;
     for (size_t at = 0; status == HF_OK && at < v->below.size;) {
         const char *name = (const char *)v->below.data + at + 1;
@@ -200,7 +188,7 @@ static enum hf_status visit_first(struct visit *v)
     struct hf_gc_search_directory *d = v->d;
     enum hf_status status = HF_OK;
 
-    if (!d->is_named_job && (d->is_given || d->may_be_state || may_list(v->search)))
+    if (!d->is_named_job)
         status = list(v);
     if (status == HF_OK && d->has_checkpoints)
         status =

@@ -16,11 +16,6 @@
 
 #include "gc/sweep/checkpoints.h"
 
-enum {
-    /* Requests of one search for directories that are neither a job's nor given by the caller. */
-    HF_GC_SEARCH_LISTINGS_MAX = 10 * 1000,
-};
-
 /* Zero the private members. The callbacks may run as concurrent tasks (gc/files.h), and a status
  * other than HF_OK ends the search. Paths are absolute; the root of the storage is "". */
 struct hf_gc_search {
@@ -39,15 +34,12 @@ struct hf_gc_search {
     /* False ends the search with HF_CANCELED. May be NULL. */
     bool (*go_on)(void *arg);
     void *arg;
-    /* Out: directories were left out because of HF_GC_SEARCH_LISTINGS_MAX. */
-    bool is_truncated;
 
     /* Private. */
     struct hf_gc_search_directory **directories;
     size_t count;
     size_t visited;
     struct hf_gc_refs paths;
-    uint64_t listings;
 };
 
 /* Searches a directory, nearer subdirectories first. Without `is_deep`, it enters only the

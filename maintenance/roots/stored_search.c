@@ -200,16 +200,10 @@ static void searching_init(struct searching *s, struct hf_stored_roots *stored, 
 static enum hf_status searching_end(struct searching *s, enum hf_status status,
                                     struct hf_error *err)
 {
-    struct hf_stored_extent *extent = &s->stored->extent;
-
     if (status == HF_OK)
         status = hf_gc_search_confirm(&s->search, err);
     if (status == HF_OK)
         status = hf_stored_roots_read_ha(s->stored, hf_buf_bytes(&s->ha_files), false, err);
-    if (s->search.is_truncated && extent->left_out[0] == '\0')
-        snprintf(extent->left_out, sizeof extent->left_out,
-                 "directories beyond the nearest %d (limit HF_GC_SEARCH_LISTINGS_MAX)",
-                 HF_GC_SEARCH_LISTINGS_MAX);
     hf_gc_search_release(&s->search);
     hf_buf_release(&s->ha_files);
     return status;
@@ -263,8 +257,8 @@ static enum hf_status climb(struct searching *s, const char *from, bool has_jobs
         status = add(s, path, err);
         if (!s->is_given_denied && hf_stored_uri(s->uri, path, uri))
             hf_text_copy(extent->root, sizeof extent->root, uri);
-    } while (status == HF_OK && !s->is_given_denied && !s->search.is_truncated &&
-             strlen(path) > root_size && go_up(path) && !HF_MUTANT(stored_reads_only_neighbours));
+    } while (status == HF_OK && !s->is_given_denied && strlen(path) > root_size && go_up(path) &&
+             !HF_MUTANT(stored_reads_only_neighbours));
     return status;
 }
 
@@ -298,7 +292,7 @@ static bool is_searched(const struct searching *s, const char *directory)
 
     snprintf(path, sizeof path, "%s", directory);
     while (!set_has(s, &s->stored->searched, path)) {
-        if (s->search.is_truncated || !go_up(path))
+        if (!go_up(path))
             return false;
     }
     return true;

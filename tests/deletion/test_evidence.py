@@ -69,6 +69,13 @@ class WideRead(Evidence):
         self.sweep(self.deep)
         self.assert_intact(green)
 
+    def test_the_number_of_directories_does_not_end_the_search(self):
+        green = self.checkpoint(f"{self.cp2}/far/below/{JOB_B}", 3, [self.lender(self.cp1)])
+        for number in range(10_001):
+            os.mkdir(f"{self.cp2}/partition={number}")
+        self.sweep(self.cp1)
+        self.assert_intact(green)
+
     def test_a_run_for_a_whole_tree_records_the_root(self):
         self.checkpoint(f"{self.cp1}/{JOB_C}", 1)
         self.retain(self.storage.root, "--no-ha")
