@@ -90,6 +90,40 @@ static void id_find(struct hf_keyspace ks, const char *prefix, const char *after
     }
 }
 
+static bool has_znode(const struct hf_job_cluster *c, const char *id, enum hf_flink_znode kind)
+{
+    return hf_zookeeper_job_has(c->ks, c->service->config, c->name, id, kind);
+}
+
+/* The same for the jobs that have a znode of a kind. Flink can leave a job's empty znodes behind. */
+static void znode_id_find(const struct hf_job_cluster *c, enum hf_flink_znode kind,
+                          const char *after, char best[HF_JOB_ID_SIZE])
+{
+    char prefix[HF_KEY_SIZE_MAX + 1];
+    char from[HF_JOB_ID_SIZE];
+    char found[HF_JOB_ID_SIZE];
+
+    for (const struct hf_flink_form *form = NULL;
+         (form = hf_flink_form_next(kind, form)) != NULL;) {
+        if (!hf_zookeeper_jobs_prefix(c->service->config, c->name, form, prefix))
+            continue;
+        for (hf_text_copy(from, sizeof from, after);; memcpy(from, found, sizeof from)) {
+            memcpy(found, best, sizeof found);
+            id_find(c->ks, prefix, from, found);
+            if (strcmp(found, best) == 0)
+                break;
+            if (has_znode(c, found, kind)) {
+                memcpy(best, found, sizeof found);
+                break;
+            }
+        }
+    }
+}
+
+/* An application cluster stores no job graph before Flink 1.15. */
+static const enum hf_flink_znode znode_parts[] = {HF_FLINK_JOB_GRAPH, HF_FLINK_COUNTER,
+                                                  HF_FLINK_CHECKPOINTS};
+
 /* A job on the plugin may have only a graph, only checkpoints, or only a result. */
 static const char *const plugin_parts[] = {"/graphs/", "/jobs/", "/results/"};
 
@@ -102,12 +136,8 @@ bool hf_job_cluster_next(const struct hf_job_cluster *c, char id[HF_JOB_ID_SIZE]
         snprintf(prefix, sizeof prefix, "%s%s", c->ref.path, plugin_parts[i]);
         id_find(c->ks, prefix, id, best);
     }
-    for (const struct hf_flink_form *form = NULL;
-         c->source == HF_SOURCE_ZOOKEEPER &&
-         (form = hf_flink_form_next(HF_FLINK_JOB_GRAPHS, form)) != NULL;) {
-        if (hf_zookeeper_graphs_prefix(c->service->config, c->name, form, prefix))
-            id_find(c->ks, prefix, id, best);
-    }
+    for (size_t i = 0; c->source == HF_SOURCE_ZOOKEEPER && i < HF_COUNT_OF(znode_parts); i++)
+        znode_id_find(c, znode_parts[i], id, best);
     if (c->source == HF_SOURCE_OBSERVED) {
         snprintf(prefix, sizeof prefix, "/observed/jobs/%s/", c->ref.path + strlen("/clusters/"));
         id_find(c->ks, prefix, id, best);
@@ -156,11 +186,21 @@ static enum hf_job_status observed_status(const struct hf_job_cluster *c, const 
     return HF_STATUS_UNKNOWN;
 }
 
+/* Without a job graph, only the address of its JobMaster shows that a job runs. */
+static enum hf_job_state znode_state(const struct hf_job_cluster *c, const char *id)
+{
+    return has_znode(c, id, HF_FLINK_JOB_GRAPH) ||
+                   (c->is_led && has_znode(c, id, HF_FLINK_JOB_ADDRESS))
+               ? HF_JOB_RUNNING
+               : HF_JOB_NO_GRAPH;
+}
+
 enum hf_job_status hf_job_status_get(const struct hf_job_cluster *c, const char *id)
 {
     if (c->source == HF_SOURCE_OBSERVED)
         return observed_status(c, id);
-    switch (c->source == HF_SOURCE_PLUGIN ? hf_job_state_get(c->ks, &c->ref, id) : HF_JOB_RUNNING) {
+    switch (c->source == HF_SOURCE_PLUGIN ? hf_job_state_get(c->ks, &c->ref, id)
+                                          : znode_state(c, id)) {
     case HF_JOB_RUNNING:
         if (c->is_stopped)
             return HF_STATUS_STOPPED;

@@ -4,24 +4,43 @@
 #include "gc/formats/handle.h"
 #include "znode/flink_paths.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-bool hf_zookeeper_graphs_prefix(const struct hf_config *config, const char *cluster,
-                                const struct hf_flink_form *parent, char out[HF_KEY_SIZE_MAX + 1])
+bool hf_zookeeper_jobs_prefix(const struct hf_config *config, const char *cluster,
+                              const struct hf_flink_form *form, char out[HF_KEY_SIZE_MAX + 1])
 {
     char base[HF_ZNODE_PATH_MAX + 1];
     char text[HF_ZNODE_PATH_MAX + 1];
+    char parent[32];
     struct hf_flink_path of;
 
     if (!hf_flink_path_init(&of, config->orphans_zookeeper_root, cluster, "", base))
         return false;
-    const struct hf_bytes path = hf_flink_path_make(&of, parent->path, text);
+    snprintf(parent, sizeof parent, "%.*s", (int)strcspn(form->path, "*") - 1, form->path);
+    const struct hf_bytes path = hf_flink_path_make(&of, parent, text);
     if (path.size == 0)
         return false;
     struct hf_znode_key key = hf_znode_key_children(path);
     memcpy(out, key.text, sizeof key.text);
     return true;
+}
+
+bool hf_zookeeper_job_has(struct hf_keyspace ks, const struct hf_config *config,
+                          const char *cluster, const char *job, enum hf_flink_znode kind)
+{
+    char base[HF_ZNODE_PATH_MAX + 1];
+    char text[HF_ZNODE_PATH_MAX + 1];
+    struct hf_znode_node node;
+    struct hf_flink_path of;
+
+    if (!hf_flink_path_init(&of, config->orphans_zookeeper_root, cluster, job, base))
+        return false;
+    const struct hf_bytes path = hf_flink_node_find(ks, &of, kind, text, &node);
+    if (path.size > 0 && kind == HF_FLINK_CHECKPOINTS)
+        return hf_znode_counts_get(ks, path).children > 0;
+    return path.size > 0 && (kind != HF_FLINK_JOB_ADDRESS || node.data.size > 0);
 }
 
 bool hf_zookeeper_leader(struct hf_keyspace ks, const struct hf_config *config, const char *cluster,

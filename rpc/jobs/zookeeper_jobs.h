@@ -7,10 +7,13 @@
 #include "base/flink_znodes.h"
 #include "store/catalog.h"
 
-/* Writes the key prefix that the job IDs below a form of HF_FLINK_JOB_GRAPHS follow. False: it is too
- * long. */
-bool hf_zookeeper_graphs_prefix(const struct hf_config *config, const char *cluster,
-                                const struct hf_flink_form *parent, char out[HF_KEY_SIZE_MAX + 1]);
+/* Writes the key prefix that the job IDs follow in a form with a `*`. False: it is too long. */
+bool hf_zookeeper_jobs_prefix(const struct hf_config *config, const char *cluster,
+                              const struct hf_flink_form *form, char out[HF_KEY_SIZE_MAX + 1]);
+/* Whether the job has a node of a kind. HF_FLINK_CHECKPOINTS and HF_FLINK_JOB_ADDRESS do not count
+ * while they are empty. */
+bool hf_zookeeper_job_has(struct hf_keyspace ks, const struct hf_config *config,
+                          const char *cluster, const char *job, enum hf_flink_znode kind);
 
 /* Whether a JobManager leads. `out` receives its REST address, or "". */
 bool hf_zookeeper_leader(struct hf_keyspace ks, const struct hf_config *config, const char *cluster,

@@ -151,6 +151,9 @@ class ZooKeeperHa(FlinkHaStore):
     def publish_rest_address(self, cluster: str, url: str) -> None:
         self._create(f"{ROOT}/{cluster}/leader/rest_server/connection_info", flink_format.leader(url), ephemeral=True)
 
+    def publish_job_address(self, cluster: str, job: str) -> None:
+        self._create(f"{ROOT}/{cluster}/leader/{job}/connection_info", flink_format.leader("akka://flink/user/rpc/jobmanager_2"), ephemeral=True)
+
     def withdraw_rest_address(self, cluster: str) -> None:
         self._remove(f"{ROOT}/{cluster}/leader/rest_server/connection_info")
 
