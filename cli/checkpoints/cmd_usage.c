@@ -10,6 +10,7 @@
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
 #include "cli/common/table.h"
+#include "maintenance/retention/run.h"
 #include "maintenance/usage/report.h"
 
 #include <inttypes.h>
@@ -91,7 +92,9 @@ static json_t *usage_json(const struct hf_cli *cli, const struct hf_survey *surv
     json_t *answer = json_pack(
         "{s:o, s:o, s:I, s:o, s:o}", "uri", hf_survey_text_json(survey->uri), "totals",
         hf_survey_totals_json(survey), "skipped", (json_int_t)survey->skipped, "not_checked",
-        hf_survey_text_json(hf_text_or(survey->skipped_why, survey->not_checked)), "command",
+        hf_survey_text_json(hf_text_or(
+            survey->skipped_why, hf_text_or(survey->unread_source.text, survey->not_checked))),
+        "command",
         hf_survey_text_json(
             has_source(cli) && survey->sums[HF_SURVEY_RECLAIMABLE].files > 0 ? command : NULL));
 
@@ -284,6 +287,7 @@ static int show_directory(struct hf_cli *cli, const char *directory, json_t *res
                                               .has_min_age = cli->opt.min_age.given,
                                               .min_age_ms = cli->opt.min_age.value,
                                               .finds_problems = true,
+                                              .check_sources = hf_retention_check_sources,
                                               .expire = hf_retention_expire,
                                               .expire_arg = &retention};
 
@@ -294,6 +298,10 @@ static int show_directory(struct hf_cli *cli, const char *directory, json_t *res
         status = hf_cli_survey(cli, options, &evidence, &survey, &err);
     if (status == HF_OK && retention.failure.status != HF_OK) {
         err = retention.failure;
+        status = err.status;
+    }
+    if (status == HF_OK && cli->opt.no_ha && survey->unread_source.status == HF_CONFLICT) {
+        err = survey->unread_source;
         status = err.status;
     }
     int code = status == HF_OK ? print_usage(cli, survey, results) : hf_cli_end(status, &err);
@@ -361,6 +369,6 @@ const struct hf_cli_command hf_command_usage = {
                  {"usage /flink/checkpoints --holdfast --older-than 30d",
                   "Show what a retention period of 30 days would reclaim"}},
     .exits = {{4, "the directory does not exist"},
-              {5, "--no-ha was given, but the directory has HA metadata"},
+              {5, "--no-ha was given, but the directory has HA metadata or a recorded HA service"},
               {8, "a directory or checkpoint could not be checked"}},
 };

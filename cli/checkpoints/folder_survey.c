@@ -18,12 +18,12 @@ static struct hf_survey_known_job *known_jobs(json_t *answer, size_t *out_count)
     for (size_t i = 0; i < *out_count; i++) {
         json_t *job = json_array_get(jobs, i);
         json_object_set_new(job, "full_name", json_string(hf_cli_cluster_cell(job, cluster)));
-        known[i] = (struct hf_survey_known_job){
-            .job = hf_cli_text(job, "id", ""),
-            .cluster = hf_cli_text(job, "full_name", ""),
-            .name = hf_cli_text(job, "name", ""),
-            .has_ended = strcmp(hf_cli_text(job, "state", ""), "ended") == 0,
-            .is_running = strcmp(hf_cli_text(job, "state", ""), "running") == 0};
+        known[i] = (struct hf_survey_known_job){.job = hf_cli_text(job, "id", ""),
+                                                .cluster = hf_cli_text(job, "full_name", ""),
+                                                .name = hf_cli_text(job, "name", "")};
+        hf_survey_known_job_set_state(&known[i], hf_cli_text(job, "state", "unknown"),
+                                      json_is_string(json_object_get(job, "holder")) ||
+                                          strcmp(hf_cli_text(job, "ha", ""), "observed") == 0);
     }
     return known;
 }
@@ -56,6 +56,8 @@ int hf_cli_survey_end(const struct hf_survey *survey)
 {
     if (survey->not_checked[0] != '\0')
         hf_cli_warn("not checked: %s", survey->not_checked);
+    if (survey->unread_source.status != HF_OK)
+        hf_cli_warn("not checked: which jobs have ended, because %s", survey->unread_source.text);
     if (survey->unexplained[0] != '\0')
         hf_cli_warn("jobs are kept because " HF_SURVEY_UNEXPLAINED, survey->unexplained);
     if (survey->skipped == 0)

@@ -25,7 +25,7 @@ static bool job_wire(struct hf_wire *w, struct hf_survey_known_job *job)
     hf_wire_borrowed(w, &job->cluster);
     hf_wire_borrowed(w, &job->name);
     HF_WIRE(w, job->has_ended);
-    HF_WIRE(w, job->is_running);
+    HF_WIRE(w, job->state);
     return hf_wire_is_good(w);
 }
 
@@ -41,11 +41,9 @@ static void job_write(struct hf_wire *w, const struct hf_job_walk *walk)
     else
         snprintf(cluster, sizeof cluster, "%s/%s", c->ns, c->name);
     hf_job_name_get(walk->service, walk->ks, c->ref.path, walk->id, name);
-    job_wire(w, &(struct hf_survey_known_job){.job = walk->id,
-                                              .cluster = cluster,
-                                              .name = name,
-                                              .has_ended = status == HF_STATUS_ENDED,
-                                              .is_running = status == HF_STATUS_RUNNING});
+    struct hf_survey_known_job job = {.job = walk->id, .cluster = cluster, .name = name};
+    hf_survey_known_job_set_state(&job, hf_job_status_name(status), c->is_led);
+    job_wire(w, &job);
 }
 
 static bool answer_step(struct hf_slices *slices)

@@ -100,8 +100,12 @@ static enum hf_status survey_directory(void *arg, struct hf_survey_options optio
         coverage_check(&roots, &task->outcome.error) != HF_OK)
         task->run.retention = (struct hf_retention){0};
     options.roots = &roots;
+    options.check_sources = options.is_for_deletion ? NULL : hf_retention_check_sources;
     if (status == HF_OK)
         status = survey_with_roots(task, options, out, err);
+    if (status == HF_OK && task->order.directory.has_retention &&
+        (*out)->unread_source.status != HF_OK)
+        task->outcome.error = (*out)->unread_source;
     hf_roots_release(&roots);
     return status;
 }

@@ -68,7 +68,8 @@ static enum hf_status target_fill(struct sweeping *w, struct job *job, struct hf
     enum hf_status status = hf_gc_target_fill(job->target, &facts, err);
     hf_roots_release(&roots);
     if (job->target->writer[0] != '\0') {
-        d->state = HF_SURVEY_RUNNING;
+        if (d->state != HF_SURVEY_SUSPENDED)
+            d->state = HF_SURVEY_RUNNING;
         d->is_expired = false;
     }
     memcpy(settings->job, d->job, sizeof settings->job);

@@ -59,7 +59,7 @@ static enum hf_status group_roots(struct hf_surveying *s, struct hf_error *err)
             s->owners[s->owner_count++] = (struct hf_survey_owner){.roots.at = root, .name = ""};
         struct hf_survey_owner *owner = &s->owners[s->owner_count - 1];
         owner->roots.count++;
-        owner->has_writer = owner->has_writer || root->kind == HF_ROOT_WRITER;
+        owner->may_run = owner->may_run || root->kind == HF_ROOT_WRITER;
     }
     return HF_OK;
 }
@@ -212,7 +212,7 @@ static void take_owner(struct hf_surveying *s, struct hf_surveyed *d,
 {
     if (d->is.state == HF_SURVEY_RUNNING)
         return;
-    d->is.state = owner->has_writer ? HF_SURVEY_RUNNING : HF_SURVEY_SUSPENDED;
+    d->is.state = owner->may_run ? HF_SURVEY_RUNNING : HF_SURVEY_SUSPENDED;
     d->is.cluster = hf_text_or(hf_surveying_text(s, owner->roots.at[0].cluster), "");
     d->is.name = owner->name;
 }
@@ -248,6 +248,35 @@ static void identify_by_id(struct hf_surveying *s, struct hf_surveyed *d)
         d->is.state = HF_SURVEY_ENDED;
 }
 
+void hf_survey_known_job_set_state(struct hf_survey_known_job *job, const char *state, bool is_led)
+{
+    static const char *const at_rest[] = {"no leader", "stopped", "quarantined", "failed"};
+    bool is_suspended = !is_led && (strcmp(state, "no graph") == 0 || strcmp(state, "ending") == 0);
+
+    for (size_t i = 0; i < HF_COUNT_OF(at_rest); i++)
+        is_suspended = is_suspended || strcmp(state, at_rest[i]) == 0;
+    job->has_ended = strcmp(state, "ended") == 0;
+    job->state = is_suspended                                      ? HF_SURVEY_SUSPENDED
+                 : job->has_ended || strcmp(state, "unknown") == 0 ? HF_SURVEY_UNKNOWN
+                                                                   : HF_SURVEY_RUNNING;
+}
+
+/* A job on the plugin has a writer until it ends, because a JobManager may start at any time. */
+static void note_stopped(struct hf_surveying *s, const struct hf_survey_known_job *known)
+{
+    size_t end;
+
+    for (size_t i = owners_of(s, known->job, &end); i < end; i++) {
+        const struct hf_roots *roots = &s->owners[i].roots;
+        bool is_same = known->state == HF_SURVEY_SUSPENDED;
+        for (size_t k = 0; is_same && k < roots->count; k++)
+            is_same = roots->at[k].kind != HF_ROOT_WRITER ||
+                      (strcmp(roots->at[k].source, "holdfast") == 0 &&
+                       strcmp(roots->at[k].cluster, known->cluster) == 0);
+        s->owners[i].may_run = s->owners[i].may_run && !is_same;
+    }
+}
+
 static void take_known(struct hf_surveying *s, const struct hf_survey_known_job *known)
 {
     size_t i = hf_search(known->job, (const void *)s->jobs, s->job_count, sizeof *s->jobs,
@@ -257,15 +286,38 @@ static void take_known(struct hf_surveying *s, const struct hf_survey_known_job 
         struct hf_survey_directory *d = &s->jobs[i]->is;
         bool is_unique = !s->jobs[i]->has_namesake || s->jobs[i]->partner != NULL;
         if (d->state == HF_SURVEY_ENDED && !known->has_ended)
-            d->state = is_unique ? HF_SURVEY_RUNNING : HF_SURVEY_UNKNOWN;
+            d->state = is_unique ? known->state : HF_SURVEY_UNKNOWN;
         if (d->cluster[0] == '\0' && is_unique)
             d->cluster = hf_text_or(hf_surveying_text(s, known->cluster), "");
         if (strcmp(d->cluster, known->cluster) != 0)
             continue;
-        if (d->state == HF_SURVEY_SUSPENDED && known->is_running)
+        if (d->state == HF_SURVEY_SUSPENDED && known->state == HF_SURVEY_RUNNING)
             d->state = HF_SURVEY_RUNNING;
         if (known->name[0] != '\0')
             d->name = hf_text_or(hf_surveying_text(s, known->name), "");
+    }
+}
+
+/* A job that no source lists may be on the service that was not read, and may use any savepoint. */
+static void check_sources(struct hf_surveying *s)
+{
+    struct hf_error *why = &s->is.unread_source;
+    bool may_expire = false;
+
+    for (size_t i = 0; i < s->is.count; i++) {
+        const struct hf_survey_directory *d = s->is.directories[i];
+        may_expire = may_expire || d->state == HF_SURVEY_ENDED || d->kind == HF_SURVEY_SAVEPOINT;
+    }
+    if (s->options->check_sources == NULL || !may_expire ||
+        (s->is.services == 0 && !s->options->is_without_ha))
+        return;
+    why->status = s->options->check_sources(&s->is, why);
+    for (size_t i = 0; why->status != HF_OK && i < s->job_count; i++) {
+        struct hf_survey_directory *d = &s->jobs[i]->is;
+        if (d->state == HF_SURVEY_ENDED) {
+            d->state = HF_SURVEY_UNKNOWN;
+            d->note = why->text;
+        }
     }
 }
 
@@ -281,8 +333,8 @@ static enum hf_status identify_clusters(struct hf_surveying *s, struct hf_error 
     for (size_t i = 0; status == HF_OK && i < s->owner_count; i++) {
         const char *id = hf_location_name(s->owners[i].roots.at[0].cluster);
         if (s->owners[i].roots.at[0].kind != HF_ROOT_BORROWER)
-            status = hf_gc_refs_add(s->owners[i].has_writer ? &running : &listed,
-                                    HF_BYTES_OF_STRING(id));
+            status =
+                hf_gc_refs_add(s->owners[i].may_run ? &running : &listed, HF_BYTES_OF_STRING(id));
     }
     for (size_t i = 0; status == HF_OK && i < s->is.count; i++) {
         struct hf_survey_directory *d = s->is.directories[i];
@@ -306,6 +358,8 @@ enum hf_status hf_survey_identify(struct hf_surveying *s, struct hf_error *err)
         status = hf_concurrent_each(s->owner_count, place_owner, s, err);
     if (status != HF_OK)
         return status;
+    for (size_t i = 0; i < s->options->known_count; i++)
+        note_stopped(s, &s->options->known[i]);
     for (size_t i = 0; i < s->owner_count; i++) {
         if (s->owners[i].home != NULL)
             take_owner(s, s->owners[i].home, &s->owners[i]);
@@ -322,5 +376,6 @@ enum hf_status hf_survey_identify(struct hf_surveying *s, struct hf_error *err)
         if (d->partner != NULL && d->is.state == HF_SURVEY_ENDED)
             d->is.state = d->partner->is.state;
     }
+    check_sources(s);
     return identify_clusters(s, err);
 }

@@ -103,7 +103,7 @@ static enum hf_status classify(struct hf_surveying *s, struct hf_error *err)
 
     if (status == HF_OK)
         status = hf_survey_links_open(s, err);
-    if (status == HF_OK && s->options->expire != NULL)
+    if (status == HF_OK && s->options->expire != NULL && s->is.unread_source.status == HF_OK)
         s->options->expire(s->options->expire_arg, &s->is);
     if (status == HF_OK)
         status = hf_survey_sweep_jobs(s, err);

@@ -148,6 +148,8 @@ struct hf_survey {
     unsigned services;
     /* The first cluster whose HA files have kept a job from counting as ended; "": none. */
     const char *unexplained;
+    /* The failure of `check_sources`, which has kept jobs from counting as ended. */
+    struct hf_error unread_source;
     struct hf_stored_extent extent;
 };
 
@@ -155,15 +157,19 @@ struct hf_survey {
     "cluster %.200s has HA files that no named HA service explains. Name its service, or remove " \
     "the files with `holdfast gc run --ha-folder DIR --ended-cluster ID` if the cluster has ended"
 
-/* A job that the daemon knows. Roots have no job names, do not show that an observed job runs, and
+/* A job that the daemon knows. Roots have no job names, do not show whether a JobManager runs, and
  * do not include an ended job. */
 struct hf_survey_known_job {
     const char *job;
     const char *cluster;
     const char *name;
     bool has_ended;
-    bool is_running;
+    /* Of a job that has not ended. */
+    enum hf_survey_state state;
 };
+/* Sets `has_ended` and `state` from the job's state in the API, such as "no leader", and from whether a
+ * JobManager leads its cluster. */
+void hf_survey_known_job_set_state(struct hf_survey_known_job *job, const char *state, bool is_led);
 
 struct hf_survey_options {
     const char *uri;
@@ -192,6 +198,9 @@ struct hf_survey_options {
     bool skips_state;
     /* Sets the `problem` of the directories. */
     bool finds_problems;
+    /* Fails if the jobs may use an HA service that was not read. No job then counts as ended, and nothing
+     * expires. May be NULL. */
+    enum hf_status (*check_sources)(const struct hf_survey *survey, struct hf_error *err);
     /* Called once, when directories and states are known. May be NULL. */
     void (*expire)(void *arg, struct hf_survey *survey);
     void *expire_arg;

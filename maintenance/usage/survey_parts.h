@@ -39,7 +39,8 @@ struct hf_surveyed {
 struct hf_survey_owner {
     struct hf_roots roots; /* borrowed */
     const char *name;
-    bool has_writer;
+    /* It has a writer, and the daemon does not report that it has stopped. */
+    bool may_run;
     /* The directory that it writes to, or that has its latest checkpoint. */
     struct hf_surveyed *home;
     /* Another surveyed directory with one of its checkpoints. */

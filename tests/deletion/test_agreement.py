@@ -7,11 +7,13 @@ from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.estate import PARENTS, STORAGE_DIRS, Estate
 from tests.deletion.programs import TIMEOUT_S
-from tests.deletion.scenario import JOB_A, JOB_B, Scenario
+from tests.deletion.ha_store import GRAPH
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib import seeds
 from tests.lib.failure import require
 
 ALL_SOURCES = "--holdfast", "--kubernetes", "-A", "--zookeeper", "daemon"
+CONFLICT = 5
 SOURCE = {"kubernetes": ("--kubernetes",), "zookeeper": ("--zookeeper", "daemon"), "plugin": ()}
 
 
@@ -76,6 +78,10 @@ class GeneratedTrees(Agreement):
             self.agree("usage", {self.path(each["uri"]): each["checkpoints"] for each in usage["directories"] if each["kind"] == "job"}, counts)
             self.agree("the problems of usage", {f"{estate.root}/{each['path']}": True for each in usage["problems"]},
                        {job.directory: True for job in estate.jobs if job.fault == "state"})
+
+            states = {self.path(each["uri"]): each["state"] for each in self.json("usage", root, *ALL_SOURCES)["directories"] if each["kind"] == "job"}
+            stopped = [job.directory for job in estate.jobs if job.ha == "plugin"]
+            self.agree("the states of usage", {path: states[path] for path in stopped}, dict.fromkeys(stopped, "suspended"))
 
             plan = self.json("gc", "plan", "--folder", root, "--holdfast")
             self.agree("gc plan", {f"{estate.root}/{each['path']}": each["newest"] for each in plan["jobs"] if each["kind"] == "job"}, newest)
@@ -152,6 +158,49 @@ class GeneratedTrees(Agreement):
             self.assert_deleted(*(f"{job.newest}/_metadata" for job in estate.jobs if not job.ha))
 
 
+class States(Agreement):
+    def states(self, *options):
+        """By job ID for a job's directory, and by cluster for its HA files."""
+        rows = self.json("usage", self.uri(self.storage.root), *options)["directories"]
+        return {each["job"] or each["cluster"]: each["state"] for each in rows if each["kind"] in ("job", "ha")}
+
+    def daemon_rows(self):
+        self.sandbox.restart_daemon({"usage.directories": self.uri(self.storage.root), "usage.interval": "1min"})
+        self.daemon.run_timers(61)
+        return {each["job"]: each["state"] for each in self.daemon.get("/v1/usage")["entries"] if each["kind"] == "job"}
+
+    def test_a_plugin_job_runs_only_while_a_jobmanager_leads(self):
+        jobs = PluginJob(self, "blue", JOB_A, self.cp1), PluginJob(self, "green", JOB_B, self.cp1, submit=False)
+        for job, cluster in zip(jobs, ("blue", "green")):
+            job.complete(1)
+            self.jar(cluster, f"job_{job.id}")
+        self.assertEqual(set(self.states("--holdfast").values()), {"running"})
+        jobs[0].suspend()
+        self.assertEqual(self.states("--holdfast"), {JOB_A: "suspended", "blue": "suspended", JOB_B: "running", "green": "running"})
+        jobs[1].suspend()
+        self.clock.advance(wall=40 * DAY)
+        self.assertEqual(set(self.states("--holdfast", "--older-than", "30d").values()), {"suspended"})
+        self.assertEqual(self.daemon_rows(), {JOB_A: "suspended", JOB_B: "suspended"})
+
+    def test_no_job_has_ended_while_a_recorded_ha_service_is_not_read(self):
+        top = self.uri(self.storage.root)
+        self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
+        self.clock.advance(wall=40 * DAY)
+        self.prepare("gc", "run", "--folder", top, "--holdfast", *self.kubernetes.options, "--older-than", "30d", "--apply")
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.checkpoint(self.cp1, 1, name="savepoint-aaaaaa-000000000001")
+        self.clock.advance(wall=40 * DAY)
+        ages = "--older-than", "30d", "--savepoints-older-than", "30d"
+        for directory in top, self.uri(self.cp1):
+            refused = self.holdfast("usage", directory, "--no-ha", *ages)
+            self.check(refused.code == CONFLICT and "/.holdfast/sources/" in refused.output, "--no-ha was not refused")
+            usage = self.json("usage", directory, "--holdfast", *ages)
+            self.assertEqual(([each["state"] for each in usage["directories"] if each["job"] == JOB_A], usage["totals"]["reclaimable"]["files"]), (["unknown"], 0))
+            self.assertIn("/.holdfast/sources/kubernetes", usage["not_checked"])
+        self.assertEqual(self.states("--holdfast", *self.kubernetes.options)[JOB_A], "ended")
+        self.assertEqual(self.daemon_rows()[JOB_A], "unknown")
+
+
 class Purges(Agreement):
     def test_a_purge_keeps_the_file_that_usage_finds_missing(self):
         """Green has claimed a file of blue, and is not visible while blue is swept."""
@@ -180,7 +229,23 @@ class ZnodeLayouts(Agreement):
         self.zookeeper.use_layout_of_flink_1_12("orders", JOB_A)
         self.assertEqual(list(self.daemon_verdicts()), [JOB_A])
         self.assertEqual([(each["cluster"], each["jobs"], each["checkpoints"]) for each in self.json("clusters")["unmodified"]], [("orders", 1, 1)])
+        self.assertEqual([(each["id"], each["state"], each["latest"]) for each in self.json("jobs")["jobs"]], [(JOB_A, "no graph", 5)])
         self.assertEqual([each["restore"]["from"]["path"] for each in self.json("checkpoints", "restore-advice")["jobs"]], [self.uri(checkpoint)])
         self.run_daemon_for(HOUR)
         self.assert_deleted(garbage)
         self.assert_intact(checkpoint)
+
+    def test_a_job_without_a_job_graph_is_listed(self):
+        def listed():
+            return [(each["id"], each["state"]) for each in self.json("jobs")["jobs"]]
+
+        self.sandbox.reset(door=True)
+        self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 5))
+        self.zookeeper.put("orders", JOB_A, GRAPH, None)
+        self.zookeeper.set_counter("orders", JOB_B, 1)
+        self.zookeeper.put("orders", "c" * 32, 1, b"deleted")
+        self.zookeeper.put("orders", "c" * 32, 1, None)  # leaves empty znodes
+        self.assertEqual(listed(), [(JOB_A, "no graph"), (JOB_B, "no graph")])
+        self.zookeeper.publish_rest_address("orders", "http://127.0.0.1:1")
+        self.zookeeper.publish_job_address("orders", JOB_A)
+        self.assertEqual(listed(), [(JOB_A, "running"), (JOB_B, "no graph")])
