@@ -83,22 +83,23 @@ static enum hf_status check_newest(struct hf_cli *cli, struct hf_gc_evidence *ev
                         c->id, hf_cli_daemon_is_source(cli) ? "" : "--endpoint, ");
 }
 
-/* IDs start again when a job is submitted with the same job ID, so the checkpoint that was written
- * last can have a lower ID than one of an earlier run. Its run continues with the next IDs. */
-static bool may_be_newest(const struct hf_gc_checkpoints *there, uint64_t id)
+/* A run continues with the IDs after its newest checkpoint. A deletion also spares the highest ID and
+ * the checkpoint that was written last, because either may be the newest if the times mislead. */
+static bool may_be_newest(const struct hf_gc_checkpoints *there, const char *job, uint64_t id)
 {
-    const struct hf_gc_checkpoint *latest = NULL;
-    uint64_t highest = 0;
+    const struct hf_gc_checkpoint *own = hf_gc_checkpoints_find(there, id);
+    bool is_highest = true;
+    bool is_last = own != NULL;
+    uint64_t newest;
 
     for (size_t i = 0; i < there->count; i++) {
         const struct hf_gc_checkpoint *each = &there->list[i];
-        highest = each->id > highest ? each->id : highest;
-        if (latest == NULL || each->modified_ms > latest->modified_ms ||
-            (each->modified_ms == latest->modified_ms && each->id > latest->id))
-            latest = each;
+        is_highest = is_highest && each->id <= id;
+        is_last = is_last && (each->modified_ms < own->modified_ms ||
+                              (each->modified_ms == own->modified_ms && each->id <= id));
     }
-    return latest == NULL || id >= highest || id == latest->id ||
-           (id > latest->id && hf_gc_checkpoints_find(there, id) == NULL);
+    return is_highest || is_last || !hf_gc_checkpoints_newest(there, job, &newest) ||
+           id == newest || (id > newest && own == NULL);
 }
 
 /* HA files that no named source explains may be those of a stopped job. */
@@ -130,7 +131,7 @@ static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_writ
     const struct hf_gc_checkpoint *own = hf_gc_checkpoints_find(&there, c->id);
     *out_written_ms = own != NULL ? own->modified_ms : 0;
     c->target->removes_last = own != NULL && there.count == 1;
-    *out_is_newest = may_be_newest(&there, c->id);
+    *out_is_newest = may_be_newest(&there, c->job, c->id);
     if (status == HF_OK && own == NULL)
         status = c->files->ops->stat(c->files, c->folder, &entry, err);
     hf_free(there.list);

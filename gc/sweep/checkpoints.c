@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/newest.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,6 +31,22 @@ struct hf_gc_checkpoint *hf_gc_checkpoints_find(const struct hf_gc_checkpoints *
             return &checkpoints->list[i];
     }
     return NULL;
+}
+
+bool hf_gc_checkpoints_newest(const struct hf_gc_checkpoints *checkpoints, const char *job,
+                              uint64_t *out_id)
+{
+    hf_auto_free struct hf_dated_checkpoint *dated =
+        hf_calloc(checkpoints->count + 1, sizeof *dated);
+
+    if (dated == NULL)
+        return false;
+    for (size_t i = 0; i < checkpoints->count; i++)
+        dated[i] = (struct hf_dated_checkpoint){.id = checkpoints->list[i].id,
+                                                .written_ms = checkpoints->list[i].modified_ms};
+    hf_sort_newest_first(job, dated, checkpoints->count);
+    *out_id = dated[0].id;
+    return true;
 }
 
 /* ---------------------------------------------------------------------------- found files */

@@ -43,6 +43,10 @@ HF_MUST_USE enum hf_status hf_gc_checkpoints_add(struct hf_gc_checkpoints *check
 struct hf_gc_checkpoint *hf_gc_checkpoints_find(const struct hf_gc_checkpoints *checkpoints,
                                                 uint64_t id);
 
+/* Writes the ID of the newest by gc/newest.h; 0 if there is none. False: no memory. */
+HF_MUST_USE bool hf_gc_checkpoints_newest(const struct hf_gc_checkpoints *checkpoints,
+                                          const char *job, uint64_t *out_id);
+
 /* The files of discarded checkpoints, found without a listing of the job's whole folder: those
  * in the checkpoints' own folders, and what their `_metadata` names as theirs alone. Only for
  * storages with flat names, where many are deleted with one call and need no look. When they

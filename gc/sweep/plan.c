@@ -37,10 +37,11 @@ struct hf_gc_plan {
     /* Files that discarded checkpoints shared with others. They go once they are old
      * enough, unless they are in `named` too. */
     struct hf_gc_refs released;
-    struct hf_gc_refs folders;   /* of merged files, that kept checkpoints use */
-    struct hf_gc_refs kept;      /* ids, of complete checkpoints in the job's folder */
-    struct hf_gc_refs discarded; /* ids */
-    struct hf_gc_refs damaged;   /* ids of discarded ones whose `_metadata` was unreadable */
+    struct hf_gc_refs folders;        /* of merged files, that kept checkpoints use */
+    struct hf_gc_refs kept;           /* ids, of complete checkpoints in the job's folder */
+    struct hf_gc_refs discarded;      /* ids */
+    struct hf_gc_refs damaged;        /* ids of discarded ones whose `_metadata` was unreadable */
+    struct hf_gc_checkpoints written; /* the kept checkpoints with their times */
     struct hf_gc_marks marks;
     struct hf_gc_found *found; /* may be NULL */
     /* The checkpoint that is being marked. */
@@ -151,6 +152,7 @@ void hf_gc_plan_free(struct hf_gc_plan *plan)
     hf_gc_refs_release(&plan->kept);
     hf_gc_refs_release(&plan->discarded);
     hf_gc_refs_release(&plan->damaged);
+    hf_free(plan->written.list);
     hf_free(plan);
 }
 
@@ -266,16 +268,33 @@ enum hf_status hf_gc_plan_mark(struct hf_gc_plan *plan, const char *folder, bool
     return HF_OK;
 }
 
-void hf_gc_plan_written(struct hf_gc_plan *plan, uint64_t modified_ms)
+enum hf_status hf_gc_plan_written(struct hf_gc_plan *plan,
+                                  const struct hf_gc_checkpoint *checkpoint)
 {
     struct hf_gc_settings *s = &plan->settings;
+    const uint64_t modified_ms = checkpoint->modified_ms;
     bool is_recent = modified_ms > s->now_ms || s->now_ms - modified_ms < s->min_age_ms;
 
-    if (s->state == HF_GC_RUNNING || modified_ms == 0 || !is_recent || HF_MUTANT(gc_trusts_the_end))
-        return;
     /* The recorded end and the last restart may be those of another job with the same ID. */
-    s->state = HF_GC_UNKNOWN;
-    s->restarted_ms = 0;
+    if (s->state != HF_GC_RUNNING && modified_ms != 0 && is_recent &&
+        !HF_MUTANT(gc_trusts_the_end)) {
+        s->state = HF_GC_UNKNOWN;
+        s->restarted_ms = 0;
+    }
+    return hf_gc_checkpoints_add(&plan->written, checkpoint);
+}
+
+enum hf_status hf_gc_plan_order(struct hf_gc_plan *plan)
+{
+    return plan->written.count == 0 ||
+                   hf_gc_checkpoints_newest(&plan->written, plan->settings.job, &plan->marks.newest)
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
+bool hf_gc_plan_keeps(const struct hf_gc_plan *plan, uint64_t id)
+{
+    return hf_gc_refs_has(&plan->kept, id_bytes(&id));
 }
 
 void hf_gc_plan_mark_end(struct hf_gc_plan *plan, enum hf_status status)

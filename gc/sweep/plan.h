@@ -139,7 +139,9 @@ struct hf_gc_file {
 /* What the checkpoints name, as sets of hashes. No file is touched through it: the caller
  * deletes what hf_gc_plan_judge lets go. Used by one thread at a time. */
 struct hf_gc_plan;
-struct hf_gc_found; /* gc/sweep/checkpoints.h */
+/* gc/sweep/checkpoints.h */
+struct hf_gc_checkpoint;
+struct hf_gc_found;
 
 /* An empty plan. The settings are copied; the job id must be valid. NULL: no memory. */
 struct hf_gc_plan *hf_gc_plan_new(const struct hf_gc_settings *settings);
@@ -161,7 +163,13 @@ void hf_gc_plan_mark_end(struct hf_gc_plan *plan, enum hf_status status);
 
 /* Notes when a kept checkpoint in the job's directory was written. A checkpoint younger than the
  * minimum age shows that a job with this ID may be running, even if no source shows that job. */
-void hf_gc_plan_written(struct hf_gc_plan *plan, uint64_t modified_ms);
+HF_MUST_USE enum hf_status hf_gc_plan_written(struct hf_gc_plan *plan,
+                                              const struct hf_gc_checkpoint *checkpoint);
+/* Call after the marks. Finds the newest of those checkpoints by gc/newest.h, because an earlier run may
+ * have left a higher ID. HF_NO_MEMORY. */
+HF_MUST_USE enum hf_status hf_gc_plan_order(struct hf_gc_plan *plan);
+/* Whether this checkpoint of the job was marked as kept. */
+bool hf_gc_plan_keeps(const struct hf_gc_plan *plan, uint64_t id);
 /* Marks a checkpoint whose discard is recorded and whose `_metadata` is gone already:
  * the rest of its folder may go. Call after the marks; a checkpoint that was marked as
  * kept stays kept. */
@@ -192,7 +200,7 @@ struct hf_gc_marks {
     uint64_t elsewhere;
     /* Marks of any kind that ended with a failure. One is enough to keep everything. */
     uint64_t unreadable;
-    /* Id of the newest complete checkpoint in the job's folder. */
+    /* Id of the newest kept checkpoint in the job's folder; without one, of the highest discarded. */
     uint64_t newest;
     /* Different files of this job that kept checkpoints name. */
     uint64_t names;

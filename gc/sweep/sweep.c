@@ -102,8 +102,8 @@ static enum hf_status read_one(void *arg, const char *folder, const struct hf_gc
         hf_gc_ids_have(sweep->discards, sweep->discard_count, one->id) &&
         (sweep->review.is_discarded == NULL || sweep->review.is_discarded(sweep->review.arg, one));
 
-    if (!discarded)
-        hf_gc_plan_written(m->plan, one->modified_ms);
+    if (status == HF_OK && !discarded)
+        status = hf_gc_plan_written(m->plan, one);
     return status == HF_OK ? checkpoint_mark(m, folder, discarded, one) : status;
 }
 
@@ -238,7 +238,7 @@ static enum hf_status mark_own(struct marking *m)
         status = hf_gc_plan_discarded(m->plan, sweep->discards[i]);
     for (size_t i = 0; status == HF_OK && i < sweep->also_count; i++)
         status = mark_also(m, sweep->also[i]);
-    return status;
+    return status == HF_OK ? hf_gc_plan_order(m->plan) : status;
 }
 
 /* The names are the reason why there is no room for more. */

@@ -126,14 +126,21 @@ static enum hf_status discard_checkpoints(struct job *job, struct hf_error *err)
     return HF_OK;
 }
 
-/* The first retained checkpoint that neither was listed nor has a listed successor; 0: none. */
-static uint64_t missing_checkpoint(const struct job *job, uint64_t newest)
+/* The first retained checkpoint that neither exists nor has a successor; 0: none. Before the marks,
+ * the listing decides. */
+static uint64_t missing_checkpoint(const struct job *job, bool is_marked)
 {
     const struct hf_gc_sweep *sweep = &job->target->sweep;
+    const struct hf_survey_checkpoint *listed = job->d->is.newest;
+    const uint64_t newest = is_marked        ? hf_gc_plan_marks(job->plan).newest
+                            : listed != NULL ? listed->id
+                                             : 0;
 
     for (size_t i = 0; i < sweep->listed_count; i++) {
-        if (sweep->listed[i] > newest)
-            return sweep->listed[i];
+        const uint64_t id = sweep->listed[i];
+        if (id > newest && !(is_marked ? hf_gc_plan_keeps(job->plan, id)
+                                       : hf_surveyed_checkpoint(job->d, id) != NULL))
+            return id;
     }
     return 0;
 }
@@ -141,21 +148,21 @@ static uint64_t missing_checkpoint(const struct job *job, uint64_t newest)
 static enum hf_status mark(struct job *job, struct hf_error *err)
 {
     struct hf_survey_directory *d = &job->d->is;
-    const uint64_t newest =
-        d->checkpoint_count > 0 ? d->checkpoints[d->checkpoint_count - 1].id : 0;
     struct hf_error why;
 
     job->plan = hf_gc_plan_new(&job->target->sweep.settings);
     if (job->plan == NULL)
         return hf_surveying_no_memory(err);
     enum hf_status status = hf_survey_links_read_all(
-        job->s, job->d, missing_checkpoint(job, newest) != 0, job->plan, err);
+        job->s, job->d, missing_checkpoint(job, false) != 0, job->plan, err);
     for (size_t i = 0; status == HF_OK && i < d->checkpoint_count; i++) {
         if (d->checkpoints[i].is_discarded &&
             hf_gc_plan_discarded(job->plan, d->checkpoints[i].id) != HF_OK)
             status = hf_surveying_no_memory(err);
     }
-    const uint64_t missing = missing_checkpoint(job, hf_gc_plan_marks(job->plan).newest);
+    if (status == HF_OK && hf_gc_plan_order(job->plan) != HF_OK)
+        status = hf_surveying_no_memory(err);
+    const uint64_t missing = missing_checkpoint(job, true);
     if (status == HF_OK && missing != 0 && !job->d->is_blocked) {
         hf_error_set(&why, HF_CONFLICT,
                      "%.300s: the retained checkpoint %" PRIu64 " does not exist", job->target->uri,

@@ -306,8 +306,8 @@ enum hf_status hf_survey_links_read(struct hf_surveying *s, struct hf_surveyed *
     }
     if (status == HF_NOT_FOUND)
         return status;
-    if (plan != NULL)
-        hf_gc_plan_written(plan, checkpoint->modified_ms);
+    if (plan != NULL && hf_gc_plan_written(plan, checkpoint) != HF_OK)
+        status = HF_NO_MEMORY;
     if (status != HF_OK && status != HF_NO_MEMORY)
         status = note_unreadable(s, d, path, checkpoint->id, &why);
     if (status == HF_OK)
