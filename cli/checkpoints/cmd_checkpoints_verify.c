@@ -2,12 +2,13 @@
 #include "base/text.h"
 #include "base/uri.h"
 #include "cli/checkpoints/checkpoint.h"
-#include "cli/checkpoints/job_recovery.h"
 #include "cli/checkpoints/verify_fleet.h"
 #include "cli/checkpoints/verify_mirror.h"
 #include "cli/common/client.h"
+#include "cli/common/daemon_api.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
+#include "maintenance/inventory/daemon_recovery.h"
 #include "maintenance/verify/stock_flink.h"
 
 #include <inttypes.h>
@@ -91,7 +92,8 @@ static enum hf_status verify_in_daemon(struct command *c, struct hf_error *err)
 
     enum hf_status status = hf_cli_checkpoint_job(c->cli, path, c->job_id, err);
     if (status == HF_OK)
-        status = c->is_whole_job ? hf_cli_job_recovery(c->cli, path, c->job_id, &c->job, err)
+        status = c->is_whole_job ? hf_daemon_job_recovery(hf_cli_daemon_api(c->cli), path,
+                                                          c->job_id, &c->job, err)
                                  : load_retained(c, &c->job, err);
     if (status == HF_OK)
         status =
@@ -100,7 +102,7 @@ static enum hf_status verify_in_daemon(struct command *c, struct hf_error *err)
                                      hf_text_or(c->job.object, hf_text_or(c->job.blob_dir, ""))),
                           err);
     if (status == HF_OK && c->is_whole_job)
-        hf_cli_verify_stored_job(c->cli, path, c->verifier, &c->job, &c->result);
+        hf_daemon_job_verify(hf_cli_daemon_api(c->cli), path, c->verifier, &c->job, &c->result);
     else if (status == HF_OK)
         hf_verify_live_job(c->verifier, &c->job, load_retained, c, &c->result);
     return status;

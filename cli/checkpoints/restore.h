@@ -1,5 +1,5 @@
 /* cli/checkpoints/restore.h: opens the sources of the inventory (maintenance/inventory/) that the options
- * name, and reads the jobs of the daemon's API into it. */
+ * name. */
 #ifndef HF_CLI_CHECKPOINTS_RESTORE_H
 #define HF_CLI_CHECKPOINTS_RESTORE_H
 
@@ -28,10 +28,6 @@ HF_MUST_USE enum hf_status hf_restore_from_daemon(struct hf_restore_visitor *vis
 HF_MUST_USE enum hf_status hf_restore_from_all_clusters(struct hf_restore_visitor *visitor,
                                                         enum hf_status *out_failure,
                                                         struct hf_error *err);
-/* The checkpoint directory of a job for which the daemon stores no checkpoint; "" if it is unknown.
- * job: an entry of GET /v1/jobs. Returns false if the directory is only the cluster's default. */
-bool hf_restore_directory_at_daemon(struct hf_cli *cli, const json_t *job,
-                                    char out[HF_GC_FILES_PATH_MAX]);
 /* Flink's own HA metadata and the operator's resources, in the sources that the options name.
  * cluster NULL: all clusters. HF_NOT_FOUND, HF_CONFLICT: see hf_ha_sources_observe. */
 HF_MUST_USE enum hf_status hf_restore_from_stock_flink(struct hf_restore_visitor *visitor,

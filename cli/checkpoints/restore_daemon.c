@@ -1,277 +1,13 @@
-/* The jobs of a cluster that keeps its HA metadata in Holdfast, or that the daemon observes. */
-#include "cli/checkpoints/job_recovery.h"
+/* Selects the daemon's clusters that the options name, for maintenance/inventory/daemon_jobs.h. */
 #include "cli/checkpoints/restore.h"
 #include "cli/common/client.h"
+#include "cli/common/daemon_api.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/job_names.h"
-#include "cli/common/names.h"
 #include "cli/common/list.h"
+#include "cli/common/names.h"
 #include "cli/common/output.h"
-#include "maintenance/inventory/resources.h"
-#include "maintenance/inventory/stock_flink.h"
-#include "maintenance/orphans/archive.h"
-#include "maintenance/roots/checkpoint_object.h"
-#include "maintenance/sources/job_graph.h"
-
-struct cluster {
-    struct hf_restore_visitor *visitor;
-    const char *path;
-    const json_t *about;
-    char name[HF_CLI_CELL_SIZE];
-    bool is_one_of_many;
-    /* The response of GET …/events, once it is needed. */
-    json_t *events;
-    /* The HA metadata of an observed cluster in the daemon's ZooKeeper tree, or NULL. */
-    const struct hf_evidence *tree;
-};
-
-/* The job's directory according to the last entry that has a path in it. An entry without the
- * member "job" is the job's. False: there is none, and `out` is unchanged. */
-static bool directory_in(const json_t *entries, const char *job, char out[HF_GC_FILES_PATH_MAX])
-{
-    char own[HF_GC_FILES_PATH_MAX];
-
-    for (size_t i = json_array_size(entries); i-- > 0;) {
-        const json_t *entry = json_array_get(entries, i);
-        if (strcmp(hf_cli_text(entry, "job", job), job) == 0 &&
-            hf_job_directory_of(hf_json_text(entry, "path"), job, own)) {
-            memcpy(out, own, sizeof own);
-            return true;
-        }
-    }
-    return false;
-}
-
-/* An older daemon has no events. */
-static json_t *events_of(struct hf_cli *cli, const char *path)
-{
-    json_t *answer = NULL;
-    struct hf_error ignored;
-
-    return hf_cli_get_at(cli, &answer, &ignored, "%s/events", path) == HF_OK ? answer
-                                                                             : json_object();
-}
-
-bool hf_restore_directory_at_daemon(struct hf_cli *cli, const json_t *job,
-                                    char out[HF_GC_FILES_PATH_MAX])
-{
-    const char *id = hf_json_text(job, "id");
-    char path[HF_CLI_PATH_MAX];
-    json_auto_t *answer = NULL;
-    struct hf_error ignored;
-
-    out[0] = '\0';
-    if (!hf_cli_entry_path(cli, job, path, sizeof path))
-        return false;
-    if (strcmp(hf_json_text(job, "ha"), "observed") == 0)
-        return hf_cli_get_at(cli, &answer, &ignored, "%s/jobs/%s/observed", path, id) == HF_OK &&
-               directory_in(json_object_get(answer, "checkpoints"), id, out);
-    json_auto_t *events = events_of(cli, path);
-    if (directory_in(json_object_get(events, "events"), id, out))
-        return true;
-    if (hf_cli_get(cli, path, &answer, &ignored) != HF_OK ||
-        hf_json_text(answer, "checkpoint_dir")[0] == '\0' ||
-        hf_gc_path_in(out, NULL, hf_json_text(answer, "checkpoint_dir"), id) != HF_OK)
-        out[0] = '\0';
-    return false;
-}
-
-static void visit(const struct cluster *c, struct hf_inventory_job *job)
-{
-    job->cluster = c->name;
-    job->flink_version = hf_json_text(c->about, "flink_version");
-    if (c->is_one_of_many)
-        job->shown_cluster = c->name;
-    c->visitor->is.visit(&c->visitor->is, job);
-}
-
-/* ------------------------------------------------------------------------ stored clusters */
-
-static json_t *stored_candidate(const json_t *checkpoint)
-{
-    const char *type = hf_json_text(json_object_get(checkpoint, "properties"), "type");
-    const char *pointer = hf_json_text(checkpoint, "pointer");
-    const char *quarantined = hf_cli_text(checkpoint, "quarantined", NULL);
-
-    return json_pack(
-        "{s:s*, s:I, s:I, s:I, s:b, s:s, s:o*}", "path",
-        strchr(pointer, '/') != NULL ? pointer : NULL, "id", hf_json_int(checkpoint, "id"),
-        "completed_ms", hf_json_int(checkpoint, "completed_ms"), "size",
-        hf_json_int(checkpoint, "size"), "savepoint", strstr(type, "SAVEPOINT") != NULL, "why",
-        "it is the job's newest checkpoint in Holdfast", "warning",
-        quarantined != NULL ? json_sprintf("the checkpoint was quarantined: %s", quarantined)
-                            : NULL);
-}
-
-static void read_start(const struct cluster *c, const char *job, struct hf_job_start *start)
-{
-    hf_auto_buf struct hf_buf graph = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
-    char path[HF_CLI_PATH_MAX + 64];
-    const struct hf_cli_request request = {.method = "GET", .path = path, .payload = &graph};
-    json_auto_t *answer = NULL;
-    struct hf_error err = {0};
-
-    snprintf(path, sizeof path, "%s/graphs/%.32s", c->path, job);
-    enum hf_status status = hf_cli_send(c->visitor->cli, &request, &answer, &err);
-    if (status == HF_OK)
-        hf_job_start_of_graph(hf_buf_bytes(&graph), start);
-    else if (status != HF_NOT_FOUND)
-        hf_cli_warn("the restore path in the job graph of %s was not checked: %s", job, err.text);
-}
-
-/* A job can override the directory of its cluster, and the daemon forgets the checkpoints of a job
- * that has ended. Returns history->assumption, or NULL. resumed: memory for the history. */
-static json_t *assume_directory(struct cluster *c, struct hf_job_history *history,
-                                char resumed[HF_GC_FILES_PATH_MAX])
-{
-    static const char remedy[] =
-        "If the job used another execution.checkpointing.dir, specify it with --folder";
-
-    if (json_array_size(history->recorded) > 0)
-        return NULL;
-    if (c->events == NULL)
-        c->events = events_of(c->visitor->cli, c->path);
-    if (directory_in(json_object_get(c->events, "events"), history->job, resumed)) {
-        history->other_directory = history->directory;
-        history->directory = resumed;
-        return json_sprintf(
-            "%s is assumed to be the job's directory, because the job last resumed "
-            "from there. %s",
-            resumed, remedy);
-    }
-    if (history->directory[0] == '\0')
-        return json_string("the job's directory is unknown; specify it with --folder");
-    return json_sprintf(
-        "%s is only assumed to be the job's directory, because it is the cluster's "
-        "default. %s",
-        history->directory, remedy);
-}
-
-/* Reading the JARs of all jobs would take long, so the daemon's own verdict selects them. */
-static bool read_recovery(const struct cluster *c, const json_t *stored,
-                          struct hf_job_recovery *out)
-{
-    const char *verdict = hf_json_text(json_object_get(stored, "recovery"), "verdict");
-    struct hf_error ignored;
-
-    return json_is_object(json_object_get(stored, "graph")) &&
-           (!c->is_one_of_many || strcmp(verdict, hf_restorability_name(HF_NOT_RESTORABLE)) == 0) &&
-           hf_cli_job_recovery(c->visitor->cli, c->path, hf_json_text(stored, "id"), out,
-                               &ignored) == HF_OK;
-}
-
-static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_error *err)
-{
-    const char *id = hf_cli_text(stored, "id", "-");
-    const char *state = hf_cli_job_state(stored, hf_cli_text(c->about, "holder", NULL) != NULL);
-    const char *checkpoint_dir = hf_json_text(c->about, "checkpoint_dir");
-    char directory[HF_GC_FILES_PATH_MAX] = "";
-    char resumed[HF_GC_FILES_PATH_MAX];
-    struct hf_job_start start = {0};
-    struct hf_job_recovery recovery = {0};
-    json_auto_t *answer = NULL;
-    const json_t *checkpoint;
-    size_t i;
-
-    enum hf_status status =
-        hf_cli_get_at(c->visitor->cli, &answer, err, "%s/jobs/%s/checkpoints", c->path, id);
-    if (status == HF_OK && checkpoint_dir[0] != '\0')
-        status = hf_gc_path_in(directory, err, checkpoint_dir, id);
-    if (status != HF_OK)
-        return status;
-    json_auto_t *recorded = json_array();
-    json_auto_t *foreign = json_array();
-    uint64_t next_id = (uint64_t)hf_json_int(answer, "next_id");
-    bool skips_directories = false; /* as every plugin does that writes checkpoint objects */
-    json_array_foreach(json_object_get(answer, "checkpoints"), i, checkpoint)
-    {
-        json_array_insert_new(recorded, 0, stored_candidate(checkpoint));
-        skips_directories = hf_checkpoint_object(checkpoint)[0] != '\0';
-    }
-    json_array_foreach(json_object_get(answer, "of_former_owners"), i, checkpoint)
-        json_array_append(foreign, json_object_get(checkpoint, "pointer"));
-    if (json_array_size(recorded) == 0 && json_is_object(json_object_get(stored, "graph")))
-        read_start(c, id, &start);
-    hf_cli_job_name_fill(c->visitor->cli, c->path, stored, false);
-    json_auto_t *resource = hf_resource_of_owner(hf_json_text(c->about, "owner_name"));
-    struct hf_inventory_job job = {.history = {.job = id,
-                                               .recorded = recorded,
-                                               .start = start.directory,
-                                               .directory = directory,
-                                               .foreign = foreign,
-                                               .next_id = skips_directories ? 0 : next_id,
-                                               .runs = strcmp(state, "running") == 0},
-                                   .state = state,
-                                   .name = hf_cli_text(stored, "name", NULL),
-                                   .resource = resource};
-    /* The counter is deleted when the job ends. */
-    if (strcmp(state, "ended") == 0)
-        job.history.next_id = 0;
-    json_auto_t *assumption = assume_directory(c, &job.history, resumed);
-    job.history.assumption = json_string_value(assumption);
-    job.recovery = read_recovery(c, stored, &recovery) ? &recovery : NULL;
-    visit(c, &job);
-    hf_job_recovery_release(&recovery);
-    return HF_OK;
-}
-
-/* ---------------------------------------------------------------------- observed clusters */
-
-/* Most checkpoints in the history were subsumed long ago. The directory shows which ones remain. */
-static enum hf_status visit_observed(const struct cluster *c, json_t *observed,
-                                     struct hf_error *err)
-{
-    const char *id = hf_cli_text(observed, "id", "-");
-    json_t *restore = json_object_get(observed, "restore");
-    json_t *from = json_object_get(restore, "from");
-    char directory[HF_GC_FILES_PATH_MAX] = "";
-    json_auto_t *answer = NULL;
-    json_t *checkpoint;
-    size_t i;
-
-    enum hf_status status =
-        hf_cli_get_at(c->visitor->cli, &answer, err, "%s/jobs/%s/observed?limit=5000", c->path, id);
-    if (status != HF_OK)
-        return status;
-    json_auto_t *recorded = json_array();
-    json_auto_t *declared = json_array();
-    if (json_is_object(from)) {
-        json_object_set(from, "why", json_object_get(restore, "why"));
-        /* A checkpoint in the JobManager's memory has a placeholder as its path. */
-        if (strchr(hf_json_text(from, "path"), '/') == NULL)
-            json_object_del(from, "path");
-        json_array_append(recorded, from);
-    }
-    if (json_is_object(json_object_get(restore, "or_else")))
-        json_array_append(declared, json_object_get(restore, "or_else"));
-    json_array_foreach(json_object_get(answer, "checkpoints"), i, checkpoint)
-    {
-        const char *path = hf_json_text(checkpoint, "path");
-        char own[HF_GC_FILES_PATH_MAX];
-        if (hf_job_directory_of(path, id, own))
-            memcpy(directory, own, sizeof own);
-        else if (strchr(path, '/') != NULL &&
-                 (json_is_true(json_object_get(checkpoint, "savepoint")) ||
-                  json_is_true(json_object_get(checkpoint, "restored"))))
-            json_array_append(declared, checkpoint);
-    }
-    /* The last poll may be older than the cluster's last checkpoint and its shutdown. */
-    bool is_led;
-    if (c->tree != NULL && hf_inventory_newer_pointers(c->tree, id, recorded, &is_led) && !is_led) {
-        json_object_set_new(restore, "runs", json_false());
-        json_object_set_new(observed, "state", json_string("no leader"));
-    }
-    struct hf_inventory_job job = {
-        .history = {.job = id,
-                    .recorded = recorded,
-                    .declared = declared,
-                    .directory = directory,
-                    .runs = json_is_true(json_object_get(restore, "runs"))},
-        .name = hf_json_text(observed, "name"),
-        .observed = observed};
-    visit(c, &job);
-    return HF_OK;
-}
+#include "maintenance/inventory/daemon_jobs.h"
 
 /* The options for reading the daemon's ZooKeeper tree. `cli` must not be freed before the copy. */
 static struct hf_cli on_tree(const struct hf_cli *cli)
@@ -294,53 +30,49 @@ enum hf_status hf_restore_from_tree(struct hf_restore_visitor *visitor, const ch
     return status;
 }
 
-static void read_tree(struct cluster *c, struct hf_cli *tree, struct hf_ha_sources **out_sources)
+struct reading {
+    struct hf_restore_visitor *visitor;
+    struct hf_cli tree;
+    struct hf_ha_sources *sources;
+};
+
+static const struct hf_evidence *read_tree(void *arg, const char *id)
 {
-    const char *id = hf_json_text(c->about, "cluster");
+    struct reading *r = arg;
+    const struct hf_evidence *evidence = NULL;
     struct hf_error why = {0};
 
-    if (strcmp(hf_json_text(c->about, "namespace"), "default") != 0 ||
-        hf_daemon_tree_find(tree, id) == NULL)
-        return;
-    enum hf_status status = hf_ha_sources_observe(tree, id, out_sources, &c->tree, &why);
+    if (hf_daemon_tree_find(&r->tree, id) == NULL)
+        return NULL;
+    enum hf_status status = hf_ha_sources_observe(&r->tree, id, &r->sources, &evidence, &why);
     if (status != HF_OK && status != HF_NOT_FOUND) {
         hf_cli_warn("the HA metadata of cluster %s was not checked: %s", id, why.text);
-        c->visitor->is.is_incomplete = true;
+        r->visitor->is.is_incomplete = true;
     }
+    return evidence;
+}
+
+static void fill_name(void *arg, const char *path, json_t *job)
+{
+    const struct reading *r = arg;
+
+    hf_cli_job_name_fill(r->visitor->cli, path, job, false);
 }
 
 enum hf_status hf_restore_from_daemon(struct hf_restore_visitor *visitor, const char *path,
                                       bool is_one_of_many, struct hf_error *err)
 {
-    struct cluster c = {.visitor = visitor, .path = path, .is_one_of_many = is_one_of_many};
-    json_auto_t *about = NULL;
-    json_auto_t *stored = NULL;
-    json_t *job;
-    size_t i;
+    struct reading r = {.visitor = visitor, .tree = on_tree(visitor->cli)};
+    const struct hf_daemon_cluster_request request = {.api = hf_cli_daemon_api(visitor->cli),
+                                                      .path = path,
+                                                      .is_one_of_many = is_one_of_many,
+                                                      .skips_observed = visitor->skips_observed,
+                                                      .fill_name = fill_name,
+                                                      .read_tree = read_tree,
+                                                      .arg = &r};
 
-    enum hf_status status = visitor->skips_observed
-                                ? HF_NOT_FOUND
-                                : hf_cli_get_at(visitor->cli, &about, err, "%s/observed", path);
-    if (status == HF_NOT_FOUND) {
-        status = hf_cli_get(visitor->cli, path, &about, err);
-        if (status == HF_OK)
-            status = hf_cli_get_at(visitor->cli, &stored, err, "%s/jobs", path);
-    }
-    if (status != HF_OK)
-        return status;
-    c.about = about;
-    hf_cli_cluster_cell(about, c.name);
-    struct hf_cli tree = on_tree(visitor->cli);
-    struct hf_ha_sources *sources = NULL;
-    if (stored == NULL)
-        read_tree(&c, &tree, &sources);
-    json_array_foreach(json_object_get(stored != NULL ? stored : about, "jobs"), i, job)
-    {
-        if (status == HF_OK && hf_inventory_wants(&visitor->is, hf_json_text(job, "id")))
-            status = stored != NULL ? visit_stored(&c, job, err) : visit_observed(&c, job, err);
-    }
-    hf_ha_sources_close(sources);
-    json_decref(c.events);
+    enum hf_status status = hf_inventory_of_daemon(&visitor->is, &request, err);
+    hf_ha_sources_close(r.sources);
     return status;
 }
 

@@ -4,6 +4,7 @@
 #define HF_CLI_CHECKPOINTS_RESTORE_PEERS_H
 
 #include "cli/checkpoints/restore.h"
+#include "maintenance/inventory/resources.h"
 
 /* The caller sets the first two members, and zeroes the others. */
 struct hf_restore_peers {
@@ -13,7 +14,7 @@ struct hf_restore_peers {
     bool is_loaded;
     /* The entries of GET /v1/jobs. The caller releases them. */
     json_t *at_daemon;
-    char name[HF_CLI_CELL_SIZE];
+    char name[HF_RESOURCE_NAME_SIZE];
 };
 
 /* hf_job_history.other_cluster. arg: a struct hf_restore_peers. */

@@ -11,8 +11,9 @@
 #include "cli/ha/ha_migration.h"
 
 #include "backends/common/json_buf.h"
-#include "cli/checkpoints/job_recovery.h"
 #include "cli/common/client.h"
+#include "cli/common/daemon_api.h"
+#include "maintenance/inventory/daemon_recovery.h"
 #include "maintenance/verify/stock_flink.h"
 #include "cli/common/command.h"
 #include "cli/common/names.h"
@@ -257,9 +258,9 @@ static json_t *verify_stored_jobs(struct hf_cli *cli, const char *path,
         struct hf_verification v;
         if (strcmp(hf_json_text(listed, "state"), "ended") == 0)
             continue;
-        if (hf_cli_job_recovery(cli, path, id, &job, &why) != HF_OK)
+        if (hf_daemon_job_recovery(hf_cli_daemon_api(cli), path, id, &job, &why) != HF_OK)
             hf_error_set(&job.obstacle, HF_UNAVAILABLE, "%s", why.text);
-        hf_cli_verify_stored_job(cli, path, verifier, &job, &v);
+        hf_daemon_job_verify(hf_cli_daemon_api(cli), path, verifier, &job, &v);
         hf_verification_append(&v, id, verdicts);
         hf_verification_release(&v);
         hf_job_recovery_release(&job);

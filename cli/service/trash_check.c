@@ -1,9 +1,10 @@
 #include "cli/service/trash_check.h"
 
 #include "cli/checkpoints/gc.h"
-#include "cli/checkpoints/job_recovery.h"
+#include "cli/common/daemon_api.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
+#include "maintenance/inventory/daemon_recovery.h"
 
 /* The checkpoint and the JARs can be on different storages. */
 static void job_verify(struct hf_cli *cli, struct hf_gc_evidence *storage,
@@ -39,7 +40,8 @@ enum hf_restorability hf_cli_trash_check(struct hf_cli *cli, const char *id, con
     {
         struct hf_job_recovery job = {0};
         struct hf_verification v;
-        hf_cli_trashed_job_recovery(cli, path, is_in_cluster ? NULL : id, answer, each, &job);
+        hf_daemon_trashed_job_recovery(hf_cli_daemon_api(cli), path, is_in_cluster ? NULL : id,
+                                       answer, each, &job);
         job_verify(cli, &storage, &job, &v);
         if (v.verdict != HF_RESTORABLE)
             hf_cli_warn("job %s is %s: %s", hf_cli_text(each, "id", ""),

@@ -14,6 +14,7 @@
 #include "daemon/tasks/runner.h"
 #include "gc/formats/ha_files.h"
 #include "gc/formats/handle.h"
+#include "gc/recovery_choice.h"
 #include "loop/background.h"
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/verify/stock_flink.h"
@@ -59,22 +60,25 @@ static void catalog_snapshots_add(struct hf_keyspace ks, const struct hf_cluster
     }
 }
 
-static void catalog_checkpoints_add(struct hf_keyspace ks, const char *prefix, bool quarantined,
+/* A checkpoint that needs a retry is no fallback for one that does not. */
+static void catalog_checkpoints_add(struct hf_keyspace ks, const char *prefix,
                                     struct hf_running_job *job)
 {
+    enum hf_recovery_choice choice = HF_RECOVERS_NOTHING;
     struct hf_checkpoint_info info;
     struct hf_walk walk;
 
     hf_walk_init(&walk, ks, prefix, "");
     while (hf_walk_step(&walk)) {
-        if (!hf_checkpoint_decode(walk.entry.value, &info))
+        const enum hf_recovery_choice before = choice;
+        if (!hf_checkpoint_decode(walk.entry.value, &info)) {
             hf_error_set(&job->recovery.obstacle, HF_UNAVAILABLE,
                          "the entry of checkpoint %.20s in the metadata store cannot be read",
                          walk.rest);
-        else if (quarantined ? hf_bytes_start_with(info.quarantined,
-                                                   HF_BYTES_OF_STRING(HF_QUARANTINE_UNREADABLE))
-                             : info.quarantined.size == 0)
+        } else if (hf_recovery_choice_offer(&choice, info.quarantined)) {
+            job->count = choice == before ? job->count : 0;
             catalog_entry_add(job, &info);
+        }
     }
 }
 
@@ -114,9 +118,7 @@ static bool catalog_read(struct hf_keyspace ks, const struct hf_cluster_ref *ref
     catalog_blob_dir(ks, ref, job);
     catalog_snapshots_add(ks, ref, "discards", &job->recovery);
     catalog_snapshots_add(ks, ref, "checkpoints", &job->recovery);
-    catalog_checkpoints_add(ks, prefix, false, job);
-    if (job->count == 0)
-        catalog_checkpoints_add(ks, prefix, true, job);
+    catalog_checkpoints_add(ks, prefix, job);
     if (has_checkpoints && job->count == 0 && job->recovery.obstacle.status == HF_OK)
         hf_error_set(&job->recovery.obstacle, HF_CORRUPT,
                      "all checkpoints of the job are quarantined");

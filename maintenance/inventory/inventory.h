@@ -1,7 +1,7 @@
 /* maintenance/inventory/inventory.h: the record of a job, and the sources that find jobs on the storage.
  *
  * A source describes each of its jobs to a visitor. stock_flink.h is the source for Flink's own HA
- * metadata, and the CLI adds the daemon's API. advice.h chooses a checkpoint for any of them. All calls
+ * metadata, and daemon_jobs.h for the daemon. advice.h chooses a checkpoint for any of them. All calls
  * block. */
 #ifndef HF_MAINTENANCE_INVENTORY_INVENTORY_H
 #define HF_MAINTENANCE_INVENTORY_INVENTORY_H

@@ -1,8 +1,11 @@
 #include "maintenance/inventory/namesakes.h"
 
+#include "backends/common/json_buf.h"
 #include "base/uri.h"
 #include "gc/orphans/cluster_path.h"
-#include "maintenance/inventory/resources.h"
+#include "maintenance/inventory/daemon_jobs.h"
+
+#include <stdio.h>
 
 /* On ZooKeeper, a cluster's name lacks the namespace that the operator and the observer give it. */
 static bool is_same_cluster(const struct hf_root *root, const char *cluster)
@@ -70,6 +73,60 @@ const char *hf_namesake_among_roots(const struct hf_roots *roots,
             continue;
         if (directory == NULL || (has_same_id && !writes_elsewhere(roots, root, directory)))
             return root->cluster;
+    }
+    return NULL;
+}
+
+/* The daemon's namespaces need not be those of Kubernetes, and ZooKeeper has none. */
+static bool is_own_entry(const struct hf_daemon_namesakes *daemon,
+                         const struct hf_inventory_job *own, const json_t *entry, const char *name)
+{
+    return strcmp(name, own->cluster) == 0 ||
+           ((daemon->is_from_stock_flink || strcmp(hf_json_text(entry, "ha"), "zookeeper") == 0) &&
+            strcmp(hf_cluster_path_name(name), hf_cluster_path_name(own->cluster)) == 0);
+}
+
+/* The roots decide for a job that has checkpoints in the daemon. Another cluster's default directory
+ * is weak evidence, and counts only if this job has no recorded checkpoint to advise instead. */
+static bool may_write_to(const struct hf_daemon_namesakes *daemon,
+                         const struct hf_inventory_job *own, json_t *entry, const char *directory)
+{
+    char theirs[HF_GC_FILES_PATH_MAX];
+    char wanted[HF_GC_FILES_PATH_MAX];
+
+    if (hf_json_int(entry, "checkpoints") > 0)
+        return false;
+    if (json_object_get(entry, "directory") == NULL) {
+        bool is_known = hf_daemon_job_directory(&daemon->api, entry, theirs);
+        json_object_set_new(entry, "is_known", json_boolean(is_known));
+        json_object_set_new(entry, "directory", json_string(theirs));
+    }
+    return hf_json_text(entry, "directory")[0] == '\0' ||
+           !hf_uri_canonical(hf_json_text(entry, "directory"), theirs, sizeof theirs) ||
+           !hf_uri_canonical(directory, wanted, sizeof wanted) || strcmp(theirs, wanted) == 0 ||
+           (!json_is_true(json_object_get(entry, "is_known")) &&
+            json_array_size(own->history.recorded) > 0);
+}
+
+const char *hf_namesake_at_daemon(const struct hf_daemon_namesakes *daemon,
+                                  const struct hf_inventory_job *own, const char *directory,
+                                  char out[HF_RESOURCE_NAME_SIZE])
+{
+    const char *job = own->history.job;
+    json_t *entry;
+    size_t i;
+
+    json_array_foreach(daemon->jobs, i, entry)
+    {
+        if (strncmp(hf_json_text(entry, "id"), job, HF_SAVEPOINT_PREFIX_SIZE) != 0)
+            continue;
+        bool has_same_id = strcmp(hf_json_text(entry, "id"), job) == 0;
+        snprintf(out, HF_RESOURCE_NAME_SIZE, "%s/%s", hf_json_text(entry, "namespace"),
+                 hf_json_text(entry, "cluster"));
+        if (has_same_id && is_own_entry(daemon, own, entry, out))
+            continue;
+        if (directory == NULL || (has_same_id && may_write_to(daemon, own, entry, directory)))
+            return out;
     }
     return NULL;
 }

@@ -337,13 +337,19 @@ static bool is_of_earlier_run(const struct search *s, const json_t *found)
 /* Both lists are ordered by ID. */
 static void merge_by_id(const struct search *s, json_t **found, size_t count)
 {
+    const struct hf_job_history *h = s->history;
     const json_t *earlier = NULL;
+    const json_t *other = NULL;
     size_t at = 0;
 
     qsort((void *)found, count, sizeof *found, by_id);
     for (size_t i = 0; i < count; i++) {
         if (is_of_earlier_run(s, found[i])) {
             earlier = earlier != NULL ? earlier : found[i];
+            continue;
+        }
+        if (h->is_of_other_run != NULL && h->is_of_other_run(h, found[i])) {
+            other = other != NULL ? other : found[i];
             continue;
         }
         while (at < json_array_size(s->candidates) &&
@@ -357,6 +363,13 @@ static void merge_by_id(const struct search *s, json_t **found, size_t count)
             json_sprintf("%s has a higher ID but is older than the job's checkpoint %lld, so it "
                          "is of an earlier run and was not considered",
                          hf_json_text(earlier, "path"), (long long)id_of(s->anchor)));
+    if (other != NULL)
+        json_array_append_new(
+            s->out->warnings,
+            json_sprintf(
+                "%s was not considered, because the failover history shows that another run "
+                "with this job ID wrote it",
+                hf_json_text(other, "path")));
 }
 
 /* Flink fails a checkpoint whose _metadata already exists. A running job may have written

@@ -45,6 +45,10 @@ struct hf_job_history {
     json_t *savepoint_directories;
     /* The paths of checkpoints that an earlier job with the same ID wrote. */
     json_t *foreign;
+    /* Whether another run has written a checkpoint in the directory that `recorded` lacks. It is called
+     * only if a checkpoint is recorded. */
+    bool (*is_of_other_run)(const struct hf_job_history *history, const json_t *found);
+    void *source;
     /* Why the sources may lack checkpoints of the job. */
     const char *not_checked;
     /* The checkpoint ID counter. */

@@ -2,7 +2,7 @@
  * section 7. GET of a deletion returns its plan, and POST carries out exactly that plan. */
 #include "rpc/routes/handlers.h"
 
-#include "base/quarantine_reason.h"
+#include "gc/recovery_choice.h"
 #include "rpc/jobs/zookeeper_clusters.h"
 #include "rpc/routes/pages.h"
 #include "rpc/sliced_call.h"
@@ -33,7 +33,7 @@ static json_t *resume_point(struct hf_edit e, const char *job, bool *out_has_any
     struct hf_checkpoint_info info;
     struct hf_walk walk;
     char suffix[64];
-    bool found = false;
+    enum hf_recovery_choice choice = HF_RECOVERS_NOTHING;
 
     snprintf(suffix, sizeof suffix, "/jobs/%s/checkpoints/", job);
     hf_walk_init(&walk, e.ks, e.ref->path, suffix);
@@ -42,14 +42,10 @@ static json_t *resume_point(struct hf_edit e, const char *job, bool *out_has_any
         *out_has_any = true;
         if (!hf_checkpoint_decode(walk.entry.value, &info))
             continue;
-        bool is_retried =
-            hf_bytes_start_with(info.quarantined, HF_BYTES_OF_STRING(HF_QUARANTINE_UNREADABLE));
-        if (info.quarantined.size == 0 || (is_retried && (!found || newest.quarantined.size > 0))) {
+        if (hf_recovery_choice_offer(&choice, info.quarantined))
             newest = info;
-            found = true;
-        }
     }
-    if (!found)
+    if (choice == HF_RECOVERS_NOTHING)
         return json_null();
     return json_pack("{s:I, s:o, s:I}", "id", (json_int_t)newest.id, "path",
                      hf_json_bytes(newest.pointer), "completed_ms",

@@ -218,6 +218,7 @@ class Session:
         for line in self._events.input:
             if line.startswith(b"{") and (event := json.loads(line))["event"] == "granted":
                 self._headers = {"Holdfast-Session": session, "Holdfast-Fence": str(event["fence"])}
+                self.leader_session = event["leader_session"]
                 return
         raise Failure(f"cluster {cluster} was not granted leadership")
 

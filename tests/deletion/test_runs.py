@@ -2,8 +2,9 @@
 import json
 import os
 
-from tests.deletion.clock import DAY
+from tests.deletion.clock import DAY, HOUR
 from tests.deletion.scenario import JOB_A, PluginJob, Scenario
+from tests.lib.failure import require
 
 
 class Runs(Scenario):
@@ -50,3 +51,62 @@ class Restarted(Runs):
         self.checkpoint(self.directory, 1)
         self.check("the retained checkpoint 2 does not exist" in self.holdfast("gc", "plan", "--folder", self.cp1, "--holdfast", "-o", "json").output,
                    "the missing checkpoint is not reported")
+
+
+class Adopted(Runs):
+    def setUp(self):
+        super().setUp()
+        first = PluginJob(self, "orders", JOB_A, self.cp1)
+        self.own = first.complete(5)
+        first.suspend()
+        self.clock.advance(wall=HOUR)
+
+    def cancel_another_run(self, number, owner="second", delete_cluster=False):
+        other = PluginJob(self, "orders", JOB_A, self.cp1, owner=owner)
+        self.clock.advance(wall=HOUR)
+        retained = other.complete(number)
+        other.cancel(delete_cluster)
+        self.clock.advance(wall=5)
+        return retained
+
+    def resume(self, owner="second"):
+        job = PluginJob(self, "orders", JOB_A, self.cp1, owner=owner, submit=False)
+        address = {"leader_session": job.session.leader_session, "address": "pekko.tcp://flink@127.0.0.1:6123"}
+        require(job.session.call("PUT", f"/leader/job-{JOB_A}", address), "the daemon rejected the job's address")
+        self.clock.advance(wall=5)
+        return job
+
+    def advice(self):
+        job, = self.json("checkpoints", "restore-advice", "orders")["jobs"]
+        return self.storage.path_of(job["restore"]["from"]["path"]), " ".join(job["warnings"])
+
+    def assert_advised(self, expected, other):
+        path, warnings = self.advice()
+        self.assertEqual(path, expected, self.explain("another checkpoint is advised"))
+        self.assertIn(other, warnings)
+
+    def test_a_cancelled_run_does_not_replace_the_adopted_one(self):
+        cancelled = self.cancel_another_run(10)
+        self.prepare("clusters", "adopt", "orders")
+        self.assert_advised(self.own, cancelled)
+        job = self.resume()
+        self.assert_advised(self.own, cancelled)
+        self.assert_advised(job.complete(6), cancelled)
+
+    def test_a_cancelled_run_does_not_replace_one_from_the_trash(self):
+        deletion = self.undo_id(self.prepare("jobs", "delete", "orders", JOB_A))
+        cancelled = self.cancel_another_run(10, "first", delete_cluster=True)
+        self.prepare("undo", deletion)
+        self.assert_advised(self.own, cancelled)
+
+    def test_a_cancelled_run_is_no_fallback(self):
+        self.cancel_another_run(3)
+        self.prepare("clusters", "adopt", "orders")
+        os.unlink(f"{self.own}/_metadata")
+        result = self.holdfast("checkpoints", "restore-advice", "orders")
+        self.check(result.code != 0 and "from      none" in result.output, "a checkpoint of the cancelled run is advised")
+
+    def test_an_unrecorded_checkpoint_of_the_resumed_run_is_advised(self):
+        self.resume("first").suspend()
+        unrecorded = self.checkpoint(f"{self.cp1}/{JOB_A}", 6)
+        self.assertEqual(self.advice()[0], unrecorded)

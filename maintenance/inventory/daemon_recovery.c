@@ -1,9 +1,8 @@
-#include "cli/checkpoints/job_recovery.h"
+#include "maintenance/inventory/daemon_recovery.h"
 
 #include "backends/common/json_buf.h"
-#include "base/quarantine_reason.h"
-#include "cli/common/client.h"
 #include "gc/formats/ha_files.h"
+#include "gc/recovery_choice.h"
 #include "maintenance/orphans/archive.h"
 
 #include <stdio.h>
@@ -17,8 +16,8 @@ static const char *keep(struct hf_job_recovery *out, const char *text)
 /* The daemon lists checkpoints oldest first. */
 static void take_checkpoint(const json_t *lists, struct hf_job_recovery *out)
 {
-    const json_t *sound = NULL;
-    const json_t *unreadable = NULL;
+    enum hf_recovery_choice choice = HF_RECOVERS_NOTHING;
+    const json_t *chosen = NULL;
     const json_t *entry;
     const char *reason = "";
     size_t i;
@@ -26,21 +25,17 @@ static void take_checkpoint(const json_t *lists, struct hf_job_recovery *out)
     json_array_foreach(json_object_get(lists, "checkpoints"), i, entry)
     {
         reason = hf_json_text(entry, "quarantined");
-        if (reason[0] == '\0')
-            sound = entry;
-        else if (strncmp(reason, HF_QUARANTINE_UNREADABLE, sizeof HF_QUARANTINE_UNREADABLE - 1) ==
-                 0)
-            unreadable = entry;
+        if (hf_recovery_choice_offer(&choice, HF_BYTES_OF_STRING(reason)))
+            chosen = entry;
     }
-    entry = sound != NULL ? sound : unreadable;
-    if (entry == NULL && reason[0] != '\0')
+    if (chosen != NULL)
+        hf_job_recovery_set_entry(out, chosen, lists);
+    else if (reason[0] != '\0')
         hf_error_set(&out->obstacle, HF_CORRUPT, "all checkpoints of the job are quarantined: %s",
                      reason);
-    if (entry != NULL)
-        hf_job_recovery_set_entry(out, entry, lists);
 }
 
-static enum hf_status take_graph(struct hf_cli *cli, const char *path, const char *query,
+static enum hf_status take_graph(struct hf_daemon_api api, const char *path, const char *query,
                                  const json_t *graph, bool is_led, struct hf_job_recovery *out,
                                  struct hf_error *err)
 {
@@ -56,9 +51,9 @@ static enum hf_status take_graph(struct hf_cli *cli, const char *path, const cha
     struct hf_error why = {0};
     json_auto_t *info = NULL;
     enum hf_status status =
-        hf_cli_get_at(cli, &info, &why, "%s/graphs/%s/info%s", path, out->job, query);
+        hf_daemon_get(&api, &info, &why, "%s/graphs/%s/info%s", path, out->job, query);
     if (status == HF_OK)
-        status = hf_cli_get_bytes(cli, request, hf_json_text(info, "digest"), &bytes, &why);
+        status = api.get_bytes(api.arg, request, hf_json_text(info, "digest"), &bytes, &why);
     if (status == HF_FORBIDDEN || status == HF_NOT_FOUND || status == HF_TOO_LARGE) {
         hf_error_set(&out->obstacle, HF_UNAVAILABLE, "the job graph was not checked: %s", why.text);
         return HF_OK;
@@ -91,23 +86,23 @@ static void take_refusal(const json_t *recovery, struct hf_job_recovery *out)
         hf_error_set(&out->obstacle, HF_CORRUPT, "%s", reason);
 }
 
-enum hf_status hf_cli_job_recovery(struct hf_cli *cli, const char *path, const char *job,
-                                   struct hf_job_recovery *out, struct hf_error *err)
+enum hf_status hf_daemon_job_recovery(struct hf_daemon_api api, const char *path, const char *job,
+                                      struct hf_job_recovery *out, struct hf_error *err)
 {
     json_auto_t *cluster = NULL;
     json_auto_t *about = NULL;
     json_auto_t *lists = NULL;
 
     out->job = keep(out, job);
-    enum hf_status status = hf_cli_get(cli, path, &cluster, err);
+    enum hf_status status = api.get(api.arg, path, &cluster, err);
     if (status == HF_OK)
-        status = hf_cli_get_at(cli, &about, err, "%s/jobs/%s", path, job);
+        status = hf_daemon_get(&api, &about, err, "%s/jobs/%s", path, job);
     const json_t *graph = json_object_get(about, "graph");
     if (status == HF_OK && json_is_object(graph))
         status =
-            take_graph(cli, path, "", graph, hf_json_text(about, "holder")[0] != '\0', out, err);
+            take_graph(api, path, "", graph, hf_json_text(about, "holder")[0] != '\0', out, err);
     if (status == HF_OK)
-        status = hf_cli_get_at(cli, &lists, err, "%s/jobs/%s/checkpoints", path, job);
+        status = hf_daemon_get(&api, &lists, err, "%s/jobs/%s/checkpoints", path, job);
     if (status != HF_OK)
         return status;
     take_checkpoint(lists, out);
@@ -116,9 +111,9 @@ enum hf_status hf_cli_job_recovery(struct hf_cli *cli, const char *path, const c
     return HF_OK;
 }
 
-void hf_cli_trashed_job_recovery(struct hf_cli *cli, const char *path, const char *trash_id,
-                                 const json_t *answer, const json_t *job,
-                                 struct hf_job_recovery *out)
+void hf_daemon_trashed_job_recovery(struct hf_daemon_api api, const char *path,
+                                    const char *trash_id, const json_t *answer, const json_t *job,
+                                    struct hf_job_recovery *out)
 {
     struct hf_error why = {0};
     char query[48] = "";
@@ -126,7 +121,7 @@ void hf_cli_trashed_job_recovery(struct hf_cli *cli, const char *path, const cha
     if (trash_id != NULL)
         snprintf(query, sizeof query, "?trash=%.32s", trash_id);
     out->job = keep(out, hf_json_text(job, "id"));
-    if (out->job != NULL && take_graph(cli, path, query, job, false, out, &why) != HF_OK)
+    if (out->job != NULL && take_graph(api, path, query, job, false, out, &why) != HF_OK)
         hf_error_set(&out->obstacle, why.status == HF_CORRUPT ? HF_CORRUPT : HF_UNAVAILABLE,
                      "the job graph could not be read: %s", why.text);
     take_checkpoint(job, out);
@@ -134,7 +129,7 @@ void hf_cli_trashed_job_recovery(struct hf_cli *cli, const char *path, const cha
 }
 
 struct stored_job {
-    struct hf_cli *cli;
+    struct hf_daemon_api api;
     const char *path;
     const char *job;
 };
@@ -143,13 +138,13 @@ static enum hf_status reload(void *arg, struct hf_job_recovery *job, struct hf_e
 {
     const struct stored_job *stored = arg;
 
-    return hf_cli_job_recovery(stored->cli, stored->path, stored->job, job, err);
+    return hf_daemon_job_recovery(stored->api, stored->path, stored->job, job, err);
 }
 
-void hf_cli_verify_stored_job(struct hf_cli *cli, const char *path, struct hf_verifier *verifier,
-                              const struct hf_job_recovery *job, struct hf_verification *out)
+void hf_daemon_job_verify(struct hf_daemon_api api, const char *path, struct hf_verifier *verifier,
+                          const struct hf_job_recovery *job, struct hf_verification *out)
 {
-    struct stored_job stored = {cli, path, job->job};
+    struct stored_job stored = {api, path, job->job};
 
     hf_verify_live_job(verifier, job, reload, &stored, out);
 }

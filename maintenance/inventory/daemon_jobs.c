@@ -1,0 +1,331 @@
+#include "maintenance/inventory/daemon_jobs.h"
+
+#include "backends/common/json_buf.h"
+#include "base/text.h"
+#include "maintenance/inventory/daemon_recovery.h"
+#include "maintenance/inventory/other_runs.h"
+#include "maintenance/inventory/resources.h"
+#include "maintenance/inventory/stock_flink.h"
+#include "maintenance/orphans/archive.h"
+#include "maintenance/roots/checkpoint_object.h"
+#include "maintenance/sources/job_graph.h"
+
+#include <stdio.h>
+
+struct cluster {
+    struct hf_inventory *inventory;
+    const struct hf_daemon_cluster_request *request;
+    const struct hf_daemon_api *api;
+    const char *path;
+    const json_t *about;
+    char name[HF_RESOURCE_NAME_SIZE];
+    /* The response of GET …/events, once it is needed. */
+    json_t *events;
+    /* The HA metadata of an observed cluster in the daemon's ZooKeeper tree, or NULL. */
+    const struct hf_evidence *tree;
+};
+
+/* The job's directory according to the last entry that has a path in it. An entry without the
+ * member "job" is the job's. False: there is none, and `out` is unchanged. */
+static bool directory_in(const json_t *entries, const char *job, char out[HF_GC_FILES_PATH_MAX])
+{
+    char own[HF_GC_FILES_PATH_MAX];
+
+    for (size_t i = json_array_size(entries); i-- > 0;) {
+        const json_t *entry = json_array_get(entries, i);
+        if (strcmp(hf_text_or(hf_json_text(entry, "job"), job), job) == 0 &&
+            hf_job_directory_of(hf_json_text(entry, "path"), job, own)) {
+            memcpy(out, own, sizeof own);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An older daemon has no events. */
+static json_t *events_of(const struct hf_daemon_api *api, const char *path)
+{
+    json_t *answer = NULL;
+    struct hf_error ignored;
+
+    return hf_daemon_get(api, &answer, &ignored, "%s/events", path) == HF_OK ? answer
+                                                                             : json_object();
+}
+
+bool hf_daemon_job_directory(const struct hf_daemon_api *api, const json_t *job,
+                             char out[HF_GC_FILES_PATH_MAX])
+{
+    const char *id = hf_json_text(job, "id");
+    char path[HF_DAEMON_PATH_MAX];
+    json_auto_t *answer = NULL;
+    struct hf_error ignored;
+
+    out[0] = '\0';
+    if (!api->cluster_path(api->arg, job, path, sizeof path))
+        return false;
+    if (strcmp(hf_json_text(job, "ha"), "observed") == 0)
+        return hf_daemon_get(api, &answer, &ignored, "%s/jobs/%s/observed", path, id) == HF_OK &&
+               directory_in(json_object_get(answer, "checkpoints"), id, out);
+    json_auto_t *events = events_of(api, path);
+    if (directory_in(json_object_get(events, "events"), id, out))
+        return true;
+    if (api->get(api->arg, path, &answer, &ignored) != HF_OK ||
+        hf_json_text(answer, "checkpoint_dir")[0] == '\0' ||
+        hf_gc_path_in(out, NULL, hf_json_text(answer, "checkpoint_dir"), id) != HF_OK)
+        out[0] = '\0';
+    return false;
+}
+
+static void visit(const struct cluster *c, struct hf_inventory_job *job)
+{
+    job->cluster = c->name;
+    job->flink_version = hf_json_text(c->about, "flink_version");
+    if (c->request->is_one_of_many)
+        job->shown_cluster = c->name;
+    c->inventory->visit(c->inventory, job);
+}
+
+/* ------------------------------------------------------------------------ stored clusters */
+
+static json_t *stored_candidate(const json_t *checkpoint)
+{
+    const char *type = hf_json_text(json_object_get(checkpoint, "properties"), "type");
+    const char *pointer = hf_json_text(checkpoint, "pointer");
+    const char *quarantined = hf_text_or(hf_json_text(checkpoint, "quarantined"), NULL);
+
+    return json_pack(
+        "{s:s*, s:I, s:I, s:I, s:b, s:s, s:o*}", "path",
+        strchr(pointer, '/') != NULL ? pointer : NULL, "id", hf_json_int(checkpoint, "id"),
+        "completed_ms", hf_json_int(checkpoint, "completed_ms"), "size",
+        hf_json_int(checkpoint, "size"), "savepoint", strstr(type, "SAVEPOINT") != NULL, "why",
+        "it is the job's newest checkpoint in Holdfast", "warning",
+        quarantined != NULL ? json_sprintf("the checkpoint was quarantined: %s", quarantined)
+                            : NULL);
+}
+
+static void read_start(const struct cluster *c, const char *job, struct hf_job_start *start)
+{
+    hf_auto_buf struct hf_buf graph = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    char path[HF_DAEMON_PATH_MAX + 64];
+    struct hf_error err = {0};
+
+    snprintf(path, sizeof path, "%s/graphs/%.32s", c->path, job);
+    enum hf_status status = c->api->get_bytes(c->api->arg, path, NULL, &graph, &err);
+    if (status == HF_OK)
+        hf_job_start_of_graph(hf_buf_bytes(&graph), start);
+    else if (status != HF_NOT_FOUND)
+        c->inventory->warn("the restore path in the job graph of %s was not checked: %s", job,
+                           err.text);
+}
+
+static const json_t *cluster_events(struct cluster *c)
+{
+    if (c->events == NULL)
+        c->events = events_of(c->api, c->path);
+    return json_object_get(c->events, "events");
+}
+
+static bool is_of_other_run(const struct hf_job_history *history, const json_t *found)
+{
+    return hf_is_of_other_run(cluster_events(history->source), history, found);
+}
+
+static const char *state_of(const struct cluster *c, const json_t *stored)
+{
+    const char *state = hf_text_or(hf_json_text(stored, "state"), "-");
+
+    return strcmp(state, "running") == 0 && !json_is_string(json_object_get(c->about, "holder"))
+               ? "no leader"
+               : state;
+}
+
+/* A job can override the directory of its cluster, and the daemon forgets the checkpoints of a job
+ * that has ended. Returns history->assumption, or NULL. resumed: memory for the history. */
+static json_t *assume_directory(struct cluster *c, struct hf_job_history *history,
+                                char resumed[HF_GC_FILES_PATH_MAX])
+{
+    static const char remedy[] =
+        "If the job used another execution.checkpointing.dir, specify it with --folder";
+
+    if (json_array_size(history->recorded) > 0)
+        return NULL;
+    if (directory_in(cluster_events(c), history->job, resumed)) {
+        history->other_directory = history->directory;
+        history->directory = resumed;
+        return json_sprintf(
+            "%s is assumed to be the job's directory, because the job last resumed "
+            "from there. %s",
+            resumed, remedy);
+    }
+    if (history->directory[0] == '\0')
+        return json_string("the job's directory is unknown; specify it with --folder");
+    return json_sprintf(
+        "%s is only assumed to be the job's directory, because it is the cluster's "
+        "default. %s",
+        history->directory, remedy);
+}
+
+/* Reading the JARs of all jobs would take long, so the daemon's own verdict selects them. */
+static bool read_recovery(const struct cluster *c, const json_t *stored,
+                          struct hf_job_recovery *out)
+{
+    const char *verdict = hf_json_text(json_object_get(stored, "recovery"), "verdict");
+    struct hf_error ignored;
+
+    return json_is_object(json_object_get(stored, "graph")) &&
+           (!c->request->is_one_of_many ||
+            strcmp(verdict, hf_restorability_name(HF_NOT_RESTORABLE)) == 0) &&
+           hf_daemon_job_recovery(*c->api, c->path, hf_json_text(stored, "id"), out, &ignored) ==
+               HF_OK;
+}
+
+static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_error *err)
+{
+    const char *id = hf_text_or(hf_json_text(stored, "id"), "-");
+    const char *state = state_of(c, stored);
+    const char *checkpoint_dir = hf_json_text(c->about, "checkpoint_dir");
+    char directory[HF_GC_FILES_PATH_MAX] = "";
+    char resumed[HF_GC_FILES_PATH_MAX];
+    struct hf_job_start start = {0};
+    struct hf_job_recovery recovery = {0};
+    json_auto_t *answer = NULL;
+    const json_t *checkpoint;
+    size_t i;
+
+    enum hf_status status =
+        hf_daemon_get(c->api, &answer, err, "%s/jobs/%s/checkpoints", c->path, id);
+    if (status == HF_OK && checkpoint_dir[0] != '\0')
+        status = hf_gc_path_in(directory, err, checkpoint_dir, id);
+    if (status != HF_OK)
+        return status;
+    json_auto_t *recorded = json_array();
+    json_auto_t *foreign = json_array();
+    uint64_t next_id = (uint64_t)hf_json_int(answer, "next_id");
+    bool skips_directories = false; /* as every plugin does that writes checkpoint objects */
+    json_array_foreach(json_object_get(answer, "checkpoints"), i, checkpoint)
+    {
+        json_array_insert_new(recorded, 0, stored_candidate(checkpoint));
+        skips_directories = hf_checkpoint_object(checkpoint)[0] != '\0';
+    }
+    json_array_foreach(json_object_get(answer, "of_former_owners"), i, checkpoint)
+        json_array_append(foreign, json_object_get(checkpoint, "pointer"));
+    if (json_array_size(recorded) == 0 && json_is_object(json_object_get(stored, "graph")))
+        read_start(c, id, &start);
+    if (c->request->fill_name != NULL)
+        c->request->fill_name(c->request->arg, c->path, stored);
+    json_auto_t *resource = hf_resource_of_owner(hf_json_text(c->about, "owner_name"));
+    struct hf_inventory_job job = {.history = {.job = id,
+                                               .recorded = recorded,
+                                               .start = start.directory,
+                                               .directory = directory,
+                                               .foreign = foreign,
+                                               .is_of_other_run = is_of_other_run,
+                                               .source = c,
+                                               .next_id = skips_directories ? 0 : next_id,
+                                               .runs = strcmp(state, "running") == 0},
+                                   .state = state,
+                                   .name = json_string_value(json_object_get(stored, "name")),
+                                   .resource = resource};
+    /* The counter is deleted when the job ends. */
+    if (strcmp(state, "ended") == 0)
+        job.history.next_id = 0;
+    json_auto_t *assumption = assume_directory(c, &job.history, resumed);
+    job.history.assumption = json_string_value(assumption);
+    job.recovery = read_recovery(c, stored, &recovery) ? &recovery : NULL;
+    visit(c, &job);
+    hf_job_recovery_release(&recovery);
+    return HF_OK;
+}
+
+/* ---------------------------------------------------------------------- observed clusters */
+
+/* Most checkpoints in the history were subsumed long ago. The directory shows which ones remain. */
+static enum hf_status visit_observed(const struct cluster *c, json_t *observed,
+                                     struct hf_error *err)
+{
+    const char *id = hf_text_or(hf_json_text(observed, "id"), "-");
+    json_t *restore = json_object_get(observed, "restore");
+    json_t *from = json_object_get(restore, "from");
+    char directory[HF_GC_FILES_PATH_MAX] = "";
+    json_auto_t *answer = NULL;
+    json_t *checkpoint;
+    size_t i;
+
+    enum hf_status status =
+        hf_daemon_get(c->api, &answer, err, "%s/jobs/%s/observed?limit=5000", c->path, id);
+    if (status != HF_OK)
+        return status;
+    json_auto_t *recorded = json_array();
+    json_auto_t *declared = json_array();
+    if (json_is_object(from)) {
+        json_object_set(from, "why", json_object_get(restore, "why"));
+        /* A checkpoint in the JobManager's memory has a placeholder as its path. */
+        if (strchr(hf_json_text(from, "path"), '/') == NULL)
+            json_object_del(from, "path");
+        json_array_append(recorded, from);
+    }
+    if (json_is_object(json_object_get(restore, "or_else")))
+        json_array_append(declared, json_object_get(restore, "or_else"));
+    json_array_foreach(json_object_get(answer, "checkpoints"), i, checkpoint)
+    {
+        const char *path = hf_json_text(checkpoint, "path");
+        char own[HF_GC_FILES_PATH_MAX];
+        if (hf_job_directory_of(path, id, own))
+            memcpy(directory, own, sizeof own);
+        else if (strchr(path, '/') != NULL &&
+                 (json_is_true(json_object_get(checkpoint, "savepoint")) ||
+                  json_is_true(json_object_get(checkpoint, "restored"))))
+            json_array_append(declared, checkpoint);
+    }
+    /* The last poll may be older than the cluster's last checkpoint and its shutdown. */
+    bool is_led;
+    if (c->tree != NULL && hf_inventory_newer_pointers(c->tree, id, recorded, &is_led) && !is_led) {
+        json_object_set_new(restore, "runs", json_false());
+        json_object_set_new(observed, "state", json_string("no leader"));
+    }
+    struct hf_inventory_job job = {
+        .history = {.job = id,
+                    .recorded = recorded,
+                    .declared = declared,
+                    .directory = directory,
+                    .runs = json_is_true(json_object_get(restore, "runs"))},
+        .name = hf_json_text(observed, "name"),
+        .observed = observed};
+    visit(c, &job);
+    return HF_OK;
+}
+
+enum hf_status hf_inventory_of_daemon(struct hf_inventory *inventory,
+                                      const struct hf_daemon_cluster_request *request,
+                                      struct hf_error *err)
+{
+    struct cluster c = {
+        .inventory = inventory, .request = request, .api = &request->api, .path = request->path};
+    json_auto_t *about = NULL;
+    json_auto_t *stored = NULL;
+    json_t *job;
+    size_t i;
+
+    enum hf_status status = request->skips_observed
+                                ? HF_NOT_FOUND
+                                : hf_daemon_get(c.api, &about, err, "%s/observed", c.path);
+    if (status == HF_NOT_FOUND) {
+        status = hf_daemon_get(c.api, &about, err, "%s", c.path);
+        if (status == HF_OK)
+            status = hf_daemon_get(c.api, &stored, err, "%s/jobs", c.path);
+    }
+    if (status != HF_OK)
+        return status;
+    const char *namespace_ = hf_json_text(about, "namespace");
+    c.about = about;
+    snprintf(c.name, sizeof c.name, "%s/%s", namespace_, hf_json_text(about, "cluster"));
+    if (stored == NULL && request->read_tree != NULL && strcmp(namespace_, "default") == 0)
+        c.tree = request->read_tree(request->arg, hf_json_text(about, "cluster"));
+    json_array_foreach(json_object_get(stored != NULL ? stored : about, "jobs"), i, job)
+    {
+        if (status == HF_OK && hf_inventory_wants(inventory, hf_json_text(job, "id")))
+            status = stored != NULL ? visit_stored(&c, job, err) : visit_observed(&c, job, err);
+    }
+    json_decref(c.events);
+    return status;
+}
