@@ -436,11 +436,11 @@ void hf_gc_tree_record_sources(struct hf_gc_tree *tree)
     const struct hf_survey *survey = tree->survey;
     struct hf_error err = {0};
 
-    if (survey->services == 0 || survey->count == 0)
+    if (hf_services_are_none(&survey->services) || survey->count == 0)
         return;
     enum hf_status status = hf_gc_store_open(&tree->store, &err);
     if (status == HF_OK)
-        status = hf_recorded_sources_add(survey->files, survey->path, survey->services, &err);
+        status = hf_recorded_sources_add(survey->files, survey->path, &survey->services, &err);
     hf_gc_store_close(&tree->store);
     if (status != HF_OK)
         hf_cli_warn("the HA services of %s were not recorded: %s", tree->uri, err.text);

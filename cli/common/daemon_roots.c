@@ -38,6 +38,19 @@ static enum hf_status pages_read(struct hf_cli *cli, struct hf_roots *roots, str
     return HF_OK;
 }
 
+/* Only a command that changes something compares the sources with those of earlier runs. */
+static void identify(struct hf_cli *cli, bool has_answered, struct hf_services *services)
+{
+    json_auto_t *about = NULL;
+    struct hf_error ignored;
+
+    if (has_answered && cli->command->changes &&
+        hf_cli_get(cli, "/v1/status", &about, &ignored) == HF_OK)
+        hf_services_add_id(services, HF_SERVICE_HOLDFAST, hf_json_text(about, "store_id"));
+    for (size_t i = 0; i < cli->endpoint_count; i++)
+        hf_services_add_url(services, HF_SERVICE_HOLDFAST, cli->endpoints[i]);
+}
+
 void hf_cli_daemon_roots(struct hf_cli *cli, struct hf_roots *roots)
 {
     struct hf_roots listed = {.count = 0};
@@ -69,7 +82,7 @@ void hf_cli_daemon_roots(struct hf_cli *cli, struct hf_roots *roots)
     if (listed.not_checked[0] != '\0')
         hf_roots_not_checked(roots, "%s", listed.not_checked);
     roots->source_count += status == HF_OK;
-    roots->services |= HF_SERVICE_HOLDFAST;
+    identify(cli, status == HF_OK, &roots->services);
     roots->objects = listed.objects;
     hf_roots_release(&listed);
 }

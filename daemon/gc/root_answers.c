@@ -45,7 +45,14 @@ static void roots_write(struct hf_job *job)
 
 static void roots_listed(struct hf_root_request *request, enum hf_status status)
 {
-    answer_write(HF_CONTAINER_OF(request, struct answer, request), status, roots_write);
+    struct answer *a = HF_CONTAINER_OF(request, struct answer, request);
+    struct hf_service *service = a->answers->service;
+    json_auto_t *about = status == HF_OK ? service->ops->status(service) : NULL;
+    const char *id = json_string_value(json_object_get(about, "store_id"));
+
+    if (id != NULL)
+        hf_services_add_id(&request->roots.services, HF_SERVICE_HOLDFAST, id);
+    answer_write(a, status == HF_OK && id == NULL ? HF_NO_MEMORY : status, roots_write);
 }
 
 static void registrations_write(struct hf_job *job)

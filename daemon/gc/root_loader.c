@@ -69,15 +69,15 @@ static enum hf_status load_with(struct hf_slot *slot, const struct hf_roots *mor
                                 struct hf_roots *out, struct hf_error *err)
 {
     hf_auto_wire struct hf_wire w = hf_question_of(HF_ASK_ROOTS);
+    char door[HF_CONFIG_TEXT_MAX];
     enum hf_status status = ask(slot, &w, "which checkpoints are retained", err);
 
     if (status != HF_OK)
         return status;
     hf_roots_wire(&w, out);
     hf_roots_append(out, more);
-    out->services |= HF_SERVICE_HOLDFAST;
-    if (slot->config->door_listen[0] != '\0' && slot->config->door_upstream[0] == '\0')
-        out->services |= HF_SERVICE_ZOOKEEPER;
+    hf_config_own_door(slot->config, door, sizeof door);
+    hf_services_add_zookeeper(&out->services, door, slot->config->orphans_zookeeper_root);
     if (out->incomplete.status == HF_OK)
         return HF_OK;
     hf_log_warn("gc.roots_incomplete", "error=%s", out->incomplete.text);

@@ -56,7 +56,7 @@ static enum hf_status check_sources(const struct hf_recheck *r, const struct hf_
         return HF_OK;
     snprintf(directory, sizeof directory, "%s", r->store->home);
     *strrchr(directory, '/') = '\0';
-    return hf_recorded_sources_check(r->store->files, r->uri, directory, true, roots->services,
+    return hf_recorded_sources_check(r->store->files, r->uri, directory, true, &roots->services,
                                      err);
 }
 

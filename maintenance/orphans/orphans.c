@@ -482,6 +482,33 @@ static enum hf_status observe_widely(const struct hf_orphans *o, const struct pa
     return status;
 }
 
+#define ROOT_CA "kube-root-ca.crt"
+
+static enum hf_status take_cluster_id(void *services, json_t *item)
+{
+    const json_t *metadata = json_object_get(item, "metadata");
+
+    if (strcmp(hf_json_text(metadata, "name"), ROOT_CA) == 0)
+        hf_services_add_id(services, HF_SERVICE_KUBERNETES, hf_json_text(metadata, "uid"));
+    return HF_OK;
+}
+
+/* In a pod, most API servers have the same address. Kubernetes creates this ConfigMap itself, and its
+ * UID requires no permission beyond that for the HA ConfigMaps of all namespaces. */
+static void identify_kubernetes(const struct hf_orphans *o, bool asks, struct hf_services *services)
+{
+    struct hf_kube_list list = {.path = "/api/v1/namespaces/kube-system/configmaps",
+                                .name = ROOT_CA,
+                                .metadata_only = true,
+                                .arg = services,
+                                .visit = take_cluster_id};
+    struct hf_error ignored;
+
+    if (asks)
+        (void)!hf_kube_list(o->kube, &list, &ignored);
+    hf_services_add_url(services, HF_SERVICE_KUBERNETES, hf_kube_client_server(o->kube));
+}
+
 void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, struct hf_roots *roots)
 {
     struct hf_observation seen = {0};
@@ -524,8 +551,13 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
     if (o->files != NULL && is_all)
         hf_roots_not_checked(roots, "changes in Kubernetes since the files were saved");
     roots->source_count += (size_t)(o->kube != NULL) + (size_t)(o->zk != NULL);
-    roots->services |= (o->kube != NULL ? HF_SERVICE_KUBERNETES : 0u) |
-                       (o->zk != NULL ? HF_SERVICE_ZOOKEEPER : 0u);
+    if (o->kube != NULL)
+        identify_kubernetes(o,
+                            status == HF_OK && is_all && o->files == NULL && (!is_narrow || widens),
+                            &roots->services);
+    if (o->zk != NULL)
+        hf_services_add_zookeeper(&roots->services, o->settings.zookeeper->hosts,
+                                  hf_orphans_zookeeper_root(&o->settings));
     if (!is_all)
         hf_roots_reduce_to_ha_files(roots);
 }

@@ -23,7 +23,7 @@ enum hf_status hf_retention_check_sources(const struct hf_survey *survey, struct
     char path[HF_GC_FILES_PATH_MAX];
 
     enum hf_status status = hf_recorded_sources_check(survey->files, survey->uri, survey->path,
-                                                      true, survey->services, err);
+                                                      true, &survey->services, err);
     for (size_t i = 0; status == HF_OK && i < survey->count; i++) {
         const struct hf_survey_directory *directory = survey->directories[i];
         if (!directory->has_recorded_sources || strchr(directory->path, '/') == NULL)
@@ -31,7 +31,7 @@ enum hf_status hf_retention_check_sources(const struct hf_survey *survey, struct
         hf_survey_path(survey, directory, path);
         *strrchr(path, '/') = '\0';
         status = hf_recorded_sources_check(survey->files, survey->uri, path, false,
-                                           survey->services, err);
+                                           &survey->services, err);
     }
     return status;
 }
@@ -313,7 +313,7 @@ static enum hf_status survey_again(struct applying *a, struct hf_error *err)
         return status;
     status = hf_retention_check_sources(survey, err);
     if (status == HF_OK && !a->has_surveyed && !a->apply->store->guarded)
-        status = hf_recorded_sources_add(survey->files, survey->path, survey->services, err);
+        status = hf_recorded_sources_add(survey->files, survey->path, &survey->services, err);
     if (status != HF_OK) {
         hf_survey_free(survey);
         return status;

@@ -4,108 +4,181 @@
 #include "base/uri.h"
 #include "gc/paths.h"
 #include "maintenance/storage/denial.h"
+#include "maintenance/storage/files_by_uri.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define RECORDS "%.*s/.holdfast/sources"
+#define NO_SOURCE "none"
+/* A record cannot be replaced, so the identity for an empty one gets a file of its own. */
+#define SUPPLEMENT ".identity"
 
-static const struct {
-    unsigned service;
-    const char *name;
-} sources[] = {{0, "none"},
-               {HF_SERVICE_HOLDFAST, "holdfast"},
-               {HF_SERVICE_KUBERNETES, "kubernetes"},
-               {HF_SERVICE_ZOOKEEPER, "zookeeper"}};
+enum { RECORD_SIZE_MAX = 16 * 1024 };
+
+enum presence { ABSENT, EMPTY, IDENTIFIED };
+
+/* The files of one directory. */
+struct records {
+    char path[HF_GC_FILES_PATH_MAX];
+    bool has_no_source;
+    bool has_any;
+    /* The record of each kind, and its supplement. */
+    enum presence of[HF_SERVICE_KINDS][2];
+};
+
+static void name_of(enum hf_service_kind kind, int is_supplement, char out[32])
+{
+    snprintf(out, 32, "%s%s", hf_service_kind_name(kind), is_supplement ? SUPPLEMENT : "");
+}
 
 static enum hf_status on_record(void *arg, const struct hf_gc_entry *entry)
 {
-    for (size_t i = 0; i < HF_COUNT_OF(sources); i++) {
-        if (strcmp(entry->path, sources[i].name) == 0)
-            *(unsigned *)arg |= 1u << i;
+    struct records *records = arg;
+    char name[32];
+
+    if (strcmp(entry->path, NO_SOURCE) == 0)
+        records->has_any = records->has_no_source = true;
+    for (int i = 0; i < 2 * HF_SERVICE_KINDS; i++) {
+        name_of((enum hf_service_kind)(i / 2), i % 2, name);
+        if (strcmp(entry->path, name) != 0)
+            continue;
+        records->of[i / 2][i % 2] = entry->size > 0 ? IDENTIFIED : EMPTY;
+        records->has_any = true;
     }
     return HF_OK;
 }
 
-/* *out has a bit for each recorded index of `sources`. */
-static enum hf_status read_records(struct hf_gc_files *files, const char *directory, size_t size,
-                                   unsigned *out, struct hf_error *err)
+static enum hf_status list_records(struct hf_gc_files *files, const char *directory, size_t size,
+                                   struct records *out, struct hf_error *err)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-
-    *out = 0;
-    enum hf_status status = hf_gc_path(path, err, RECORDS, (int)size, directory);
+    *out = (struct records){.has_any = false};
+    enum hf_status status = hf_gc_path(out->path, err, RECORDS, (int)size, directory);
     if (status == HF_OK)
-        status = files->ops->list(files, path, false, on_record, out, err);
+        status = files->ops->list(files, out->path, false, on_record, out, err);
     return status == HF_NOT_FOUND ? HF_OK : status;
 }
 
-enum hf_status hf_recorded_sources_add(struct hf_gc_files *files, const char *directory,
-                                       unsigned services, struct hf_error *err)
+static enum hf_status create(struct hf_gc_files *files, const struct records *records,
+                             const char *name, const char *content, struct hf_error *err)
 {
-    const size_t size = strlen(directory);
     char path[HF_GC_FILES_PATH_MAX];
-    unsigned recorded;
 
-    enum hf_status status = read_records(files, directory, size, &recorded, err);
-    for (size_t i = 0; status == HF_OK && i < HF_COUNT_OF(sources); i++) {
-        if ((recorded & 1u << i) != 0 ||
-            (i == 0 ? services != 0 : (services & sources[i].service) == 0))
+    enum hf_status status = hf_gc_path_in(path, err, records->path, name);
+    if (status == HF_OK)
+        status = files->ops->create(files, path, HF_BYTES_OF_STRING(content), err);
+    return status == HF_EXISTS ? HF_OK : status;
+}
+
+enum hf_status hf_recorded_sources_add(struct hf_gc_files *files, const char *directory,
+                                       const struct hf_services *services, struct hf_error *err)
+{
+    struct records records;
+    char name[32];
+
+    enum hf_status status = list_records(files, directory, strlen(directory), &records, err);
+    if (status == HF_OK && hf_services_are_none(services) && !records.has_no_source)
+        status = create(files, &records, NO_SOURCE, "", err);
+    for (int i = 0; status == HF_OK && i < HF_SERVICE_KINDS; i++) {
+        const enum presence *present = records.of[i];
+        if (services->identities[i][0] == '\0' || present[0] == IDENTIFIED || present[1] != ABSENT)
             continue;
-        status = hf_gc_path(path, err, RECORDS "/%s", (int)size, directory, sources[i].name);
-        if (status == HF_OK)
-            status = files->ops->create(files, path, HF_BYTES_OF_STRING(""), err);
-        status = status == HF_EXISTS ? HF_OK : status;
+        name_of((enum hf_service_kind)i, present[0] == EMPTY, name);
+        status = create(files, &records, name, services->identities[i], err);
     }
     return status;
 }
 
-static enum hf_status refuse(const char *uri, const char *directory, size_t size, const char *name,
+static enum hf_status refuse(const char *uri, const char *path, enum hf_service_kind kind,
+                             const char *identity, const struct hf_services *services,
                              struct hf_error *err)
 {
+    const char *name = hf_service_kind_name(kind);
     char storage[HF_GC_FILES_PATH_MAX];
+    char recorded[80];
+    char line[160];
 
     if (hf_uri_storage(uri, storage, sizeof storage))
         storage[strlen(storage) - 1] = '\0';
     else
         storage[0] = '\0';
+    hf_service_show(identity, recorded, sizeof recorded);
+    hf_services_missing_line(services, kind, identity, line, sizeof line);
+    if (line[0] != '\0')
+        return hf_error_set(err, HF_CONFLICT,
+                            "an earlier run has read another HA service of the kind %s (%s). If it "
+                            "is the same one, add the line \"%s\" to %.100s%s. If no job here uses "
+                            "it any more, delete that file. Otherwise, give the jobs of each "
+                            "service their own directory",
+                            name, recorded, line, storage, path);
     return hf_error_set(err, HF_CONFLICT,
-                        "an earlier run has read the HA service %s, and this one does not. Add "
+                        "an earlier run has read the HA service %s%s%s, and this one does not. Add "
                         "--%s, or list it in retention.ha-services for the daemon. If no job here "
-                        "uses it any more, delete %.100s" RECORDS "/%s",
-                        name, name, storage, (int)size, directory, name);
+                        "uses it any more, delete %.100s%s",
+                        name, recorded[0] != '\0' ? " at " : "", recorded, name, storage, path);
+}
+
+/* A record that may not be read shows only its kind. */
+static enum hf_status check_record(struct hf_gc_files *files, const char *uri,
+                                   const struct records *records, enum hf_service_kind kind,
+                                   int is_supplement, const struct hf_services *services,
+                                   struct hf_error *err)
+{
+    hf_auto_buf struct hf_buf content = HF_BUF(RECORD_SIZE_MAX);
+    char path[HF_GC_FILES_PATH_MAX];
+    char name[32];
+    struct hf_error why = {0};
+
+    name_of(kind, is_supplement, name);
+    enum hf_status status = hf_gc_path_in(path, &why, records->path, name);
+    if (status == HF_OK && records->of[kind][is_supplement] == IDENTIFIED)
+        status = hf_files_read(files, path, &content, &why);
+    if (status == HF_NOT_FOUND)
+        return HF_OK;
+    if (status != HF_OK && !hf_storage_is_denial(&why))
+        return hf_error_set(err, status, "cannot read the record of an HA service: %s", why.text);
+    hf_buf_append_u8(&content, 0);
+    if (content.failed != HF_OK)
+        return hf_error_set(err, content.failed, "%.300s: %s", path,
+                            hf_status_text(content.failed));
+    const char *identity = status == HF_OK ? (const char *)content.data : "";
+    return hf_services_include(services, kind, identity) || HF_MUTANT(recorded_sources_are_ignored)
+               ? HF_OK
+               : refuse(uri, path, kind, identity, services, err);
 }
 
 enum hf_status hf_recorded_sources_check(struct hf_gc_files *files, const char *uri,
                                          const char *directory, bool includes_parents,
-                                         unsigned services, struct hf_error *err)
+                                         const struct hf_services *services, struct hf_error *err)
 {
     const size_t whole = strlen(directory);
+    enum hf_status status = HF_OK;
 
-    for (size_t size = includes_parents ? 0 : whole; size <= whole; size++) {
+    for (size_t size = includes_parents ? 0 : whole; status == HF_OK && size <= whole; size++) {
         struct hf_error why = {0};
-        unsigned recorded;
+        struct records records;
         if (size < whole && directory[size] != '/')
             continue;
-        enum hf_status status = read_records(files, directory, size, &recorded, &why);
-        if (status != HF_OK && !hf_storage_is_denial(&why) && size == whole)
-            return hf_error_set(err, status, "%s", why.text);
-        for (size_t i = 1; i < HF_COUNT_OF(sources); i++) {
-            if ((recorded & 1u << i) != 0 && (services & sources[i].service) == 0 &&
-                !HF_MUTANT(recorded_sources_are_ignored))
-                return refuse(uri, directory, size, sources[i].name, err);
+        const enum hf_status listed = list_records(files, directory, size, &records, &why);
+        if (listed != HF_OK && !hf_storage_is_denial(&why) && size == whole)
+            return hf_error_set(err, listed, "%s", why.text);
+        for (int i = 0; status == HF_OK && i < 2 * HF_SERVICE_KINDS; i++) {
+            if (records.of[i / 2][i % 2] != ABSENT)
+                status = check_record(files, uri, &records, (enum hf_service_kind)(i / 2), i % 2,
+                                      services, err);
         }
     }
-    return HF_OK;
+    return status;
 }
 
 size_t hf_recorded_root_size(struct hf_gc_files *files, const char *path)
 {
     struct hf_error ignored;
-    unsigned recorded;
+    struct records records;
 
     for (size_t size = 0; size <= strlen(path); size++) {
         if ((path[size] == '/' || path[size] == '\0') &&
-            read_records(files, path, size, &recorded, &ignored) == HF_OK && recorded != 0)
+            list_records(files, path, size, &records, &ignored) == HF_OK && records.has_any)
             return size;
     }
     return SIZE_MAX;

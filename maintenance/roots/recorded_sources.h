@@ -1,21 +1,23 @@
-/* maintenance/roots/recorded_sources.h: a directory remembers the kinds of HA service that the runs for
- * all its jobs have read. Each is an empty file in `.holdfast/sources`. No address is recorded, because
- * it differs between hosts. Paths are those of the storage, without a slash at the end. */
+/* maintenance/roots/recorded_sources.h: a directory remembers the HA services that the runs for all its
+ * jobs have read. Each is a file in `.holdfast/sources` that is named after its kind and contains its
+ * identity (services.h). Paths are those of the storage, without a slash at the end. */
 #ifndef HF_MAINTENANCE_ROOTS_RECORDED_SOURCES_H
 #define HF_MAINTENANCE_ROOTS_RECORDED_SOURCES_H
 
 #include "gc/files.h"
-#include "maintenance/roots/roots.h"
+#include "maintenance/roots/services.h"
 
-/* `services` is as in struct hf_roots. Without any, the directory is still recorded as a root. */
+/* Without any service, the directory is still recorded as a root. */
 HF_MUST_USE enum hf_status hf_recorded_sources_add(struct hf_gc_files *files, const char *directory,
-                                                   unsigned services, struct hf_error *err);
+                                                   const struct hf_services *services,
+                                                   struct hf_error *err);
 
 /* HF_CONFLICT: the directory, or with `includes_parents` one above it, has a source that `services`
  * lacks. `uri` is any URI on `files`. A parent that may not be read is skipped. */
 HF_MUST_USE enum hf_status hf_recorded_sources_check(struct hf_gc_files *files, const char *uri,
                                                      const char *directory, bool includes_parents,
-                                                     unsigned services, struct hf_error *err);
+                                                     const struct hf_services *services,
+                                                     struct hf_error *err);
 
 /* The length of the topmost directory in `path` that has a record. SIZE_MAX: there is none. */
 size_t hf_recorded_root_size(struct hf_gc_files *files, const char *path);

@@ -48,7 +48,7 @@ void hf_roots_append(struct hf_roots *roots, const struct hf_roots *more)
     for (size_t i = 0; i < more->count; i++)
         hf_roots_add(roots, &more->at[i]);
     roots->source_count += more->source_count;
-    roots->services |= more->services;
+    hf_services_append(&roots->services, &more->services);
     if (more->objects > roots->objects)
         roots->objects = more->objects;
     if (more->incomplete.status != HF_OK)

@@ -7,6 +7,7 @@
 #define HF_MAINTENANCE_ROOTS_ROOTS_H
 
 #include "base/error.h"
+#include "maintenance/roots/services.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -89,16 +90,13 @@ static inline bool hf_root_has_checkpoint(const struct hf_root *root)
     return root->checkpoint != 0 || root->is_checkpoint_zero;
 }
 
-enum { HF_SERVICE_HOLDFAST = 1, HF_SERVICE_KUBERNETES = 2, HF_SERVICE_ZOOKEEPER = 4 };
-
 /* Zeroed: no roots, and no source was read. */
 struct hf_roots {
     struct hf_root *at;
     size_t count;
     /* How many sources were read. Without a source, only the storage itself is evidence. */
     size_t source_count;
-    /* The kinds of those sources, as a set of HF_SERVICE_… */
-    unsigned services;
+    struct hf_services services;
     /* Whether a daemon was read, and listed the objects of its entries. */
     enum hf_root_objects { HF_OBJECTS_NO_DAEMON, HF_OBJECTS_LISTED, HF_OBJECTS_OMITTED } objects;
     /* Why a source that was named could not be read completely. Nothing may be deleted unless its

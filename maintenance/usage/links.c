@@ -95,7 +95,7 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
         const struct hf_survey_directory *d = s->is.directories[i];
         may_expire = may_expire || d->state == HF_SURVEY_ENDED || d->kind == HF_SURVEY_SAVEPOINT;
     }
-    if (!may_expire || (s->is.services == 0 && !s->options->is_without_ha))
+    if (!may_expire || (hf_services_are_none(&s->is.services) && !s->options->is_without_ha))
         return HF_OK;
     enum hf_status status = hf_concurrent_each(s->is.count, read_ha_directory, s, err);
     if (status == HF_OK)

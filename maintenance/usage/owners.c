@@ -309,7 +309,7 @@ static void check_sources(struct hf_surveying *s)
         may_expire = may_expire || d->state == HF_SURVEY_ENDED || d->kind == HF_SURVEY_SAVEPOINT;
     }
     if (s->options->check_sources == NULL || !may_expire ||
-        (s->is.services == 0 && !s->options->is_without_ha))
+        (hf_services_are_none(&s->is.services) && !s->options->is_without_ha))
         return;
     why->status = s->options->check_sources(&s->is, why);
     for (size_t i = 0; why->status != HF_OK && i < s->job_count; i++) {

@@ -145,7 +145,7 @@ struct hf_survey {
     /* What the sources do not cover (hf_roots.not_checked, hf_references_not_checked). */
     char not_checked[HF_ERROR_TEXT_MAX];
     /* As in the roots. */
-    unsigned services;
+    struct hf_services services;
     /* The first cluster whose HA files have kept a job from counting as ended; "": none. */
     const char *unexplained;
     /* The failure of `check_sources`, which has kept jobs from counting as ended. */

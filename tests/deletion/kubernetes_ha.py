@@ -52,7 +52,7 @@ class ApiServer:
         if request.path == "/apis/flink.apache.org":
             return _json(200, {"kind": "APIGroup"})
         match = _PATH.match(request.path)
-        if not match or match[1] not in (None, "default", "empty"):
+        if not match or match[1] not in (None, "default", "empty", "kube-system"):
             return _status(404, "NotFound")
         plural, name = match[2], match[3]
         body = json.loads(request.body) if request.body else {}

@@ -1,6 +1,7 @@
 """Evidence on the storage keeps files, whichever HA sources a command names."""
 import json
 import os
+import re
 import shutil
 
 from tests.deletion.clock import DAY, HOUR
@@ -336,3 +337,50 @@ class RecordedSources(Evidence):
             os.remove(f"{first}/.holdfast/sources/zookeeper")
             self.retain(second, *self.kubernetes.options, "--apply")
             self.assert_deleted(later)
+
+    def assert_refused_until_declared_the_same(self, record, *options):
+        """Follows the printed remedy."""
+        later = self.checkpoint(f"{self.cp1}/{JOB_C}", 1)
+        result = self.retain(self.cp1, *options)
+        remedy = re.search(r'add the line "(.*)" to (\S+)\. ', result.output)
+        self.check(result.code == CONFLICT and remedy and remedy[2] == self.uri(f"{self.cp1}/.holdfast/sources/{record}").removeprefix("file:"), "it was not refused")
+        self.assert_intact(later)
+        with open(f"{self.cp1}/.holdfast/sources/{record}", "a", encoding="utf-8") as file:
+            file.write(remedy[1] + "\r\n")
+        self.retain(self.cp1, *options)
+        self.assert_deleted(later)
+
+    def assert_accepted(self, *options):
+        ended = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.retain(self.cp1, *options)
+        self.assert_deleted(ended)
+
+    def test_another_ensemble_or_root_is_not_the_recorded_one(self):
+        self.sandbox.reset(door=True)
+        first, second = (("--zookeeper", self.sandbox.quorum(door), "--apply") for door in (True, False))
+        self.assert_accepted(*first)
+        self.assert_accepted("--zookeeper", f"{first[1]},{first[1].replace('127.0.0.1', 'localhost')}", "--zookeeper-root", "/flink", "--apply")
+        self.assert_refused_until_declared_the_same("zookeeper", *second)
+        self.assert_refused_until_declared_the_same("zookeeper", *first, "--zookeeper-root", "/zookeeper")
+        self.assert_accepted(*first)
+
+    def test_a_daemon_is_recognized_by_its_store(self):
+        self.reset(in_bucket=True)
+        self.assert_accepted("--holdfast", "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}")
+        self.assert_accepted("--holdfast", "--endpoint", f"http://localhost:{self.sandbox.replicas.ports[0]}")
+        self.assert_refused_until_declared_the_same("holdfast", "--holdfast", *self.sandbox.uninformed[1:])
+
+    def test_two_kubernetes_clusters_with_one_address_differ(self):
+        for is_first in (True, False):
+            self.kubernetes.api.resources.clear()
+            self.kubernetes.api.store("configmaps", {"metadata": {"namespace": "kube-system", "name": "kube-root-ca.crt"}})
+            if is_first:
+                self.assert_accepted(*self.kubernetes.options, "--apply")
+        self.assert_refused_until_declared_the_same("kubernetes", *self.kubernetes.options, "--apply")
+
+    def test_an_empty_record_stands_for_any_service_of_its_kind_until_the_next_run(self):
+        self.storage.write(f"{self.cp1}/.holdfast/sources/holdfast", b"")
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.assertEqual(self.retain(self.cp1, "--no-ha").code, CONFLICT)
+        self.assert_accepted("--holdfast", "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}")
+        self.assert_refused_until_declared_the_same("holdfast.identity", "--holdfast", *self.sandbox.uninformed[1:])

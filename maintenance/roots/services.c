@@ -1,0 +1,179 @@
+#include "maintenance/roots/services.h"
+
+#include "base/bytes.h"
+#include "base/mutant.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#define ID "id "
+#define ADDRESS "address "
+
+/* Takes the next line that begins with `key`. A user may have edited the text. */
+static bool next_line(const char **text, const char *key, struct hf_bytes *out)
+{
+    while (*(*text += strspn(*text, " \t\r\n")) != '\0') {
+        const char *line = *text;
+        size_t size = strcspn(line, "\n");
+        *text += size;
+        while (isspace((unsigned char)line[size - 1]))
+            size--;
+        *out = (struct hf_bytes){(const uint8_t *)line, size};
+        if (hf_bytes_start_with(*out, HF_BYTES_OF_STRING(key)))
+            return true;
+    }
+    return false;
+}
+
+static bool has_key(const char *text, const char *key)
+{
+    struct hf_bytes line;
+
+    return next_line(&text, key, &line);
+}
+
+static bool has_line(const char *text, struct hf_bytes wanted)
+{
+    for (struct hf_bytes line; next_line(&text, "", &line);) {
+        if (hf_bytes_equal(line, wanted))
+            return true;
+    }
+    return false;
+}
+
+static void add_line(char identity[HF_SERVICE_IDENTITY_SIZE], struct hf_bytes line)
+{
+    const size_t used = strlen(identity);
+
+    if (used + line.size + 2 <= HF_SERVICE_IDENTITY_SIZE && !has_line(identity, line))
+        snprintf(identity + used, line.size + 2, "%.*s\n", (int)line.size, (const char *)line.data);
+}
+
+bool hf_services_are_none(const struct hf_services *services)
+{
+    for (size_t i = 0; i < HF_SERVICE_KINDS; i++) {
+        if (services->identities[i][0] != '\0')
+            return false;
+    }
+    return true;
+}
+
+const char *hf_service_kind_name(enum hf_service_kind kind)
+{
+    static const char *const names[HF_SERVICE_KINDS] = {"holdfast", "kubernetes", "zookeeper"};
+
+    return names[kind];
+}
+
+void hf_services_add_id(struct hf_services *services, enum hf_service_kind kind, const char *id)
+{
+    char line[128];
+
+    snprintf(line, sizeof line, ID "%.100s", id);
+    if (id[0] != '\0')
+        add_line(services->identities[kind], HF_BYTES_OF_STRING(line));
+}
+
+static void add_address(char identity[HF_SERVICE_IDENTITY_SIZE], const char *host, size_t size,
+                        const char *port, const char *path)
+{
+    char line[HF_SERVICE_IDENTITY_SIZE - 1];
+    char lower[256] = "";
+    size_t path_size = strnlen(path, 512);
+
+    for (size_t i = 0; i < size && i + 1 < sizeof lower; i++)
+        lower[i] = (char)tolower((unsigned char)host[i]);
+    while (path_size > 0 && path[path_size - 1] == '/')
+        path_size--;
+    snprintf(line, sizeof line, ADDRESS "%s%s%.*s", lower, port, (int)path_size, path);
+    add_line(identity, HF_BYTES_OF_STRING(line));
+}
+
+void hf_services_add_url(struct hf_services *services, enum hf_service_kind kind, const char *url)
+{
+    const char *scheme_end = strstr(url, "://");
+    const char *host = scheme_end != NULL ? scheme_end + 3 : url;
+    const char *path = host + strcspn(host, "/");
+    const char *login_end = memrchr(host, '@', (size_t)(path - host));
+
+    if (login_end != NULL)
+        host = login_end + 1;
+    add_address(services->identities[kind], host, (size_t)(path - host), "", path);
+}
+
+void hf_services_add_zookeeper(struct hf_services *services, const char *hosts, const char *root)
+{
+    while (*(hosts += strspn(hosts, ", ")) != '\0') {
+        const size_t size = strcspn(hosts, ", ");
+        const bool lacks_port = strcspn(hosts, ":@") >= size || hosts[size - 1] == ']';
+        add_address(services->identities[HF_SERVICE_ZOOKEEPER], hosts, size,
+                    lacks_port ? ":2181" : "", root);
+        hosts += size;
+    }
+}
+
+void hf_services_append(struct hf_services *services, const struct hf_services *more)
+{
+    for (size_t i = 0; i < HF_SERVICE_KINDS; i++) {
+        const char *text = more->identities[i];
+        for (struct hf_bytes line; next_line(&text, "", &line);)
+            add_line(services->identities[i], line);
+    }
+}
+
+static const char *deciding_key(const char *one, const char *other)
+{
+    return has_key(one, ID) && (has_key(other, ID) || !has_key(one, ADDRESS)) ? ID : ADDRESS;
+}
+
+/* A daemon lists the roots of its whole ZooKeeper tree. */
+static bool is_tree_of_daemon(const struct hf_services *services, const char *other)
+{
+    const char *daemon = services->identities[HF_SERVICE_HOLDFAST];
+    char address[HF_SERVICE_IDENTITY_SIZE];
+    struct hf_bytes id;
+
+    if (!next_line(&daemon, ID, &id))
+        return false;
+    snprintf(address, sizeof address, ADDRESS "daemon@%.*s", (int)(id.size - strlen(ID)),
+             (const char *)id.data + strlen(ID));
+    return has_key(other, address);
+}
+
+bool hf_services_include(const struct hf_services *services, enum hf_service_kind kind,
+                         const char *other)
+{
+    const char *own = services->identities[kind];
+    const char *key = deciding_key(own, other);
+
+    if (other[0] == '\0' || HF_MUTANT(services_of_one_kind_are_the_same))
+        return own[0] != '\0';
+    for (struct hf_bytes line; next_line(&own, key, &line);) {
+        if (has_line(other, line))
+            return true;
+    }
+    return kind == HF_SERVICE_ZOOKEEPER && is_tree_of_daemon(services, other);
+}
+
+void hf_services_missing_line(const struct hf_services *services, enum hf_service_kind kind,
+                              const char *other, char *out, size_t size)
+{
+    const char *own = services->identities[kind];
+    struct hf_bytes line;
+
+    out[0] = '\0';
+    if (next_line(&own, deciding_key(own, other), &line))
+        snprintf(out, size, "%.*s", (int)line.size, (const char *)line.data);
+}
+
+void hf_service_show(const char *identity, char *out, size_t size)
+{
+    const char *key = has_key(identity, ADDRESS) ? ADDRESS : ID;
+    struct hf_bytes line;
+
+    out[0] = '\0';
+    if (next_line(&identity, key, &line))
+        snprintf(out, size, "%.*s", (int)(line.size - strlen(key)),
+                 (const char *)line.data + strlen(key));
+}
