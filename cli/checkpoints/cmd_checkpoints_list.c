@@ -124,7 +124,7 @@ static uint64_t *listed_times(const struct hf_survey_directory *d)
 
     hf_assert(times != NULL);
     for (size_t i = 0; i < d->checkpoint_count; i++)
-        times[d->checkpoints[i].rank] = d->checkpoints[i].modified_ms;
+        times[d->checkpoints[i].rank] = d->checkpoints[i].written_ms;
     for (size_t i = 1; i < d->checkpoint_count; i++)
         times[i] = times[i] < times[i - 1] ? times[i] : times[i - 1];
     return times;
@@ -151,7 +151,7 @@ static void add_directory(struct catalogue *cat, const struct hf_survey_director
         snprintf(c.folder, sizeof c.folder, "%.*s%s", HF_GC_PATH_MAX, folder, name);
         hf_cli_checkpoint_identify(&c);
         snprintf(c.uri, sizeof c.uri, "%.*s%s", 3 * HF_GC_PATH_MAX / 2, uri, name);
-        add_checkpoint(cat, &c, found->modified_ms, times[found->rank], found->rank);
+        add_checkpoint(cat, &c, found->written_ms, times[found->rank], found->rank);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/storage/restored_times.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -131,6 +132,8 @@ static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_writ
     const struct hf_gc_checkpoint *own = hf_gc_checkpoints_find(&there, c->id);
     *out_written_ms = own != NULL ? own->modified_ms : 0;
     c->target->removes_last = own != NULL && there.count == 1;
+    if (status == HF_OK)
+        status = hf_restored_times_apply(c->files, c->target->roots[0], &there, err);
     *out_is_newest = may_be_newest(&there, c->job, c->id);
     if (status == HF_OK && own == NULL)
         status = c->files->ops->stat(c->files, c->folder, &entry, err);

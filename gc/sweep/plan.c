@@ -284,6 +284,11 @@ enum hf_status hf_gc_plan_written(struct hf_gc_plan *plan,
     return hf_gc_checkpoints_add(&plan->written, checkpoint);
 }
 
+struct hf_gc_checkpoints *hf_gc_plan_checkpoints(struct hf_gc_plan *plan)
+{
+    return &plan->written;
+}
+
 enum hf_status hf_gc_plan_order(struct hf_gc_plan *plan)
 {
     return plan->written.count == 0 ||

@@ -141,6 +141,7 @@ struct hf_gc_file {
 struct hf_gc_plan;
 /* gc/sweep/checkpoints.h */
 struct hf_gc_checkpoint;
+struct hf_gc_checkpoints;
 struct hf_gc_found;
 
 /* An empty plan. The settings are copied; the job id must be valid. NULL: no memory. */
@@ -165,6 +166,8 @@ void hf_gc_plan_mark_end(struct hf_gc_plan *plan, enum hf_status status);
  * minimum age shows that a job with this ID may be running, even if no source shows that job. */
 HF_MUST_USE enum hf_status hf_gc_plan_written(struct hf_gc_plan *plan,
                                               const struct hf_gc_checkpoint *checkpoint);
+/* Those checkpoints. Before they are ordered, the caller corrects the times that an undo has changed. */
+struct hf_gc_checkpoints *hf_gc_plan_checkpoints(struct hf_gc_plan *plan);
 /* Call after the marks. Finds the newest of those checkpoints by gc/newest.h, because an earlier run may
  * have left a higher ID. HF_NO_MEMORY. */
 HF_MUST_USE enum hf_status hf_gc_plan_order(struct hf_gc_plan *plan);

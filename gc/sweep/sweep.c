@@ -238,6 +238,10 @@ static enum hf_status mark_own(struct marking *m)
         status = hf_gc_plan_discarded(m->plan, sweep->discards[i]);
     for (size_t i = 0; status == HF_OK && i < sweep->also_count; i++)
         status = mark_also(m, sweep->also[i]);
+    /* A discard follows each commit, and deletes only the files of checkpoints that it names. */
+    if (status == HF_OK && sweep->found == NULL && sweep->review.date != NULL)
+        status = sweep->review.date(sweep->files, sweep->roots[0], hf_gc_plan_checkpoints(m->plan),
+                                    m->err);
     return status == HF_OK ? hf_gc_plan_order(m->plan) : status;
 }
 

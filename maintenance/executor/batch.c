@@ -132,7 +132,8 @@ static void call(struct hf_gc_batch *batch, struct hf_error *err)
         if (batch->each[i] != HF_OK)
             continue;
         if (batch->moves)
-            batch->call.moves[count] = (struct hf_gc_move){item->from, item->to, item->size};
+            batch->call.moves[count] =
+                (struct hf_gc_move){item->from, item->to, item->size, item->written_ms};
         else
             batch->call.paths[count] = item->from;
         batch->answers[count++] = HF_INTERNAL;

@@ -15,6 +15,7 @@ struct hf_gc_batched {
     /* For the callback. */
     size_t tag;
     uint64_t size;
+    uint64_t written_ms; /* see struct hf_gc_move */
     char reason[24];
     /* What is checked just before the call, for all files together. A file that fails the check is
      * not touched: its status is HF_NOT_FOUND, or HF_CONFLICT with `has_changed`. */

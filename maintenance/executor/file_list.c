@@ -498,7 +498,7 @@ static enum hf_status overwrite(struct replacing *r, const char *action, const s
         status = hf_access_create(files, staged, content, &access, r->err);
     if (status == HF_OK)
         status = files->ops->destructive->overwrite(
-            files, &(struct hf_gc_move){staged, r->at.path, content.size}, r->err);
+            files, &(struct hf_gc_move){staged, r->at.path, content.size, 0}, r->err);
     if (status == HF_OK)
         status = hf_gc_store_audit(
             &store,

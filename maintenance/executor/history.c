@@ -262,6 +262,7 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
         .from = from,
         .to = w->is_purge ? NULL : to,
         .size = entry->size,
+        .written_ms = w->is_second_pass ? entry->modified_ms : 0,
         .check = w->is_purge ? HF_GC_CHECK_EXISTS : HF_GC_CHECK_NOTHING};
     return w->mode == HF_GC_PERFORM ? hf_gc_batch_add(w->batch, &item, w->err)
                                     : count_file(w, &item);

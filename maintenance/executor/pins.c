@@ -207,7 +207,8 @@ enum hf_status hf_pin_survive_rewrite(struct hf_gc_files *files, const char *pat
     status = files->ops->create(files, empty, (struct hf_bytes){0}, err);
     if (status != HF_OK && status != HF_EXISTS)
         return status;
-    return files->ops->destructive->overwrite(files, &(struct hf_gc_move){empty, pin.path, 0}, err);
+    return files->ops->destructive->overwrite(files, &(struct hf_gc_move){empty, pin.path, 0, 0},
+                                              err);
 }
 
 /* ---------------------------------------------------------------------------- announcements */

@@ -53,8 +53,8 @@ static bool is_ended_job(const struct hf_survey_directory *directory)
 
 /* ---------------------------------------------------------------------------- undone runs */
 
-/* An undo in a bucket gives the restored objects a new time, with which they would displace the
- * checkpoints that are really the newest. The plan has their original times. */
+/* Version 0.7.0 and earlier left no notes of the checkpoints that they restored in a bucket
+ * (maintenance/storage/restored_times.h). Only the plan has their original times. */
 struct restored {
     struct hf_gc_store store;
     json_t *times; /* by the path of the `_metadata` */
@@ -114,14 +114,15 @@ static uint64_t newest_checkpoint_ms(const struct hf_survey_directory *directory
 
     for (size_t i = 0; i < directory->checkpoint_count; i++) {
         const struct hf_survey_checkpoint *checkpoint = &directory->checkpoints[i];
-        uint64_t written_ms = checkpoint->modified_ms;
+        uint64_t written_ms = checkpoint->written_ms;
         if (directory->kind == HF_SURVEY_SAVEPOINT)
             snprintf(path, sizeof path, "%s/_metadata", directory->path);
         else
             snprintf(path, sizeof path, "%s/chk-%" PRIu64 "/_metadata", directory->path,
                      checkpoint->id);
         const json_t *times = json_object_get(restored, path);
-        if (times != NULL && written_ms <= (uint64_t)json_integer_value(json_array_get(times, 1)))
+        if (times != NULL && written_ms == checkpoint->modified_ms &&
+            written_ms <= (uint64_t)json_integer_value(json_array_get(times, 1)))
             written_ms = (uint64_t)json_integer_value(json_array_get(times, 0));
         if (written_ms > newest_ms)
             newest_ms = written_ms;

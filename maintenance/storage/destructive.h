@@ -17,6 +17,9 @@ struct hf_gc_move {
     const char *from;
     const char *to;
     uint64_t size;
+    /* For a `_metadata` that returns from the trash: its time before the deletion, which move_many
+     * preserves in a bucket (restored_times.h). Otherwise 0. */
+    uint64_t written_ms;
 };
 
 struct hf_destructive_ops {

@@ -19,6 +19,7 @@
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/destructive.h"
 #include "maintenance/storage/object_files.h"
+#include "maintenance/storage/restored_times.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -451,6 +452,38 @@ static enum hf_status copy_compare(void *arg, size_t i, struct hf_error *err)
     return HF_OK;
 }
 
+static enum hf_status time_note(void *arg, size_t i, struct hf_error *err)
+{
+    struct many *m = arg;
+    const struct hf_gc_stat *copy = &m->targets[i];
+
+    if (m->each[i] != HF_OK || m->moves[i].written_ms == 0 || copy->status != HF_OK)
+        return HF_OK;
+    m->each[i] = hf_restored_times_add(&m->of->files, copy->path, copy->modified_ms,
+                                       m->moves[i].written_ms, err);
+    if (m->each[i] != HF_OK && m->err != NULL)
+        *m->err = *err;
+    return HF_OK;
+}
+
+/* A file leaves the trash only after its note exists, so a repeated undo completes a killed one. */
+static void times_note(struct many *m, struct hf_gc_stat *targets, size_t count)
+{
+    bool has_time = false;
+
+    for (size_t i = 0; i < count; i++) {
+        has_time |= m->each[i] == HF_OK && m->moves[i].written_ms != 0;
+        targets[i] = (struct hf_gc_stat){.path = m->moves[i].to};
+    }
+    if (!has_time)
+        return;
+    enum hf_status status = hf_gc_files_stat_many(&m->of->files, targets, count, m->err);
+    if (status == HF_OK)
+        status = hf_concurrent_each(count, time_note, m, m->err);
+    for (size_t i = 0; status != HF_OK && i < count; i++)
+        m->each[i] = status;
+}
+
 /* Originals are removed only once their copy has been confirmed. The targets are checked first,
  * because servers without conditional copies would overwrite them. */
 static enum hf_status object_move_many(struct hf_gc_files *files, const struct hf_gc_move *moves,
@@ -477,6 +510,8 @@ static enum hf_status object_move_many(struct hf_gc_files *files, const struct h
     m.err = err;
     (void)many_call(&m, count, copy_start, copy_end, err);
     (void)!hf_concurrent_each(count, copy_compare, &m, NULL);
+    if (targets != NULL)
+        times_note(&m, targets, count);
     return many_remove(&m, count, err);
 }
 
@@ -484,7 +519,7 @@ static enum hf_status object_move_many(struct hf_gc_files *files, const struct h
 static enum hf_status object_move(struct hf_gc_files *files, const char *from, const char *to,
                                   struct hf_error *err)
 {
-    const struct hf_gc_move move = {from, to, 0};
+    const struct hf_gc_move move = {.from = from, .to = to};
     enum hf_status each;
 
     return files->ops->destructive->move_many(files, &move, 1, false, &each, err);

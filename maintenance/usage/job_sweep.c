@@ -160,6 +160,13 @@ static enum hf_status mark(struct job *job, struct hf_error *err)
             hf_gc_plan_discarded(job->plan, d->checkpoints[i].id) != HF_OK)
             status = hf_surveying_no_memory(err);
     }
+    const struct hf_gc_checkpoints *kept = hf_gc_plan_checkpoints(job->plan);
+    for (size_t i = 0; i < kept->count; i++) {
+        const struct hf_survey_checkpoint *listed =
+            hf_surveyed_checkpoint(job->d, kept->list[i].id);
+        if (listed != NULL && listed->modified_ms == kept->list[i].modified_ms)
+            kept->list[i].modified_ms = listed->written_ms;
+    }
     if (status == HF_OK && hf_gc_plan_order(job->plan) != HF_OK)
         status = hf_surveying_no_memory(err);
     const uint64_t missing = missing_checkpoint(job, true);

@@ -1,12 +1,14 @@
 /* Sorts the entries of one listing into directories. The entries come in any order, so a directory
  * whose kind is not certain is resolved at the end. */
 #include "gc/newest.h"
+#include "maintenance/storage/restored_times.h"
 #include "maintenance/usage/survey_parts.h"
 
 #include "gc/sweep/job_results.h"
 #include "maintenance/usage/layout.h"
 #include "maintenance/usage/problems.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +17,7 @@ struct listing {
     struct hf_surveying *s;
     size_t top;
     bool keeps_files;
+    bool may_have_restored_times;
     /* Consecutive entries are mostly in one directory. */
     struct hf_surveyed *last;
     size_t record_bytes;
@@ -83,8 +86,10 @@ static enum hf_status checkpoint_add(struct listing *l, uint64_t id,
     if (all == NULL)
         return hf_surveying_no_memory(&l->err);
     d->checkpoints = all;
-    all[d->checkpoint_count++] = (struct hf_survey_checkpoint){
-        .id = id, .size = entry->size, .modified_ms = entry->modified_ms};
+    all[d->checkpoint_count++] = (struct hf_survey_checkpoint){.id = id,
+                                                               .size = entry->size,
+                                                               .modified_ms = entry->modified_ms,
+                                                               .written_ms = entry->modified_ms};
     return HF_OK;
 }
 
@@ -153,6 +158,8 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     const bool is_directory = entry->kind == HF_GC_DIRECTORY || is_marker;
 
     path.size -= is_marker;
+    l->may_have_restored_times |=
+        strstr(entry->path, l->s->options->skips_state ? "/.holdfast" : HF_RESTORED_TIMES) != NULL;
     const struct hf_layout layout = hf_layout_of(path, l->top, is_directory);
     const size_t skip = l->top + (layout.size > l->top);
     enum hf_status status =
@@ -252,6 +259,29 @@ static int by_job(const void *a, const void *b)
                   (*(struct hf_surveyed *const *)b)->is.job);
 }
 
+/* The notes of the listed directory's own checkpoints are outside the listing. */
+static enum hf_status date_checkpoints(void *arg, size_t index, struct hf_error *err)
+{
+    const struct listing *l = arg;
+    struct hf_survey_directory *d = l->s->is.directories[index];
+    struct hf_restored_times restored = {.files = l->s->is.files};
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = HF_OK;
+
+    if (d->checkpoint_count == 0 || (!l->may_have_restored_times && d->path[0] != '\0'))
+        return HF_OK;
+    const size_t size = strlen(hf_survey_path(&l->s->is, d, path));
+    for (size_t i = 0; status == HF_OK && i < d->checkpoint_count; i++) {
+        struct hf_survey_checkpoint *checkpoint = &d->checkpoints[i];
+        path[size] = '\0';
+        if (checkpoint->id != 0 || d->kind == HF_SURVEY_JOB)
+            snprintf(path + size, sizeof path - size, "/chk-%" PRIu64, checkpoint->id);
+        status = hf_restored_times_get(&restored, path, &checkpoint->written_ms, err);
+    }
+    hf_restored_times_release(&restored);
+    return status;
+}
+
 /* False: no memory. */
 static bool rank_checkpoints(struct hf_survey_directory *d)
 {
@@ -263,7 +293,7 @@ static bool rank_checkpoints(struct hf_survey_directory *d)
         return false;
     for (size_t i = 0; i < d->checkpoint_count; i++)
         dated[i] =
-            (struct hf_dated_checkpoint){d->checkpoints[i].id, d->checkpoints[i].modified_ms, i};
+            (struct hf_dated_checkpoint){d->checkpoints[i].id, d->checkpoints[i].written_ms, i};
     hf_sort_newest_first(d->job, dated, d->checkpoint_count);
     for (size_t i = 0; i < d->checkpoint_count; i++)
         d->checkpoints[dated[i].index].rank = (uint32_t)i;
@@ -323,6 +353,8 @@ enum hf_status hf_survey_list(struct hf_surveying *s, bool keeps_files, struct h
     enum hf_status status = hf_survey_walk(s, s->is.path, true, on_entry, &l, err);
     if (status == HF_OK)
         status = drop_uncertain(&l);
+    if (status == HF_OK && s->is.files->ops->flat)
+        status = hf_gc_files_each(s->is.files, s->is.count, date_checkpoints, &l, err);
     if (status != HF_OK)
         return l.err.status != HF_OK ? hf_error_set(err, status, "%s", l.err.text) : status;
     if (s->is.count > 0)

@@ -77,6 +77,8 @@ struct hf_survey_checkpoint {
     uint64_t id; /* N of chk-N; 0 for a savepoint */
     uint64_t size;
     uint64_t modified_ms;
+    /* Earlier than that if an undo has restored it in a bucket. */
+    uint64_t written_ms;
     /* Its place in the order of gc/newest.h; 0 for the directory's newest checkpoint. */
     uint32_t rank;
     /* Its job has expired, and no root or pin holds it. */

@@ -12,6 +12,7 @@
 #include "gc/newest.h"
 #include "loop/clock.h"
 #include "maintenance/storage/mounts.h"
+#include "maintenance/storage/restored_times.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -54,6 +55,7 @@ struct listing {
     char path[HF_GC_FILES_PATH_MAX];
     json_t *found;
     size_t count;
+    struct hf_restored_times restored;
     struct hf_error failure;
 };
 
@@ -81,8 +83,16 @@ static enum hf_status found_add(struct listing *l, struct hf_bytes name, uint64_
 static enum hf_status on_metadata(void *arg, const struct hf_gc_entry *entry)
 {
     const struct hf_bytes name = {(const uint8_t *)entry->path, strcspn(entry->path, "/")};
+    struct listing *l = arg;
+    char path[HF_GC_FILES_PATH_MAX];
+    uint64_t written_ms = entry->modified_ms;
 
-    return found_add(arg, name, entry->modified_ms);
+    enum hf_status status =
+        hf_gc_path(path, &l->failure, "%.*s/%.*s", (int)hf_path_size(l->path, 0), l->path,
+                   (int)name.size, entry->path);
+    if (status == HF_OK)
+        status = hf_restored_times_get(&l->restored, path, &written_ms, &l->failure);
+    return status == HF_OK ? found_add(l, name, written_ms) : status;
 }
 
 static enum hf_status on_directory(void *arg, const struct hf_gc_entry *entry)
@@ -114,9 +124,11 @@ enum hf_status hf_checkpoints_in(struct hf_files_by_uri *places, const char *dir
         return status;
     l.path[hf_path_size(l.path, 1)] = '\0';
     const struct hf_gc_files_ops *ops = l.files->ops;
+    l.restored.files = l.files;
     status = ops->list_within != NULL
                  ? ops->list_within(l.files, l.path, prefix, "_metadata", on_metadata, &l, err)
                  : ops->list(l.files, l.path, false, on_directory, &l, err);
+    hf_restored_times_release(&l.restored);
     if (l.failure.status != HF_OK)
         return hf_error_set(err, l.failure.status, "%s", l.failure.text);
     if (status != HF_NOT_FOUND)
@@ -430,19 +442,31 @@ static void add_directory(struct search *s)
         insert(s, i, unrecorded[i], "directory");
 }
 
+static void take_time(const struct search *s, json_t *candidate)
+{
+    const char *uri = hf_json_text(candidate, "path");
+    struct hf_restored_times restored = {0};
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+
+    if (hf_gc_path_in(path, NULL, uri, "_metadata") == HF_OK &&
+        hf_files_by_uri_look(s->places, path, &entry, NULL) == HF_OK &&
+        hf_files_by_uri_find(s->places, uri, &restored.files, path, NULL) == HF_OK &&
+        hf_restored_times_get(&restored, path, &entry.modified_ms, NULL) == HF_OK)
+        json_object_set_new(candidate, "written_ms", json_integer((json_int_t)entry.modified_ms));
+    hf_restored_times_release(&restored);
+}
+
 /* A candidate of unknown age may be the newest. */
 static void add_by_time(const struct search *s, json_t *candidate, const char *origin)
 {
     const char *path = hf_json_text(candidate, "path");
-    char metadata[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_entry entry;
     size_t at = 0;
 
     if (is_candidate(s, path))
         return;
-    if (time_of(candidate) == 0 && hf_gc_path_in(metadata, NULL, path, "_metadata") == HF_OK &&
-        hf_files_by_uri_look(s->places, metadata, &entry, NULL) == HF_OK)
-        json_object_set_new(candidate, "written_ms", json_integer((json_int_t)entry.modified_ms));
+    if (time_of(candidate) == 0)
+        take_time(s, candidate);
     while (time_of(candidate) != 0 && at < json_array_size(s->candidates) &&
            (time_of(json_array_get(s->candidates, at)) > time_of(candidate) ||
             time_of(json_array_get(s->candidates, at)) == 0))

@@ -115,8 +115,7 @@ class GeneratedTrees(Agreement):
             verified = [self.holdfast("checkpoints", "verify", self.uri(job.newest)).code for job in ended]
             self.assertEqual((undone.code == 0, [code == 0 for code in verified]),
                              (all(job.fault != "state" for job in ended), [job.fault != "state" for job in ended]), self.explain("undo and verify disagree"))
-            # A bucket gives restored objects new times, and only the times show which run is the later one.
-            expected = {job.directory: job.newest_restorable for job in ended if job.history != "restarted" or not self.storage.is_remote}
+            expected = {job.directory: job.newest_restorable for job in ended}
             advice = self.json("checkpoints", "restore-advice", "--folder", root)["jobs"]
             self.agree("restore-advice", {path: each["restore"]["from"]["id"] for each in advice if (path := self.path(each["directory"])) in expected}, expected)
             mirrored = self.json("checkpoints", "mirror", root, self.uri(self.cp2))["jobs"]

@@ -2,6 +2,7 @@
 import fcntl
 import json
 import os
+import shutil
 import re
 import shlex
 
@@ -153,13 +154,16 @@ class Policy(Retention):
         self.assertEqual(self.user_files(), {})
 
     def test_a_checkpoint_that_an_undo_restored_in_a_bucket_is_not_the_newest(self):
-        self.reset(in_bucket=True)
-        self.ended(self.cp1)
-        newest, _ = self.ended(self.cp1, JOB_B)
-        self.prepare("undo", self.undo_id(self.retain(*MONTH, "--keep", "1", "--holdfast")))
-        self.wait(2 * DAY)
-        self.retain(*MONTH, "--keep", "1", "--holdfast")
-        self.assert_intact(newest)
+        for by_older_version in (False, True):
+            self.reset(in_bucket=True)
+            self.ended(self.cp1)
+            newest, _ = self.ended(self.cp1, JOB_B)
+            self.prepare("undo", self.undo_id(self.retain(*MONTH, "--keep", "1", "--holdfast")))
+            if by_older_version:
+                shutil.rmtree(f"{self.cp1}/.holdfast/restored")
+            self.wait(2 * DAY)
+            self.retain(*MONTH, "--keep", "1", "--holdfast")
+            self.assert_intact(newest)
 
     def test_savepoints_expire_only_with_their_own_option(self):
         copy, old, newest = (self.savepoint(name) for name in ("savepoint-before-the-migration", "savepoint-aaaaaa-000000000001", "savepoint-aaaaaa-000000000002"))

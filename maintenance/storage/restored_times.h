@@ -1,0 +1,41 @@
+/* maintenance/storage/restored_times.h: when a checkpoint in a bucket was written, if an undo has
+ * restored it since. A bucket gives each copy a new time, with which a checkpoint of an earlier run would
+ * count as the newest (gc/newest.h).
+ *
+ * The undo leaves an empty object in `.holdfast/restored`, whose name has both times of the `_metadata`
+ * (docs/internals/storage-format.md). It applies only while the `_metadata` has the new time, so it never
+ * dates a later checkpoint of the same name. Use the original time to order checkpoints, and never to
+ * decide that a file is old enough to be deleted. */
+#ifndef HF_MAINTENANCE_STORAGE_RESTORED_TIMES_H
+#define HF_MAINTENANCE_STORAGE_RESTORED_TIMES_H
+
+#include "gc/sweep/checkpoints.h"
+
+#include <jansson.h>
+
+/* In the path of each note. */
+#define HF_RESTORED_TIMES "/.holdfast/restored"
+
+/* Set `files`, and zero the rest. The checkpoints of one directory share one listing. */
+struct hf_restored_times {
+    struct hf_gc_files *files;
+    json_t *listings;
+};
+void hf_restored_times_release(struct hf_restored_times *times);
+
+/* `checkpoint` is the path of a directory whose `_metadata` has the time *ms. Replaces that with the
+ * original time if there is a note. Makes no request on a storage whose moves keep the times. Notes that
+ * this user may not list count as absent. */
+HF_MUST_USE enum hf_status hf_restored_times_get(struct hf_restored_times *times,
+                                                 const char *checkpoint, uint64_t *ms,
+                                                 struct hf_error *err);
+/* The same for the checkpoints in a job's directory, unless there are too few to have an order. */
+HF_MUST_USE enum hf_status hf_restored_times_apply(struct hf_gc_files *files, const char *job,
+                                                   struct hf_gc_checkpoints *checkpoints,
+                                                   struct hf_error *err);
+/* Records that the `_metadata` at this path, with the time `restored_ms`, had the time `written_ms`. */
+HF_MUST_USE enum hf_status hf_restored_times_add(struct hf_gc_files *files, const char *metadata,
+                                                 uint64_t restored_ms, uint64_t written_ms,
+                                                 struct hf_error *err);
+
+#endif
