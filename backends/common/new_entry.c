@@ -23,9 +23,9 @@ static struct hf_new_access inherited(int directory, mode_t mode)
     if (fstat(directory, &st) != 0)
         return access;
     const bool is_shared = st.st_uid != access.uid || (st.st_mode & 022) != 0;
-    if ((mode & 077) != 0 && (st.st_mode & S_ISVTX) == 0 &&
+    if ((mode & 077) != 0 && ((st.st_mode & S_ISVTX) == 0 || (mode & HF_NEW_COMMON) != 0) &&
         (is_shared || (mode & HF_NEW_INHERITS) != 0))
-        access = (struct hf_new_access){access.uid, st.st_gid, st.st_mode & (S_ISGID | 0777)};
+        access = (struct hf_new_access){access.uid, st.st_gid, st.st_mode & 03777};
     if (access.uid == 0 && st.st_uid != 0)
         access = (struct hf_new_access){st.st_uid, st.st_gid, access.mode};
     return access;
@@ -178,6 +178,8 @@ int hf_new_directory(int directory, const char *name, mode_t mode)
     if (is_taken(directory, name))
         return -1;
     struct hf_new_access access = inherited(directory, mode);
+    if ((access.mode & S_ISVTX) != 0)
+        access.mode &= S_ISGID | 0755;
     if (geteuid() == 0 && (access.uid != 0 || access.mode != 0)) {
         access.mode = access.mode != 0 ? access.mode : plain & 0755;
         return hf_new_directory_as(directory, name, &access);

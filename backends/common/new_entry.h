@@ -19,6 +19,8 @@
 
 /* In a mode: the entry gets the permissions of its directory even if only this user can write there. */
 enum { HF_NEW_INHERITS = 1 << 16 };
+/* In a mode: the sticky bit does not prevent that, but others cannot write to a new directory. */
+enum { HF_NEW_COMMON = 1 << 17 };
 
 struct hf_new_access {
     uid_t uid;

@@ -85,7 +85,8 @@ const struct hf_cli_command hf_command_gc_undo = {
     .examples = {{"gc undo 20261223T171500Z-04d2", "Restore the files of a run"}},
     .exits = {{4, "the run does not exist, or belongs to another job than --job-folder"},
               {5,
-               "not all files could be restored, a restored checkpoint lacks a shared file, or "
-               "another run holds the lock"},
+               "not all files could be restored, a restored checkpoint lacks a shared file, "
+               "another run holds the lock, or Flink's user is locked out"},
+              {8, "a directory is not mounted here, or Flink's user may be locked out"},
               {10, "a restored checkpoint has a corrupt file"}},
 };

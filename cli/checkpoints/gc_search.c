@@ -108,7 +108,7 @@ static enum hf_status store_read(struct reading *r, struct hf_error *err)
     struct hf_gc_history run;
 
     if (s->id == NULL)
-        return hf_gc_history_list(&r->store, HF_GC_HEADS, on_run, r, err);
+        return hf_gc_history_list(&r->store, HF_GC_ALL_HEADS, on_run, r, err);
     enum hf_status status = hf_gc_history_read(&r->store, s->id, HF_GC_HEADS, &run, err);
     if (status == HF_OK && counts(r, &run) && s->found == NULL)
         s->found = json_incref(r->place);

@@ -12,6 +12,7 @@
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/empty_directories.h"
 #include "maintenance/executor/plan_file.h"
+#include "maintenance/executor/plan_readers.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -264,6 +265,8 @@ enum hf_status hf_gc_apply(const struct hf_gc_apply *apply, struct hf_gc_done *d
         hf_gc_plan_read(store, apply->id, &a.head, find_metadata, &a.recheck.affects_pins, err);
     if (status == HF_OK && a.head.trash)
         status = hf_gc_plan_publish(store, apply->id, err);
+    if (status == HF_OK)
+        status = hf_plan_readers_limit(store, apply->id, err);
     if (status != HF_OK)
         return status;
     for (size_t i = 0; i < a.head.root_count; i++)

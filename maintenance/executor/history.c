@@ -9,12 +9,15 @@
 #include "maintenance/executor/nested_directories.h"
 #include "maintenance/executor/trash_directories.h"
 #include "maintenance/storage/concurrent.h"
+#include "maintenance/storage/denial.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
+#include "maintenance/storage/mounts.h"
 #include "maintenance/verify/verifier.h"
 
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 /* Files that are looked up together. */
 enum { LOOKUPS_MAX = 10 * 1000 };
@@ -69,6 +72,7 @@ struct listing {
     void *arg;
     struct hf_concurrent_lock visiting;
     enum hf_status stopped; /* by the visitor */
+    struct hf_error denied; /* the first plan that is closed to this user */
 };
 
 static enum hf_status list_one(void *arg, const char *id, struct hf_error *err)
@@ -78,6 +82,11 @@ static enum hf_status list_one(void *arg, const char *id, struct hf_error *err)
     struct hf_error why = {0};
     enum hf_status status = hf_gc_history_read(l->store, id, l->depth, &run, &why);
 
+    if (status != HF_OK && l->store->files->ops->access != NULL && hf_storage_is_denial(&why)) {
+        if (l->denied.status == HF_OK)
+            l->denied = why;
+        return HF_OK;
+    }
     if (status != HF_OK)
         return is_unusable(status) || !hf_gc_store_is_remote(l->store)
                    ? HF_OK
@@ -94,7 +103,10 @@ enum hf_status hf_gc_history_list(struct hf_gc_store *store, enum hf_gc_history_
 {
     struct listing listing = {.store = store, .depth = depth, .visit = visit, .arg = arg};
 
-    return hf_gc_plan_each(store, UINT64_MAX, list_one, &listing, err);
+    enum hf_status status = hf_gc_plan_each(store, UINT64_MAX, list_one, &listing, err);
+    return status == HF_OK && depth == HF_GC_ALL_HEADS && listing.denied.status != HF_OK
+               ? hf_error_set(err, listing.denied.status, "%s", listing.denied.text)
+               : status;
 }
 
 /* ---------------------------------------------------------------------------- the walk */
@@ -321,6 +333,22 @@ static enum hf_status check_server(struct hf_gc_store *store, const struct hf_gc
 
 /* ---------------------------------------------------------------------------- undo */
 
+/* A changelog directory can be on another file system, with its own trash. Without its files, the undo
+ * would restore checkpoints that look complete. */
+static enum hf_status check_mounts(const struct hf_gc_store *store, const struct hf_gc_history *run,
+                                   struct hf_error *err)
+{
+    for (size_t i = 1; !hf_gc_store_is_remote(store) && i < run->head.root_count; i++) {
+        const char *root = run->head.roots[i];
+        if (root[0] != '\0' && !store->guarded && hf_mount_of_directory(root) < HF_MOUNT_IN_USE)
+            return hf_error_set(err, HF_UNAVAILABLE,
+                                "nothing was restored: %.300s is not mounted here. Mount it, or if "
+                                "it is lost, create that directory to restore the other files",
+                                root);
+    }
+    return HF_OK;
+}
+
 static enum hf_status read_for_undo(struct hf_gc_store *store, const char *id,
                                     struct hf_gc_history *run, struct hf_error *err)
 {
@@ -337,6 +365,8 @@ static enum hf_status read_for_undo(struct hf_gc_store *store, const char *id,
                             "%s deleted its files permanently (--delete): they can be restored "
                             "only from backups or object versions of the storage",
                             id);
+    if (status == HF_OK)
+        status = check_mounts(store, run, err);
     if (status == HF_OK)
         status = check_server(store, run, err);
     return status == HF_FOREIGN ? (err->status = HF_CONFLICT) : status;
@@ -384,7 +414,7 @@ static enum hf_status count_lost(struct walk *w)
         return HF_OK;
     if (w->store->folder[0] != '\0') {
         status = hf_gc_store_path(w->store, "audit", "", "", path, w->err);
-        if (status == HF_OK)
+        if (status == HF_OK && access(path, R_OK) == 0)
             status =
                 hf_gc_store_lines(hf_files_folder(), path, tally_line, &tally, &has_audit, w->err);
     }
@@ -512,6 +542,10 @@ enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone, struct hf_e
     if (undone->verdicts.text[HF_UNDO_CORRUPT][0] != '\0')
         return hf_error_set(err, HF_CORRUPT, "%s. Restore that file from a backup or a mirror",
                             undone->verdicts.text[HF_UNDO_CORRUPT]);
+    if (undone->verdicts.text[HF_UNDO_NOT_MOUNTED][0] != '\0')
+        return hf_error_set(err, HF_UNAVAILABLE,
+                            "%s. Mount it, or undo its deletion, and repeat this undo",
+                            undone->verdicts.text[HF_UNDO_NOT_MOUNTED]);
     return HF_OK;
 }
 
@@ -630,6 +664,28 @@ static enum hf_status skip_foreign(struct hf_gc_purge *purge, struct hf_error *e
     return HF_OK;
 }
 
+/* In a directory with the sticky bit, each user's runs are closed to the others. */
+static bool is_of_other_user(const struct hf_gc_store *store, const char *id)
+{
+    char plans[HF_GC_FILES_PATH_MAX];
+    char plan[HF_GC_FILES_PATH_MAX];
+
+    return !hf_gc_store_is_remote(store) &&
+           hf_gc_store_path(store, "plans", "", "", plans, NULL) == HF_OK &&
+           hf_gc_store_path(store, "plans", id, "", plan, NULL) == HF_OK &&
+           access(plans, W_OK) == 0 && access(plan, W_OK) != 0;
+}
+
+static enum hf_status skip_other_user(struct hf_gc_purge *purge, const char *id,
+                                      struct hf_error *err)
+{
+    hf_error_set(err, HF_CONFLICT,
+                 "run %s belongs to another user, and was not purged; purge it as that user or as "
+                 "root",
+                 id);
+    return skip_foreign(purge, err);
+}
+
 static enum hf_status purge_one(void *arg, const char *id, struct hf_error *err)
 {
     struct purging *p = arg;
@@ -646,8 +702,13 @@ static enum hf_status purge_one(void *arg, const char *id, struct hf_error *err)
     if (status != HF_OK || (local.is_local && !is_due(purge, &local)))
         return status;
     status = hf_gc_history_read(p->store, id, HF_GC_SUMS, &w.run, err);
+    if (status != HF_OK && p->store->files->ops->access != NULL && hf_storage_is_denial(err))
+        return w.run.marks.undone || !is_due(purge, &w.run.marks) ? HF_OK
+                                                                  : skip_other_user(purge, id, err);
     if (status != HF_OK || !hf_gc_history_is_of(&w.run, purge->job))
         return is_unusable(status) ? HF_OK : status;
+    if (is_of_other_user(p->store, id))
+        return w.run.marks.undone ? HF_OK : skip_other_user(purge, id, err);
     bool is_purged = w.run.marks.purged;
     if (is_due(purge, &w.run.marks)) {
         status = check_server(p->store, &w.run, err);

@@ -22,8 +22,9 @@ struct hf_gc_history {
  * status. */
 typedef enum hf_status (*hf_gc_history_visit)(void *arg, const struct hf_gc_history *plan);
 /* A plan may name millions of files. HF_GC_HEADS reads the first line of each alone, and leaves
- * `files` and `bytes` at 0. */
-enum hf_gc_history_depth { HF_GC_SUMS, HF_GC_HEADS };
+ * `files` and `bytes` at 0. With HF_GC_ALL_HEADS, a list also fails at its end if it has left out a plan
+ * that is closed to this user. */
+enum hf_gc_history_depth { HF_GC_SUMS, HF_GC_HEADS, HF_GC_ALL_HEADS };
 /* Lists all plans, in no order. Damaged ones are left out, so that they do not hide the
  * others. */
 HF_MUST_USE enum hf_status hf_gc_history_list(struct hf_gc_store *store,
@@ -101,7 +102,7 @@ struct hf_gc_purge {
     struct hf_gc_held unknown;
     /* Out: clusters whose unreadable roots have kept no plan; "": none. */
     char not_checked[HF_ERROR_TEXT_MAX];
-    /* Out: the first plan that was skipped because it ran on another server. With `id`, the purge
+    /* Out: the first plan that was skipped because it ran on another server or as another user. With `id`, the purge
      * fails instead. */
     struct hf_error elsewhere;
     /* Out: plans whose trash was emptied, and files that were deleted. */

@@ -49,6 +49,12 @@ static enum hf_status part_path(struct copy copy, const char *id, unsigned part,
     return path_in(copy, id, part == 0 ? "plan" : name, out, err);
 }
 
+enum hf_status hf_gc_plan_part_path(const struct hf_gc_store *store, const char *id, unsigned part,
+                                    char *out, struct hf_error *err)
+{
+    return part_path(storage_copy(store), id, part, out, err);
+}
+
 static bool has_plan(struct copy copy, const char *id)
 {
     char path[HF_GC_FILES_PATH_MAX];
@@ -85,7 +91,7 @@ enum hf_status hf_gc_plan_create(const struct hf_gc_store *store, const char *id
         status = hf_safe_place(folder, &place, err);
     if (status != HF_OK)
         return status;
-    if (hf_new_directory(place.folder, place.name, 0666 | HF_NEW_INHERITS) != 0)
+    if (hf_new_directory(place.folder, place.name, 0666 | HF_NEW_INHERITS | HF_NEW_COMMON) != 0)
         return hf_safe_errno(err, folder);
     return hf_gc_store_file(out_path, O_WRONLY | O_CREAT | O_EXCL, "w", out, err);
 }

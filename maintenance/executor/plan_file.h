@@ -43,6 +43,9 @@ bool hf_gc_is_metadata(const char *path);
 HF_MUST_USE enum hf_status hf_gc_plan_create(const struct hf_gc_store *store, const char *id,
                                              char out_path[HF_GC_FILES_PATH_MAX], FILE **out,
                                              struct hf_error *err);
+/* The path of a part of the plan on store->files. The parts count from 0. */
+HF_MUST_USE enum hf_status hf_gc_plan_part_path(const struct hf_gc_store *store, const char *id,
+                                                unsigned part, char *out, struct hf_error *err);
 /* Whether the path is UTF-8 and does not contain "..". */
 bool hf_gc_plan_can_hold(const char *path);
 /* HF_INVALID: a plan cannot hold the path, so the file must be left out.

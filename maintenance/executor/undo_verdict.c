@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/mutant.h"
 #include "maintenance/storage/files_object.h"
+#include "maintenance/storage/mounts.h"
 #include "maintenance/verify/verifier.h"
 
 #include <string.h>
@@ -88,6 +89,12 @@ static enum hf_status classify(const struct hf_gc_store *store, const struct hf_
     *out_fault = v->verdict == HF_NOT_CHECKED ? HF_UNDO_NOT_CHECKED
                  : v->is_metadata_read        ? HF_UNDO_CORRUPT
                                               : HF_UNDO_INCOMPLETE;
+    json_array_foreach(*out_fault == HF_UNDO_NOT_CHECKED ? v->problems : NULL, i, problem)
+    {
+        const char *file = hf_json_text(problem, "path");
+        if (file[0] == '/' && hf_mount_of_file(file) == HF_MOUNT_UNKNOWN)
+            *out_fault = HF_UNDO_NOT_MOUNTED;
+    }
     json_array_foreach(*out_fault == HF_UNDO_CORRUPT ? v->problems : NULL, i, problem)
     {
         const char *file = hf_json_text(problem, "path");

@@ -11,7 +11,8 @@ enum hf_undo_fault {
     /* The checkpoint was unusable before the run: its `_metadata` is corrupt, or one of its exclusive
      * files is missing and in no trash. */
     HF_UNDO_INCOMPLETE,
-    HF_UNDO_NOT_CHECKED,
+    HF_UNDO_NOT_MOUNTED, /* a file's directory, or it was deleted (maintenance/storage/mounts.h) */
+    HF_UNDO_NOT_CHECKED, /* for another reason, such as a file on another remote storage */
     HF_UNDO_FAULT_COUNT
 };
 

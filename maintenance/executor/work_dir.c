@@ -6,6 +6,7 @@
  * backends/common/safe_folder.h, which does not follow other users' links. */
 #include "maintenance/executor/work_dir.h"
 
+#include "backends/common/new_entry.h"
 #include "maintenance/storage/files_folder.h"
 #include "backends/common/safe_folder.h"
 #include "base/date.h"
@@ -23,6 +24,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+enum { COMMON = 0666 | HF_NEW_COMMON };
 enum { LINE_MAX_SIZE = 64 * 1024 }; /* a path of the longest, every byte escaped */
 
 /* Bytes of the path before its last slash. */
@@ -107,11 +109,10 @@ static enum hf_status make_own(const char *path, struct hf_error *err)
     return status;
 }
 
-static bool root_opens_parent(const struct hf_gc_store *store, struct hf_safe_place *place,
-                              struct stat *parent)
+static bool opens_parent(const struct hf_gc_store *store, struct hf_safe_place *place,
+                         struct stat *parent)
 {
-    return geteuid() == 0 && hf_safe_place(store->folder, place, NULL) == HF_OK &&
-           fstat(place->folder, parent) == 0;
+    return hf_safe_place(store->folder, place, NULL) == HF_OK && fstat(place->folder, parent) == 0;
 }
 
 /* Root gives a new `.holdfast` to another user, so a daemon that runs as root accepts an owner who
@@ -122,19 +123,19 @@ static bool root_accepts(const struct hf_gc_store *store)
     struct stat parent;
     struct stat st;
 
-    return root_opens_parent(store, &place, &parent) &&
+    return geteuid() == 0 && opens_parent(store, &place, &parent) &&
            fstatat(place.folder, place.name, &st, AT_SYMLINK_NOFOLLOW) == 0 && st.st_uid != 0 &&
            (st.st_uid == parent.st_uid ||
             ((parent.st_mode & S_ISVTX) == 0 && (parent.st_mode & 022) != 0));
 }
 
-/* Where the sticky bit protects `.holdfast`, such a daemon creates it for itself. */
-static void root_reserve(const struct hf_gc_store *store)
+/* Where the sticky bit protects `.holdfast`, the daemon creates it for itself. */
+static void reserve(const struct hf_gc_store *store)
 {
     hf_auto_fd struct hf_safe_place place = {.folder = -1};
     struct stat parent;
 
-    if (root_opens_parent(store, &place, &parent) && (parent.st_mode & S_ISVTX) != 0)
+    if (opens_parent(store, &place, &parent) && (parent.st_mode & S_ISVTX) != 0)
         (void)mkdirat(place.folder, place.name, 0755);
 }
 
@@ -145,7 +146,7 @@ static enum hf_status open_folder(struct hf_gc_store *store, struct hf_error *er
 
     snprintf(path, sizeof path, "%s/plans/", store->folder);
     if (store->guarded)
-        root_reserve(store);
+        reserve(store);
     enum hf_status status = hf_files_folder_make(path, err);
     if (status != HF_OK || !store->guarded || root_accepts(store))
         return status;
@@ -158,7 +159,7 @@ enum hf_status hf_gc_store_file(const char *path, int flags, const char *mode, F
 {
     int fd;
 
-    enum hf_status status = hf_safe_open(path, flags, 0666, &fd, err);
+    enum hf_status status = hf_safe_open(path, flags, COMMON, &fd, err);
     if (status != HF_OK)
         return status;
     *out = fdopen(fd, mode);
@@ -232,7 +233,7 @@ enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err)
     enum hf_status status = open_folder(store, err);
     snprintf(path, sizeof path, "%s/lock", store->folder);
     if (status == HF_OK)
-        status = hf_safe_open(path, O_RDWR | O_CREAT, 0666, &store->lock, err);
+        status = hf_safe_open(path, O_RDWR | O_CREAT, COMMON, &store->lock, err);
     if (status != HF_OK)
         return explain(store->folder, status, err);
     status = lock_take(store->lock, path, err);
@@ -281,7 +282,7 @@ enum hf_status hf_gc_lock_take(struct hf_gc_lock *lock, const char *folder, stru
     snprintf(path, sizeof path, "%s/lock", folder);
     enum hf_status status = hf_files_folder_make(path, err);
     if (status == HF_OK)
-        status = hf_safe_open(path, O_RDWR | O_CREAT, 0666, &fd, err);
+        status = hf_safe_open(path, O_RDWR | O_CREAT, COMMON, &fd, err);
     if (status != HF_OK)
         return explain(folder, status, err);
     status = lock_take(fd, path, err);
@@ -368,7 +369,7 @@ enum hf_status hf_gc_store_touch(const char *path, struct hf_error *err)
 
     enum hf_status status = hf_files_folder_make(path, err);
     if (status == HF_OK)
-        status = hf_safe_open(path, O_WRONLY | O_CREAT, 0666, &fd, err);
+        status = hf_safe_open(path, O_WRONLY | O_CREAT, COMMON, &fd, err);
     return status == HF_OK ? hf_files_folder_sync(path, err) : status;
 }
 

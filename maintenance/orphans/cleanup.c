@@ -18,6 +18,7 @@
 #include "maintenance/orphans/cleanup.h"
 
 #include "backends/common/json_buf.h"
+#include "base/uri.h"
 #include "maintenance/sources/observation.h"
 #include "base/memory.h"
 #include "base/mutant.h"
@@ -27,6 +28,7 @@
 #include "maintenance/executor/file_list.h"
 #include "maintenance/storage/access.h"
 #include "maintenance/storage/files_object.h"
+#include "maintenance/storage/mounts.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -218,6 +220,20 @@ static enum hf_status check_server(struct hf_cleanup *c, const json_t *ref, stru
         recorded, hf_files_object_uri(files), hf_files_object_server(files));
 }
 
+/* A file below an unused mount point would be hidden from Flink, whose HA metadata points to it. */
+static enum hf_status check_mount(struct hf_cleanup *c, const char *uri, struct hf_error *err)
+{
+    const char *path = hf_uri_local_path(uri);
+
+    if (path == NULL || hf_mount_of_file(path) >= HF_MOUNT_IN_USE ||
+        (c->storage != NULL && hf_files_by_uri_is_below(c->places, c->storage, uri)))
+        return HF_OK;
+    return hf_error_set(err, HF_UNAVAILABLE,
+                        "nothing was restored: the directory of %.250s is not mounted here. Mount "
+                        "it, or if it was deleted, create that directory",
+                        path);
+}
+
 /* Writes an archived file back, unless it is there. look_only: only finds out whether that is
  * possible. HF_CONFLICT: another file has its name. */
 static enum hf_status restore_file(struct hf_cleanup *c, const json_t *ref, bool look_only,
@@ -238,7 +254,7 @@ static enum hf_status restore_file(struct hf_cleanup *c, const json_t *ref, bool
     }
     if (status == HF_NOT_FOUND && look_only) {
         c->files++;
-        return HF_OK;
+        return check_mount(c, uri, err);
     }
     if (status == HF_NOT_FOUND)
         return create_file(c, ref, err);

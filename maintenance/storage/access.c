@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "maintenance/storage/lockouts.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -16,9 +17,20 @@ enum hf_status hf_access_get(struct hf_gc_files *files, const char *path,
 enum hf_status hf_access_create(struct hf_gc_files *files, const char *path, struct hf_bytes body,
                                 const struct hf_file_access *like, struct hf_error *err)
 {
-    return files->ops->access != NULL && like->owner[0] != '\0'
-               ? files->ops->access->create(files, path, body, like, err)
-               : files->ops->create(files, path, body, err);
+    if (files->ops->access == NULL || like->owner[0] == '\0')
+        return files->ops->create(files, path, body, err);
+    enum hf_status status = files->ops->access->create(files, path, body, like, err);
+    return status == HF_OK ? hf_lockouts_check(files, path, like, err) : status;
+}
+
+bool hf_access_is_common(const char *path)
+{
+    const char *below = strstr(path, "/.holdfast");
+
+    if (below == NULL)
+        return false;
+    below += strlen("/.holdfast");
+    return below[0] == '\0' || (below[0] == '/' && strchr(below + 1, '/') == NULL);
 }
 
 struct copying {
@@ -106,10 +118,12 @@ static enum hf_status make(struct copying *c, size_t from_size, size_t to_size)
         status = get(c, c->from, from_size, &like);
     if (status == HF_OK && like.is_directory && strcmp(like.owner, c->mover) == 0)
         status = give_back(c, to_parent, &like);
-    if (status != HF_OK)
-        return status;
-    return c->files->ops->access->make_directory(c->files, prefix(c, c->to, to_size),
-                                                 like.is_directory ? &like : NULL, c->err);
+    if (status == HF_OK)
+        status = c->files->ops->access->make_directory(c->files, prefix(c, c->to, to_size),
+                                                       like.is_directory ? &like : NULL, c->err);
+    return status == HF_OK && like.is_directory
+               ? hf_lockouts_check(c->files, prefix(c, c->to, to_size), &like, c->err)
+               : status;
 }
 
 enum hf_status hf_access_copy_directories(struct hf_gc_files *files, const char *from,

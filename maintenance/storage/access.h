@@ -23,7 +23,14 @@ struct hf_access_ops {
     /* As `create` of gc/files.h. */
     enum hf_status (*create)(struct hf_gc_files *files, const char *path, struct hf_bytes body,
                              const struct hf_file_access *like, struct hf_error *err);
+    /* Removes these permissions from a file of this user. HF_NOT_FOUND. */
+    enum hf_status (*revoke)(struct hf_gc_files *files, const char *path, unsigned bits,
+                             struct hf_error *err);
 };
+
+/* Whether all users of the storage create entries in this directory: a `.holdfast`, or a directory
+ * right below one. In a directory with the sticky bit, it gets that directory's mode. */
+bool hf_access_is_common(const char *path);
 
 /* On a storage without owners, out->owner is "". */
 HF_MUST_USE enum hf_status hf_access_get(struct hf_gc_files *files, const char *path,

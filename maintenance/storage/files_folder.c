@@ -190,18 +190,25 @@ static enum hf_status folder_list(struct hf_gc_files *files, const char *folder,
     return walk_folder(walk, handle, 0);
 }
 
+static enum hf_status path_stat(const char *path, struct stat *out, struct hf_error *err)
+{
+    hf_auto_fd struct hf_safe_place place = {.folder = -1};
+
+    enum hf_status status = place_open(path, &place, err);
+    if (status == HF_OK && fstatat(place.folder, place.name, out, AT_SYMLINK_NOFOLLOW) != 0)
+        status = hf_safe_errno(err, path);
+    return status;
+}
+
 static enum hf_status folder_stat(struct hf_gc_files *files, const char *path,
                                   struct hf_gc_entry *entry, struct hf_error *err)
 {
-    hf_auto_fd struct hf_safe_place place = {.folder = -1};
-    struct stat st;
+    struct stat st = {0};
 
     (void)files;
-    enum hf_status status = place_open(path, &place, err);
+    enum hf_status status = path_stat(path, &st, err);
     if (status != HF_OK)
         return status;
-    if (fstatat(place.folder, place.name, &st, AT_SYMLINK_NOFOLLOW) != 0)
-        return hf_safe_errno(err, path);
     entry_of(&st, entry);
     entry->path = path;
     return HF_OK;
@@ -309,7 +316,7 @@ static void folder_close(struct hf_gc_stream *stream)
 /* Everything in `.holdfast` is for all users of the storage, whatever the umask of its creator is. */
 static mode_t mode_for(const char *path, mode_t mode)
 {
-    return strstr(path, "/.holdfast") != NULL ? mode | HF_NEW_INHERITS : mode;
+    return strstr(path, "/.holdfast") != NULL ? mode | HF_NEW_INHERITS | HF_NEW_COMMON : mode;
 }
 
 /* `mode` is that of the directory's files. `like` overrides it unless it is NULL. HF_OK also if the
@@ -319,6 +326,7 @@ static enum hf_status make_one(const char *path, mode_t mode, const struct hf_ne
 {
     hf_auto_fd struct hf_safe_place place = {.folder = -1};
     struct hf_new_access owner;
+    struct stat parent;
 
     enum hf_status status = place_open(path, &place, err);
     if (status != HF_OK)
@@ -326,6 +334,12 @@ static enum hf_status make_one(const char *path, mode_t mode, const struct hf_ne
     if (strcmp(place.name, ".holdfast") == 0 && faccessat(place.folder, place.name, F_OK, 0) != 0 &&
         hf_work_dir_owner(place.folder, &owner))
         like = &owner;
+    if (like == NULL && (mode & 077) != 0 && hf_access_is_common(path) &&
+        fstat(place.folder, &parent) == 0 && (parent.st_mode & S_ISVTX) != 0) {
+        owner = (struct hf_new_access){geteuid() == 0 ? parent.st_uid : geteuid(), parent.st_gid,
+                                       parent.st_mode & 03777};
+        like = &owner;
+    }
     const int result = like != NULL
                            ? hf_new_directory_as(place.folder, place.name, like)
                            : hf_new_directory(place.folder, place.name, mode_for(path, mode));
@@ -535,15 +549,12 @@ static enum hf_status folder_create(struct hf_gc_files *files, const char *path,
 static enum hf_status folder_access(struct hf_gc_files *files, const char *path,
                                     struct hf_file_access *out, struct hf_error *err)
 {
-    hf_auto_fd struct hf_safe_place place = {.folder = -1};
-    struct stat st;
+    struct stat st = {0};
 
     (void)files;
-    enum hf_status status = place_open(path, &place, err);
+    enum hf_status status = path_stat(path, &st, err);
     if (status != HF_OK)
         return status;
-    if (fstatat(place.folder, place.name, &st, AT_SYMLINK_NOFOLLOW) != 0)
-        return hf_safe_errno(err, path);
     if (hf_new_directory_is_unfinished(&st))
         return hf_error_set(err, HF_NOT_FOUND, "%s was not created completely", path);
     snprintf(out->owner, sizeof out->owner, "%lu", (unsigned long)st.st_uid);
@@ -588,6 +599,20 @@ static enum hf_status folder_create_as(struct hf_gc_files *files, const char *pa
 
     (void)files;
     return create_at(path, &content, (struct creation){SHARED, numbers_of(like, &numbers)}, err);
+}
+
+/* Some file systems have fixed permissions, so a refusal is no failure. */
+static enum hf_status folder_revoke(struct hf_gc_files *files, const char *path, unsigned bits,
+                                    struct hf_error *err)
+{
+    hf_auto_fd int fd = -1;
+    struct stat st;
+
+    (void)files;
+    enum hf_status status = hf_safe_open(path, O_RDONLY, 0, &fd, err);
+    if (status == HF_OK && fstat(fd, &st) == 0)
+        (void)fchmod(fd, st.st_mode & 0777 & ~bits);
+    return status;
 }
 
 /* Moves the entry into a folder that exists. RENAME_NOREPLACE refuses a name that is taken, in one
@@ -683,6 +708,7 @@ static const struct hf_access_ops folder_access_ops = {
     .get = folder_access,
     .make_directory = folder_make_directory,
     .create = folder_create_as,
+    .revoke = folder_revoke,
 };
 
 static const struct hf_gc_files_ops folder_ops = {

@@ -731,6 +731,7 @@ static const struct hf_access_ops file_system_access_ops = {
     .get = hf_object_access_get,
     .make_directory = hf_object_access_make_directory,
     .create = file_system_create_as,
+    .revoke = hf_object_access_revoke,
 };
 
 static const struct hf_gc_files_ops file_system_ops = {

@@ -6,7 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { STICKY = 01000, DEFAULT_MODE = 0755 };
+/* The server creates a directory for the caller, and sets its owner in a second request. Until then it
+ * has the mode UNFINISHED and counts as missing, so the command that follows a kill completes it. */
+enum { STICKY = 01000, DEFAULT_MODE = 0755, UNFINISHED = STICKY | 0500 };
 
 static enum hf_status call(struct hf_gc_files *files, enum hf_access_call what, const char *path,
                            struct hf_file_access *access, struct hf_error *err)
@@ -27,7 +29,23 @@ static enum hf_status call(struct hf_gc_files *files, enum hf_access_call what, 
 enum hf_status hf_object_access_get(struct hf_gc_files *files, const char *path,
                                     struct hf_file_access *out, struct hf_error *err)
 {
-    return call(files, HF_ACCESS_GET, path, out, err);
+    enum hf_status status = call(files, HF_ACCESS_GET, path, out, err);
+
+    return status == HF_OK && out->is_directory && out->mode == UNFINISHED
+               ? hf_error_set(err, HF_NOT_FOUND, "%s was not created completely", path)
+               : status;
+}
+
+enum hf_status hf_object_access_revoke(struct hf_gc_files *files, const char *path, unsigned bits,
+                                       struct hf_error *err)
+{
+    struct hf_file_access access = {0};
+
+    enum hf_status status = call(files, HF_ACCESS_GET, path, &access, err);
+    access.mode &= ~bits;
+    if (status == HF_OK)
+        status = call(files, HF_ACCESS_SET_MODE, path, &access, err);
+    return status == HF_FORBIDDEN ? HF_OK : status;
 }
 
 /* HF_OK also if the server refuses. *out_is_set: the entry has this owner and group now. */
@@ -62,7 +80,7 @@ static enum hf_status access_set(struct hf_gc_files *files, const char *path,
     if (status == HF_OK && !has_group)
         status = owner_set(files, path, &wanted, &has_group, err);
     if (is_copy && !has_owner)
-        wanted.mode |= has_group ? (wanted.mode & 0700) >> 3 : now.mode;
+        wanted.mode |= has_group ? (wanted.mode & 0700) >> 3 : now.is_directory ? 0 : now.mode;
     if (status == HF_OK && now.mode != wanted.mode)
         status = call(files, HF_ACCESS_SET_MODE, path, &wanted, err);
     return status == HF_FORBIDDEN ? HF_OK : status;
@@ -78,6 +96,7 @@ enum hf_status hf_object_access_make_directory(struct hf_gc_files *files, const 
                                                const struct hf_file_access *like,
                                                struct hf_error *err)
 {
+    const struct hf_object_files *of = HF_CONTAINER_OF(files, struct hf_object_files, files);
     char parent[HF_BLOB_PATH_MAX + 2];
     struct hf_file_access wanted = {0};
     enum hf_status status = HF_OK;
@@ -90,11 +109,14 @@ enum hf_status hf_object_access_make_directory(struct hf_gc_files *files, const 
         const char *slash = strrchr(path, '/');
         snprintf(parent, sizeof parent, "%.*s", slash > path ? (int)(slash - path) : 1, path);
         status = call(files, HF_ACCESS_GET, parent, &wanted, err);
-        passes_on = (wanted.mode & STICKY) == 0;
+        passes_on = (wanted.mode & STICKY) == 0 || hf_access_is_common(path);
         wanted.mode = passes_on ? wanted.mode | DEFAULT_MODE : DEFAULT_MODE;
     }
+    struct hf_file_access first = wanted;
+    if (passes_on && !of->is_no_superuser)
+        first.mode = UNFINISHED;
     if (status == HF_OK)
-        status = call(files, HF_ACCESS_MAKE_DIRECTORY, path, &wanted, err);
+        status = call(files, HF_ACCESS_MAKE_DIRECTORY, path, &first, err);
     return status == HF_OK && passes_on ? access_set(files, path, wanted, like != NULL, err)
                                         : status;
 }

@@ -59,6 +59,8 @@ enum hf_status hf_object_access_get(struct hf_gc_files *files, const char *path,
                                     struct hf_file_access *out, struct hf_error *err);
 enum hf_status hf_object_access_set(struct hf_gc_files *files, const char *path,
                                     const struct hf_file_access *like, struct hf_error *err);
+enum hf_status hf_object_access_revoke(struct hf_gc_files *files, const char *path, unsigned bits,
+                                       struct hf_error *err);
 enum hf_status hf_object_access_make_directory(struct hf_gc_files *files, const char *path,
                                                const struct hf_file_access *like,
                                                struct hf_error *err);

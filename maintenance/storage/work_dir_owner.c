@@ -8,25 +8,32 @@
 
 enum { GROUPS_MAX = 256, ENTRIES_MAX = 1000 };
 
+bool hf_user_is_in_group(const struct passwd *user, gid_t group)
+{
+    gid_t groups[GROUPS_MAX];
+    int count = GROUPS_MAX;
+
+    if (getgrouplist(user->pw_name, user->pw_gid, groups, &count) < 0)
+        return false;
+    for (int i = 0; i < count; i++) {
+        if (groups[i] == group)
+            return true;
+    }
+    return false;
+}
+
 /* The user of the packaged service, if it is in this group. */
 static bool find_daemon_user(gid_t group, uid_t *out)
 {
     struct passwd entry;
     struct passwd *found = NULL;
     char text[4096];
-    gid_t groups[GROUPS_MAX];
-    int count = GROUPS_MAX;
 
     if (getpwnam_r("holdfast", &entry, text, sizeof text, &found) != 0 || found == NULL ||
-        getgrouplist(entry.pw_name, entry.pw_gid, groups, &count) < 0)
+        !hf_user_is_in_group(&entry, group))
         return false;
-    for (int i = 0; i < count; i++) {
-        if (groups[i] == group) {
-            *out = entry.pw_uid;
-            return true;
-        }
-    }
-    return false;
+    *out = entry.pw_uid;
+    return true;
 }
 
 /* Whether the subdirectories that are not root's all belong to one user. */
@@ -62,14 +69,12 @@ bool hf_work_dir_owner(int directory, struct hf_new_access *out)
     if (geteuid() != 0 || fstat(directory, &parent) != 0 || (parent.st_mode & 022) == 0)
         return false;
     const bool is_sticky = (parent.st_mode & S_ISVTX) != 0;
-    *out = (struct hf_new_access){0, parent.st_gid, parent.st_mode & (S_ISGID | 0777)};
+    *out = (struct hf_new_access){0, parent.st_gid, parent.st_mode & 03777};
     if (!is_sticky && (parent.st_mode & 020) != 0 && find_daemon_user(parent.st_gid, &out->uid))
         return true;
     /* A volume usually belongs to root, and Flink writes to it through its group or as anyone. */
     if (parent.st_uid != 0 || !find_only_user(directory, &job))
         return false;
     out->uid = job.st_uid;
-    if (is_sticky)
-        *out = (struct hf_new_access){job.st_uid, job.st_gid, job.st_mode & (S_ISGID | 0777)};
     return true;
 }

@@ -5,6 +5,10 @@
 
 #include "backends/common/new_entry.h"
 
+#include <pwd.h>
+
+bool hf_user_is_in_group(const struct passwd *user, gid_t group);
+
 /* `directory` is the descriptor of the parent. False: the rules of new_entry.h apply. */
 bool hf_work_dir_owner(int directory, struct hf_new_access *out);
 

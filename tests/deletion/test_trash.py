@@ -267,10 +267,41 @@ class Trash(TrashScenario):
         with self.storage.mounted_elsewhere() as root:
             self.check(self.holdfast("undo", run, "--folder", f"{root}/cp1").code == 10, "the truncated file was not reported")
 
-    def test_undo_warns_about_a_checkpoint_that_it_cannot_check(self):
+    def test_undo_fails_for_a_checkpoint_with_a_file_that_is_not_mounted(self):
         checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 4, [f"{self.sandbox.work}/unmounted/cp/{JOB_B}/shared/file"])
+        run = self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))
+        codes = [self.holdfast(*command).code for command in (("undo", run), ("checkpoints", "verify", checkpoint), ("undo", run))]
+        self.assertEqual(codes, [8] * 3, self.explain("undo and verify disagree"))
+
+    def test_undo_warns_about_a_checkpoint_with_a_file_on_another_storage(self):
+        checkpoint = f"{self.cp1}/{JOB_A}/chk-4"
+        self.storage.write(f"{checkpoint}/_metadata", flink_format.metadata(4, self.uri(self.state_file(checkpoint)), [f"s3://other/cp/{JOB_B}/shared/file"]))
         output = self.prepare("undo", self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))).output
         self.check("not checked" in output, "the undo did not warn")
+
+    def test_undo_refuses_without_the_mount_of_the_changelog(self):
+        volume = f"{self.sandbox.work}/volume"
+        garbage = [self.state_file(f"{volume}/{JOB_A}/dstl"), self.state_file(f"{self.cp1}/{JOB_A}/shared")]
+        self.clock.advance(wall=3 * DAY)
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 4)
+        run = self.undo_id(self.prepare("gc", "run", "--job-folder", f"{self.cp1}/{JOB_A}", "--changelog-folder", f"{volume}/{JOB_A}", "--ended"))
+        with self.storage.hidden(volume):
+            self.assertEqual(self.holdfast("undo", run).code, 8, self.explain(""))
+            self.assert_deleted(*garbage)
+        self.prepare("undo", run)
+        self.assert_exist(*garbage)
+
+    def test_the_undo_of_a_cleanup_refuses_without_the_mount_of_its_files(self):
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        for _ in range(2):
+            self.attempt("orphans", "list", "--kubernetes", "-A")
+            self.clock.advance(wall=2 * DAY)
+        run = self.undo_id(self.prepare("orphans", "clean", "default/orders", "--kubernetes"))
+        with self.storage.hidden(self.storage.ha_directory):
+            os.mkdir(self.storage.ha_directory)  # the mount point
+            self.assertEqual((self.holdfast("undo", run).code, self.kubernetes.jobs("orders")), (8, {}), self.explain(""))
+            os.rmdir(self.storage.ha_directory)
+        self.prepare("undo", run)
 
     def test_undo_after_a_purge_that_was_killed(self):
         for number in itertools.count(1):

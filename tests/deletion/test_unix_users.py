@@ -1,6 +1,8 @@
 """An undo restores owners, modes and empty directories, and no command of root locks out Flink's or the daemon's user. The users are real."""
 import glob
+import itertools
 import os
+import pwd
 import shutil
 import stat
 import subprocess
@@ -166,7 +168,7 @@ class Users(Tree):
         job, folder = self.ended_job(), ("--folder", self.storage.root)
         give(self.storage.root, FLINK, SHARED, 0o775)
         os.chmod(f"{job}/taskowned", 0o755)
-        self.run_as(OPERATOR, "undo", self.undo_id(self.run_as(OPERATOR, "gc", "run", *folder, *RETENTION, "--yes")), *folder)
+        self.run_as(OPERATOR, "undo", self.undo_id(self.run_as(OPERATOR, "gc", "run", *folder, *RETENTION, "--yes")), *folder, code=8)
         self.assertEqual({access(f"{job}/{name}") for name in ("", "shared", "chk-1", "taskowned")}, {(OPERATOR, SHARED, 0o775)})
         self.run_as(FLINK, "gc", "run", *folder, *RETENTION, "--yes")
 
@@ -175,9 +177,65 @@ class Users(Tree):
         self.sandbox.hdfs.is_superuser = False
         self.addCleanup(setattr, self.sandbox.hdfs, "is_superuser", True)
         job = self.ended_job()
-        give(self.storage.root, FLINK, SHARED, 0o770)
-        self.prepare("undo", self.retention())
+        give(self.cp1, FLINK, SHARED, 0o770)
+        undone = self.holdfast("undo", self.retention())
+        self.check(undone.code == 8 and f"hdfs dfs -chown -R user{FLINK} {self.uri(job)}/shared" in undone.output, "the owner was not reported")
         self.assertEqual({access(f"{job}/{name}")[1:] for name in ("shared", "chk-1")}, {(SHARED, 0o770)})
+
+    def test_an_undo_reports_whether_the_owner_is_locked_out(self):
+        known = pwd.getpwnam("nobody")
+        for owner, mode, code in ((known.pw_uid, 0o2775, 5), (known.pw_uid, 0o2777, 0), (FLINK, 0o2775, 8)):
+            self.reset()
+            job, folder = self.ended_job(), ("--folder", self.storage.root)
+            give(self.storage.root, owner, SHARED, mode)
+            before = self.accesses()
+            run = self.undo_id(self.run_as(OPERATOR, "gc", "run", *folder, *RETENTION, "--yes"))
+            output = self.run_as(OPERATOR, "gc", "undo", run, *folder, code=code).output
+            self.assert_intact(f"{job}/chk-1")
+            subprocess.run(["sh", "-ec", output[output.index("  chown"):]], check=True)
+            self.assertEqual(self.accesses(), before)
+
+    def test_an_hdfs_undo_that_was_killed_leaves_no_directory_to_the_superuser(self):
+        for number in itertools.count(1):
+            self.sandbox.reset({}, in_hdfs=True)
+            self.ended_job()
+            give(self.cp1)
+            before, run = self.accesses(), self.retention()
+            if not self.kill_after_request(self.sandbox.hdfs.server, lambda request: request.query.get("op") in ("MKDIRS", "SETOWNER"), number, "undo", run):
+                break
+            self.prepare("undo", run)
+            self.assertEqual(self.accesses(), before)
+        self.assertGreater(number, 4)
+
+    def test_a_plan_does_not_reveal_a_closed_directory(self):
+        for in_hdfs, mode, readers in ((False, 0o755, 0o044), (False, 0o700, 0), (True, 0o700, 0)):
+            self.sandbox.reset({}, in_hdfs=in_hdfs)
+            self.ended_job()
+            give(self.cp1)
+            os.chmod(self.cp1, mode)
+            home, run = f"{self.storage.root}/.holdfast", self.retention()
+            self.assertEqual({access(path)[2] & 0o044 for path in (f"{home}/plans/{run}/plan", *glob.glob(f"{home}/audit"))}, {readers})
+            if not in_hdfs:
+                self.run_as(OPERATOR, "undo", "--folder", self.storage.root, code=0 if readers else 8)
+            self.prepare("undo", run)
+
+    def test_users_share_a_directory_with_the_sticky_bit(self):
+        for first in (FLINK, 0):
+            self.reset()
+            jobs = {first: self.ended_job(), OPERATOR: self.ended_job(job=JOB_B)}
+            garbage = [self.state_file(f"{job}/shared") for job in jobs.values()]
+            self.clock.advance(wall=2 * DAY)
+            for user, job in jobs.items():
+                give(job, user or FLINK, user or FLINK)
+            os.chmod(self.cp1, 0o1777)
+            for user, job in jobs.items():
+                self.run_as(user, "checkpoints", "pin", f"{job}/chk-1", "--ended")
+                self.run_as(user, "gc", "run", "--job-folder", job, "--ended", "--yes")
+            self.assert_deleted(*garbage)
+            trash = self.storage.snapshot(f"{self.cp1}/.holdfast")
+            self.run_as(OPERATOR, "gc", "purge", "--folder", self.cp1, "--older-than", "0s", "--yes", code=5)
+            self.assertEqual([os.path.exists(path) for path in sorted(trash, key=os.path.dirname) if "/trash/" in path and JOB_B in path], [False])
+            self.assertEqual([os.path.exists(path) for path in trash if "/trash/" in path and JOB_A in path], [True])
 
     def test_the_trash_of_an_earlier_version_has_directories_of_root(self):
         job = self.ended_job()
