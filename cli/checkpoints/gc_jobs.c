@@ -14,6 +14,7 @@
 #include "cli/common/list.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
+#include "maintenance/usage/survey.h"
 
 #include <string.h>
 
@@ -40,38 +41,26 @@ struct jobs {
     json_t *list;
 };
 
-/* Keeps folders whose names are job ids, 32 hex digits; savepoints and others
- * are skipped. */
-static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
-{
-    struct jobs *jobs = arg;
-
-    if (entry->kind != HF_GC_DIRECTORY || !hf_gc_job_is_valid(HF_BYTES_OF_STRING(entry->path)))
-        return HF_OK;
-    if (jobs->count == JOBS_MAX)
-        return HF_TOO_LARGE;
-    memcpy(jobs->jobs[jobs->count++].id, entry->path, 33);
-    return HF_OK;
-}
-
-/* Lists the folder, one level deep. The root of a bucket has no path, so a name below it is opened. */
 static enum hf_status find_jobs(struct jobs *jobs, struct hf_error *err)
 {
-    struct hf_gc_target *target = hf_gc_target_new();
-    char below[HF_GC_FILES_PATH_MAX];
+    const struct hf_survey_options options = {.uri = jobs->uri,
+                                              .storages = &jobs->evidence.storages,
+                                              .skips_state = true,
+                                              .is_shallow = true};
+    struct hf_survey *survey = NULL;
 
-    if (target == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    const bool is_bucket = hf_uri_is_remote(jobs->uri) && hf_uri_parse(jobs->uri).path[0] == '\0';
-    enum hf_status status = hf_gc_path(below, err, "%s%s", jobs->uri, is_bucket ? "/x" : "");
-    if (status == HF_OK)
-        status = hf_gc_add_root(jobs->cli, target, below, err);
-    if (status == HF_OK)
-        status = target->sweep.files->ops->list(
-            target->sweep.files, is_bucket ? "/" : target->roots[0], false, on_entry, jobs, err);
-    if (status == HF_TOO_LARGE)
-        hf_error_set(err, status, "%s has more than %d jobs", jobs->uri, JOBS_MAX);
-    hf_gc_target_free(target);
+    enum hf_status status = hf_survey_find(&options, &survey, err);
+    for (size_t i = 0; status == HF_OK && i < survey->count; i++) {
+        const struct hf_survey_directory *d = survey->directories[i];
+        if (d->job[0] == '\0' || strcmp(d->path, d->job) != 0)
+            continue;
+        if (jobs->count == JOBS_MAX)
+            status =
+                hf_error_set(err, HF_TOO_LARGE, "%s has more than %d jobs", jobs->uri, JOBS_MAX);
+        else
+            memcpy(jobs->jobs[jobs->count++].id, d->job, sizeof d->job);
+    }
+    hf_survey_free(survey);
     return status;
 }
 
@@ -193,10 +182,10 @@ int hf_gc_plan_jobs(struct hf_cli *cli, const struct hf_gc_scope *scope)
         status = hf_cli_get_cluster(cli, jobs.cluster, &cluster, &err);
     if (status == HF_OK) {
         uri[hf_path_size(uri, 1)] = '\0';
-        status = find_jobs(&jobs, &err);
+        status = hf_gc_evidence_load(cli, uri, &jobs.evidence, &err);
     }
     if (status == HF_OK)
-        status = hf_gc_evidence_load(cli, uri, &jobs.evidence, &err);
+        status = find_jobs(&jobs, &err);
     if (status != HF_OK) {
         hf_gc_evidence_release(&jobs.evidence);
         return hf_cli_end(status, &err);

@@ -3,7 +3,7 @@
  * (gc/sweep/plan.h). Deletes nothing.
  *
  * The plan knows only the job's own checkpoints. Other jobs may use its files too, so the caller's
- * review has to search the storage after the marks (gc/sweep/storage_search.h).
+ * review has to search the storage after the marks (maintenance/inventory/tree/storage_search.h).
  *
  * Memory grows with the number of files that checkpoints name, some 32 bytes for each,
  * and not with the files that are there. */

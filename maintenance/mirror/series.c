@@ -10,7 +10,7 @@
 #include "maintenance/storage/checkpoint_files.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/file_source.h"
-#include "gc/sweep/storage_search.h"
+#include "maintenance/inventory/tree/names.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,8 +25,8 @@ static bool is_hex(const void *text, size_t size)
 
 bool hf_mirror_is_series_name(struct hf_bytes name)
 {
-    _Static_assert((int)HF_MIRROR_KEY_SIZE == (int)HF_GC_SERIES_KEY_SIZE, "one name");
-    return hf_gc_is_series_name(name);
+    _Static_assert((int)HF_MIRROR_KEY_SIZE == (int)HF_SERIES_KEY_SIZE, "one name");
+    return hf_name_is_series(name);
 }
 
 const char *hf_mirror_series_part(const char *path)

@@ -3,7 +3,7 @@
 #include "base/mutant.h"
 #include "base/text.h"
 #include "base/uri.h"
-#include "gc/sweep/storage_search.h"
+#include "maintenance/inventory/tree/storage_search.h"
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/recorded_sources.h"
 #include "maintenance/roots/root_reader.h"
@@ -409,6 +409,12 @@ static enum hf_status search(struct hf_stored_roots *stored, const char *uri,
     status = start != HF_STORED_NEIGHBOURS ? take_registrations(stored, err) : HF_OK;
     if (status == HF_OK)
         status = add_near(&s, near, start, err);
+    /* The checkpoint directory of a successor may be inside the job's own directory. */
+    if (status == HF_OK && start == HF_STORED_JOB && s.skipped != NULL) {
+        s.skipped = NULL;
+        s.search.own = own;
+        status = hf_gc_search_add(&s.search, own, true, err);
+    }
     /* If the job's directory is a symbolic link, other jobs are beside its target too. */
     if (status == HF_OK && is_job && !is_within(own, near) &&
         !HF_MUTANT(references_skip_jobs_beside_link_target)) {

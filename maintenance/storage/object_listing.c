@@ -18,7 +18,7 @@ struct listing {
     enum hf_status (*request)(struct listing *l, struct hf_error *err);
     enum hf_status (*take)(struct listing *l, const struct hf_blob_entry *blob);
     enum hf_status (*go_on)(struct listing *l, struct hf_error *err);
-    /* Of one level: the last directory that was visited. */
+    /* The last directory that was visited. */
     char folder[HF_BLOB_PATH_MAX + 1];
     /* Of `list_within`: may be NULL. */
     const char *name;
@@ -233,9 +233,15 @@ static enum hf_status within_take(struct listing *l, const struct hf_blob_entry 
     struct hf_gc_entry entry = {below, HF_GC_FILE, blob->size, blob->modified_ms,
                                 blob->is_archived};
 
-    return slash != NULL && (l->name == NULL || strcmp(slash + 1, l->name) == 0)
-               ? l->visit(l->arg, &entry)
-               : HF_OK;
+    if (slash == NULL)
+        return HF_OK;
+    if (l->name == NULL || strcmp(slash + 1, l->name) == 0)
+        return l->visit(l->arg, &entry);
+    const char *end = strchr(slash + 1, '/');
+    if (end == NULL)
+        return HF_OK;
+    snprintf(l->folder, sizeof l->folder, "%.*s", (int)(end - below), below);
+    return l->visit(l->arg, &(struct hf_gc_entry){.path = l->folder, .kind = HF_GC_DIRECTORY});
 }
 
 /* The next page begins behind the folder once the name that is looked for has come, or cannot come

@@ -2,7 +2,7 @@
 
 #include "gc/sweep/storage_dir.h"
 #include "maintenance/executor/copy_scratch.h"
-#include "maintenance/mirror/series.h"
+#include "maintenance/inventory/tree/names.h"
 
 #include <string.h>
 
@@ -83,9 +83,7 @@ static bool find_trash(const struct segments *s, struct hf_layout *out)
         size_t size = (size_t)(next.data - 1 - s->path.data);
         if (slash != NULL)
             next.size = (size_t)(slash - next.data);
-        if (IS(next, "trash") || IS(next, "replaced") || IS(next, "plans") || IS(next, "pins") ||
-            IS(next, "running") || IS(next, "sources") || IS(next, "borrowers") ||
-            IS(next, "audit") || IS(next, "lock")) {
+        if (hf_name_is_in_work_dir(next)) {
             *out = (struct hf_layout){
                 .kind = HF_SURVEY_TRASH, .size = size > s->top ? size : s->top, .is_certain = true};
             return true;
@@ -104,7 +102,7 @@ static bool is_of_copy(const struct segments *s, size_t i)
 static bool find_mirror(const struct segments *s, struct hf_layout *out)
 {
     for (size_t i = s->directory; i < SEGMENTS_MAX; i++) {
-        if (!hf_mirror_is_series_name(s->at[i]) || !take(s, i, HF_SURVEY_MIRROR, true, out))
+        if (!hf_name_is_series(s->at[i]) || !take(s, i, HF_SURVEY_MIRROR, true, out))
             continue;
         out->is_metadata = i == 2 && IS(s->at[0], "_metadata");
         return true;
@@ -116,11 +114,11 @@ static bool find_mirror(const struct segments *s, struct hf_layout *out)
 static bool find_checkpoints(const struct segments *s, bool has_job, struct hf_layout *out)
 {
     for (size_t i = s->directory; i + 1 < SEGMENTS_MAX; i++) {
-        uint64_t id = 0;
-        bool is_checkpoint = hf_gc_chk_parse(s->at[i], &id) && (has_job || id > 0);
-        bool is_changelog = has_job && IS(s->at[i], "dstl");
-        if (!(is_checkpoint || is_changelog || IS(s->at[i], "shared") ||
-              IS(s->at[i], "taskowned")) ||
+        uint64_t id;
+        const enum hf_job_part part = hf_job_part_of(s->at[i], &id);
+        bool is_checkpoint = part == HF_PART_CHECKPOINT && (has_job || id > 0);
+        bool is_changelog = part == HF_PART_CHANGELOG && has_job;
+        if (!(is_checkpoint || is_changelog || part == HF_PART_STATE) ||
             has_job != hf_gc_job_is_valid(s->at[i + 1]))
             continue;
         bool is_metadata = is_checkpoint && i == 1 && IS(s->at[0], "_metadata");
@@ -199,7 +197,7 @@ static bool find_results(const struct segments *s, struct hf_layout *out)
     if (s->directory == 1 && !hf_layout_is_result(s->at[0]))
         return false;
     for (size_t i = s->directory + 1; i < SEGMENTS_MAX; i++) {
-        if (IS(s->at[i], "job-result-store") || IS(s->at[i], "application-result-store"))
+        if (hf_name_is_result_store(s->at[i]))
             return take(s, s->directory, HF_SURVEY_RESULTS, true, out);
     }
     return false;
@@ -245,35 +243,4 @@ struct hf_layout hf_layout_of(struct hf_bytes path, size_t top, bool is_director
     return (struct hf_layout){.kind = HF_SURVEY_OTHER,
                               .size = slash != NULL ? (size_t)(slash - path.data) : top,
                               .is_certain = true};
-}
-
-static bool is_shared_name(struct hf_bytes name)
-{
-    return IS(name, "shared") || IS(name, "taskowned");
-}
-
-bool hf_layout_has_only_state(struct hf_bytes path, bool is_beside_checkpoint)
-{
-    struct segments s = {.path = path};
-    struct hf_layout layout;
-    uint64_t id;
-
-    split(&s);
-    if (find_trash(&s, &layout) || hf_mirror_is_series_name(s.at[0]) ||
-        (BEGINS(s.at[0], "savepoint-") && is_savepoint_name(s.at[0])))
-        return true;
-    if (is_shared_name(s.at[0]))
-        return is_beside_checkpoint && hf_gc_job_is_valid(s.at[1]);
-    if (is_shared_name(s.at[1]) && hf_gc_job_is_valid(s.at[2])) /* of ForSt and of merged files */
-        return BEGINS(s.at[0], "op_") || BEGINS(s.at[0], "job_");
-    return hf_gc_job_is_valid(s.at[1]) && (hf_gc_chk_parse(s.at[0], &id) || IS(s.at[0], "dstl"));
-}
-
-bool hf_layout_is_shared_file(struct hf_bytes directory, struct hf_bytes name)
-{
-    struct segments s = {.path = directory};
-    uint8_t uuid[16];
-
-    split(&s);
-    return is_shared_name(s.at[0]) && hf_layout_uuid(name, uuid);
 }

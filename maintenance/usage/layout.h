@@ -24,12 +24,6 @@ struct hf_layout {
 /* `path` is absolute. Its first `top` bytes are the surveyed directory. */
 struct hf_layout hf_layout_of(struct hf_bytes path, size_t top, bool is_directory);
 
-/* Whether a search for jobs need not enter this directory. A user's own directory may also be called
- * "shared", so that name counts only beside a job's chk-N. */
-bool hf_layout_has_only_state(struct hf_bytes path, bool is_beside_checkpoint);
-/* Whether a file shows that its directory is Flink's shared/ or taskowned/. */
-bool hf_layout_is_shared_file(struct hf_bytes directory, struct hf_bytes name);
-
 /* The part of a path after "job-result-store/" or "application-result-store/". NULL: there is none. */
 const char *hf_layout_results(const char *path);
 /* Whether the name is "<job ID>.json" or "<job ID>_DIRTY.json". */

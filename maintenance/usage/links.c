@@ -17,7 +17,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Listings after the first. See gc/sweep/storage_search.h. */
+/* Listings after the first. See maintenance/inventory/tree/storage_search.h. */
 enum { CONFIRMATIONS = 2 };
 
 struct hf_survey_links {

@@ -180,7 +180,7 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     }
     if (layout.kind == HF_SURVEY_TRASH)
         return entry->kind != HF_GC_DIRECTORY ? trash_take(l, entry) : HF_OK;
-    if (layout.is_metadata)
+    if (layout.is_metadata && !(layout.kind == HF_SURVEY_JOB && l->s->options->skips_state))
         status = checkpoint_add(l, layout.id, entry);
     if (status == HF_OK && entry->kind == HF_GC_OTHER)
         status = link_take(l, entry->path);

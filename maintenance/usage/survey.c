@@ -1,5 +1,5 @@
 /* The order of the steps matters: the roots are older than the listing, and a job's own checkpoints
- * are read before the last search for those of other jobs (gc/sweep/storage_search.h). */
+ * are read before the last search for those of other jobs (maintenance/inventory/tree/storage_search.h). */
 #include "maintenance/usage/survey.h"
 
 #include "base/uri.h"

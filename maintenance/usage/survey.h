@@ -198,6 +198,8 @@ struct hf_survey_options {
     /* Only for hf_survey_find: finds the same directories without listing their state files. A JOB
      * then has no checkpoints, and the totals and times mean nothing. */
     bool skips_state;
+    /* With `skips_state`: enters only those subdirectories of the URI that are named after a job. */
+    bool is_shallow;
     /* Sets the `problem` of the directories. */
     bool finds_problems;
     /* Fails if the jobs may use an HA service that was not read. No job then counts as ended, and nothing

@@ -2,9 +2,13 @@
 
 #include "base/mutant.h"
 #include "base/text.h"
+#include "maintenance/inventory/tree/walker.h"
+#include "maintenance/usage/layout.h"
 
 #include <stdio.h>
 #include <string.h>
+
+enum { SURVEY_DEPTH_MAX = 64 };
 
 enum hf_status hf_surveying_no_memory(struct hf_error *err)
 {
@@ -137,4 +141,86 @@ const char *hf_survey_path(const struct hf_survey *survey,
                            char out[HF_GC_FILES_PATH_MAX])
 {
     return join(survey->path, directory->path, out);
+}
+
+/* ---------------------------------------------------------------------------- the walk */
+
+struct walking {
+    struct hf_surveying *s;
+    bool reports;
+    hf_gc_visit visit;
+    void *arg;
+};
+
+/* With `skips_state`, a link in the place of one of Flink's directories counts as that directory,
+ * because the readers of checkpoints follow it. */
+static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
+{
+    const struct walking *w = arg;
+
+    if (entry->kind != HF_GC_OTHER || !w->s->options->skips_state)
+        return w->visit(w->arg, entry);
+    const struct hf_layout layout =
+        hf_layout_of(HF_BYTES_OF_STRING(entry->path), strlen(w->s->is.path), true);
+    struct hf_gc_entry linked = *entry;
+    if (layout.is_certain && layout.kind != HF_SURVEY_OTHER)
+        linked.kind = HF_GC_DIRECTORY;
+    return w->visit(w->arg, &linked);
+}
+
+/* With `skips_state`, a job whose directory cannot be listed is still found, and the reader of its
+ * checkpoints reports the failure. */
+static enum hf_status on_failure(void *arg, const struct hf_tree_directory *d,
+                                 const struct hf_error *why)
+{
+    const struct walking *w = arg;
+
+    if (d->is_added && !d->is_incomplete)
+        return why->status;
+    if (d->is_named_job && w->s->options->skips_state)
+        return w->visit(w->arg, &(struct hf_gc_entry){.path = d->path, .kind = HF_GC_DIRECTORY});
+    if (w->reports || w->s->blocked == NULL)
+        hf_surveying_skip(w->s, why->text, true);
+    return HF_OK;
+}
+
+static bool goes_on(void *arg)
+{
+    const struct hf_survey_options *options = ((struct walking *)arg)->s->options;
+
+    return options->go_on == NULL || options->go_on(options->arg);
+}
+
+/* A bucket does not list objects whose names are not paths. */
+static void take_omitted(struct hf_surveying *s, bool reports)
+{
+    struct hf_gc_files *files = s->is.files;
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_error why;
+
+    if (files->ops->take_omitted == NULL || !files->ops->take_omitted(files, uri, sizeof uri) ||
+        !reports)
+        return;
+    hf_error_set(&why, HF_UNAVAILABLE,
+                 "objects whose names are not valid paths are not counted, such as %.400s", uri);
+    hf_surveying_skip(s, why.text, false);
+}
+
+enum hf_status hf_survey_walk(struct hf_surveying *s, const char *directory, bool reports,
+                              hf_gc_visit visit, void *arg, struct hf_error *err)
+{
+    const bool skips_state = s->options->skips_state;
+    struct hf_tree_walk walk = {.files = s->is.files,
+                                .goal = skips_state ? HF_TREE_DIRECTORIES : HF_TREE_FILES,
+                                .depth_max = SURVEY_DEPTH_MAX,
+                                .entry = on_entry,
+                                .failed = on_failure,
+                                .go_on = goes_on,
+                                .arg = &(struct walking){s, reports, visit, arg}};
+
+    take_omitted(s, false);
+    enum hf_status status = hf_tree_add(&walk, directory, !s->options->is_shallow, err);
+    take_omitted(s, reports && !skips_state);
+    hf_tree_walk_release(&walk);
+    return status;
 }

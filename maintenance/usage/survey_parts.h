@@ -111,9 +111,8 @@ struct hf_survey_checkpoint *hf_surveyed_checkpoint(const struct hf_surveyed *d,
 
 /* ---------------------------------------------------------------------------- the steps */
 
-/* Calls `visit` with the absolute path of each file and empty directory below `directory`. With
- * `reports`, unreadable directories of a mounted file system are reported as skipped. With
- * `skips_state`, it visits only `_metadata` files, links and the directories that it does not enter. */
+/* Calls `visit` for the entries below `directory` (maintenance/inventory/tree/walker.h). An unreadable
+ * directory is reported as skipped; without `reports`, only the first one. */
 HF_MUST_USE enum hf_status hf_survey_walk(struct hf_surveying *s, const char *directory,
                                           bool reports, hf_gc_visit visit, void *arg,
                                           struct hf_error *err);

@@ -87,6 +87,8 @@ static enum hf_status on_metadata(void *arg, const struct hf_gc_entry *entry)
     char path[HF_GC_FILES_PATH_MAX];
     uint64_t written_ms = entry->modified_ms;
 
+    if (entry->kind != HF_GC_FILE)
+        return HF_OK;
     enum hf_status status =
         hf_gc_path(path, &l->failure, "%.*s/%.*s", (int)hf_path_size(l->path, 0), l->path,
                    (int)name.size, entry->path);

@@ -157,6 +157,77 @@ class GeneratedTrees(Agreement):
             self.assert_deleted(*(f"{job.newest}/_metadata" for job in estate.jobs if not job.ha))
 
 
+class NestedJobs(Agreement):
+    """A job whose checkpoint directory is inside something that looks like the end of a search."""
+
+    def places(self):
+        """Yields the checkpoint directory of each case, after it has written the surroundings."""
+        tenant, outer = f"{self.cp1}/{'c' * 32}", f"{self.cp1}/{'d' * 32}"
+        yield f"{tenant}/chk-1"
+        yield f"{tenant}/chk-1/files"
+        yield f"{tenant}/shared"
+        yield self.checkpoint(outer, 1) + "/team"
+        self.storage.write(f"{self.cp1}/parquet/_metadata", b"PAR1")
+        yield f"{self.cp1}/parquet/team"
+        yield self.checkpoint(f"{self.cp1}/saved", 1, name="savepoint-dddddd-0123456789ab") + "/team"
+        yield self.checkpoint(f"{self.cp1}/flat", 1) + "/team"
+        if not self.storage.is_remote:  # in a bucket, these would cost a sweep further requests for each job
+            yield f"{outer}/team"
+            yield f"{self.cp1}/flat/shared"
+
+    def test_every_command_finds_the_job_and_a_sweep_keeps_what_it_claimed(self):
+        for in_bucket in False, True:
+            self.reset(in_bucket=in_bucket)
+            lender, root = f"{self.cp1}/{JOB_A}", self.uri(self.cp1)
+            garbage = self.state_file(f"{lender}/shared")
+            claimants = {f"{place}/{number + 1:032x}": self.state_file(f"{lender}/shared") for number, place in enumerate(self.places())}
+            self.clock.advance(wall=2 * DAY)
+            self.checkpoint(lender, 9)
+            checkpoints = [self.checkpoint(directory, 3, [claimed]) for directory, claimed in claimants.items()]
+            self.clock.advance(wall=2 * DAY)
+            expected = dict.fromkeys([lender, f"{self.cp1}/{'d' * 32}", *claimants], True)
+            self.agree("usage", {self.storage.path_of(each["uri"]): True for each in self.json("usage", root)["directories"] if each["kind"] == "job"}, expected)
+            advice = self.json("checkpoints", "restore-advice", "--folder", root)["jobs"]
+            self.agree("restore-advice", {self.storage.path_of(each["directory"]): True for each in advice if len(each["id"]) == 32}, expected)
+            self.assertEqual([each["job"] for each in self.json("gc", "plan", "--folder", root, "--ended")["jobs"]], [JOB_A, "d" * 32])
+            self.prepare("gc", "run", "--job-folder", self.uri(lender), "--ended")
+            self.assert_deleted(garbage)
+            for checkpoint in checkpoints:
+                self.assert_intact(checkpoint)
+
+    def test_a_sweep_keeps_what_a_job_inside_the_swept_directory_claimed(self):
+        for in_bucket in False, True:
+            self.reset(in_bucket=in_bucket)
+            lender = f"{self.cp1}/{JOB_A}"
+            garbage, claimed = self.state_file(f"{lender}/shared"), self.state_file(f"{lender}/shared")
+            self.clock.advance(wall=2 * DAY)
+            self.checkpoint(lender, 9)
+            claimant = self.checkpoint(f"{lender}/{JOB_B}", 3, [claimed])
+            self.clock.advance(wall=2 * DAY)
+            self.prepare("gc", "run", "--job-folder", self.uri(lender), "--ended")
+            self.assert_deleted(garbage)
+            self.assert_intact(claimant)
+
+    def test_a_job_in_a_bucket_costs_a_sweep_two_listings_and_one_read(self):
+        self.reset(in_bucket=True)
+        lender, server = f"{self.cp1}/{JOB_A}", self.sandbox.bucket.server
+        self.state_file(f"{lender}/shared")
+        self.clock.advance(wall=2 * DAY)
+        self.checkpoint(lender, 9)
+        self.addCleanup(setattr, server, "after_request", None)
+        counts = []
+        for first in 1, 11:
+            for number in range(first, first + 10):
+                directory = f"{self.cp1}/{number:032x}"
+                self.state_file(f"{self.checkpoint(directory, 3, [self.state_file(f'{directory}/shared')])}/files/key")  # as in a copy
+                self.state_file(f"{directory}/chk-4")
+            requests = []
+            server.after_request = requests.append
+            self.prepare("gc", "plan", "--job-folder", self.uri(lender), "--ended")
+            counts.append(len(requests))
+        self.assertEqual(counts[1] - counts[0], 10 * 3)
+
+
 class States(Agreement):
     def states(self, *options):
         """By job ID for a job's directory, and by cluster for its HA files."""

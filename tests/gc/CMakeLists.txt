@@ -3,8 +3,11 @@
 add_executable(gc_sim sim.c world.c fake.c ${CMAKE_SOURCE_DIR}/gc/formats/java.c ${CMAKE_SOURCE_DIR}/gc/formats/metadata.c
     ${CMAKE_SOURCE_DIR}/gc/formats/misplaced_files.c
     ${CMAKE_SOURCE_DIR}/gc/sweep/plan.c ${CMAKE_SOURCE_DIR}/gc/sweep/refs.c ${CMAKE_SOURCE_DIR}/gc/sweep/sweep.c
-    ${CMAKE_SOURCE_DIR}/gc/sweep/storage_search.c ${CMAKE_SOURCE_DIR}/gc/sweep/checkpoints.c
-    ${CMAKE_SOURCE_DIR}/gc/sweep/linked_files.c ${CMAKE_SOURCE_DIR}/gc/files.c ${CMAKE_SOURCE_DIR}/gc/paths.c)
+    ${CMAKE_SOURCE_DIR}/maintenance/inventory/tree/storage_search.c
+    ${CMAKE_SOURCE_DIR}/maintenance/inventory/tree/walker.c ${CMAKE_SOURCE_DIR}/maintenance/inventory/tree/names.c
+    ${CMAKE_SOURCE_DIR}/gc/sweep/checkpoints.c
+    ${CMAKE_SOURCE_DIR}/gc/sweep/linked_files.c ${CMAKE_SOURCE_DIR}/gc/files.c ${CMAKE_SOURCE_DIR}/gc/paths.c
+    ${CMAKE_SOURCE_DIR}/gc/newest.c)
 target_include_directories(gc_sim PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(gc_sim PRIVATE HF_MUTANTS)
 target_compile_options(gc_sim PRIVATE -O2)

@@ -7,7 +7,7 @@
 #include "world.h"
 
 #include "base/mutant.h"
-#include "gc/sweep/storage_search.h"
+#include "maintenance/inventory/tree/storage_search.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include "tests/lib/hf_test.h"
 
 #include "base/memory.h"
-#include "gc/sweep/storage_search.h"
+#include "maintenance/inventory/tree/storage_search.h"
 #include "gc/sweep/sweep.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* gc/sweep/storage_search.h: finds the completed checkpoints below some directories while jobs
- * replace them, and has each one read.
+/* maintenance/inventory/tree/storage_search.h: finds the completed checkpoints below some directories
+ * while jobs replace them, and has each one read.
  *
  * A file that no checkpoint references stays unreferenced, because a new checkpoint references only
  * young files and those of the checkpoint that its job continues from. While a job takes over a
@@ -11,10 +11,10 @@
  * 3. hf_gc_search_confirm visits each job again, until nothing is new.
  *
  * The result stays valid, as long as ages count from before step 1 (hf_gc_settings.now_ms). */
-#ifndef HF_GC_SWEEP_STORAGE_SEARCH_H
-#define HF_GC_SWEEP_STORAGE_SEARCH_H
+#ifndef HF_MAINTENANCE_INVENTORY_TREE_STORAGE_SEARCH_H
+#define HF_MAINTENANCE_INVENTORY_TREE_STORAGE_SEARCH_H
 
-#include "gc/sweep/checkpoints.h"
+#include "maintenance/inventory/tree/walker.h"
 
 /* Zero the private members. The callbacks may run as concurrent tasks (gc/files.h), and a status
  * other than HF_OK ends the search. Paths are absolute; the root of the storage is "". */
@@ -29,30 +29,26 @@ struct hf_gc_search {
     enum hf_status (*failed)(void *arg, const char *directory, const struct hf_error *why);
     /* False: the directory is skipped. May be NULL. */
     bool (*enters)(void *arg, const char *directory);
-    /* Receives each file outside the directories of jobs. Must not call the storage. May be NULL. */
+    /* Receives each file that is listed on the way. Must not call the storage. May be NULL. */
     enum hf_status (*file)(void *arg, const char *path);
     /* False ends the search with HF_CANCELED. May be NULL. */
     bool (*go_on)(void *arg);
     void *arg;
+    /* A directory whose checkpoints the caller has read (step 1). Other jobs may be inside it. May be
+     * NULL. */
+    const char *own;
 
     /* Private. */
-    struct hf_gc_search_directory **directories;
+    struct hf_tree_walk walk;
+    struct hf_gc_search_job **jobs;
     size_t count;
-    size_t visited;
-    struct hf_gc_refs paths;
 };
 
-/* Searches a directory, nearer subdirectories first. Without `is_deep`, it enters only the
- * directories of jobs. It skips what an earlier call has searched, state files, `.holdfast` and
- * mirrors. It follows the symbolic links that are directly in `directory` or are named after a job. */
+/* Searches a directory as hf_tree_add does with HF_TREE_REFERENCES. */
 HF_MUST_USE enum hf_status hf_gc_search_add(struct hf_gc_search *search, const char *directory,
                                             bool is_deep, struct hf_error *err);
 /* Call once, after the last hf_gc_search_add. */
 HF_MUST_USE enum hf_status hf_gc_search_confirm(struct hf_gc_search *search, struct hf_error *err);
 void hf_gc_search_release(struct hf_gc_search *search);
-
-/* "mirror-[<job ID>-]<key>", the directory of one job in a mirror. */
-enum { HF_GC_SERIES_KEY_SIZE = 16 };
-bool hf_gc_is_series_name(struct hf_bytes name);
 
 #endif
