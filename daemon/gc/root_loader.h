@@ -4,7 +4,7 @@
 #define HF_DAEMON_GC_ROOT_LOADER_H
 
 #include "daemon/tasks/kind.h"
-#include "maintenance/sweep/changelog_sharers.h"
+#include "maintenance/roots/roots.h"
 
 /* The first byte of a question. The surveyor answers the last two itself. */
 enum hf_question_kind { HF_ASK_ROOTS, HF_ASK_REGISTRATIONS, HF_ASK_KNOWN_JOBS, HF_ASK_PAUSE };

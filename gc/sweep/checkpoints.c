@@ -223,6 +223,18 @@ void hf_gc_source_close(struct hf_gc_source *source)
     source->files->ops->close(source->stream);
 }
 
+bool hf_gc_metadata_is_corrupt(struct hf_gc_files *files, const char *path)
+{
+    struct hf_gc_source file;
+    struct hf_error ignored;
+
+    if (hf_gc_source_open(&file, files, path, &ignored) != HF_OK)
+        return false;
+    const bool result = hf_metadata_is_damaged(&file.source, &ignored);
+    hf_gc_source_close(&file);
+    return result;
+}
+
 enum hf_status hf_gc_checkpoints_read(const char *root, const struct hf_gc_checkpoints *there,
                                       struct hf_gc_checkpoints *done, hf_gc_read_one read,
                                       void *arg, bool *out_gone, struct hf_error *err)

@@ -91,6 +91,8 @@ struct hf_gc_source {
 HF_MUST_USE enum hf_status hf_gc_source_open(struct hf_gc_source *source, struct hf_gc_files *files,
                                              const char *path, struct hf_error *err);
 void hf_gc_source_close(struct hf_gc_source *source);
+/* hf_metadata_is_damaged for a file. False if it cannot be opened. */
+bool hf_gc_metadata_is_corrupt(struct hf_gc_files *files, const char *path);
 
 /* Reads one checkpoint, whose folder is given. HF_OK: it counts as read and is not asked for
  * again. HF_NOT_FOUND: its `_metadata` was deleted, and the others are read all the same. Any

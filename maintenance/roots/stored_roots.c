@@ -351,18 +351,6 @@ enum hf_status hf_stored_roots_parse(struct hf_stored_roots *stored,
     return HF_OK;
 }
 
-static bool is_damaged(struct hf_gc_files *files, const char *path)
-{
-    struct hf_gc_source file;
-    struct hf_error ignored;
-
-    if (hf_gc_source_open(&file, files, path, &ignored) != HF_OK)
-        return false;
-    const bool result = hf_metadata_is_damaged(&file.source, &ignored);
-    hf_gc_source_close(&file);
-    return result;
-}
-
 enum hf_status hf_stored_read(struct hf_stored_roots *stored, struct hf_stored_checkpoint one,
                               struct hf_error *err)
 {
@@ -388,7 +376,7 @@ enum hf_status hf_stored_read(struct hf_stored_roots *stored, struct hf_stored_c
     one.is_root = true;
     status = hf_stored_roots_parse(stored, &one, &why);
     hf_gc_source_close(&file);
-    if (status == HF_INVALID && is_damaged(one.files, path))
+    if (status == HF_INVALID && hf_gc_metadata_is_corrupt(one.files, path))
         status = HF_CORRUPT;
     return status == HF_OK ? HF_OK
                            : hf_error_set(err, status, "%.250s/_metadata: %s", directory,

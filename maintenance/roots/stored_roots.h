@@ -90,6 +90,10 @@ struct hf_stored_checkpoint {
 HF_MUST_USE enum hf_status hf_stored_roots_parse(struct hf_stored_roots *stored,
                                                  const struct hf_stored_checkpoint *one,
                                                  struct hf_error *err);
+/* Records a `_metadata` that the caller has found corrupt, by its path. HF_NO_MEMORY. */
+HF_MUST_USE enum hf_status hf_stored_roots_note_corrupt(struct hf_stored_roots *stored,
+                                                        const char *storage_uri, const char *path,
+                                                        const char *cause);
 /* Reads files of a high-availability.storageDir that the caller has listed. `uris` has a NUL after
  * each. With `are_required`, a missing permission counts as any other failure. */
 HF_MUST_USE enum hf_status hf_stored_roots_read_ha(struct hf_stored_roots *stored,

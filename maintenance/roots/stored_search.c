@@ -97,6 +97,22 @@ static bool note_unparsed(struct hf_stored_roots *stored, const char *uri, bool 
                                        json_string_nocheck(cause)) == 0;
 }
 
+enum hf_status hf_stored_roots_note_corrupt(struct hf_stored_roots *stored, const char *storage_uri,
+                                            const char *path, const char *cause)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_location directory;
+
+    if (hf_stored_index(stored) == NULL || !hf_stored_uri(storage_uri, path, uri))
+        return HF_NO_MEMORY;
+    hf_location_parent(uri, uri);
+    if (!hf_location_init(&directory, uri))
+        return HF_NO_MEMORY;
+    const bool is_noted = note_unparsed(stored, directory.resolved, true, cause);
+    hf_location_release(&directory);
+    return is_noted ? HF_OK : HF_NO_MEMORY;
+}
+
 /* Other programs also write files called `_metadata`. */
 static enum hf_status on_checkpoint(void *arg, const char *folder,
                                     const struct hf_gc_checkpoint *checkpoint, struct hf_error *err)
@@ -338,6 +354,20 @@ static enum hf_status take_registrations(struct hf_stored_roots *stored, struct 
     return status;
 }
 
+/* Another HDFS authority may be another name of this storage, so the same path is searched here. */
+static enum hf_status add_on_own_authority(struct searching *s, const char *uri,
+                                           struct hf_error *err)
+{
+    const struct hf_uri other = hf_uri_parse(uri);
+    char here[HF_GC_FILES_PATH_MAX];
+
+    if (strcmp(other.scheme, "hdfs") != 0 || strcmp(hf_uri_parse(s->uri).scheme, "hdfs") != 0 ||
+        is_same_storage(s->uri, uri) || !hf_stored_uri(s->uri, other.path, here) ||
+        HF_MUTANT(stored_trusts_authority))
+        return HF_OK;
+    return add_known(s, here, false, err);
+}
+
 /* The checkpoint directories on other storages are left to the roots of the HA sources, so that one
  * sweep does not depend on every bucket of a fleet. */
 static enum hf_status add_all_known(struct searching *s, struct hf_error *err)
@@ -349,6 +379,8 @@ static enum hf_status add_all_known(struct searching *s, struct hf_error *err)
 
     json_object_foreach(stored->known, uri, value)
     {
+        if (status == HF_OK)
+            status = add_on_own_authority(s, uri, err);
         if (status == HF_OK && !HF_MUTANT(stored_skips_known_directories))
             status = add_known(s, uri, json_is_true(value), err);
     }

@@ -1,21 +1,10 @@
 #include "maintenance/sweep/claims.h"
 
 #include "base/memory.h"
-#include "base/mutant.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/roots/locations.h"
 
 #include <string.h>
-
-bool hf_claim_may_cover(const struct hf_gc_entry *entry, enum hf_gc_reason reason)
-{
-    const struct hf_bytes top = {(const uint8_t *)entry->path, strcspn(entry->path, "/")};
-    uint64_t id;
-
-    return entry->kind == HF_GC_FILE && hf_gc_reason_verdict(reason) == HF_GC_DELETE &&
-           reason != HF_GC_DISCARDED && !hf_gc_chk_parse(top, &id) &&
-           !HF_MUTANT(gc_vanished_checkpoint_is_no_claim);
-}
 
 bool hf_claim_is_recorded(const struct hf_root *root, const char *job_uri)
 {

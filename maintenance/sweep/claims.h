@@ -1,11 +1,10 @@
 /* maintenance/sweep/claims.h: Flink deletes a claimed checkpoint when it is subsumed, and leaves the
  * shared files that the claiming job still uses. A job's directory with shared files and no checkpoint
  * is therefore evidence of a claim, unless the claimant is known or Holdfast has removed the last
- * checkpoint itself. The GC plans show the latter. */
+ * checkpoint itself. The GC plans show the latter. storage_review.c applies this rule. */
 #ifndef HF_MAINTENANCE_SWEEP_CLAIMS_H
 #define HF_MAINTENANCE_SWEEP_CLAIMS_H
 
-#include "gc/sweep/plan.h"
 #include "maintenance/executor/work_dir.h"
 #include "maintenance/roots/roots.h"
 
@@ -13,9 +12,6 @@
     "the job's last checkpoint is gone, so another job may have claimed its shared files. If " \
     "none has, pass --unclaimed to `holdfast gc run`"
 
-/* Whether a claim could concern a file that would be deleted. entry->path is below the job's
- * directory. */
-bool hf_claim_may_cover(const struct hf_gc_entry *entry, enum hf_gc_reason reason);
 /* Whether the root is the daemon's record of a job that was restored from this directory. */
 bool hf_claim_is_recorded(const struct hf_root *root, const char *job_uri);
 

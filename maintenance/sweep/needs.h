@@ -3,8 +3,8 @@
 #define HF_MAINTENANCE_SWEEP_NEEDS_H
 
 #include "maintenance/roots/locations.h"
-#include "maintenance/sweep/claims.h"
 #include "maintenance/sweep/review.h"
+#include "maintenance/sweep/storage_review.h"
 
 struct hf_gc_limit {
     uint64_t id;
@@ -42,11 +42,10 @@ struct hf_gc_needs {
     /* Files that only another root needs. */
     uint64_t needed_count;
 
-    /* claims.h */
+    /* For storage_review.h */
     bool is_unclaimed;
-    bool has_claimant;
-    bool knows_claims;
-    uint64_t removed_ms;
+    bool has_recorded_claim;
+    struct hf_claim_evidence claims;
 };
 
 struct hf_gc_scope_uris {

@@ -109,28 +109,87 @@ enum hf_status hf_gc_review_read(void *arg, const char *folder,
 
 /* ---------------------------------------------------------------------------- other roots */
 
-static struct hf_need sharers_find(const struct hf_gc_target *target, const char *path)
+struct sharers {
+    const char *job;
+    const char *changelog;
+    struct hf_roots roots;
+    /* Many clusters register the same directory. */
+    struct hf_gc_refs added;
+};
+
+/* With create-subdir: false, the job's checkpoints are in the registered directory itself. The search of
+ * the storage covers a local one, whose absence is already reported for its subdirectory. */
+static void add_sharer(void *arg, const char *directory, bool has_had_job)
+{
+    struct sharers *s = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_root root = {
+        .kind = HF_ROOT_BORROWER, .uri = uri, .source = "holdfast", .job = s->job};
+
+    if (!has_had_job || hf_gc_refs_has(&s->added, HF_BYTES_OF_STRING(directory)) ||
+        hf_gc_path_in(uri, NULL, directory, s->job) != HF_OK)
+        return;
+    if (hf_gc_refs_add(&s->added, HF_BYTES_OF_STRING(directory)) != HF_OK)
+        hf_roots_fail(&s->roots, HF_NO_MEMORY,
+                      "out of memory while listing checkpoint directories");
+    hf_roots_add(&s->roots, &root);
+    root.uri = directory;
+    root.lender = s->changelog;
+    if (hf_uri_is_remote(directory) && !HF_MUTANT(gc_changelog_expects_subdirectory))
+        hf_roots_add(&s->roots, &root);
+}
+
+/* An ended job has no roots, and its checkpoints may be on a storage that is not searched. The
+ * registration of each cluster that has had a job with this ID therefore counts as a root. */
+static enum hf_status read_sharers(const struct hf_gc_target *target, struct hf_error *err)
+{
+    const struct hf_registrations *registrations = &target->needs->registrations;
+    hf_auto_free struct hf_gc_scope_uris *scope = NULL;
+    struct hf_references_options options;
+    struct sharers s = {.job = hf_location_name(target->roots[0])};
+
+    enum hf_status status = hf_gc_needs_options(target, &scope, &options, err);
+    if (status != HF_OK)
+        return status;
+    s.changelog = scope->at[target->sweep.root_count - 1];
+    hf_gc_refs_init(&s.added, HF_GC_REFS_MAX);
+    if (registrations->each != NULL)
+        status = registrations->each(registrations->arg, s.job, add_sharer, &s, err);
+    if (status == HF_OK)
+        status = hf_references_read(&s.roots, &options, &target->needs->sharers, err);
+    else
+        hf_error_wrap(err, status, "cannot list the jobs that share the changelog");
+    hf_gc_refs_release(&s.added);
+    hf_roots_release(&s.roots);
+    return status;
+}
+
+static struct hf_need need_of_roots(const struct hf_gc_target *target, size_t root,
+                                    const struct hf_gc_entry *entry)
 {
     struct hf_gc_needs *needs = target->needs;
     struct hf_error *err = &needs->sharers_error;
+    char path[HF_GC_FILES_PATH_MAX];
 
-    if (needs->sharers == NULL && err->status == HF_OK) {
-        hf_auto_free struct hf_gc_scope_uris *scope = NULL;
-        struct hf_references_options options;
-        struct hf_roots roots = {0};
-        hf_changelog_sharers_add(target, &needs->registrations, &roots);
-        err->status = hf_gc_needs_options(target, &scope, &options, err);
-        if (err->status == HF_OK)
-            err->status = hf_references_read(&roots, &options, &needs->sharers, err);
-        hf_roots_release(&roots);
-    }
+    if (hf_gc_path(path, NULL, "%s/%s", target->roots[root], entry->path) != HF_OK)
+        return (struct hf_need){HF_NEED_UNKNOWN, NULL, "its path is too long"};
+    const struct hf_need need = hf_references_find_path(needs->references, target->uri, path);
+    if (need.kind != HF_NOT_NEEDED || entry->kind != HF_GC_FILE ||
+        !hf_is_changelog_file(root, entry->path))
+        return need;
+    if (needs->sharers == NULL && err->status == HF_OK)
+        err->status = read_sharers(target, err);
     return needs->sharers != NULL ? hf_references_find_path(needs->sharers, target->uri, path)
                                   : (struct hf_need){HF_NEED_UNKNOWN, NULL, err->text};
 }
 
-/* A search that was made for another job may be older than this job's marks. That matters only if
+/* ---------------------------------------------------------------------------- the storage */
+
+/* Extends the search as far as a file in the directory `root` requires. False: it has failed.
+ *
+ * A search that was made for another job may be older than this job's marks. That matters only if
  * its checkpoints could be claimed in between, which those of a running job cannot. */
-static struct hf_need stored_find(const struct hf_gc_target *target, const char *path, bool is_wide)
+static bool search_storage(const struct hf_gc_target *target, size_t root, bool is_wide)
 {
     struct hf_gc_needs *needs = target->needs;
     struct hf_error *err = &needs->search_error;
@@ -143,58 +202,88 @@ static struct hf_need stored_find(const struct hf_gc_target *target, const char 
         err->status = hf_stored_roots_search(needs->stored, target->uri,
                                              is_wide ? HF_STORED_JOB : HF_STORED_NEIGHBOURS, err);
     }
-    if (err->status != HF_OK)
-        return (struct hf_need){HF_NEED_UNKNOWN, NULL, err->text};
-    const char *corrupt = hf_stored_roots_corrupt_neighbour(needs->stored, target->uri);
-    if (corrupt == NULL)
-        return hf_stored_roots_find(needs->stored, target->uri, path, target->uri);
-    hf_error_set(&needs->corrupt, HF_CORRUPT, "%s", corrupt);
-    return (struct hf_need){HF_NEED_UNKNOWN, NULL, needs->corrupt.text};
-}
-
-/* On a file system, another job with this ID may be near the changelog and far from this job. */
-static void search_around_changelog(const struct hf_gc_target *target, size_t root)
-{
-    struct hf_gc_needs *needs = target->needs;
-    struct hf_error *err = &needs->search_error;
-
-    if (needs->searched_changelog == root || err->status != HF_OK ||
-        hf_uri_is_remote(target->uri) || HF_MUTANT(stored_skips_changelog))
-        return;
-    needs->searched_changelog = root;
-    (void)stored_find(target, target->roots[root], true);
-    if (err->status == HF_OK)
+    /* On a file system, another job with this ID may be near the changelog and far from this job. */
+    if (err->status == HF_OK && root > 0 && needs->searched_changelog != root &&
+        !hf_uri_is_remote(target->uri) && !HF_MUTANT(stored_skips_changelog)) {
+        needs->searched_changelog = root;
         err->status =
             hf_stored_roots_search(needs->stored, target->roots[root], HF_STORED_JOB, err);
+    }
+    return err->status == HF_OK;
 }
+
+struct listing {
+    const struct hf_gc_target *target;
+    size_t root;
+    hf_gc_judged visit;
+    void *arg;
+};
+
+static enum hf_status on_listed(void *arg, const struct hf_gc_entry *entry)
+{
+    const struct listing *l = arg;
+    const bool is_needed = need_of_roots(l->target, l->root, entry).kind == HF_NEEDED;
+
+    return l->visit(l->arg, l->root, entry, is_needed ? HF_GC_NAMED : HF_GC_UNNAMED);
+}
+
+/* A sweep does not keep its listing. */
+static void list_again(void *arg, hf_gc_judged visit, void *visit_arg)
+{
+    const struct hf_gc_target *target = arg;
+    struct hf_gc_files *files = target->sweep.files;
+    struct listing l = {target, 0, visit, visit_arg};
+    struct hf_error ignored;
+
+    while (l.root < target->sweep.root_count && search_storage(target, l.root, true) &&
+           files->ops->list(files, target->roots[l.root], true, on_listed, &l, &ignored) !=
+               HF_EXISTS)
+        l.root++;
+}
+
+static enum hf_gc_reason review_on_storage(struct hf_gc_target *target, size_t root,
+                                           const struct hf_gc_entry *entry,
+                                           enum hf_gc_reason reason, struct hf_need *out_need)
+{
+    struct hf_gc_needs *needs = target->needs;
+    struct hf_removals removals = {.arg = NULL};
+    struct hf_storage_review review = {.stored = needs->stored,
+                                       .files = target->sweep.files,
+                                       .job_uri = target->uri,
+                                       .directories = target->sweep.roots,
+                                       .job = target->sweep.settings.job,
+                                       .state = target->sweep.settings.state,
+                                       .is_claim_excluded = needs->kept_count > 0 ||
+                                                            needs->is_unclaimed ||
+                                                            needs->has_recorded_claim,
+                                       .removals = &removals,
+                                       .store = &target->store,
+                                       .each_file = list_again,
+                                       .arg = target,
+                                       .claims = needs->claims};
+    const bool is_wide = needs->goal < HF_GC_DISCARD_EXCLUSIVE || reason != HF_GC_DISCARDED ||
+                         hf_is_changelog_file(root, entry->path);
+
+    if (!search_storage(target, root, is_wide)) {
+        *out_need = (struct hf_need){HF_NEED_UNKNOWN, NULL, needs->search_error.text};
+        return HF_GC_UNREADABLE;
+    }
+    reason = hf_storage_review_file(&review, root, entry, reason, out_need);
+    needs->claims = review.claims;
+    hf_removals_release(&removals);
+    if (out_need->kind == HF_NEED_UNKNOWN &&
+        hf_stored_roots_corrupt_neighbour(needs->stored, target->uri) != NULL)
+        hf_error_set(&needs->corrupt, HF_CORRUPT, "%s", out_need->cause);
+    return reason;
+}
+
+/* ---------------------------------------------------------------------------- the review */
 
 static bool is_covered_by_goal(enum hf_gc_goal goal, enum hf_gc_reason reason)
 {
     return goal == HF_GC_SWEEP || reason == HF_GC_DISCARDED ||
            (goal == HF_GC_DISCARD_ALL &&
             (reason == HF_GC_RELEASED || reason == HF_GC_RELEASED_YOUNG));
-}
-
-static struct hf_need need_of(const struct hf_gc_target *target, size_t root,
-                              const struct hf_gc_entry *entry, enum hf_gc_reason reason)
-{
-    struct hf_gc_needs *needs = target->needs;
-    char path[HF_GC_FILES_PATH_MAX];
-
-    if (hf_gc_path(path, NULL, "%s/%s", target->roots[root], entry->path) != HF_OK)
-        return (struct hf_need){HF_NEED_UNKNOWN, NULL, "its path is too long"};
-    struct hf_need need = hf_references_find_path(needs->references, target->uri, path);
-    if (need.kind != HF_NOT_NEEDED || entry->kind != HF_GC_FILE)
-        return need;
-    if (hf_changelog_has(root, entry->path))
-        need = sharers_find(target, path);
-    if (need.kind != HF_NOT_NEEDED || needs->stored == NULL ||
-        !is_covered_by_goal(needs->goal, reason))
-        return need;
-    if (root > 0)
-        search_around_changelog(target, root);
-    return stored_find(target, path,
-                       needs->goal < HF_GC_DISCARD_EXCLUSIVE || reason != HF_GC_DISCARDED);
 }
 
 /* A later search of the storage moves the root. The cause is kept as the URI of a second root. */
@@ -211,57 +300,6 @@ static void note_unknown(struct hf_gc_needs *needs, const struct hf_need *need)
                                       copy->count > 0 ? copy->at[0].uri : "out of memory"};
 }
 
-/* ---------------------------------------------------------------------------- unknown jobs */
-
-/* The recorded end or restart of one job says nothing about another job with its ID. That job may still
- * append to merged files, and reference a materialization later. */
-static bool may_be_in_use(const struct hf_gc_target *target, const struct hf_gc_entry *entry)
-{
-    const struct hf_gc_settings *settings = &target->sweep.settings;
-    const bool is_plain =
-        strncmp(entry->path, "shared/", 7) == 0 && strchr(entry->path + 7, '/') == NULL;
-
-    return settings->state != HF_GC_UNKNOWN && !is_plain && strncmp(entry->path, "chk-", 4) != 0 &&
-           hf_stored_roots_unexplained(target->needs->stored, settings->job, false) != NULL;
-}
-
-struct listing {
-    const struct hf_gc_target *target;
-    size_t root;
-};
-
-static enum hf_status stop_at_claimed(void *arg, const struct hf_gc_entry *entry)
-{
-    const struct listing *l = arg;
-
-    return hf_claim_may_cover(entry, HF_GC_UNNAMED) &&
-                   need_of(l->target, l->root, entry, HF_GC_UNNAMED).kind == HF_NEEDED
-               ? HF_EXISTS
-               : HF_OK;
-}
-
-static bool may_be_claimed(struct hf_gc_target *target, const struct hf_gc_entry *entry)
-{
-    struct hf_gc_needs *needs = target->needs;
-    struct hf_gc_files *files = target->sweep.files;
-    struct hf_removals removals = {.arg = NULL};
-    struct hf_error ignored;
-
-    if (needs->kept_count > 0 || needs->is_unclaimed)
-        return false;
-    for (size_t i = 0; !needs->knows_claims && !needs->has_claimant && i < target->sweep.root_count;
-         i++)
-        needs->has_claimant = files->ops->list(files, target->roots[i], true, stop_at_claimed,
-                                               &(struct listing){target, i}, &ignored) == HF_EXISTS;
-    if (!needs->knows_claims && !needs->has_claimant)
-        needs->removed_ms = hf_removals_find(&removals, files, &target->store, target->roots[0]);
-    hf_removals_release(&removals);
-    needs->knows_claims = true;
-    return !needs->has_claimant && entry->modified_ms > needs->removed_ms;
-}
-
-/* ---------------------------------------------------------------------------- the review */
-
 enum hf_gc_reason hf_gc_review_file(void *arg, size_t root, const struct hf_gc_entry *entry,
                                     enum hf_gc_reason reason)
 {
@@ -276,22 +314,18 @@ enum hf_gc_reason hf_gc_review_file(void *arg, size_t root, const struct hf_gc_e
     if (reason == HF_GC_DISCARDED && hf_gc_chk_parse(top, &id) &&
         is_later(needs, id, entry->modified_ms))
         return HF_GC_PENDING;
-    const struct hf_need need = need_of(target, root, entry, reason);
-    if (need.kind == HF_NEEDED && !HF_MUTANT(gc_ignores_roots)) {
-        needs->needed_count++;
-        return HF_GC_NAMED;
-    }
-    if (need.kind == HF_NEED_UNKNOWN && !HF_MUTANT(gc_ignores_roots)) {
-        note_unknown(needs, &need);
-        return HF_GC_UNREADABLE;
-    }
-    if (needs->stored == NULL || entry->kind != HF_GC_FILE || reason == HF_GC_RELEASED_YOUNG ||
-        reason == HF_GC_DISCARDED || !is_covered_by_goal(needs->goal, reason))
+    struct hf_need need = need_of_roots(target, root, entry);
+    if (HF_MUTANT(gc_ignores_roots))
         return reason;
-    if (may_be_in_use(target, entry))
-        return HF_GC_HA_UNEXPLAINED;
-    return hf_claim_may_cover(entry, reason) && may_be_claimed(target, entry) ? HF_GC_MAYBE_CLAIMED
-                                                                              : reason;
+    if (need.kind != HF_NOT_NEEDED)
+        reason = need.kind == HF_NEEDED ? HF_GC_NAMED : HF_GC_UNREADABLE;
+    else if (needs->stored != NULL && entry->kind == HF_GC_FILE &&
+             is_covered_by_goal(needs->goal, reason))
+        reason = review_on_storage(target, root, entry, reason, &need);
+    needs->needed_count += need.kind == HF_NEEDED;
+    if (need.kind == HF_NEED_UNKNOWN)
+        note_unknown(needs, &need);
+    return reason;
 }
 
 enum hf_status hf_gc_review_end(struct hf_gc_target *target, struct hf_gc_marks *marks,

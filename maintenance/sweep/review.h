@@ -1,6 +1,6 @@
 /* maintenance/sweep/review.h: overrides the plan's verdict for a file that anything outside the job's
- * own checkpoints needs or may need. In this order, it asks the roots of the HA sources, the jobs that
- * share the changelog, the checkpoints on the storage, unexplained HA files, and claims.h. */
+ * own checkpoints needs or may need. It asks the roots of the HA sources first, and then searches the
+ * storage for storage_review.h. */
 #ifndef HF_MAINTENANCE_SWEEP_REVIEW_H
 #define HF_MAINTENANCE_SWEEP_REVIEW_H
 

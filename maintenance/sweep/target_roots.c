@@ -175,7 +175,7 @@ static void on_root(void *arg, const struct hf_root *root)
     struct resident resident = {.is_owners = is_owners(f->facts, root)};
     char directory[HF_GC_FILES_PATH_MAX];
 
-    f->target->needs->has_claimant |= hf_claim_is_recorded(root, f->target->uri);
+    f->target->needs->has_recorded_claim |= hf_claim_is_recorded(root, f->target->uri);
     if (f->status != HF_OK || root->state != HF_ROOT_ACTIVE)
         return;
     if (resident.is_owners && root->kind == HF_ROOT_CHECKPOINT)

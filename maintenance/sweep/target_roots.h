@@ -8,7 +8,7 @@
 #define HF_MAINTENANCE_SWEEP_TARGET_ROOTS_H
 
 #include "maintenance/roots/stored_roots.h"
-#include "maintenance/sweep/changelog_sharers.h"
+#include "maintenance/sweep/target.h"
 
 enum hf_gc_discard_result {
     HF_GC_DISCARD_ACCEPTED,

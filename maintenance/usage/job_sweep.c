@@ -1,6 +1,6 @@
 /* Sweeps each job's directory as `gc plan --job-folder` does, but with the files of the survey's
  * listing. A job's plan is freed before the next job's is made, so memory does not grow with the
- * references. links.c then applies the references between directories. */
+ * references. job_review.c then applies the evidence on the storage. */
 #include "maintenance/usage/links.h"
 
 #include "base/text.h"
@@ -75,6 +75,7 @@ static enum hf_status target_fill(struct sweeping *w, struct job *job, struct hf
     memcpy(settings->job, d->job, sizeof settings->job);
     if (d->is_expired)
         settings->state = HF_GC_ENDED;
+    job->d->planned_state = settings->state;
     settings->now_ms = s->is.now_ms;
     settings->min_age_ms = s->options->has_min_age ? s->options->min_age_ms
                            : d->is_expired         ? HF_SURVEY_HOUR_MS

@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/concurrent.h"
-#include "maintenance/sweep/claims.h"
 #include "maintenance/usage/layout.h"
 #include "maintenance/usage/problems.h"
 
@@ -22,11 +21,10 @@ enum { CONFIRMATIONS = 2 };
 
 struct hf_survey_links {
     struct hf_stored_roots *stored;
-    struct hf_removals removals;
     /* Each `_metadata` that was read, by its path, size and time. */
     struct hf_gc_refs read;
-    /* The directories whose jobs lie beside a corrupt checkpoint. */
-    struct hf_gc_refs corrupt_parents;
+    bool has_read_ha;
+    bool requires_ha;
 };
 
 static enum hf_status search_outside(struct hf_surveying *s, struct hf_error *err)
@@ -78,10 +76,20 @@ static enum hf_status read_ha_directory(void *arg, size_t index, struct hf_error
     struct ha_files files = {hf_survey_uri(&s->is, &d->is, uri), HF_BUF(SIZE_MAX / 2)};
     enum hf_status status =
         hf_records_each(&d->records, add_ha_file, &files) == HF_OK
-            ? hf_stored_roots_read_ha(s->links->stored, hf_buf_bytes(&files.uris), true, err)
+            ? hf_stored_roots_read_ha(s->links->stored, hf_buf_bytes(&files.uris),
+                                      s->links->requires_ha, err)
             : hf_surveying_no_memory(err);
     hf_buf_release(&files.uris);
     return status;
+}
+
+static enum hf_status read_ha(struct hf_surveying *s, bool is_required, struct hf_error *err)
+{
+    if (s->links->has_read_ha)
+        return HF_OK;
+    s->links->has_read_ha = true;
+    s->links->requires_ha = is_required;
+    return hf_concurrent_each(s->is.count, read_ha_directory, s, err);
 }
 
 /* A job has not ended while HA files that no source explains reference it. */
@@ -97,7 +105,7 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
     }
     if (!may_expire || (hf_services_are_none(&s->is.services) && !s->options->is_without_ha))
         return HF_OK;
-    enum hf_status status = hf_concurrent_each(s->is.count, read_ha_directory, s, err);
+    enum hf_status status = read_ha(s, true, err);
     if (status == HF_OK)
         status = search_outside(s, err);
     if (status == HF_OK && hf_stored_roots_unread(stored) != NULL)
@@ -116,18 +124,6 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
     return status;
 }
 
-/* Below the URI, the listing has shown every `.holdfast`. */
-static bool may_have_plans(const void *arg, const char *directory)
-{
-    const struct hf_surveying *s = arg;
-    const char *below = hf_surveying_below(s->is.path, directory);
-    char path[HF_GC_FILES_PATH_MAX];
-
-    return below == NULL ||
-           (hf_gc_path(path, NULL, "%s%s.holdfast", below, below[0] != '\0' ? "/" : "") == HF_OK &&
-            hf_surveying_find(s, HF_SURVEY_TRASH, HF_BYTES_OF_STRING(path)) != NULL);
-}
-
 enum hf_status hf_survey_links_open(struct hf_surveying *s, struct hf_error *err)
 {
     const struct hf_survey_options *options = s->options;
@@ -136,8 +132,6 @@ enum hf_status hf_survey_links_open(struct hf_surveying *s, struct hf_error *err
     if (links == NULL)
         return hf_surveying_no_memory(err);
     hf_gc_refs_init(&links->read, HF_GC_REFS_MAX);
-    hf_gc_refs_init(&links->corrupt_parents, HF_GC_REFS_MAX);
-    links->removals = (struct hf_removals){.may_have_plans = may_have_plans, .arg = s};
     links->stored =
         hf_stored_roots_new(&(struct hf_stored_options){.storages = options->storages,
                                                         .cache = s->cache,
@@ -165,9 +159,7 @@ void hf_survey_links_close(struct hf_surveying *s)
     if (links->stored != NULL)
         s->is.extent = *hf_stored_roots_extent(links->stored);
     hf_stored_roots_free(links->stored);
-    hf_removals_release(&links->removals);
     hf_gc_refs_release(&links->read);
-    hf_gc_refs_release(&links->corrupt_parents);
     hf_free(links);
     s->links = NULL;
 }
@@ -183,17 +175,6 @@ static struct hf_gc_ref identity_of(const char *folder, const struct hf_gc_check
 static struct hf_bytes ref_bytes(const struct hf_gc_ref *ref)
 {
     return (struct hf_bytes){(const uint8_t *)ref, sizeof *ref};
-}
-
-/* The directory that has the job directories beside `d`. */
-static struct hf_bytes parent_of(const struct hf_surveyed *d)
-{
-    const char *slash = strrchr(d->is.path, '/');
-
-    if (d->is.kind == HF_SURVEY_CHECKPOINTS)
-        return HF_BYTES_OF_STRING(d->is.path);
-    return (struct hf_bytes){(const uint8_t *)d->is.path,
-                             slash != NULL ? (size_t)(slash - d->is.path) : 0};
 }
 
 /* ---------------------------------------------------------------------------- one checkpoint */
@@ -218,25 +199,13 @@ static enum hf_status on_folder(void *arg, struct hf_bytes uri, bool shared)
     return r->plan.folder != NULL ? r->plan.folder(r->plan.arg, uri, shared) : HF_OK;
 }
 
-static bool is_corrupt(struct hf_gc_files *files, const char *path)
-{
-    struct hf_gc_source file;
-    struct hf_error ignored;
-
-    if (hf_gc_source_open(&file, files, path, &ignored) != HF_OK)
-        return false;
-    bool is_damaged = hf_metadata_is_damaged(&file.source, &ignored);
-    hf_gc_source_close(&file);
-    return is_damaged;
-}
-
 /* Other programs, such as Parquet, also write files called `_metadata`. A savepoint references
  * nothing outside its own directory. */
 static enum hf_status note_unreadable(struct hf_surveying *s, struct hf_surveyed *d,
                                       const char *path, uint64_t id, const struct hf_error *why)
 {
     bool is_savepoint = strstr(path, "/savepoint-") != NULL && id == 0;
-    bool is_damaged = why->status == HF_INVALID && is_corrupt(s->is.files, path);
+    bool is_damaged = why->status == HF_INVALID && hf_gc_metadata_is_corrupt(s->is.files, path);
     bool is_foreign = is_damaged && id == 0 && !is_savepoint && (d == NULL || d->is.job[0] == '\0');
 
     if (is_foreign && d != NULL && d->is.checkpoint_count == 1)
@@ -250,8 +219,9 @@ static enum hf_status note_unreadable(struct hf_surveying *s, struct hf_surveyed
         return HF_OK;
     d->is_blocked = true;
     d->is.note = hf_text_or(hf_surveying_text(s, why->text), "a checkpoint is unreadable");
-    return is_damaged && !is_savepoint ? hf_gc_refs_add(&s->links->corrupt_parents, parent_of(d))
-                                       : HF_OK;
+    return is_damaged && !is_savepoint
+               ? hf_stored_roots_note_corrupt(s->links->stored, s->is.uri, path, why->text)
+               : HF_OK;
 }
 
 static bool is_newest(const struct hf_surveyed *d, const struct hf_gc_checkpoint *checkpoint)
@@ -507,11 +477,11 @@ static enum hf_status read_linked(struct hf_surveying *s, struct hf_error *err)
 
 static bool is_blocked(const struct hf_surveying *s, const struct hf_surveyed *d)
 {
-    const struct hf_surveyed *job =
-        d->is.kind == HF_SURVEY_CHANGELOG && d->partner != NULL ? d->partner : d;
+    char uri[HF_GC_FILES_PATH_MAX];
 
-    return s->blocked != NULL || job->is_blocked ||
-           hf_gc_refs_has(&s->links->corrupt_parents, parent_of(job));
+    return s->blocked != NULL || d->is_blocked ||
+           hf_stored_roots_corrupt_neighbour(s->links->stored,
+                                             hf_survey_uri(&s->is, &d->is, uri)) != NULL;
 }
 
 /* The checkpoints of an expired job are kept if its files are, and then need what they reference. */
@@ -564,8 +534,11 @@ enum hf_status hf_survey_links_complete(struct hf_surveying *s, struct hf_error 
         status = read_linked(s, err);
     if (s->options->is_for_deletion)
         hf_stored_roots_repeat(s->links->stored);
-    if (status == HF_OK && may_delete(s))
-        status = search_outside(s, err);
+    if (status == HF_OK && may_delete(s)) {
+        status = s->options->roots != NULL ? read_ha(s, false, err) : HF_OK;
+        if (status == HF_OK)
+            status = search_outside(s, err);
+    }
     for (int pass = 0; status == HF_OK && pass < passes; pass++) {
         status = read_new(s, s->is.path, err);
         if (status == HF_OK)
@@ -574,117 +547,7 @@ enum hf_status hf_survey_links_complete(struct hf_surveying *s, struct hf_error 
     return status == HF_OK ? read_blocked(s, err) : status;
 }
 
-/* ---------------------------------------------------------------------------- results */
-
-struct applying {
-    struct hf_surveying *s;
-    struct hf_surveyed *d;
-    /* The directory's path, and the URI of the job whose plan has judged its files. */
-    char path[HF_GC_FILES_PATH_MAX];
-    char job_uri[HF_GC_FILES_PATH_MAX];
-    bool is_blocked;
-    bool has_kept;
-    /* A checkpoint references one of its files. */
-    bool is_used;
-    uint64_t removed_ms;
-    struct hf_need need;
-};
-
-static struct hf_need need_of(const struct applying *a, const struct hf_gc_entry *entry)
+struct hf_stored_roots *hf_survey_links_stored(const struct hf_surveying *s)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-
-    if (hf_gc_path_in(path, NULL, a->path, entry->path) != HF_OK)
-        return (struct hf_need){HF_NEED_UNKNOWN, NULL, "its path is too long"};
-    return hf_stored_roots_find(a->s->links->stored, a->s->is.uri, path,
-                                a->job_uri[0] != '\0' ? a->job_uri : NULL);
-}
-
-static enum hf_status apply_to_file(void *arg, const struct hf_gc_entry *entry,
-                                    enum hf_gc_reason *reason)
-{
-    struct applying *a = arg;
-
-    if (hf_gc_reason_verdict(*reason) != HF_GC_KEEP && !HF_MUTANT(survey_ignores_links)) {
-        const struct hf_need need = need_of(a, entry);
-        if (need.kind == HF_NEEDED) {
-            *reason = HF_GC_NAMED;
-        } else if (need.kind == HF_NEED_UNKNOWN && hf_gc_reason_verdict(*reason) == HF_GC_DELETE) {
-            *reason = HF_GC_UNREADABLE;
-            a->need = need;
-        }
-    }
-    a->is_used = a->is_used || *reason == HF_GC_NAMED;
-    if (a->is_blocked && hf_gc_reason_verdict(*reason) == HF_GC_DELETE) {
-        *reason = HF_GC_UNREADABLE;
-        a->has_kept = true;
-    }
-    return HF_OK;
-}
-
-static enum hf_status keep_if_claimable(void *arg, const struct hf_gc_entry *entry,
-                                        enum hf_gc_reason *reason)
-{
-    struct applying *a = arg;
-
-    if (hf_claim_may_cover(entry, *reason) && entry->modified_ms > a->removed_ms) {
-        *reason = HF_GC_MAYBE_CLAIMED;
-        a->d->is.note = hf_text_or(a->d->is.note, HF_CLAIM_NOTE);
-    }
-    return HF_OK;
-}
-
-static bool has_recorded_claim(const struct applying *a)
-{
-    const struct hf_roots *roots = a->s->options->roots;
-
-    for (size_t i = 0; roots != NULL && i < roots->count; i++) {
-        if (strcmp(roots->at[i].job, a->d->is.job) == 0 &&
-            hf_claim_is_recorded(&roots->at[i], a->job_uri))
-            return true;
-    }
-    return false;
-}
-
-void hf_survey_links_apply(struct hf_surveying *s, struct hf_surveyed *d)
-{
-    const struct hf_surveyed *job =
-        d->is.kind == HF_SURVEY_CHANGELOG && d->partner != NULL ? d->partner : d;
-    struct applying a = {.s = s, .d = d, .is_blocked = is_blocked(s, d)};
-    char path[HF_GC_FILES_PATH_MAX];
-    char why[2 * HF_ERROR_TEXT_MAX];
-
-    hf_survey_path(&s->is, &d->is, a.path);
-    hf_survey_uri(&s->is, &job->is, a.job_uri);
-    hf_records_each(&d->records, apply_to_file, &a);
-    if (a.has_kept && d->is.note[0] == '\0')
-        d->is.note = s->blocked != NULL ? s->blocked : "a checkpoint of a job beside it is corrupt";
-    if (a.need.kind != HF_NOT_NEEDED && d->is.note[0] == '\0')
-        d->is.note = hf_text_or(hf_surveying_text(s, hf_need_text(&a.need, why, sizeof why)), "");
-    if (job->is.checkpoint_count > 0 || a.is_used || s->options->is_unclaimed ||
-        hf_records_each(&d->records, stop_at_deletion, NULL) == HF_OK || has_recorded_claim(&a))
-        return;
-    a.removed_ms = hf_removals_find(&s->links->removals, s->is.files, NULL,
-                                    hf_survey_path(&s->is, &job->is, path));
-    hf_records_each(&d->records, keep_if_claimable, &a);
-}
-
-static enum hf_status stop_at_need(void *arg, const struct hf_gc_entry *entry,
-                                   enum hf_gc_reason *reason)
-{
-    struct applying *a = arg;
-
-    (void)reason;
-    a->need = need_of(a, entry);
-    return a->need.kind == HF_NOT_NEEDED ? HF_OK : HF_EXISTS;
-}
-
-/* A job that has claimed a native savepoint continues to use its files. */
-bool hf_survey_links_use_savepoint(struct hf_surveying *s, struct hf_surveyed *d)
-{
-    struct applying a = {.s = s, .d = d};
-
-    hf_survey_path(&s->is, &d->is, a.path);
-    return s->blocked != NULL || (hf_records_each(&d->records, stop_at_need, &a) != HF_OK &&
-                                  !HF_MUTANT(survey_ignores_claimed_savepoints));
+    return s->links->stored;
 }

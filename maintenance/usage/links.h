@@ -1,5 +1,5 @@
-/* maintenance/usage/links.h: reads the checkpoints and savepoints of a survey, and keeps the files
- * that they reference outside their own directory. Private to this directory. */
+/* maintenance/usage/links.h: reads the checkpoints and savepoints of a survey into the collector
+ * (maintenance/roots/stored_roots.h). Private to this directory. */
 #ifndef HF_MAINTENANCE_USAGE_LINKS_H
 #define HF_MAINTENANCE_USAGE_LINKS_H
 
@@ -24,9 +24,7 @@ HF_MUST_USE enum hf_status hf_survey_links_read_all(struct hf_surveying *s, stru
 /* Call after the jobs were swept. Reads all remaining checkpoints and savepoints. */
 HF_MUST_USE enum hf_status hf_survey_links_complete(struct hf_surveying *s, struct hf_error *err);
 
-/* Overrides the reasons of a job's files that other checkpoints reference or may reference. */
-void hf_survey_links_apply(struct hf_surveying *s, struct hf_surveyed *d);
-/* Whether a checkpoint references a file of this expired savepoint, or may do so. */
-bool hf_survey_links_use_savepoint(struct hf_surveying *s, struct hf_surveyed *d);
+/* What was read. */
+struct hf_stored_roots *hf_survey_links_stored(const struct hf_surveying *s);
 
 #endif

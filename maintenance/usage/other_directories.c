@@ -3,6 +3,7 @@
  * which `gc --ha-folder` gathers. */
 #include "maintenance/usage/links.h"
 
+#include "base/mutant.h"
 #include "base/text.h"
 #include "gc/sweep/storage_dir.h"
 #include "maintenance/usage/layout.h"
@@ -77,13 +78,31 @@ static enum hf_status find_need(void *arg, const struct hf_gc_entry *entry,
     return j->need.kind == HF_NOT_NEEDED ? HF_OK : HF_EXISTS;
 }
 
+/* A job that has claimed a native savepoint continues to use its files. */
+static enum hf_status find_claim(void *arg, const struct hf_gc_entry *entry,
+                                 enum hf_gc_reason *reason)
+{
+    const struct judging *j = arg;
+    char directory[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+
+    (void)reason;
+    if (hf_gc_path_in(path, NULL, hf_survey_path(&j->s->is, &j->d->is, directory), entry->path) !=
+        HF_OK)
+        return HF_EXISTS;
+    const struct hf_need need =
+        hf_stored_roots_find(hf_survey_links_stored(j->s), j->s->is.uri, path, NULL);
+    return need.kind == HF_NOT_NEEDED || HF_MUTANT(survey_ignores_claimed_savepoints) ? HF_OK
+                                                                                      : HF_EXISTS;
+}
+
 /* A savepoint is deleted completely or not at all. */
 static void review_savepoint(struct judging *j)
 {
     char why[2 * HF_ERROR_TEXT_MAX];
     const char *note = NULL;
 
-    if (hf_survey_links_use_savepoint(j->s, j->d))
+    if (j->s->blocked != NULL || hf_records_each(&j->d->records, find_claim, j) != HF_OK)
         note = hf_text_or(j->s->blocked, "a checkpoint references its files");
     else if (hf_records_each(&j->d->records, find_need, j) != HF_OK)
         note = hf_surveying_text(j->s, hf_need_text(&j->need, why, sizeof why));

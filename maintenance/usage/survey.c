@@ -111,8 +111,8 @@ static enum hf_status classify(struct hf_surveying *s, struct hf_error *err)
         status = hf_survey_links_complete(s, err);
     if (status == HF_OK)
         status = hf_survey_judge_others(s, err);
-    for (size_t i = 0; status == HF_OK && i < s->job_count; i++)
-        hf_survey_links_apply(s, s->jobs[i]);
+    if (status == HF_OK)
+        hf_survey_review_jobs(s);
     for (size_t i = 0; status == HF_OK && i < s->is.count; i++)
         count(&s->is, HF_SURVEYED(s->is.directories[i]));
     return status == HF_OK && s->options->finds_problems ? hf_survey_find_problems(s, err) : status;

@@ -4,7 +4,7 @@
  * The survey has no rules of its own. A job's files are judged by gc/sweep/plan.h and reviewed
  * against the roots by maintenance/sweep/target_roots.h, as in a sweep of that job. In addition,
  * each checkpoint and savepoint on the storage keeps what it references in any other directory
- * (maintenance/roots/stored_roots.h).
+ * (maintenance/sweep/storage_review.h).
  *
  * It writes nothing. All calls block, and a survey serves one thread at a time. */
 #ifndef HF_MAINTENANCE_USAGE_SURVEY_H
@@ -12,7 +12,6 @@
 
 #include "gc/sweep/plan.h"
 #include "maintenance/roots/stored_roots.h"
-#include "maintenance/sweep/changelog_sharers.h"
 
 enum {
     HF_SURVEY_DIRECTORIES_MAX = 1000 * 1000,

@@ -25,6 +25,8 @@ struct hf_surveyed {
     bool lacks_time;
     /* Another directory has the same job ID. */
     bool has_namesake;
+    /* The state in which its plan has judged the files. */
+    enum hf_gc_state planned_state;
     /* One of its own checkpoints could not be read. */
     bool is_blocked;
     /* The listing lacks a file of its newest checkpoint. */
@@ -126,6 +128,8 @@ void hf_survey_add_own_roots(const struct hf_surveying *s, const struct hf_surve
                              struct hf_roots *out);
 /* Judges the files of each job by its own checkpoints and the roots. */
 HF_MUST_USE enum hf_status hf_survey_sweep_jobs(struct hf_surveying *s, struct hf_error *err);
+/* Overrides the reasons of each job's files by the evidence on the storage. */
+void hf_survey_review_jobs(struct hf_surveying *s);
 /* Judges the files of all other directories. */
 HF_MUST_USE enum hf_status hf_survey_judge_others(struct hf_surveying *s, struct hf_error *err);
 

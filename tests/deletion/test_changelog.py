@@ -46,17 +46,33 @@ class SharedChangelog(Scenario):
         self.wait(30 * DAY)
         self.assert_only_garbage_was_swept(self.sweep())
 
+    def sweep_beside_a_job_without_a_subdirectory(self, base_path):
+        self.changelog = f"{self.storage.root}/{base_path}/{FIXED_ID}"
+        self.needed, self.garbage = (self.state_file(f"{self.changelog}/dstl") for _ in range(2))
+        self.cancelled_job("blue", FIXED_ID)
+        green = PluginJob(self, "green", FIXED_ID, self.cp2, subdirectory=False)
+        green.complete(1, [self.needed])
+        green.cancel()
+        self.wait(30 * DAY)
+        self.assert_only_garbage_was_swept(self.sweep())
+
     def test_changelog_of_a_job_without_a_subdirectory(self):
-        for in_bucket, base_path in ((False, "changelog"), (True, "changelog"), (False, "cp2/changelog")):
-            self.reset(in_bucket=in_bucket)
-            self.changelog = f"{self.storage.root}/{base_path}/{FIXED_ID}"
-            self.needed, self.garbage = (self.state_file(f"{self.changelog}/dstl") for _ in range(2))
-            self.cancelled_job("blue", FIXED_ID)
-            green = PluginJob(self, "green", FIXED_ID, self.cp2, subdirectory=False)
-            green.complete(1, [self.needed])
-            green.cancel()
-            self.wait(30 * DAY)
-            self.assert_only_garbage_was_swept(self.sweep())
+        for base_path in "changelog", "cp2/changelog":
+            self.reset()
+            self.sweep_beside_a_job_without_a_subdirectory(base_path)
+
+    def test_changelog_of_a_job_without_a_subdirectory_in_a_bucket(self):
+        self.reset(in_bucket=True)
+        self.sweep_beside_a_job_without_a_subdirectory("changelog")
+
+    def test_a_job_that_shares_the_changelog_is_no_claimant(self):
+        """An unknown job has claimed blue's last checkpoint, and Flink has deleted it."""
+        self.cancel_both()
+        claimed = self.state_file(f"{self.cp1}/{FIXED_ID}/shared")
+        shutil.rmtree(f"{self.cp1}/{FIXED_ID}/chk-1")
+        self.wait(30 * DAY)
+        self.assert_only_garbage_was_swept(self.sweep())
+        self.assert_exist(claimed)
 
     def test_changelog_of_a_job_whose_checkpoints_are_not_mounted(self):
         self.cancel_both()

@@ -5,7 +5,7 @@ import shutil
 import struct
 
 from tests.deletion.clock import DAY
-from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, Scenario
+from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 
 
 class Survey(Scenario):
@@ -72,3 +72,22 @@ class Survey(Scenario):
         self.retain()
         self.check(len(checkpoints) > 2 and os.path.exists(shared), "the claimed file was deleted")
         self.assert_deleted(f"{self.cp1}/{JOB_A}/chk-1/_metadata")
+
+
+class SameRules(Scenario):
+    """The plan for a tree deletes what the sweep of each job does."""
+
+    def assert_both_delete(self, count, directory, *options):
+        tree = json.loads(self.prepare("gc", "plan", "--folder", self.storage.root, "--holdfast", "-o", "json").output)
+        output = self.prepare("gc", "plan", "--job-folder", directory, "--holdfast", *options, "-o", "json").output
+        sweep = json.JSONDecoder().raw_decode(output, output.index("{"))[0]["summary"]
+        self.assertEqual((sum(job["delete"]["files"] for job in tree["jobs"]), sweep["delete"]["files"]), (count, count), self.explain("the plans differ"))
+
+    def test_unexplained_ha_files_keep_the_task_owned_files_of_a_running_job(self):
+        job = PluginJob(self, "blue", FIXED_ID, self.cp1)
+        self.state_file(f"{job.directory}/taskowned")
+        job.shared_file()
+        self.clock.advance(wall=40 * DAY)
+        job.complete(1)
+        self.store_job(self.kubernetes, "green", FIXED_ID, self.checkpoint(f"{self.cp2}/{FIXED_ID}", 2))
+        self.assert_both_delete(1, job.directory)

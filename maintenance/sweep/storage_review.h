@@ -1,0 +1,58 @@
+/* maintenance/sweep/storage_review.h: the last step of the decision "is this file needed?", for sweeps
+ * and surveys alike. It applies the evidence on the storage to a file that neither the job's own
+ * checkpoints nor the roots of the HA sources keep. The first of these rules keeps the file:
+ *
+ * 1. A checkpoint in another directory references it.
+ * 2. A checkpoint that could not be read may reference it.
+ * 3. HA files that no source explains show another job with this ID, which may still write it.
+ * 4. The job's last checkpoint is gone, so an unknown job may have claimed it (claims.h).
+ *
+ * The caller searches the storage first. A sweep does that at its first unreferenced file, and a survey
+ * once for all jobs. */
+#ifndef HF_MAINTENANCE_SWEEP_STORAGE_REVIEW_H
+#define HF_MAINTENANCE_SWEEP_STORAGE_REVIEW_H
+
+#include "gc/sweep/sweep.h"
+#include "maintenance/roots/stored_roots.h"
+#include "maintenance/sweep/claims.h"
+
+/* The review of one job. All pointers are borrowed. */
+struct hf_storage_review {
+    struct hf_stored_roots *stored;
+    struct hf_gc_files *files;
+    const char *job_uri;
+    /* The paths of the job's directories. The first has the checkpoints, the others the changelog. */
+    const char *const *directories;
+    /* The job's ID and state. */
+    const char *job;
+    enum hf_gc_state state;
+    /* Rule 4 does not apply: the job has a checkpoint, the daemon has recorded the claimant, or the
+     * user states that there is none. */
+    bool is_claim_excluded;
+    /* For rule 4. `store` may be NULL. */
+    struct hf_removals *removals;
+    struct hf_gc_store *store;
+    /* For rule 4: visits each file of the directories, with HF_GC_NAMED if a root needs it. */
+    void (*each_file)(void *arg, hf_gc_judged visit, void *visit_arg);
+    void *arg;
+
+    /* Private, and zeroed at first. */
+    struct hf_claim_evidence {
+        bool is_known;
+        bool has_state_claimant;
+        bool has_changelog_claimant;
+        uint64_t removed_ms;
+    } claims;
+};
+
+/* Whether a file, given by its path below the job's directory `root`, belongs to a changelog. Flink names
+ * a changelog directory by the job ID alone, so all jobs with that ID share it. */
+bool hf_is_changelog_file(size_t root, const char *path);
+
+/* Returns `reason`, or one that keeps the file. *out_need is the result of rules 1 and 2, and is valid
+ * until the next search. */
+enum hf_gc_reason hf_storage_review_file(struct hf_storage_review *review, size_t root,
+                                         const struct hf_gc_entry *entry, enum hf_gc_reason reason,
+                                         struct hf_need *out_need);
+
+#endif
