@@ -3625,6 +3625,7 @@ paths:
                   commit: {type: string, description: 'the commit of the build: 12 hex digits, with "-dirty" if files were modified, or "unknown"'}
                   state: {type: string}
                   leader: {type: string, nullable: true}
+                  leader_ip: {type: string, description: Present if the leader has published its IP address.}
                   epoch: {type: integer}
                   revision: {type: integer}
                   started_ms: {type: integer}

@@ -132,14 +132,29 @@ enum hf_status hf_cli_token_read(const char *path, char *out, size_t size, struc
 
 /* A CA file replaces the system's authorities: CURLOPT_CAPATH would go on
  * adding them, and any public authority could then vouch for the daemon. */
-enum hf_status hf_cli_curl_prepare(const struct hf_cli *cli, void *curl, struct hf_error *err)
+static bool is_routed(const struct hf_cli *cli, const char *endpoint)
+{
+    const char *authority = strstr(endpoint, "://");
+    size_t size = authority != NULL ? strlen(authority + 3) : 0;
+
+    return size > 0 && strncmp(cli->leader_route, authority + 3, size) == 0 &&
+           cli->leader_route[size] == ':';
+}
+
+enum hf_status hf_cli_curl_prepare(const struct hf_cli *cli, void *curl, const char *endpoint,
+                                   struct curl_slist **out_route, struct hf_error *err)
 {
     const struct hf_cli_access *access = &cli->access;
     char token[HF_CLI_TOKEN_MAX];
 
+    *out_route = is_routed(cli, endpoint) ? curl_slist_append(NULL, cli->leader_route) : NULL;
+    curl_easy_setopt(curl, CURLOPT_CONNECT_TO, *out_route);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, cli->timeout_ms);
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS,
+                     *out_route != NULL && cli->timeout_ms > ROUTE_CONNECT_MS
+                         ? (long)ROUTE_CONNECT_MS
+                         : cli->timeout_ms);
     curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     hf_system_ca_select(curl);
     if (access->ca_file != NULL) {
@@ -164,32 +179,25 @@ enum hf_status hf_cli_curl_prepare(const struct hf_cli *cli, void *curl, struct 
     return HF_OK;
 }
 
-void hf_cli_leader_url(const char *endpoint, const char *leader, char *out, size_t size)
-{
-    snprintf(out, size, "%s://%.255s", strncmp(endpoint, "https:", 6) == 0 ? "https" : "http",
-             leader);
-}
-
 /* DNS may be down, or may still return the address of a replaced pod. The certificate is verified
  * against the name in any case. */
-static void route_set(struct hf_cli *cli, const char *leader, const char *ip)
+bool hf_cli_leader_take(struct hf_cli *cli, const char *endpoint, const json_t *answer, char *out,
+                        size_t size)
 {
+    const char *leader = hf_cli_text(answer, "leader", "");
+    const char *ip = hf_cli_text(answer, "leader_ip", "");
     const char *port = strrchr(leader, ':');
     bool is_ipv6 = strchr(ip, ':') != NULL;
 
+    if (leader[0] == '\0')
+        return false;
+    snprintf(out, size, "%s://%.255s", strncmp(endpoint, "https:", 6) == 0 ? "https" : "http",
+             leader);
     cli->leader_route[0] = '\0';
     if (port != NULL && ip[0] != '\0' && ip[strspn(ip, "0123456789abcdefABCDEF.:")] == '\0')
         snprintf(cli->leader_route, sizeof cli->leader_route, "%.255s:%s%.45s%s%.6s", leader,
                  is_ipv6 ? "[" : "", ip, is_ipv6 ? "]" : "", port);
-}
-
-static bool is_routed(const struct hf_cli *cli, const char *endpoint)
-{
-    const char *authority = strstr(endpoint, "://");
-    size_t size = authority != NULL ? strlen(authority + 3) : 0;
-
-    return size > 0 && strncmp(cli->leader_route, authority + 3, size) == 0 &&
-           cli->leader_route[size] == ':';
+    return true;
 }
 
 static enum hf_status client_one(struct hf_cli *cli, const char *endpoint,
@@ -299,14 +307,10 @@ static enum hf_status client_call(struct hf_cli *cli, const char *endpoint,
         return hf_error_set(err, HF_NO_MEMORY, "out of memory while opening a connection");
     struct curl_slist *headers = headers_of(request);
     CURLcode result = CURLE_OK;
-    enum hf_status status = hf_cli_curl_prepare(cli, curl, err);
+    struct curl_slist *route;
+    enum hf_status status = hf_cli_curl_prepare(cli, curl, endpoint, &route, err);
     snprintf(url, sizeof url, "%s%s", endpoint, request->path);
     curl_easy_setopt(curl, CURLOPT_URL, url);
-    struct curl_slist *route =
-        is_routed(cli, endpoint) ? curl_slist_append(NULL, cli->leader_route) : NULL;
-    curl_easy_setopt(curl, CURLOPT_CONNECT_TO, route);
-    if (route != NULL && cli->timeout_ms > ROUTE_CONNECT_MS)
-        curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)ROUTE_CONNECT_MS);
     if (request->stream != NULL) {
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
@@ -440,17 +444,13 @@ static enum hf_status client_follow(struct hf_cli *cli, const char *first,
             *doubt = *err;
             doubt->status = writes ? HF_UNKNOWN : HF_UNAVAILABLE;
         }
-        const char *leader = hf_cli_text(*out_object, "leader", "");
-        if (status == HF_NOT_LEADER && leader[0] != '\0') {
-            hf_cli_leader_url(url, leader, url, sizeof url);
-            route_set(cli, leader, hf_cli_text(*out_object, "leader_ip", ""));
-        } else if (status == HF_UNAVAILABLE && lookout.leader != NULL) {
+        if (status == HF_UNAVAILABLE && lookout.leader != NULL)
             snprintf(url, sizeof url, "%s", lookout.leader);
-        } else if (status == HF_UNAVAILABLE && !attempt.is_sent && is_routed(cli, url)) {
+        else if (status == HF_UNAVAILABLE && !attempt.is_sent && is_routed(cli, url))
             cli->leader_route[0] = '\0';
-        } else {
+        else if (status != HF_NOT_LEADER ||
+                 !hf_cli_leader_take(cli, url, *out_object, url, sizeof url))
             hops = FOLLOW_MAX;
-        }
         json_decref(*out_object);
         *out_object = NULL;
     } while (hops++ < FOLLOW_MAX);

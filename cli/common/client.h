@@ -48,13 +48,17 @@ HF_MUST_USE enum hf_status hf_cli_send(struct hf_cli *cli, const struct hf_cli_r
 HF_MUST_USE enum hf_status hf_cli_get_from(struct hf_cli *cli, const char *endpoint,
                                            const char *path, json_t **out_object,
                                            struct hf_error *err);
-/* Prepares an easy handle of libcurl (a CURL *) for the daemon: protocols, connect timeout, TLS and
- * token. HF_INVALID: the token file is unreadable or malformed. */
+/* Prepares an easy handle of libcurl (a CURL *) for an endpoint: route, protocols, connect timeout,
+ * TLS and token. Free *out_route after the transfer, also after a failure. HF_INVALID: the token file
+ * is unreadable or malformed. */
+struct curl_slist;
 HF_MUST_USE enum hf_status hf_cli_curl_prepare(const struct hf_cli *cli, void *curl,
+                                               const char *endpoint, struct curl_slist **out_route,
                                                struct hf_error *err);
-/* Makes a URL of "host:port", as NOT_LEADER names the leader, with the scheme
- * of the endpoint that named it, whose place it may take. */
-void hf_cli_leader_url(const char *endpoint, const char *leader, char *out, size_t size);
+/* Writes the URL of the leader that an answer of `endpoint` names; `out` may be `endpoint`. Further
+ * requests to that URL connect to the answer's "leader_ip". False: the answer names no leader. */
+bool hf_cli_leader_take(struct hf_cli *cli, const char *endpoint, const json_t *answer, char *out,
+                        size_t size);
 /* Bytes of a token's file. Tokens of Kubernetes have about 1,000. */
 enum { HF_CLI_TOKEN_MAX = 16 * 1024 };
 /* The one word of a token's file. */

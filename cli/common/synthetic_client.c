@@ -73,12 +73,15 @@ struct hf_probe {
     struct hf_cli renewals;
     CURLM *multi;
     CURL *stream;
+    struct curl_slist *route;
     struct hf_buf events;
 
     /* Written by the keeper before `granted`: session and fence, for the headers
      * of all further calls, and Flink's leader session id, which each entry of the
      * leader map must carry. */
     atomic_bool granted;
+    /* Why the stream has last ended before the grant. Read it only after the keeper has ended. */
+    struct hf_error refusal;
     const char *headers[3];
     char session[64];
     char fence[64];
@@ -204,39 +207,49 @@ static uint64_t session_renew(struct hf_probe *p)
     return wait_ms > RENEW_AGAIN_MS ? wait_ms : RENEW_AGAIN_MS;
 }
 
-static enum hf_status stream_open(struct hf_probe *p, const char *endpoint, struct hf_error *err)
+/* The stream goes where the last request of the session has found the leader. */
+static enum hf_status stream_open(struct hf_probe *p, struct hf_error *err)
 {
-    char url[HF_CLI_PATH_MAX + 512];
+    char url[HF_CLI_PATH_MAX + 1024];
 
-    snprintf(url, sizeof url, "%s%s/sessions/%s/events?contend=true", endpoint, p->path, p->sid);
+    curl_slist_free_all(p->route);
+    if (hf_cli_curl_prepare(&p->renewals, p->stream, p->renewals.answered, &p->route, err) != HF_OK)
+        return err->status;
+    snprintf(url, sizeof url, "%s%s/sessions/%s/events?contend=true", p->renewals.answered, p->path,
+             p->sid);
     curl_easy_setopt(p->stream, CURLOPT_URL, url);
     return curl_multi_add_handle(p->multi, p->stream) == CURLM_OK
                ? HF_OK
                : hf_error_set(err, HF_NO_MEMORY, "out of memory while opening a connection");
 }
 
-/* Opens the stream again when it has ended before the grant. Behind a balancer each connection may
- * come to another replica, and one that does not lead refuses the stream and names the leader. */
+/* Opens the stream again if it has ended before the grant: the leader may have changed, and behind a
+ * load balancer each connection may reach another replica. */
 static void stream_check(struct hf_probe *p)
 {
-    char leader[sizeof p->cli.answered];
-    enum hf_status status;
+    enum hf_status status = HF_UNAVAILABLE;
     long code = 0;
     int left;
+    const CURLMsg *end = curl_multi_info_read(p->multi, &left);
 
-    if (curl_multi_info_read(p->multi, &left) == NULL || atomic_load(&p->granted))
+    if (end == NULL || atomic_load(&p->granted))
         return;
-    json_auto_t *refusal = json_loadb((const char *)p->events.data, p->events.size, 0, NULL);
+    json_auto_t *answer = json_loadb((const char *)p->events.data, p->events.size, 0, NULL);
     curl_easy_getinfo(p->stream, CURLINFO_RESPONSE_CODE, &code);
-    if (hf_response_is_error(code, refusal, &status) && !hf_status_retry(status))
+    const bool is_refused = hf_response_is_error(code, answer, &status);
+    hf_error_set(&p->refusal, HF_UNAVAILABLE, "%s",
+                 is_refused                     ? hf_cli_text(answer, "message", "")
+                 : end->data.result != CURLE_OK ? curl_easy_strerror(end->data.result)
+                                                : "the connection was closed");
+    if (is_refused && !hf_status_retry(status))
         return;
-    snprintf(leader, sizeof leader, "%s", p->cli.answered);
-    if (hf_cli_text(refusal, "leader", NULL) != NULL)
-        hf_cli_leader_url(leader, hf_cli_text(refusal, "leader", ""), leader, sizeof leader);
+    (void)hf_cli_leader_take(&p->renewals, p->renewals.answered, answer, p->renewals.answered,
+                             sizeof p->renewals.answered);
     hf_buf_clear(&p->events);
     usleep(PAUSE_MS * 1000);
     curl_multi_remove_handle(p->multi, p->stream);
-    (void)!stream_open(p, leader, NULL);
+    (void)session_renew(p);
+    (void)!stream_open(p, &p->refusal);
 }
 
 /* The keeper's thread. curl_multi_wakeup ends its wait. */
@@ -261,15 +274,27 @@ static void *keeper_run(void *arg)
 static enum hf_status keeper_start(struct hf_probe *p, struct hf_error *err)
 {
     curl_easy_setopt(p->stream, CURLOPT_FORBID_REUSE, 1L); /* a second try has another connection */
+    curl_easy_setopt(p->stream, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
     curl_easy_setopt(p->stream, CURLOPT_WRITEFUNCTION, on_event);
     curl_easy_setopt(p->stream, CURLOPT_WRITEDATA, p);
-    if (hf_cli_curl_prepare(&p->cli, p->stream, err) != HF_OK ||
-        stream_open(p, p->cli.answered, err) != HF_OK)
+    p->renewals = p->cli;
+    p->renewals.connection = NULL;
+    if (stream_open(p, err) != HF_OK)
         return err->status;
     if (pthread_create(&p->keeper, NULL, keeper_run, p) != 0)
         return hf_error_set(err, HF_NO_MEMORY, "cannot start the thread that renews the session");
     p->is_kept = true;
     return HF_OK;
+}
+
+static void keeper_stop(struct hf_probe *p)
+{
+    if (!p->is_kept)
+        return;
+    atomic_store(&p->ends, true);
+    curl_multi_wakeup(p->multi);
+    pthread_join(p->keeper, NULL);
+    p->is_kept = false;
 }
 
 /* -------------------------------------------------------------------- begin and end */
@@ -278,14 +303,11 @@ static enum hf_status keeper_start(struct hf_probe *p, struct hf_error *err)
  * when it sees the stream closed. */
 static void probe_free(struct hf_probe *p)
 {
-    if (p->is_kept) {
-        atomic_store(&p->ends, true);
-        curl_multi_wakeup(p->multi);
-        pthread_join(p->keeper, NULL);
-    }
+    keeper_stop(p);
     /* Removing a handle that was not added is no error. */
     curl_multi_remove_handle(p->multi, p->stream);
     curl_easy_cleanup(p->stream);
+    curl_slist_free_all(p->route);
     curl_multi_cleanup(p->multi);
     curl_easy_cleanup(p->cli.connection);
     hf_buf_release(&p->events);
@@ -314,10 +336,14 @@ static enum hf_status probe_lead(struct hf_probe *p, const struct hf_probe_ident
         status = keeper_start(p, err);
     uint64_t end = hf_clock_now_ms() + grant_ms;
     while (status == HF_OK && !atomic_load(&p->granted)) {
-        if (hf_clock_now_ms() >= end)
-            status = hf_error_set(err, HF_UNAVAILABLE,
-                                  "%s: no leadership was granted within %" PRIu64 " s",
-                                  p->cli.answered, grant_ms / 1000);
+        if (hf_clock_now_ms() >= end) {
+            keeper_stop(p);
+            status = hf_error_set(
+                err, HF_UNAVAILABLE, "%s: no leadership was granted within %" PRIu64 " s%s%s",
+                p->cli.answered, grant_ms / 1000,
+                p->refusal.status != HF_OK ? "; the event stream has failed: " : "",
+                p->refusal.text);
+        }
         usleep(PAUSE_MS * 1000);
     }
     return status;
@@ -335,7 +361,6 @@ enum hf_status hf_probe_open(struct hf_probe **out, struct hf_cli *cli, const ch
     snprintf(p->path, sizeof p->path, "%s", path);
     p->cli = *cli;
     p->cli.timeout_ms = ATTEMPT_MS;
-    p->renewals = p->cli;
     p->cli.connection = curl_easy_init();
     p->stream = curl_easy_init();
     p->multi = curl_multi_init();

@@ -19,15 +19,11 @@ static enum hf_status alerts_ask(struct hf_cli *cli, json_t **out, struct hf_err
         return err->status;
     if (json_is_true(json_object_get(*out, "leads")) || cli->endpoint_count == 0)
         return HF_OK;
-    if (hf_cli_get(cli, "/v1/status", &status, &ignored) == HF_OK) {
-        const char *leader = hf_cli_text(status, "leader", "");
-        if (leader[0] != '\0') {
-            hf_cli_leader_url(cli->endpoints[0], leader, url, sizeof url);
-            if (hf_cli_get_from(cli, url, "/v1/alerts", &of_leader, &ignored) == HF_OK) {
-                json_decref(*out);
-                *out = of_leader;
-            }
-        }
+    if (hf_cli_get(cli, "/v1/status", &status, &ignored) == HF_OK &&
+        hf_cli_leader_take(cli, cli->endpoints[0], status, url, sizeof url) &&
+        hf_cli_get_from(cli, url, "/v1/alerts", &of_leader, &ignored) == HF_OK) {
+        json_decref(*out);
+        *out = of_leader;
     }
     if (of_leader == NULL)
         hf_cli_print(stderr,

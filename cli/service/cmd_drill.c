@@ -60,9 +60,8 @@ static enum hf_status leading_status(struct hf_cli *cli, json_t **out, struct hf
         return status;
     other = *out;
     *out = NULL;
-    if (hf_cli_text(other, "leader", "")[0] == '\0')
+    if (!hf_cli_leader_take(cli, cli->answered, other, leader, sizeof leader))
         return hf_error_set(err, HF_UNAVAILABLE, "%s: no replica is the leader", cli->answered);
-    hf_cli_leader_url(cli->answered, hf_cli_text(other, "leader", ""), leader, sizeof leader);
     return hf_cli_get_from(cli, leader, "/v1/status", out, err);
 }
 

@@ -28,6 +28,7 @@ from tests.lib.zookeeper_client import Client
 from tests.orphans.base import BOUND_S, CLI, CONFLICT, INVALID, Base
 from tests.orphans.on_kubernetes import Hooked
 from tests.rpc.harness import Daemon, JobManager
+from tests.rpc.test_foreign_responses import Gateway
 
 SETTINGS = {"kills": 10, "seed": 1}
 SERVER = {}
@@ -853,6 +854,20 @@ class Migration(World):
                 after = self.told(self.export(place))
                 self.assertEqual((after["counter"], [entry["id"] for entry in after["checkpoints"]]), (9001, [6, 7, 8]))
                 self.assertEqual(json.loads(self.repair(place, "--raise-counter"))["counters"], [])
+
+    def test_a_command_leads_although_the_leaders_name_has_a_stale_address(self):
+        """As after a rollout, while DNS still returns the address of the replaced pod."""
+        self.put("kubernetes")
+        archive = self.export("kubernetes")
+        refusal = {"status": "NOT_LEADER", "message": "", "retry": True, "leader": f"127.0.0.2:{self.daemon().port}", "leader_ip": "127.0.0.1"}
+        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Gateway) as standby:
+            standby.behind, standby.response = None, (421, json.dumps(refusal))
+            threading.Thread(target=standby.serve_forever, kwargs={"poll_interval": 0.01}).start()
+            try:
+                self.cli(*overridden(self.way(archive, "holdfast"), "--endpoint", f"http://127.0.0.1:{standby.server_port}"))
+            finally:
+                standby.shutdown()
+        self.assertEqual(self.newest("holdfast"), [6, 7, 8])
 
     def test_in_holdfast_broken_checkpoints_go_into_quarantine(self):
         for number, path in self.checkpoints.items():
