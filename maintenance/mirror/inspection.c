@@ -9,13 +9,13 @@
 
 typedef bool (*handle_filter)(const void *arg, const struct hf_metadata_handle *handle);
 
-static void verify(struct hf_files_by_uri *places, const char *directory,
+static void verify(struct hf_files_by_uri *places, const char *directory, uint64_t written_ms,
                    const struct hf_outline *outline, handle_filter is_wanted, const void *arg,
                    struct hf_verification *out)
 {
     struct hf_verifier *verifier = hf_verifier_new(places);
 
-    hf_verify_outline(verifier, directory, outline, is_wanted, arg, out);
+    hf_verify_outline(verifier, directory, written_ms, outline, is_wanted, arg, out);
     hf_verifier_free(verifier);
 }
 
@@ -70,7 +70,7 @@ enum hf_status hf_mirror_inspect_sources(struct hf_files_by_uri *places, const c
     struct hf_verification result;
     enum hf_status status = HF_OK;
 
-    verify(places, from, outline, is_copied, &(struct sources){plan, from, is_shared}, &result);
+    verify(places, from, 0, outline, is_copied, &(struct sources){plan, from, is_shared}, &result);
     for (size_t i = 0; status == HF_OK && i < json_array_size(result.problems); i++)
         status = judge_source(places, json_array_get(result.problems, i), err);
     if (status == HF_OK && result.problem_count > json_array_size(result.problems) &&
@@ -126,7 +126,7 @@ enum hf_status hf_mirror_inspect_copies(struct hf_mirror_series *s,
     struct hf_verification result;
     enum hf_status status = HF_OK;
 
-    verify(s->places, s->uri, &plan->outline, is_unproven, plan->unproven, &result);
+    verify(s->places, s->uri, 0, &plan->outline, is_unproven, plan->unproven, &result);
     if (result.verdict == HF_NOT_RESTORABLE)
         status = add_faults(s, &result, plan->tag) ? HF_CORRUPT : HF_CONFLICT;
     else if (result.verdict == HF_NOT_CHECKED)
@@ -195,7 +195,8 @@ static enum hf_status inspect_files(struct hf_mirror_series *s, const struct hf_
 {
     struct hf_verification result;
 
-    verify(s->places, s->uri, outline, is_inspected, &(struct inspection){s, is_skipped}, &result);
+    verify(s->places, s->uri, point->published_ms, outline, is_inspected,
+           &(struct inspection){s, is_skipped}, &result);
     (void)add_faults(s, &result, NULL);
     /* The verifier has not named all faults, so no file can be reused. */
     if (result.verdict == HF_NOT_RESTORABLE && result.problem_count > HF_VERIFY_PROBLEMS_MAX) {

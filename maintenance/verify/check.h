@@ -22,6 +22,7 @@ struct hf_check {
     struct hf_verification *out;
     /* The part that is being checked. */
     enum hf_verify_part part;
+    uint64_t metadata_ms; /* when the storage has written `_metadata`; 0: unknown */
 };
 
 static inline bool hf_check_has_id(const struct hf_job_recovery *job)
@@ -79,8 +80,8 @@ struct hf_state_files {
     size_t text_bytes;
     /* Requests that have confirmed a missing file, that have failed, and that sought a copy. */
     unsigned misses, failures, copy_probes;
-    /* Files that were reported as archived, and files that were read as a sample. */
-    unsigned archived, samples;
+    /* Files that were reported as archived, read as a sample, and written after `_metadata`. */
+    unsigned archived, samples, rewritten;
     struct hf_error last_failure;
     bool has_copy;
     /* {name: {size, local_name}} of the files for hf_misplaced_find. NULL: none is sought. */

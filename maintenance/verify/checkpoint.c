@@ -152,6 +152,7 @@ static bool read_metadata(struct hf_check *c, const char *uri, struct hf_state_f
                 at.files->ops->stat(at.files, at.path, &at.entry, &why) == HF_NOT_FOUND;
         return false;
     }
+    c->metadata_ms = at.entry.modified_ms;
     if (c->out->completed_ms == 0)
         c->out->completed_ms = at.entry.modified_ms;
     status = hf_metadata_read(&file.source, &visitor, &why);
@@ -246,7 +247,7 @@ static enum hf_status on_wanted_handle(void *arg, const struct hf_metadata_handl
     return f->is_wanted(f->arg, handle) ? on_handle(&f->reading, handle) : HF_OK;
 }
 
-void hf_verify_outline(struct hf_verifier *verifier, const char *uri,
+void hf_verify_outline(struct hf_verifier *verifier, const char *uri, uint64_t written_ms,
                        const struct hf_outline *outline,
                        bool (*is_wanted)(const void *arg, const struct hf_metadata_handle *handle),
                        const void *arg, struct hf_verification *out)
@@ -260,6 +261,7 @@ void hf_verify_outline(struct hf_verifier *verifier, const char *uri,
     if (!hf_check_begin(&c, verifier, out) || !set_directory(&c, uri, path))
         return;
     set_id(out, outline->head.checkpoint_id);
+    c.metadata_ms = written_ms;
     if (hf_outline_visit(outline, &visitor) != HF_OK)
         hf_check_problem(&c, HF_NOT_CHECKED, "", "out of memory");
     hf_state_files_check(&files);

@@ -2,7 +2,8 @@
  *
  * The files are collected and sorted first. In remote storage they are then looked up together,
  * so that one page of a listing replaces up to 1,000 requests. One byte is read from the files
- * that the listing calls archived, and from a sample of the others. */
+ * that the listing calls archived, and from a sample of the others. An object is written atomically, so
+ * it can be filled with zeros only if it was replaced: its head is read if it is newer than `_metadata`. */
 #include "base/memory.h"
 #include "base/uri.h"
 #include "backends/common/json_buf.h"
@@ -26,6 +27,8 @@ enum {
     COPY_PROBES_MAX = 4,
     /* Files of a checkpoint that are read to test their encryption key. */
     SAMPLES_MAX = 4,
+    /* A copy or an undo can make all files newer than `_metadata`. */
+    REWRITTEN_MAX = 64,
     SAMPLE_AGE_MS = 60 * 60 * 1000,
 };
 
@@ -37,7 +40,8 @@ enum {
     UNLISTED = 64,
     UNREAD = 128,
     ARCHIVED = 256,
-    SAMPLE = 512
+    SAMPLE = 512,
+    REWRITTEN = 1024,
 };
 
 struct hf_needed_file {
@@ -109,6 +113,15 @@ static bool may_be_sample(uint64_t size, uint64_t modified_ms)
     return size > 0 && modified_ms + SAMPLE_AGE_MS < hf_clock_wall_ms();
 }
 
+/* Flink closes a merged file after it has written `_metadata`. */
+static void note_time(const struct hf_state_files *s, struct hf_needed_file *file,
+                      uint64_t modified_ms)
+{
+    if (s->check->metadata_ms != 0 && modified_ms > s->check->metadata_ms &&
+        (file->flags & (HF_STATE_RAW | UNREAD | SEGMENT)) == 0)
+        file->flags |= REWRITTEN;
+}
+
 /* The files are in one storage. If the lookup fails, they are requested singly, which also reports
  * the cause. */
 static void look_up_files(struct hf_state_files *s, struct hf_needed_file *files, size_t count)
@@ -154,6 +167,8 @@ static void look_up_files(struct hf_state_files *s, struct hf_needed_file *files
         else if (item == oldest || item == newest)
             files[i].flags |= SAMPLE;
         files[i].found_size = item->size;
+        if (item->status == HF_OK && storage->ops->flat)
+            note_time(s, &files[i], item->modified_ms);
     }
 }
 
@@ -285,6 +300,8 @@ static bool request_file(struct hf_state_files *s, struct hf_needed_file *file)
     }
     if (status == HF_OK) {
         file->found_size = at.entry.size;
+        if (is_remote && at.files->ops->flat)
+            note_time(s, file, at.entry.modified_ms);
         if (is_remote && at.entry.is_archived)
             file->flags |= ARCHIVED;
         else if (is_remote && may_be_sample(at.entry.size, at.entry.modified_ms))
@@ -352,6 +369,27 @@ static bool check_readable(struct hf_state_files *s, const struct hf_needed_file
     }
     hf_check_failure(s->check, file->uri, status, &why);
     return false;
+}
+
+/* Returns false after recording a problem. As in check_readable, an auditor need not read state. */
+static bool check_rewritten(struct hf_state_files *s, const struct hf_needed_file *file)
+{
+    struct hf_located at;
+    struct hf_error why;
+    bool is_zero = false;
+
+    if ((file->flags & REWRITTEN) == 0 || s->rewritten++ >= REWRITTEN_MAX)
+        return true;
+    enum hf_status status = hf_check_stat(s->check->verifier, file->uri, &at, &why);
+    if (status == HF_OK)
+        status = read_head(&at, &is_zero, &why);
+    if (status != HF_OK && why.status == HF_FORBIDDEN)
+        return true;
+    if (status != HF_OK)
+        hf_check_failure(s->check, file->uri, status, &why);
+    else if (is_zero)
+        hf_check_problem(s->check, HF_NOT_RESTORABLE, file->uri, "is filled with zeros");
+    return status == HF_OK && !is_zero;
 }
 
 /* The first byte of a changelog file is 1 if it is compressed. Flink then records the size of the
@@ -491,7 +529,8 @@ static void check_batch(struct hf_state_files *s)
         json_object_clear(found);
     for (size_t i = 0; i < s->count; i++) {
         struct hf_needed_file *file = &s->at[i];
-        if (((file->flags & FOUND) == 0 && !request_file(s, file)) || !check_readable(s, file))
+        if (((file->flags & FOUND) == 0 && !request_file(s, file)) || !check_readable(s, file) ||
+            !check_rewritten(s, file))
             continue;
         compare_size(s->check, file);
         /* A merged file may still grow. */
@@ -545,6 +584,11 @@ void hf_state_files_check(struct hf_state_files *s)
     json_array_foreach(s->check->out->outside, i, entry)
         hf_check_note(s->check, "needs %" JSON_INTEGER_FORMAT " file(s) in %s",
                       hf_json_int(entry, "files"), hf_json_text(entry, "directory"));
+    if (s->rewritten > REWRITTEN_MAX)
+        hf_check_note(s->check,
+                      "%u state files were written after _metadata, as by a copy; only %d of them "
+                      "were checked for zeros",
+                      s->rewritten, REWRITTEN_MAX);
     if (s->elsewhere > 0)
         hf_check_note(s->check, "needs %" PRIu64 " file(s) in further directories", s->elsewhere);
 }

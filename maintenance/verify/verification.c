@@ -70,7 +70,7 @@ void hf_verification_append(const struct hf_verification *v, const char *job, js
 
 bool hf_check_begin(struct hf_check *c, struct hf_verifier *verifier, struct hf_verification *out)
 {
-    *c = (struct hf_check){verifier, out, HF_VERIFY_CHECKPOINT};
+    *c = (struct hf_check){verifier, out, HF_VERIFY_CHECKPOINT, 0};
     *out = (struct hf_verification){
         .problems = json_array(), .notes = json_array(), .outside = json_array(), .type = "-"};
     if (verifier != NULL && out->problems != NULL && out->notes != NULL && out->outside != NULL)

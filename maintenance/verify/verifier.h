@@ -108,10 +108,11 @@ void hf_verify_checkpoint(struct hf_verifier *verifier, const char *uri,
 /* The same as if `metadata`, which must be readable, were the `_metadata` in that directory. */
 void hf_verify_metadata_bytes(struct hf_verifier *verifier, const char *uri,
                               struct hf_bytes metadata, struct hf_verification *out);
-/* The same for an outline, and only for the handles that `is_wanted` accepts. */
+/* The same for an outline, and only for the handles that `is_wanted` accepts. `written_ms` is the
+ * time of its `_metadata` on the storage, or 0. */
 struct hf_metadata_handle;
 struct hf_outline;
-void hf_verify_outline(struct hf_verifier *verifier, const char *uri,
+void hf_verify_outline(struct hf_verifier *verifier, const char *uri, uint64_t written_ms,
                        const struct hf_outline *outline,
                        bool (*is_wanted)(const void *arg, const struct hf_metadata_handle *handle),
                        const void *arg, struct hf_verification *out);
