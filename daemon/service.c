@@ -57,7 +57,14 @@ static struct hf_keyspace service_confirmed(struct hf_service *service, uint64_t
 
 static void service_submit(struct hf_service *service, struct hf_submission *submission)
 {
-    hf_replica_submit(hf_daemon_of(service)->replica, submission);
+    struct hf_daemon *d = hf_daemon_of(service);
+    uint64_t revision;
+
+    if (d->mirrorer != NULL && d->leads && submission->txn != NULL) {
+        const struct hf_keyspace ks = hf_journal_pending(hf_replica_journal(d->replica), &revision);
+        hf_mirrorer_note(d->mirrorer, submission->txn, ks, revision);
+    }
+    hf_replica_submit(d->replica, submission);
 }
 
 static void service_kick(struct hf_service *service)
@@ -141,6 +148,8 @@ static json_t *service_status(struct hf_service *service)
         (json_int_t)stats.proofs, "snapshots", (json_int_t)stats.snapshots, "records_removed",
         (json_int_t)stats.records_removed, "queue", (json_int_t)stats.queue, "memory_peak_bytes",
         (json_int_t)usage.ru_maxrss * 1024);
+    if (service_leader_ip(service) != NULL)
+        json_object_set_new(status, "leader_ip", json_string(service_leader_ip(service)));
     struct hf_probe_counts probes = hf_daemon_probes(d);
     if (d->config->session_proof_of_death)
         json_object_set_new(status, "probes",

@@ -254,3 +254,21 @@ enum hf_status hf_txn_apply(struct hf_bytes ops, struct hf_keyspace *ks, uint64_
     *ks = next;
     return HF_OK;
 }
+
+void hf_txn_each_put(const struct hf_txn *txn, void (*visit)(void *arg, struct hf_bytes key),
+                     void *arg)
+{
+    struct hf_reader reader;
+
+    hf_reader_init(&reader, hf_buf_bytes(&txn->ops));
+    while (hf_reader_left(&reader) > 0 && !reader.failed) {
+        const uint8_t kind = hf_reader_u8(&reader);
+        const struct hf_bytes key = hf_reader_sized(&reader);
+        if (kind == OP_PUT) {
+            (void)hf_reader_take(&reader, sizeof nobody.bytes);
+            visit(arg, key);
+        }
+        if (kind == OP_PUT || kind == OP_MOVE_PREFIX)
+            (void)hf_reader_sized(&reader);
+    }
+}

@@ -73,6 +73,10 @@ void hf_txn_move_prefix(struct hf_txn *txn, const char *from, const char *to);
 /* HF_OK, HF_TOO_LARGE or HF_NO_MEMORY: whether everything asked for above fitted. */
 enum hf_status hf_txn_status(const struct hf_txn *txn);
 
+/* Calls `visit` with the key of each put. The transaction's status must be HF_OK. */
+void hf_txn_each_put(const struct hf_txn *txn, void (*visit)(void *arg, struct hf_bytes key),
+                     void *arg);
+
 /* HF_OK, or the status of the first compare that does not hold in this keyspace. */
 enum hf_status hf_txn_check(const struct hf_txn *txn, struct hf_keyspace ks);
 /* Applies encoded operations; all puts get `revision`. HF_CORRUPT: the operation at byte

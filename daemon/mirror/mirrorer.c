@@ -43,7 +43,8 @@ bool hf_mirrorer_order(const struct hf_mirrorer *m, struct hf_keyspace ks,
     struct hf_cluster_info info;
     struct hf_cluster_ref ref;
 
-    if (!hf_stored_job_read(ks, m->config, job->cluster, job->id, &source))
+    if (!hf_stored_job_read(ks, m->config, job->cluster, job->id, &source) &&
+        !hf_stored_job_read_observed(ks, job->cluster, job->id, &source))
         return false;
     const bool has_checkpoint = source.job.count > 0;
     if (has_checkpoint) {
@@ -215,6 +216,8 @@ static void table_listed(struct hf_job_table *table, bool is_merged)
 {
     struct hf_mirrorer *m = mirrorer_of(table);
 
+    if (is_merged)
+        hf_mirrorer_arrivals_settle(m);
     displaced_add(m);
     m->is_listed = m->is_listed || is_merged;
     m->listed_revision = is_merged ? table->revision : 0;
@@ -442,6 +445,7 @@ static void mirrorer_tick(void *owner)
 static void mirrorer_lead(void *owner)
 {
     hf_mirrorer_records_load(owner);
+    hf_job_table_refresh(&((struct hf_mirrorer *)owner)->table);
 }
 
 static void mirrorer_lost_lead(void *owner)
@@ -451,10 +455,12 @@ static void mirrorer_lost_lead(void *owner)
     m->is_listed = false;
     m->listed_revision = m->lists_at = 0;
     hf_job_table_clear(&m->table);
+    hf_mirrorer_arrivals_clear(m);
 }
 
 static void mirrorer_free(void *owner)
 {
+    hf_mirrorer_arrivals_clear(owner);
     json_decref(((struct hf_mirrorer *)owner)->marks);
     hf_free(((struct hf_mirrorer *)owner)->clusters);
     hf_free(owner);

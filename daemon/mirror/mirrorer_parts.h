@@ -2,6 +2,7 @@
  *
  *   mirrorer.c          the table of jobs, and their schedule
  *   mirror_task.c       one copy, in the task process
+ *   mirrorer_arrivals.c the checkpoints of jobs that no listing has shown yet
  *   mirrorer_records.c  the records for the next leader
  *   mirrorer_report.c   the alert, JSON and metrics
  *
@@ -57,7 +58,9 @@ struct hf_mirrorer {
     /* {name: whether its record is saved} of the directories that have a mark. */
     json_t *marks;
     char canonical[HF_GC_FILES_PATH_MAX]; /* of mirror.target */
-    /* Ended runs whose entries a new run with the same job ID has taken in the current listing. */
+    struct hf_mirror_arrival *arrivals;   /* newest first */
+    /* Ended runs that get a substitute entry after the current listing, because a new run with the
+     * same job ID has taken theirs, or because they never had one. */
     struct hf_mirrored_job *displaced;
     size_t displaced_count;
     /* The transaction that writes the records. */
@@ -85,11 +88,17 @@ static inline const char *hf_mirrored_job_id(const struct hf_mirrored_job *job)
 
 /* mirrorer.c */
 
-/* False: in this state, the job has ended or has no checkpoint. */
+/* False: in this state, the job has no checkpoint. */
 bool hf_mirrorer_order(const struct hf_mirrorer *m, struct hf_keyspace ks,
                        const struct hf_listed_job *job, struct hf_mirror_order *out);
 /* Sets job->directory from job->progress. */
 void hf_mirrored_job_note_directory(struct hf_mirrored_job *job);
+
+/* mirrorer_arrivals.c */
+
+/* After a listing: adds the arrivals whose jobs have already ended to m->displaced. */
+void hf_mirrorer_arrivals_settle(struct hf_mirrorer *m);
+void hf_mirrorer_arrivals_clear(struct hf_mirrorer *m);
 
 /* mirrorer_records.c */
 

@@ -252,16 +252,17 @@ static bool tree_base(const struct hf_config *config, const char *cluster, char 
 /* Flink does not recover from a savepoint, unless the job was started from it. It reports the path
  * "<checkpoint-not-externally-addressable>" for state in the JobManager. */
 static bool observed_read(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
-                          struct hf_stored_job *out)
+                          bool may_have_ended, struct hf_stored_job *out)
 {
     struct hf_running_job *job = &out->job;
     struct hf_observed_checkpoint c;
     struct hf_observed_job record;
     struct hf_walk walk;
 
-    if (!hf_observed_job_get(ks, ref, job->recovery.job, &record) ||
-        hf_observed_state_is_final(hf_observed_state_of(&record)) ||
-        strcmp(hf_observed_state_of(&record), HF_OBSERVED_GONE) == 0)
+    if (!hf_observed_job_get(ks, ref, job->recovery.job, &record))
+        return false;
+    if (!may_have_ended && (hf_observed_state_is_final(hf_observed_state_of(&record)) ||
+                            strcmp(hf_observed_state_of(&record), HF_OBSERVED_GONE) == 0))
         return false;
     out->kind = HF_SOURCE_OBSERVED;
     hf_observed_walk_checkpoints(&walk, ks, ref, job->recovery.job);
@@ -292,7 +293,17 @@ bool hf_stored_job_read(struct hf_keyspace ks, const struct hf_config *config, c
         return true;
     if (tree_base(config, cluster, base) && tree_read(ks, base, out))
         return true;
-    return !has_ended && (catalog_read(ks, &ref, out) || observed_read(ks, &ref, out));
+    return !has_ended && (catalog_read(ks, &ref, out) || observed_read(ks, &ref, false, out));
+}
+
+bool hf_stored_job_read_observed(struct hf_keyspace ks, const char *cluster, const char *id,
+                                 struct hf_stored_job *out)
+{
+    struct hf_cluster_ref ref;
+
+    *out = (struct hf_stored_job){.job.recovery.job = id};
+    snprintf(ref.path, sizeof ref.path, "%s", cluster);
+    return observed_read(ks, &ref, true, out);
 }
 
 /* ---------------------------------------------------------------------------- the listing */
@@ -431,6 +442,51 @@ static void tree_list(struct hf_keyspace ks, const char *root, struct hf_job_lis
             candidate_add(l, ref.path, id);
         }
     }
+}
+
+/* `rest` is "<namespace>/<cluster><infix><job><suffix>…". */
+static bool key_parse(const char *rest, const char *infix, const char *suffix,
+                      char cluster[HF_PATH_MAX], char id[HF_JOB_ID_SIZE])
+{
+    const char *name = strchr(rest, '/');
+    const char *end = name != NULL ? strchr(name + 1, '/') : NULL;
+
+    if (end == NULL || strncmp(end, infix, strlen(infix)) != 0)
+        return false;
+    const char *job = end + strlen(infix);
+    snprintf(cluster, HF_PATH_MAX, "/clusters/%.*s", (int)(end - rest), rest);
+    snprintf(id, HF_JOB_ID_SIZE, "%.32s", job);
+    return hf_job_id_is_valid(id) && strncmp(job + HF_JOB_ID_SIZE - 1, suffix, strlen(suffix)) == 0;
+}
+
+bool hf_stored_job_of_key(struct hf_keyspace ks, const struct hf_config *config,
+                          struct hf_bytes key, char cluster[HF_PATH_MAX], char id[HF_JOB_ID_SIZE])
+{
+    static const char catalog[] = "/clusters/";
+    static const char observed[] = "/observed/checkpoints/";
+    const char *root = config->orphans_zookeeper_root;
+    char text[HF_KEY_SIZE_MAX + HF_ZNODE_PATH_MAX + 1];
+    struct hf_flink_path found;
+    struct hf_cluster_ref ref;
+
+    if (!hf_bytes_text(key, text, sizeof text))
+        return false;
+    if (strncmp(text, catalog, strlen(catalog)) == 0)
+        return key_parse(text + strlen(catalog), "/jobs/", "/checkpoints/", cluster, id);
+    if (strncmp(text, observed, strlen(observed)) == 0)
+        return key_parse(text + strlen(observed), "/", "/", cluster, id);
+    struct hf_bytes path = hf_znode_key_path(key, text);
+    /* An entry counts once it has this child; see tree_read. */
+    if (path.size > strlen("/locks") &&
+        memcmp(path.data + path.size - strlen("/locks"), "/locks", strlen("/locks")) == 0)
+        path.size -= strlen("/locks");
+    if (path.size == 0 || !hf_collect_zookeeper_has_jobs(config) ||
+        !hf_flink_path_is(path, HF_FLINK_CHECKPOINT, &found) ||
+        !hf_bytes_text(found.id, id, HF_JOB_ID_SIZE) ||
+        !tree_cluster_find(ks, found.cluster, hf_path_size(root, 0), &ref))
+        return false;
+    snprintf(cluster, HF_PATH_MAX, "%s", ref.path);
+    return true;
 }
 
 static uint64_t storage_of(const struct hf_running_job *job)

@@ -20,6 +20,14 @@ struct hf_stored_job {
 bool hf_stored_job_read(struct hf_keyspace ks, const struct hf_config *config, const char *cluster,
                         const char *id, struct hf_stored_job *out);
 
+/* The same from the observer's records alone, which remain after the job has ended. */
+bool hf_stored_job_read_observed(struct hf_keyspace ks, const char *cluster, const char *id,
+                                 struct hf_stored_job *out);
+
+/* Writes the job whose checkpoint a key of the metadata store records. False: it is another key. */
+bool hf_stored_job_of_key(struct hf_keyspace ks, const struct hf_config *config,
+                          struct hf_bytes key, char cluster[HF_PATH_MAX], char id[HF_JOB_ID_SIZE]);
+
 /* The ID of the newest checkpoint, plus one. 0: the job has no checkpoint. */
 uint64_t hf_stored_job_after_newest(const struct hf_stored_job *source);
 

@@ -6,6 +6,7 @@ import socket
 import subprocess
 import tempfile
 from pathlib import Path
+from unittest import mock
 
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.serialized import SerializedScenario
@@ -139,6 +140,27 @@ class Copies(Mirror):
         flink.jobs[job.id] = job
         self.assertEqual(self.copied(1, job.id)["ha"], "observed")
 
+    def test_an_observed_job_that_ends_between_two_polls_is_mirrored(self):
+        flink = FakeJobManager()
+        self.addCleanup(flink.close)
+        self.start({"observe.clusters": f"batch/reports={flink.url}", "observe.interval": "100ms"})
+        job = Job(1)
+        job.complete(path=self.uri(self.checkpoint(f"{self.cp1}/{job.id}", 1)))
+        job.end("CANCELED")
+        flink.jobs[job.id] = job
+        self.wait_for(lambda: self.numbers() == [1], "the last copy")
+
+    def test_jobs_on_the_zookeeper_endpoint_that_end_at_once_are_mirrored(self):
+        self.start(door=True)
+        for number in range(1, 5):
+            job = f"{number:032x}"
+            self.store_job(self.zookeeper, f"batch-{number}", job, self.checkpoint(f"{self.cp1}/{job}", number))
+            self.zookeeper.drop(f"batch-{number}")
+        self.wait_for(lambda: sorted(self.numbers()) == [1, 2, 3, 4], "the last copies")
+
+    def numbers(self):
+        return [int(path.parent.name.split("-")[2]) for path in Path(self.target).glob("*/*/point-*/_metadata")]
+
     def test_observed_clusters_that_share_a_directory_get_their_own_checkpoints(self):
         flinks = FakeJobManager(), FakeJobManager()
         self.start({"observe.clusters": f"prod/a={flinks[0].url},prod/b={flinks[1].url}", "observe.interval": "100ms"})
@@ -227,7 +249,8 @@ class Holds(Mirror):
     def test_a_hold_ends_with_the_leader(self):
         job = self.held_job()
         self.assertEqual(self.commit(job, 2), ([], 1))
-        self.sandbox.restart_daemon()
+        with mock.patch.object(type(self.daemon), "_wait_until_idle"):  # the copy to the silent target does not end
+            self.sandbox.restart_daemon()
         self.entry(lambda each: each["held"] == 2, "the hold of the new leader")
         self.assertEqual(self.commit(job, 3), ([1], 2))
 

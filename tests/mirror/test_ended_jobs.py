@@ -36,6 +36,15 @@ def test_a_checkpoint_that_completes_just_before_the_end(site):
     site.wait(lambda: points(site) == [1, 2] and not job.entry("/v1/mirror/jobs"), "the last copy")
 
 
+def test_jobs_that_end_before_the_daemon_has_listed_them(site):
+    jobs = [Job(site, f"a/batch-{number}", f"{site.work}/checkpoints") for number in range(8)]
+    for job in jobs:
+        job.complete()
+        job.complete()
+        cancel(job)
+    site.wait(lambda: points(site).count(2) == len(jobs) and not site.get("/v1/mirror/jobs")["jobs"] and not records(site), "the last copies")
+
+
 def test_a_job_that_ends_while_the_target_refuses_writes(site):
     site.s3.server.before_request = refuse_writes
     job = Job(site, "a/orders", f"{site.work}/checkpoints")
