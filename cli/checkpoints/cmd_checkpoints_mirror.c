@@ -6,7 +6,9 @@
 #include "cli/common/command.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
+#include "cli/common/settings.h"
 #include "maintenance/mirror/marks.h"
+#include "maintenance/mirror/mount_note.h"
 
 enum { KEEP_DEFAULT = 3, INTERVAL_MS_DEFAULT = 5000, INTERVAL_MS_MIN = 100, BANDWIDTH_MIN = 1024 };
 
@@ -15,6 +17,7 @@ struct mirroring {
     struct hf_mirror *mirror;
     struct hf_cli_mirror_jobs jobs;
     struct hf_cli_progress progress;
+    struct hf_mirror_mount_note mount;
     bool has_copied;
     bool is_misused;   /* the search has failed with HF_INVALID */
     uint64_t reported; /* as in struct hf_cli_mirrored, for the search */
@@ -133,6 +136,8 @@ static int mirror_all(struct mirroring *m)
     enum hf_status status =
         m->has_copied ? hf_mirror_require_content(hf_mirror_uri(m->mirror), &err) : HF_OK;
     if (status == HF_OK)
+        status = hf_mirror_mount_require(&m->mount, &err);
+    if (status == HF_OK)
         status = hf_cli_mirror_jobs_find(&m->jobs, &err);
     m->is_misused = status == HF_INVALID;
     int code = m->jobs.is_incomplete ? hf_status_exit(HF_UNAVAILABLE) : 0;
@@ -140,6 +145,8 @@ static int mirror_all(struct mirroring *m)
         const int own = hf_status_exit(mirror_job(m, i, entries));
         code = own > code ? own : code;
     }
+    if (status == HF_OK && m->has_copied && !m->cli->opt.dry_run)
+        hf_mirror_mount_remember(&m->mount);
     if (status == HF_OK && code == 0 && json_array_size(entries) == 0 && !m->cli->opt.follow)
         status = hf_error_set(&err, HF_NOT_FOUND, "no completed checkpoint was found in %.300s",
                               m->jobs.from);
@@ -188,18 +195,6 @@ static enum hf_status take_limits(const struct hf_cli *cli, struct hf_copy_rate 
     return HF_OK;
 }
 
-/* The daemon uses the same directories for the cluster, so either can continue the other's work. */
-static void take_prefix(struct hf_cli_mirror_jobs *jobs)
-{
-    const char *cluster = hf_text_or(jobs->cli->opt.cluster_id, "");
-    char ns[sizeof jobs->prefix / 3];
-
-    snprintf(ns, sizeof ns, "%.*s", (int)strcspn(cluster, "/"), cluster);
-    if (strchr(cluster, '/') == NULL ||
-        !hf_percent_encode(jobs->prefix, sizeof jobs->prefix, ns, HF_UNRESERVED))
-        jobs->prefix[0] = '\0';
-}
-
 static int run_mirror(struct hf_cli *cli)
 {
     char from[HF_GC_FILES_PATH_MAX];
@@ -211,7 +206,6 @@ static int run_mirror(struct hf_cli *cli)
     struct hf_copy_rate rate = {0};
     struct hf_error err = {0};
 
-    take_prefix(&m.jobs);
     enum hf_status status = take_limits(cli, &rate, &err);
     if (status == HF_OK)
         status = hf_gc_location(cli->args[0], from, &err);
@@ -234,6 +228,12 @@ static int run_mirror(struct hf_cli *cli)
     if (status == HF_OK)
         status = hf_mirror_open(&options, &m.mirror, &err);
     if (status == HF_OK) {
+        char state_dir[HF_GC_FILES_PATH_MAX];
+        const bool has_state = (getenv("HOME") != NULL || getenv("XDG_STATE_HOME") != NULL) &&
+                               hf_cli_state_dir(cli, state_dir, NULL) == HF_OK;
+        hf_mirror_mount_note_init(&m.mount, hf_mirror_uri(m.mirror),
+                                  hf_text_or(cli->opt.cluster_id, ""),
+                                  has_state ? state_dir : NULL);
         from[hf_path_size(from, 1)] = '\0';
         m.jobs.places = hf_mirror_source(m.mirror);
         status = hf_mirror_check(m.mirror, from, &err);
@@ -284,7 +284,8 @@ const struct hf_cli_command hf_command_checkpoints_mirror = {
     .exits = {{4, "FROM has no checkpoint, or a job deleted each checkpoint before it was copied"},
               {5, "another process kept interfering"},
               {8,
-               "a storage failed, the mirror was not cleaned up, or a checkpoint is dated in the "
+               "a storage failed or is not mounted, the mirror was not cleaned up, or a checkpoint "
+               "is dated in the "
                "future"},
               {10, "a job's newest checkpoint is not restorable"}},
 };

@@ -93,7 +93,6 @@ struct hf_mirror_job hf_cli_mirror_job(const struct hf_cli_mirror_jobs *jobs, si
         names = NULL;
     return (struct hf_mirror_job){.directory = jobs->at[index].directory,
                                   .owner = cluster,
-                                  .prefix = hf_text_or(jobs->prefix, NULL),
                                   .id = hf_text_or(jobs->at[index].id, hf_json_text(names, "id")),
                                   .name = hf_json_text(names, "name"),
                                   .cluster = hf_text_or(cluster, hf_json_text(names, "cluster")),

@@ -20,8 +20,6 @@ struct hf_cli_mirror_jobs {
     struct hf_cli *cli;
     struct hf_files_by_uri *places;
     const char *from;
-    /* See struct hf_mirror_job. "": none. */
-    char prefix[768];
     struct hf_cli_mirrored *at;
     size_t count;
     /* A directory could not be searched, which has been reported. */

@@ -11,6 +11,7 @@
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
+#include "maintenance/storage/mounts.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -237,6 +238,8 @@ enum hf_status hf_copy_target_choose(struct hf_copy *c, const char *to, struct h
 
     if (status == HF_OK)
         status = hf_files_by_uri_find(c->target_places, c->to, &c->storage, c->path, err);
+    if (status == HF_OK && hf_uri_local_path(c->to) != NULL)
+        status = hf_mount_require(hf_uri_local_path(c->to), err);
     if (status != HF_OK)
         return status;
     if (is_second_cluster(c))

@@ -1,5 +1,6 @@
 #include "maintenance/mirror/layout.h"
 
+#include "base/text.h"
 #include "maintenance/mirror/series.h"
 
 #include <stdio.h>
@@ -44,6 +45,17 @@ void hf_mirror_prefix(const char *name, char out[HF_MIRROR_PREFIX_SIZE])
     } else {
         snprintf(out, HF_MIRROR_PREFIX_SIZE, "%s%s/", is_reserved(name) ? MARK : "", name);
     }
+}
+
+void hf_mirror_prefix_of_cluster(const char *cluster, char out[HF_MIRROR_PREFIX_SIZE])
+{
+    char name[256];
+    char encoded[3 * sizeof name] = "";
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(cluster, "/"), cluster);
+    const bool has_namespace = strchr(cluster, '/') != NULL &&
+                               hf_percent_encode(encoded, sizeof encoded, name, HF_UNRESERVED);
+    hf_mirror_prefix(has_namespace ? encoded : NULL, out);
 }
 
 struct listing {

@@ -14,6 +14,9 @@ enum { HF_MIRROR_PREFIX_SIZE = 128 };
  * a plain name becomes "namespace=<hash>". */
 void hf_mirror_prefix(const char *name, char out[HF_MIRROR_PREFIX_SIZE]);
 
+/* The same for a cluster that is named NAMESPACE/CLUSTER, and "" for another name. */
+void hf_mirror_prefix_of_cluster(const char *cluster, char out[HF_MIRROR_PREFIX_SIZE]);
+
 /* Appends the URIs of the series to a JSON array. `uri` is a mirror, the directory of a namespace, or
  * a series. A failure may follow some results. */
 HF_MUST_USE enum hf_status hf_mirror_list_series(struct hf_files_by_uri *places, const char *uri,

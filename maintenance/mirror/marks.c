@@ -6,7 +6,6 @@
 #include "maintenance/storage/mounts.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -26,14 +25,10 @@ static bool mark_path(const char *to, const char *name, char out[HF_GC_FILES_PAT
 static bool is_separate(const char *top, const char *name)
 {
     char path[HF_GC_FILES_PATH_MAX];
-    struct statx own;
-    struct statx above;
+    struct stat st;
 
-    return hf_gc_path_in(path, NULL, top, name) == HF_OK &&
-           statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &own) == 0 &&
-           statx(AT_FDCWD, top, 0, STATX_TYPE, &above) == 0 &&
-           (S_ISLNK(own.stx_mode) || (own.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ||
-            own.stx_dev_major != above.stx_dev_major || own.stx_dev_minor != above.stx_dev_minor);
+    return hf_gc_path_in(path, NULL, top, name) == HF_OK && lstat(path, &st) == 0 &&
+           (S_ISLNK(st.st_mode) || hf_is_mount_point(path));
 }
 
 bool hf_mirror_mark(const char *to, const char *name)

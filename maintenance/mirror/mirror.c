@@ -74,6 +74,9 @@ struct run {
     uint64_t total;
     /* When the latest checkpoint was written that one with a time in the future hides. */
     uint64_t hidden_ms;
+    /* The checkpoint that was written last, if the order of a listing prefers a higher ID. */
+    struct hf_mirror_checkpoint rival;
+    bool copies_rival;
 };
 
 /* The URI is written into every _metadata, and appears in logs and responses. */
@@ -207,7 +210,10 @@ static enum hf_status name_series(struct run *r, struct hf_error *err)
     const bool has_id = hf_gc_job_is_valid(HF_BYTES_OF_STRING(id));
     snprintf(r->name, sizeof r->name, "mirror-%.32s%s%.*s", has_id ? id : "", has_id ? "-" : "",
              HF_MIRROR_KEY_SIZE, digest);
-    hf_mirror_prefix(r->job->prefix, r->prefix);
+    if (r->job->prefix != NULL)
+        hf_mirror_prefix(r->job->prefix, r->prefix);
+    else
+        hf_mirror_prefix_of_cluster(hf_text_or(r->job->owner, ""), r->prefix);
     return HF_OK;
 }
 
@@ -328,6 +334,18 @@ static enum hf_status read_series(struct run *r, struct hf_error *err)
     return HF_OK;
 }
 
+/* The next restore point would be newer than such a file, and so hide that it was replaced. */
+static bool has_replaced_file(const struct hf_mirror_series *s)
+{
+    const struct hf_mirror_point *newest = hf_mirror_series_newest(s);
+
+    for (size_t i = 0; newest != NULL && s->storage->ops->flat && i < s->file_count; i++) {
+        if (hf_mirror_point_has(newest, i) && s->files[i].modified_ms > newest->published_ms)
+            return true;
+    }
+    return false;
+}
+
 /* Files are verified when they are copied. This finds those that have become unusable since, and
  * those that an earlier version has copied, so that the next restore point replaces them. */
 static void verify_newest(struct run *r)
@@ -335,7 +353,7 @@ static void verify_newest(struct run *r)
     struct hf_error ignored;
     enum hf_status status;
 
-    if (hf_clock_now_ms() < r->state->verify_at_ms)
+    if (hf_clock_now_ms() < r->state->verify_at_ms && !has_replaced_file(&r->series))
         return;
     do
         status = hf_mirror_inspect_newest(&r->series, NULL, &ignored);
@@ -364,7 +382,7 @@ static void mark_claimed(struct run *r)
 
 /* An older checkpoint can outlast the newer ones in the source, when the job is cancelled. A restore
  * point that was written under another URI may have paths that lead nowhere. */
-static bool is_covered(const struct hf_mirror_series *s, const json_t *record)
+static bool is_covered(const struct hf_mirror_series *s, const json_t *record, bool accepts_tie)
 {
     for (size_t i = 0; i < s->point_count; i++) {
         const json_t *has = s->points[i].record;
@@ -373,7 +391,8 @@ static bool is_covered(const struct hf_mirror_series *s, const json_t *record)
         if (s->points[i].state == HF_POINT_COMPLETE &&
             strcmp(hf_text_or(hf_json_text(has, "uri"), s->uri), s->uri) == 0 &&
             (strcmp(hf_json_text(has, "sha256"), hf_json_text(record, "sha256")) == 0 || lead > 0 ||
-             (lead == 0 && hf_json_int(has, "checkpoint") > hf_json_int(record, "checkpoint"))))
+             (lead == 0 && !accepts_tie &&
+              hf_json_int(has, "checkpoint") > hf_json_int(record, "checkpoint"))))
             return true;
     }
     return false;
@@ -514,7 +533,7 @@ static enum hf_status copy_metadata(struct run *r, const struct hf_mirror_checkp
     json_auto_t *record = status == HF_OK ? record_of(r, c, &plan, metadata->digest) : NULL;
     if (status == HF_OK && record == NULL)
         status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    if (status == HF_OK && !is_covered(&r->series, record))
+    if (status == HF_OK && !is_covered(&r->series, record, r->copies_rival))
         status = carry_out(r, metadata, &plan, record, err);
     hf_mirror_plan_release(&plan);
     return status;
@@ -525,33 +544,49 @@ static enum hf_status copy_metadata(struct run *r, const struct hf_mirror_checkp
 static enum hf_status consider_twin(struct run *r, struct hf_error *err)
 {
     struct hf_mirror *m = r->mirror;
-    const char *owner = hf_text_or(r->job->owner, "");
+    const char *own = hf_text_or(r->job->owner, hf_text_or(r->job->cluster, ""));
     const char *uri = NULL;
     const json_t *names =
-        hf_mirror_twins_find(&m->twins, &m->target, m->to, r->name, r->job->directory, owner, &uri);
+        hf_mirror_twins_find(&m->twins, &m->target, m->to, r->name, r->job->directory, own, &uri);
     const char *cluster = hf_json_text(names, "cluster");
+    char own_prefix[HF_MIRROR_PREFIX_SIZE];
 
     if (names == NULL)
         return HF_OK;
+    const char *name = hf_location_name(uri);
+    const char *prefix = uri + hf_path_size(m->to, 0) + 1;
+    hf_mirror_prefix_of_cluster(own, own_prefix);
+    if (strcmp(cluster, own) == 0 && strlen(own_prefix) == (size_t)(name - prefix) &&
+        strncmp(prefix, own_prefix, strlen(own_prefix)) == 0) {
+        snprintf(r->name, sizeof r->name, "%s", name);
+        memcpy(r->prefix, own_prefix, sizeof r->prefix);
+        r->is_current = false;
+        return read_series(r, err);
+    }
     if (r->job->owner == NULL)
         return hf_error_set(err, HF_INVALID,
                             "%.200s is already mirrored for the cluster %.100s. To continue that "
-                            "mirror, specify that name with --cluster-id; for a separate one, "
-                            "specify another",
+                            "mirror, name the job's HA source, or specify the cluster with "
+                            "--cluster-id; for a separate mirror, specify another name",
                             r->job->directory, cluster);
-    const char *name = hf_location_name(uri);
-    const char *prefix = uri + hf_path_size(m->to, 0) + 1;
-    if (strcmp(cluster, owner) != 0 || strlen(r->prefix) != (size_t)(name - prefix) ||
-        strncmp(prefix, r->prefix, strlen(r->prefix)) != 0) {
-        hf_error_set(&r->state->work.doubt, HF_CONFLICT,
-                     "%.200s is also mirrored for the cluster %.100s, so the job now has two "
-                     "directories in the mirror",
-                     r->job->directory, cluster);
-        return HF_OK;
-    }
-    snprintf(r->name, sizeof r->name, "%s", name);
-    r->is_current = false;
-    return read_series(r, err);
+    hf_error_set(&r->state->work.doubt, HF_CONFLICT,
+                 "%.200s is also mirrored for the cluster %.100s, so the job now has two "
+                 "directories in the mirror",
+                 r->job->directory, cluster);
+    return HF_OK;
+}
+
+static enum hf_status open_series(struct run *r, struct hf_error *err)
+{
+    enum hf_status status =
+        r->is_checked ? HF_OK : hf_mirror_check(r->mirror, r->job->directory, err);
+
+    r->is_checked = true;
+    if (status == HF_OK)
+        status = read_series(r, err);
+    return status == HF_OK && r->series.point_count == 0 && !r->mirror->options.is_daemon
+               ? consider_twin(r, err)
+               : status;
 }
 
 /* _metadata is read as late as possible, because the job soon deletes the checkpoint. */
@@ -562,14 +597,8 @@ static enum hf_status copy_checkpoint(struct run *r, const struct hf_mirror_chec
         .places = &r->mirror->source, .directory = c->uri, .go_on = goes_on, .arg = r};
     char uri[HF_GC_FILES_PATH_MAX];
 
-    enum hf_status status =
-        r->is_checked ? HF_OK : hf_mirror_check(r->mirror, r->job->directory, err);
-    r->is_checked = true;
     r->total = 0;
-    if (status == HF_OK)
-        status = read_series(r, err);
-    if (status == HF_OK && r->series.point_count == 0 && !r->mirror->options.is_daemon)
-        status = consider_twin(r, err);
+    enum hf_status status = open_series(r, err);
     if (status == HF_OK)
         status = hf_gc_path_in(uri, err, c->uri, "_metadata");
     if (status == HF_OK && hf_confinement_check(uri, err) != HF_OK)
@@ -629,14 +658,60 @@ static void doubt_order(struct run *r, const json_t *found, size_t chosen,
                          "%.200s has a higher ID than the newest checkpoint; it is taken for a "
                          "leftover of an earlier job, and is not mirrored",
                          hf_json_text(entry, "path"));
-        else if (!is_future && i > chosen &&
-                 written_ms > newest->completed_ms + HF_NEWEST_SAME_TIME_MS)
-            hf_error_set(
-                doubt, HF_CONFLICT,
-                "%.200s has a lower ID but a slightly newer _metadata, and is not mirrored. If "
-                "the job was started again, its checkpoints are mirrored after a minute",
-                hf_json_text(entry, "path"));
     }
+}
+
+static bool take_candidate(const struct run *r, const json_t *entry,
+                           struct hf_mirror_checkpoint *out)
+{
+    snprintf(out->uri, sizeof out->uri, "%s", hf_json_text(entry, "path"));
+    out->completed_ms = (uint64_t)hf_json_int(entry, "written_ms");
+    return r->job->until_ms == 0 || out->completed_ms <= r->job->until_ms;
+}
+
+/* Among close times, a listing prefers the higher ID (gc/newest.h). If the mirror already had that
+ * checkpoint when a lower ID was written, the job was started again. Otherwise the order is uncertain,
+ * so both are copied, and the higher ID gets the later time to keep its place. */
+static enum hf_status consider_rival(struct run *r, const json_t *found, size_t chosen,
+                                     struct hf_mirror_checkpoint *newest, struct hf_error *err)
+{
+    const struct hf_mirror_state *state = r->state;
+    struct hf_mirror_checkpoint rival = *newest;
+    struct hf_mirror_checkpoint each;
+    uint64_t rival_id = 0;
+
+    for (size_t i = chosen + 1; i < json_array_size(found); i++) {
+        if (take_candidate(r, json_array_get(found, i), &each) && !has_failed(r, &each) &&
+            each.completed_ms > rival.completed_ms) {
+            rival = each;
+            rival_id = (uint64_t)hf_json_int(json_array_get(found, i), "id");
+        }
+    }
+    if (rival.completed_ms == newest->completed_ms)
+        return HF_OK;
+    const enum hf_status status = state->newest_ms == 0 ? open_series(r, err) : HF_OK;
+    if (status != HF_OK)
+        return status;
+    if (state->newest_ms >= newest->completed_ms &&
+        (state->newest_ms < rival.completed_ms || state->newest_id == rival_id)) {
+        *newest = rival;
+        return HF_OK;
+    }
+    struct hf_mirror_checkpoint raised = *newest;
+    raised.completed_ms = rival.completed_ms;
+    if (has_failed(r, &raised)) {
+        *newest = rival;
+        return HF_OK;
+    }
+    if (rival.completed_ms > newest->completed_ms + HF_NEWEST_SAME_TIME_MS) {
+        r->rival = rival;
+        hf_error_set(&r->state->work.doubt, HF_CONFLICT,
+                     "%.200s has a lower ID but a slightly newer _metadata, so it is mirrored as "
+                     "the older checkpoint. Restore from it if the job was started again",
+                     rival.uri);
+    }
+    *newest = raised;
+    return HF_OK;
 }
 
 /* The newest checkpoint whose copy has not failed. */
@@ -655,12 +730,10 @@ static enum hf_status find_newest(struct run *r, struct hf_mirror_checkpoint *ou
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     json_array_foreach(found, i, entry)
     {
-        snprintf(out->uri, sizeof out->uri, "%s", hf_json_text(entry, "path"));
-        out->completed_ms = (uint64_t)hf_json_int(entry, "written_ms");
-        if (has_failed(r, out) || (r->job->until_ms != 0 && out->completed_ms > r->job->until_ms))
+        if (!take_candidate(r, entry, out) || has_failed(r, out))
             continue;
         doubt_order(r, found, i, out);
-        return HF_OK;
+        return consider_rival(r, found, i, out, err);
     }
     return hf_error_set(err, HF_NOT_FOUND, "%.300s has no completed checkpoint", r->job->directory);
 }
@@ -736,6 +809,18 @@ static bool step(struct run *r, struct progress *p)
     return is_lost || status == HF_CONFLICT;
 }
 
+/* A rival that is not restorable is no alternative. */
+static void copy_rival(struct run *r, struct hf_error *outcome)
+{
+    struct hf_error err = {0};
+
+    r->copies_rival = true;
+    const enum hf_status status = copy_checkpoint(r, &r->rival, &err);
+    r->state->work.has_published = true;
+    if (status != HF_OK && status != HF_GONE && status != HF_CORRUPT && status != HF_FOREIGN)
+        hf_error_set(outcome, status, "%s", err.text);
+}
+
 static struct hf_mirror_retention retention_of(const struct run *r)
 {
     const json_t *recorded = json_object_get(hf_mirror_series_names(&r->series), "retention");
@@ -800,6 +885,8 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
     m->teams.hidden = (struct hf_error){0};
     while (attempts < HF_MIRROR_ATTEMPTS_MAX && step(&r, &p))
         attempts++;
+    if (r.rival.uri[0] != '\0' && p.outcome.status == HF_OK && state->work.has_published)
+        copy_rival(&r, &p.outcome);
     if (p.is_settled)
         p.outcome = state->settled_as;
     else if (p.outcome.status == HF_GONE && attempts < HF_MIRROR_ATTEMPTS_MAX &&

@@ -69,7 +69,7 @@ struct hf_mirror_job {
     /* Tells apart clusters and jobs that use the same directory. May be NULL. */
     const char *owner;
     /* The directory below `to` for a new series: the namespace, percent-encoded as in the cluster's
-     * key. NULL: none. A series that exists directly below `to` is continued there. */
+     * key. NULL: the namespace in `owner`, if it has one. A series that exists directly below `to` is continued there. */
     const char *prefix;
     /* Recorded for restore-advice. Any may be NULL; the previous restore point's value then stays. */
     const char *id;

@@ -493,6 +493,13 @@ enum hf_status hf_mirror_series_imagine(struct hf_mirror_series *s, json_t *reco
             status = point_use(&(struct reading){s, point, NULL}, name,
                                (uint64_t)json_integer_value(size));
     }
+    struct hf_mirror_point *before = s->point_count > 1 ? point - 1 : NULL;
+    if (before != NULL && hf_mirror_point_time(before) == hf_mirror_point_time(point) &&
+        hf_json_int(before->record, "checkpoint") > hf_json_int(record, "checkpoint")) {
+        const struct hf_mirror_point newest = *before;
+        *before = *point;
+        *point = newest;
+    }
     return status;
 }
 

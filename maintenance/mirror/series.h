@@ -113,7 +113,7 @@ static inline bool hf_mirror_point_has(const struct hf_mirror_point *point, size
     return point->files != NULL && (point->files[file / 8] >> file % 8 & 1) != 0;
 }
 
-/* For a dry run: adds a complete restore point as the newest. */
+/* For a dry run: adds a complete restore point, which is at least as new as the others. */
 HF_MUST_USE enum hf_status hf_mirror_series_imagine(struct hf_mirror_series *series,
                                                     json_t *record);
 

@@ -1,9 +1,13 @@
 #include "maintenance/storage/mounts.h"
 
-#include "gc/paths.h"
+#include "base/uri.h"
 #include "maintenance/storage/files_folder.h"
 
+#include <fcntl.h>
+#include <limits.h>
+#include <mntent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -14,14 +18,93 @@ static enum hf_status stop_at_entry(void *arg, const struct hf_gc_entry *entry)
     return HF_EXISTS;
 }
 
-static bool is_mount_point(const char *directory)
+/* A bind mount can have the device of its parent. */
+bool hf_is_mount_point(const char *directory)
 {
     char parent[HF_GC_FILES_PATH_MAX];
-    struct stat own;
-    struct stat above;
+    struct statx own;
+    struct statx above;
 
-    return hf_gc_path(parent, NULL, "%s/..", directory) == HF_OK && stat(directory, &own) == 0 &&
-           stat(parent, &above) == 0 && own.st_dev != above.st_dev;
+    return hf_gc_path(parent, NULL, "%s/..", directory) == HF_OK &&
+           statx(AT_FDCWD, directory, 0, STATX_TYPE, &own) == 0 &&
+           statx(AT_FDCWD, parent, 0, STATX_TYPE, &above) == 0 &&
+           ((own.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ||
+            own.stx_dev_major != above.stx_dev_major || own.stx_dev_minor != above.stx_dev_minor);
+}
+
+/* False: `path` is the root directory. */
+static bool go_up(char *path)
+{
+    char *slash = strrchr(path, '/');
+
+    if (slash == NULL || path[1] == '\0')
+        return false;
+    slash[slash == path] = '\0';
+    return true;
+}
+
+/* Resolves the longest part of a path that exists. */
+static bool resolve_existing(const char *path, char out[HF_GC_FILES_PATH_MAX])
+{
+    char part[HF_GC_FILES_PATH_MAX];
+    char real[PATH_MAX];
+
+    snprintf(part, sizeof part, "%s", path);
+    while (realpath(part, real) == NULL) {
+        if (!go_up(part))
+            return false;
+    }
+    return hf_gc_path(out, NULL, "%s", real) == HF_OK;
+}
+
+bool hf_mount_point_of(const char *path, char out[HF_GC_FILES_PATH_MAX])
+{
+    if (!resolve_existing(path, out))
+        return false;
+    while (!hf_is_mount_point(out) && go_up(out))
+        continue;
+    return true;
+}
+
+/* The table of a container or a chroot can name mounts that it never has, but those have content. */
+static bool is_absent_mount(const char *directory)
+{
+    struct hf_gc_files *files = hf_files_folder();
+    char real[HF_GC_FILES_PATH_MAX];
+
+    return !hf_is_mount_point(directory) &&
+           (!files->ops->resolve(files, directory, real) ||
+            files->ops->list(files, real, false, stop_at_entry, NULL, NULL) != HF_EXISTS);
+}
+
+static bool is_within(const char *path, const char *directory)
+{
+    const size_t size = hf_path_size(directory, 0);
+
+    return size > 0 && strncmp(path, directory, size) == 0 &&
+           (path[size] == '/' || path[size] == '\0');
+}
+
+enum hf_status hf_mount_require(const char *path, struct hf_error *err)
+{
+    char real[HF_GC_FILES_PATH_MAX];
+    char line[2 * PATH_MAX];
+    enum hf_status status = HF_OK;
+    struct mntent entry;
+    FILE *table = resolve_existing(path, real) ? setmntent("/etc/fstab", "re") : NULL;
+
+    while (table != NULL && status == HF_OK &&
+           getmntent_r(table, &entry, line, sizeof line) != NULL) {
+        if ((is_within(path, entry.mnt_dir) || is_within(real, entry.mnt_dir)) &&
+            is_absent_mount(entry.mnt_dir))
+            status = hf_error_set(err, HF_UNAVAILABLE,
+                                  "%.200s is below %.150s, which /etc/fstab lists but which is not "
+                                  "mounted; mount it",
+                                  path, entry.mnt_dir);
+    }
+    if (table != NULL)
+        endmntent(table);
+    return status;
 }
 
 enum hf_mount hf_mount_of_directory(const char *directory)
@@ -41,7 +124,7 @@ enum hf_mount hf_mount_of_directory(const char *directory)
         return HF_MOUNT_UNKNOWN;
     if (files->ops->list(files, configured, false, stop_at_entry, NULL, NULL) == HF_EXISTS)
         return HF_MOUNT_IN_USE;
-    return is_mount_point(configured) ? HF_MOUNT_EMPTY : HF_MOUNT_UNKNOWN;
+    return hf_is_mount_point(configured) ? HF_MOUNT_EMPTY : HF_MOUNT_UNKNOWN;
 }
 
 const char *hf_path_job_segment(const char *path)

@@ -6,7 +6,7 @@
 #ifndef HF_MAINTENANCE_STORAGE_MOUNTS_H
 #define HF_MAINTENANCE_STORAGE_MOUNTS_H
 
-#include <stddef.h>
+#include "gc/paths.h"
 
 /* In rising order of certainty. */
 enum hf_mount {
@@ -25,6 +25,13 @@ enum hf_mount {
 enum hf_mount hf_mount_of_directory(const char *directory);
 /* The same for the directory that a missing file belongs to. */
 enum hf_mount hf_mount_of_file(const char *path);
+
+bool hf_is_mount_point(const char *directory);
+/* Writes the mount point of the file system on which an absolute local path is, or would be created. */
+bool hf_mount_point_of(const char *path, char out[HF_GC_FILES_PATH_MAX]);
+/* Before a write. HF_UNAVAILABLE: /etc/fstab has a mount point above the path, which is empty and not
+ * mounted. */
+HF_MUST_USE enum hf_status hf_mount_require(const char *path, struct hf_error *err);
 
 /* The last segment of a path that is a job ID and has a slash behind it, or NULL. */
 const char *hf_path_job_segment(const char *path);

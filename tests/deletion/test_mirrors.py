@@ -170,7 +170,6 @@ class Mirrors(MirrorScenario):
 
     def test_checkpoint_numbers_that_start_again_are_mirrored(self):
         self.mirrored(9, self.shared())
-        self.clock.advance(wall=61)
         self.mirrored(1, self.shared())
         self.check(self.numbers() == [1], "the new job's checkpoint is not the restore point")
 

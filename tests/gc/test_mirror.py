@@ -71,10 +71,7 @@ class Mirrors(Base):
 
     def test_a_doubtful_order_of_checkpoints_is_reported(self):
         self.dated(3, 160)
-        self.dated(1, 130)
-        code, _, errors = self.run_cli("mirror", self.dir, self.to)
-        self.assertTrue(code == 0 and "chk-1 has a lower ID" in errors, errors)
-        os.utime(self.job / "chk-1" / "_metadata", (time.time() - 30,) * 2)
+        self.dated(1, 30)
         code, _, errors = self.run_cli("mirror", self.dir, self.to)
         self.assertTrue(code == 0 and f"chk-3 {messages.HIGHER_ID}" in errors, errors)
         self.dated(500, -HOUR)
@@ -82,6 +79,25 @@ class Mirrors(Base):
         self.dated(2, -1)
         code, _, errors = self.run_cli("mirror", self.dir, self.to)
         self.assertTrue(code == 8 and "chk-500 is dated in the future" in errors, errors)
+
+    def test_both_checkpoints_of_an_uncertain_order_are_copied(self):
+        self.dated(3, 60)
+        self.dated(1, 30)
+        self.assertEqual([job["checkpoint"] for job in self.mirror("--dry-run")], [3])
+        code, _, errors = self.run_cli("mirror", self.dir, self.to)
+        self.assertTrue(code == 0 and "chk-1 has a lower ID" in errors, errors)
+        self.assertEqual(self.numbers(), [1, 3])
+        self.assertEqual([(job["checkpoint"], job["copied"]) for job in self.mirror()], [(3, False)])
+        self.dated(2, 20)
+        self.assertEqual([(job["checkpoint"], job["copied"]) for _ in range(2) for job in self.mirror("--keep", "1")], [(2, True), (2, False)])
+
+    def test_a_corrupt_checkpoint_does_not_hide_a_later_one_with_a_lower_id(self):
+        self.dated(3, 60)
+        (self.job / "chk-3" / "_metadata").write_bytes(b"x")
+        os.utime(self.job / "chk-3" / "_metadata", (time.time() - 60,) * 2)
+        self.dated(1, 30)
+        self.run_cli("mirror", self.dir, self.to)
+        self.assertEqual(self.numbers(), [1])
 
     def test_a_moved_mirror_gets_a_restore_point_with_its_new_paths(self):
         self.checkpoint(7, shared=[self.file("shared")])

@@ -1,5 +1,6 @@
 """Faults of a mirror that must not look like success: an absent mount, files of zeros, damage after a job's end, and a second series."""
 import json
+import os
 import re
 import shlex
 import shutil
@@ -77,6 +78,44 @@ def test_a_file_of_zeros_in_a_bucket_displaces_no_restore_point(site, route):
     assert code == 10 and "is filled with zeros" in text, text
 
 
+def replace_with_zeros(site, name):
+    """Returns the key of the mirror's copy. A bucket's times are whole seconds."""
+    key, = (key for key in list(site.s3.objects) if key.startswith("backup/") and key.endswith(Path(name).name))
+    site.s3.objects.clock = lambda: time.time() + 2
+    site.s3.objects[key] = bytes(36)
+    site.s3.objects.clock = lambda: time.time() + 4
+    return key
+
+
+@pytest.mark.parametrize("files", [1, 3])
+def test_an_object_that_was_replaced_with_zeros_is_found_and_copied_again(site, files):
+    job, config = f"s3://flink/checkpoints/{uuid.uuid4().hex}", ("--config", settings_file(site))
+    shared = [site.state_file(f"{job}/shared") for _ in range(files)]
+    site.checkpoint(job, 1, shared)
+    assert cli("checkpoints", "mirror", job, "s3://backup/mirror", *config)[0] == 0
+    key = replace_with_zeros(site, shared[0])
+    code, text = cli("checkpoints", "verify", "s3://backup/mirror", *config)
+    assert code == 10 and f"{key} is filled with zeros" in text, text
+    assert cli("checkpoints", "mirror", job, "s3://backup/mirror", *config)[0] == 0
+    assert cli("checkpoints", "verify", "s3://backup/mirror", *config)[0] == 0
+    site.write(shared[0], bytes(36))
+    assert cli("checkpoints", "verify", f"{job}/chk-1", *config)[0] == 10
+
+
+def test_the_daemon_does_not_reuse_an_object_that_was_replaced_with_zeros(site):
+    site.start({"mirror.target": "s3://backup/mirror"})
+    job = Job(site, "a/orders", "s3://flink/checkpoints")
+    shared = site.state_file(f"{job.directory}/shared")
+    for _ in range(2):
+        job.complete([shared])
+        site.wait(job.is_mirrored, "a copy")
+    key = replace_with_zeros(site, shared)
+    job.complete([shared])
+    site.wait(job.is_mirrored, "the next copy")
+    newest, = (data for name, data in list(site.s3.objects.items()) if re.search("point-[^-]*-3-.*/_metadata$", name))
+    assert key.encode() not in newest
+
+
 def test_a_job_that_is_restored_while_its_restore_point_expires_keeps_the_files(site):
     original, restored = (f"s3://flink/checkpoints/{digit * 32}" for digit in "12")
     mirror = "checkpoints", "mirror", "s3://flink/checkpoints", "s3://backup/mirror", "--keep", "1", "--config", settings_file(site)
@@ -121,8 +160,9 @@ def test_the_damaged_mirror_of_an_ended_job_is_reported_and_repaired(site, has_o
 
     code, text = cli("checkpoints", "mirror", job.directory, target)
     assert code == 2 and "a/orders" in text and "--cluster-id" in text and not list(target.glob("mirror-*")), text
-    assert cli(*repair)[0] == 0
-    assert doctor(site)[0] == 0 and len(list(target.glob("a/*"))) == 1 and len(list(target.rglob("_metadata"))) >= 5
+    code, text = cli(*repair)
+    assert code == 0 and doctor(site)[0] == 0, text
+    assert len(list(target.glob("a/*"))) == 1 and len(list(target.rglob("_metadata"))) >= 5, list(target.rglob("_metadata"))
 
     shutil.copytree(target, site.work / "copy")
     assert f"written as file:{target}/a/" in cli("checkpoints", "verify", site.work / "copy")[1]
@@ -158,3 +198,44 @@ def test_follow_copies_nothing_to_a_target_that_has_disappeared(site):
             wait_until(lambda: len(list(target.rglob("_metadata"))) == 2, BOUND_S, "the copy after the mount")
         finally:
             follow.terminate()
+
+
+def in_own_mounts(site, script):
+    """Runs a shell script in a mount namespace. `run COMMAND…` prints the exit code of a checkpoints command."""
+    if os.geteuid() != 0:
+        pytest.skip("needs root to mount")
+    site.checkpoint(f"{site.work}/{'1' * 32}", 1)
+    prelude = f'set -e; cd {site.work}; mkdir volume; run() {{ "{CLI}" checkpoints "$@" >&2 && echo 0 || echo $?; }}\n'
+    done = subprocess.run(["unshare", "-m", "sh", "-c", prelude + script], capture_output=True, text=True, check=False,
+                          env={"PATH": os.environ["PATH"], "HOME": str(site.work), "JOB": "1" * 32})
+    assert done.returncode == 0, done.stderr
+    return done.stdout.split(), done.stderr
+
+
+@pytest.mark.parametrize("mount, target", [("mount -t tmpfs holdfast-test volume", "volume/a/mirror"), ("mkdir disk; mount --bind disk volume", "volume")])
+def test_a_single_run_copies_nothing_below_an_absent_mount(site, mount, target):
+    codes, errors = in_own_mounts(site, f"""{mount}; run mirror $JOB {target}
+        rm -r volume/*; run mirror $JOB {target}
+        umount volume; run mirror $JOB {target}; ls volume
+        rm .local/state/holdfast/mirror-mounts/*; run mirror $JOB {target}""")
+    assert codes == ["0", "0", "8", "0"] and f"{site.work}/volume, which is not mounted" in errors, errors
+
+
+def test_nothing_is_copied_below_an_absent_mount_of_the_file_system_table(site):
+    codes, errors = in_own_mounts(site, """echo "backup:/export $PWD/volume nfs defaults 0 0" >fstab; mount --bind fstab /etc/fstab
+        run mirror $JOB volume/mirror; run copy $JOB/chk-1 volume/copy; ls volume
+        mount -t tmpfs holdfast-test volume; run mirror $JOB volume/mirror""")
+    assert codes == ["8", "8", "0"] and "/etc/fstab" in errors, errors
+
+
+def test_a_command_with_the_ha_source_continues_the_series_of_each_cluster(site):
+    target = site.work / "mirror"
+    site.start({"mirror.target": target})
+    jobs = [Job(site, cluster, f"{site.work}/checkpoints") for cluster in ("a/orders", "b/orders")]
+    for job in jobs:
+        job.complete()
+        site.wait(job.is_mirrored, "the first copy")
+        site.checkpoint(job.directory, 2)
+    token = site.write(f"{site.work}/token", ADMIN.encode())
+    code, text = cli("checkpoints", "mirror", site.work / "checkpoints", target, "--holdfast", "-A", "--endpoint", f"http://127.0.0.1:{site.daemon.port}", "--token-file", token)
+    assert code == 0 and len(list(target.rglob("mirror-*"))) == 2 and len(list(target.glob("[ab]/*/point-*-2-*/_metadata"))) == 2, text

@@ -190,7 +190,6 @@ def _begin(world: World, rng: random.Random, cluster: Cluster, job: Job) -> Pend
         directory = f"{job.directory}/chk-{number}"
         path = world.storage.path_of(directory)
         if not (os.path.isdir(path) and os.listdir(path)):  # Flink fails a checkpoint whose directory is in use
-            world.writers[path] = cluster.name
             directories = [directory, *[f"{job.directory}/shared"] * rng.choice([1, 1, 2])]
             job.pending = PendingCheckpoint(number, [_write_state_file(world, rng, each) for each in directories], world.clock.now())
     return job.pending

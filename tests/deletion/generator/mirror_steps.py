@@ -13,13 +13,6 @@ from tests.deletion.generator.oracle import Actor
 from tests.deletion.generator.world import World, complete_checkpoints, job_directory, pick
 
 
-def _has_rival(world: World, newest: str, checkpoints: list[str]) -> bool:
-    """While two clusters write to one directory, it has no newest checkpoint."""
-    written = os.path.getmtime(newest + "/_metadata")
-    return any(os.path.dirname(path) == os.path.dirname(newest) and world.writers.get(path) != world.writers.get(newest)
-               and written - os.path.getmtime(path + "/_metadata") <= 61 for path in checkpoints)
-
-
 def _check_done(world: World, source: str, touched: set[str]) -> None:
     """Each job's newest intact checkpoint is in the mirror, and nothing is left that no restore point, attempt or checkpoint has."""
     files = world.storage.snapshot()
@@ -28,10 +21,8 @@ def _check_done(world: World, source: str, touched: set[str]) -> None:
     intact = [path for path in checkpoints if path.startswith(source + "/") and "/chk-" in path and world.storage.checkpoint_files(path)]
     for directory, newest in {os.path.dirname(path): path for path in intact}.items():
         digest, written_ms = hashlib.sha256(files[newest + "/_metadata"]).hexdigest(), 1000 * os.path.getmtime(newest + "/_metadata")
-        if _has_rival(world, newest, intact):
-            world.counts["mirror: two clusters in one directory"] += 1
-        elif not any(record["sha256"] == digest or world.storage.path_of(record["job"]["directory"]) == directory and record["completed_ms"] > written_ms - 1000
-                     for record in points):
+        if not any(record["sha256"] == digest or world.storage.path_of(record["job"]["directory"]) == directory and record["completed_ms"] > written_ms - 1000
+                   for record in points):
             world.report("EXIT 0, NOT DONE: checkpoints mirror", newest)
     used = {path for point, record in mirror_format.records(files).items() for path in mirror_format.files_of(point, record)}
     used |= {path for checkpoint in checkpoints for path in world.references(checkpoint, files)}
@@ -55,9 +46,7 @@ def _mirror(world: World, rng: random.Random, source: str) -> None:
     world.counts["mirror: restore points"] += mirror_checks.check_new_points(world, actor.name, {} if outcome.was_paused else before, change)
     untouched = {path: data for path, data in before.items() if path not in world.deleted_by_flink or not outcome.was_paused}
     world.counts["mirror: restore points expired"] += mirror_checks.check_retention(world, actor.name, untouched, 1 if outcome.was_paused else keep)
-    if "its restore points may belong to either" in outcome.result.output:
-        world.counts["mirror: two clusters in one directory"] += 1
-    elif outcome.succeeded_undisturbed and not outcome.result.fault_hit and not world.is_paused:
+    if outcome.succeeded_undisturbed and not outcome.result.fault_hit and not world.is_paused:
         _check_done(world, source, {os.path.dirname(point) for point in complete_checkpoints(change.added)})
     elif world.has("daemon-mirror") and "is already mirrored for the cluster" in outcome.result.output:
         world.counts["mirror: left to the daemon"] += 1

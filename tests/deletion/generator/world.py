@@ -133,7 +133,6 @@ class World:
         self.deleted_by_flink: set[str] = set()  # files
         self.pins: set[str] = set()
         self.written_by_flink: dict[str, str] = {}  # checkpoints, as opposed to copies, with the ID of their job
-        self.writers: dict[str, str] = {}  # the cluster that has begun each checkpoint
         self.known_to_daemon: set[str] = set()  # checkpoints of jobs whose restore the daemon has recorded
         self.unrecorded_claims: set[tuple[str, str]] = set()  # (job directory, file): inherited from a claim that the daemon has not seen
         self.imported_files: set[str] = set()
