@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "loop/clock.h"
+#include "maintenance/mirror/grace.h"
 #include "maintenance/mirror/inspection.h"
 
 #include <string.h>
@@ -224,9 +225,14 @@ static enum hf_status delete_garbage(struct cleaning *c, struct hf_mirror_garbag
         status = s->storage->ops->list(s->storage, s->path, false, on_name, s, err);
     if (status != HF_OK)
         return status == HF_EXISTS ? HF_OK : status;
+    status = hf_mirror_grace_apply(s, c->deleter->recheck.dry_run, garbage, &count, err);
+    if (status != HF_OK || count == 0)
+        return status;
     status = hf_mirror_delete_files(c->deleter, s->path, garbage, count, on_unknown, c, err);
     for (size_t i = 0; i < count; i++) {
-        if (garbage[i].need == HF_NOT_NEEDED && !garbage[i].is_directory) {
+        uint64_t noted_ms;
+        if (garbage[i].need == HF_NOT_NEEDED && !garbage[i].is_directory &&
+            !hf_mirror_note_time(garbage[i].name, &noted_ms)) {
             c->work->files_deleted++;
             c->work->bytes_deleted += garbage[i].size;
         }

@@ -51,6 +51,8 @@ size_t hf_mirror_point_name_size(const char *text)
                : 0;
 }
 
+enum { NOTE_DIGITS = 13 };
+
 static bool is_state_file(const char *name)
 {
     const size_t key = strlen("files/") + HF_MIRROR_TAG_SIZE + 1;
@@ -67,6 +69,23 @@ const char *hf_mirror_file_name(const char *uri)
     for (const char *at = uri; (at = strstr(at, "/files/")) != NULL; at++)
         name = is_state_file(at + 1) ? at + 1 : name;
     return name;
+}
+
+/* `size` is the length of the name without the suffix of a temporary file. */
+static bool is_note(const char *name, size_t size)
+{
+    const size_t head = strlen(HF_MIRROR_NOTE);
+
+    return strncmp(name, HF_MIRROR_NOTE, head) == 0 && size == head + NOTE_DIGITS &&
+           strspn(name + head, "0123456789") == NOTE_DIGITS;
+}
+
+bool hf_mirror_note_time(const char *name, uint64_t *out_ms)
+{
+    if (!is_note(name, strlen(name)))
+        return false;
+    *out_ms = strtoull(name + strlen(HF_MIRROR_NOTE), NULL, 10);
+    return true;
 }
 
 uint64_t hf_mirror_point_time(const struct hf_mirror_point *point)
@@ -152,7 +171,10 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     if (entry->modified_ms > s->last_write_ms)
         s->last_write_ms = entry->modified_ms;
     if (size == 0)
-        return is_state_file(entry->path) ? file_add(s, entry) : HF_OK;
+        return is_state_file(entry->path) || is_note(entry->path, strlen(entry->path)) ||
+                       is_note(entry->path, hf_gc_path_temporary(entry->path))
+                   ? file_add(s, entry)
+                   : HF_OK;
     if (entry->kind == HF_GC_DIRECTORY ? rest[0] == '\0' : hf_gc_path_temporary(entry->path) > 0)
         return file_add(s, entry);
     const bool is_record = strcmp(rest, HF_MIRROR_RECORD) == 0;

@@ -6,6 +6,7 @@
  *       point-<time>-<checkpoint ID>-<tag>.json         the record: names, and the list of files
  *       point-<time>-<checkpoint ID>-<tag>/_metadata    the same _metadata once they are complete
  *       files/<tag>-<key>/[<offset>/]<name>             under the tag of the attempt that copied it
+ *       unused-<milliseconds>                           a note (maintenance/mirror/grace.h)
  *
  * Tags are random, so no name is ever used twice. */
 #ifndef HF_MAINTENANCE_MIRROR_SERIES_H
@@ -23,7 +24,9 @@ enum {
     HF_MIRROR_FILES_MAX = 5 * 1000 * 1000,
 };
 
-/* A file below files/, a temporary file, or an empty directory. */
+#define HF_MIRROR_NOTE "unused-"
+
+/* A file below files/, a note, a temporary file, or an empty directory. */
 struct hf_mirror_file {
     char *name; /* below the series */
     uint64_t size;
@@ -96,6 +99,8 @@ bool hf_mirror_is_series_name(struct hf_bytes name);
 const char *hf_mirror_series_part(const char *path);
 /* The part of a URI from "files/" on. NULL: it is not the URI of a state file in a series. */
 const char *hf_mirror_file_name(const char *uri);
+/* False: it is not the name of a note. */
+bool hf_mirror_note_time(const char *name, uint64_t *out_ms);
 /* The length of the restore point's name with which `text` begins, or 0. */
 size_t hf_mirror_point_name_size(const char *text);
 

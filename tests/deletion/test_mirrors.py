@@ -19,6 +19,8 @@ from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, operation_of, source_of, ta
 
 
 class MirrorScenario(Scenario):
+    has_grace_period = False  # it would hide the faults of the other guards
+
     def setUp(self):
         super().setUp()
         self.to, self.job = f"{self.storage.root}/mirror", f"{self.cp1}/{JOB_A}"
@@ -28,7 +30,13 @@ class MirrorScenario(Scenario):
 
     def complete(self, number, *shared, job=None):
         self.clock.advance(wall=1)
+        self.end_grace_period()
         return self.checkpoint(job or self.job, number, shared)
+
+    def end_grace_period(self):
+        files = [] if self.has_grace_period or not os.path.isdir(self.to) else list(self.storage.snapshot(self.to))
+        for note, data in mirror_format.expired_notes(files).items():
+            self.storage.write(note, data)
 
     def line(self, keep=1):
         return ["checkpoints", "mirror", self.uri(self.cp1), self.uri(self.to), "--keep", str(keep)]
@@ -55,6 +63,11 @@ class MirrorScenario(Scenario):
             self.check(all(path.startswith(self.to) for path in self.state_of(point)), f"{point} needs the source")
 
     def assert_tidy(self):
+        """After the grace period of the shared files. The first round notes those that no note has yet."""
+        for _ in range(2):
+            if any("/unused-" in path for path in self.storage.snapshot(self.to)):
+                self.clock.advance(wall=HOUR)
+                self.holdfast(*self.line(keep=10))
         expected = {path for point in self.points() for path in (f"{point}/_metadata", f"{point}.json", *self.state_of(point))}
         self.check(self.storage.snapshot(self.to).keys() == expected, f"left over or missing: {self.storage.snapshot(self.to).keys() ^ expected}")
 
@@ -169,7 +182,10 @@ class Mirrors(MirrorScenario):
         self.assert_all_intact()
 
     def test_checkpoint_numbers_that_start_again_are_mirrored(self):
+        self.complete(20, self.shared())
+        self.clock.advance(wall=HOUR)
         self.mirrored(9, self.shared())
+        self.check(self.numbers() == [9], "a leftover is the restore point")
         self.mirrored(1, self.shared())
         self.check(self.numbers() == [1], "the new job's checkpoint is not the restore point")
 
@@ -220,6 +236,7 @@ class Mirrors(MirrorScenario):
         """Returns a file that only the older one has."""
         self.mirrored(1, old := self.shared())
         self.mirrored(2, self.shared(), keep=2)
+        self.end_grace_period()
         return old
 
     def test_a_paused_cleanup_keeps_the_files_that_another_process_has_reused(self):
@@ -228,6 +245,7 @@ class Mirrors(MirrorScenario):
             old = self.two_restore_points()
             with self.paused(1, call, "unlink"):
                 self.mirrored(3, old, keep=3)
+                self.end_grace_period()
             self.assert_all_intact()
 
     def test_a_paused_attempt_does_not_reuse_files_that_a_cleanup_has_given_up(self):
@@ -262,6 +280,23 @@ class JobsFromMirrors(MirrorScenario):
         self.storage.remove(self.state_of(claimer)[1])
         self.mirrored(3, self.shared())
         self.assert_tidy()
+
+    def test_a_restored_job_has_an_hour_for_its_first_checkpoint(self):
+        """Its HA service is not named, and its restore point expires."""
+        self.has_grace_period = True
+        for in_bucket in False, True:
+            self.reset(in_bucket=in_bucket)
+            private, used, unused = self.state_of(self.mirrored(1, self.shared(), self.shared()))
+            self.mirrored(2)
+            self.assert_deleted(private)
+            self.clock.advance(wall=HOUR - 60)
+            self.mirrored(3)
+            self.assert_exist(used, unused)
+            restored = self.complete(2, used, job=f"{self.cp1}/{JOB_B}")
+            self.clock.advance(wall=60)
+            self.mirrored(4)
+            self.assert_intact(restored)
+            self.assert_deleted(unused)
 
     def test_a_new_restore_point_shares_no_file_with_a_claimed_one(self):
         claimer, base = self.claimed()

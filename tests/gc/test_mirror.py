@@ -10,7 +10,7 @@ import sys
 import time
 from pathlib import Path
 
-from tests.deletion import flink_format
+from tests.deletion import flink_format, mirror_format
 from tests.gc.test_copy import contents, merged_metadata, paths_in
 from tests.gc.test_gc_cli import CLI, DAYS, JOB, OTHER, Base, metadata
 from tests.lib import messages
@@ -253,6 +253,8 @@ class Mirrors(Base):
         self.mirror("--keep", "1")
         self.assertEqual(self.numbers(), [1, 2])
         (self.top / "later").rename(newest)
+        for note, data in mirror_format.expired_notes(map(str, self.to.glob("*/files/*/*"))).items():
+            Path(note).write_bytes(data)
         job, = self.mirror("--keep", "1")
         self.assertEqual((job["files_copied"], job["files_reused"], self.numbers(), len(contents(self.to))), (1, 1, [2], 4))
         self.assert_restorable(self.to)

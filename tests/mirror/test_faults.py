@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.deletion import mirror_format
 from tests.lib import fake_s3
 from tests.lib.failure import wait_until
 from tests.mirror.test_ended_jobs import cancel
@@ -125,6 +126,7 @@ def test_a_job_that_is_restored_while_its_restore_point_expires_keeps_the_files(
     assert cli(*mirror)[0] == 0
     claimed, = (f"s3://{key}" for key in list(site.s3.objects) if key.startswith("backup/") and key.endswith(Path(shared).name))
     site.checkpoint(original, 2)
+    site.s3.objects.update(mirror_format.expired_notes([claimed.removeprefix("s3://")]))
 
     def restore(request):
         if request.method == "DELETE" and fake_s3.target_of(request)[1].endswith(".json") and not site.exists(f"{restored}/chk-2/_metadata"):

@@ -28,7 +28,8 @@ def _check_done(world: World, source: str, touched: set[str]) -> None:
     used |= {path for checkpoint in checkpoints for path in world.references(checkpoint, files)}
     busy = {os.path.dirname(path) for path in files if path.endswith(".pending")}
     doubtful = {os.path.basename(path) for path in used - files.keys()}  # a missing directory may be another mount of the mirror's
-    if garbage := [path for path in files if path.partition("/files/")[0] in touched - busy and path not in used and os.path.basename(path) not in doubtful]:
+    if garbage := [path for path in files if path.partition("/files/")[0] in touched - busy and path not in used and os.path.basename(path) not in doubtful
+                   and not mirror_format.is_in_grace_period(path, files, world.clock.now_ms())]:
         world.report("GARBAGE remains after checkpoints mirror", garbage[:3])
 
 
