@@ -19,6 +19,7 @@
 #include "cli/common/progress.h"
 #include "cli/common/watch.h"
 #include "cli/completion.h"
+#include "cli/ha/undo_archives.h"
 #include "cli/ha/undo_owners.h"
 #include "cli/help.h"
 #include "cli/usage.h"
@@ -148,9 +149,8 @@ static int run_line(struct hf_cli *cli, int argc, char **argv, bool check_only)
     if (status != HF_OK)
         return hf_cli_fail(&err);
     hf_cli_progress_start(cli);
-    int code = cli->opt.watch        ? hf_cli_watch(cli, cli->command->run)
-               : hf_cli_is_undo(cli) ? hf_cli_undo_with_owners(cli)
-                                     : cli->command->run(cli);
+    int (*run)(struct hf_cli *) = hf_cli_is_undo(cli) ? hf_cli_undo_with_owners : cli->command->run;
+    int code = cli->opt.watch ? hf_cli_watch(cli, run) : hf_undo_archives_run(cli, run);
     hf_cli_progress_stop();
     return code == 0 && cli->skips_service ? hf_status_exit(HF_UNAVAILABLE) : code;
 }

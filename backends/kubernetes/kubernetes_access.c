@@ -13,6 +13,7 @@
 
 #include "backends/kubernetes/kubernetes_exec.h"
 #include "backends/kubernetes/kubernetes_json.h"
+#include "backends/kubernetes/kubernetes_selection.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/quantity.h"
@@ -477,23 +478,64 @@ static bool exists(const char *path)
     return access(path, F_OK) == 0;
 }
 
+enum source { SOURCE_FILE, SOURCE_LIST, SOURCE_POD, SOURCE_NONE };
+
+/* *out_path is the kubeconfig or the list. `home` receives the path of the default file. */
+static enum source source_of(const struct hf_kube_lookup *lookup, char home[HF_KUBE_PATH_MAX + 1],
+                             const char **out_path)
+{
+    if ((*out_path = hf_text_or(lookup->kubeconfig, NULL)) != NULL)
+        return SOURCE_FILE;
+    if ((*out_path = hf_text_or(getenv("KUBECONFIG"), NULL)) != NULL)
+        return SOURCE_LIST;
+    snprintf(home, HF_KUBE_PATH_MAX + 1, "%.4000s/.kube/config", hf_text_or(getenv("HOME"), ""));
+    *out_path = home;
+    if (hf_text_or(lookup->context, NULL) == NULL && getenv("KUBERNETES_SERVICE_HOST") != NULL &&
+        (lookup->prefers_pod || !exists(home) || hf_kube_config_selects_nothing(home)))
+        return SOURCE_POD;
+    return exists(home) ? SOURCE_FILE : SOURCE_NONE;
+}
+
+void hf_kube_selection_find(const struct hf_kube_lookup *lookup, struct hf_kube_selection *out)
+{
+    char home[HF_KUBE_PATH_MAX + 1];
+    struct hf_kube_context merged = {0};
+    struct hf_kube_context alone = {0};
+    const char *path;
+
+    const enum source source = source_of(lookup, home, &path);
+    *out = (struct hf_kube_selection){.file = ""};
+    snprintf(out->context, sizeof out->context, "%s", hf_text_or(lookup->context, ""));
+    if (source != SOURCE_FILE && source != SOURCE_LIST)
+        return;
+    if (out->context[0] == '\0')
+        hf_kube_config_current(path, source == SOURCE_LIST, out);
+    if (source == SOURCE_FILE || strchr(path, ':') == NULL)
+        snprintf(out->file, sizeof out->file, "%s", path);
+    else if (hf_kube_context_read(&merged, path, true, out->context, NULL) == HF_OK &&
+             hf_kube_context_read(&alone, merged.cluster_path, false, out->context, NULL) ==
+                 HF_OK &&
+             json_equal(merged.cluster, alone.cluster) && json_equal(merged.user, alone.user) &&
+             strcmp(merged.namespace_, alone.namespace_) == 0)
+        memcpy(out->file, merged.cluster_path, sizeof out->file);
+    hf_kube_context_release(&merged);
+    hf_kube_context_release(&alone);
+}
+
 enum hf_status hf_kube_access_find(struct hf_kube_access *access,
                                    const struct hf_kube_lookup *lookup, struct hf_error *err)
 {
-    const char *list = hf_text_or(getenv("KUBECONFIG"), NULL);
     const char *context = hf_text_or(lookup->context, NULL);
-    char path[HF_KUBE_PATH_MAX + 1];
+    char home[HF_KUBE_PATH_MAX + 1];
+    const char *path;
 
-    if (hf_text_or(lookup->kubeconfig, NULL) != NULL)
-        return hf_kube_access_from_file(access, lookup->kubeconfig, context, err);
-    if (list != NULL)
-        return from_config(access, list, true, context, err);
-    snprintf(path, sizeof path, "%.4000s/.kube/config", hf_text_or(getenv("HOME"), ""));
-    if (context == NULL && getenv("KUBERNETES_SERVICE_HOST") != NULL &&
-        (lookup->prefers_pod || !exists(path) || hf_kube_config_selects_nothing(path)))
-        return hf_kube_access_from_pod(access, lookup->pod_folder, err);
-    if (exists(path))
+    const enum source source = source_of(lookup, home, &path);
+    if (source == SOURCE_FILE)
         return hf_kube_access_from_file(access, path, context, err);
+    if (source == SOURCE_LIST)
+        return from_config(access, path, true, context, err);
+    if (source == SOURCE_POD)
+        return hf_kube_access_from_pod(access, lookup->pod_folder, err);
     if (context != NULL)
         return hf_error_set(err, HF_INVALID,
                             "no context '%.100s': no kubeconfig was given, KUBECONFIG is not set, "

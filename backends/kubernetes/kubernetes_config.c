@@ -6,12 +6,14 @@
 #include "backends/kubernetes/kubernetes_config.h"
 
 #include "backends/common/json_buf.h"
+#include "backends/kubernetes/kubernetes_selection.h"
 #include "backends/kubernetes/yaml_json.h"
 #include "base/memory.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 struct document {
@@ -228,6 +230,21 @@ bool hf_kube_config_selects_nothing(const char *path)
 
     config_release(&config);
     return is_empty;
+}
+
+void hf_kube_config_current(const char *path, bool is_list, struct hf_kube_selection *out)
+{
+    struct hf_error ignored;
+    struct config config = {.path = path, .err = &ignored};
+    struct stat st;
+
+    /* A pipe has been read already, and opening it again could block. */
+    if (stat(path, &st) == 0 && !S_ISREG(st.st_mode))
+        return;
+    if (config_load(&config, is_list) == HF_OK &&
+        strlen(current_context(&config)) < sizeof out->context)
+        snprintf(out->context, sizeof out->context, "%s", current_context(&config));
+    config_release(&config);
 }
 
 void hf_kube_context_release(struct hf_kube_context *context)

@@ -1,4 +1,5 @@
-/* cli/checkpoints/gc_purge.h: the steps of `gc purge`, which `prune` shares (cmd_gc_purge.c). */
+/* cli/checkpoints/gc_purge.h: the steps of `gc purge`, which are also the undo table's
+ * `expire` for GC runs (cmd_gc_purge.c). */
 #ifndef HF_CLI_CHECKPOINTS_GC_PURGE_H
 #define HF_CLI_CHECKPOINTS_GC_PURGE_H
 

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "cli/common/follow_up.h"
+#include "cli/common/ha_service.h"
 #include "gc/paths.h"
 
 #include <string.h>
@@ -64,8 +65,9 @@ json_t *hf_restore_patch_command(const struct hf_cli *cli, const json_t *resourc
                             json_pack("{s:s}", "execution.savepoint-restore-mode", "CLAIM"));
     hf_auto_free char *text = json_dumps(patch, JSON_COMPACT);
     hf_buf_append_string(&line, "kubectl");
-    hf_cli_access_add(cli, HF_ACCESS_KUBERNETES, &line);
-    if (text == NULL || !append_option(&line, "--context", cli->opt.context) ||
+    if (hf_ha_names_kubernetes(&cli->opt))
+        hf_cli_access_add(cli, HF_ACCESS_KUBERNETES, &line);
+    if (text == NULL ||
         !append_option(&line, is_session_job ? "patch flinksessionjob" : "patch flinkdeployment",
                        hf_json_text(resource, "name")) ||
         !append_option(&line, "-n", hf_text_or(hf_json_text(resource, "namespace"), NULL)) ||

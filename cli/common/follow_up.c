@@ -1,7 +1,9 @@
 #include "cli/common/follow_up.h"
 
+#include "backends/kubernetes/kubernetes_selection.h"
 #include "base/memory.h"
 #include "base/redact.h"
+#include "base/text.h"
 #include "cli/common/command.h"
 #include "cli/common/ha_service.h"
 #include "cli/common/installation.h"
@@ -102,15 +104,18 @@ static void daemon_add(const struct hf_cli *cli, struct hf_buf *line)
         hf_cli_location_add(line, "token-file", cli->access.token_file);
 }
 
-/* Without $KUBECONFIG, the command could read another Kubernetes cluster, which lists none of the
- * jobs. The option takes only one file. */
-static const char *kubeconfig_of(const struct hf_cli_options *opt)
+/* With its own defaults, another user's command could read another Kubernetes cluster, which lists none
+ * of the jobs. */
+void hf_cli_kubernetes_add(const char *kubeconfig, const char *context, bool has_one_context,
+                           struct hf_buf *line)
 {
-    const char *variable = getenv("KUBECONFIG");
+    struct hf_kube_selection selected;
 
-    if (opt->kubeconfig != NULL || variable == NULL)
-        return opt->kubeconfig;
-    return variable[0] != '\0' && strchr(variable, ':') == NULL ? variable : NULL;
+    hf_kube_selection_find(&(struct hf_kube_lookup){.kubeconfig = kubeconfig, .context = context},
+                           &selected);
+    hf_cli_location_add(line, "kubeconfig", hf_text_or(selected.file, NULL));
+    if (has_one_context)
+        hf_cli_option_add(line, "context", hf_text_or(selected.context, NULL));
 }
 
 static void on_root(void *roots, const char *uri)
@@ -144,8 +149,7 @@ static void sources_add(const struct hf_cli *cli, struct hf_buf *line)
     roots_add(cli, line);
     if (hf_ha_names_kubernetes(&all)) {
         hf_buf_append_format(line, " --kubernetes%s", all.all_namespaces ? " -A" : "");
-        hf_cli_location_add(line, "kubeconfig", kubeconfig_of(&all));
-        hf_cli_option_add(line, "context", all.context);
+        hf_cli_kubernetes_add(all.kubeconfig, all.context, true, line);
         if (cli->namespace_is_given && !all.all_namespaces)
             hf_cli_option_add(line, "namespace", cli->namespace_);
     }
@@ -167,8 +171,8 @@ void hf_cli_access_add(const struct hf_cli *cli, unsigned access, struct hf_buf 
     }
     if (has_sources)
         sources_add(cli, line);
-    else if ((access & HF_ACCESS_KUBERNETES) != 0)
-        hf_cli_location_add(line, "kubeconfig", cli->opt.kubeconfig);
+    else if ((access & HF_ACCESS_KUBERNETES) != 0 && cli->opt.file.count == 0)
+        hf_cli_kubernetes_add(cli->opt.kubeconfig, cli->opt.context, true, line);
     if ((access & HF_ACCESS_DAEMON) != 0 || (has_sources && hf_cli_daemon_is_source(cli)))
         daemon_add(cli, line);
 }

@@ -9,8 +9,8 @@
 
 enum hf_access_kind {
     HF_ACCESS_DAEMON = 1,
-    HF_ACCESS_STORAGE = 2, /* also ZooKeeper's login and the state directory */
-    HF_ACCESS_KUBERNETES = 4,
+    HF_ACCESS_STORAGE = 2,    /* also ZooKeeper's login and the state directory */
+    HF_ACCESS_KUBERNETES = 4, /* only for a command that has used Kubernetes */
     HF_ACCESS_SOURCES =
         8, /* every HA source and storage root that protects files, with its access */
 };
@@ -24,6 +24,11 @@ const char *hf_cli_access_text(const struct hf_cli *cli, unsigned access,
                                char out[HF_CLI_ACCESS_SIZE]);
 /* Prints these options, and ends the line. */
 void hf_cli_access_print(const struct hf_cli *cli, unsigned access, FILE *out);
+
+/* Appends the kubeconfig and the context in effect. NULL stands for the default. Without
+ * has_one_context, the command uses several contexts, so none is appended. */
+void hf_cli_kubernetes_add(const char *kubeconfig, const char *context, bool has_one_context,
+                           struct hf_buf *line);
 
 /* Appends " TEXT", quoted for a shell. */
 void hf_cli_word_add(struct hf_buf *line, const char *text);

@@ -125,6 +125,17 @@ bool hf_installation_contains(const struct hf_cli *cli, const char *uri)
     return false;
 }
 
+/* Whether a root lies below another one, or repeats an earlier one. An edited file can have such roots. */
+static bool is_covered(const struct hf_cli_values *roots, size_t index)
+{
+    for (size_t i = 0; i < roots->count; i++) {
+        if (i != index && hf_installation_is_within(roots->at[index], roots->at[i]) &&
+            (i < index || !hf_installation_is_within(roots->at[i], roots->at[index])))
+            return true;
+    }
+    return false;
+}
+
 enum hf_status hf_installation_directories(const struct hf_cli *cli, struct hf_cli_values *out,
                                            struct hf_error *err)
 {
@@ -135,7 +146,11 @@ enum hf_status hf_installation_directories(const struct hf_cli *cli, struct hf_c
         out->at[out->count] = cli->all_args[out->count];
     if (out->count > 0)
         return HF_OK;
-    *out = hf_installation_options(cli)->storage;
+    const struct hf_cli_values *roots = &hf_installation_options(cli)->storage;
+    for (size_t i = 0; i < roots->count; i++) {
+        if (!is_covered(roots, i))
+            out->at[out->count++] = roots->at[i];
+    }
     if (out->count == 0)
         return hf_error_set(err, HF_INVALID,
                             "specify DIR, or save it with `holdfast context set %s --storage DIR`",

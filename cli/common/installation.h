@@ -35,7 +35,7 @@ const struct hf_cli_options *hf_installation_options(const struct hf_cli *cli);
 bool hf_installation_is_within(const char *uri, const char *root);
 /* The same for any of the context's storage roots. */
 bool hf_installation_contains(const struct hf_cli *cli, const char *uri);
-/* The arguments of a command that takes only directories, or else the context's storage roots.
+/* The arguments of a command that takes only directories, or else the context's outermost roots.
  * HF_INVALID: there are none, or the daemon is not the context's. */
 HF_MUST_USE enum hf_status hf_installation_directories(const struct hf_cli *cli,
                                                        struct hf_cli_values *out,

@@ -109,9 +109,9 @@ const struct hf_cli_command hf_command_undo_list = {
     .name = "undo list",
     .summary = "List the operations that can be undone",
     .description =
-        "Lists the daemon's trash, the archives in --state-dir, and the GC runs of all users and "
-        "of "
-        "the daemon. GC runs are read from the storage: the context's roots, the directories that "
+        "Lists the daemon's trash, the archives in --state-dir and those that other users of the "
+        "context's storage have made, and the GC runs of all users and of the daemon. GC runs are "
+        "read from the storage: the context's roots, the directories that "
         "the daemon knows, and those that this user has cleaned. With a directory option, lists "
         "only the GC runs that changed that directory. If a configured daemon cannot be reached, "
         "the command prints the rest and fails.",
@@ -168,7 +168,7 @@ const struct hf_cli_command hf_command_undo = {
                .help = "the high-availability.storageDir directory of `gc run --ha-folder`"}},
     .examples = {{"undo 20261223T171500Z-04d2 --dry-run", "Show what would be restored"},
                  {"undo 20261223T171500Z-04d2", "Undo the operation"}},
-    .exits = {{4, "the ID is unknown"},
+    .exits = {{4, "the ID is unknown, or its archive is on another host"},
               {5,
                "a name is in use again, the cluster has run since, or the source of an import "
                "cannot recover a job, or Flink's user is locked out"},

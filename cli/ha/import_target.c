@@ -83,18 +83,40 @@ bool hf_import_target_confirm(struct hf_import_target *t, const char *action, co
     return hf_cli_confirm(t->cli, &change, out_code);
 }
 
+static bool is_kubernetes(const json_t *side)
+{
+    return strcmp(hf_cli_text(side, "backend", ""), hf_ha_kinds[HF_HA_KUBERNETES]) == 0;
+}
+
+/* The target and the source can be in different contexts, which only the note can express. */
+static void kubernetes_add(const struct hf_import_target *t, struct hf_buf *line)
+{
+    json_auto_t *note = hf_archive_manifest(t->note);
+    const json_t *source = json_object_get(note, "source");
+    const char *context = hf_cli_text(is_kubernetes(note) ? note : source, "context", "");
+
+    if (is_kubernetes(note) || is_kubernetes(source))
+        hf_cli_kubernetes_add(
+            t->cli->opt.kubeconfig, context,
+            !is_kubernetes(source) || strcmp(hf_cli_text(source, "context", ""), context) == 0,
+            line);
+    else
+        hf_cli_location_add(line, "kubeconfig", t->cli->opt.kubeconfig);
+}
+
 /* The note records the servers, but not the files with which they are accessed. */
 static void print_undo_command(const struct hf_import_target *t)
 {
+    hf_auto_buf struct hf_buf line = HF_BUF(HF_CLI_ACCESS_SIZE);
     char word[2 * HF_GC_FILES_PATH_MAX];
 
     if (t->note[0] == '\0' || !hf_cli_shell_word(t->note, word, sizeof word))
         return;
-    hf_cli_print(t->cli->out, "To undo the import, run: holdfast undo %s", word);
-    hf_cli_access_print(t->cli,
-                        (t->cli->answered[0] != '\0' ? HF_ACCESS_DAEMON : 0) | HF_ACCESS_STORAGE |
-                            HF_ACCESS_KUBERNETES,
-                        t->cli->out);
+    hf_cli_access_add(
+        t->cli, (t->cli->answered[0] != '\0' ? HF_ACCESS_DAEMON : 0) | HF_ACCESS_STORAGE, &line);
+    kubernetes_add(t, &line);
+    hf_cli_print(t->cli->out, "To undo the import, run: holdfast undo %s%s\n", word,
+                 hf_buf_append_u8(&line, 0) ? (const char *)line.data : " OPTIONS");
 }
 
 int hf_import_target_report(struct hf_import_target *t, const char *result)

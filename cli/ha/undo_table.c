@@ -1,17 +1,19 @@
 #include "cli/ha/undo_table.h"
 
+#include "cli/checkpoints/gc_purge.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/contexts.h"
+#include "cli/common/follow_up.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/common/table.h"
-#include "cli/ha/import_notes.h"
 #include "cli/ha/undo.h"
+#include "cli/ha/undo_archives.h"
 #include "cli/service/trash.h"
+#include "maintenance/orphans/archive.h"
 
 #include <string.h>
-#include <sys/stat.h>
 
 void hf_undo_record_release(struct hf_undo_record *record)
 {
@@ -35,81 +37,18 @@ static enum hf_status check_options(const struct hf_cli *cli, const char *operat
 
 /* ---------------------------------------------------------------------------- archives */
 
-/* Subdirectories of the state directory. The note of an import is an archive without files. */
-#define ARCHIVES "archives"
-#define IMPORTS "imports"
-
-static const char *what_of(const json_t *manifest)
-{
-    switch (hf_json_int(manifest, "version")) {
-    case HF_ARCHIVE_REPAIR:
-        return "repair";
-    case HF_ARCHIVE_IMPORT:
-        return "import";
-    default:
-        return "clean-up";
-    }
-}
-
-/* Adds another member to the entry of its batch. */
-static void count_member(json_t *entry)
-{
-    json_int_t count = hf_json_int(entry, "clusters") + 1;
-
-    json_object_set_new(entry, "clusters", json_integer(count));
-    if (count > 1)
-        json_object_set_new(entry, "cluster",
-                            json_sprintf("%" JSON_INTEGER_FORMAT " clusters", count));
-}
-
-/* Those that were undone already are left out. The archives of a batch are one entry. */
-static enum hf_status list_in(const struct hf_cli *cli, const char *kind, json_t *list)
-{
-    struct hf_gc_store store;
-    struct hf_error ignored;
-
-    if (hf_cli_archive_store(cli, &store, &ignored) != HF_OK)
-        return HF_OK; /* a user without a state directory */
-    char path[HF_GC_FILES_PATH_MAX];
-    char batch[HF_GC_ID_SIZE];
-    json_auto_t *entries = json_object();
-    DIR *dir = hf_archives_open(&store, kind);
-    json_t *next;
-    struct stat made;
-    bool undone;
-
-    while (dir != NULL && (next = hf_archives_next(&store, kind, dir, path, &undone)) != NULL) {
-        json_auto_t *manifest = next;
-        const char *name = strrchr(path, '/') + 1;
-        const char *id = hf_archive_member_of(name, batch) != 0 ? batch : name;
-        if (undone || stat(path, &made) != 0)
-            continue;
-        if (json_object_get(entries, id) == NULL) {
-            json_t *entry =
-                json_pack("{s:s, s:s, s:n, s:s, s:I}", "id", id, "what", what_of(manifest), "job",
-                          "cluster", hf_cli_text(manifest, "cluster", "-"), "at_ms",
-                          (json_int_t)made.st_mtim.tv_sec * 1000);
-            json_object_set(entries, id, entry);
-            json_array_append_new(list, entry);
-        }
-        if (id == batch)
-            count_member(json_object_get(entries, id));
-    }
-    if (dir != NULL)
-        closedir(dir);
-    return HF_OK;
-}
-
 static enum hf_status archives_list(struct hf_cli *cli, json_t *list, struct hf_error *err)
 {
     (void)err;
-    return list_in(cli, ARCHIVES, list);
+    hf_undo_archives_list(cli, HF_UNDO_ARCHIVES, list);
+    return HF_OK;
 }
 
 static enum hf_status imports_list(struct hf_cli *cli, json_t *list, struct hf_error *err)
 {
     (void)err;
-    return list_in(cli, IMPORTS, list);
+    hf_undo_archives_list(cli, HF_UNDO_IMPORTS, list);
+    return HF_OK;
 }
 
 /* An archive in the state directory can be named by its ID or by its path. */
@@ -132,7 +71,7 @@ static enum hf_status imports_find(struct hf_cli *cli, struct hf_undo_record *re
                                    struct hf_error *err)
 {
     (void)err;
-    return find_in(cli, IMPORTS, record) ? HF_OK : HF_FOREIGN;
+    return find_in(cli, HF_UNDO_IMPORTS, record) ? HF_OK : HF_FOREIGN;
 }
 
 /* "<ID>.part" is an archive or a note that was not completed, even if it has a manifest. */
@@ -158,7 +97,8 @@ static enum hf_status archives_find(struct hf_cli *cli, struct hf_undo_record *r
                             "there is nothing to undo: the command that wrote %.300s was "
                             "interrupted before it changed anything. You can delete that directory",
                             id);
-    if (!find_in(cli, ARCHIVES, record) && hf_gc_path(record->path, NULL, "%s", id) == HF_OK)
+    if (!find_in(cli, HF_UNDO_ARCHIVES, record) &&
+        hf_gc_path(record->path, NULL, "%s", id) == HF_OK)
         record->manifest = hf_archive_manifest(record->path);
     if (record->manifest != NULL || hf_cli_is_batch(cli, id))
         return HF_OK;
@@ -262,7 +202,7 @@ static enum hf_status runs_list(struct hf_cli *cli, json_t *list, struct hf_erro
     return status;
 }
 
-/* The last kind to be asked, so its error explains an unknown ID. */
+/* Its error also explains an ID that no kind has. */
 static enum hf_status runs_find(struct hf_cli *cli, struct hf_undo_record *record,
                                 struct hf_error *err)
 {
@@ -270,7 +210,9 @@ static enum hf_status runs_find(struct hf_cli *cli, struct hf_undo_record *recor
         check_options(cli, "an ID that is not an archive in --state-dir",
                       "namespace config state-dir job-folder folder ha-folder", err);
 
-    return status == HF_OK ? hf_gc_undo_find(cli, record->id, &record->runs, err) : status;
+    if (status == HF_OK)
+        status = hf_gc_undo_find(cli, record->id, &record->runs, err);
+    return status == HF_NOT_FOUND ? HF_FOREIGN : status;
 }
 
 static int run_undo(struct hf_cli *cli, struct hf_undo_record *record)
@@ -280,6 +222,74 @@ static int run_undo(struct hf_cli *cli, struct hf_undo_record *record)
     if (cli->output == HF_CLI_JSON)
         hf_cli_warn("'undo' does not use -o %s for a GC run", cli->opt.output);
     return hf_gc_undo(cli, &record->runs);
+}
+
+/* The steps of `gc purge`. */
+static enum hf_status runs_expire(struct hf_cli *cli, enum hf_undo_step step,
+                                  struct hf_undo_expiry *expiry, struct hf_error *err)
+{
+    const struct hf_gc_scope scope = {.folder = expiry->directory};
+    enum hf_status status = HF_OK;
+
+    if (step == HF_UNDO_PLAN)
+        status = hf_gc_purging_open(
+            cli, &scope, NULL, (struct hf_cli_number){true, expiry->older_ms}, &expiry->runs, err);
+    if (expiry->runs == NULL)
+        return status;
+    if (step == HF_UNDO_PERFORM)
+        status = hf_gc_purging_perform(expiry->runs, err);
+    if (step == HF_UNDO_REPORT)
+        expiry->code = hf_gc_purging_end(expiry->runs);
+    const struct hf_gc_purge *sum = hf_gc_purging_sum(expiry->runs);
+    expiry->records += sum->plans;
+    expiry->files += sum->files;
+    expiry->bytes += sum->bytes;
+    return status;
+}
+
+void hf_undo_expiry_release(struct hf_undo_expiry *expiry)
+{
+    hf_gc_purging_close(expiry->runs);
+}
+
+/* ---------------------------------------------------------------------------- archives elsewhere */
+
+static enum hf_status elsewhere_list(struct hf_cli *cli, json_t *list, struct hf_error *err)
+{
+    json_auto_t *listings = hf_undo_archives_elsewhere(cli);
+    const char *id;
+    json_t *listing;
+
+    (void)err;
+    json_object_foreach(listings, id, listing) json_array_append(list, listing);
+    return HF_OK;
+}
+
+static enum hf_status elsewhere_find(struct hf_cli *cli, struct hf_undo_record *record,
+                                     struct hf_error *err)
+{
+    json_auto_t *listings = hf_undo_archives_elsewhere(cli);
+
+    (void)err;
+    record->manifest = json_incref(json_object_get(listings, record->id));
+    return record->manifest != NULL ? HF_OK : HF_FOREIGN;
+}
+
+static int elsewhere_undo(struct hf_cli *cli, struct hf_undo_record *record)
+{
+    const json_t *listing = record->manifest;
+    hf_auto_buf struct hf_buf option = HF_BUF((size_t)4 * HF_GC_FILES_PATH_MAX);
+    struct hf_error err = {0};
+
+    (void)cli;
+    hf_cli_option_add(&option, "state-dir", hf_cli_text(listing, "state_dir", NULL));
+    hf_error_set(&err, HF_NOT_FOUND,
+                 "the archive of this %.20s is on the host %.64s. Run there, as %.32s or root: "
+                 "holdfast undo %s%.*s",
+                 hf_cli_text(listing, "what", "operation"), hf_cli_text(listing, "host", "?"),
+                 hf_cli_text(listing, "user", "?"), record->id, (int)option.size,
+                 option.size > 0 ? (const char *)option.data : "");
+    return hf_cli_fail(&err);
 }
 
 /* ---------------------------------------------------------------------------- the table */
@@ -293,6 +303,23 @@ const struct hf_undo_kind hf_undo_kinds[] = {
      .list = runs_list,
      .find = runs_find,
      .undo = run_undo,
+     .expire = runs_expire,
      .is_on_storage = true},
+    {.kept_until = "deleted",
+     .list = elsewhere_list,
+     .find = elsewhere_find,
+     .undo = elsewhere_undo},
     {.list = NULL},
 };
+
+enum hf_status hf_undo_expire(struct hf_cli *cli, enum hf_undo_step step,
+                              struct hf_undo_expiry *expiry, struct hf_error *err)
+{
+    enum hf_status status = HF_OK;
+
+    expiry->records = expiry->files = expiry->bytes = 0;
+    for (const struct hf_undo_kind *kind = hf_undo_kinds; status == HF_OK && kind->list != NULL;
+         kind++)
+        status = kind->expire != NULL ? kind->expire(cli, step, expiry, err) : HF_OK;
+    return status;
+}

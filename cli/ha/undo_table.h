@@ -13,7 +13,8 @@
 /* What `find` has found. Initially zero, except for `id`. */
 struct hf_undo_record {
     const char *id;
-    /* Of an archive. Without a manifest, the ID is that of a batch of archives. */
+    /* Of an archive. Without a manifest, the ID is that of a batch of archives. For an archive on
+     * another host, `manifest` is its listing. */
     char path[HF_GC_FILES_PATH_MAX];
     json_t *manifest;
     bool is_in_state_dir;
@@ -21,6 +22,27 @@ struct hf_undo_record {
     struct hf_gc_runs runs;
 };
 void hf_undo_record_release(struct hf_undo_record *record);
+
+/* The permanent deletion of the old records in one directory. Initially zero, except for the inputs. */
+struct hf_undo_expiry {
+    const char *directory;
+    uint64_t older_ms;
+    /* Out: what is planned, or after HF_UNDO_PERFORM, what was deleted. */
+    uint64_t records;
+    uint64_t files;
+    uint64_t bytes;
+    /* Out of HF_UNDO_REPORT: the exit code. */
+    int code;
+    /* The plan for GC runs. */
+    struct hf_gc_purging *runs;
+};
+void hf_undo_expiry_release(struct hf_undo_expiry *expiry);
+
+enum hf_undo_step {
+    HF_UNDO_PLAN,    /* changes nothing */
+    HF_UNDO_PERFORM, /* omitted without confirmation */
+    HF_UNDO_REPORT,  /* prints why records are kept */
+};
 
 struct hf_undo_kind {
     /* What ends the time in which a record can be undone, unless its entry has "kept_until". */
@@ -33,11 +55,19 @@ struct hf_undo_kind {
     /* Checks the options, shows the plan, and carries it out unless --dry-run is given. Returns the
      * exit code. */
     int (*undo)(struct hf_cli *cli, struct hf_undo_record *record);
+    /* Adds its counts to `expiry`. NULL: no command deletes these records by age. The daemon expires its
+     * own trash, and archives are kept until their user deletes them. */
+    enum hf_status (*expire)(struct hf_cli *cli, enum hf_undo_step step,
+                             struct hf_undo_expiry *expiry, struct hf_error *err);
     /* The records are on the storage, so a directory option selects among them. */
     bool is_on_storage;
 };
 
 /* Ends with a zeroed row. */
 extern const struct hf_undo_kind hf_undo_kinds[];
+
+/* One step of `expire` for all kinds. */
+HF_MUST_USE enum hf_status hf_undo_expire(struct hf_cli *cli, enum hf_undo_step step,
+                                          struct hf_undo_expiry *expiry, struct hf_error *err);
 
 #endif

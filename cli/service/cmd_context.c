@@ -1,4 +1,5 @@
 /* `holdfast context`: installations by name (cli/common/contexts.h, docs/reference/cli.md). */
+#include "base/uri.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/contexts.h"
@@ -71,6 +72,32 @@ static json_t *file_value(const char *path)
     return json_string(hf_cli_absolute(path, whole, sizeof whole) ? whole : path);
 }
 
+static const char *without_links(const char *root, char out[PATH_MAX])
+{
+    const char *path = strstr(root, ":/") != NULL ? hf_uri_local_path(root) : root;
+
+    return path != NULL && realpath(path, out) != NULL ? out : root;
+}
+
+/* A command would count the same files twice. */
+static enum hf_status check_overlap(const struct hf_cli_values *roots, struct hf_error *err)
+{
+    char inner[PATH_MAX];
+    char outer[PATH_MAX];
+
+    for (size_t i = 0; i < roots->count; i++) {
+        for (size_t k = 0; k < roots->count; k++) {
+            if (i != k && hf_installation_is_within(without_links(roots->at[i], inner),
+                                                    without_links(roots->at[k], outer)))
+                return hf_error_set(
+                    err, HF_INVALID,
+                    "--storage %.200s is already covered by --storage %.200s; omit it",
+                    roots->at[i], roots->at[k]);
+        }
+    }
+    return HF_OK;
+}
+
 static enum hf_status set_storage(const struct hf_cli_values *roots, json_t *context,
                                   struct hf_error *err)
 {
@@ -86,7 +113,7 @@ static enum hf_status set_storage(const struct hf_cli_values *roots, json_t *con
     }
     if (roots->count > 0)
         json_object_set(context, "storage", list);
-    return HF_OK;
+    return check_overlap(roots, err);
 }
 
 /* A service of another kind stays, because a forgotten service would no longer protect its jobs. */

@@ -106,6 +106,17 @@ class Sources(Installation):
         self.assertIn(JOB_B, self.succeeds("holdfast checkpoints verify -A"))
         self.assertIn("billing", self.succeeds("holdfast orphans list --all"))
 
+    def test_roots_that_overlap(self):
+        self.job_in(self.cp1, JOB_D)
+        self.clock.advance(wall=40 * DAY)
+        for other in (self.cp1, f"file:{self.storage.root}/", f"{self.storage.link}/cp1"):
+            self.assertEqual(self.shell(f"holdfast context set prod --storage {other} --storage {self.root} --no-ha").code, USAGE_ERROR)
+        edited = {"current": "prod", "contexts": {"prod": {"storage": [self.cp1, self.storage.root, self.storage.root], "ha-services": ["none"]}}}
+        self.storage.write(f"{self.sandbox.work}/operator/.config/holdfast/contexts.yaml", json.dumps(edited).encode())
+        self.assertEqual(self.succeeds(f"holdfast usage {MONTH} -o json").count(f'"job": "{JOB_D}"'), 1)
+        self.succeeds(f"holdfast prune {MONTH} --yes")
+        self.assert_deleted(f"{self.cp1}/{JOB_D}")
+
     def test_a_context_without_ha(self):
         self.job_in(self.cp1, JOB_D)
         self.clock.advance(wall=40 * DAY)
@@ -200,6 +211,36 @@ class PrintedCommands(Installation):
         self.fill()
         self.clean_up_as_colleague(f"holdfast usage {self.root} {MONTH} --kubernetes --zookeeper {self.sandbox.quorum(False)}",
                                    HOLDFAST_ENDPOINT=self.endpoint, KUBECONFIG=os.path.relpath(self.sandbox.kubeconfig, f"{self.sandbox.work}/operator"))
+
+    def kubeconfigs(self):
+        """The operator has the default file. The colleague's has the same names, and leads to no server."""
+        text = self.kubernetes.api.kubeconfig()
+        for user, content in (("operator", text), ("colleague", text.replace(self.kubernetes.api.server.url, f"http://127.0.0.1:{free_port()}"))):
+            self.storage.write(f"{self.sandbox.work}/{user}/.kube/config", content.encode())
+        return f"{self.sandbox.work}/operator/.kube/config"
+
+    def test_the_default_kubeconfig_and_its_context(self):
+        for is_list in (False, True):
+            self.reset()
+            self.fill()
+            kubeconfig = self.kubeconfigs()
+            self.save_context(f"--endpoint {self.endpoint} --holdfast --kubernetes --zookeeper {self.sandbox.quorum(False)}")
+            variables = {"KUBECONFIG": f"{self.sandbox.work}/absent:{kubeconfig}"} if is_list else {}
+            line = self.printed(self.succeeds(f"holdfast usage {MONTH}", **variables), "prune")
+            self.storage.write(kubeconfig, re.sub(r'(current-context"?: *"?)', r"\1other", self.kubernetes.api.kubeconfig()).encode())
+            self.succeeds(f"{line} --yes", "colleague")
+            self.assert_only_the_ended_job_is_deleted()
+
+    def test_the_undo_of_a_cleanup_and_of_an_import_with_the_default_kubeconfig(self):
+        self.fill()
+        self.kubeconfigs()
+        self.succeeds("holdfast orphans list --no-rest")
+        self.clock.advance(wall=HOUR)
+        for line in ("orphans clean audit --no-rest", f"import --from kubernetes --to holdfast --cluster-id audit --endpoint {self.endpoint} --move"):
+            undo = self.printed(self.succeeds(f"holdfast {line} --yes"), "undo")
+            self.assertFalse(self.kubernetes.jobs("audit"))
+            self.succeeds(f"{undo} --yes --state-dir {self.sandbox.work}/operator/.local/state/holdfast", "colleague")
+            self.assertIn(JOB_C, self.kubernetes.jobs("audit"))
 
     def test_the_undo_of_a_run(self):
         for in_bucket in (False, True):

@@ -178,7 +178,7 @@ class NestedRoots(TreeScenario):
                          {"default/orders": "suspended", "other/orders": "leftover-would-revive"})
         advice = "checkpoints", "restore-advice", *TREE, "--kubernetes"
         self.assertIn("flink run", self.succeed(*advice, "other/orders").output)
-        self.assertIn("kubectl patch flinkdeployment orders -n default", self.succeed(*advice, "default/orders").output)
+        self.assertRegex(self.succeed(*advice, "default/orders").output, r"kubectl --kubeconfig \S+ --context \S+ patch flinkdeployment orders -n default")
 
     def test_the_advice_reads_the_resources_of_the_clusters_namespace(self):
         self.nested_job("default", "orders")

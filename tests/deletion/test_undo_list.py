@@ -1,8 +1,9 @@
 """`holdfast undo` lists the same GC runs for every user, and each listed ID can be undone."""
 import json
 import os
+import shutil
 
-from tests.deletion.clock import DAY
+from tests.deletion.clock import DAY, HOUR
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_contexts import JOB_C, JOB_D, Installation
 
@@ -63,6 +64,26 @@ class Runs(Installation):
         self.assertIn(run, self.succeeds("holdfast undo", **uninformed))
         self.succeeds(f"holdfast undo {run}", **uninformed)
         self.assert_intact(checkpoint)
+
+    def test_a_colleague_with_the_context_sees_the_archives_and_imports(self):
+        def listed(user):
+            return [(each["id"], each["what"], each["cluster"], each["at_ms"]) for each in json.loads(self.succeeds("holdfast undo -o json", user))["undo"]]
+
+        for in_bucket in (False, True):
+            self.reset(in_bucket=in_bucket)
+            self.fill()
+            self.save_context()
+            shutil.copytree(f"{self.sandbox.work}/operator/.config", f"{self.sandbox.work}/colleague/.config")
+            self.succeeds("holdfast orphans list --no-rest")
+            self.clock.advance(wall=HOUR)
+            cleanup = self.succeeds("holdfast orphans clean audit --no-rest --yes")
+            self.succeeds(f"holdfast import --from zookeeper:{self.sandbox.quorum(False)} --to holdfast --cluster-id billing --yes")
+            entries = listed("colleague")
+            self.assertEqual((entries, sorted(each[1] for each in entries)), (listed("operator"), ["clean-up", "import"]))
+            elsewhere = self.shell(f"holdfast undo {entries[0][0]} --yes", "colleague")
+            self.check(elsewhere.code == 4 and "/operator/.local/state" in elsewhere.output, "the place of the archive is not reported")
+            self.succeeds(self.printed(cleanup, "undo") + " --yes", XDG_CONFIG_HOME="/nonexistent")
+            self.assertEqual([each[1] for each in listed("colleague")], ["import"])
 
     def test_a_directory_that_cannot_be_read_is_reported(self):
         self.assertEqual(self.attempt("undo", "--folder", f"{self.cp1}/mistyped", confirm=False).code, 4)

@@ -1,11 +1,11 @@
 /* `holdfast prune`: `gc run --folder`, `gc run --ha-folder` and `gc purge` with one plan and one
  * confirmation. It has no deletion rule of its own. */
 #include "cli/checkpoints/gc_plan.h"
-#include "cli/checkpoints/gc_purge.h"
 #include "cli/checkpoints/gc_tree.h"
 #include "cli/common/installation.h"
 #include "cli/common/output.h"
 #include "cli/common/space.h"
+#include "cli/ha/undo_table.h"
 #include "maintenance/usage/report.h"
 
 #include <inttypes.h>
@@ -13,7 +13,7 @@
 struct directory {
     char uri[HF_GC_FILES_PATH_MAX];
     struct hf_gc_tree *tree;
-    struct hf_gc_purging *purging;
+    struct hf_undo_expiry expiry;
 };
 
 struct pruning {
@@ -56,7 +56,6 @@ static enum hf_status take_directories(struct pruning *p, struct hf_error *err)
 
 static enum hf_status plan(struct pruning *p, struct hf_error *err)
 {
-    const struct hf_cli_number trash_age = {true, HF_CLI_PURGE_MS};
     enum hf_status status = take_directories(p, err);
 
     if (status == HF_OK && !hf_gc_names_ha(p->cli))
@@ -70,9 +69,9 @@ static enum hf_status plan(struct pruning *p, struct hf_error *err)
     for (size_t i = 0; status == HF_OK && i < p->count; i++) {
         struct directory *d = &p->directories[i];
         status = hf_gc_tree_open(p->cli, d->uri, &d->tree, err);
+        d->expiry = (struct hf_undo_expiry){.directory = d->uri, .older_ms = HF_CLI_PURGE_MS};
         if (status == HF_OK)
-            status = hf_gc_purging_open(p->cli, &(struct hf_gc_scope){.folder = d->uri}, NULL,
-                                        trash_age, &d->purging, err);
+            status = hf_undo_expire(p->cli, HF_UNDO_PLAN, &d->expiry, err);
     }
     return status;
 }
@@ -95,10 +94,10 @@ static bool confirm(struct pruning *p)
     int code;
 
     for (size_t i = 0; i < p->count; i++) {
-        const struct hf_gc_purge *sum = hf_gc_purging_sum(p->directories[i].purging);
+        const struct hf_undo_expiry *sum = &p->directories[i].expiry;
         print_heading(p, i);
         note_code(p, hf_gc_tree_show(p->directories[i].tree));
-        has_work |= hf_gc_tree_describe(p->directories[i].tree, &moved) || sum->plans > 0;
+        has_work |= hf_gc_tree_describe(p->directories[i].tree, &moved) || sum->records > 0;
         purged.count += sum->files;
         purged.bytes += sum->bytes;
     }
@@ -123,13 +122,13 @@ static void purge(struct pruning *p, struct directory *d)
     struct hf_error err = {0};
     char bytes[32];
 
-    enum hf_status status = hf_gc_purging_perform(d->purging, &err);
-    const struct hf_gc_purge *sum = hf_gc_purging_sum(d->purging);
+    enum hf_status status = hf_undo_expire(p->cli, HF_UNDO_PERFORM, &d->expiry, &err);
+    const struct hf_undo_expiry *sum = &d->expiry;
     if (p->results == NULL && sum->files > 0)
         hf_cli_print(p->cli->out,
                      "%" PRIu64 " file(s), %s, permanently deleted from the trash of %" PRIu64
                      " run(s)\n",
-                     sum->files, hf_cli_bytes((json_int_t)sum->bytes, bytes), sum->plans);
+                     sum->files, hf_cli_bytes((json_int_t)sum->bytes, bytes), sum->records);
     fflush(p->cli->out);
     note_code(p, hf_cli_end(status, &err));
 }
@@ -147,15 +146,17 @@ static void perform(struct pruning *p)
 static void report(struct pruning *p, bool is_performed)
 {
     for (size_t i = 0; i < p->count; i++) {
-        const struct directory *d = &p->directories[i];
-        const struct hf_gc_purge *sum = hf_gc_purging_sum(d->purging);
-        note_code(p, hf_gc_purging_end(d->purging));
+        struct directory *d = &p->directories[i];
+        struct hf_error err = {0};
+        const struct hf_undo_expiry *sum = &d->expiry;
+        note_code(p, hf_cli_end(hf_undo_expire(p->cli, HF_UNDO_REPORT, &d->expiry, &err), &err));
+        note_code(p, sum->code);
         if (p->results == NULL)
             continue;
         json_t *result = hf_gc_tree_json(d->tree);
         json_object_update_new(
             result, json_pack("{s:o, s:{s:I, s:I, s:I}}", "uri", hf_survey_text_json(d->uri),
-                              "purge", "runs", (json_int_t)sum->plans, "files",
+                              "purge", "runs", (json_int_t)sum->records, "files",
                               (json_int_t)sum->files, "bytes", (json_int_t)sum->bytes));
         json_array_append_new(p->results, result);
     }
@@ -181,7 +182,7 @@ static int run_prune(struct hf_cli *cli)
     }
     for (size_t i = 0; i < p.count; i++) {
         hf_gc_tree_close(p.directories[i].tree);
-        hf_gc_purging_close(p.directories[i].purging);
+        hf_undo_expiry_release(&p.directories[i].expiry);
     }
     return status == HF_OK ? p.code : hf_cli_end(status, &err);
 }
