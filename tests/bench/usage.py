@@ -22,6 +22,7 @@ from tests.rpc.harness import CLI
 from tests.usage.fleet import BUCKET, Fleet, fleet
 
 MEMORY_MIB_MAX = 256
+SPEEDUP_MIN = 2
 UNDO_FACTOR_MAX = 2
 
 
@@ -58,19 +59,25 @@ class Bench:
 def run(bench: Bench, source: list[str]) -> dict[str, bool]:
     """Returns whether each target is met."""
     bucket, results, team = bench.bucket, bench.results, f"{BUCKET}/team-000"
-    totals, before = bucket.totals(), bucket.control(f"/_count?{team}/app")
+
+    def flinks_objects() -> list[int]:
+        """Their number and size in the team's directory, without the notes that an undo leaves beside the jobs."""
+        notes = [bucket.control(f"/_count?{BUCKET}/{os.path.dirname(job)}/.holdfast/") for job in bucket.running if job.startswith("team-000/")]
+        return [whole - sum(parts) for whole, *parts in zip(bucket.control(f"/_count?{team}/app"), *notes)]
+
+    totals, before = bucket.totals(), flinks_objects()
     listed = json.loads(bench.rclone())
     usage = bench.holdfast("usage", "usage", f"s3://{BUCKET}", *source)
     plan = bench.holdfast("gc plan", "gc", "plan", "--folder", f"s3://{BUCKET}", *source)
     done = bench.holdfast("gc run", "gc", "run", "--folder", f"s3://{team}", "--older-than", "30d", "--yes", *source)
-    moved = before[0] - bucket.control(f"/_count?{team}/app")[0]
+    moved = before[0] - flinks_objects()[0]
     bench.measure("undo", CLI, "gc", "undo", done["plan"], "--folder", f"s3://{team}", "--config", bucket.config)
     return {
         f"the total equals rclone's: {listed['count']} objects, {listed['bytes']} bytes": usage["totals"]["total"] == {"files": listed["count"], "bytes": listed["bytes"]},
         "each class equals the generator's count": usage["totals"] == totals and plan["delete"] == totals["reclaimable"],
-        **{f"{name} takes no longer than rclone": results[name]["seconds"] <= results["rclone"]["seconds"] for name in ("usage", "gc plan")},
+        **{f"{name} is at least {SPEEDUP_MIN} times as fast as rclone": SPEEDUP_MIN * results[name]["seconds"] <= results["rclone"]["seconds"] for name in ("usage", "gc plan")},
         **{f"{name} takes at most {MEMORY_MIB_MAX} MiB": results[name]["MiB"] <= MEMORY_MIB_MAX for name in ("usage", "gc plan")},
-        f"the undo restores the {moved} objects of the run": moved > 0 and bucket.control(f"/_count?{team}/app") == before,
+        f"the undo restores the {moved} objects of the run": moved > 0 and flinks_objects() == before,
         f"the undo takes at most {UNDO_FACTOR_MAX} times as long as the run": results["undo"]["seconds"] <= UNDO_FACTOR_MAX * results["gc run"]["seconds"],
     }
 
