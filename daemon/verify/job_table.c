@@ -56,7 +56,7 @@ struct hf_tabled_job *hf_job_table_add(struct hf_job_table *t, const char *clust
 
     if (hf_job_table_find(t, cluster, id) != NULL)
         return NULL;
-    struct hf_tabled_job **jobs = hf_grow((void *)t->jobs, t->count, sizeof *jobs);
+    struct hf_tabled_job **jobs = hf_realloc((void *)t->jobs, (t->count + 1) * sizeof *jobs);
     if (jobs == NULL)
         return NULL;
     t->jobs = jobs;

@@ -566,7 +566,7 @@ static enum hf_status consider_twin(struct run *r, struct hf_error *err)
     if (r->job->owner == NULL)
         return hf_error_set(err, HF_INVALID,
                             "%.200s is already mirrored for the cluster %.100s. To continue that "
-                            "mirror, name the job's HA source, or specify the cluster with "
+                            "mirror, add --holdfast -A, or specify the cluster with "
                             "--cluster-id; for a separate mirror, specify another name",
                             r->job->directory, cluster);
     hf_error_set(&r->state->work.doubt, HF_CONFLICT,
