@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "cli/common/client.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
@@ -112,8 +113,14 @@ static enum hf_status check_unexplained(struct hf_cli *cli, struct hf_gc_evidenc
     enum hf_status status =
         hf_stored_roots_search(evidence->stored, c->target->uri, HF_STORED_JOB, err);
     const char *cluster = hf_stored_roots_pointer(evidence->stored, c->uri);
-    if (status != HF_OK || cluster == NULL || hf_gc_has_ended_on_daemon(cli, evidence, c))
+    const char *unread = hf_text_or(hf_stored_roots_unread(evidence->stored),
+                                    hf_stored_roots_unfollowed(evidence->stored, c->job));
+    if (status != HF_OK || (cluster == NULL && unread == NULL) ||
+        hf_gc_has_ended_on_daemon(cli, evidence, c))
         return status;
+    if (cluster == NULL)
+        return hf_error_set(err, HF_UNAVAILABLE, "%.450s. If the job has ended, use --ended",
+                            unread);
     return hf_error_set(
         err, HF_CONFLICT,
         "cluster %.200s has HA files that point to this checkpoint, and that no "

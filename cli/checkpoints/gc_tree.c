@@ -15,6 +15,7 @@
 #include "cli/common/space.h"
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/retention/run.h"
+#include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/recorded_sources.h"
 #include "maintenance/sweep/claims.h"
 
@@ -431,19 +432,27 @@ static enum hf_status perform(struct hf_gc_tree *t, struct hf_error *err)
     return status == HF_OK ? check_done(&done, err) : status;
 }
 
-void hf_gc_tree_record_sources(struct hf_gc_tree *tree)
+static void record_evidence(struct hf_gc_tree *tree, bool has_sources)
 {
     const struct hf_survey *survey = tree->survey;
     struct hf_error err = {0};
 
-    if (hf_services_are_none(&survey->services) || survey->count == 0)
+    if (survey->count == 0 || (!has_sources && json_object_size(survey->loans) == 0))
         return;
     enum hf_status status = hf_gc_store_open(&tree->store, &err);
-    if (status == HF_OK)
+    if (status == HF_OK && has_sources)
         status = hf_recorded_sources_add(survey->files, survey->path, &survey->services, &err);
+    if (status == HF_OK)
+        status =
+            hf_borrower_notes_write(survey->loans, survey->files, survey->uri, survey->path, &err);
     hf_gc_store_close(&tree->store);
     if (status != HF_OK)
-        hf_cli_warn("the HA services of %s were not recorded: %s", tree->uri, err.text);
+        hf_cli_warn("the HA services and claims of %s were not recorded: %s", tree->uri, err.text);
+}
+
+void hf_gc_tree_record_sources(struct hf_gc_tree *tree)
+{
+    record_evidence(tree, !hf_services_are_none(&tree->survey->services));
 }
 
 int hf_gc_tree_perform(struct hf_gc_tree *tree)
@@ -483,6 +492,8 @@ static int run_tree(struct hf_gc_tree *t)
     fflush(cli->out);
     const int gaps = report_gaps(t);
     if (!hf_gc_tree_describe(t, &sum)) {
+        if (!is_preview)
+            record_evidence(t, false);
         if (!is_table && !is_preview)
             print_run(t, "", &(struct hf_gc_done){0});
     } else if (lacks_apply) {

@@ -82,20 +82,19 @@ static void home_of(const char *uri, char out[HF_GC_FILES_PATH_MAX])
         hf_location_parent(uri, out);
 }
 
-/* Whether a search that starts in the checkpoint directory `other` finds the pinned checkpoint. */
-static bool leaves_note(const struct check *k, const struct hf_location *own,
-                        const struct hf_location *other)
+/* Whether a search that starts in the job directory `lender` finds the pinned checkpoint. */
+static bool leaves_note(struct check *k, const struct hf_location *own,
+                        const struct hf_location *other, const char *lender)
 {
-    char a[HF_GC_FILES_PATH_MAX];
-    char b[HF_GC_FILES_PATH_MAX];
+    char borrower[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
 
-    if (other->spelled == NULL)
+    if (other->spelled == NULL || !(other->is_visible || hf_uri_is_remote(lender)) ||
+        hf_gc_path_in(borrower, NULL, own->resolved, k->c->job) != HF_OK)
         return false;
-    if (hf_uri_storage(own->spelled, a, sizeof a) && hf_uri_storage(other->spelled, b, sizeof b))
-        return strcmp(a, b) == 0;
-    return own->is_visible && other->is_visible &&
-           hf_gc_path_in(a, NULL, own->resolved, k->c->job) == HF_OK &&
-           (k->cli->opt.dry_run || hf_borrower_note_add(other->resolved, a, NULL) == HF_OK);
+    return k->cli->opt.dry_run ||
+           hf_borrower_note_add(&k->evidence.storages, lender, borrower, true, &ignored) == HF_OK ||
+           (hf_uri_is_remote(lender) && hf_stored_search_reaches(lender, borrower));
 }
 
 /* A sweep reads only the pins and checkpoints beside the directory that it sweeps. */
@@ -121,7 +120,7 @@ static void check_foreign_files(struct check *k)
         is_own =
             hf_location_init(&other, parent) &&
             hf_location_compare(&k->evidence.storages, &own, &other, NULL) != HF_LOCATION_DIFFERENT;
-        is_own = is_own || leaves_note(k, &own, &other);
+        is_own = is_own || leaves_note(k, &own, &other, home);
         hf_location_release(&other);
         if (!is_own)
             limit(k,

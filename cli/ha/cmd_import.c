@@ -185,9 +185,15 @@ static enum hf_status write_all(struct command *c, struct hf_error *err)
 {
     struct hf_import_target *t = &c->target;
     enum hf_status status = hf_import_write_files(&t->import, err);
+    struct hf_error why = {0};
 
     if (status != HF_OK)
         return status;
+    if (hf_import_note_loans(&t->import, &why) != HF_OK)
+        hf_cli_warn(
+            "no note was left in a directory that the jobs reference: %s. Name the new HA "
+            "service in each cleanup there",
+            why.text);
     if (t->place.kind == HF_HA_HOLDFAST)
         return hf_cli_daemon_import(t->cli, t->place.path, &t->import, err);
     status = hf_import_objects(&t->import, true, err);

@@ -48,7 +48,7 @@ static enum hf_status checkpoint_read(const struct hf_gc_sweep *sweep, const cha
                                       const struct hf_gc_checkpoint *one,
                                       const struct hf_metadata_visitor *plan, struct hf_error *why)
 {
-    if (sweep->review.read != NULL && one != NULL)
+    if (sweep->review.read != NULL)
         return sweep->review.read(sweep->review.arg, folder, one, discarded, source, plan, why);
     return hf_gc_metadata_read_linked(discarded ? NULL : sweep->files, folder, source, plan, why);
 }

@@ -22,7 +22,8 @@ struct hf_gc_review {
                            struct hf_gc_checkpoints *checkpoints, struct hf_error *err);
     /* False: this checkpoint only has the number of a discarded one, and is kept. */
     bool (*is_discarded)(void *arg, const struct hf_gc_checkpoint *checkpoint);
-    /* Replaces hf_gc_metadata_read_linked for each checkpoint in roots[0]. */
+    /* Replaces hf_gc_metadata_read_linked for each checkpoint. `checkpoint` is NULL for one that
+     * the user has named. */
     enum hf_status (*read)(void *arg, const char *folder, const struct hf_gc_checkpoint *checkpoint,
                            bool is_discarded, const struct hf_metadata_source *source,
                            const struct hf_metadata_visitor *plan, struct hf_error *err);

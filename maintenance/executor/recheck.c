@@ -5,6 +5,7 @@
 #include "base/uri.h"
 #include "gc/sweep/sweep.h"
 #include "maintenance/executor/pins.h"
+#include "maintenance/executor/plan_file.h"
 #include "maintenance/roots/recorded_sources.h"
 
 #include <inttypes.h>
@@ -162,6 +163,9 @@ static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
     return status;
 }
 
+static const struct hf_root unknown_job =
+    {.uri = "", .source = HF_SOURCE_STORAGE, .cluster = "", .job = "", .lender = "", .object = ""};
+
 enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf_need *out,
                                struct hf_error *err)
 {
@@ -177,6 +181,10 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
         if (status != HF_OK)
             return status;
         *out = hf_stored_roots_find(r->stored, r->uri, path, NULL);
+        const char *unread = hf_stored_roots_unread(r->stored);
+        if (out->kind == HF_NOT_NEEDED && unread != NULL && r->is_for_trash &&
+            hf_gc_is_metadata(path))
+            *out = (struct hf_need){HF_NEED_UNKNOWN, &unknown_job, unread};
     }
     const char *objection = out->kind == HF_NOT_NEEDED && r->sources.objection != NULL
                                 ? r->sources.objection(r->sources.objection_arg, path)

@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "maintenance/executor/nested_directories.h"
 #include "maintenance/executor/plan_file.h"
+#include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/recorded_sources.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/sweep/target.h"
@@ -314,6 +315,9 @@ static enum hf_status survey_again(struct applying *a, struct hf_error *err)
     status = hf_retention_check_sources(survey, err);
     if (status == HF_OK && !a->has_surveyed && !a->apply->store->guarded)
         status = hf_recorded_sources_add(survey->files, survey->path, &survey->services, err);
+    if (status == HF_OK)
+        status =
+            hf_borrower_notes_write(survey->loans, survey->files, survey->uri, survey->path, err);
     if (status != HF_OK) {
         hf_survey_free(survey);
         return status;

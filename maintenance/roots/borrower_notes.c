@@ -1,55 +1,244 @@
 #include "maintenance/roots/borrower_notes.h"
 
-#include "maintenance/storage/files_by_uri.h"
+#include "base/mutant.h"
+#include "base/uri.h"
+#include "maintenance/roots/locations.h"
+#include "maintenance/storage/denial.h"
 #include "maintenance/storage/files_folder.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-enum hf_status hf_borrower_note_add(const char *checkpoint_directory, const char *borrower,
-                                    struct hf_error *err)
+/* ---------------------------------------------------------------------------- loans */
+
+/* A job's changelog is in a directory of its own, with the job's name. */
+bool hf_loan_set_add(json_t *loans, const char *borrower, const char *file)
 {
-    struct hf_gc_files *files = hf_files_folder();
+    char lender[HF_GC_FILES_PATH_MAX];
+    size_t at = strlen(file);
+
+    if (loans == NULL || !hf_gc_path_job(HF_BYTES_OF_STRING(file), &at))
+        return true;
+    snprintf(lender, sizeof lender, "%.*s", (int)(at + HF_GC_JOB_SIZE), file);
+    const bool is_neighbour =
+        strncmp(lender, borrower, at) == 0 && hf_gc_job_is_valid(HF_BYTES_OF_STRING(borrower + at));
+    if (is_neighbour || (strcmp(lender + at, hf_location_name(borrower)) == 0 &&
+                         strncmp(file + at + HF_GC_JOB_SIZE, "/dstl", 5) == 0))
+        return true;
+    if (json_object_get(loans, lender) == NULL)
+        json_object_set_new_nocheck(loans, lender, json_object());
+    return json_object_set_new_nocheck(json_object_get(loans, lender), borrower, json_true()) == 0;
+}
+
+/* ---------------------------------------------------------------------------- writing */
+
+/* Every search reads the jobs beside the one that it starts from. */
+static bool is_beside(const char *lender, const char *borrower)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    char parent[HF_GC_FILES_PATH_MAX];
+    struct hf_location one = {0};
+    struct hf_location other = {0};
+    bool result = hf_location_init(&one, lender) && hf_location_init(&other, borrower);
+
+    if (result) {
+        hf_location_parent(one.resolved, directory);
+        hf_location_parent(other.resolved, parent);
+        result = strcmp(directory, other.resolved) == 0 ||
+                 (strcmp(directory, parent) == 0 &&
+                  hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(other.resolved))));
+    }
+    hf_location_release(&one);
+    hf_location_release(&other);
+    return result;
+}
+
+static enum hf_status write_in(struct hf_gc_files *files, const char *directory, const char *job,
+                               const char *borrower, struct hf_error *err)
+{
     char path[HF_GC_FILES_PATH_MAX];
     char digest[HF_DIGEST_SIZE];
+    struct hf_gc_entry entry;
+    struct hf_error ignored;
 
     hf_digest_of(HF_BYTES_OF_STRING(borrower), digest);
     enum hf_status status =
-        hf_gc_path(path, err, "%s/.holdfast/borrowers/%.32s", checkpoint_directory, digest);
-    if (status == HF_OK)
+        hf_gc_path(path, err, "%s/" HF_BORROWER_NOTES "/%s.%.32s", directory, job, digest);
+    if (status == HF_OK && files->ops->stat(files, path, &entry, &ignored) != HF_OK)
         status = files->ops->create(files, path, HF_BYTES_OF_STRING(borrower), err);
     return status == HF_EXISTS ? HF_OK : status;
 }
 
-struct listing {
-    char directory[HF_GC_FILES_PATH_MAX];
-    hf_registration_visit visit;
-    void *arg;
-};
-
-static enum hf_status on_note(void *arg, const struct hf_gc_entry *entry)
+static enum hf_status write_note(struct hf_gc_files *files, const char *lender_path,
+                                 const char *borrower, bool may_create, struct hf_error *err)
 {
-    const struct listing *l = arg;
-    hf_auto_buf struct hf_buf text = HF_BUF(HF_GC_FILES_PATH_MAX);
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_error ignored;
+    const char *job = hf_location_name(lender_path);
+    char directory[HF_GC_FILES_PATH_MAX];
+    char home[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = HF_FORBIDDEN;
 
-    if (entry->kind == HF_GC_FILE &&
-        hf_gc_path_in(path, NULL, l->directory, entry->path) == HF_OK &&
-        hf_files_read(hf_files_folder(), path, &text, &ignored) == HF_OK &&
-        hf_bytes_text(hf_buf_bytes(&text), path, sizeof path) && path[0] == '/')
-        l->visit(l->arg, path, false);
+    snprintf(directory, sizeof directory, "%.*s", (int)(job - lender_path - 1), lender_path);
+    if (may_create || files != hf_files_folder() || geteuid() == 0)
+        return write_in(files, directory, job, borrower, err);
+    hf_error_set(err, status, "%.300s has no .holdfast that you may write to", directory);
+    for (char *end = strchr(directory, '\0'); status != HF_OK && end != NULL;
+         end = strrchr(directory, '/')) {
+        *end = '\0';
+        if (hf_gc_path(home, NULL, "%s/.holdfast", directory) == HF_OK && access(home, F_OK) == 0)
+            status = write_in(files, directory, job, borrower, err);
+    }
+    return status;
+}
+
+enum hf_status hf_borrower_note_add(struct hf_files_by_uri *storages, const char *lender,
+                                    const char *borrower, bool may_create, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_location location;
+    struct hf_gc_files *files;
+    enum hf_status status;
+
+    if (is_beside(lender, borrower))
+        return HF_OK;
+    if (!hf_location_init(&location, lender))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    if (location.is_visible || hf_uri_is_remote(lender))
+        status = hf_files_by_uri_find(storages, location.resolved, &files, path, err);
+    else
+        status = hf_error_set(err, HF_UNAVAILABLE, "%.300s is not mounted here", lender);
+    hf_location_release(&location);
+    return status == HF_OK ? write_note(files, path, borrower, may_create, err) : status;
+}
+
+/* What follows `outer` in `inner`. NULL: it is elsewhere. One HDFS can have several names. */
+static const char *rest_below(const char *inner, const char *outer)
+{
+    const struct hf_uri one = hf_uri_parse(inner);
+    const struct hf_uri other = hf_uri_parse(outer);
+
+    if (strcmp(one.scheme, "hdfs") == 0 && strcmp(other.scheme, "hdfs") == 0) {
+        inner = one.path;
+        outer = other.path;
+    }
+    const size_t size = hf_path_size(outer, 0);
+    return strncmp(inner, outer, size) == 0 && (inner[size] == '/' || inner[size] == '\0')
+               ? inner + size
+               : NULL;
+}
+
+/* HF_NOT_FOUND: the lender is not in the directory. */
+static enum hf_status path_of(const char *lender, const struct hf_location *directory,
+                              const char *path, char out[HF_GC_FILES_PATH_MAX],
+                              struct hf_error *err)
+{
+    struct hf_location location;
+
+    if (!hf_location_init(&location, lender))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    const char *rest = rest_below(location.spelled, directory->spelled);
+    if (rest == NULL)
+        rest = rest_below(location.resolved, directory->resolved);
+    const enum hf_status status =
+        rest != NULL && (location.is_visible || hf_uri_is_remote(lender))
+            ? hf_gc_path(out, err, "%.*s%s", (int)hf_path_size(path, 0), path, rest)
+            : HF_NOT_FOUND;
+    hf_location_release(&location);
+    return status;
+}
+
+static enum hf_status note_lender(struct hf_gc_files *files, const char *lender, const char *path,
+                                  json_t *borrowers, struct hf_error *err)
+{
+    const char *borrower;
+    json_t *unused;
+
+    json_object_foreach(borrowers, borrower, unused)
+    {
+        struct hf_error why = {0};
+        why.status = is_beside(lender, borrower) || HF_MUTANT(claims_leave_no_note)
+                         ? HF_OK
+                         : write_note(files, path, borrower, false, &why);
+        if (why.status != HF_OK && !hf_storage_is_denial(&why))
+            return hf_error_set(err, why.status, "cannot record a claim: %s", why.text);
+    }
     return HF_OK;
 }
 
-void hf_borrower_notes_each(const char *checkpoint_directory, hf_registration_visit visit,
-                            void *arg)
+enum hf_status hf_borrower_notes_write(json_t *loans, struct hf_gc_files *files, const char *uri,
+                                       const char *path, struct hf_error *err)
 {
-    struct hf_gc_files *files = hf_files_folder();
-    struct listing l = {.visit = visit, .arg = arg};
-    char path[HF_GC_FILES_PATH_MAX];
+    char lender_path[HF_GC_FILES_PATH_MAX];
+    struct hf_location directory;
+    enum hf_status status = HF_OK;
+    const char *lender;
+    json_t *borrowers;
+    void *next;
+
+    if (json_object_size(loans) == 0)
+        return HF_OK;
+    if (!hf_location_init(&directory, uri))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    json_object_foreach_safe(loans, next, lender, borrowers)
+    {
+        status = path_of(lender, &directory, path, lender_path, err);
+        if (status == HF_NOT_FOUND) {
+            status = HF_OK;
+            continue;
+        }
+        if (status == HF_OK)
+            status = note_lender(files, lender, lender_path, borrowers, err);
+        if (status != HF_OK)
+            break;
+        json_object_del(loans, lender);
+    }
+    hf_location_release(&directory);
+    return status;
+}
+
+/* ---------------------------------------------------------------------------- reading */
+
+/* Temporary files of an interrupted write have longer names. */
+static enum hf_status on_entry(void *names, const struct hf_gc_entry *entry)
+{
+    const size_t size = strlen(entry->path);
+
+    if (entry->kind == HF_GC_FILE && (size == 32 || size == HF_GC_JOB_SIZE + 1 + 32))
+        hf_buf_append(names, entry->path, size + 1);
+    return ((struct hf_buf *)names)->failed;
+}
+
+static enum hf_status read_note(struct hf_gc_files *files, const char *directory, const char *name,
+                                hf_borrower_note_visit visit, void *arg)
+{
+    hf_auto_buf struct hf_buf content = HF_BUF(HF_GC_FILES_PATH_MAX);
+    char text[HF_GC_FILES_PATH_MAX];
+    char job[HF_GC_JOB_SIZE + 1] = "";
     struct hf_error ignored;
 
-    if (hf_files_folder_path(checkpoint_directory, path) != NULL &&
-        hf_gc_path_in(l.directory, NULL, path, ".holdfast/borrowers") == HF_OK)
-        (void)!files->ops->list(files, l.directory, false, on_note, &l, &ignored);
+    enum hf_status status = hf_gc_path_in(text, NULL, directory, name);
+    if (status == HF_OK)
+        status = hf_files_read(files, text, &content, &ignored);
+    if (status == HF_NOT_FOUND)
+        return HF_OK;
+    if (status != HF_OK || !hf_bytes_text(hf_buf_bytes(&content), text, sizeof text) ||
+        (text[0] != '/' && !hf_uri_is_remote(text)))
+        text[0] = '\0';
+    if (strlen(name) > HF_GC_JOB_SIZE)
+        memcpy(job, name, HF_GC_JOB_SIZE);
+    return visit(arg, &(struct hf_borrower_note){name, job, text});
+}
+
+enum hf_status hf_borrower_notes_each(struct hf_gc_files *files, const char *path,
+                                      hf_borrower_note_visit visit, void *arg, struct hf_error *err)
+{
+    hf_auto_buf struct hf_buf names = HF_BUF(SIZE_MAX / 2);
+
+    enum hf_status status = files->ops->list(files, path, false, on_entry, &names, err);
+    for (size_t at = 0; status == HF_OK && at < names.size;) {
+        const char *name = (const char *)names.data + at;
+        status = read_note(files, path, name, visit, arg);
+        at += strlen(name) + 1;
+    }
+    return status == HF_NOT_FOUND ? HF_OK : status;
 }

@@ -1,16 +1,45 @@
-/* maintenance/roots/borrower_notes.h: a note in `.holdfast/borrowers` of a checkpoint directory leads to
- * a job elsewhere whose checkpoints reference files in it. The search of a file system then covers that
- * job, however far away it is. Remote storage needs no notes, because it is searched as a whole. */
+/* maintenance/roots/borrower_notes.h: a note in `.holdfast/borrowers` leads from a job's directory to a
+ * directory elsewhere whose checkpoints or HA files reference it. Every later search covers that
+ * directory, whichever sources and roots it is given, or else keeps the job's files.
+ *
+ * A *loan* is such a reference between two checkpoint directories. A set of loans is a JSON object:
+ * {lender's URI: {borrower's URI: true}}. */
 #ifndef HF_MAINTENANCE_ROOTS_BORROWER_NOTES_H
 #define HF_MAINTENANCE_ROOTS_BORROWER_NOTES_H
 
-#include "maintenance/roots/roots.h"
+#include "maintenance/storage/files_by_uri.h"
 
-/* Both are absolute paths of mounted directories. HF_OK also if the note exists. */
-HF_MUST_USE enum hf_status hf_borrower_note_add(const char *checkpoint_directory,
-                                                const char *borrower, struct hf_error *err);
-/* Visits the directory in each note that can be read. Does nothing for a remote URI. */
-void hf_borrower_notes_each(const char *checkpoint_directory, hf_registration_visit visit,
-                            void *arg);
+#include <jansson.h>
+
+/* Both are results of hf_location_spell. Ignores a `file` that is in no job's directory. `loans` may
+ * be NULL. False: no memory. */
+HF_MUST_USE bool hf_loan_set_add(json_t *loans, const char *borrower, const char *file);
+
+/* Writes a note for each lender at or below the directory `uri`, which is `path` on `files`, and
+ * removes it from `loans`. A missing permission is no failure. */
+HF_MUST_USE enum hf_status hf_borrower_notes_write(json_t *loans, struct hf_gc_files *files,
+                                                   const char *uri, const char *path,
+                                                   struct hf_error *err);
+
+/* HF_OK also if the note exists. The daemon cannot use a mounted `.holdfast` of another user, so
+ * without `may_create` only root creates one. Other users write to the nearest one above. */
+HF_MUST_USE enum hf_status hf_borrower_note_add(struct hf_files_by_uri *storages,
+                                                const char *lender, const char *borrower,
+                                                bool may_create, struct hf_error *err);
+
+struct hf_borrower_note {
+    const char *name;
+    /* The lender's job ID. "": any job. */
+    const char *job;
+    /* "": the note cannot be read. */
+    const char *borrower;
+};
+typedef enum hf_status (*hf_borrower_note_visit)(void *arg, const struct hf_borrower_note *note);
+
+#define HF_BORROWER_NOTES ".holdfast/borrowers"
+/* `path` is that of the notes' directory, which may be missing. */
+HF_MUST_USE enum hf_status hf_borrower_notes_each(struct hf_gc_files *files, const char *path,
+                                                  hf_borrower_note_visit visit, void *arg,
+                                                  struct hf_error *err);
 
 #endif

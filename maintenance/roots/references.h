@@ -39,6 +39,8 @@ struct hf_references_options {
     /* May be NULL. A long-running process keeps one, so that it does not read every job's
      * _metadata for every deletion. */
     struct hf_reference_cache *cache;
+    /* Receives the loans (borrower_notes.h) of the checkpoints that are read. May be NULL. */
+    json_t *loans;
     /* Called before each root. False ends the reading with HF_CANCELED. May be NULL. */
     bool (*go_on)(void *arg);
     void *arg;

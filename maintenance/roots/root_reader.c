@@ -6,6 +6,7 @@
 #include "gc/formats/ha_files.h"
 #include "gc/formats/java_text.h"
 #include "gc/formats/misplaced_files.h"
+#include "maintenance/roots/borrower_notes.h"
 #include "maintenance/storage/file_source.h"
 #include "maintenance/storage/files_object.h"
 #include "gc/sweep/checkpoints.h"
@@ -251,8 +252,11 @@ static void add_state_file(struct streaming *s, const char *uri)
 
     hf_location_parent(uri, parent);
     note_directory(s, parent);
-    if (s->root->kind == HF_ROOT_BORROWER && is_own_file(s, uri))
+    const bool is_at_home = is_own_file(s, uri);
+    if (s->root->kind == HF_ROOT_BORROWER && is_at_home)
         return;
+    if (!is_at_home && !hf_loan_set_add(s->reading->options->loans, s->home, uri))
+        hf_reference_index_add_unknown(s->reading->index, s->root, NULL, "out of memory");
     hf_reference_index_add_file(s->reading->index, s->root, uri);
     if (hf_root_is_checkpoint_name(hf_location_name(parent)) && strcmp(parent, s->directory) != 0)
         add_checkpoint(s->reading, s->root, parent);

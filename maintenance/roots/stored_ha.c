@@ -1,9 +1,10 @@
-/* A file in high-availability.storageDir is explained if a source shows its cluster running, lists its
- * job in that cluster, or points to the file. Any other file may belong to an HA service that was not
- * named, so it keeps its job and the checkpoint that it points to. */
+/* A file in high-availability.storageDir is explained if a source shows its cluster running with that
+ * directory, lists its job in that cluster, or points to the file. Any other file may belong to an HA
+ * service that was not named, so it keeps its job and the checkpoint that it points to. */
 #include "maintenance/roots/stored_parts.h"
 
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "base/text.h"
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
@@ -23,6 +24,8 @@ struct ha_path {
     char cluster[NAME_SIZE];
     char job[HF_GC_JOB_SIZE + 1]; /* "": only the content shows it */
     const char *name;
+    /* The URI or path up to the cluster's name. */
+    struct hf_bytes directory;
 };
 
 static bool take_job(struct hf_bytes name, const char *prefix, struct ha_path *out)
@@ -64,9 +67,12 @@ static struct ha_path parse(const char *path)
         ha.kind = ha.name[0] == 'c' ? COMPLETED_CHECKPOINT : JOB_GRAPH;
         cluster = 1;
     }
-    if (ha.kind != NOT_HA && at[cluster].size > 0)
-        snprintf(ha.cluster, sizeof ha.cluster, "%.*s", (int)at[cluster].size,
-                 (const char *)at[cluster].data);
+    if (ha.kind == NOT_HA || at[cluster].size == 0)
+        return ha;
+    const char *name = (const char *)at[cluster].data;
+    snprintf(ha.cluster, sizeof ha.cluster, "%.*s", (int)at[cluster].size, name);
+    ha.directory =
+        (struct hf_bytes){(const uint8_t *)path, (size_t)(name - path) + at[cluster].size};
     return ha;
 }
 
@@ -99,15 +105,56 @@ static bool is_explained(const struct hf_stored_roots *stored, const char *kind,
     return hf_gc_refs_has(&stored->explained, key_of(kind, cluster, what, key));
 }
 
+/* Writes the path of the cluster's directory, with symbolic links resolved. */
+static bool resolve_directory(const struct ha_path *ha, char out[HF_GC_FILES_PATH_MAX])
+{
+    struct hf_location location;
+
+    if (!hf_location_spell(ha->directory, out) || !hf_location_init(&location, out))
+        return false;
+    snprintf(out, HF_GC_FILES_PATH_MAX, "%s", hf_uri_parse(location.resolved).path);
+    hf_location_release(&location);
+    return true;
+}
+
+static void explain_directory(struct hf_stored_roots *stored, const char *ha_file)
+{
+    const struct ha_path ha = parse(ha_file);
+    char resolved[HF_GC_FILES_PATH_MAX];
+
+    if (ha.cluster[0] == '\0' || hf_gc_refs_has(&stored->explained, ha.directory))
+        return;
+    explain(stored, "located", ha.cluster, "");
+    if (hf_gc_refs_add(&stored->explained, ha.directory) == HF_OK &&
+        resolve_directory(&ha, resolved))
+        (void)!hf_gc_refs_add(&stored->explained, HF_BYTES_OF_STRING(resolved));
+}
+
+/* Clusters of different HA services often have the same ID, such as "default". */
+static bool is_cluster_explained(const struct hf_stored_roots *stored, const char *kind,
+                                 const struct ha_path *ha)
+{
+    char resolved[HF_GC_FILES_PATH_MAX];
+
+    return is_explained(stored, kind, ha->cluster, "") &&
+           (!is_explained(stored, "located", ha->cluster, "") ||
+            hf_gc_refs_has(&stored->explained, ha->directory) ||
+            HF_MUTANT(stored_trusts_cluster_id) ||
+            (resolve_directory(ha, resolved) &&
+             hf_gc_refs_has(&stored->explained, HF_BYTES_OF_STRING(resolved))));
+}
+
 void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *root)
 {
     if (root->kind == HF_ROOT_BORROWER || root->cluster[0] == '\0')
         return;
+    explain(stored, "cluster", root->cluster, "");
     explain(stored, "job", root->cluster, root->job);
     if (root->kind == HF_ROOT_WRITER)
         explain(stored, "running", root->cluster, "");
     if (root->kind == HF_ROOT_HANDLE)
         explain(stored, "file", "", hf_location_name(root->uri));
+    explain_directory(stored, root->kind == HF_ROOT_HANDLE ? root->uri : root->object);
 }
 
 void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *cluster,
@@ -118,8 +165,7 @@ void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *clu
 
 static bool is_unexplained(const struct hf_stored_roots *stored, const struct ha_path *ha)
 {
-    return stored->reads_ha && ha->kind != NOT_HA &&
-           !is_explained(stored, "running", ha->cluster, "") &&
+    return stored->reads_ha && ha->kind != NOT_HA && !is_cluster_explained(stored, "running", ha) &&
            !is_explained(stored, "file", "", ha->name) &&
            (ha->job[0] == '\0' || !is_explained(stored, "job", ha->cluster, ha->job)) &&
            (ha->kind > OBJECTS || !is_explained(stored, "ended", ha->cluster, ha->job));
@@ -227,6 +273,26 @@ static bool is_in_configured_root(const struct hf_stored_roots *stored, const ch
     return false;
 }
 
+/* Only the content shows which job such a file belongs to. */
+static void note_unattributed(struct hf_stored_roots *stored, const struct ha_path *ha,
+                              const char *uri, const struct hf_error *why)
+{
+    if (stored->unread.status != HF_OK || HF_MUTANT(stored_skips_unread_ha_files))
+        return;
+    if (why->status == HF_CORRUPT)
+        hf_error_set(
+            &stored->unread, HF_UNAVAILABLE,
+            "the HA file %.250s is corrupt, and may belong to any job. Name the HA service "
+            "of cluster %.60s, or delete its files with `holdfast gc run --ha-folder DIR "
+            "--ended-cluster %.60s`",
+            uri, ha->cluster, ha->cluster);
+    else
+        hf_error_set(&stored->unread, HF_UNAVAILABLE,
+                     "%.300s. This HA file may belong to any job. Allow reading it, or use "
+                     "credentials that may not list its directory",
+                     why->text);
+}
+
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri, bool is_required)
 {
     struct ha_path ha = parse(uri);
@@ -245,6 +311,10 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
         hf_stored_note_unread(stored, uri, &why);
     else if (has_failed)
         hf_stored_note_failure(stored, uri, &why);
+    /* A source that lists the cluster does not point to this file, so a crash has left it. */
+    if (ha.job[0] == '\0' && (has_failed || why.status == HF_CORRUPT) &&
+        !is_cluster_explained(stored, "cluster", &ha))
+        note_unattributed(stored, &ha, uri, &why);
     if (pointer[0] != '\0' && hf_location_spell(HF_BYTES_OF_STRING(pointer), directory) &&
         strcmp(hf_location_name(directory), "_metadata") == 0)
         hf_location_parent(directory, directory);

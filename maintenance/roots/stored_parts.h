@@ -24,6 +24,13 @@ struct hf_stored_roots {
     /* Keys: the checkpoint directories of the HA sources' roots. */
     json_t *known;
     bool has_asked_registrations;
+    /* The directories whose notes were listed, and the notes that no search has followed yet. A note
+     * is an HF_ROOT_BORROWER with its own URI in `object`. */
+    struct hf_gc_refs noted;
+    struct hf_roots notes;
+    /* Why a note could not be followed, by the lender's job ID. */
+    json_t *unfollowed;
+    json_t *loans;
     /* What the sources list (stored_ha.c), and the cluster of each unexplained job ID. */
     bool reads_ha;
     struct hf_gc_refs explained;

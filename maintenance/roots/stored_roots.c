@@ -7,6 +7,7 @@
 #include "gc/formats/misplaced_files.h"
 #include "gc/sweep/linked_files.h"
 #include "loop/clock.h"
+#include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/root_reader.h"
 #include "maintenance/storage/denial.h"
 
@@ -28,13 +29,17 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     hf_gc_refs_init(&stored->searched, SIZE_MAX);
     hf_gc_refs_init(&stored->neighbourhoods, SIZE_MAX);
     hf_gc_refs_init(&stored->explained, SIZE_MAX);
+    hf_gc_refs_init(&stored->noted, SIZE_MAX);
     stored->sums = json_object();
+    stored->unfollowed = json_object();
+    stored->loans = json_object();
     stored->known = json_object();
     stored->unexplained = json_object();
     stored->unexplained_by_flink = json_object();
     stored->pointed = json_object();
     stored->corrupt = json_object();
-    if (stored->sums != NULL && stored->known != NULL && stored->unexplained != NULL &&
+    if (stored->unfollowed != NULL && stored->loans != NULL && stored->sums != NULL &&
+        stored->known != NULL && stored->unexplained != NULL &&
         stored->unexplained_by_flink != NULL && stored->pointed != NULL && stored->corrupt != NULL)
         return stored;
     hf_stored_roots_free(stored);
@@ -45,6 +50,8 @@ void hf_stored_roots_repeat(struct hf_stored_roots *stored)
 {
     hf_gc_refs_release(&stored->searched);
     hf_gc_refs_release(&stored->neighbourhoods);
+    hf_gc_refs_release(&stored->noted);
+    hf_roots_release(&stored->notes);
     stored->extent.further = 0;
 }
 
@@ -55,6 +62,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     hf_gc_refs_release(&stored->read);
     hf_stored_roots_repeat(stored);
     json_object_clear(stored->sums);
+    json_object_clear(stored->unfollowed);
     json_object_clear(stored->unexplained);
     json_object_clear(stored->unexplained_by_flink);
     json_object_clear(stored->pointed);
@@ -70,6 +78,8 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     hf_stored_roots_forget(stored);
     hf_gc_refs_release(&stored->explained);
     json_decref(stored->sums);
+    json_decref(stored->unfollowed);
+    json_decref(stored->loans);
     json_decref(stored->known);
     json_decref(stored->unexplained);
     json_decref(stored->unexplained_by_flink);
@@ -86,6 +96,7 @@ void hf_stored_roots_explain(struct hf_stored_roots *stored, const struct hf_roo
     stored->has_asked_registrations = false;
     hf_gc_refs_release(&stored->explained);
     json_object_clear(stored->known);
+    json_object_clear(stored->loans);
     for (size_t i = 0; i < roots->count; i++) {
         const struct hf_root *root = &roots->at[i];
         hf_stored_ha_explain(stored, root);
@@ -213,6 +224,9 @@ static enum hf_status take_file(struct parsing *p, struct hf_bytes path)
     if (!is_known) {
         hf_location_parent(uri, parent);
         p->is_parent_own = is_own(p, parent);
+        if (!p->is_parent_own && p->one->files != NULL &&
+            !hf_loan_set_add(p->stored->loans, p->home.spelled, uri))
+            return HF_NO_MEMORY;
         p->parent_size = size;
         if (size > 0)
             memcpy(p->parent, path.data, size);
@@ -417,6 +431,16 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
 
     return HF_MUTANT(stored_ignores_ha_files) ? NULL
                                               : json_string_value(json_object_get(jobs, job));
+}
+
+const char *hf_stored_roots_unfollowed(const struct hf_stored_roots *stored, const char *job)
+{
+    return json_string_value(json_object_get(stored->unfollowed, job));
+}
+
+json_t *hf_stored_roots_loans(const struct hf_stored_roots *stored)
+{
+    return stored->loans;
 }
 
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint)

@@ -68,6 +68,9 @@ HF_MUST_USE enum hf_status hf_stored_roots_search(struct hf_stored_roots *stored
 /* Has the next search cover the directories that the notes in a checkpoint directory lead to
  * (borrower_notes.h). A search does this itself for the directory where it starts. */
 void hf_stored_roots_take_notes(struct hf_stored_roots *stored, const char *directory_uri);
+/* Whether each search for the job of this checkpoint covers `uri`, if it may be read. Both are results
+ * of hf_location_spell. */
+bool hf_stored_search_reaches(const char *checkpoint, const char *uri);
 /* The next search lists everything again, and reads what is new. */
 void hf_stored_roots_repeat(struct hf_stored_roots *stored);
 
@@ -95,7 +98,7 @@ HF_MUST_USE enum hf_status hf_stored_roots_note_corrupt(struct hf_stored_roots *
                                                         const char *storage_uri, const char *path,
                                                         const char *cause);
 /* Reads files of a high-availability.storageDir that the caller has listed. `uris` has a NUL after
- * each. With `are_required`, a missing permission counts as any other failure. */
+ * each. With `are_required`, a missing permission also makes shared files unknown. */
 HF_MUST_USE enum hf_status hf_stored_roots_read_ha(struct hf_stored_roots *stored,
                                                    struct hf_bytes uris, bool are_required,
                                                    struct hf_error *err);
@@ -121,8 +124,13 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
                                         bool counts_objects);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
-/* Why a configured root or a required HA file was not read, so that any job may be in use. NULL: all
- * were read. */
+/* Why a directory that a note for this job leads to was not read. NULL: all were. */
+const char *hf_stored_roots_unfollowed(const struct hf_stored_roots *stored, const char *job);
+/* The loans (borrower_notes.h) of all checkpoints that were read since hf_stored_roots_explain. The
+ * caller may change the set. */
+json_t *hf_stored_roots_loans(const struct hf_stored_roots *stored);
+/* Why a configured root or an unexplained HA file was not read, so that any job may be in use. NULL:
+ * all were read. */
 const char *hf_stored_roots_unread(const struct hf_stored_roots *stored);
 /* Why a checkpoint of another job in the same checkpoint directory cannot be parsed. NULL: all can. */
 const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stored,

@@ -9,6 +9,7 @@
 #include "maintenance/roots/root_reader.h"
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/denial.h"
+#include "maintenance/storage/mounts.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -26,6 +27,8 @@ struct searching {
     const char *given;
     bool is_given_denied;
     struct hf_error denial;
+    /* Set while a note is followed. */
+    const struct hf_root *note;
     /* The URIs of unexplained HA files, each with a NUL. */
     struct hf_buf ha_files;
 };
@@ -127,7 +130,8 @@ static enum hf_status on_checkpoint(void *arg, const char *folder,
     enum hf_status status = hf_stored_read(s->stored, one, err);
     if (status != HF_CORRUPT && status != HF_INVALID && status != HF_FOREIGN)
         return status;
-    if (!hf_stored_uri(s->uri, folder, uri))
+    if (!hf_stored_uri(s->uri, folder, uri) ||
+        (s->note != NULL && hf_root_is_checkpoint_name(hf_location_name(uri))))
         return status;
     if (hf_root_is_checkpoint_name(hf_location_name(uri)) &&
         !note_unparsed(s->stored, uri, status == HF_CORRUPT, err->text))
@@ -136,11 +140,31 @@ static enum hf_status on_checkpoint(void *arg, const char *folder,
     return HF_OK;
 }
 
+/* The borrower may use any file of the lender. */
+static enum hf_status note_unfollowed(struct hf_stored_roots *stored, const struct hf_root *note,
+                                      const char *cause)
+{
+    struct hf_error why;
+
+    hf_error_set(&why, HF_UNAVAILABLE,
+                 "%.250s (the note %.180s leads there; delete it if that job no longer exists)",
+                 cause, note->object);
+    if (HF_MUTANT(stored_trusts_unread_notes))
+        return HF_OK;
+    hf_reference_index_add_unknown_loan(hf_stored_index(stored), note, why.text);
+    return json_object_set_new_nocheck(stored->unfollowed, note->job,
+                                       json_string_nocheck(why.text)) == 0
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
 static enum hf_status on_failure(void *arg, const char *directory, const struct hf_error *why)
 {
     struct searching *s = arg;
     char uri[HF_GC_FILES_PATH_MAX];
 
+    if (s->note != NULL)
+        return note_unfollowed(s->stored, s->note, why->text);
     if (is_near(s, directory) || !hf_stored_uri(s->uri, directory, uri))
         return why->status;
     if (s->given != NULL && strcmp(directory, s->given) == 0 && hf_storage_is_denial(why)) {
@@ -161,7 +185,7 @@ static bool enters(void *arg, const char *directory)
     if (hf_stored_ha_is_job_directory(directory))
         return hf_stored_ha_is_unexplained(s->stored, directory);
     return (s->skipped == NULL || !is_within(directory, s->skipped)) &&
-           !set_has(s, &s->stored->searched, directory);
+           (s->note != NULL || !set_has(s, &s->stored->searched, directory));
 }
 
 static enum hf_status on_file(void *arg, const char *path)
@@ -252,6 +276,18 @@ static size_t default_root_size(const char *near)
                : strlen(near);
 }
 
+bool hf_stored_search_reaches(const char *checkpoint, const char *uri)
+{
+    char near[HF_GC_FILES_PATH_MAX];
+
+    if (hf_uri_is_remote(checkpoint))
+        return hf_stored_uri(checkpoint, "", near) && hf_path_is_below(uri, near);
+    hf_root_home(checkpoint, near);
+    go_up(near);
+    near[default_root_size(near)] = '\0';
+    return is_within(uri, near);
+}
+
 /* Searches a directory, and then those above it up to the root of the storage. */
 static enum hf_status climb(struct searching *s, const char *from, bool has_jobs,
                             struct hf_error *err)
@@ -286,12 +322,6 @@ static void on_registration(void *arg, const char *directory, bool is_on_any_sto
 
     if (is_on_any_storage || json_object_get(stored->known, directory) == NULL)
         json_object_set_new_nocheck(stored->known, directory, json_boolean(is_on_any_storage));
-}
-
-void hf_stored_roots_take_notes(struct hf_stored_roots *stored, const char *directory_uri)
-{
-    if (!HF_MUTANT(stored_ignores_notes))
-        hf_borrower_notes_each(directory_uri, on_registration, stored);
 }
 
 static bool is_same_storage(const char *one, const char *other)
@@ -387,6 +417,109 @@ static enum hf_status add_all_known(struct searching *s, struct hf_error *err)
     return status;
 }
 
+/* ---------------------------------------------------------------------------- notes */
+
+struct taking {
+    struct hf_stored_roots *stored;
+    const char *directory;
+};
+
+static enum hf_status on_note(void *arg, const struct hf_borrower_note *note)
+{
+    const struct taking *t = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    snprintf(uri, sizeof uri, "%s/" HF_BORROWER_NOTES "/%s", t->directory, note->name);
+    hf_roots_add(&t->stored->notes, &(struct hf_root){.kind = HF_ROOT_BORROWER,
+                                                      .uri = note->borrower,
+                                                      .job = note->job,
+                                                      .lender = t->directory,
+                                                      .object = uri});
+    return t->stored->notes.incomplete.status;
+}
+
+static enum hf_status take_notes_of(struct hf_stored_roots *stored, const char *directory,
+                                    struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    char notes[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+
+    if (hf_gc_refs_has(&stored->noted, HF_BYTES_OF_STRING(directory)))
+        return HF_OK;
+    enum hf_status status = hf_gc_refs_add(&stored->noted, HF_BYTES_OF_STRING(directory));
+    if (status == HF_OK)
+        status = hf_gc_path_in(notes, err, directory, HF_BORROWER_NOTES);
+    if (status == HF_OK)
+        status = locate(stored, notes, &files, path, err);
+    return status == HF_OK ? hf_borrower_notes_each(files, path, on_note,
+                                                    &(struct taking){stored, directory}, err)
+                           : status;
+}
+
+/* On a file system, a user who may not create a `.holdfast` has written to one further up. */
+void hf_stored_roots_take_notes(struct hf_stored_roots *stored, const char *directory_uri)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    struct hf_error why = {0};
+
+    if (HF_MUTANT(stored_ignores_notes) || hf_stored_index(stored) == NULL ||
+        !hf_location_spell(HF_BYTES_OF_STRING(directory_uri), directory))
+        return;
+    why.status = take_notes_of(stored, directory, &why);
+    if (why.status != HF_OK)
+        hf_stored_note_failure(stored, directory, &why);
+    while (directory[0] == '/' && go_up(directory) && directory[0] != '\0')
+        (void)!take_notes_of(stored, directory, &why);
+}
+
+static enum hf_status follow(const struct searching *from, const struct hf_root *note,
+                             struct hf_error *err)
+{
+    struct hf_stored_roots *stored = from->stored;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error why = {0};
+    struct searching s;
+
+    if (note->uri[0] == '\0')
+        hf_error_set(&why, HF_CORRUPT, "the note cannot be read");
+    else if (note->uri[0] == '/' && hf_mount_of_directory(note->uri) < HF_MOUNT_IN_USE)
+        hf_error_set(&why, HF_UNAVAILABLE, "%s is not mounted here", note->uri);
+    else
+        why.status = locate(stored, note->uri, &files, path, &why);
+    if (why.status != HF_OK)
+        return note_unfollowed(stored, note, why.text) == HF_OK
+                   ? HF_OK
+                   : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    searching_init(&s, stored, note->uri, files);
+    s.note = note;
+    s.skipped = is_same_storage(from->uri, note->uri) ? from->skipped : NULL;
+    return searching_end(
+        &s, enters(&s, path) ? hf_gc_search_add(&s.search, path, true, err) : HF_OK, err);
+}
+
+/* A borrower is read before the other jobs, because one of them may take its files over. `job` is NULL
+ * for the notes of all lenders. */
+static enum hf_status follow_notes(const struct searching *s, const char *job, struct hf_error *err)
+{
+    struct hf_roots all = s->stored->notes;
+    enum hf_status status = all.incomplete.status;
+
+    s->stored->notes = (struct hf_roots){0};
+    if (status != HF_OK)
+        hf_error_set(err, status, "%s", all.incomplete.text);
+    for (size_t i = 0; status == HF_OK && i < all.count; i++) {
+        const struct hf_root *note = &all.at[i];
+        if (job == NULL || note->job[0] == '\0' || strcmp(note->job, job) == 0)
+            status = follow(s, note, err);
+        else
+            hf_roots_add(&s->stored->notes, note);
+    }
+    hf_roots_release(&all);
+    return status;
+}
+
 /* ---------------------------------------------------------------------------- the search */
 
 static enum hf_status add_near(struct searching *s, const char *near, enum hf_stored_start start,
@@ -431,13 +564,19 @@ static enum hf_status search(struct hf_stored_roots *stored, const char *uri,
         status = locate(stored, parent, &files, near, err);
     if (status != HF_OK)
         return status;
-    if (start != HF_STORED_NEIGHBOURS)
-        hf_stored_roots_take_notes(stored, parent);
     searching_init(&s, stored, uri, files);
-    if (is_covered(&s, near, start) && is_within(own, near))
-        return HF_OK;
     s.near = near;
     s.skipped = start == HF_STORED_JOBS || (is_job && stored->options.is_shared) ? NULL : own;
+    if (start != HF_STORED_NEIGHBOURS) {
+        hf_stored_roots_take_notes(stored, parent);
+        if (is_job && !is_within(own, near)) {
+            hf_location_parent(own, parent);
+            hf_stored_roots_take_notes(stored, parent);
+        }
+        status = follow_notes(&s, is_job ? hf_location_name(own) : NULL, err);
+    }
+    if (status != HF_OK || (is_covered(&s, near, start) && is_within(own, near)))
+        return status;
     status = start != HF_STORED_NEIGHBOURS ? take_registrations(stored, err) : HF_OK;
     if (status == HF_OK)
         status = add_near(&s, near, start, err);

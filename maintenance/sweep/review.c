@@ -4,6 +4,7 @@
 #include "base/mutant.h"
 #include "base/uri.h"
 #include "gc/sweep/linked_files.h"
+#include "maintenance/roots/borrower_notes.h"
 
 #include <string.h>
 
@@ -93,17 +94,21 @@ enum hf_status hf_gc_review_read(void *arg, const char *folder,
 {
     const struct hf_gc_target *target = arg;
     struct hf_gc_needs *needs = target->needs;
-    const struct hf_stored_checkpoint one = {.files = is_discarded ? NULL : target->sweep.files,
-                                             .storage_uri = target->uri,
-                                             .folder = folder,
-                                             .checkpoint = checkpoint,
-                                             .source = source,
-                                             .next = plan};
+    const struct hf_gc_checkpoint unlisted = {0};
+    const struct hf_stored_checkpoint one = {
+        .files = is_discarded ? NULL : target->sweep.files,
+        .storage_uri = target->uri,
+        .folder = folder,
+        .checkpoint = checkpoint != NULL ? checkpoint : &unlisted,
+        .source = source,
+        .next = plan};
 
     if (needs == NULL || needs->stored == NULL)
         return hf_gc_metadata_read_linked(one.files, folder, source, plan, err);
-    needs->kept_count += !is_discarded;
-    needs->own_sum += hf_stored_checkpoint_sum(checkpoint->id);
+    if (checkpoint != NULL) {
+        needs->kept_count += !is_discarded;
+        needs->own_sum += hf_stored_checkpoint_sum(checkpoint->id);
+    }
     return hf_stored_roots_parse(needs->stored, &one, err);
 }
 
@@ -326,6 +331,16 @@ enum hf_gc_reason hf_gc_review_file(void *arg, size_t root, const struct hf_gc_e
     if (need.kind == HF_NEED_UNKNOWN)
         note_unknown(needs, &need);
     return reason;
+}
+
+enum hf_status hf_gc_review_note_claims(const struct hf_gc_target *target, struct hf_error *err)
+{
+    const struct hf_gc_needs *needs = target->needs;
+
+    if (needs == NULL || needs->stored == NULL || needs->goal != HF_GC_SWEEP)
+        return HF_OK;
+    return hf_borrower_notes_write(hf_stored_roots_loans(needs->stored), target->sweep.files,
+                                   target->uri, target->roots[0], err);
 }
 
 enum hf_status hf_gc_review_end(struct hf_gc_target *target, struct hf_gc_marks *marks,

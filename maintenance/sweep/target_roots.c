@@ -296,6 +296,8 @@ static enum hf_status read_references(struct filling *f)
         return no_memory(f->err);
     options.finds_misplaced_files = f->facts->finds_misplaced_files;
     options.cache = f->facts->cache;
+    options.loans =
+        f->facts->stored != NULL ? hf_stored_roots_loans(f->facts->stored) : f->facts->loans;
     options.on_root = on_root;
     options.on_root_arg = f;
     status = hf_references_read(f->facts->roots, &options, &target->needs->references, f->err);

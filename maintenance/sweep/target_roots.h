@@ -57,6 +57,8 @@ struct hf_gc_target_facts {
     /* Searched when the first file is about to be deleted. It must outlive target->needs. NULL: the
      * caller applies the evidence on the storage itself. */
     struct hf_stored_roots *stored;
+    /* Without `stored`, receives the loans of the roots (borrower_notes.h). May be NULL. */
+    json_t *loans;
     /* See struct hf_references_options. It costs a second read of each _metadata without an object. */
     bool finds_misplaced_files;
     /* Read when the first changelog file is about to be deleted. Its `arg` must outlive

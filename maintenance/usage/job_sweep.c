@@ -61,7 +61,8 @@ static enum hf_status target_fill(struct sweeping *w, struct job *job, struct hf
     const struct hf_gc_target_facts facts = {.roots = &roots,
                                              .registrations = s->options->registrations,
                                              .storages = s->options->storages,
-                                             .cache = s->cache};
+                                             .cache = s->cache,
+                                             .loans = s->is.loans};
 
     hf_survey_add_own_roots(s, job->d, &roots);
     hf_root_index_add_others(w->index, d->job, job->target->uri, &w->options, &roots);

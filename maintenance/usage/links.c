@@ -113,6 +113,12 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
     for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
         struct hf_survey_directory *d = &s->jobs[i]->is;
         const char *cluster = hf_stored_roots_unexplained(stored, d->job, true);
+        const char *unfollowed = hf_stored_roots_unfollowed(stored, d->job);
+        if (unfollowed != NULL && d->state == HF_SURVEY_ENDED) {
+            hf_surveying_skip(s, unfollowed, false);
+            d->state = HF_SURVEY_UNKNOWN;
+            d->note = hf_text_or(hf_surveying_text(s, unfollowed), "");
+        }
         if (cluster == NULL || d->state != HF_SURVEY_ENDED)
             continue;
         snprintf(note, sizeof note, HF_SURVEY_UNEXPLAINED, cluster);
@@ -140,6 +146,7 @@ enum hf_status hf_survey_links_open(struct hf_surveying *s, struct hf_error *err
                                                         .registrations = options->registrations});
     if (links->stored == NULL)
         return hf_surveying_no_memory(err);
+    s->is.loans = json_incref(hf_stored_roots_loans(links->stored));
     if (options->roots != NULL)
         hf_stored_roots_explain(links->stored, options->roots);
     for (size_t i = 0; i < options->known_count; i++) {

@@ -208,6 +208,7 @@ void hf_survey_free(struct hf_survey *survey)
         hf_free(s->texts[i]);
     hf_gc_refs_release(&s->pins);
     json_decref(s->runs);
+    json_decref(survey->loans);
     hf_free((void *)survey->directories);
     hf_free((void *)s->texts);
     hf_free((void *)s->jobs);

@@ -152,6 +152,8 @@ struct hf_survey {
     /* The failure of `check_sources`, which has kept jobs from counting as ended. */
     struct hf_error unread_source;
     struct hf_stored_extent extent;
+    /* The claims that it has seen (maintenance/roots/borrower_notes.h). */
+    json_t *loans;
 };
 
 #define HF_SURVEY_UNEXPLAINED                                                                     \

@@ -235,7 +235,105 @@ class Claims(Evidence):
         self.assertEqual({job["job"]: job["delete"]["files"] for job in jobs}, {JOB_A: 1, JOB_C: 0}, self.explain("wrong plan"))
 
 
+class Notes(Evidence):
+    """The lender retains an earlier checkpoint, so only the claimant's checkpoint shows the claim."""
+
+    def claim(self, directory):
+        lent = self.lender(directory)
+        self.clock.advance(wall=HOUR)
+        self.checkpoint(f"{directory}/{JOB_A}", 2)
+        return self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
+
+    def test_a_claim_that_one_run_has_seen_binds_later_runs(self):
+        for first in (lambda green: self.sweep(self.deep, "--storage", self.cp2), lambda green: self.sweep(self.deep, "--also", green),
+                      lambda green: self.sweep(self.deep, *self.zookeeper.options, "--apply"),
+                      lambda green: self.attempt("gc", "run", "--folder", self.deep, "--no-ha", "--storage", self.cp2, user=CRON),
+                      lambda green: self.retain(f"{self.storage.root}/teams", "--no-ha", "--storage", self.cp2)):
+            self.reset()
+            self.store_job(self.zookeeper, "green", JOB_B, green := self.claim(self.deep))
+            self.clock.advance(wall=2 * DAY)
+            require(first(green).code == 0, self.explain("the first run failed"))
+            garbage = self.state_file(f"{self.deep}/{JOB_A}/shared")
+            self.sweep(self.deep, "--unclaimed")
+            self.assert_intact(green)
+            self.assert_deleted(garbage)
+
+    def test_a_plan_leaves_no_note(self):
+        self.claim(self.deep)
+        self.sweep(self.deep, "--storage", self.cp2, "--dry-run")
+        self.retain(self.deep, "--no-ha", "--storage", self.cp2, "--dry-run")
+        self.assert_deleted(f"{self.deep}/.holdfast/borrowers")
+
+    def test_a_confined_team_keeps_only_the_files_of_a_noted_claim(self):
+        self.reset(in_bucket=True)
+        green = self.claim(self.cp1)
+        self.sweep(self.cp1)
+        garbage, expired = self.state_file(f"{self.cp1}/{JOB_C}/shared"), self.checkpoint(f"{self.cp1}/{JOB_C}", 1)
+        denial = Response(403, b"<Error><Code>AccessDenied</Code></Error>")
+        self.sandbox.bucket.server.before_request = lambda request: denial if "prefix" in request.query and not request.query["prefix"].startswith("cp1/") else None
+        for result in (self.sweep(self.cp1), self.retain(self.cp1, "--no-ha")):
+            self.check(result.code == UNAVAILABLE and f"cp1/.holdfast/borrowers/{JOB_A}." in result.output, "the note is not named")
+        self.assert_intact(green)
+        self.assert_exist(f"{self.cp1}/{JOB_A}/chk-2/_metadata")
+        self.assert_deleted(garbage, expired)
+
+    def test_a_noted_claimant_that_is_not_mounted_keeps_the_files_until_it_is_deleted(self):
+        green = self.claim(self.deep)
+        lent = self.storage.checkpoint_files(green)[-1]
+        self.sweep(self.deep, "--storage", self.cp2)
+        with self.storage.hidden(self.cp2):
+            self.assertEqual(self.sweep(self.deep).code, UNAVAILABLE)
+        self.assert_intact(green)
+        self.checkpoint(f"{self.cp2}/{JOB_C}", 1)
+        shutil.rmtree(f"{self.cp2}/{JOB_B}")
+        self.sweep(self.deep)
+        self.assert_deleted(lent)
+
+    def test_a_note_without_a_job_id_is_followed(self):
+        green = self.claim(self.deep)
+        self.storage.write(f"{self.deep}/.holdfast/borrowers/{'1' * 32}", f"{self.cp2}/{JOB_B}".encode())
+        self.sweep(self.deep)
+        self.assert_intact(green)
+
+    def test_an_import_leaves_notes_for_its_checkpoints_and_their_files(self):
+        far = f"{self.storage.root}/teams2/b/checkpoints"
+        lent = self.lender(self.deep)
+        self.store_job(self.kubernetes, "green", JOB_B, green := self.checkpoint(f"{far}/{JOB_B}", 3, [lent]))
+        self.prepare("import", "--from", self.kubernetes.location, "--to", self.zookeeper.location, "--cluster-id", "green", "--move")
+        self.sweep(self.deep, "--unclaimed")
+        self.check("cluster green" in self.retain(far, *self.kubernetes.options, "--apply").output, "the cluster is not named")
+        self.assert_intact(green)
+
+
 class UnexplainedHaFiles(Evidence):
+    def test_a_corrupt_ha_file_stops_a_retention_and_a_deletion(self):
+        for damage in (lambda data: data[:len(data) // 2], lambda data: b"", lambda data: bytes(len(data))):
+            self.reset()
+            self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+            for path, data in self.storage.snapshot(self.storage.ha_directory).items():
+                self.storage.write(path, damage(data))
+            result = self.retain(self.cp1, *self.kubernetes.options, "--apply")
+            self.check(result.code == UNAVAILABLE and "--ended-cluster billing" in result.output, "no remedy is shown")
+            self.assertEqual(self.attempt("checkpoints", "delete", stopped, *self.kubernetes.options).code, UNAVAILABLE)
+            self.assert_intact(stopped)
+        run = self.undo_id(self.prepare("checkpoints", "delete", stopped, "--ended"))
+        self.assertEqual(self.attempt("gc", "purge", run, *self.kubernetes.options).code, UNAVAILABLE)
+
+    def test_a_corrupt_leftover_of_a_listed_cluster_does_not_stop_a_retention(self):
+        self.store_job(self.zookeeper, "billing", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        self.storage.write(f"{self.storage.ha_directory}/billing/completedCheckpoint0123456789ab", b"")
+        ended = self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
+        self.retain(self.cp1, *self.zookeeper.options, "--apply")
+        self.assert_deleted(ended)
+
+    def test_a_running_cluster_does_not_explain_the_files_of_another_with_its_id(self):
+        self.store_job(self.kubernetes, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        shutil.move(self.storage.ha_directory, f"{self.storage.root}/other-ha")
+        self.store_job(self.zookeeper, "billing", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+        self.zookeeper.scale("billing", 1)
+        self.retain(self.cp1, *self.zookeeper.options, "--apply")
+        self.assert_intact(stopped)
+
     def test_a_retention_keeps_a_stopped_job_of_a_service_that_is_not_named(self):
         for in_bucket, top in ((False, self.storage.root), (False, self.cp1), (True, self.cp1)):
             self.reset(in_bucket=in_bucket)
@@ -253,11 +351,10 @@ class UnexplainedHaFiles(Evidence):
 
     def test_an_ha_file_that_may_not_be_read_stops_a_retention(self):
         denial = Response(403, b"<Error><Code>AccessDenied</Code></Error>")
-        for is_inside in (True, False):
+        for where in ((self.storage.root,), (self.cp1, "--storage", "s3://bkt"), (self.cp1,)):
             self.reset(in_bucket=True)
             self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
             self.sandbox.bucket.server.before_request = lambda request: denial if request.method == "GET" and "/billing/" in request.path else None
-            where = (self.storage.root,) if is_inside else (self.cp1, "--storage", self.uri(self.storage.root))
             self.check(self.retain(*where, *self.kubernetes.options, "--apply").code == UNAVAILABLE, "wrong exit code")
             self.assert_intact(stopped)
 
