@@ -432,6 +432,7 @@ def collect_all(world: World, rng: random.Random) -> None:
     _end_all_jobs(world)
     daemon_steps.pass_time(world, rng, 30 * DAY)
     world.clock.advance(wall=MINUTE)  # ages what the daemon has just moved to the trash
+    world.forget_expired_quarantines()
     _collect_ha_directory(world, rng)  # HA files that no source explains keep their jobs
     for user in ("alice", "bob", "daemon"):  # the plans for a bucket are in each user's state directory
         for directory in _directories_with_trash(world):
