@@ -135,7 +135,6 @@ def _undo(world: World, run: GcRun, rng: random.Random) -> None:
     run.files = {path: data for path, data in run.files.items() if path not in outcome.change.added}
     world.imported_files |= world.trashed_imports & outcome.change.added
     run.is_undone |= outcome.succeeded
-    world.has_undone_retention |= run.target[0] == "--folder"
 
 
 def undo(world: World, rng: random.Random) -> None:

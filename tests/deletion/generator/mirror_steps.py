@@ -17,10 +17,10 @@ def _check_done(world: World, source: str, touched: set[str]) -> None:
     """Each job's newest intact checkpoint is in the mirror, and nothing is left that no restore point, attempt or checkpoint has."""
     files = world.storage.snapshot()
     points = mirror_format.complete_points(files).values()
-    checkpoints = sorted(complete_checkpoints(files), key=lambda path: os.path.getmtime(path + "/_metadata"))
+    checkpoints = sorted(complete_checkpoints(files), key=world.written)
     intact = [path for path in checkpoints if path.startswith(source + "/") and "/chk-" in path and world.storage.checkpoint_files(path)]
     for directory, newest in {os.path.dirname(path): path for path in intact}.items():
-        digest, written_ms = hashlib.sha256(files[newest + "/_metadata"]).hexdigest(), 1000 * os.path.getmtime(newest + "/_metadata")
+        digest, written_ms = hashlib.sha256(files[newest + "/_metadata"]).hexdigest(), 1000 * world.written(newest)
         if not any(record["sha256"] == digest or world.storage.path_of(record["job"]["directory"]) == directory and record["completed_ms"] > written_ms - 1000
                    for record in points):
             world.report("EXIT 0, NOT DONE: checkpoints mirror", newest)

@@ -5,6 +5,8 @@ excused, and counted, only if an option or setting has released it, or in the re
 """
 from __future__ import annotations
 
+import contextlib
+import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -56,6 +58,10 @@ class Snapshot:
     def __init__(self, world: World) -> None:
         self._world = world
         self.files = world.storage.snapshot()
+        for path, data in self.files.items() if world.storage.scheme == "s3" else ():
+            if path.endswith("/_metadata") and (path, data) not in world.first_written:
+                with contextlib.suppress(FileNotFoundError):
+                    world.first_written[path, data] = os.path.getmtime(path)
         self.jobs = [(store.name, cluster.name, job_id, job) for store, cluster, job_id, job in world.stored_jobs(with_abandoned=True)]
         self.entries = [dict(store.entries(cluster.name)) for store in (world.kubernetes, world.zookeeper) for cluster in world.clusters]
 
@@ -108,6 +114,9 @@ def check(world: World, actor: Actor, before: Snapshot, change: Change) -> None:
         return
     change.changed_stores |= changed_stores
     change.added |= after.files.keys() - before.files.keys()
+    for path, data in after.files.items() if not actor.name.startswith("undo of gc run") else ():
+        if before.files.get(path) != data:  # written again, not restored
+            world.first_written.pop((path, data), None)
     for path, data in before.files.items():
         if after.files.get(path) != data:
             (change.replaced if path in after.files else change.removed)[path] = data

@@ -37,17 +37,15 @@ def find_expirable(world: World, policy: Policy, with_stopped_jobs: bool = False
     stored = {world.storage.path_of(job.directory) for _, job in world.running_jobs()}
     if not (with_stopped_jobs or policy.may_end_stopped_jobs):
         stored |= {job_directory(path) for path in world.retained_checkpoints() if world.written_by_flink.get(path) in {each[2] for each in world.stored_jobs()}}
-    newest = {directory: max(os.path.getmtime(path + "/_metadata") for path in paths) for directory, paths in checkpoints.items() if directory not in stored}
+    newest = {directory: max(map(world.written, paths)) for directory, paths in checkpoints.items() if directory not in stored}
     newest = {directory: time for directory, time in newest.items() if not any(is_of_copy(path) and path.startswith(directory + "/") for path in files)}
     restorable = {directory for directory in newest if any(map(world.storage.checkpoint_files, checkpoints[directory]))}
-    # The model does not know the original times of what an undo has restored in a bucket.
-    keep = 0 if world.storage.scheme == "s3" and world.has_undone_retention else policy.keep
     expirable: set[str] = set()
     for directory, written in newest.items():
         age = policy.savepoint_age if "/savepoint-" in directory else policy.job_age
         last_write = max(os.path.getmtime(path) for path in files if path.startswith(directory + "/"))
         newer = sum(os.path.dirname(other) == os.path.dirname(directory) and newest[other] >= written - 1 for other in restorable - {directory})
-        if age and world.clock.now() - last_write >= age - MINUTE and newer >= keep:
+        if age and world.clock.now() - last_write >= age - MINUTE and newer >= policy.keep:
             expirable.update(checkpoints[directory])
     return expirable
 

@@ -142,7 +142,7 @@ class World:
         self.periodic_sweeps = 0
         self.named_stores: set[str] = set()  # by a retention that has moved files
         self.recorded_roots: set[str] = set()  # the directories of those retentions
-        self.has_undone_retention = False
+        self.first_written: dict[tuple[str, bytes], float] = {}  # of each _metadata in a bucket
         self.store_made = self.clock.now()  # when the daemon's metadata store was created or restored
         self.daemon_retentions: list[tuple[str, Change]] = []  # the runs that are not in `undos` yet
         self.undos: list[Callable[[random.Random], None]] = []
@@ -196,6 +196,14 @@ class World:
     def stored_jobs(self, with_abandoned: bool = False) -> list[tuple[HaStore, Cluster, str, StoredJob]]:
         return [(store, cluster, job_id, job) for cluster in self.clusters for store in self.stores
                 if with_abandoned or (store.name, cluster.name) not in self.abandoned for job_id, job in store.jobs(cluster.name).items()]
+
+    def written(self, checkpoint: str) -> float:
+        """When the checkpoint was written. An undo does not change that, unless it was interrupted before it had noted the time."""
+        files, path = self.storage.snapshot(), checkpoint + "/_metadata"
+        data, modified = files.get(path, b""), os.path.getmtime(path)
+        is_in_trash = any("/.holdfast/trash/" in other and content == data for other, content in files.items())
+        is_noted = any("/.holdfast/restored/" in other and f"/{os.path.basename(checkpoint)}.{int(modified)}" in other for other in files)
+        return modified if is_in_trash and not is_noted else self.first_written.get((path, data), modified)
 
     def retained_checkpoints(self, with_abandoned: bool = False) -> set[str]:
         """The directories that an HA store or a quarantine points to."""
