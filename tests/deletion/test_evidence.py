@@ -229,7 +229,13 @@ class Claims(Evidence):
             self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
             shutil.rmtree(claimed)
 
-        output = self.during_bucket_request(lambda request: request.query.get("prefix") == f"cp1/{JOB_C}/", claim,
+        prefixes = []
+
+        def follows_the_search(request):
+            prefixes.append(request.query.get("prefix", "" if "delimiter" in request.query else None))
+            return prefixes[-1] == f"cp1/{JOB_C}/" and "" in prefixes  # the search lists the root of the bucket
+
+        output = self.during_bucket_request(follows_the_search, claim,
                                             "gc", "plan", "--folder", self.uri(self.cp1), "--ended", "-o", "json").output
         jobs = json.JSONDecoder().raw_decode(output, output.index("{\n"))[0]["jobs"]
         self.assertEqual({job["job"]: job["delete"]["files"] for job in jobs}, {JOB_A: 1, JOB_C: 0}, self.explain("wrong plan"))
