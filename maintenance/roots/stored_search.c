@@ -478,7 +478,7 @@ static enum hf_status follow(const struct searching *from, const struct hf_root 
 {
     struct hf_stored_roots *stored = from->stored;
     char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
+    struct hf_gc_files *files = NULL;
     struct hf_error why = {0};
     struct searching s;
 
