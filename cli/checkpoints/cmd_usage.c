@@ -304,9 +304,9 @@ static int show_directory(struct hf_cli *cli, const char *directory, json_t *res
         err = survey->unread_source;
         status = err.status;
     }
-    hf_gc_evidence_release(&evidence); /* the output reuses the memory of its cache */
     int code = status == HF_OK ? print_usage(cli, survey, results) : hf_cli_end(status, &err);
     hf_survey_free(survey);
+    hf_gc_evidence_release(&evidence);
     return code;
 }
 
