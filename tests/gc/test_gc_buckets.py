@@ -203,6 +203,9 @@ class Tests:
         self.assertIn("2 file(s) restored", ha("undo", run["plan"]))
         self.assertEqual(self.tree(), before)
         self.assertEqual(self.trash(), [])
+        # The files have random content. As corrupt HA files, they would stop the other tests' deletions in this bucket.
+        ha("run", "--holdfast", "--sole", "--endpoint", f"http://127.0.0.1:{daemon.port}", "--yes", "--min-age", "0s")
+        self.assertEqual(self.has(young, *left), [False] * 3)
 
     def test_purge_empties_the_trash(self):
         self.checkpoint(7)
