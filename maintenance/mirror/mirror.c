@@ -687,6 +687,7 @@ static enum hf_status consider_rival(struct run *r, const json_t *found, size_t 
             rival_id = (uint64_t)hf_json_int(json_array_get(found, i), "id");
         }
     }
+    r->rival.uri[0] = '\0';
     if (rival.completed_ms == newest->completed_ms)
         return HF_OK;
     const enum hf_status status = state->newest_ms == 0 ? open_series(r, err) : HF_OK;
@@ -697,12 +698,6 @@ static enum hf_status consider_rival(struct run *r, const json_t *found, size_t 
         *newest = rival;
         return HF_OK;
     }
-    struct hf_mirror_checkpoint raised = *newest;
-    raised.completed_ms = rival.completed_ms;
-    if (has_failed(r, &raised)) {
-        *newest = rival;
-        return HF_OK;
-    }
     if (rival.completed_ms > newest->completed_ms + HF_NEWEST_SAME_TIME_MS) {
         r->rival = rival;
         hf_error_set(&r->state->work.doubt, HF_CONFLICT,
@@ -710,7 +705,7 @@ static enum hf_status consider_rival(struct run *r, const json_t *found, size_t 
                      "the older checkpoint. Restore from it if the job was started again",
                      rival.uri);
     }
-    *newest = raised;
+    newest->completed_ms = rival.completed_ms;
     return HF_OK;
 }
 
@@ -733,7 +728,9 @@ static enum hf_status find_newest(struct run *r, struct hf_mirror_checkpoint *ou
         if (!take_candidate(r, entry, out) || has_failed(r, out))
             continue;
         doubt_order(r, found, i, out);
-        return consider_rival(r, found, i, out, err);
+        status = consider_rival(r, found, i, out, err);
+        if (status != HF_OK || !has_failed(r, out))
+            return status;
     }
     return hf_error_set(err, HF_NOT_FOUND, "%.300s has no completed checkpoint", r->job->directory);
 }

@@ -7,7 +7,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 void hf_mirror_mount_note_init(struct hf_mirror_mount_note *note, const char *to,
                                const char *cluster, const char *state_dir)
@@ -64,6 +63,12 @@ void hf_mirror_mount_remember(struct hf_mirror_mount_note *note)
         strcmp(present, "/") == 0 || hf_mirror_mount_require(note, NULL) != HF_OK ||
         strcmp(present, note->mount) == 0)
         return;
-    (void)unlink(note->file);
-    (void)!hf_files_folder_create(note->file, HF_BYTES_OF_STRING(present), HF_FILES_PRIVATE, NULL);
+    if (hf_files_folder_create(note->file, HF_BYTES_OF_STRING(present), HF_FILES_PRIVATE, NULL) !=
+        HF_EXISTS)
+        return;
+    FILE *file = fopen(note->file, "we");
+    if (file == NULL)
+        return;
+    (void)fputs(present, file);
+    (void)fclose(file);
 }

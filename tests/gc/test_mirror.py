@@ -91,13 +91,14 @@ class Mirrors(Base):
         self.dated(2, 20)
         self.assertEqual([(job["checkpoint"], job["copied"]) for _ in range(2) for job in self.mirror("--keep", "1")], [(2, True), (2, False)])
 
-    def test_a_corrupt_checkpoint_does_not_hide_a_later_one_with_a_lower_id(self):
+    def test_the_next_id_replaces_a_corrupt_checkpoint_of_a_copied_directory(self):
         self.dated(3, 60)
         (self.job / "chk-3" / "_metadata").write_bytes(b"x")
         os.utime(self.job / "chk-3" / "_metadata", (time.time() - 60,) * 2)
+        self.dated(2, 31)
         self.dated(1, 30)
         self.run_cli("mirror", self.dir, self.to)
-        self.assertEqual(self.numbers(), [1])
+        self.assertEqual(self.numbers(), [2])
 
     def test_a_moved_mirror_gets_a_restore_point_with_its_new_paths(self):
         self.checkpoint(7, shared=[self.file("shared")])

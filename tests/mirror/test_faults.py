@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.deletion import mirror_format
-from tests.lib import fake_s3
+from tests.lib import fake_s3, messages
 from tests.lib.failure import wait_until
 from tests.mirror.test_ended_jobs import cancel
 from tests.rpc.harness import BOUND_S, CLI
@@ -72,11 +72,11 @@ def test_a_file_of_zeros_in_a_bucket_displaces_no_restore_point(site, route):
     blank = site.write(site.state_file(f"{job}/shared"), bytes(36))
     newest = site.checkpoint(job, 2, [blank])
     code, text = cli("checkpoints", "mirror", job, target, "--keep", "1", *options)
-    assert code == 10 and f"{blank} is filled with zeros" in text, text
+    assert code == 10 and f"{blank} {messages.ZEROS}" in text, text
     code, text = cli("checkpoints", "verify", target, "--config", config, "-o", "json")
     assert (code, [each["checkpoint"] for each in json.loads(text)["jobs"]]) == (0, [1])
     code, text = cli("checkpoints", "copy", newest, f"{target}-copy", *options)
-    assert code == 10 and "is filled with zeros" in text, text
+    assert code == 10 and messages.ZEROS in text, text
 
 
 def replace_with_zeros(site, name):
@@ -96,7 +96,7 @@ def test_an_object_that_was_replaced_with_zeros_is_found_and_copied_again(site, 
     assert cli("checkpoints", "mirror", job, "s3://backup/mirror", *config)[0] == 0
     key = replace_with_zeros(site, shared[0])
     code, text = cli("checkpoints", "verify", "s3://backup/mirror", *config)
-    assert code == 10 and f"{key} is filled with zeros" in text, text
+    assert code == 10 and f"{key} {messages.ZEROS}" in text, text
     assert cli("checkpoints", "mirror", job, "s3://backup/mirror", *config)[0] == 0
     assert cli("checkpoints", "verify", "s3://backup/mirror", *config)[0] == 0
     site.write(shared[0], bytes(36))
