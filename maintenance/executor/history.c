@@ -12,6 +12,7 @@
 #include "maintenance/storage/denial.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
+#include "maintenance/storage/lockouts.h"
 #include "maintenance/storage/mounts.h"
 #include "maintenance/verify/verifier.h"
 
@@ -476,6 +477,23 @@ static enum hf_status verify_entry(void *arg, const struct hf_gc_plan_entry *ent
     return w->restored_count == LOOKUPS_MAX ? verify_flush(w, HF_OK) : HF_OK;
 }
 
+/* A repeated undo creates nothing, and must still report the owners that the first one left wrong. */
+static enum hf_status remember_owners(struct walk *w)
+{
+    const char *home = w->store->home;
+    char top[HF_GC_FILES_PATH_MAX];
+
+    if (w->store->files->ops->access == NULL)
+        return HF_OK;
+    snprintf(top, sizeof top, "%.*s", (int)(strrchr(home, '/') - home), home);
+    json_auto_t *saved = hf_gc_plan_get_mark(w->store, w->run.id, "owners");
+    hf_auto_free char *text = hf_lockouts_save(top);
+    enum hf_status status = text != NULL ? hf_gc_plan_set_mark(w->store, w->run.id, &w->run.marks,
+                                                               "owners", text, w->err)
+                                         : HF_OK;
+    return status == HF_OK ? hf_lockouts_check_saved(w->store->files, top, saved, w->err) : status;
+}
+
 enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
                                   enum hf_gc_history_mode mode, struct hf_gc_undone *out,
                                   struct hf_error *err)
@@ -504,6 +522,8 @@ enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
             HF_TRASH_DIRECTORIES_RESTORE |
                 (w.result.taken + w.result.lost == 0 ? HF_TRASH_DIRECTORIES_REMOVE : 0u),
             err);
+    if (status == HF_OK && mode == HF_GC_PERFORM)
+        status = remember_owners(&w);
     if (status == HF_OK && mode == HF_GC_PERFORM && !HF_MUTANT(undo_ignores_shared_files))
         status = verify_flush(&w, hf_gc_plan_read(store, id, &w.run.head, verify_entry, &w, err));
     if (status == HF_OK && w.result.taken + w.result.lost == 0)

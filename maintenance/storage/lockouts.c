@@ -7,6 +7,7 @@
 #include "maintenance/storage/work_dir_owner.h"
 
 #include <pwd.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -68,9 +69,51 @@ enum hf_status hf_lockouts_check(struct hf_gc_files *files, const char *path,
     worst = lockout > worst ? lockout : worst;
     if (!is_covered(uri, wanted->owner) &&
         json_object_set_new_nocheck(
-            entries, uri, json_pack("{s:s, s:s}", "owner", wanted->owner, "now", now.owner)) != 0)
+            entries, uri,
+            json_pack("{s:s, s:s, s:o, s:i}", "owner", wanted->owner, "now", now.owner, "path",
+                      json_string_nocheck(path), "mode", (int)wanted->mode)) != 0)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     return HF_OK;
+}
+
+char *hf_lockouts_save(const char *top)
+{
+    json_auto_t *saved = json_array();
+    const size_t top_size = strlen(top);
+    size_t size = 2;
+    const char *uri;
+    json_t *entry;
+
+    json_object_foreach(entries, uri, entry)
+    {
+        const char *path = hf_json_text(entry, "path");
+        if (strncmp(path, top, top_size) != 0 || path[top_size] != '/')
+            continue;
+        json_auto_t *one =
+            json_pack("{s:s, s:s, s:I}", "path", path + top_size + 1, "owner",
+                      hf_json_text(entry, "owner"), "mode", hf_json_int(entry, "mode"));
+        size += json_dumpb(one, NULL, 0, JSON_COMPACT) + 1;
+        if (size <= HF_LOCKOUTS_TEXT_MAX)
+            json_array_append(saved, one);
+    }
+    return json_array_size(saved) > 0 ? json_dumps(saved, JSON_COMPACT) : NULL;
+}
+
+enum hf_status hf_lockouts_check_saved(struct hf_gc_files *files, const char *top,
+                                       const json_t *saved, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < json_array_size(saved); i++) {
+        const json_t *one = json_array_get(saved, i);
+        struct hf_file_access wanted = {.mode = (unsigned)hf_json_int(one, "mode")};
+        snprintf(wanted.owner, sizeof wanted.owner, "%s", hf_json_text(one, "owner"));
+        if (strstr(hf_json_text(one, "path"), "..") == NULL &&
+            hf_gc_path(path, NULL, "%s/%s", top, hf_json_text(one, "path")) == HF_OK)
+            status = hf_lockouts_check(files, path, &wanted, err);
+    }
+    return status;
 }
 
 enum hf_lockout hf_lockouts_end(json_t **out_entries)

@@ -24,7 +24,15 @@ void hf_lockouts_begin(void);
 HF_MUST_USE enum hf_status hf_lockouts_check(struct hf_gc_files *files, const char *path,
                                              const struct hf_file_access *wanted,
                                              struct hf_error *err);
-/* Ends the record, and returns the worst case. *out_entries is the caller's: {owner, now} by path or
+/* The first entries below the directory `top` as JSON of at most HF_LOCKOUTS_TEXT_MAX bytes, for a later
+ * undo of the same run. The caller's. NULL: there are none. */
+enum { HF_LOCKOUTS_TEXT_MAX = 60 * 1000 };
+char *hf_lockouts_save(const char *top);
+/* Checks those entries again. */
+HF_MUST_USE enum hf_status hf_lockouts_check_saved(struct hf_gc_files *files, const char *top,
+                                                   const json_t *saved, struct hf_error *err);
+
+/* Ends the record, and returns the worst case. *out_entries is the caller's: {owner, now, path, mode} by path or
  * URI, without the entries below another one of the same owner. */
 enum hf_lockout hf_lockouts_end(json_t **out_entries);
 

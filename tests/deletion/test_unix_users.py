@@ -192,7 +192,9 @@ class Users(Tree):
             run = self.undo_id(self.run_as(OPERATOR, "gc", "run", *folder, *RETENTION, "--yes"))
             output = self.run_as(OPERATOR, "gc", "undo", run, *folder, code=code).output
             self.assert_intact(f"{job}/chk-1")
+            self.run_as(OPERATOR, "undo", run, *folder, code=code)
             subprocess.run(["sh", "-ec", output[output.index("  chown"):]], check=True)
+            self.run_as(OPERATOR, "undo", run, *folder)
             self.assertEqual(self.accesses(), before)
 
     def test_an_hdfs_undo_that_was_killed_leaves_no_directory_to_the_superuser(self):
