@@ -19,9 +19,9 @@ HF_MUST_USE enum hf_status hf_mirrorer_new(struct hf_mirrorer **out, struct hf_r
                                            const struct hf_observer *observer,
                                            struct hf_error *err);
 
-/* Call it before a transaction is submitted on the state `pending`, which has that revision. `m` is not
- * NULL. */
-void hf_mirrorer_note(struct hf_mirrorer *m, const struct hf_txn *txn, struct hf_keyspace pending,
+/* Call it before a transaction is submitted on the state `pending`, which has that revision. It may add
+ * a write to the transaction. `m` is not NULL. */
+void hf_mirrorer_note(struct hf_mirrorer *m, struct hf_txn *txn, struct hf_keyspace pending,
                       uint64_t revision);
 
 /* As `mirror_hold` and `mirror_jobs` of struct hf_service_ops. */

@@ -1,5 +1,6 @@
 /* A job can complete its first checkpoint and end between two listings. Such a checkpoint is therefore
- * noted when it is written, until a listing of a later state shows what has become of the job. */
+ * noted when it is written, until a listing of a later state shows what has become of the job. The
+ * same transaction writes the job's record, so that the next leader knows the job too. */
 #include "daemon/mirror/mirrorer_parts.h"
 
 #include "base/memory.h"
@@ -8,10 +9,14 @@
 
 #include <string.h>
 
+/* Leaves room in a transaction for a record. */
+enum { TXN_SIZE_MAX = HF_TXN_SIZE_MAX - 64 * 1024 };
+
 struct hf_mirror_arrival {
     struct hf_mirror_arrival *next;
     struct hf_mirror_order *order;
     uint64_t revision;
+    bool is_recorded;
 };
 
 struct writing {
@@ -56,20 +61,38 @@ static void on_put(void *arg, struct hf_bytes key)
     struct hf_mirror_arrival *arrival = hf_malloc(sizeof *arrival);
     if (arrival == NULL)
         return;
-    *arrival = (struct hf_mirror_arrival){m->arrivals, order, w->revision};
+    *arrival = (struct hf_mirror_arrival){m->arrivals, order, w->revision, false};
     order = NULL;
     m->arrivals = arrival;
 }
 
-void hf_mirrorer_note(struct hf_mirrorer *m, const struct hf_txn *txn, struct hf_keyspace pending,
+/* The record of an earlier run with the same job ID must stay. */
+static void record(const struct hf_mirrorer *m, struct hf_mirror_arrival *arrival,
+                   struct hf_txn *txn)
+{
+    const struct hf_mirror_order *order = arrival->order;
+    const struct hf_mirrored_job *known =
+        (const struct hf_mirrored_job *)hf_job_table_find(&m->table, order->cluster, order->id);
+
+    arrival->is_recorded =
+        (known == NULL || known->last_order == NULL) && txn->ops.size < TXN_SIZE_MAX;
+    if (arrival->is_recorded)
+        hf_mirrorer_record_put(txn, order, order->id, &(struct hf_mirrored_job){.ended_ms = 0});
+}
+
+void hf_mirrorer_note(struct hf_mirrorer *m, struct hf_txn *txn, struct hf_keyspace pending,
                       uint64_t revision)
 {
     if (hf_txn_status(txn) != HF_OK)
         return;
     struct writing w = {
         .mirrorer = m, .txn = txn, .ks = hf_keyspace_ref(pending), .revision = revision + 1};
+    const struct hf_mirror_arrival *earlier = m->arrivals;
     hf_txn_each_put(txn, on_put, &w);
     hf_keyspace_unref(w.ks);
+    for (struct hf_mirror_arrival *arrival = m->arrivals; arrival != earlier;
+         arrival = arrival->next)
+        record(m, arrival, txn);
 }
 
 /* `first` is the first element of m->displaced that an arrival has become. */
@@ -93,6 +116,16 @@ static void end_add(struct hf_mirrorer *m, size_t first, struct hf_mirror_arriva
     arrival->order = NULL;
 }
 
+/* The job's entry replaces or deletes the record. */
+static void record_adopt(struct hf_mirrorer *m, const struct hf_mirror_order *order)
+{
+    struct hf_tabled_job *entry = hf_job_table_find(&m->table, order->cluster, order->id);
+
+    entry = entry != NULL ? entry : hf_job_table_add(&m->table, order->cluster, order->id);
+    if (entry != NULL)
+        ((struct hf_mirrored_job *)entry)->saved_version = UINT64_MAX;
+}
+
 static void arrival_remove(struct hf_mirror_arrival **link)
 {
     struct hf_mirror_arrival *arrival = *link;
@@ -113,6 +146,8 @@ void hf_mirrorer_arrivals_settle(struct hf_mirrorer *m)
             link = &arrival->next;
             continue;
         }
+        if (arrival->is_recorded)
+            record_adopt(m, arrival->order);
         if (!is_known)
             end_add(m, first, arrival);
         arrival_remove(link);

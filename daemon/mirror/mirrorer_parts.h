@@ -104,6 +104,9 @@ void hf_mirrorer_arrivals_clear(struct hf_mirrorer *m);
 
 /* Fills the empty table with the jobs that the previous leader has not finished. */
 void hf_mirrorer_records_load(struct hf_mirrorer *m);
+/* `key` is the job's ID or its substitute. */
+void hf_mirrorer_record_put(struct hf_txn *txn, const struct hf_mirror_order *order,
+                            const char *key, const struct hf_mirrored_job *job);
 /* Writes the records that have changed, and removes the entries that need none. */
 void hf_mirrorer_records_save(struct hf_mirrorer *m);
 

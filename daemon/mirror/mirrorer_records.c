@@ -71,15 +71,9 @@ void hf_mirrorer_records_load(struct hf_mirrorer *m)
     hf_mirror_duties_each(ks, job_load, m);
 }
 
-/* False: the job has just ended, which the next listing shows. */
-static bool job_put(struct hf_mirrorer *m, const struct hf_mirrored_job *job)
+void hf_mirrorer_record_put(struct hf_txn *txn, const struct hf_mirror_order *order,
+                            const char *key, const struct hf_mirrored_job *job)
 {
-    struct hf_mirror_order current;
-    const struct hf_mirror_order *order = job->last_order != NULL ? job->last_order : &current;
-
-    if (order == &current && !hf_mirrorer_order(m, m->service->ops->confirmed(m->service, NULL),
-                                                &job->entry.listed, &current))
-        return false;
     const struct hf_mirror_duty duty = {
         .id = HF_BYTES_OF_STRING(order->id),
         .name = HF_BYTES_OF_STRING(order->name),
@@ -90,7 +84,20 @@ static bool job_put(struct hf_mirrorer *m, const struct hf_mirrored_job *job)
         .completed_ms = order->completed_ms,
         .directory = HF_BYTES_OF_STRING(hf_text_or(job->progress.directory, "")),
         .ended_ms = job->ended_ms};
-    hf_mirror_duty_put(&m->save.txn, order->cluster, job->entry.listed.id, &duty);
+
+    hf_mirror_duty_put(txn, order->cluster, key, &duty);
+}
+
+/* False: the job has just ended, which the next listing shows. */
+static bool job_put(struct hf_mirrorer *m, const struct hf_mirrored_job *job)
+{
+    struct hf_mirror_order current;
+    const struct hf_mirror_order *order = job->last_order != NULL ? job->last_order : &current;
+
+    if (order == &current && !hf_mirrorer_order(m, m->service->ops->confirmed(m->service, NULL),
+                                                &job->entry.listed, &current))
+        return false;
+    hf_mirrorer_record_put(&m->save.txn, order, job->entry.listed.id, job);
     return true;
 }
 
@@ -128,15 +135,19 @@ static void marks_put(struct hf_mirrorer *m)
 
 void hf_mirrorer_records_save(struct hf_mirrorer *m)
 {
+    const size_t count = m->table.count;
     bool adds = false;
 
     if (m->is_saving || hf_clock_now_ms() < m->saves_at)
         return;
     hf_internal_txn_init(&m->save);
     marks_put(m);
-    for (size_t i = m->table.count; i-- > 0 && m->save.txn.op_count < RECORDS_PER_TXN;) {
-        struct hf_mirrored_job *job = hf_mirrorer_job(m, i);
+    /* A record may be deleted only after that of its substitute has been written. */
+    for (size_t k = 2 * count; k-- > 0 && m->save.txn.op_count < RECORDS_PER_TXN;) {
+        struct hf_mirrored_job *job = hf_mirrorer_job(m, k % count);
         const uint64_t version = record_version(job);
+        if ((version != 0) != (k >= count))
+            continue;
         if (version == 0 && job->saved_version == 0 && !job->entry.is_listed) {
             hf_job_table_remove(&m->table, &job->entry);
         } else if (version != job->saved_version && (version == 0 || job_put(m, job))) {
