@@ -61,10 +61,9 @@ static json_t *job_json(const struct mirroring *m, const struct hf_cli_mirrored 
         err->status != HF_OK ? err->text : NULL);
 }
 
-static void print_job(const struct hf_cli *cli, const json_t *job)
+static void print_job(const struct hf_cli *cli, const json_t *job, long long id)
 {
     const bool is_dry = cli->opt.dry_run;
-    const long long id = hf_json_int(job, "checkpoint");
     const char *path = hf_cli_text(job, "path", NULL);
     char bytes[32];
 
@@ -123,7 +122,7 @@ static enum hf_status mirror_job(struct mirroring *m, size_t index, json_t *entr
         entry, json_pack("{s:s?, s:s?}", "cluster", hf_text_or(job.cluster, NULL), "name",
                          hf_text_or(job.name, NULL)));
     if (m->cli->output != HF_CLI_JSON && !m->cli->opt.quiet)
-        print_job(m->cli, entry);
+        print_job(m->cli, entry, (long long)work->published_id);
     json_array_append_new(entries, entry);
     return status;
 }

@@ -1,6 +1,7 @@
 /* A job's restore points in a mirror. Their records have everything that the advice needs. */
 #include "backends/common/json_buf.h"
 #include "base/text.h"
+#include "gc/newest.h"
 #include "loop/clock.h"
 #include "maintenance/inventory/inventory.h"
 #include "maintenance/mirror/series.h"
@@ -19,6 +20,13 @@ static const char *state_name(const struct hf_mirror_point *point)
 
 static const char *warning_of(const struct hf_mirror_series *s, const struct hf_mirror_point *point)
 {
+    const struct hf_mirror_point *rival =
+        point == hf_mirror_series_newest(s) ? hf_mirror_series_rival(s) : NULL;
+
+    if (rival != NULL && (uint64_t)hf_json_int(rival->record, "written_ms") >
+                             hf_mirror_point_time(point) + HF_NEWEST_SAME_TIME_MS)
+        return "a restore point with a lower ID has a slightly newer checkpoint. Restore from it "
+               "if the job was started again with the same job ID; --all lists it";
     for (size_t i = 0; i < s->file_count; i++) {
         if (s->files[i].is_claimed && hf_mirror_point_has(point, i))
             return "a job has claimed another restore point, and may delete files that this one "

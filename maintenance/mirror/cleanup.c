@@ -135,11 +135,12 @@ static bool find_expired(const struct hf_mirror_series *s,
                          bool *is_common)
 {
     struct newer newer = {.digest = ""};
+    const struct hf_mirror_point *rival = hf_mirror_series_rival(s);
     bool has_visible = false;
 
     for (size_t i = s->point_count; i-- > 0;) {
         const struct hf_mirror_point *point = &s->points[i];
-        is_expired[i] = has_expired(s, i, retention, &newer);
+        is_expired[i] = has_expired(s, i, retention, &newer) && point != rival;
         if (!is_expired[i] || !point->is_visible || point->state == HF_POINT_DAMAGED)
             continue;
         for (size_t k = 0; k < s->file_count; k++)

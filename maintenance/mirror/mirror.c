@@ -7,10 +7,10 @@
 #include "base/redact.h"
 #include "base/text.h"
 #include "base/uri.h"
-#include "gc/newest.h"
 #include "maintenance/copy/copy_target.h"
 #include "maintenance/copy/source_guard.h"
 #include "maintenance/mirror/attempt.h"
+#include "maintenance/mirror/choice.h"
 #include "maintenance/mirror/cleanup.h"
 #include "maintenance/mirror/inspection.h"
 #include "maintenance/mirror/layout.h"
@@ -19,15 +19,13 @@
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_object.h"
-#include "maintenance/verify/selection.h"
+#include "maintenance/storage/mounts.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 /* Flink closes a merged file only after the checkpoint has completed, and an object is invisible
  * until then. */
 enum { FILES_APPEAR_MS = 60 * 1000 };
-enum { CLOCK_SKEW_MS = 60 * 1000 };
 /* Source buckets that stay open between calls. */
 enum { IDLE_STORAGES_MAX = 2 };
 
@@ -66,17 +64,13 @@ struct run {
     bool needs_repair;
     /* The cleanup has left files for the next call. */
     bool has_garbage;
-    /* The identities of the checkpoints that could not be copied. */
-    json_t *failed;
+    struct hf_mirror_choice choice;
     /* Of the attempt in progress. */
     const struct hf_source_metadata *metadata;
     const struct hf_mirror_plan *plan;
     uint64_t total;
-    /* When the latest checkpoint was written that one with a time in the future hides. */
-    uint64_t hidden_ms;
-    /* The checkpoint that was written last, if the order of a listing prefers a higher ID. */
-    struct hf_mirror_checkpoint rival;
-    bool copies_rival;
+    /* While the rival is copied: the time of the checkpoint that it must not displace. Otherwise 0. */
+    uint64_t rank_ms;
 };
 
 /* The URI is written into every _metadata, and appears in logs and responses. */
@@ -382,17 +376,22 @@ static void mark_claimed(struct run *r)
 
 /* An older checkpoint can outlast the newer ones in the source, when the job is cancelled. A restore
  * point that was written under another URI may have paths that lead nowhere. */
-static bool is_covered(const struct hf_mirror_series *s, const json_t *record, bool accepts_tie)
+static bool is_covered(const struct hf_mirror_series *s, const json_t *record)
 {
+    const bool is_rival = json_object_get(record, "written_ms") != NULL;
+    const json_int_t ms = hf_json_int(record, is_rival ? "written_ms" : "completed_ms");
+
     for (size_t i = 0; i < s->point_count; i++) {
         const json_t *has = s->points[i].record;
-        const json_int_t lead =
-            hf_json_int(has, "completed_ms") - hf_json_int(record, "completed_ms");
+        const json_int_t lead = hf_json_int(has, "completed_ms") - ms;
+        /* A former rival needs a new restore point to become the newest. */
+        const bool is_same =
+            strcmp(hf_json_text(has, "sha256"), hf_json_text(record, "sha256")) == 0 &&
+            (is_rival || json_object_get(has, "written_ms") == NULL);
         if (s->points[i].state == HF_POINT_COMPLETE &&
             strcmp(hf_text_or(hf_json_text(has, "uri"), s->uri), s->uri) == 0 &&
-            (strcmp(hf_json_text(has, "sha256"), hf_json_text(record, "sha256")) == 0 || lead > 0 ||
-             (lead == 0 && !accepts_tie &&
-              hf_json_int(has, "checkpoint") > hf_json_int(record, "checkpoint"))))
+            (is_same || lead > 0 ||
+             (lead == 0 && hf_json_int(has, "checkpoint") > hf_json_int(record, "checkpoint"))))
             return true;
     }
     return false;
@@ -487,7 +486,8 @@ static enum hf_status carry_out(struct run *r, struct hf_source_metadata *metada
                                         .go_on = goes_on,
                                         .admit = admit,
                                         .arg = r};
-    enum hf_status status = HF_OK;
+    const char *local = hf_uri_local_path(r->series.uri);
+    enum hf_status status = local != NULL ? hf_mount_require(local, err) : HF_OK;
 
     for (size_t i = 0; status == HF_OK && i < plan->copy_count; i++)
         status = hf_source_guard_check(plan->copies[i].source, metadata->directory, err);
@@ -513,7 +513,9 @@ static enum hf_status carry_out(struct run *r, struct hf_source_metadata *metada
     work->files_copied += transfer.files_copied;
     work->bytes_copied += transfer.bytes_copied;
     work->files_reused = json_object_size(plan->files) - plan->copy_count;
-    work->has_published = status == HF_OK;
+    work->has_published |= status == HF_OK;
+    if (status == HF_OK && work->published_id == 0)
+        work->published_id = plan->outline.head.checkpoint_id;
     return status;
 }
 
@@ -533,7 +535,11 @@ static enum hf_status copy_metadata(struct run *r, const struct hf_mirror_checkp
     json_auto_t *record = status == HF_OK ? record_of(r, c, &plan, metadata->digest) : NULL;
     if (status == HF_OK && record == NULL)
         status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    if (status == HF_OK && !is_covered(&r->series, record, r->copies_rival))
+    if (status == HF_OK && r->rank_ms != 0) {
+        json_object_set(record, "written_ms", json_object_get(record, "completed_ms"));
+        json_object_set_new(record, "completed_ms", json_integer((json_int_t)r->rank_ms));
+    }
+    if (status == HF_OK && !is_covered(&r->series, record))
         status = carry_out(r, metadata, &plan, record, err);
     hf_mirror_plan_release(&plan);
     return status;
@@ -616,123 +622,14 @@ static enum hf_status copy_checkpoint(struct run *r, const struct hf_mirror_chec
 
 /* ---------------------------------------------------------------------------- the source */
 
-static void identify(const struct hf_mirror_checkpoint *c, char out[HF_DIGEST_SIZE])
+/* A new rival is news too. */
+static void identify_round(const struct run *r, const struct hf_mirror_checkpoint *c,
+                           char out[HF_DIGEST_SIZE])
 {
-    char text[HF_GC_FILES_PATH_MAX + 32];
+    struct hf_mirror_checkpoint round = *c;
 
-    snprintf(text, sizeof text, "%" PRIu64 " %s", c->completed_ms, c->uri);
-    hf_digest_of(HF_BYTES_OF_STRING(text), out);
-}
-
-static bool has_failed(const struct run *r, const struct hf_mirror_checkpoint *c)
-{
-    char identity[HF_DIGEST_SIZE];
-
-    identify(c, identity);
-    return json_object_get(r->failed, identity) != NULL;
-}
-
-/* A leftover with a wrong time would hide the job's checkpoints. */
-static void doubt_order(struct run *r, const json_t *found, size_t chosen,
-                        const struct hf_mirror_checkpoint *newest)
-{
-    const json_int_t newest_id = hf_json_int(json_array_get(found, chosen), "id");
-    const uint64_t latest_ms = hf_clock_wall_ms() + CLOCK_SKEW_MS;
-    const bool is_future = newest->completed_ms > latest_ms;
-    struct hf_error *doubt = &r->state->work.doubt;
-    const json_t *entry;
-    size_t i;
-
-    if (is_future)
-        hf_error_set(doubt, HF_CONFLICT,
-                     "%.200s is dated in the future, so it hides later checkpoints; delete it or "
-                     "correct the clocks",
-                     newest->uri);
-    json_array_foreach(found, i, entry)
-    {
-        const uint64_t written_ms = (uint64_t)hf_json_int(entry, "written_ms");
-        if (is_future && written_ms <= latest_ms && written_ms > r->hidden_ms)
-            r->hidden_ms = written_ms;
-        if (!is_future && i > chosen && hf_json_int(entry, "id") > newest_id)
-            hf_error_set(doubt, HF_CONFLICT,
-                         "%.200s has a higher ID than the newest checkpoint; it is taken for a "
-                         "leftover of an earlier job, and is not mirrored",
-                         hf_json_text(entry, "path"));
-    }
-}
-
-static bool take_candidate(const struct run *r, const json_t *entry,
-                           struct hf_mirror_checkpoint *out)
-{
-    snprintf(out->uri, sizeof out->uri, "%s", hf_json_text(entry, "path"));
-    out->completed_ms = (uint64_t)hf_json_int(entry, "written_ms");
-    return r->job->until_ms == 0 || out->completed_ms <= r->job->until_ms;
-}
-
-/* Among close times, a listing prefers the higher ID (gc/newest.h). If the mirror already had that
- * checkpoint when a lower ID was written, the job was started again. Otherwise the order is uncertain,
- * so both are copied, and the higher ID gets the later time to keep its place. */
-static enum hf_status consider_rival(struct run *r, const json_t *found, size_t chosen,
-                                     struct hf_mirror_checkpoint *newest, struct hf_error *err)
-{
-    const struct hf_mirror_state *state = r->state;
-    struct hf_mirror_checkpoint rival = *newest;
-    struct hf_mirror_checkpoint each;
-    uint64_t rival_id = 0;
-
-    for (size_t i = chosen + 1; i < json_array_size(found); i++) {
-        if (take_candidate(r, json_array_get(found, i), &each) && !has_failed(r, &each) &&
-            each.completed_ms > rival.completed_ms) {
-            rival = each;
-            rival_id = (uint64_t)hf_json_int(json_array_get(found, i), "id");
-        }
-    }
-    r->rival.uri[0] = '\0';
-    if (rival.completed_ms == newest->completed_ms)
-        return HF_OK;
-    const enum hf_status status = state->newest_ms == 0 ? open_series(r, err) : HF_OK;
-    if (status != HF_OK)
-        return status;
-    if (state->newest_ms >= newest->completed_ms &&
-        (state->newest_ms < rival.completed_ms || state->newest_id == rival_id)) {
-        *newest = rival;
-        return HF_OK;
-    }
-    if (rival.completed_ms > newest->completed_ms + HF_NEWEST_SAME_TIME_MS) {
-        r->rival = rival;
-        hf_error_set(&r->state->work.doubt, HF_CONFLICT,
-                     "%.200s has a lower ID but a slightly newer _metadata, so it is mirrored as "
-                     "the older checkpoint. Restore from it if the job was started again",
-                     rival.uri);
-    }
-    newest->completed_ms = rival.completed_ms;
-    return HF_OK;
-}
-
-/* The newest checkpoint whose copy has not failed. */
-static enum hf_status find_newest(struct run *r, struct hf_mirror_checkpoint *out,
-                                  struct hf_error *err)
-{
-    json_auto_t *found = json_array();
-    const json_t *entry;
-    size_t i;
-
-    enum hf_status status =
-        hf_checkpoints_in(&r->mirror->source, r->job->directory, "chk-", found, err);
-    if (status != HF_OK)
-        return hf_error_wrap(err, status, "cannot list %.300s", r->job->directory);
-    if (!hf_checkpoints_sort(hf_text_or(r->job->id, ""), found))
-        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    json_array_foreach(found, i, entry)
-    {
-        if (!take_candidate(r, entry, out) || has_failed(r, out))
-            continue;
-        doubt_order(r, found, i, out);
-        status = consider_rival(r, found, i, out, err);
-        if (status != HF_OK || !has_failed(r, out))
-            return status;
-    }
-    return hf_error_set(err, HF_NOT_FOUND, "%.300s has no completed checkpoint", r->job->directory);
+    round.completed_ms += r->choice.rival.uri[0] != '\0' ? r->choice.rival.completed_ms : 0;
+    hf_mirror_identify(&round, out);
 }
 
 static bool is_settled(const struct hf_mirror_state *state, const char *identity)
@@ -778,15 +675,17 @@ static bool step(struct run *r, struct progress *p)
     struct hf_error err = {0};
 
     enum hf_status status =
-        job->acquire != NULL ? job->acquire(job->arg, &c, &err) : find_newest(r, &c, &err);
+        job->acquire != NULL
+            ? job->acquire(job->arg, &c, &err)
+            : hf_mirror_choose(&r->choice, &r->mirror->source, &c, &r->state->work.doubt, &err);
     if (status != HF_OK) {
         if (p->outcome.status == HF_OK || status != HF_NOT_FOUND)
             hf_error_set(&p->outcome, status, "%s", err.text);
         return false;
     }
-    identify(&c, identity);
+    identify_round(r, &c, identity);
     p->is_settled = p->newest.uri[0] == '\0' && is_settled(r->state, identity);
-    const bool is_tried = !p->is_settled && !has_failed(r, &c);
+    const bool is_tried = !p->is_settled && !hf_mirror_has_failed(&r->choice, &c);
     if (is_tried)
         status = goes_on(r, 0) ? copy_checkpoint(r, &c, &err)
                                : hf_error_set(&err, HF_CANCELED, "canceled");
@@ -801,19 +700,19 @@ static bool step(struct run *r, struct progress *p)
         p->newest = c;
         hf_error_set(&p->outcome, status, "%s", status != HF_OK ? err.text : "");
     }
+    hf_mirror_identify(&c, identity);
     if (is_lost)
-        json_object_set_new(r->failed, identity, json_true());
+        json_object_set_new(r->choice.failed, identity, json_true());
     return is_lost || status == HF_CONFLICT;
 }
 
 /* A rival that is not restorable is no alternative. */
-static void copy_rival(struct run *r, struct hf_error *outcome)
+static void copy_rival(struct run *r, uint64_t rank_ms, struct hf_error *outcome)
 {
     struct hf_error err = {0};
 
-    r->copies_rival = true;
-    const enum hf_status status = copy_checkpoint(r, &r->rival, &err);
-    r->state->work.has_published = true;
+    r->rank_ms = rank_ms;
+    const enum hf_status status = copy_checkpoint(r, &r->choice.rival, &err);
     if (status != HF_OK && status != HF_GONE && status != HF_CORRUPT && status != HF_FOREIGN)
         hf_error_set(outcome, status, "%s", err.text);
 }
@@ -868,7 +767,11 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
 {
     json_auto_t *failed = json_object();
     json_auto_t *faults = json_object();
-    struct run r = {.mirror = m, .job = job, .state = state, .faults = faults, .failed = failed};
+    struct run r = {.mirror = m,
+                    .job = job,
+                    .state = state,
+                    .faults = faults,
+                    .choice = {.job = job, .is_daemon = m->options.is_daemon, .failed = failed}};
     struct progress p = {0};
     struct hf_error ignored;
     size_t attempts = 0;
@@ -882,8 +785,8 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
     m->teams.hidden = (struct hf_error){0};
     while (attempts < HF_MIRROR_ATTEMPTS_MAX && step(&r, &p))
         attempts++;
-    if (r.rival.uri[0] != '\0' && p.outcome.status == HF_OK && state->work.has_published)
-        copy_rival(&r, &p.outcome);
+    if (r.choice.rival.uri[0] != '\0' && p.outcome.status == HF_OK && !p.is_settled)
+        copy_rival(&r, p.newest.completed_ms, &p.outcome);
     if (p.is_settled)
         p.outcome = state->settled_as;
     else if (p.outcome.status == HF_GONE && attempts < HF_MIRROR_ATTEMPTS_MAX &&
@@ -900,11 +803,11 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
         status == HF_CORRUPT && p.newest.completed_ms + FILES_APPEAR_MS > hf_clock_wall_ms();
     if (!p.is_settled && is_final && !may_appear && r.is_current && !r.needs_repair &&
         !r.has_garbage) {
-        identify(&p.newest, state->settled);
+        identify_round(&r, &p.newest, state->settled);
         state->settled_at_ms = hf_clock_now_ms();
         state->settled_as = p.outcome;
     }
-    if (r.hidden_ms > state->newest_ms)
+    if (r.choice.hidden_ms > state->newest_ms)
         state->work.doubt.status = HF_UNAVAILABLE;
     /* The faults are forgotten now, so the next call must find those that it has not replaced. */
     if (r.needs_repair || (json_object_size(faults) > 0 && !state->work.has_published))

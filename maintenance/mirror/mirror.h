@@ -102,6 +102,7 @@ struct hf_mirror_state {
     /* Of the last call, also if it failed. */
     struct hf_mirror_work {
         bool has_published;
+        uint64_t published_id; /* of the checkpoint; it need not be the newest */
         uint64_t files_copied, bytes_copied, files_reused;
         /* Checkpoints that the job deleted before they were copied. */
         uint64_t skipped;

@@ -498,6 +498,23 @@ enum hf_status hf_mirror_series_read(struct hf_mirror_series *s, struct hf_files
     return judge(s, err);
 }
 
+const struct hf_mirror_point *hf_mirror_series_rival(const struct hf_mirror_series *s)
+{
+    const struct hf_mirror_point *newest = hf_mirror_series_newest(s);
+    const struct hf_mirror_point *rival = NULL;
+    json_int_t latest_ms = newest != NULL ? (json_int_t)hf_mirror_point_time(newest) : 0;
+
+    for (size_t i = 0; i < s->point_count; i++) {
+        const struct hf_mirror_point *point = &s->points[i];
+        if (point->state == HF_POINT_COMPLETE && point != newest &&
+            hf_json_int(point->record, "written_ms") > latest_ms) {
+            rival = point;
+            latest_ms = hf_json_int(point->record, "written_ms");
+        }
+    }
+    return rival;
+}
+
 enum hf_status hf_mirror_series_imagine(struct hf_mirror_series *s, json_t *record)
 {
     struct hf_mirror_point *point = point_add(s, "", 0);

@@ -125,6 +125,10 @@ HF_MUST_USE enum hf_status hf_mirror_series_imagine(struct hf_mirror_series *ser
 /* When the job completed the checkpoint. Without a record, the name has it. */
 uint64_t hf_mirror_point_time(const struct hf_mirror_point *point);
 
+/* The complete restore point whose checkpoint was written last, if that is not the newest one
+ * (maintenance/mirror/choice.h). Otherwise NULL. */
+const struct hf_mirror_point *hf_mirror_series_rival(const struct hf_mirror_series *series);
+
 /* NULL: there is none. */
 struct hf_mirror_point *hf_mirror_series_find(const struct hf_mirror_series *series,
                                               const char *name, size_t size);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 static enum hf_status stop_at_entry(void *arg, const struct hf_gc_entry *entry)
 {
@@ -85,6 +86,15 @@ static bool is_within(const char *path, const char *directory)
            (path[size] == '/' || path[size] == '\0');
 }
 
+/* A mount point that is a link is followed without entering its target, which may be a hung mount. */
+static bool is_on(const char *path, const char *real, const char *mount_point)
+{
+    char target[HF_GC_FILES_PATH_MAX] = "";
+
+    return is_within(path, mount_point) || is_within(real, mount_point) ||
+           (readlink(mount_point, target, sizeof target - 1) > 0 && is_within(real, target));
+}
+
 enum hf_status hf_mount_require(const char *path, struct hf_error *err)
 {
     char real[HF_GC_FILES_PATH_MAX];
@@ -95,8 +105,7 @@ enum hf_status hf_mount_require(const char *path, struct hf_error *err)
 
     while (table != NULL && status == HF_OK &&
            getmntent_r(table, &entry, line, sizeof line) != NULL) {
-        if ((is_within(path, entry.mnt_dir) || is_within(real, entry.mnt_dir)) &&
-            is_absent_mount(entry.mnt_dir))
+        if (is_on(path, real, entry.mnt_dir) && is_absent_mount(entry.mnt_dir))
             status = hf_error_set(err, HF_UNAVAILABLE,
                                   "%.200s is below %.150s, which /etc/fstab lists but which is not "
                                   "mounted; mount it",

@@ -187,7 +187,10 @@ class Mirrors(MirrorScenario):
         self.mirrored(9, self.shared())
         self.check(self.numbers() == [9], "a leftover is the restore point")
         self.mirrored(1, self.shared())
-        self.check(self.numbers() == [1], "the new job's checkpoint is not the restore point")
+        self.check(self.numbers() == [1, 9], "a copied directory looks the same, so both checkpoints are needed")
+        self.clock.advance(wall=61)
+        self.mirrored(2, self.shared())
+        self.check(self.numbers() == [2], "the new job's checkpoint is not the restore point")
 
     def test_jobs_with_the_same_id_have_their_own_restore_points(self):
         for cluster in ("blue", "green"):

@@ -89,7 +89,17 @@ class Mirrors(Base):
         self.assertEqual(self.numbers(), [1, 3])
         self.assertEqual([(job["checkpoint"], job["copied"]) for job in self.mirror()], [(3, False)])
         self.dated(2, 20)
-        self.assertEqual([(job["checkpoint"], job["copied"]) for _ in range(2) for job in self.mirror("--keep", "1")], [(2, True), (2, False)])
+        self.assertEqual([job["copied"] for _ in range(2) for job in self.mirror("--keep", "1")], [True, False])
+        self.assertEqual(self.numbers(), [2, 3])
+        self.assertIn("started again", self.cli("checkpoints", "restore-advice", "--folder", self.to))
+        shutil.rmtree(self.job / "chk-3")
+        self.assertEqual(([job["checkpoint"] for job in self.mirror("--keep", "1")], self.numbers()), ([2], [2]))
+
+    def test_a_directory_that_is_being_copied_keeps_its_highest_checkpoint(self):
+        for number, seconds_ago in (20, 50), (17, 45), (18, 40), (19, 35):
+            self.dated(number, seconds_ago)
+            self.mirror("--keep", "1")
+        self.assertEqual((self.numbers(), self.advice()[0]["restore"]["from"]["id"]), ([19, 20], 20))
 
     def test_the_next_id_replaces_a_corrupt_checkpoint_of_a_copied_directory(self):
         self.dated(3, 60)
@@ -98,7 +108,7 @@ class Mirrors(Base):
         self.dated(2, 31)
         self.dated(1, 30)
         self.run_cli("mirror", self.dir, self.to)
-        self.assertEqual(self.numbers(), [2])
+        self.assertEqual(self.advice()[0]["restore"]["from"]["id"], 2)
 
     def test_a_moved_mirror_gets_a_restore_point_with_its_new_paths(self):
         self.checkpoint(7, shared=[self.file("shared")])

@@ -1,4 +1,5 @@
 """The mirror copies the last checkpoint of a job that ends."""
+import json
 import os
 import shutil
 import time
@@ -43,6 +44,32 @@ def test_jobs_that_end_before_the_daemon_has_listed_them(site):
         job.complete()
         cancel(job)
     site.wait(lambda: points(site).count(2) == len(jobs) and not site.get("/v1/mirror/jobs")["jobs"] and not records(site), "the last copies")
+
+
+def test_a_job_that_ends_just_before_the_daemon_is_killed(site):
+    job = Job(site, "a/orders", f"{site.work}/checkpoints")
+    job.complete()
+    cancel(job)
+    site.daemon.kill()
+    site.daemon.start()
+    site.wait(lambda: points(site) == [1] and not records(site), "the last copy")
+
+
+def test_a_job_that_starts_again_during_an_outage_ranks_above_its_earlier_run(site):
+    site.s3.server.before_request = refuse_writes
+    job = Job(site, "a/orders", f"{site.work}/checkpoints")
+    for first in 50, 1:
+        job.number = first - 1
+        job.call("PUT", f"/graphs/{job.id}", recovery_files.graph(job.id), {"Content-Type": "application/octet-stream"})
+        job.complete()
+        job.complete()
+        site.wait(lambda: job.entry("/v1/mirror/jobs").get("error"), "the failure")
+        cancel(job)
+        site.wait(lambda: not job.entry("/v1/verify/jobs"), "the end of the job")
+    site.s3.server.before_request = None
+    site.wait(lambda: not site.get("/v1/mirror/jobs")["jobs"], "the last copies")
+    records_in_mirror = [json.loads(data) for name, data in list(site.s3.objects.items()) if name.endswith(".json")]
+    assert max(records_in_mirror, key=lambda each: (each["completed_ms"], each["checkpoint"]))["checkpoint"] == 2
 
 
 def test_a_job_that_ends_while_the_target_refuses_writes(site):

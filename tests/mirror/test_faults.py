@@ -226,8 +226,9 @@ def test_a_single_run_copies_nothing_below_an_absent_mount(site, mount, target):
 def test_nothing_is_copied_below_an_absent_mount_of_the_file_system_table(site):
     codes, errors = in_own_mounts(site, """echo "backup:/export $PWD/volume nfs defaults 0 0" >fstab; mount --bind fstab /etc/fstab
         run mirror $JOB volume/mirror; run copy $JOB/chk-1 volume/copy; ls volume
+        mkdir top; ln -s ../volume top/prod; run mirror $JOB top --cluster-id prod/a; ls volume
         mount -t tmpfs holdfast-test volume; run mirror $JOB volume/mirror""")
-    assert codes == ["8", "8", "0"] and "/etc/fstab" in errors, errors
+    assert codes == ["8", "8", "8", "0"] and "/etc/fstab" in errors, errors
 
 
 def test_a_command_with_the_ha_source_continues_the_series_of_each_cluster(site):

@@ -1,0 +1,115 @@
+#include "maintenance/mirror/choice.h"
+
+#include "backends/common/json_buf.h"
+#include "base/text.h"
+#include "gc/newest.h"
+#include "loop/clock.h"
+#include "maintenance/verify/selection.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { CLOCK_SKEW_MS = 60 * 1000 };
+
+void hf_mirror_identify(const struct hf_mirror_checkpoint *c, char out[HF_DIGEST_SIZE])
+{
+    char text[HF_GC_FILES_PATH_MAX + 32];
+
+    snprintf(text, sizeof text, "%" PRIu64 " %s", c->completed_ms, c->uri);
+    hf_digest_of(HF_BYTES_OF_STRING(text), out);
+}
+
+bool hf_mirror_has_failed(const struct hf_mirror_choice *choice,
+                          const struct hf_mirror_checkpoint *c)
+{
+    char identity[HF_DIGEST_SIZE];
+
+    hf_mirror_identify(c, identity);
+    return json_object_get(choice->failed, identity) != NULL;
+}
+
+static bool take_candidate(const struct hf_mirror_choice *choice, const json_t *entry,
+                           struct hf_mirror_checkpoint *out)
+{
+    snprintf(out->uri, sizeof out->uri, "%s", hf_json_text(entry, "path"));
+    out->completed_ms = (uint64_t)hf_json_int(entry, "written_ms");
+    return !hf_mirror_has_failed(choice, out) &&
+           (choice->job->until_ms == 0 || out->completed_ms <= choice->job->until_ms);
+}
+
+/* A leftover with a wrong time would hide the job's checkpoints. */
+static void doubt_order(struct hf_mirror_choice *choice, const json_t *found, size_t chosen,
+                        const struct hf_mirror_checkpoint *newest, struct hf_error *doubt)
+{
+    const json_int_t newest_id = hf_json_int(json_array_get(found, chosen), "id");
+    const uint64_t latest_ms = hf_clock_wall_ms() + CLOCK_SKEW_MS;
+    const bool is_future = newest->completed_ms > latest_ms;
+    const json_t *entry;
+    size_t i;
+
+    if (is_future)
+        hf_error_set(doubt, HF_CONFLICT,
+                     "%.200s is dated in the future, so it hides later checkpoints; delete it or "
+                     "correct the clocks",
+                     newest->uri);
+    json_array_foreach(found, i, entry)
+    {
+        const uint64_t written_ms = (uint64_t)hf_json_int(entry, "written_ms");
+        if (is_future && written_ms <= latest_ms && written_ms > choice->hidden_ms)
+            choice->hidden_ms = written_ms;
+        if (!is_future && i > chosen && hf_json_int(entry, "id") > newest_id)
+            hf_error_set(doubt, HF_CONFLICT,
+                         "%.200s has a higher ID than the newest checkpoint; it is taken for a "
+                         "leftover of an earlier job, and is not mirrored",
+                         hf_json_text(entry, "path"));
+    }
+}
+
+static void find_rival(struct hf_mirror_choice *choice, const json_t *found, size_t chosen,
+                       struct hf_mirror_checkpoint *newest, struct hf_error *doubt)
+{
+    struct hf_mirror_checkpoint latest = *newest;
+    struct hf_mirror_checkpoint each;
+
+    for (size_t i = chosen + 1; i < json_array_size(found); i++) {
+        if (take_candidate(choice, json_array_get(found, i), &each) &&
+            each.completed_ms > latest.completed_ms)
+            latest = each;
+    }
+    if (choice->is_daemon)
+        *newest = latest;
+    if (latest.completed_ms > newest->completed_ms)
+        choice->rival = latest;
+    if (latest.completed_ms > newest->completed_ms + HF_NEWEST_SAME_TIME_MS)
+        hf_error_set(doubt, HF_CONFLICT,
+                     "%.200s has a lower ID but a slightly newer _metadata, so it is mirrored too. "
+                     "If the job was started again, it is the newest checkpoint",
+                     latest.uri);
+}
+
+enum hf_status hf_mirror_choose(struct hf_mirror_choice *choice, struct hf_files_by_uri *source,
+                                struct hf_mirror_checkpoint *out, struct hf_error *doubt,
+                                struct hf_error *err)
+{
+    const char *directory = choice->job->directory;
+    json_auto_t *found = json_array();
+    const json_t *entry;
+    size_t i;
+
+    choice->rival.uri[0] = '\0';
+    const enum hf_status status = hf_checkpoints_in(source, directory, "chk-", found, err);
+    if (status != HF_OK)
+        return hf_error_wrap(err, status, "cannot list %.300s", directory);
+    if (!hf_checkpoints_sort(hf_text_or(choice->job->id, ""), found))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    json_array_foreach(found, i, entry)
+    {
+        if (!take_candidate(choice, entry, out))
+            continue;
+        doubt_order(choice, found, i, out, doubt);
+        find_rival(choice, found, i, out, doubt);
+        return HF_OK;
+    }
+    return hf_error_set(err, HF_NOT_FOUND, "%.300s has no completed checkpoint", directory);
+}

@@ -1,0 +1,35 @@
+/* maintenance/mirror/choice.h: which checkpoint of a job's directory the mirror copies.
+ *
+ * Among close times, the shared order prefers the higher ID (gc/newest.h). A lower ID that was written
+ * later is then either of a job that was started again, or of a directory that is being copied. A command
+ * cannot tell which, so it also copies that checkpoint, the rival. The daemon knows that the job has
+ * written the directory, and goes by the time alone. */
+#ifndef HF_MAINTENANCE_MIRROR_CHOICE_H
+#define HF_MAINTENANCE_MIRROR_CHOICE_H
+
+#include "maintenance/mirror/mirror.h"
+
+/* Set the first three members, and zero the others. */
+struct hf_mirror_choice {
+    const struct hf_mirror_job *job;
+    bool is_daemon;
+    /* {identity: true} of the checkpoints that could not be copied, which are skipped. */
+    json_t *failed;
+
+    /* Of the last listing. Its URI is "" if there is none. */
+    struct hf_mirror_checkpoint rival;
+    /* When the latest checkpoint was written that one with a time in the future hides. */
+    uint64_t hidden_ms;
+};
+
+void hf_mirror_identify(const struct hf_mirror_checkpoint *checkpoint, char out[HF_DIGEST_SIZE]);
+bool hf_mirror_has_failed(const struct hf_mirror_choice *choice,
+                          const struct hf_mirror_checkpoint *checkpoint);
+
+/* `doubt` is as in struct hf_mirror_work. HF_NOT_FOUND: no checkpoint is left. */
+HF_MUST_USE enum hf_status hf_mirror_choose(struct hf_mirror_choice *choice,
+                                            struct hf_files_by_uri *source,
+                                            struct hf_mirror_checkpoint *out,
+                                            struct hf_error *doubt, struct hf_error *err);
+
+#endif
