@@ -1,11 +1,14 @@
 /* `holdfast checkpoints mirror`: the command line of maintenance/mirror/mirror.h. */
 #include "base/quantity.h"
 #include "base/text.h"
+#include "base/uri.h"
 #include "cli/checkpoints/copy_access.h"
 #include "cli/checkpoints/mirror_jobs.h"
+#include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
+#include "cli/common/roots.h"
 #include "cli/common/settings.h"
 #include "maintenance/mirror/marks.h"
 #include "maintenance/mirror/mount_note.h"
@@ -127,6 +130,29 @@ static enum hf_status mirror_job(struct mirroring *m, size_t index, json_t *entr
     return status;
 }
 
+/* A daemon that mirrors to the same directory knows which marks it must have. The copying does not
+ * depend on the daemon's response. */
+static enum hf_status require_daemons_marks(const struct mirroring *m, struct hf_error *err)
+{
+    const char *to = hf_mirror_uri(m->mirror);
+    char own[HF_GC_FILES_PATH_MAX];
+    char daemons[HF_GC_FILES_PATH_MAX];
+    json_auto_t *answer = NULL;
+    enum hf_status status = HF_OK;
+
+    if (m->has_copied || hf_uri_local_path(to) == NULL || !hf_cli_daemon_is_source(m->cli) ||
+        hf_cli_get(m->cli, "/v1/mirror/jobs?limit=1", &answer, &(struct hf_error){0}) != HF_OK ||
+        !hf_uri_canonical(to, own, sizeof own) ||
+        !hf_uri_canonical(hf_json_text(answer, "target"), daemons, sizeof daemons) ||
+        strcmp(own, daemons) != 0)
+        return HF_OK;
+    const json_t *marks = json_object_get(answer, "marks");
+    for (size_t i = 0; status == HF_OK && i < json_array_size(marks); i++)
+        status = hf_mirror_require_mark(
+            to, hf_text_or(json_string_value(json_array_get(marks, i)), HF_MIRROR_TOP), err);
+    return status;
+}
+
 static int mirror_all(struct mirroring *m)
 {
     json_auto_t *entries = json_array();
@@ -136,6 +162,8 @@ static int mirror_all(struct mirroring *m)
         m->has_copied ? hf_mirror_require_content(hf_mirror_uri(m->mirror), &err) : HF_OK;
     if (status == HF_OK)
         status = hf_mirror_mount_require(&m->mount, &err);
+    if (status == HF_OK)
+        status = require_daemons_marks(m, &err);
     if (status == HF_OK)
         status = hf_cli_mirror_jobs_find(&m->jobs, &err);
     m->is_misused = status == HF_INVALID;

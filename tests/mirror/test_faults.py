@@ -31,6 +31,10 @@ def cli(*arguments):
     return done.returncode, done.stdout + done.stderr
 
 
+def daemon_options(site):
+    return "--holdfast", "-A", "--endpoint", f"http://127.0.0.1:{site.daemon.port}", "--token-file", site.write(f"{site.work}/token", ADMIN.encode())
+
+
 def settings_file(site, name="storage.yaml", **more):
     settings = {"s3.endpoint": site.s3.endpoint, "s3.access-key": "key", "s3.secret-key": "secret", "s3.path.style.access": "true", "s3.region": "us-east-1", **more}
     return site.write(f"{site.work}/{name}", "".join(f"{key}: {value}\n" for key, value in settings.items()).encode())
@@ -56,7 +60,8 @@ def test_nothing_is_copied_while_the_mount_is_absent(site, has_mount_point, rest
     other = Job(site, "b/orders", f"{site.work}/checkpoints")
     other.complete()
     assert ".holdfast-mirror is missing" in site.wait(lambda: other.entry("/v1/mirror/jobs").get("error"), "the failure")
-    assert not list(target.glob("*")) and target.exists() == has_mount_point
+    code, text = cli("checkpoints", "mirror", site.work / "checkpoints", target, *daemon_options(site))
+    assert code == 8 and not list(target.glob("*")) and target.exists() == has_mount_point, text
     volume.rename(target)
     site.wait(other.is_mirrored, "the copy after the mount")
 
@@ -239,6 +244,5 @@ def test_a_command_with_the_ha_source_continues_the_series_of_each_cluster(site)
         job.complete()
         site.wait(job.is_mirrored, "the first copy")
         site.checkpoint(job.directory, 2)
-    token = site.write(f"{site.work}/token", ADMIN.encode())
-    code, text = cli("checkpoints", "mirror", site.work / "checkpoints", target, "--holdfast", "-A", "--endpoint", f"http://127.0.0.1:{site.daemon.port}", "--token-file", token)
+    code, text = cli("checkpoints", "mirror", site.work / "checkpoints", target, *daemon_options(site))
     assert code == 0 and len(list(target.rglob("mirror-*"))) == 2 and len(list(target.glob("[ab]/*/point-*-2-*/_metadata"))) == 2, text
