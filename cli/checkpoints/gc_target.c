@@ -411,6 +411,7 @@ enum hf_status hf_gc_take_ended(const struct hf_cli *cli, struct hf_gc_target *t
     if (target->sweep.settings.state == HF_GC_RUNNING)
         return hf_error_set(err, HF_CONFLICT, "--ended: the job is still running");
     target->sweep.settings.state = HF_GC_ENDED;
+    target->is_declared_ended = true;
     return HF_OK;
 }
 

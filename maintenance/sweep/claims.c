@@ -28,10 +28,21 @@ struct reading {
     const struct hf_gc_history *run;
 };
 
+static uint64_t time_of(const json_t *times, const char *job_path)
+{
+    return (uint64_t)json_integer_value(json_object_get(times, job_path));
+}
+
+static void raise_time(json_t *times, const char *job_path, uint64_t time_ms)
+{
+    if (time_of(times, job_path) < time_ms)
+        json_object_set_new_nocheck(times, job_path, json_integer((json_int_t)time_ms));
+}
+
+/* A retention expires all checkpoints of a job together. */
 static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
 {
     const struct reading *r = arg;
-    const json_int_t time_ms = (json_int_t)r->run->marks.changed_ms;
     char path[HF_GC_FILES_PATH_MAX];
 
     if (!entry->is_file || entry->root > 0 || !hf_gc_is_metadata(entry->path) ||
@@ -39,12 +50,12 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
         return HF_OK;
     hf_location_parent(path, path);
     hf_location_parent(path, path);
-    if (json_integer_value(json_object_get(r->removals->times, path)) < time_ms)
-        json_object_set_new_nocheck(r->removals->times, path, json_integer(time_ms));
+    raise_time(r->removals->checkpoint_times, path, entry->modified_ms);
+    if (r->run->head.is_tree || r->run->head.removes_last)
+        raise_time(r->removals->run_times, path, r->run->marks.changed_ms);
     return HF_OK;
 }
 
-/* A retention expires all checkpoints of a job together. */
 static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
 {
     struct reading *r = arg;
@@ -52,7 +63,7 @@ static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
     struct hf_error ignored;
 
     r->run = run;
-    if ((run->head.is_tree || run->head.removes_last) && !run->marks.undone)
+    if (!run->marks.undone)
         (void)!hf_gc_plan_read(r->store, run->id, &head, on_entry, r, &ignored);
     return HF_OK;
 }
@@ -69,18 +80,19 @@ static void read_plans(struct hf_removals *removals, struct hf_gc_store *store)
                               &(struct reading){.removals = removals, .store = store}, &ignored);
 }
 
-uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *files,
-                          struct hf_gc_store *store, const char *job_path)
+struct hf_removal hf_removals_find(struct hf_removals *removals, struct hf_gc_files *files,
+                                   struct hf_gc_store *store, const char *job_path)
 {
     hf_auto_free struct hf_gc_store *above = hf_calloc(1, sizeof *above);
     char path[HF_GC_FILES_PATH_MAX];
 
     if (removals->read == NULL) {
         removals->read = json_object();
-        removals->times = json_object();
+        removals->run_times = json_object();
+        removals->checkpoint_times = json_object();
     }
     if (above == NULL || hf_gc_path(path, NULL, "%s", job_path) != HF_OK)
-        return 0;
+        return (struct hf_removal){0};
     if (store != NULL)
         read_plans(removals, store);
     for (char *slash; (slash = strrchr(path, '/')) != NULL;) {
@@ -91,12 +103,14 @@ uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *file
         if (removals->may_have_plans == NULL || removals->may_have_plans(removals->arg, path))
             read_plans(removals, above);
     }
-    return (uint64_t)json_integer_value(json_object_get(removals->times, job_path));
+    return (struct hf_removal){time_of(removals->run_times, job_path),
+                               time_of(removals->checkpoint_times, job_path)};
 }
 
 void hf_removals_release(struct hf_removals *removals)
 {
     json_decref(removals->read);
-    json_decref(removals->times);
-    removals->read = removals->times = NULL;
+    json_decref(removals->run_times);
+    json_decref(removals->checkpoint_times);
+    removals->read = removals->run_times = removals->checkpoint_times = NULL;
 }

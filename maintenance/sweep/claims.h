@@ -1,6 +1,6 @@
 /* maintenance/sweep/claims.h: Flink deletes a claimed checkpoint when it is subsumed, and leaves the
- * shared files that the claiming job still uses. A job's directory with shared files and no checkpoint
- * is therefore evidence of a claim, unless the claimant is known or Holdfast has removed the last
+ * shared files that the claiming job still uses. A job's directory with shared files and no later
+ * checkpoint is therefore evidence of a claim, unless the claimant is known or Holdfast has removed that
  * checkpoint itself. The GC plans show the latter. storage_review.c applies this rule. */
 #ifndef HF_MAINTENANCE_SWEEP_CLAIMS_H
 #define HF_MAINTENANCE_SWEEP_CLAIMS_H
@@ -15,19 +15,27 @@
 /* Whether the root is the daemon's record of a job that was restored from this directory. */
 bool hf_claim_is_recorded(const struct hf_root *root, const char *job_uri);
 
-/* When runs removed the last checkpoints of jobs. Zeroed at first. */
+/* What runs have removed in one job's directory. 0: no plan that can be read shows it. */
+struct hf_removal {
+    /* When the latest run that left the job without a checkpoint was written. */
+    uint64_t last_run_ms;
+    /* When the latest of the removed checkpoints was written. */
+    uint64_t checkpoint_ms;
+};
+
+/* The removals of many jobs. Zeroed at first. */
 struct hf_removals {
     /* Whether the directory with this path may have a `.holdfast`. NULL: any may. */
     bool (*may_have_plans)(const void *arg, const char *directory);
     const void *arg;
     /* Private: the directories whose plans were read, and the times by the path of the job. */
     json_t *read;
-    json_t *times;
+    json_t *run_times;
+    json_t *checkpoint_times;
 };
-/* Returns when the last such run for the job's directory was written; 0: there is none that can be
- * read. It reads the plans of `store`, which may be NULL, and those in all directories above. */
-uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *files,
-                          struct hf_gc_store *store, const char *job_path);
+/* Reads the plans of `store`, which may be NULL, and those in all directories above. */
+struct hf_removal hf_removals_find(struct hf_removals *removals, struct hf_gc_files *files,
+                                   struct hf_gc_store *store, const char *job_path);
 void hf_removals_release(struct hf_removals *removals);
 
 #endif

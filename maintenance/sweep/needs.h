@@ -33,6 +33,10 @@ struct hf_gc_needs {
     /* The job's own checkpoints: how many are kept, and the sum for hf_stored_roots_expect. */
     uint64_t kept_count;
     uint64_t own_sum;
+    /* When the latest kept one was written. */
+    uint64_t kept_ms;
+    /* The names of the directories of merged files that those use which no source lists. */
+    struct hf_gc_refs unlisted_merged;
     struct hf_stored_roots *stored;
     enum { HF_GC_NOT_SEARCHED, HF_GC_SEARCHED_NEIGHBOURS, HF_GC_SEARCHED_WIDELY } searched;
     /* The index of the last changelog directory around which the storage was searched. */

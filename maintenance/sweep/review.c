@@ -17,6 +17,7 @@ void hf_gc_needs_free(struct hf_gc_needs *needs)
     hf_location_release(&needs->here);
     hf_location_release(&needs->registered);
     hf_roots_release(&needs->unknown_copy);
+    hf_gc_refs_release(&needs->unlisted_merged);
     hf_free(needs->limits);
     hf_free(needs);
 }
@@ -87,6 +88,48 @@ bool hf_gc_review_is_discarded(void *arg, const struct hf_gc_checkpoint *checkpo
     return !is_later(target->needs, checkpoint->id, checkpoint->modified_ms);
 }
 
+struct unlisted {
+    const struct hf_metadata_visitor *plan;
+    struct hf_gc_refs *merged;
+};
+
+static struct hf_bytes last_segment(struct hf_bytes path)
+{
+    while (path.size > 0 && path.data[path.size - 1] == '/')
+        path.size--;
+    const uint8_t *slash = path.size > 0 ? memrchr(path.data, '/', path.size) : NULL;
+    return slash != NULL ? (struct hf_bytes){slash + 1, path.size - (size_t)(slash + 1 - path.data)}
+                         : path;
+}
+
+static enum hf_status on_unlisted_handle(void *arg, const struct hf_metadata_handle *handle)
+{
+    const struct unlisted *u = arg;
+
+    return u->plan->handle(u->plan->arg, handle);
+}
+
+static enum hf_status on_unlisted_directory(void *arg, struct hf_bytes uri, bool shared)
+{
+    const struct unlisted *u = arg;
+    const enum hf_status status = hf_gc_refs_add(u->merged, last_segment(uri));
+
+    return status == HF_OK ? u->plan->folder(u->plan->arg, uri, shared) : status;
+}
+
+/* A checkpoint that no source lists may be that of another job with this ID. The end or restart of the
+ * known job does not close the merged files of that job. */
+static bool may_be_merged_by_namesake(const struct hf_gc_target *target,
+                                      const struct hf_gc_entry *entry)
+{
+    const char *slash = strrchr(entry->path, '/');
+
+    if (target->is_declared_ended || slash == NULL || HF_MUTANT(gc_frees_merged_files_of_namesake))
+        return false;
+    const struct hf_bytes parent = {(const uint8_t *)entry->path, (size_t)(slash - entry->path)};
+    return hf_gc_refs_has(&target->needs->unlisted_merged, last_segment(parent));
+}
+
 enum hf_status hf_gc_review_read(void *arg, const char *folder,
                                  const struct hf_gc_checkpoint *checkpoint, bool is_discarded,
                                  const struct hf_metadata_source *source,
@@ -94,20 +137,28 @@ enum hf_status hf_gc_review_read(void *arg, const char *folder,
 {
     const struct hf_gc_target *target = arg;
     struct hf_gc_needs *needs = target->needs;
-    const struct hf_gc_checkpoint unlisted = {0};
-    const struct hf_stored_checkpoint one = {
-        .files = is_discarded ? NULL : target->sweep.files,
-        .storage_uri = target->uri,
-        .folder = folder,
-        .checkpoint = checkpoint != NULL ? checkpoint : &unlisted,
-        .source = source,
-        .next = plan};
+    const struct hf_gc_checkpoint unknown = {0};
+    struct hf_stored_checkpoint one = {.files = is_discarded ? NULL : target->sweep.files,
+                                       .storage_uri = target->uri,
+                                       .folder = folder,
+                                       .checkpoint = checkpoint != NULL ? checkpoint : &unknown,
+                                       .source = source,
+                                       .next = plan};
 
     if (needs == NULL || needs->stored == NULL)
         return hf_gc_metadata_read_linked(one.files, folder, source, plan, err);
-    if (checkpoint != NULL) {
-        needs->kept_count += !is_discarded;
+    const struct hf_metadata_visitor unlisted = {
+        .arg = &(struct unlisted){plan, &needs->unlisted_merged},
+        .handle = on_unlisted_handle,
+        .folder = on_unlisted_directory};
+    if (checkpoint != NULL)
         needs->own_sum += hf_stored_checkpoint_sum(checkpoint->id);
+    if (checkpoint != NULL && !is_discarded) {
+        needs->kept_count++;
+        if (needs->kept_ms < checkpoint->modified_ms)
+            needs->kept_ms = checkpoint->modified_ms;
+        if (!hf_gc_ids_have(target->sweep.listed, target->sweep.listed_count, checkpoint->id))
+            one.next = &unlisted;
     }
     return hf_stored_roots_parse(needs->stored, &one, err);
 }
@@ -252,20 +303,22 @@ static enum hf_gc_reason review_on_storage(struct hf_gc_target *target, size_t r
 {
     struct hf_gc_needs *needs = target->needs;
     struct hf_removals removals = {.arg = NULL};
-    struct hf_storage_review review = {.stored = needs->stored,
-                                       .files = target->sweep.files,
-                                       .job_uri = target->uri,
-                                       .directories = target->sweep.roots,
-                                       .job = target->sweep.settings.job,
-                                       .state = target->sweep.settings.state,
-                                       .is_claim_excluded = needs->kept_count > 0 ||
-                                                            needs->is_unclaimed ||
-                                                            needs->has_recorded_claim,
-                                       .removals = &removals,
-                                       .store = &target->store,
-                                       .each_file = list_again,
-                                       .arg = target,
-                                       .claims = needs->claims};
+    struct hf_storage_review review = {
+        .stored = needs->stored,
+        .files = target->sweep.files,
+        .job_uri = target->uri,
+        .directories = target->sweep.roots,
+        .job = target->sweep.settings.job,
+        .state = target->sweep.settings.state,
+        .is_claim_excluded = needs->is_unclaimed || needs->has_recorded_claim,
+        .has_ended = target->sweep.settings.state == HF_GC_ENDED && !target->is_declared_ended,
+        .has_checkpoint = needs->kept_count > 0,
+        .checkpoint_ms = needs->kept_ms,
+        .removals = &removals,
+        .store = &target->store,
+        .each_file = list_again,
+        .arg = target,
+        .claims = needs->claims};
     const bool is_wide = needs->goal < HF_GC_DISCARD_EXCLUSIVE || reason != HF_GC_DISCARDED ||
                          hf_is_changelog_file(root, entry->path);
 
@@ -319,6 +372,8 @@ enum hf_gc_reason hf_gc_review_file(void *arg, size_t root, const struct hf_gc_e
     if (reason == HF_GC_DISCARDED && hf_gc_chk_parse(top, &id) &&
         is_later(needs, id, entry->modified_ms))
         return HF_GC_PENDING;
+    if (may_be_merged_by_namesake(target, entry))
+        return HF_GC_FOLDER_IN_USE;
     struct hf_need need = need_of_roots(target, root, entry);
     if (HF_MUTANT(gc_ignores_roots))
         return reason;

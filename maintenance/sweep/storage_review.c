@@ -1,6 +1,7 @@
 #include "maintenance/sweep/storage_review.h"
 
 #include "base/mutant.h"
+#include "maintenance/roots/locations.h"
 
 #include <string.h>
 
@@ -26,14 +27,18 @@ static struct hf_need need_of(const struct hf_storage_review *review, size_t roo
     return corrupt != NULL ? (struct hf_need){HF_NEED_UNKNOWN, NULL, corrupt} : need;
 }
 
+/* A file that the checkpoint during which it is written references, or none. */
+static bool is_plain(const struct hf_gc_entry *entry)
+{
+    return strncmp(entry->path, "shared/", 7) == 0 && strchr(entry->path + 7, '/') == NULL;
+}
+
 /* The recorded end or restart of one job says nothing about another job with its ID. That job may still
  * append to merged files, and reference a materialization later. */
 static bool may_be_in_use(const struct hf_storage_review *review, const struct hf_gc_entry *entry)
 {
-    const bool is_plain =
-        strncmp(entry->path, "shared/", 7) == 0 && strchr(entry->path + 7, '/') == NULL;
-
-    return review->state != HF_GC_UNKNOWN && !is_plain && strncmp(entry->path, "chk-", 4) != 0 &&
+    return review->state != HF_GC_UNKNOWN && !is_plain(entry) &&
+           strncmp(entry->path, "chk-", 4) != 0 &&
            hf_stored_roots_unexplained(review->stored, review->job, false) != NULL;
 }
 
@@ -49,22 +54,32 @@ static bool is_claimable(const struct hf_gc_entry *entry)
            !HF_MUTANT(gc_vanished_checkpoint_is_no_claim);
 }
 
-/* A job that uses the changelog may only have the same ID, so it is no claimant of the other files. */
+/* A job that uses the changelog may only have the same ID, so it is no claimant of the other files. The
+ * job's own checkpoints explain the use of a file that is not later than they are. */
 static enum hf_status find_claimant(void *arg, size_t root, const struct hf_gc_entry *entry,
                                     enum hf_gc_reason reason)
 {
     struct hf_storage_review *review = arg;
+    struct hf_claim_evidence *claims = &review->claims;
 
-    if (!is_claimable(entry) ||
-        (reason != HF_GC_NAMED && need_of(review, root, entry).kind != HF_NEEDED))
+    if (!is_claimable(entry))
         return HF_OK;
-    review->claims.has_changelog_claimant = true;
+    const bool is_later = entry->modified_ms > review->checkpoint_ms;
+    if ((reason != HF_GC_NAMED || !is_later) && need_of(review, root, entry).kind != HF_NEEDED) {
+        if (reason != HF_GC_NAMED && entry->modified_ms > claims->unreferenced_ms &&
+            hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))))
+            claims->unreferenced_ms = entry->modified_ms;
+        return HF_OK;
+    }
+    claims->has_changelog_claimant = true;
     if (hf_is_changelog_file(root, entry->path) && !HF_MUTANT(gc_namesake_is_a_claimant))
         return HF_OK;
-    review->claims.has_state_claimant = true;
+    claims->has_state_claimant = true;
     return HF_EXISTS;
 }
 
+/* Beside a kept checkpoint, only a file that was written after it shows that a later one is gone. That
+ * one may also have been the first to reference an earlier merged or task-owned file. */
 static bool may_be_claimed(struct hf_storage_review *review, size_t root,
                            const struct hf_gc_entry *entry)
 {
@@ -72,17 +87,25 @@ static bool may_be_claimed(struct hf_storage_review *review, size_t root,
 
     if (review->is_claim_excluded || !is_claimable(entry))
         return false;
+    if (review->has_checkpoint &&
+        (!review->has_ended || HF_MUTANT(gc_earlier_checkpoint_excludes_claim) ||
+         (is_plain(entry) && entry->modified_ms < review->checkpoint_ms)))
+        return false;
     if (!claims->is_known) {
         review->each_file(review->arg, find_claimant, review);
-        if (!claims->has_state_claimant)
-            claims->removed_ms = hf_removals_find(review->removals, review->files, review->store,
-                                                  review->directories[0]);
         claims->is_known = true;
+        if (!claims->has_state_claimant &&
+            (!review->has_checkpoint || claims->unreferenced_ms > review->checkpoint_ms))
+            claims->removed = hf_removals_find(review->removals, review->files, review->store,
+                                               review->directories[0]);
     }
-    const bool has_claimant =
-        claims->has_state_claimant ||
-        (claims->has_changelog_claimant && hf_is_changelog_file(root, entry->path));
-    return !has_claimant && entry->modified_ms > claims->removed_ms;
+    if (claims->has_state_claimant ||
+        (claims->has_changelog_claimant && hf_is_changelog_file(root, entry->path)))
+        return false;
+    if (!review->has_checkpoint)
+        return entry->modified_ms > claims->removed.last_run_ms;
+    return claims->unreferenced_ms > review->checkpoint_ms &&
+           claims->unreferenced_ms > claims->removed.checkpoint_ms;
 }
 
 /* ---------------------------------------------------------------------------- the rules */

@@ -26,9 +26,14 @@ struct hf_storage_review {
     /* The job's ID and state. */
     const char *job;
     enum hf_gc_state state;
-    /* Rule 4 does not apply: the job has a checkpoint, the daemon has recorded the claimant, or the
+    /* Rule 4 does not apply: the job's checkpoints expire, the daemon has recorded the claimant, or the
      * user states that there is none. */
     bool is_claim_excluded;
+    /* Whether the job keeps a checkpoint, and when the latest was written. */
+    bool has_checkpoint;
+    uint64_t checkpoint_ms;
+    /* The HA sources show that the job has ended. With a checkpoint, rule 4 applies only then. */
+    bool has_ended;
     /* For rule 4. `store` may be NULL. */
     struct hf_removals *removals;
     struct hf_gc_store *store;
@@ -41,7 +46,9 @@ struct hf_storage_review {
         bool is_known;
         bool has_state_claimant;
         bool has_changelog_claimant;
-        uint64_t removed_ms;
+        /* When the latest unreferenced state file was written. */
+        uint64_t unreferenced_ms;
+        struct hf_removal removed;
     } claims;
 };
 

@@ -42,6 +42,8 @@ struct hf_gc_target {
     char roots[HF_GC_ROOTS_MAX][HF_GC_FILES_PATH_MAX];
     /* The user deletes the only checkpoint in the directory. */
     bool removes_last;
+    /* The user states that no job runs in the directory. */
+    bool is_declared_ended;
 };
 
 /* NULL: no memory. */

@@ -319,6 +319,7 @@ enum hf_status hf_gc_target_fill(struct hf_gc_target *target,
     target->needs->goal = facts->goal;
     target->needs->is_unclaimed = facts->is_unclaimed;
     target->needs->unknown.cause = "";
+    hf_gc_refs_init(&target->needs->unlisted_merged, HF_GC_REFS_MAX);
     enum hf_status status = read_references(&f);
     for (size_t i = 0; status == HF_OK && i < f.copies.count; i++)
         f.residents[i].root = &f.copies.at[i];

@@ -105,11 +105,17 @@ static void review_job(struct hf_surveying *s, struct hf_surveyed *d, struct hf_
         .directories = directories,
         .job = d->is.job,
         .state = d->planned_state,
-        .is_claim_excluded = d->is.checkpoint_count > 0 || s->options->is_unclaimed ||
-                             has_recorded_claim(s, d->is.job, uri),
+        .is_claim_excluded = (d->is.checkpoint_count > 0 && d->is.is_expired) ||
+                             s->options->is_unclaimed || has_recorded_claim(s, d->is.job, uri),
+        .has_checkpoint = d->is.checkpoint_count > 0,
+        .has_ended = d->is.state == HF_SURVEY_ENDED,
         .removals = removals,
         .each_file = each_file,
         .arg = &r};
+    for (size_t i = 0; i < d->is.checkpoint_count; i++) {
+        if (r.review.checkpoint_ms < d->is.checkpoints[i].modified_ms)
+            r.review.checkpoint_ms = d->is.checkpoints[i].modified_ms;
+    }
     for (; r.root < HF_COUNT_OF(r.parts) && r.parts[r.root] != NULL; r.root++)
         hf_records_each(&r.parts[r.root]->records, review_file, &r);
 }

@@ -203,9 +203,9 @@ class Discards(Scenario):
         """The job's last discard is finished before its sweep is due."""
         self.sandbox.reset({"gc.policy": "clean", "gc.interval": "30d", "gc.min-age": "3h"})  # no periodic sweep
         job = PluginJob(self, "orders", JOB_A, self.cp1)
+        garbage = job.shared_file()
         retained = job.complete(2, deletes=job.complete(1), reports=False)
         self.run_daemon_for(40 * MINUTE)
-        garbage = job.shared_file()
         job.cancel()
         self.run_daemon_for(16 * HOUR)
         self.assert_deleted(garbage)

@@ -197,6 +197,42 @@ class Claims(Evidence):
             command(self.cp1, "--unclaimed")
             self.assert_deleted(shared)
 
+    def test_files_after_the_remaining_checkpoint_show_a_claim_outside_the_search(self):
+        def daemon(_directory):
+            self.wait(2 * DAY)
+            self.run_daemon_for(2 * HOUR)
+
+        def by_name(_directory):
+            self.clock.advance(wall=2 * DAY)
+            self.prepare("gc", "run", "blue", JOB_A)
+
+        for command in (daemon, by_name, lambda directory: self.retain(directory, "--no-ha", "--keep", "1")):
+            self.reset("clean", interval="1h")
+            blue = PluginJob(self, "blue", JOB_A, self.deep)
+            garbage, materialized = blue.shared_file(), self.state_file(f"{blue.directory}/taskowned")
+            self.wait(HOUR)
+            self.checkpoint(blue.directory, 1)
+            self.wait(60)
+            lent = [blue.shared_file(), materialized]
+            claimed = blue.complete(2, lent)
+            self.daemon.run_timers(rounds=2)  # the daemon schedules the job's sweeps
+            blue.cancel()
+            green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, lent)
+            shutil.rmtree(claimed)
+            command(self.deep)
+            self.assert_intact(green)
+            self.assert_deleted(garbage)
+        self.sweep(self.deep, "--unclaimed")
+        self.assert_deleted(*lent)
+
+    def test_the_deletion_of_the_newest_checkpoint_releases_its_files(self):
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.clock.advance(wall=HOUR)
+        newest = self.checkpoint(f"{self.cp1}/{JOB_A}", 2, [shared := self.state_file(f"{self.cp1}/{JOB_A}/shared")])
+        self.prepare("checkpoints", "delete", newest, "--ended")
+        self.retain(self.cp1, "--no-ha", "--keep", "1")
+        self.assert_deleted(shared)
+
     def test_the_rest_is_garbage_once_the_claimant_is_found(self):
         for command in (self.sweep, lambda directory: self.retain(directory, "--no-ha")):
             self.reset()

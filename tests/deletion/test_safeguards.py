@@ -44,10 +44,24 @@ class ReusedJobId(Scenario):
         self.daemon.run_timers(1)
         self.assert_only_garbage_was_swept()
 
-    def test_control_merged_file_after_the_last_checkpoint_has_aged(self):
+    def test_only_the_ended_option_frees_a_merged_file_after_the_last_checkpoint_has_aged(self):
         self.clock.advance(wall=2 * HOUR)
         self.prepare("gc", "run", "orders", JOB_A)
-        self.assert_deleted(self.open_file, self.garbage)
+        self.assert_only_garbage_was_swept()
+        self.prepare("gc", "run", "orders", JOB_A, "--ended")
+        self.assert_deleted(self.open_file)
+
+    def test_a_restart_frees_only_the_merged_files_of_listed_checkpoints(self):
+        own = f"{self.directory}/taskowned/job_{JOB_A}_tm_1"
+        closed = self.state_file(own)
+        self.clock.advance(wall=8 * HOUR)
+        job = PluginJob(self, "billing", JOB_A, self.cp1)
+        checkpoint = f"{self.directory}/chk-7"
+        self.storage.write(f"{checkpoint}/_metadata", flink_format.metadata(7, self.uri(self.state_file(checkpoint)), [], self.uri(own)))
+        job.register(checkpoint)
+        self.prepare("gc", "run", "billing", JOB_A)
+        self.assert_only_garbage_was_swept()
+        self.assert_deleted(closed)
 
 
 class RunningJob(Scenario):
