@@ -13,6 +13,7 @@
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
+#include "maintenance/sweep/review.h"
 
 #include <inttypes.h>
 
@@ -151,7 +152,10 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
         hf_gc_cli_plan_summary(p);
     const struct hf_gc_target *target = p->plan.target; /* the planning may have replaced it */
     uint64_t planned = hf_gc_planning_sum(p->plan.count, HF_GC_DELETE);
-    if (status != HF_OK || planned == 0 || !confirm(p, planned, out_code)) {
+    const bool is_confirmed = status == HF_OK && (planned == 0 || confirm(p, planned, out_code));
+    if (is_confirmed)
+        status = hf_gc_review_note_claims(target, err);
+    if (status != HF_OK || planned == 0 || !is_confirmed) {
         forget_plan(p, id);
         if (status == HF_OK && !p->show)
             *out_code = tell_run(p, "", &done, trash);

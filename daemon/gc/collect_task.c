@@ -18,6 +18,7 @@
 #include "maintenance/sweep/planning.h"
 #include "loop/clock.h"
 #include "store/clusters.h"
+#include "maintenance/sweep/review.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -534,6 +535,8 @@ static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_targ
     hf_gc_store_id(id);
     snprintf(task->result.plan_id, sizeof task->result.plan_id, "%.25s" HF_COLLECT_PLAN_SUFFIX, id);
     status = hf_gc_planning_store(p, task->result.plan_id, task->result.trash, &task->err);
+    if (status == HF_OK)
+        status = hf_gc_review_note_claims(p->target, &task->err);
     take_counts(task, p);
     task->result.waiting = p->released ? p->waiting : 0;
     if (status == HF_OK && p->marks.unreadable > 0)

@@ -17,6 +17,7 @@
 #include <string.h>
 
 enum { NAME_SIZE = 256, KEY_SIZE = 3 * NAME_SIZE };
+enum { HA_FILE_SIZE_MIN = 256, JAVA_STREAM_FIRST_BYTE = 0xac };
 
 /* What the path of an HA file, or of the directory of a job's JARs or objects, shows. */
 struct ha_path {
@@ -154,6 +155,8 @@ void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *
         explain(stored, "running", root->cluster, "");
     if (root->kind == HF_ROOT_HANDLE)
         explain(stored, "file", "", hf_location_name(root->uri));
+    if (root->object[0] != '\0')
+        explain(stored, "file", "", hf_location_name(root->object));
     explain_directory(stored, root->kind == HF_ROOT_HANDLE ? root->uri : root->object);
 }
 
@@ -273,11 +276,22 @@ static bool is_in_configured_root(const struct hf_stored_roots *stored, const ch
     return false;
 }
 
+/* A truncated file still begins as a Java stream or with zeros, and an overwritten one keeps its size. */
+static bool is_not_flinks(struct hf_stored_roots *stored, const char *uri)
+{
+    hf_auto_buf struct hf_buf content = HF_BUF(HA_FILE_SIZE_MIN - 1);
+    struct hf_error ignored;
+
+    return hf_files_by_uri_read(stored->options.storages, uri, &content, &ignored) == HF_OK &&
+           content.size > 0 && content.data[0] != JAVA_STREAM_FIRST_BYTE && content.data[0] != 0;
+}
+
 /* Only the content shows which job such a file belongs to. */
 static void note_unattributed(struct hf_stored_roots *stored, const struct ha_path *ha,
                               const char *uri, const struct hf_error *why)
 {
-    if (stored->unread.status != HF_OK || HF_MUTANT(stored_skips_unread_ha_files))
+    if (stored->unread.status != HF_OK || HF_MUTANT(stored_skips_unread_ha_files) ||
+        (why->status == HF_CORRUPT && is_not_flinks(stored, uri)))
         return;
     if (why->status == HF_CORRUPT)
         hf_error_set(

@@ -144,8 +144,6 @@ enum hf_status hf_gc_planning_store(struct hf_gc_planning *p, const char *id, bo
     else
         status = hf_gc_planning_make(p, err);
     if (status == HF_OK)
-        status = hf_gc_review_note_claims(p->target, err);
-    if (status == HF_OK)
         status = hf_gc_store_sync(p->file, path, err);
     fclose(p->file);
     p->file = NULL;

@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 
+from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.ha_store import Pointer
 from tests.deletion.sandbox import CRON
@@ -349,7 +350,7 @@ class Notes(Evidence):
 
 class UnexplainedHaFiles(Evidence):
     def test_a_corrupt_ha_file_stops_a_retention_and_a_deletion(self):
-        for damage in (lambda data: data[:len(data) // 2], lambda data: b"", lambda data: bytes(len(data))):
+        for damage in (lambda data: data[:len(data) // 2], lambda data: b"", lambda data: bytes(len(data)), lambda data: b"x" * len(data)):
             self.reset()
             self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
             for path, data in self.storage.snapshot(self.storage.ha_directory).items():
@@ -367,6 +368,19 @@ class UnexplainedHaFiles(Evidence):
         ended = self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
         self.retain(self.cp1, *self.zookeeper.options, "--apply")
         self.assert_deleted(ended)
+
+    def test_the_object_of_a_pending_discard_does_not_hold_the_trash(self):
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        discarded, now = self.checkpoint(job.directory, 1), self.clock.now_ms()
+        path = f"{self.storage.ha_directory}/orders/checkpoints_{JOB_A}/checkpoint-1-0123456789ab-1-0123abcd"
+        self.storage.write(path, flink_format.completed_checkpoint(1, self.uri(discarded), now, True))
+        job.session.add_checkpoint(JOB_A, Pointer(1, self.uri(discarded), True, object=self.uri(path)), now, now)
+        job.complete(2)
+        job.cancel(delete_cluster=True)
+        self.clock.advance(wall=HOUR)
+        run = self.undo_id(self.prepare("checkpoints", "delete", discarded, "--ended"))
+        require(any(root["object"] for root in self.daemon.get("/v1/roots")["roots"]), "no discard is pending")
+        self.check(self.holdfast("gc", "purge", run).code == 0, "the purge failed")
 
     def test_a_running_cluster_does_not_explain_the_files_of_another_with_its_id(self):
         self.store_job(self.kubernetes, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))

@@ -448,7 +448,7 @@ def collect_all(world: World, rng: random.Random) -> None:
             options = _changelog_options(world, rng, directory, other_host=False)
             arguments = ["gc", "run", "--job-folder", world.storage.uri(directory), "--ended", "--unclaimed", "--delete", *source_options(_named_sources(world)), *options]
             while _recreate_deleted_directory(world, commands.run(world, rng, actor, arguments).result.output):
-                pass
+                os.makedirs(directory, exist_ok=True)  # the first run may have removed it, and left files in the changelog
             swept |= {directory, world.changelog_directory(os.path.basename(directory))}
     if garbage := [path for path in _garbage(world) if job_directory(path) in swept]:
         world.report("GARBAGE remains after gc run", garbage[:3])
