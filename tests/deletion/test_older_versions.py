@@ -153,6 +153,12 @@ class Mirrors(OlderData):
             os.unlink(shared)
             self.check(self.holdfast("checkpoints", "verify", self.uri(max(points))).code == CORRUPT, "the missing file was not reported")
 
+    def mirror_until_tidy(self):
+        """The second run follows the grace period of the shared files."""
+        for _ in range(2):
+            self.succeed(*self.mirror_command(keep=2))
+            self.clock.advance(wall=HOUR)
+
     def test_the_command_continues_a_mirror(self):
         for _ in self.each("command"):
             self.succeed(*self.mirror_command(keep=2))
@@ -160,13 +166,13 @@ class Mirrors(OlderData):
             source, copy = self.shared_file()
             self.clock.advance(wall=HOUR)
             self.checkpoint(f"{self.cp1}/{JOB_A}", 3, [source])
-            self.succeed(*self.mirror_command(keep=2))
+            self.mirror_until_tidy()
             self.assert_points(2, 3)
             self.check(self.shared_file() == (source, copy), "the shared file was copied again")
 
     def test_the_command_completes_an_interrupted_copy(self):
         for _ in self.each("interrupted"):
-            self.succeed(*self.mirror_command(keep=2))
+            self.mirror_until_tidy()
             self.assert_points(2, 3)
 
     def test_the_daemon_continues_a_mirror(self):

@@ -16,7 +16,7 @@ import uuid
 from collections.abc import Callable
 from pathlib import Path
 
-from tests.deletion import flink_format
+from tests.deletion import flink_format, mirror_format
 from tests.lib.loopback_http import Request, Response
 from tests.deletion.programs import HOLDFAST
 from tests.lib import messages
@@ -298,6 +298,7 @@ class Archives(Base):
         for ending, copied in (os.path.basename(self.shared[3]), 1), ("/_metadata", 0), ("", 21):
             for key in self.mirrored(ending):
                 self.archive(key, "GLACIER")
+            self.bucket.objects.update(mirror_format.expired_notes(self.mirrored()))
             self.assertEqual(self.mirror("--keep", "1"), (copied, 1, 1))
             self.holdfast("checkpoints", "verify", uri("dr"))
             self.assertEqual(len(self.mirrored()), 23)
