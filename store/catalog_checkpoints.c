@@ -72,11 +72,13 @@ size_t hf_retention_plan(const struct hf_checkpoint_info *entries, size_t count,
 }
 
 /* Whether a commit is a repeated one. A quarantine that came in between does not make it
- * another checkpoint. */
+ * another checkpoint, and neither does the start time of a restored one (retention_apply). */
 static bool checkpoint_same(const struct hf_checkpoint_info *a, const struct hf_checkpoint_info *b)
 {
-    return a->id == b->id && a->started_ms == b->started_ms && a->completed_ms == b->completed_ms &&
-           a->size == b->size && a->discard_on_subsume == b->discard_on_subsume &&
+    return a->id == b->id &&
+           (a->started_ms == b->started_ms || (a->completed_ms == 0 && b->started_ms == 0)) &&
+           a->completed_ms == b->completed_ms && a->size == b->size &&
+           a->discard_on_subsume == b->discard_on_subsume &&
            hf_bytes_equal(a->pointer, b->pointer) && hf_bytes_equal(a->properties, b->properties) &&
            hf_bytes_equal(a->inline_, b->inline_);
 }
@@ -160,6 +162,10 @@ static enum hf_status retention_apply(struct hf_edit e, const char *job,
     for (size_t i = 0; i < count; i++) {
         if (!leaves[i])
             continue;
+        /* A restored checkpoint has no times. Its discard needs one that survives the job, to spare
+         * a later checkpoint at the same path. */
+        if (entries[i].started_ms == 0 && entries[i].completed_ms == 0)
+            entries[i].started_ms = commit->checkpoint.completed_ms;
         checkpoint_leave(e, job, &entries[i]);
         out->subsumed[out->subsumed_count++] = entries[i].id;
     }

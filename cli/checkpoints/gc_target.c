@@ -294,9 +294,9 @@ static enum hf_status take_discards(struct hf_gc_target *target, const json_t *l
 
     json_array_foreach(json_object_get(lists, "discards"), i, entry)
     {
-        struct hf_gc_discard discard = {
-            .uri = hf_cli_text(entry, "pointer", ""),
-            .written_by_ms = (uint64_t)hf_json_int(entry, "completed_ms")};
+        const char *time = hf_json_int(entry, "completed_ms") != 0 ? "completed_ms" : "started_ms";
+        struct hf_gc_discard discard = {.uri = hf_cli_text(entry, "pointer", ""),
+                                        .written_by_ms = (uint64_t)hf_json_int(entry, time)};
         if (status == HF_OK)
             status = hf_gc_target_add_discard(target, &discard, err);
     }

@@ -176,7 +176,7 @@ bool hf_collect_borrowers(struct hf_collect_task *task, struct hf_keyspace ks, c
 
 /* The latest time at which the _metadata of a discard can have been written. The completion of the
  * job's next checkpoint allows for a storage whose clock is ahead. A restored checkpoint has no
- * completion time, and was written before its discard was recorded. */
+ * completion time. It was written before its discard's start time, if any, and before that was recorded. */
 static uint64_t written_by(struct hf_keyspace ks, const struct hf_collect_task *task,
                            const struct hf_walk *at, const struct hf_checkpoint_info *discard,
                            uint64_t now_ms)
@@ -200,6 +200,8 @@ static uint64_t written_by(struct hf_keyspace ks, const struct hf_collect_task *
         return next.completed_ms;
     if (discard->completed_ms != 0)
         return discard->completed_ms;
+    if (discard->started_ms != 0)
+        return discard->started_ms;
     uint64_t recorded_ms = hf_times_of(ks, at->entry.mod_revision, now_ms);
     return recorded_ms != 0 ? recorded_ms : now_ms;
 }

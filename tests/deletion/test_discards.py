@@ -1,4 +1,5 @@
 """A recorded discard deletes the checkpoint that it was recorded for, and no other. Pins are honored."""
+import os
 import shutil
 import threading
 
@@ -62,6 +63,19 @@ class Discards(Scenario):
         self.assert_deleted(f"{claimed}/_metadata")
         self.check(self.daemon.get("/v1/gc")["discards"] == 0, "the discard is still recorded")
         self.assert_intact(retained)
+
+    def test_discard_of_a_claimed_checkpoint_spares_a_later_one_at_its_path(self):
+        claimed, _ = self.cancelled_job()
+        green = PluginJob(self, "green", JOB_B, self.cp1)
+        green.session.add_checkpoint(JOB_B, Pointer(1, self.uri(claimed), True), 0, 0)
+        green.complete(2, deletes=claimed, reports=False)
+        self.clock.advance(wall=60)
+        later = self.checkpoint(os.path.dirname(claimed), 1)
+        self.clock.advance(wall=60)
+        green.cancel(delete_cluster=True)
+        self.wait(2 * DAY)
+        self.wait(30 * DAY)
+        self.assert_intact(later)
 
     def test_discard_of_a_claimed_checkpoint_keeps_the_shared_files(self):
         """The claiming job has ended, so no root references the file that its retained checkpoint uses."""
