@@ -76,8 +76,8 @@ struct hf_gc_files_ops {
 
     /* Lists the files in those folders right below `folder` whose names begin with `prefix`;
      * with `name` only files of that name, which takes fewer calls. entry->path is
-     * "<folder>/<name>". With `name`, it also reports the subdirectories that it comes across in those
-     * folders, some more than once. HF_OK also if there is none. NULL: use `list` and `stat`. */
+     * "<folder>/<name>". Without `name`, it includes the files in their subdirectories. HF_OK also if
+     * there is none. NULL: use `list` and `stat`. */
     enum hf_status (*list_within)(struct hf_gc_files *files, const char *folder, const char *prefix,
                                   const char *name, hf_gc_visit visit, void *arg,
                                   struct hf_error *err);

@@ -6,9 +6,9 @@
 #include <string.h>
 
 enum {
-    /* One list for its own checkpoints, two for the jobs beside it, and one `_metadata` for each
+    /* One list for its own checkpoints, three for the jobs beside it, and one `_metadata` for each
      * of two checkpoints, which is read again beside others while it is new. */
-    REQUESTS = 7,
+    REQUESTS = 8,
     PAGE = 1000, /* files in one answer */
 };
 

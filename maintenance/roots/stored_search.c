@@ -31,6 +31,8 @@ struct searching {
     const struct hf_root *note;
     /* The URIs of unexplained HA files, each with a NUL. */
     struct hf_buf ha_files;
+    /* The paths of the symbolic links that were not followed, each with a NUL. */
+    struct hf_buf links;
 };
 
 static bool is_within(const char *path, const char *directory)
@@ -56,6 +58,18 @@ static bool set_has(const struct searching *s, const struct hf_gc_refs *set, con
 
     return set->count > 0 && hf_stored_uri(s->uri, path, uri) &&
            hf_gc_refs_has(set, HF_BYTES_OF_STRING(uri));
+}
+
+static bool is_searched(const struct searching *s, const char *directory)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+
+    snprintf(path, sizeof path, "%s", directory);
+    while (!set_has(s, &s->stored->searched, path)) {
+        if (!go_up(path))
+            return false;
+    }
+    return true;
 }
 
 static enum hf_status set_add(const struct searching *s, struct hf_gc_refs *set, const char *path,
@@ -198,6 +212,16 @@ static enum hf_status on_file(void *arg, const char *path)
     return s->ha_files.failed;
 }
 
+/* A note leads to one job, so the directories around it do not count. */
+static enum hf_status on_unfollowed(void *arg, const char *path)
+{
+    struct searching *s = arg;
+
+    if (s->note == NULL)
+        hf_buf_append(&s->links, path, strlen(path) + 1);
+    return s->links.failed;
+}
+
 static bool goes_on(void *arg)
 {
     const struct hf_stored_options *options = &((struct searching *)arg)->stored->options;
@@ -227,14 +251,41 @@ static enum hf_status locate(struct hf_stored_roots *stored, const char *uri,
 static void searching_init(struct searching *s, struct hf_stored_roots *stored, const char *uri,
                            struct hf_gc_files *files)
 {
-    *s = (struct searching){.stored = stored, .uri = uri, .ha_files = HF_BUF(SIZE_MAX / 2)};
+    *s = (struct searching){.stored = stored,
+                            .uri = uri,
+                            .ha_files = HF_BUF(SIZE_MAX / 2),
+                            .links = HF_BUF(SIZE_MAX / 2)};
     s->search = (struct hf_gc_search){.files = files,
                                       .read = on_checkpoint,
                                       .failed = on_failure,
+                                      .unfollowed = on_unfollowed,
                                       .enters = enters,
                                       .file = stored->reads_ha ? on_file : NULL,
                                       .go_on = goes_on,
                                       .arg = s};
+}
+
+/* Only the finished search shows whether it has reached a link's target by another path. */
+static void report_link(const struct searching *s, const char *path)
+{
+    struct hf_gc_files *files = s->search.files;
+    char target[HF_GC_FILES_PATH_MAX];
+    struct hf_error why;
+    struct stat st;
+
+    if (files->ops->resolve(files, path, target)) {
+        if (is_searched(s, target))
+            return;
+        hf_error_set(&why, HF_FORBIDDEN,
+                     "%.250s: the symbolic link leads to its parent directory %.150s", path,
+                     target);
+    } else if (stat(path, &st) != 0 && lstat(path, &st) == 0) {
+        hf_error_set(&why, HF_FORBIDDEN, "%.250s: the symbolic link has no accessible target here",
+                     path);
+    } else {
+        return;
+    }
+    hf_stored_note_failure(s->stored, path, &why);
 }
 
 static enum hf_status searching_end(struct searching *s, enum hf_status status,
@@ -244,7 +295,13 @@ static enum hf_status searching_end(struct searching *s, enum hf_status status,
         status = hf_gc_search_confirm(&s->search, err);
     if (status == HF_OK)
         status = hf_stored_roots_read_ha(s->stored, hf_buf_bytes(&s->ha_files), false, err);
+    for (size_t at = 0; status == HF_OK && at < s->links.size;) {
+        const char *path = (const char *)s->links.data + at;
+        report_link(s, path);
+        at += strlen(path) + 1;
+    }
     hf_gc_search_release(&s->search);
+    hf_buf_release(&s->links);
     hf_buf_release(&s->ha_files);
     return status;
 }
@@ -330,18 +387,6 @@ static bool is_same_storage(const char *one, const char *other)
     char b[HF_GC_FILES_PATH_MAX];
 
     return hf_stored_uri(one, "", a) && hf_stored_uri(other, "", b) && strcmp(a, b) == 0;
-}
-
-static bool is_searched(const struct searching *s, const char *directory)
-{
-    char path[HF_GC_FILES_PATH_MAX];
-
-    snprintf(path, sizeof path, "%s", directory);
-    while (!set_has(s, &s->stored->searched, path)) {
-        if (!go_up(path))
-            return false;
-    }
-    return true;
 }
 
 static enum hf_status add_known(struct searching *s, const char *uri, bool is_on_any_storage,

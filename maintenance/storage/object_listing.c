@@ -233,15 +233,9 @@ static enum hf_status within_take(struct listing *l, const struct hf_blob_entry 
     struct hf_gc_entry entry = {below, HF_GC_FILE, blob->size, blob->modified_ms,
                                 blob->is_archived};
 
-    if (slash == NULL)
+    if (slash == NULL || (l->name != NULL && strcmp(slash + 1, l->name) != 0))
         return HF_OK;
-    if (l->name == NULL || strcmp(slash + 1, l->name) == 0)
-        return l->visit(l->arg, &entry);
-    const char *end = strchr(slash + 1, '/');
-    if (end == NULL)
-        return HF_OK;
-    snprintf(l->folder, sizeof l->folder, "%.*s", (int)(end - below), below);
-    return l->visit(l->arg, &(struct hf_gc_entry){.path = l->folder, .kind = HF_GC_DIRECTORY});
+    return l->visit(l->arg, &entry);
 }
 
 /* The next page begins behind the folder once the name that is looked for has come, or cannot come

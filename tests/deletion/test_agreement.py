@@ -1,6 +1,8 @@
 """All commands and the daemon give the same answer about the same job (invariant I19), and that answer is what was written."""
 import json
 import os
+import shutil
+import tempfile
 import time
 
 from tests.deletion import flink_format
@@ -9,7 +11,7 @@ from tests.deletion.estate import PARENTS, STORAGE_DIRS, Estate
 from tests.deletion.programs import TIMEOUT_S
 from tests.deletion.ha_store import GRAPH
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
-from tests.lib import seeds
+from tests.lib import messages, seeds
 from tests.lib.failure import require
 
 ALL_SOURCES = "--holdfast", "--kubernetes", "-A", "--zookeeper", "daemon"
@@ -171,9 +173,13 @@ class NestedJobs(Agreement):
         yield f"{self.cp1}/parquet/team"
         yield self.checkpoint(f"{self.cp1}/saved", 1, name="savepoint-dddddd-0123456789ab") + "/team"
         yield self.checkpoint(f"{self.cp1}/flat", 1) + "/team"
-        if not self.storage.is_remote:  # in a bucket, these would cost a sweep further requests for each job
-            yield f"{outer}/team"
-            yield f"{self.cp1}/flat/shared"
+        yield f"{outer}/team"
+        yield f"{outer}/chk-points"
+        yield outer
+        for number in range(10):  # the job in "flat" has no directory of its own, so it shares this one with a tenant
+            self.storage.write(f"{self.cp1}/flat/shared/00000000-0000-0000-0000-{number:012}", b"state")
+        yield f"{self.cp1}/flat/shared"
+        yield f"{self.cp1}/flat/dstl"
 
     def test_every_command_finds_the_job_and_a_sweep_keeps_what_it_claimed(self):
         for in_bucket in False, True:
@@ -208,7 +214,56 @@ class NestedJobs(Agreement):
             self.assert_deleted(garbage)
             self.assert_intact(claimant)
 
-    def test_a_job_in_a_bucket_costs_a_sweep_two_listings_and_one_read(self):
+    def sweep_with_claimants(self, places):
+        """Sweeps an ended job, of which a job in each of the places has claimed a file. Returns the extent that the plan prints."""
+        lender = f"{self.cp1}/{JOB_A}"
+        garbage, *claimed = (self.state_file(f"{lender}/shared") for _ in range(len(places) + 1))
+        self.clock.advance(wall=2 * DAY)
+        self.checkpoint(lender, 9)
+        checkpoints = [self.checkpoint(f"{place}/{JOB_B}", 3, [path]) for place, path in zip(places, claimed)]
+        self.clock.advance(wall=2 * DAY)
+        plan = self.prepare("gc", "plan", "--job-folder", self.uri(lender), "--ended").output
+        self.prepare("gc", "run", "--job-folder", self.uri(lender), "--ended")
+        self.assert_deleted(garbage)
+        for checkpoint in checkpoints:
+            self.assert_intact(checkpoint)
+        return next(line for line in plan.splitlines() if line.startswith(messages.SEARCH_EXTENT))
+
+    def test_a_job_below_a_checkpoint_with_more_objects_than_a_page(self):
+        """One place sorts before `_metadata`, and one after it."""
+        self.reset(in_bucket=True)
+        large = self.checkpoint(f"{self.cp1}/{'d' * 32}", 1)
+        for number in range(1001):
+            self.storage.write(f"{large}/00000000-0000-0000-0000-{number:012}", b"state")
+        for place in f"{large}/Team", f"{large}/team":
+            self.sweep_with_claimants([place])
+            advice = self.json("checkpoints", "restore-advice", "--folder", self.uri(self.cp1))["jobs"]
+            self.assertIn(f"{place}/{JOB_B}", [self.storage.path_of(each["directory"]) for each in advice])
+            shutil.rmtree(place)
+
+    def link(self, path, target):
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        os.symlink(target, path)
+        return path
+
+    def test_a_job_behind_a_symbolic_link_at_any_depth(self):
+        disks = [self.enterContext(tempfile.TemporaryDirectory()) for _ in range(4)]
+        neighbour = os.path.dirname(self.checkpoint(f"{self.cp1}/{'d' * 32}", 1))
+        places = [self.link(path, disk) for path, disk in zip(
+            (f"{self.cp1}/teams/green", f"{disks[0]}/next", f"{neighbour}/team", f"{self.cp1}/{JOB_A}/successor"), disks)]
+        self.link(f"{disks[1]}/cycle", disks[0])
+        self.link(f"{disks[1]}/itself", ".")
+        self.link(f"{self.cp1}/teams/top", self.storage.root)
+        self.link(f"{self.cp1}/teams/file", f"{neighbour}/chk-1/_metadata")
+        self.assertNotIn(", except", self.sweep_with_claimants(places))
+
+    def test_a_plan_names_a_symbolic_link_that_is_not_searched(self):
+        for target in "/", os.path.dirname(self.storage.root), f"{self.sandbox.work}/unmounted/disk", "green":
+            self.reset()
+            self.link(f"{self.cp1}/teams/green", target)
+            self.assertRegex(self.sweep_with_claimants([]), ", except .*/teams/green: the symbolic link")
+
+    def test_a_job_in_a_bucket_costs_a_sweep_three_listings_and_one_read(self):
         self.reset(in_bucket=True)
         lender, server = f"{self.cp1}/{JOB_A}", self.sandbox.bucket.server
         self.state_file(f"{lender}/shared")
@@ -225,7 +280,7 @@ class NestedJobs(Agreement):
             server.after_request = requests.append
             self.prepare("gc", "plan", "--job-folder", self.uri(lender), "--ended")
             counts.append(len(requests))
-        self.assertEqual(counts[1] - counts[0], 10 * 3)
+        self.assertEqual(counts[1] - counts[0], 10 * 4)
 
 
 class States(Agreement):

@@ -9,6 +9,7 @@ from tests.deletion.clock import DAY, HOUR
 from tests.deletion.ha_store import Pointer
 from tests.deletion.sandbox import CRON
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib import messages
 from tests.lib.failure import require
 from tests.lib.loopback_http import Response
 
@@ -51,7 +52,7 @@ class WideRead(Evidence):
     def test_a_retention_reads_outside_its_directory(self):
         lent = self.lender(self.cp1)
         green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
-        self.assertIn(f"searched for other jobs' checkpoints: {self.storage.root}\n", self.retain(self.cp1, "--no-ha").output)
+        self.assertIn(f"{messages.SEARCH_EXTENT}{self.storage.root}\n", self.retain(self.cp1, "--no-ha").output)
         self.assert_intact(green)
         self.assert_deleted(f"{self.cp1}/{JOB_A}/chk-1")
 

@@ -52,6 +52,7 @@ OPTIONS_SELECT_OTHER = "but the options select"
 FILES_OF_OTHER_CLUSTER = "the HA metadata of another cluster references them"
 FILES_OF_OTHER_IMPORT = "another import needs them"
 CANNOT_BE_RESTORED = "cannot be restored"
+SEARCH_EXTENT = "searched for other jobs' checkpoints: "
 
 # Alerts
 NO_LEADER = "The cluster has {jobs} unfinished job(s) and no leading JobManager"

@@ -89,6 +89,13 @@ static enum hf_status on_failure(void *arg, const struct hf_tree_directory *d,
     return why->status == HF_NOT_FOUND ? HF_OK : failed(arg, d->path, why);
 }
 
+static enum hf_status on_unfollowed(void *arg, const char *path)
+{
+    const struct hf_gc_search *s = arg;
+
+    return s->unfollowed != NULL ? s->unfollowed(s->arg, path) : HF_OK;
+}
+
 static bool enters(void *arg, const char *path)
 {
     const struct hf_gc_search *s = arg;
@@ -112,6 +119,7 @@ enum hf_status hf_gc_search_add(struct hf_gc_search *search, const char *directo
                                              .entry = on_entry,
                                              .visit = on_directory,
                                              .failed = on_failure,
+                                             .unfollowed = on_unfollowed,
                                              .enters = enters,
                                              .go_on = goes_on,
                                              .arg = search};

@@ -31,6 +31,8 @@ struct hf_gc_search {
     bool (*enters)(void *arg, const char *directory);
     /* Receives each file that is listed on the way. Must not call the storage. May be NULL. */
     enum hf_status (*file)(void *arg, const char *path);
+    /* As in struct hf_tree_walk. May be NULL. */
+    enum hf_status (*unfollowed)(void *arg, const char *path);
     /* False ends the search with HF_CANCELED. May be NULL. */
     bool (*go_on)(void *arg);
     void *arg;

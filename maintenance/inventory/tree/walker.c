@@ -13,6 +13,7 @@ struct hf_tree_node {
     size_t depth;
     bool is_deep;
     bool is_named_job;
+    bool is_in_named_job;
     /* What its name means, if its parent is named after a job or has a chk-N. */
     enum hf_job_part part;
     char path[];
@@ -60,9 +61,10 @@ static bool begins(const char *name, const char *prefix)
     return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
-static bool saves_requests(const struct hf_tree_walk *w)
+/* Nothing below a job is entered, so its `_metadata` files are all that counts. */
+static bool needs_only_checkpoints(const struct visit *v)
 {
-    return w->goal == HF_TREE_REFERENCES && w->files->ops->list_within != NULL;
+    return v->w->goal == HF_TREE_REFERENCES && !v->node->is_deep;
 }
 
 static enum hf_status stop(struct visit *v, enum hf_status status)
@@ -155,7 +157,7 @@ static enum hf_status remember(struct visit *v, enum hf_gc_kind kind, const char
     return stop(v, v->below.failed);
 }
 
-/* The first state file ends the listing of shared/ or taskowned/. */
+/* The first state file ends the listing of a job's shared/ or taskowned/. */
 static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
 {
     struct visit *v = arg;
@@ -185,7 +187,8 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
         v->has_metadata = true;
         v->metadata = (struct hf_gc_checkpoint){0, entry->size, entry->modified_ms};
     }
-    v->has_state_file = v->node->part == HF_PART_STATE && hf_gc_is_uuid(name);
+    v->has_state_file =
+        v->node->part == HF_PART_STATE && v->node->is_in_named_job && hf_gc_is_uuid(name);
     if (report(v, *entry, path_with(v, entry->path)) != HF_OK)
         return v->stop;
     return v->has_state_file ? HF_EXISTS : HF_OK;
@@ -201,7 +204,7 @@ static enum hf_status list_entries(struct visit *v)
     return v->has_state_file ? v->stop : status;
 }
 
-/* "chk-N/_metadata", or a subdirectory of a chk-N. */
+/* A file at any depth below a chk-N. */
 static enum hf_status on_within(void *arg, const struct hf_gc_entry *entry)
 {
     struct visit *v = arg;
@@ -211,10 +214,11 @@ static enum hf_status on_within(void *arg, const struct hf_gc_entry *entry)
     if (entry->path[size] != '/' ||
         !hf_gc_chk_parse((struct hf_bytes){(const uint8_t *)entry->path, size}, &one.id))
         return HF_OK;
-    if (entry->kind == HF_GC_FILE)
-        return hf_gc_checkpoints_add(&v->d.checkpoints, &one);
-    struct hf_gc_checkpoints *set =
-        strcmp(entry->path + size, "/files") == 0 ? &v->with_files : &v->with_others;
+    const char *below = entry->path + size + 1;
+    if (strchr(below, '/') == NULL)
+        return strcmp(below, "_metadata") == 0 ? hf_gc_checkpoints_add(&v->d.checkpoints, &one)
+                                               : HF_OK;
+    struct hf_gc_checkpoints *set = begins(below, "files/") ? &v->with_files : &v->with_others;
     return hf_gc_checkpoints_find(set, one.id) == NULL ? hf_gc_checkpoints_add(set, &one) : HF_OK;
 }
 
@@ -246,7 +250,8 @@ static enum hf_status list_checkpoints(struct visit *v)
     uint64_t id;
 
     if (files->ops->list_within != NULL)
-        return files->ops->list_within(files, v->node->path, "chk-", "_metadata", on_within, v,
+        return files->ops->list_within(files, v->node->path, "chk-",
+                                       needs_only_checkpoints(v) ? "_metadata" : NULL, on_within, v,
                                        &v->why);
     for (size_t at = 0; (name = next_below(v, &at, &kind)) != NULL;) {
         if (!hf_gc_chk_parse(HF_BYTES_OF_STRING(name), &id))
@@ -263,23 +268,6 @@ static enum hf_status list_checkpoints(struct visit *v)
     return first;
 }
 
-/* One request shows a job's checkpoints. Without any, it may be a tenant that is named like a job. */
-static enum hf_status list_job(struct visit *v)
-{
-    char name[32];
-    enum hf_status status = list_checkpoints(v);
-
-    if (status == HF_OK && v->d.checkpoints.count == 0 && v->node->is_deep) {
-        status = list_entries(v);
-        return status == HF_NOT_FOUND ? HF_OK : status;
-    }
-    for (size_t i = 0; status == HF_OK && i < v->with_others.count; i++) {
-        snprintf(name, sizeof name, "chk-%" PRIu64, v->with_others.list[i].id);
-        status = remember(v, HF_GC_DIRECTORY, name);
-    }
-    return status;
-}
-
 static enum hf_status list(struct visit *v)
 {
     const struct hf_tree_walk *w = v->w;
@@ -287,8 +275,9 @@ static enum hf_status list(struct visit *v)
     if (w->depth_max > 0 && v->node->depth > w->depth_max)
         return hf_error_set(&v->why, HF_TOO_LARGE, "%.300s: more than %zu nested directories",
                             v->node->path, w->depth_max);
-    if (saves_requests(w) && v->node->is_named_job && !v->d.is_added && !v->is_repeated)
-        return list_job(v);
+    if (needs_only_checkpoints(v) && w->files->ops->list_within != NULL && !v->d.is_added &&
+        !v->is_repeated)
+        return list_checkpoints(v);
     enum hf_status status = list_entries(v);
     if (status != HF_OK || !v->has_chk || v->is_repeated)
         return status;
@@ -327,9 +316,9 @@ static bool may_have_checkpoints(const struct visit *v, const char *name, enum h
     if (part == HF_PART_CHECKPOINT)
         return may_have_subdirectories(v, id);
     if (part == HF_PART_STATE)
-        return v->d.checkpoints.count == 0 || !(v->node->is_named_job || saves_requests(v->w));
+        return v->d.checkpoints.count == 0 || !v->node->is_named_job;
     if (part == HF_PART_CHANGELOG)
-        return !v->node->is_named_job && !saves_requests(v->w);
+        return !v->node->is_named_job;
     if (v->node->part == HF_PART_STATE && (begins(name, "op_") || begins(name, "job_")))
         return false;
     if (v->has_metadata && strcmp(name, "files") == 0 &&
@@ -341,21 +330,29 @@ static bool may_have_checkpoints(const struct visit *v, const char *name, enum h
            !(strcmp(parent, ".holdfast") == 0 && hf_name_is_in_work_dir(bytes));
 }
 
-/* A link to a directory above itself may lead to the whole file system. */
-static bool follow(const struct visit *v, const char *name, char out[HF_GC_FILES_PATH_MAX])
+/* A link to a directory above itself may lead to the whole file system. Other cycles end in `enqueue`,
+ * because the target is a path without links. */
+static bool follow(struct visit *v, char out[HF_GC_FILES_PATH_MAX])
 {
-    struct hf_gc_files *files = v->w->files;
+    const struct hf_tree_walk *w = v->w;
 
-    return v->w->goal == HF_TREE_REFERENCES && (v->d.is_added || is_job(name)) &&
-           files->ops->resolve != NULL && files->ops->resolve(files, v->path, out) &&
-           !HF_MUTANT(gc_skips_linked_neighbours) && !hf_path_is_below(v->node->path, out);
+    if (w->goal != HF_TREE_REFERENCES || w->files->ops->resolve == NULL ||
+        HF_MUTANT(gc_skips_linked_neighbours))
+        return false;
+    if (w->files->ops->resolve(w->files, v->path, out) && !hf_path_is_below(v->node->path, out))
+        return true;
+    if (w->unfollowed != NULL && v->node->is_deep && !v->is_repeated)
+        stop(v, w->unfollowed(w->arg, v->path));
+    return false;
 }
 
 static enum hf_status take_below(struct visit *v, enum hf_gc_kind kind, const char *name)
 {
     struct hf_tree_walk *w = v->w;
-    struct hf_tree_node node = {
-        .depth = v->node->depth + 1, .is_deep = v->node->is_deep, .is_named_job = is_job(name)};
+    struct hf_tree_node node = {.depth = v->node->depth + 1,
+                                .is_deep = v->node->is_deep,
+                                .is_named_job = is_job(name),
+                                .is_in_named_job = v->node->is_named_job};
     const char *path = path_with(v, name);
     char target[HF_GC_FILES_PATH_MAX];
     uint64_t id = 0;
@@ -365,8 +362,9 @@ static enum hf_status take_below(struct visit *v, enum hf_gc_kind kind, const ch
     if (v->is_repeated && node.part != HF_PART_NONE)
         return HF_OK;
     if ((w->goal == HF_TREE_FILES || may_have_checkpoints(v, name, node.part, id)) &&
-        (kind == HF_GC_DIRECTORY || follow(v, name, target))) {
+        (kind == HF_GC_DIRECTORY || follow(v, target))) {
         path = kind == HF_GC_DIRECTORY ? path : target;
+        node.is_named_job = node.is_named_job || is_job(name_of(path));
         return w->enters == NULL || w->enters(w->arg, path) ? stop(v, enqueue(w, path, &node))
                                                             : HF_OK;
     }

@@ -15,10 +15,8 @@ enum hf_tree_goal {
     /* Every directory that may have checkpoints. It does not enter the trash, mirrors, or the
      * directories of a job's state files. */
     HF_TREE_DIRECTORIES,
-    /* The same with fewer requests, for the search that precedes each deletion. It enters no
-     * `.holdfast` and no result store. In a bucket, it looks only below the chk-N of a job that has a
-     * completed checkpoint. It follows the symbolic links that are directly in an added directory or
-     * are named after a job. */
+    /* The same for the search that precedes each deletion. It enters no `.holdfast` and no result
+     * store, and follows symbolic links. */
     HF_TREE_REFERENCES,
 };
 
@@ -58,6 +56,9 @@ struct hf_tree_walk {
      * reported only for an added directory. */
     enum hf_status (*failed)(void *arg, const struct hf_tree_directory *directory,
                              const struct hf_error *why);
+    /* With HF_TREE_REFERENCES and `is_deep`, receives each link that leads to no directory, or to one
+     * above itself. A failure ends the walk. */
+    enum hf_status (*unfollowed)(void *arg, const char *path);
     /* False: the subdirectory is skipped. */
     bool (*enters)(void *arg, const char *path);
     /* Called often. False ends the walk with HF_CANCELED. */
