@@ -241,6 +241,18 @@ class NestedJobs(Agreement):
             self.assertIn(f"{place}/{JOB_B}", [self.storage.path_of(each["directory"]) for each in advice])
             shutil.rmtree(place)
 
+    def test_also_protects_a_job_inside_the_state_directory_of_another(self):
+        lender, outer = f"{self.cp1}/{JOB_A}", f"{self.cp1}/{'d' * 32}"
+        garbage, claimed = self.state_file(f"{lender}/shared"), self.state_file(f"{lender}/shared")
+        self.clock.advance(wall=2 * DAY)
+        self.checkpoint(lender, 9)
+        self.checkpoint(outer, 1)
+        claimant = self.checkpoint(f"{outer}/shared/{JOB_B}", 3, [claimed])
+        self.clock.advance(wall=2 * DAY)
+        self.prepare("gc", "run", "--job-folder", self.uri(lender), "--ended", "--also", self.uri(os.path.dirname(claimant)))
+        self.assert_deleted(garbage)
+        self.assert_intact(claimant)
+
     def link(self, path, target):
         os.makedirs(os.path.dirname(path), exist_ok=True)
         os.symlink(target, path)
