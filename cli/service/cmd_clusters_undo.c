@@ -40,8 +40,15 @@ static enum hf_status entry_find(struct hf_cli *cli, const char *id, json_t **ou
 static int verdict_exit(const struct hf_cli *cli, const json_t *answer,
                         enum hf_restorability verdict)
 {
-    if (verdict != HF_NOT_RESTORABLE || json_is_true(json_object_get(answer, "quarantined")))
+    if (verdict == HF_RESTORABLE || json_is_true(json_object_get(answer, "quarantined")) ||
+        json_object_get(answer, "jobs") == NULL /* an older daemon */)
         return 0;
+    if (verdict == HF_NOT_CHECKED)
+        return hf_cli_refuse(HF_UNAVAILABLE,
+                             "the HA metadata %s restored, but a job was not checked. Before you "
+                             "start a JobManager, run `holdfast checkpoints verify` on a host that "
+                             "can read the job's files",
+                             cli->opt.dry_run ? "would be" : "was");
     return hf_cli_refuse(HF_CORRUPT,
                          "the HA metadata %s restored, but a job cannot be recovered. Restore its "
                          "files before you start a JobManager, or delete the job with `holdfast "
@@ -151,5 +158,6 @@ const struct hf_cli_command hf_command_clusters_undo = {
     .exits =
         {{4, "the ID is not in the trash"},
          {5, "the cluster or job has newer data, or a JobManager prevents the undo of a deletion"},
+         {8, "the HA metadata was restored, but a job was not checked"},
          {10, "the HA metadata was restored, but a job is not restorable"}},
 };

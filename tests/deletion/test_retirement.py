@@ -266,6 +266,15 @@ class Jars(Retirement):
             self.assertNotIn("leader recovers", self.refused(10, files[lost], "undo", key).output)
             self.assertEqual(self.recovered(), [JOB_A])
 
+    def test_undo_fails_if_a_job_was_not_checked(self):
+        job, _ = self.with_a_jar()
+        job.suspend()
+        key = self.delete()
+        with self.storage.hidden(self.cp1):
+            self.refused(8, "a job was not checked", "undo", key, "--dry-run")
+            self.refused(8, messages.METADATA_RESTORED_BUT, "undo", key)
+        self.assertEqual(self.recovered(), [JOB_A])
+
     def test_undo_of_a_discard_warns(self):
         job, files = self.with_a_jar()
         job.suspend()
