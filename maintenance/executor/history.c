@@ -477,21 +477,29 @@ static enum hf_status verify_entry(void *arg, const struct hf_gc_plan_entry *ent
     return w->restored_count == LOOKUPS_MAX ? verify_flush(w, HF_OK) : HF_OK;
 }
 
-/* A repeated undo creates nothing, and must still report the owners that the first one left wrong. */
-static enum hf_status remember_owners(struct walk *w)
+#define OWNER_MARK "owner."
+
+static enum hf_status owner_note(void *arg, const char *name, const char *text,
+                                 struct hf_error *err)
 {
-    const char *home = w->store->home;
-    char top[HF_GC_FILES_PATH_MAX];
+    const struct walk *w = arg;
+    char mark[96];
+
+    snprintf(mark, sizeof mark, OWNER_MARK "%s", name);
+    return hf_gc_plan_set_mark(w->store, w->run.id, &w->run.marks, mark, text, err);
+}
+
+/* Reports the owners that an earlier attempt has left wrong. */
+static enum hf_status check_owners(const struct walk *w, const char *top)
+{
+    json_auto_t *notes = json_array();
 
     if (w->store->files->ops->access == NULL)
         return HF_OK;
-    snprintf(top, sizeof top, "%.*s", (int)(strrchr(home, '/') - home), home);
-    json_auto_t *saved = hf_gc_plan_get_mark(w->store, w->run.id, "owners");
-    hf_auto_free char *text = hf_lockouts_save(top);
-    enum hf_status status = text != NULL ? hf_gc_plan_set_mark(w->store, w->run.id, &w->run.marks,
-                                                               "owners", text, w->err)
-                                         : HF_OK;
-    return status == HF_OK ? hf_lockouts_check_saved(w->store->files, top, saved, w->err) : status;
+    enum hf_status status = hf_gc_plan_get_marks(w->store, w->run.id, OWNER_MARK, notes, w->err);
+    for (size_t i = 0; status == HF_OK && i < json_array_size(notes); i++)
+        status = hf_lockouts_check_note(w->store->files, top, json_array_get(notes, i), w->err);
+    return status;
 }
 
 enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
@@ -500,11 +508,17 @@ enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
 {
     struct walk w = {.store = store, .mode = mode, .err = err};
     struct hf_nested_directories nested = {0};
+    char top[HF_GC_FILES_PATH_MAX];
+    const struct hf_lockout_notes notes = {top, owner_note, &w};
 
+    snprintf(top, sizeof top, "%.*s", (int)(strrchr(store->home, '/') - store->home), store->home);
     /* The whole plan is validated before the first file is moved. */
     enum hf_status status = read_for_undo(store, id, &w.run, err);
     if (status == HF_OK && mode == HF_GC_PERFORM && w.run.head.is_tree)
         status = hf_nested_directories_lock(&nested, store, id, err);
+    if (status == HF_OK && mode == HF_GC_PERFORM)
+        status = check_owners(&w, top);
+    hf_lockouts_set_notes(&notes);
     if (status == HF_OK)
         status = walk_pass(&w);
     w.is_second_pass = true;
@@ -522,8 +536,7 @@ enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
             HF_TRASH_DIRECTORIES_RESTORE |
                 (w.result.taken + w.result.lost == 0 ? HF_TRASH_DIRECTORIES_REMOVE : 0u),
             err);
-    if (status == HF_OK && mode == HF_GC_PERFORM)
-        status = remember_owners(&w);
+    hf_lockouts_set_notes(NULL);
     if (status == HF_OK && mode == HF_GC_PERFORM && !HF_MUTANT(undo_ignores_shared_files))
         status = verify_flush(&w, hf_gc_plan_read(store, id, &w.run.head, verify_entry, &w, err));
     if (status == HF_OK && w.result.taken + w.result.lost == 0)

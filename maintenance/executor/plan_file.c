@@ -467,6 +467,45 @@ json_t *hf_gc_plan_get_mark(const struct hf_gc_store *store, const char *id, con
                : NULL;
 }
 
+static enum hf_status on_name(void *names, const struct hf_gc_entry *entry)
+{
+    return json_array_append_new(names, json_string_nocheck(entry->path)) == 0 ? HF_OK
+                                                                               : HF_NO_MEMORY;
+}
+
+static enum hf_status read_marks(struct copy copy, const char *id, const char *prefix, json_t *out,
+                                 struct hf_error *err)
+{
+    json_auto_t *names = json_array();
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = path_in(copy, id, "", path, err);
+
+    if (status == HF_OK)
+        status = copy.files->ops->list(copy.files, path, false, on_name, names, err);
+    for (size_t i = 0; status == HF_OK && i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        json_t *content = NULL;
+        if (strncmp(name, prefix, strlen(prefix)) != 0)
+            continue;
+        status = path_in(copy, id, name, path, err);
+        if (status == HF_OK)
+            status = hf_gc_store_json(copy.files, path, &content, err);
+        if (content != NULL && json_array_append_new(out, content) != 0)
+            status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    }
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+enum hf_status hf_gc_plan_get_marks(const struct hf_gc_store *store, const char *id,
+                                    const char *prefix, json_t *out, struct hf_error *err)
+{
+    enum hf_status status = read_marks(storage_copy(store), id, prefix, out, err);
+
+    return status == HF_OK && hf_gc_store_is_remote(store) && store->folder[0] != '\0'
+               ? read_marks(local_copy(store), id, prefix, out, err)
+               : status;
+}
+
 /* ---------------------------------------------------------------------------- listing */
 
 struct each {

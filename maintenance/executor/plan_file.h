@@ -99,6 +99,10 @@ HF_MUST_USE enum hf_status hf_gc_plan_set_mark(const struct hf_gc_store *store, 
                                                struct hf_error *err);
 /* The JSON content of a mark. NULL: it is missing, empty or unreadable. */
 json_t *hf_gc_plan_get_mark(const struct hf_gc_store *store, const char *id, const char *mark);
+/* Appends the JSON content of each mark whose name begins with `prefix`, from both copies. */
+HF_MUST_USE enum hf_status hf_gc_plan_get_marks(const struct hf_gc_store *store, const char *id,
+                                                const char *prefix, json_t *out,
+                                                struct hf_error *err);
 
 /* Calls `visit` once for each plan, as concurrent tasks (gc/files.h). Remote plans that were created
  * after `until_ms` may be omitted. */

@@ -28,6 +28,7 @@
 #include "maintenance/executor/file_list.h"
 #include "maintenance/storage/access.h"
 #include "maintenance/storage/files_object.h"
+#include "maintenance/storage/lockouts.h"
 #include "maintenance/storage/mounts.h"
 
 #include <limits.h>
@@ -177,16 +178,50 @@ static enum hf_status remove_files(struct hf_cleanup *c, struct hf_error *err)
     return status == HF_OK && count > 0 ? delete_unneeded(c, files, count, err) : status;
 }
 
-static enum hf_status create_file(struct hf_cleanup *c, const json_t *ref, struct hf_error *err)
+static struct hf_file_access access_of(const json_t *ref)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
-    hf_auto_buf struct hf_buf kept = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
     const json_t *recorded = json_object_get(ref, "access");
     struct hf_file_access access = {.mode = (unsigned)hf_json_int(recorded, "mode") & 0777};
 
     snprintf(access.owner, sizeof access.owner, "%s", hf_json_text(recorded, "owner"));
     snprintf(access.group, sizeof access.group, "%s", hf_json_text(recorded, "group"));
+    return access;
+}
+
+static bool has_left_files(const struct hf_cleanup *c)
+{
+    return json_is_true(json_object_get(c->archive.manifest, "keeps_files")) ||
+           hf_json_int(c->archive.manifest, "version") == HF_ARCHIVE_REPAIR;
+}
+
+enum hf_status hf_cleanup_check_owners(struct hf_cleanup *c, struct hf_error *err)
+{
+    const json_t *refs = json_object_get(c->archive.manifest, "files");
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    enum hf_status status = HF_OK;
+
+    if (has_left_files(c) || !hf_archive_has(&c->archive, "undoing"))
+        return HF_OK;
+    for (size_t i = 0; status == HF_OK && i < json_array_size(refs); i++) {
+        const json_t *ref = json_array_get(refs, i);
+        const struct hf_file_access access = access_of(ref);
+        if (access.owner[0] == '\0')
+            continue;
+        status = hf_files_by_uri_find(c->places, hf_json_text(ref, "uri"), &files, path, err);
+        if (status == HF_OK)
+            status = hf_lockouts_check(files, path, &access, err);
+    }
+    return status;
+}
+
+static enum hf_status create_file(struct hf_cleanup *c, const json_t *ref, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    hf_auto_buf struct hf_buf kept = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    const struct hf_file_access access = access_of(ref);
+
     enum hf_status status = hf_archive_file(&c->archive, ref, &kept, err);
     if (status == HF_OK)
         status = hf_files_by_uri_find(c->places, hf_json_text(ref, "uri"), &files, path, err);
@@ -241,13 +276,11 @@ static enum hf_status restore_file(struct hf_cleanup *c, const json_t *ref, bool
 {
     const char *uri = hf_json_text(ref, "uri");
     char digest[HF_DIGEST_SIZE];
-    bool was_left = json_is_true(json_object_get(c->archive.manifest, "keeps_files")) ||
-                    hf_json_int(c->archive.manifest, "version") == HF_ARCHIVE_REPAIR;
     enum hf_status status =
         hf_files_by_uri_digest(c->places, uri, HF_ARCHIVE_FILE_BYTES_MAX, digest, err);
 
     /* A file that was never deleted identifies its server. */
-    if (status == HF_NOT_FOUND || (status == HF_OK && !was_left)) {
+    if (status == HF_NOT_FOUND || (status == HF_OK && !has_left_files(c))) {
         enum hf_status checked = check_server(c, ref, err);
         if (checked != HF_OK)
             return checked;
@@ -683,7 +716,9 @@ enum hf_status hf_cleanup_undo(struct hf_cleanup *c, struct hf_error *err)
         return status;
     const uint64_t missing = c->objects;
     c->objects = c->files = 0;
-    status = hf_archive_mark(&c->archive, "undoing", err);
+    status = hf_cleanup_check_owners(c, err);
+    if (status == HF_OK)
+        status = hf_archive_mark(&c->archive, "undoing", err);
     if (status == HF_OK)
         status = restore_files(c, false, err);
     if (status == HF_OK)

@@ -89,6 +89,8 @@ HF_MUST_USE enum hf_status hf_cleanup_run_files(struct hf_cleanup *cleanup, stru
  * is kept, so a second call finishes an interrupted one. HF_CONFLICT: one of the names is in use
  * again, or see hf_cleanup_undo_once; nothing was changed. */
 HF_MUST_USE enum hf_status hf_cleanup_undo(struct hf_cleanup *cleanup, struct hf_error *err);
+/* Records the files that an earlier undo has left to another owner (maintenance/storage/lockouts.h). */
+HF_MUST_USE enum hf_status hf_cleanup_check_owners(struct hf_cleanup *c, struct hf_error *err);
 
 /* An undo runs once: what is missing after it has finished was deleted by Flink or by the user, and
  * must not be restored. `missing` is the number of objects and files that an undo would write.

@@ -249,12 +249,27 @@ static void restore_item(struct hf_orphans *o, struct hf_batch_item *item, struc
     hf_archive_release(&c.archive);
 }
 
+/* An earlier undo has restored this cluster, so a failure is only a note. */
+static void check_owners(struct hf_orphans *o, struct hf_batch_item *item)
+{
+    struct hf_cleanup c = {0};
+    struct hf_error why = {0};
+
+    if (hf_orphans_batch_open(o, item, &c, &why) != HF_OK ||
+        hf_cleanup_check_owners(&c, &why) != HF_OK)
+        snprintf(item->note, sizeof item->note, "not checked: the owners of the files: %.340s",
+                 why.text);
+    hf_archive_release(&c.archive);
+}
+
 static void restore_items(struct hf_orphans *o, struct hf_orphans_batch *batch)
 {
     struct view view = {.is_shared = true};
 
     for (size_t i = 0; i < batch->count; i++) {
         hf_orphans_batch_progress(batch, "Restoring clusters", i);
+        if (batch->items[i].outcome == HF_BATCH_DONE_BEFORE && !o->settings.look_only)
+            check_owners(o, &batch->items[i]);
         if (batch->items[i].outcome != HF_BATCH_PLANNED)
             continue;
         if (hf_clock_now_ms() >= view.expires_ms && !HF_MUTANT(batch_undo_looks_once))

@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "maintenance/executor/nested_directories.h"
 #include "maintenance/executor/plan_file.h"
+#include "maintenance/executor/plan_readers.h"
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/recorded_sources.h"
 #include "maintenance/storage/files_folder.h"
@@ -122,6 +123,7 @@ struct planning {
     const struct hf_survey *survey;
     const struct hf_survey_directory *directory;
     FILE *file; /* NULL: only count */
+    struct hf_plan_readers readers;
     struct hf_retention_planned *planned;
     /* The directory of the previous entry. */
     char parent[HF_GC_FILES_PATH_MAX];
@@ -177,6 +179,8 @@ static enum hf_status plan_entry(void *arg, const struct hf_gc_entry *entry,
     if (p->file == NULL)
         return HF_OK;
     planned.path = path;
+    hf_plan_readers_check(&p->readers, p->file, p->survey->path[0] != '\0' ? p->survey->path : "/",
+                          path);
     enum hf_status status = hf_gc_plan_line(p->file, 0, &planned, reason);
     if (status != HF_OK)
         return status;
@@ -241,7 +245,7 @@ enum hf_status hf_retention_write_plan(struct hf_retention_run *run, const struc
                                        const struct hf_gc_store *store, const char *id, bool trash,
                                        struct hf_retention_planned *out, struct hf_error *err)
 {
-    struct planning p = {.survey = survey, .planned = out};
+    struct planning p = {.survey = survey, .readers.files = survey->files, .planned = out};
     char path[HF_GC_FILES_PATH_MAX];
 
     *out = (struct hf_retention_planned){0};
@@ -259,6 +263,7 @@ enum hf_status hf_retention_write_plan(struct hf_retention_run *run, const struc
     if (status == HF_OK)
         status = hf_gc_store_sync(p.file, path, err);
     fclose(p.file);
+    hf_plan_readers_release(&p.readers);
     return status;
 }
 

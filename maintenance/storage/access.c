@@ -118,6 +118,8 @@ static enum hf_status make(struct copying *c, size_t from_size, size_t to_size)
         status = get(c, c->from, from_size, &like);
     if (status == HF_OK && like.is_directory && strcmp(like.owner, c->mover) == 0)
         status = give_back(c, to_parent, &like);
+    if (status == HF_OK && like.is_directory)
+        status = hf_lockouts_expect(c->files, prefix(c, c->to, to_size), &like, c->err);
     if (status == HF_OK)
         status = c->files->ops->access->make_directory(c->files, prefix(c, c->to, to_size),
                                                        like.is_directory ? &like : NULL, c->err);

@@ -1,8 +1,10 @@
 #include "maintenance/storage/lockouts.h"
 
 #include "backends/common/json_buf.h"
+#include "base/memory.h"
 #include "gc/paths.h"
 #include "maintenance/storage/access.h"
+#include "maintenance/storage/files_by_uri.h"
 #include "maintenance/storage/files_object.h"
 #include "maintenance/storage/work_dir_owner.h"
 
@@ -10,9 +12,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static json_t *entries;
 static enum hf_lockout worst;
+static const struct hf_lockout_notes *notes;
+/* An owner that a new directory on HDFS has received, and that therefore needs no further notes. */
+static char settable[HF_FILE_ACCESS_NAME_SIZE];
 
 void hf_lockouts_begin(void)
 {
@@ -63,61 +69,79 @@ enum hf_status hf_lockouts_check(struct hf_gc_files *files, const char *path,
     enum hf_status status = hf_access_get(files, path, &now, err);
     if (status == HF_OK)
         status = hf_gc_path(uri, err, "%s%s", storage, path + !is_local);
+    if (status == HF_OK && notes != NULL && strcmp(now.owner, wanted->owner) == 0)
+        memcpy(settable, wanted->owner, sizeof settable);
     if (status != HF_OK || strcmp(now.owner, wanted->owner) == 0)
         return status == HF_NOT_FOUND ? HF_OK : status;
     const enum hf_lockout lockout = judge(is_local, wanted, &now);
     worst = lockout > worst ? lockout : worst;
-    if (!is_covered(uri, wanted->owner) &&
-        json_object_set_new_nocheck(
-            entries, uri,
-            json_pack("{s:s, s:s, s:o, s:i}", "owner", wanted->owner, "now", now.owner, "path",
-                      json_string_nocheck(path), "mode", (int)wanted->mode)) != 0)
+    if (json_object_set_new_nocheck(
+            entries, uri, json_pack("{s:s, s:s}", "owner", wanted->owner, "now", now.owner)) != 0)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     return HF_OK;
 }
 
-char *hf_lockouts_save(const char *top)
+void hf_lockouts_set_notes(const struct hf_lockout_notes *new_notes)
 {
-    json_auto_t *saved = json_array();
-    const size_t top_size = strlen(top);
-    size_t size = 2;
-    const char *uri;
-    json_t *entry;
-
-    json_object_foreach(entries, uri, entry)
-    {
-        const char *path = hf_json_text(entry, "path");
-        if (strncmp(path, top, top_size) != 0 || path[top_size] != '/')
-            continue;
-        json_auto_t *one =
-            json_pack("{s:s, s:s, s:I}", "path", path + top_size + 1, "owner",
-                      hf_json_text(entry, "owner"), "mode", hf_json_int(entry, "mode"));
-        size += json_dumpb(one, NULL, 0, JSON_COMPACT) + 1;
-        if (size <= HF_LOCKOUTS_TEXT_MAX)
-            json_array_append(saved, one);
-    }
-    return json_array_size(saved) > 0 ? json_dumps(saved, JSON_COMPACT) : NULL;
+    if (entries == NULL)
+        return;
+    notes = new_notes;
+    settable[0] = '\0';
 }
 
-enum hf_status hf_lockouts_check_saved(struct hf_gc_files *files, const char *top,
-                                       const json_t *saved, struct hf_error *err)
+static bool can_set(struct hf_gc_files *files, const char *owner)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-    enum hf_status status = HF_OK;
+    if (hf_files_object_uri(files)[0] != '\0')
+        return strcmp(owner, settable) == 0;
+    return geteuid() == 0 || strtoul(owner, NULL, 10) == geteuid();
+}
 
-    for (size_t i = 0; status == HF_OK && i < json_array_size(saved); i++) {
-        const json_t *one = json_array_get(saved, i);
-        struct hf_file_access wanted = {.mode = (unsigned)hf_json_int(one, "mode")};
-        snprintf(wanted.owner, sizeof wanted.owner, "%s", hf_json_text(one, "owner"));
-        if (strstr(hf_json_text(one, "path"), "..") == NULL &&
-            hf_gc_path(path, NULL, "%s/%s", top, hf_json_text(one, "path")) == HF_OK)
-            status = hf_lockouts_check(files, path, &wanted, err);
-    }
-    return status;
+enum hf_status hf_lockouts_expect(struct hf_gc_files *files, const char *path,
+                                  const struct hf_file_access *wanted, struct hf_error *err)
+{
+    char name[HF_DIGEST_SIZE];
+
+    if (notes == NULL || strstr(path, "/.holdfast/") != NULL || can_set(files, wanted->owner))
+        return HF_OK;
+    const size_t size = strlen(notes->top);
+    if (strncmp(path, notes->top, size) != 0 || path[size] != '/')
+        return HF_OK;
+    json_auto_t *note = json_pack("{s:s, s:s, s:i}", "path", path + size + 1, "owner",
+                                  wanted->owner, "mode", (int)wanted->mode);
+    if (note == NULL) /* the name is not UTF-8 */
+        return HF_OK;
+    hf_auto_free char *text = json_dumps(note, JSON_COMPACT);
+    if (text == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    hf_digest_of(HF_BYTES_OF_STRING(path + size + 1), name);
+    return notes->store(notes->arg, name, text, err);
+}
+
+enum hf_status hf_lockouts_check_note(struct hf_gc_files *files, const char *top,
+                                      const json_t *note, struct hf_error *err)
+{
+    struct hf_file_access wanted = {.mode = (unsigned)hf_json_int(note, "mode")};
+    const char *below = hf_json_text(note, "path");
+    char path[HF_GC_FILES_PATH_MAX];
+
+    snprintf(wanted.owner, sizeof wanted.owner, "%s", hf_json_text(note, "owner"));
+    return below[0] != '\0' && strstr(below, "..") == NULL &&
+                   hf_gc_path(path, NULL, "%s/%s", top, below) == HF_OK
+               ? hf_lockouts_check(files, path, &wanted, err)
+               : HF_OK;
 }
 
 enum hf_lockout hf_lockouts_end(json_t **out_entries)
 {
+    const char *uri;
+    json_t *entry;
+    void *next;
+
+    json_object_foreach_safe(entries, next, uri, entry)
+    {
+        if (is_covered(uri, hf_json_text(entry, "owner")))
+            json_object_del(entries, uri);
+    }
     *out_entries = entries;
     entries = NULL;
     return worst;

@@ -24,15 +24,26 @@ void hf_lockouts_begin(void);
 HF_MUST_USE enum hf_status hf_lockouts_check(struct hf_gc_files *files, const char *path,
                                              const struct hf_file_access *wanted,
                                              struct hf_error *err);
-/* The first entries below the directory `top` as JSON of at most HF_LOCKOUTS_TEXT_MAX bytes, for a later
- * undo of the same run. The caller's. NULL: there are none. */
-enum { HF_LOCKOUTS_TEXT_MAX = 60 * 1000 };
-char *hf_lockouts_save(const char *top);
-/* Checks those entries again. */
-HF_MUST_USE enum hf_status hf_lockouts_check_saved(struct hf_gc_files *files, const char *top,
-                                                   const json_t *saved, struct hf_error *err);
 
-/* Ends the record, and returns the worst case. *out_entries is the caller's: {owner, now, path, mode} by path or
+/* A repeated undo does not create an entry again, and must still report its owner. An undo therefore
+ * stores a note before it creates a directory below `top` whose owner it may be unable to set. */
+struct hf_lockout_notes {
+    const char *top;
+    /* `name` is unique for the directory, and `text` is JSON. */
+    enum hf_status (*store)(void *arg, const char *name, const char *text, struct hf_error *err);
+    void *arg;
+};
+/* The notes are borrowed until the next call. NULL: none are stored. */
+void hf_lockouts_set_notes(const struct hf_lockout_notes *notes);
+/* Call before creating a directory. */
+HF_MUST_USE enum hf_status hf_lockouts_expect(struct hf_gc_files *files, const char *path,
+                                              const struct hf_file_access *wanted,
+                                              struct hf_error *err);
+/* Checks the directory of a stored note. */
+HF_MUST_USE enum hf_status hf_lockouts_check_note(struct hf_gc_files *files, const char *top,
+                                                  const json_t *note, struct hf_error *err);
+
+/* Ends the record, and returns the worst case. *out_entries is the caller's: {owner, now} by path or
  * URI, without the entries below another one of the same owner. */
 enum hf_lockout hf_lockouts_end(json_t **out_entries);
 

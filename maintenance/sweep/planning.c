@@ -15,6 +15,7 @@
 #include "base/date.h"
 #include "maintenance/executor/apply.h"
 #include "maintenance/executor/plan_file.h"
+#include "maintenance/executor/plan_readers.h"
 #include "maintenance/sweep/leftovers.h"
 #include "maintenance/sweep/review.h"
 
@@ -36,6 +37,7 @@ static enum hf_status on_judged(void *arg, size_t root, const struct hf_gc_entry
         !(p->released && (reason == HF_GC_RELEASED || reason == HF_GC_UNREADABLE)))
         return HF_OK;
     if (p->file != NULL && hf_gc_reason_verdict(reason) == HF_GC_DELETE) {
+        hf_plan_readers_check(p->readers, p->file, p->target->sweep.roots[root], entry->path);
         enum hf_status status = hf_gc_plan_line(p->file, root, entry, reason);
         if (status == HF_INVALID)
             reason = HF_GC_FOREIGN;
@@ -133,11 +135,13 @@ static enum hf_status write_head(FILE *file, const struct hf_gc_target *target, 
 enum hf_status hf_gc_planning_store(struct hf_gc_planning *p, const char *id, bool trash,
                                     struct hf_error *err)
 {
+    struct hf_plan_readers readers = {.files = p->target->store.files};
     char path[HF_GC_FILES_PATH_MAX];
 
     enum hf_status status = hf_gc_plan_create(&p->target->store, id, path, &p->file, err);
     if (status != HF_OK)
         return status;
+    p->readers = &readers;
     status = write_head(p->file, p->target, id, trash, p->leftovers != NULL);
     if (status != HF_OK)
         hf_error_set(err, status, "cannot write %s, or a directory name is not UTF-8", path);
@@ -147,6 +151,8 @@ enum hf_status hf_gc_planning_store(struct hf_gc_planning *p, const char *id, bo
         status = hf_gc_store_sync(p->file, path, err);
     fclose(p->file);
     p->file = NULL;
+    p->readers = NULL;
+    hf_plan_readers_release(&readers);
     return status;
 }
 

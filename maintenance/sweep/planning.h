@@ -36,7 +36,8 @@ struct hf_gc_planning {
     struct hf_gc_marks marks;
     uint64_t count[HF_GC_REASON_COUNT];
     uint64_t bytes[HF_GC_REASON_COUNT];
-    FILE *file; /* private */
+    FILE *file;                      /* private */
+    struct hf_plan_readers *readers; /* private */
     /* Out: files that discarded checkpoints share with no other, and that are too young to
      * go. The discard is not finished before they are gone. */
     uint64_t waiting;

@@ -11,7 +11,7 @@ from unittest import mock
 
 from tests.deletion import programs
 from tests.deletion.clock import DAY
-from tests.deletion.programs import Result
+from tests.deletion.programs import Fault, Result
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib.failure import require
 
@@ -209,6 +209,20 @@ class Users(Tree):
             self.assertEqual(self.accesses(), before)
         self.assertGreater(number, 4)
 
+    def test_an_hdfs_undo_reports_the_owners_that_a_killed_one_has_lost(self):
+        for number in itertools.count(1):
+            self.sandbox.reset({}, in_hdfs=True)
+            self.sandbox.hdfs.is_superuser = False
+            self.addCleanup(setattr, self.sandbox.hdfs, "is_superuser", True)
+            job = self.ended_job()
+            give(self.cp1, FLINK, SHARED, 0o770)
+            run = self.retention()
+            if not self.kill_after_request(self.sandbox.hdfs.server, lambda request: request.query.get("op") == "RENAME" and "/trash/" in request.path, number, "undo", run):
+                break
+            undone = self.holdfast("undo", run)
+            self.check(undone.code == 8 and f"hdfs dfs -chown -R user{FLINK} {self.uri(job)}/shared" in undone.output, "the owner was not reported")
+        self.assertGreater(number, 2)
+
     def test_a_plan_does_not_reveal_a_closed_directory(self):
         for in_hdfs, mode, readers in ((False, 0o755, 0o044), (False, 0o700, 0), (True, 0o700, 0)):
             self.sandbox.reset({}, in_hdfs=in_hdfs)
@@ -220,6 +234,28 @@ class Users(Tree):
             if not in_hdfs:
                 self.run_as(OPERATOR, "undo", "--folder", self.storage.root, code=0 if readers else 8)
             self.prepare("undo", run)
+
+    def test_a_plan_is_closed_before_its_run_starts(self):
+        for is_retention in (True, False):
+            self.reset()
+            job = self.ended_job()
+            self.state_file(f"{job}/shared")
+            self.clock.advance(wall=40 * DAY)
+            self.checkpoint(job, 2)
+            self.clock.advance(wall=40 * DAY)
+            give(self.storage.root)
+            os.chmod(job, 0o700)
+            scope = ("--folder", self.storage.root, *RETENTION) if is_retention else ("--job-folder", job, "--ended")
+            named = 0
+            for number in itertools.count(1):
+                self.check(self.attempt("gc", "run", *scope, fault=Fault("kill", number)).fault_hit, "the run wrote no plan")
+                for plan in glob.glob(f"{self.storage.root}/**/.holdfast/plans/*/plan", recursive=True):
+                    with open(plan, encoding="utf-8") as file:
+                        if "shared/" in file.read():
+                            named += 1
+                            self.assertEqual(access(plan)[2] & 0o044, 0)
+                if named:
+                    break
 
     def test_users_share_a_directory_with_the_sticky_bit(self):
         for first in (FLINK, 0):
@@ -345,6 +381,22 @@ class Users(Tree):
             self.prepare("undo", run)
             self.assertEqual(self.accesses(), before)
             self.assert_owned(state, DAEMON)
+
+    def test_the_repeated_undo_of_a_cleanup_reports_the_owners_again(self):
+        for names in (["orders"], ["orders", "billing"]):
+            self.sandbox.reset({}, in_hdfs=True)
+            self.sandbox.hdfs.is_superuser = False
+            self.addCleanup(setattr, self.sandbox.hdfs, "is_superuser", True)
+            self.store_job(self.kubernetes, "billing", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+            self.stored_job()
+            give(self.storage.root, FLINK, SHARED, 0o770, 0o640)
+            self.clock.advance(wall=2 * DAY)
+            self.attempt("orphans", "list", "--kubernetes", "-A")
+            self.clock.advance(wall=2 * DAY)
+            run = self.undo_id(self.prepare("orphans", "clean", *names, "--kubernetes"))
+            self.assertEqual([self.holdfast("undo", run).code for _ in range(2)], [8, 8], self.explain(""))
+            give(self.storage.root, FLINK, SHARED, 0o770, 0o640)
+            self.prepare("undo", run)
 
     def test_an_import_and_its_undo(self):
         metadata = self.stored_job() + "/_metadata"
