@@ -20,7 +20,8 @@ static void take_folder(struct hf_files_by_uri *places, const char *folder,
                    is_own ? "" : history->job) != HF_OK)
         return;
     if (history->assumption != NULL &&
-        hf_checkpoints_in(places, directory, "chk-", found, &err) == HF_OK &&
+        hf_checkpoints_list(places, directory, "chk-", found, &(struct hf_error){0}, &err) ==
+            HF_OK &&
         json_array_size(found) > 0) {
         history->assumption = NULL;
         history->other_directory = NULL;

@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "base/text.h"
+#include "loop/clock.h"
 #include "maintenance/inventory/daemon_recovery.h"
 #include "maintenance/inventory/other_runs.h"
 #include "maintenance/inventory/resources.h"
@@ -122,12 +123,12 @@ static const json_t *cluster_events(struct cluster *c)
 {
     if (c->events == NULL)
         c->events = events_of(c->api, c->path);
-    return json_object_get(c->events, "events");
+    return c->events;
 }
 
-static bool is_of_other_run(const struct hf_job_history *history, const json_t *found)
+static enum hf_run run_of(const struct hf_job_history *history, const json_t *found)
 {
-    return hf_is_of_other_run(cluster_events(history->source), history, found);
+    return hf_run_of(cluster_events(history->source), history, found, hf_clock_wall_ms());
 }
 
 static const char *state_of(const struct cluster *c, const json_t *stored)
@@ -149,7 +150,7 @@ static json_t *assume_directory(struct cluster *c, struct hf_job_history *histor
 
     if (json_array_size(history->recorded) > 0)
         return NULL;
-    if (directory_in(cluster_events(c), history->job, resumed)) {
+    if (directory_in(json_object_get(cluster_events(c), "events"), history->job, resumed)) {
         history->other_directory = history->directory;
         history->directory = resumed;
         return json_sprintf(
@@ -219,7 +220,6 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
                                                .start = start.directory,
                                                .directory = directory,
                                                .foreign = foreign,
-                                               .is_of_other_run = is_of_other_run,
                                                .source = c,
                                                .next_id = skips_directories ? 0 : next_id,
                                                .runs = strcmp(state, "running") == 0},
@@ -229,6 +229,10 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
     /* The counter is deleted when the job ends. */
     if (strcmp(state, "ended") == 0)
         job.history.next_id = 0;
+    /* The daemon forgets the checkpoints of a job that has ended, so its last run counts. */
+    if (json_array_size(recorded) > 0 ||
+        (json_is_object(json_object_get(stored, "graph")) && strcmp(state, "ended") != 0))
+        job.history.run_of = run_of;
     json_auto_t *assumption = assume_directory(c, &job.history, resumed);
     job.history.assumption = json_string_value(assumption);
     job.recovery = read_recovery(c, stored, &recovery) ? &recovery : NULL;

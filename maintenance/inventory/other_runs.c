@@ -4,6 +4,9 @@
 
 #include <string.h>
 
+/* A history that has dropped nothing is complete for this time, even if it is empty. */
+enum { RECENT_MS = 24 * 60 * 60 * 1000 };
+
 /* An import or a repair also leads the cluster for a moment, but runs no job. */
 static bool starts_job_manager(const json_t *event)
 {
@@ -11,13 +14,18 @@ static bool starts_job_manager(const json_t *event)
            strncmp(hf_json_text(event, "holder"), "holdfast ", 9) != 0;
 }
 
+static bool resumes_job(const json_t *event, const char *job)
+{
+    return strcmp(hf_json_text(event, "type"), "job-resumed") == 0 &&
+           strcmp(hf_json_text(event, "job"), job) == 0;
+}
+
 static bool resumes_run(const json_t *event, const struct hf_job_history *history)
 {
     const json_t *recorded;
     size_t i;
 
-    if (strcmp(hf_json_text(event, "type"), "job-resumed") != 0 ||
-        strcmp(hf_json_text(event, "job"), history->job) != 0)
+    if (!resumes_job(event, history->job))
         return false;
     json_array_foreach(history->recorded, i, recorded)
     {
@@ -27,30 +35,75 @@ static bool resumes_run(const json_t *event, const struct hf_job_history *histor
     return strcmp(hf_json_text(event, "source"), "unknown") == 0;
 }
 
+/* Whether no election after this time is missing. Only the oldest leadership events are dropped, but
+ * their count starts again once all have expired. */
+static bool is_complete_since(const json_t *response, json_int_t since_ms, uint64_t now_ms)
+{
+    const json_t *events = json_object_get(response, "events");
+    const json_t *event;
+    size_t i;
+
+    json_array_foreach(events, i, event)
+    {
+        if (strncmp(hf_json_text(event, "type"), "leader-", 7) == 0 &&
+            hf_json_int(event, "time_ms") <= since_ms)
+            return true;
+    }
+    return events != NULL && hf_json_int(response, "dropped") == 0 &&
+           since_ms + RECENT_MS > (json_int_t)now_ms;
+}
+
+/* Nothing dates a run without a checkpoint. It is the only run if each JobManager after the first has
+ * resumed the job. */
+static bool is_of_only_run(const json_t *response, const char *job, json_int_t found_ms)
+{
+    bool has_started = false;
+    bool awaits_job = false;
+    const json_t *event;
+    size_t i;
+
+    json_array_foreach(json_object_get(response, "events"), i, event)
+    {
+        if (resumes_job(event, job))
+            awaits_job = false;
+        if (!starts_job_manager(event))
+            continue;
+        if (awaits_job || (!has_started && hf_json_int(event, "time_ms") > found_ms))
+            return false;
+        awaits_job = has_started;
+        has_started = true;
+    }
+    return has_started && !awaits_job && hf_json_int(response, "dropped") == 0;
+}
+
 /* A checkpoint after the newest recorded one is another run's if its JobManager did not resume this
  * run. One before it is another run's if it has a higher ID and an earlier JobManager wrote it. */
-bool hf_is_of_other_run(const json_t *events, const struct hf_job_history *history,
-                        const json_t *found)
+enum hf_run hf_run_of(const json_t *response, const struct hf_job_history *history,
+                      const json_t *found, uint64_t now_ms)
 {
     const json_t *newest = json_array_get(history->recorded, 0);
     const json_int_t newest_ms = hf_json_int(newest, "completed_ms");
     const json_int_t found_ms = hf_json_int(found, "written_ms");
     const bool is_later = found_ms > newest_ms;
-    bool is_other = false;
     const json_t *event;
     size_t i;
 
-    if (newest_ms == 0 || (!is_later && hf_json_int(found, "id") < hf_json_int(newest, "id")))
-        return false;
-    json_array_foreach(events, i, event)
+    if (newest_ms == 0)
+        return is_of_only_run(response, history->job, found_ms) ? HF_RUN_OWN : HF_RUN_UNKNOWN;
+    if (!is_later && hf_json_int(found, "id") < hf_json_int(newest, "id"))
+        return HF_RUN_OWN;
+    enum hf_run run = is_complete_since(response, is_later ? newest_ms : found_ms, now_ms)
+                          ? HF_RUN_OWN
+                          : HF_RUN_UNKNOWN;
+    json_array_foreach(json_object_get(response, "events"), i, event)
     {
         const json_int_t time_ms = hf_json_int(event, "time_ms");
         if ((time_ms > newest_ms) == (time_ms > found_ms))
             continue;
         if (starts_job_manager(event))
-            is_other = true;
-        else if (is_later && resumes_run(event, history))
-            is_other = false;
+            run = HF_RUN_OTHER;
+        else if (is_later && run == HF_RUN_OTHER && resumes_run(event, history))
+            run = HF_RUN_OWN;
     }
-    return is_other;
+    return run;
 }

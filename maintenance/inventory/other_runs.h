@@ -8,9 +8,9 @@
 
 #include "maintenance/verify/selection.h"
 
-/* events: those of GET …/events, oldest first. `found` is a checkpoint in the job's directory that
- * history->recorded lacks. False also if the events do not show it. */
-bool hf_is_of_other_run(const json_t *events, const struct hf_job_history *history,
-                        const json_t *found);
+/* response: that of GET …/events, or an empty object. `found` is a checkpoint in the directory of an
+ * unfinished job that history->recorded lacks. */
+enum hf_run hf_run_of(const json_t *response, const struct hf_job_history *history,
+                      const json_t *found, uint64_t now_ms);
 
 #endif

@@ -25,7 +25,8 @@ enum hf_status hf_ids_ahead(struct hf_files_by_uri *places, const struct hf_job_
     const json_t *checkpoint;
     size_t i;
 
-    enum hf_status status = hf_checkpoints_in(places, ids->directory, "chk-", found, err);
+    enum hf_status status =
+        hf_checkpoints_list(places, ids->directory, "chk-", found, &(struct hf_error){0}, err);
     if (status != HF_OK)
         return hf_error_wrap(err, HF_UNAVAILABLE, "the checkpoint IDs in %.300s were not checked",
                              ids->directory);

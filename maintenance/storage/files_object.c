@@ -452,6 +452,19 @@ static enum hf_status copy_compare(void *arg, size_t i, struct hf_error *err)
     return HF_OK;
 }
 
+/* The copy reports a file that is not in the trash. */
+static enum hf_status time_announce(void *arg, size_t i, struct hf_error *err)
+{
+    struct many *m = arg;
+    const struct hf_gc_move *move = &m->moves[i];
+
+    if (move->written_ms == 0 || m->targets[i].status == HF_OK)
+        return HF_OK;
+    enum hf_status status =
+        hf_restored_times_announce(&m->of->files, move->from, move->to, move->written_ms, err);
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
 static enum hf_status time_note(void *arg, size_t i, struct hf_error *err)
 {
     struct many *m = arg;
@@ -502,11 +515,13 @@ static enum hf_status object_move_many(struct hf_gc_files *files, const struct h
         status = targets != NULL ? hf_gc_files_stat_many(files, targets, count, err)
                                  : hf_error_set(err, HF_NO_MEMORY,
                                                 "out of memory while processing a batch of files");
+    m.targets = targets;
+    if (status == HF_OK && targets != NULL)
+        status = hf_concurrent_each(count, time_announce, &m, err);
     for (size_t i = 0; i < count; i++)
         out_each[i] = status;
     if (status != HF_OK)
         return status;
-    m.targets = targets;
     m.err = err;
     (void)many_call(&m, count, copy_start, copy_end, err);
     (void)!hf_concurrent_each(count, copy_compare, &m, NULL);

@@ -279,7 +279,10 @@ static enum hf_status date_checkpoints(void *arg, size_t index, struct hf_error 
         status = hf_restored_times_get(&restored, path, &checkpoint->written_ms, err);
     }
     hf_restored_times_release(&restored);
-    return status;
+    return status == HF_OK && restored.denied.status != HF_OK &&
+                   (d->checkpoint_count > 1 || l->s->is.count > 1)
+               ? hf_error_set(err, restored.denied.status, "%s", restored.denied.text)
+               : status;
 }
 
 /* False: no memory. */

@@ -116,8 +116,9 @@ static enum hf_status on_directory(void *arg, const struct hf_gc_entry *entry)
     return HF_OK;
 }
 
-enum hf_status hf_checkpoints_in(struct hf_files_by_uri *places, const char *directory,
-                                 const char *prefix, json_t *found, struct hf_error *err)
+enum hf_status hf_checkpoints_list(struct hf_files_by_uri *places, const char *directory,
+                                   const char *prefix, json_t *found, struct hf_error *undated,
+                                   struct hf_error *err)
 {
     struct listing l = {.uri = directory, .prefix = prefix, .found = found};
     enum hf_status status = hf_files_by_uri_find_to_list(places, directory, &l.files, l.path, err);
@@ -131,6 +132,8 @@ enum hf_status hf_checkpoints_in(struct hf_files_by_uri *places, const char *dir
                  ? ops->list_within(l.files, l.path, prefix, "_metadata", on_metadata, &l, err)
                  : ops->list(l.files, l.path, false, on_directory, &l, err);
     hf_restored_times_release(&l.restored);
+    if (l.restored.denied.status != HF_OK)
+        *undated = l.restored.denied;
     if (l.failure.status != HF_OK)
         return hf_error_set(err, l.failure.status, "%s", l.failure.text);
     if (status != HF_NOT_FOUND)
@@ -139,6 +142,17 @@ enum hf_status hf_checkpoints_in(struct hf_files_by_uri *places, const char *dir
                ? HF_OK
                : hf_error_set(err, status,
                               "it does not exist, and its storage may not be mounted here");
+}
+
+enum hf_status hf_checkpoints_in(struct hf_files_by_uri *places, const char *directory,
+                                 const char *prefix, json_t *found, struct hf_error *err)
+{
+    struct hf_error undated = {0};
+    enum hf_status status = hf_checkpoints_list(places, directory, prefix, found, &undated, err);
+
+    return status == HF_OK && undated.status != HF_OK && json_array_size(found) > 1
+               ? hf_error_set(err, undated.status, "%s", undated.text)
+               : status;
 }
 
 bool hf_checkpoints_sort(const char *job, json_t *found)
@@ -179,6 +193,8 @@ struct search {
     json_int_t tolerance_ms;
     /* Why candidates may be missing, such as a directory that could not be listed. */
     struct hf_error unlisted;
+    /* Why the file times of the listed candidates may be wrong. */
+    struct hf_error undated;
 };
 
 static json_int_t id_of(const json_t *candidate)
@@ -263,7 +279,8 @@ static json_t *list(struct search *s, const char *directory, const char *prefix)
 {
     json_t *found = json_array();
     struct hf_error err = {0};
-    enum hf_status status = hf_checkpoints_in(s->places, directory, prefix, found, &err);
+    enum hf_status status =
+        hf_checkpoints_list(s->places, directory, prefix, found, &s->undated, &err);
 
     if (status != HF_OK && s->unlisted.status == HF_OK)
         hf_error_set(&s->unlisted, status, "%.300s was not checked: %s", directory, err.text);
@@ -348,10 +365,24 @@ static bool is_of_earlier_run(const struct search *s, const json_t *found)
     return id_of(found) > id_of(s->anchor) && time_of(found) + s->tolerance_ms < anchor_ms;
 }
 
+/* Marks a checkpoint of an unknown run as doubtful. */
+static bool is_of_other_run(const struct search *s, json_t *found)
+{
+    const struct hf_job_history *h = s->history;
+    const enum hf_run run = h->run_of != NULL ? h->run_of(h, found) : HF_RUN_OWN;
+
+    if (run == HF_RUN_UNKNOWN &&
+        !is_same_path(hf_text_or(h->start, ""), hf_json_text(found, "path")))
+        json_object_set_new(
+            found, "doubt",
+            json_string("the failover history does not show whether this run of the job or another "
+                        "one wrote it. To restore from it, use --folder without the cluster"));
+    return run == HF_RUN_OTHER;
+}
+
 /* Both lists are ordered by ID. */
 static void merge_by_id(const struct search *s, json_t **found, size_t count)
 {
-    const struct hf_job_history *h = s->history;
     const json_t *earlier = NULL;
     const json_t *other = NULL;
     size_t at = 0;
@@ -362,7 +393,7 @@ static void merge_by_id(const struct search *s, json_t **found, size_t count)
             earlier = earlier != NULL ? earlier : found[i];
             continue;
         }
-        if (h->is_of_other_run != NULL && h->is_of_other_run(h, found[i])) {
+        if (is_of_other_run(s, found[i])) {
             other = other != NULL ? other : found[i];
             continue;
         }
@@ -440,8 +471,10 @@ static void add_directory(struct search *s)
         merge_by_id(s, unrecorded, count);
         return;
     }
-    for (i = 0; i < count; i++)
-        insert(s, i, unrecorded[i], "directory");
+    for (i = 0; i < count; i++) {
+        if (!is_of_other_run(s, unrecorded[i]))
+            insert(s, json_array_size(s->candidates), unrecorded[i], "directory");
+    }
 }
 
 static void take_time(const struct search *s, json_t *candidate)
@@ -493,6 +526,20 @@ static void add_savepoints(struct search *s, const char *directory)
                                            directory, prefix));
 }
 
+/* The HA metadata orders the recorded candidates. */
+static void check_times(struct search *s)
+{
+    const json_t *candidate;
+    size_t i;
+
+    json_array_foreach(s->candidates, i, candidate)
+    {
+        if (s->unlisted.status == HF_OK && json_array_size(s->candidates) > 1 &&
+            (has_origin(candidate, "directory") || has_origin(candidate, "prefix")))
+            s->unlisted = s->undated;
+    }
+}
+
 static void gather(struct search *s)
 {
     const char *start = hf_text_or(s->history->start, "");
@@ -509,6 +556,7 @@ static void gather(struct search *s)
     json_array_foreach(s->history->declared, i, each) add_by_time(s, each, "declared");
     json_array_foreach(s->history->savepoint_directories, i, each)
         add_savepoints(s, json_string_value(each));
+    check_times(s);
     if (start[0] != '\0' && !is_candidate(s, start)) {
         json_auto_t *last = json_pack("{s:s, s:i, s:b}", "path", start, "completed_ms", 0,
                                       "savepoint", strstr(start, "/chk-") == NULL);

@@ -23,6 +23,9 @@
 /* Checkpoints or savepoints in one directory. With more, the directory is "not checked". */
 enum { HF_SELECTION_FOUND_MAX = 10000 };
 
+/* Which run of a job has written a checkpoint. */
+enum hf_run { HF_RUN_OWN, HF_RUN_OTHER, HF_RUN_UNKNOWN };
+
 /* What the sources know about a job. Every member may be NULL or 0. */
 struct hf_job_history {
     const char *job;
@@ -45,9 +48,8 @@ struct hf_job_history {
     json_t *savepoint_directories;
     /* The paths of checkpoints that an earlier job with the same ID wrote. */
     json_t *foreign;
-    /* Whether another run has written a checkpoint in the directory that `recorded` lacks. It is called
-     * only if a checkpoint is recorded. */
-    bool (*is_of_other_run)(const struct hf_job_history *history, const json_t *found);
+    /* The run of a checkpoint in the directory that `recorded` lacks. */
+    enum hf_run (*run_of)(const struct hf_job_history *history, const json_t *found);
     void *source;
     /* Why the sources may lack checkpoints of the job. */
     const char *not_checked;
@@ -86,10 +88,16 @@ void hf_selection_release(struct hf_selection *selection);
 
 /* Appends a candidate for each directory directly below `directory` that has a _metadata and whose
  * name begins with `prefix`. "written_ms" is the time of the _metadata. HF_NOT_FOUND: a local
- * directory does not exist, and nothing shows that the storage is mounted. */
+ * directory does not exist, and nothing shows that the storage is mounted. HF_UNAVAILABLE also if there
+ * are several checkpoints, and this user cannot see whether an undo has changed their times. */
 HF_MUST_USE enum hf_status hf_checkpoints_in(struct hf_files_by_uri *places, const char *directory,
                                              const char *prefix, json_t *found,
                                              struct hf_error *err);
+/* The same, but only sets `undated` if the times may have been changed. */
+HF_MUST_USE enum hf_status hf_checkpoints_list(struct hf_files_by_uri *places,
+                                               const char *directory, const char *prefix,
+                                               json_t *found, struct hf_error *undated,
+                                               struct hf_error *err);
 /* Puts the checkpoints of one directory into the order of gc/newest.h. False: no memory. */
 HF_MUST_USE bool hf_checkpoints_sort(const char *job, json_t *found);
 /* Writes "DIR/JOB" if `path` is "DIR/JOB/chk-N". */

@@ -106,6 +106,36 @@ class Adopted(Runs):
         result = self.holdfast("checkpoints", "restore-advice", "orders")
         self.check(result.code != 0 and "from      none" in result.output, "a checkpoint of the cancelled run is advised")
 
+    def assert_doubted(self, checkpoint, advised=None):
+        result = self.holdfast("checkpoints", "restore-advice", "orders", "-o", "json")
+        job, = json.JSONDecoder().raw_decode(result.output, result.output.index("{"))[0]["jobs"]
+        chosen = job["restore"]["from"]
+        self.assertEqual((result.code, chosen and self.storage.path_of(chosen["path"])), (8, advised), self.explain(""))
+        self.check(checkpoint in result.output and "failover history does not show" in result.output, "the doubt is not reported")
+
+    def test_the_history_has_lost_the_election_of_the_cancelled_run(self):
+        cancelled = self.cancel_another_run(10)
+        self.prepare("clusters", "adopt", "orders")
+        for _ in range(101):
+            self.resume().suspend()
+        self.assert_doubted(cancelled, self.own)
+
+    def test_the_adopted_job_has_no_checkpoint(self):
+        self.reset()
+        PluginJob(self, "orders", JOB_A, self.cp1).suspend()
+        cancelled = self.cancel_another_run(10)
+        self.prepare("clusters", "adopt", "orders")
+        self.assert_doubted(cancelled)
+        self.resume()
+        self.assert_doubted(cancelled)
+
+    def test_the_unrecorded_first_checkpoint_of_the_only_run_is_advised(self):
+        self.reset()
+        PluginJob(self, "orders", JOB_A, self.cp1).suspend()
+        self.resume("first").suspend()
+        unrecorded = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.assertEqual(self.advice()[0], unrecorded)
+
     def test_an_unrecorded_checkpoint_of_the_resumed_run_is_advised(self):
         self.resume("first").suspend()
         unrecorded = self.checkpoint(f"{self.cp1}/{JOB_A}", 6)

@@ -6,6 +6,7 @@ import shutil
 
 from tests.deletion.clock import DAY
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib.fake_s3 import ACCESS_DENIED
 
 
 class Bucket(Scenario):
@@ -73,9 +74,31 @@ class Bucket(Scenario):
             self.clock.advance(wall=DAY)
             if not self.kill_after_request(self.sandbox.bucket.server, lambda request: request.method != "GET", number, "undo", run):
                 break
+            self.assert_newest(self.newest)
             self.undo(run)
             self.assert_newest(self.newest)
         self.assertGreater(number, 4)
+
+    def test_a_later_checkpoint_has_its_own_time_after_a_killed_undo(self):
+        run = self.deletion(self.earlier)
+        self.clock.advance(wall=DAY)
+        self.assertTrue(self.kill_after_request(self.sandbox.bucket.server, lambda request: request.method == "PUT" and "/restored/" in request.path, 1, "undo", run))
+        self.checkpoint(self.job, 9)
+        self.assert_newest(self.earlier)
+
+    def test_the_order_is_unknown_if_the_notes_may_not_be_listed(self):
+        self.undo(self.deletion(self.earlier))
+        self.sandbox.bucket.server.before_request = lambda request: ACCESS_DENIED if "/restored" in request.query.get("prefix", "") else None
+        job, advice = self.uri(self.job), ("checkpoints", "restore-advice", "--folder", self.uri(self.cp1))
+        for command in (advice, ("checkpoints", "list", job), ("gc", "plan", "--job-folder", job), ("checkpoints", "delete", self.uri(self.newest)),
+                        ("checkpoints", "mirror", self.uri(self.cp1), self.uri(f"{self.storage.root}/mirror"))):
+            result = self.holdfast(*command)
+            self.check(result.code == 8 and "Permit listing cp1/.holdfast/restored" in result.output, "the missing permission is not reported")
+        shutil.rmtree(self.earlier)
+        self.prepare(*advice)
+        running = PluginJob(self, "orders", JOB_A, self.cp1)
+        running.register(self.newest)
+        self.prepare("checkpoints", "restore-advice", "orders")
 
     def test_a_retention_keeps_the_newest_job_after_the_undo_of_a_deletion(self):
         latest = self.checkpoint(f"{self.cp1}/{JOB_B}", 1)

@@ -491,7 +491,7 @@ class Trash(Base):
                       overlaps=[Overlap(of_kind("copy", "/_metadata"), 32), Overlap(restored_metadata, 32)])
         self.assertEqual(self.live(), before)
         print(f"run: {requests} requests, undo: {len(self.bucket.requests)}")
-        self.assertLess(len(self.bucket.requests), 12 * 200)
+        self.assertLess(len(self.bucket.requests), 14 * 200)
 
     def test_an_undo_overwrites_none_of_many_files(self):
         garbage, run = self.sweep(1100)

@@ -198,12 +198,9 @@ class World:
                 if with_abandoned or (store.name, cluster.name) not in self.abandoned for job_id, job in store.jobs(cluster.name).items()]
 
     def written(self, checkpoint: str) -> float:
-        """When the checkpoint was written. An undo does not change that, unless it was interrupted before it had noted the time."""
-        files, path = self.storage.snapshot(), checkpoint + "/_metadata"
-        data, modified = files.get(path, b""), os.path.getmtime(path)
-        is_in_trash = any("/.holdfast/trash/" in other and content == data for other, content in files.items())
-        is_noted = any("/.holdfast/restored/" in other and f"/{os.path.basename(checkpoint)}.{int(modified)}" in other for other in files)
-        return modified if is_in_trash and not is_noted else self.first_written.get((path, data), modified)
+        """When the checkpoint was written. An undo does not change that."""
+        path = checkpoint + "/_metadata"
+        return self.first_written.get((path, self.storage.snapshot().get(path, b"")), os.path.getmtime(path))
 
     def retained_checkpoints(self, with_abandoned: bool = False) -> set[str]:
         """The directories that an HA store or a quarantine points to."""
