@@ -11,6 +11,7 @@
 
 #include <arpa/inet.h>
 #include <dirent.h>
+#include <glob.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
@@ -124,6 +125,26 @@ static enum hf_status run(void)
     return status;
 }
 
+/* Writes an old note with all files of the series, because the grace period would hide other guards. */
+static void end_grace_period(void)
+{
+    hf_auto_buf struct hf_buf names = HF_BUF(1 << 20);
+    char series[2 * PATH_SIZE];
+    char path[3 * PATH_SIZE];
+    glob_t found;
+
+    snprintf(series, sizeof series, "%s/%s", w.to, w.state.newest);
+    *strrchr(series, '/') = '\0';
+    snprintf(path, sizeof path, "%s/files/*/*", series);
+    if (glob(path, 0, NULL, &found) != 0)
+        return;
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        hf_buf_append_format(&names, "%s\n", found.gl_pathv[i] + strlen(series) + 1);
+    globfree(&found);
+    snprintf(path, sizeof path, "%s/unused-1000000000000", series);
+    file_write(path, hf_buf_bytes(&names));
+}
+
 /* Returns the number of state files that the cleanup has deleted. */
 static uint64_t mirror_next(unsigned id)
 {
@@ -131,6 +152,7 @@ static uint64_t mirror_next(unsigned id)
 
     state_file(w.directory, id, file);
     checkpoint(id, file, 1);
+    end_grace_period();
     cr_assert_eq(run(), HF_OK, "%s", w.err.text);
     return w.state.work.files_deleted;
 }
