@@ -26,7 +26,7 @@ static enum hf_status directory_find(struct hf_files_by_uri *storages, const cha
                            : status;
 }
 
-/* A change below an unused mount point would reach nobody. */
+/* Other hosts would not see a file that is written below an absent mount. */
 static enum hf_status listing_find(struct hf_files_by_uri *storages, const char *root,
                                    const char *id, struct directory *d, char *out_path,
                                    struct hf_error *err)
