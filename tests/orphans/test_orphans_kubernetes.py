@@ -428,17 +428,26 @@ class Changes(OnKubernetes):
                 self.setUp()
                 left = {cluster: self.leftovers(cluster) for cluster in ("a-app", "b-app")}
                 before = self.maps()
+                leases = kube.Proxy(self.server)
+                self.addCleanup(leases.close)
+                election = self.server.kubeconfig("config-leases", {"token": self.server.tokens["admin"]}, server=leases.url)
                 daemon = Daemon(orphans_kubernetes="true", orphans_kubernetes_kubeconfig=self.access()[1], orphans_policy="clean",
                                 orphans_kubernetes_namespace=self.namespace, orphans_interval="1s", orphans_min__age="1s",
-                                orphans_state__dir=self.state)
+                                orphans_state__dir=self.state, election="kubernetes", election_kubernetes_kubeconfig=election,
+                                election_kubernetes_namespace=self.namespace)
                 self.addCleanup(daemon.remove)
 
-                def end(daemon=daemon):
-                    daemon.process.terminate()
-                    wait_until(lambda: "daemon.stepped_down" in daemon.log_text(), 60, "the end of its lead")
-                seen = self.hooked.at(method, f"configmaps/{left['a-app'].names()[0]}", number, end)
+                # After SIGTERM, the cleanup has only one second, so the result would depend on the machine's load.
+                def step_down_for_good(daemon=daemon, leases=leases):
+                    leases.fault("*", code=503)
+                    wait_until(lambda: daemon.port, BOUND_S, "the daemon's port")
+                    daemon.call("POST", "/v1/step-down")
+                    wait_until(lambda: "daemon.stepped_down" in daemon.log_text(), BOUND_S, "the end of its lead")
+                seen = self.hooked.at(method, f"configmaps/{left['a-app'].names()[0]}", number, step_down_for_good)
+                daemon.is_ready = lambda: True
                 daemon.start()
-                self.assertEqual(daemon.process.wait(60), 0, daemon.log_text())
+                wait_until(lambda daemon=daemon: "cluster=b-app" in daemon.log_text().partition("orphans.not_cleaned")[2], BOUND_S, daemon.log_text)
+                self.assertEqual(daemon.stop(), 0, daemon.log_text())
                 self.assertTrue(seen)
                 self.assertEqual(self.maps(), {name: each for name, each in before.items() if not any(name in left[of].names() for of in gone)})
                 self.assertTrue(all(path.exists() for of in left for path in left[of].files), "only the leader knows all roots")
