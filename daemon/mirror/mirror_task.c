@@ -265,8 +265,9 @@ static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress
         .release = release,
         .arg = c};
     status = is_found ? hf_mirror_run(c->mirror, &job, state, err) : HF_GONE;
-    /* The job has already replaced the reported checkpoint, and only a listing finds the next. */
-    if ((status == HF_GONE && order->may_list) || (status == HF_OK && ends)) {
+    /* Only a listing finds the checkpoints that were completed after the reported one. */
+    const bool may_have_newer = ends || (order->may_be_outdated && !may_share);
+    if (order->may_list && (status == HF_GONE || (status == HF_OK && may_have_newer))) {
         const uint64_t bytes = state->work.bytes_copied;
         const bool has_published = state->work.has_published;
         job.acquire = NULL;

@@ -31,6 +31,8 @@ struct hf_mirror_order {
     uint64_t held_id; /* 0: the checkpoint cannot be held */
     /* No other job is known to use the directory, so a listing may find a newer checkpoint. */
     bool may_list;
+    /* An observed JobManager can exit, and so never report its last checkpoints. */
+    bool may_be_outdated;
     bool has_ended;
     uint64_t ended_ms;
     /* Which directories must have their marks (maintenance/mirror/marks.h). */

@@ -262,6 +262,7 @@ static void copy_start(struct hf_run *run)
         return;
     }
     order.may_list = order.held_id == 0 && owns_directory(m, job);
+    order.may_be_outdated = job->entry.listed.kind == HF_SOURCE_OBSERVED && job->news_at == 0;
     order.ended_ms = job->ended_ms;
     for (size_t i = 0; i < HF_MIRROR_MARKS; i++) {
         hf_mirror_mark_name(order.cluster, i, name);

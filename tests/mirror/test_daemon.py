@@ -150,6 +150,20 @@ class Copies(Mirror):
         flink.jobs[job.id] = job
         self.wait_for(lambda: self.numbers() == [1], "the last copy")
 
+    def test_the_last_checkpoint_of_an_observed_jobmanager_that_exits_is_mirrored(self):
+        """The job retains several checkpoints, so the reported one remains."""
+        flink = FakeJobManager()
+        self.start({"observe.clusters": f"batch/reports={flink.url}", "observe.interval": "100ms"})
+        job = Job(1)
+        job.started_ms = self.clock.now_ms() - 1000
+        job.complete(path=self.uri(self.checkpoint(f"{self.cp1}/{job.id}", 1)))
+        flink.jobs[job.id] = job
+        self.copied(1, job.id)
+        flink.close()
+        self.clock.advance(wall=10)
+        self.checkpoint(f"{self.cp1}/{job.id}", 2)
+        self.wait_for(lambda: self.clock.advance(monotonic=30) or sorted(self.numbers()) == [1, 2], "the last copy")
+
     def test_jobs_on_the_zookeeper_endpoint_that_end_at_once_are_mirrored(self):
         self.start(door=True)
         for number in range(1, 5):

@@ -7,6 +7,7 @@ import time
 import pytest
 
 from tests.lib import fake_s3, recovery_files
+from tests.observed import fake_jobmanager
 from tests.tasks import site as sites
 from tests.tasks.site import Job
 
@@ -125,6 +126,23 @@ def test_the_next_leader_makes_the_last_copy(site, has_copy, is_end_seen):
     site.daemon.start()
     site.wait(lambda: points(site).count(2 + has_copy) == len(jobs) and not records(site), "the last copies")
     assert not site.get("/v1/mirror/jobs")["jobs"] and "mirror.abandoned" not in site.daemon.log_text()
+
+
+def test_the_next_leader_copies_the_jobs_of_an_observed_cluster_that_is_gone():
+    flink = fake_jobmanager.FakeJobManager()
+    with sites.running() as site:
+        site.s3.server.before_request = refuse_writes
+        site.start({"mirror.target": "s3://backup/mirror", "observe.clusters": f"a/reports={flink.url}", "observe.interval": "100ms"})
+        for number in range(1, 21):
+            job = fake_jobmanager.Job(number)
+            job.complete(path=sites.as_uri(site.checkpoint(f"{site.work}/checkpoints/{job.id}", 1)))
+            flink.jobs[job.id] = job
+        site.wait(lambda: len(site.keys("/observed/checkpoints/")) == 20, "the observed checkpoints")
+        flink.close()
+        site.daemon.kill()
+        site.s3.server.before_request = None
+        site.daemon.start()
+        site.wait(lambda: points(site) == [1] * 20, "the copies")
 
 
 def test_a_cluster_that_is_no_longer_mirrored_loses_its_records(site):
