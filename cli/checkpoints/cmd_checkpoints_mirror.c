@@ -264,6 +264,11 @@ static int run_mirror(struct hf_cli *cli)
         from[hf_path_size(from, 1)] = '\0';
         m.jobs.places = hf_mirror_source(m.mirror);
         status = hf_mirror_check(m.mirror, from, &err);
+        if (status == HF_OK && hf_mirror_mount_is_doubtful(&m.mount))
+            hf_cli_warn(
+                "%.300s is on this host's root file system; if it should be on another "
+                "one, mount that and run the command again",
+                hf_mirror_uri(m.mirror));
     }
     int code = status == HF_OK || (cli->opt.follow && status == HF_UNAVAILABLE) ? follow(&m)
                                                                                 : hf_cli_fail(&err);

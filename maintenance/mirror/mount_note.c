@@ -72,3 +72,11 @@ void hf_mirror_mount_remember(struct hf_mirror_mount_note *note)
     (void)fputs(present, file);
     (void)fclose(file);
 }
+
+bool hf_mirror_mount_is_doubtful(const struct hf_mirror_mount_note *note)
+{
+    char present[HF_GC_FILES_PATH_MAX];
+
+    return (hf_path_is_below(note->target, "/mnt") || hf_path_is_below(note->target, "/media")) &&
+           hf_mount_point_of(note->target, present) && strcmp(present, "/") == 0;
+}

@@ -20,5 +20,8 @@ HF_MUST_USE enum hf_status hf_mirror_mount_require(struct hf_mirror_mount_note *
                                                    struct hf_error *err);
 /* Notes the present mount. A state directory that cannot be written is no failure. */
 void hf_mirror_mount_remember(struct hf_mirror_mount_note *note);
+/* Whether the target is below /mnt or /media, but on the root file system. Without a note, only this
+ * suggests an absent mount. */
+bool hf_mirror_mount_is_doubtful(const struct hf_mirror_mount_note *note);
 
 #endif

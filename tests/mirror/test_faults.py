@@ -236,6 +236,12 @@ def test_nothing_is_copied_below_an_absent_mount_of_the_file_system_table(site):
     assert codes == ["8", "8", "8", "0"] and "/etc/fstab" in errors, errors
 
 
+def test_a_target_below_mnt_on_the_root_file_system_causes_a_warning(site):
+    codes, errors = in_own_mounts(site, """run mirror $JOB /mnt/holdfast-absent/mirror --dry-run
+        mount -t tmpfs holdfast-test /mnt; run mirror $JOB /mnt/holdfast-present/mirror""")
+    assert codes == ["0", "0"] and errors.count("root file system") == (not os.path.ismount("/mnt")), errors
+
+
 def test_a_command_with_the_ha_source_continues_the_series_of_each_cluster(site):
     target = site.work / "mirror"
     site.start({"mirror.target": target})
