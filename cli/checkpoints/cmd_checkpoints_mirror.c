@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "base/uri.h"
 #include "cli/checkpoints/copy_access.h"
+#include "cli/checkpoints/gc.h"
 #include "cli/checkpoints/mirror_jobs.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
@@ -248,6 +249,7 @@ static int run_mirror(struct hf_cli *cli)
                       cli->opt.keep_for.value},
         .has_default_retention = !cli->opt.keep.given && !cli->opt.keep_every.given,
         .roots = &roots,
+        .registrations = hf_gc_registrations(cli),
         .rate = &rate,
         .dry_run = cli->opt.dry_run,
         .go_on = on_progress,

@@ -116,6 +116,7 @@ static enum hf_status mirror_open(struct copier *c, struct hf_error *err)
     rate_set(c->slot->config->mirror_bandwidth);
     c->roots = hf_root_loader_of(c->slot);
     options.roots = &c->roots;
+    options.registrations = hf_registrations_of(c->slot);
     options.rate = &rate;
     options.go_on = go_on;
     options.arg = c->slot;

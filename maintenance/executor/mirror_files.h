@@ -43,6 +43,7 @@ struct hf_mirror_garbage {
     const char *name; /* below the directory */
     uint64_t size;
     bool is_directory;
+    bool has_had_grace;     /* a shared file whose grace period has ended */
     enum hf_need_kind need; /* out: HF_NOT_NEEDED if it was deleted */
 };
 /* Deletes the files that no root needs, and the directories that are or become empty. `on_unknown`

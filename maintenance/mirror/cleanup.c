@@ -20,6 +20,8 @@ struct cleaning {
     struct hf_mirror_series *series;
     struct hf_mirror_deleter *deleter;
     struct hf_mirror_teams *teams;
+    struct hf_mirror_claimants *claimants;
+    const char *directory; /* of the mirrored job */
     struct hf_mirror_work *work;
     /* Another process has changed the series, and cleans it up. */
     bool is_outrun;
@@ -215,6 +217,38 @@ static enum hf_status on_name(void *arg, const struct hf_gc_entry *entry)
                : HF_OK;
 }
 
+/* Removes the shared files that a job on the source's storage uses, or may use, from `garbage`. */
+static enum hf_status spare_claimed(struct cleaning *c, struct hf_mirror_garbage *garbage,
+                                    size_t *count, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_stored_roots *stored = NULL;
+    struct hf_error why = {0};
+    size_t kept = 0;
+
+    for (size_t i = 0; i < *count; i++) {
+        struct hf_need need = {HF_NOT_NEEDED, NULL, ""};
+        if (garbage[i].has_had_grace && !HF_MUTANT(mirror_ignores_source_storage)) {
+            if (stored == NULL && why.status == HF_OK)
+                why.status = hf_mirror_claimants_search(c->claimants, c->series, c->directory,
+                                                        &stored, &why);
+            if (why.status != HF_OK)
+                continue;
+            if (hf_gc_path_in(path, err, c->series->path, garbage[i].name) != HF_OK)
+                return err->status;
+            need = hf_stored_roots_find(stored, c->series->uri, path, NULL);
+        }
+        if (need.kind == HF_NEED_UNKNOWN)
+            on_unknown(c, &need);
+        if (need.kind == HF_NOT_NEEDED)
+            garbage[kept++] = garbage[i];
+    }
+    if (why.status != HF_OK)
+        hf_mirror_teams_explain_search(c->teams, &why, &c->work->cleanup);
+    *count = kept;
+    return HF_OK;
+}
+
 static enum hf_status delete_garbage(struct cleaning *c, struct hf_mirror_garbage *garbage,
                                      size_t count, struct hf_error *err)
 {
@@ -227,6 +261,8 @@ static enum hf_status delete_garbage(struct cleaning *c, struct hf_mirror_garbag
     if (status != HF_OK)
         return status == HF_EXISTS ? HF_OK : status;
     status = hf_mirror_grace_apply(s, c->deleter->recheck.dry_run, garbage, &count, err);
+    if (status == HF_OK)
+        status = spare_claimed(c, garbage, &count, err);
     if (status != HF_OK || count == 0)
         return status;
     status = hf_mirror_delete_files(c->deleter, s->path, garbage, count, on_unknown, c, err);
@@ -279,14 +315,17 @@ static enum hf_status delete_files(struct cleaning *c, struct hf_error *err)
 
 /* A job can be restored from a restore point until that is deleted. Only roots that were loaded
  * afterwards show whether such a job uses its files. */
-bool hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_retention *retention,
-                     struct hf_mirror_deleter *deleter, struct hf_mirror_teams *teams, bool is_last,
+bool hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_job *job,
+                     const struct hf_mirror_retention *retention, struct hf_mirror_deleter *deleter,
+                     struct hf_mirror_teams *teams, struct hf_mirror_claimants *claimants,
                      struct hf_mirror_state *state)
 {
     struct hf_mirror_work *work = &state->work;
     struct cleaning c = {.series = series,
                          .deleter = deleter,
                          .teams = teams,
+                         .claimants = claimants,
+                         .directory = job->directory,
                          .work = work,
                          .is_outrun = series->unread.status == HF_CONFLICT};
     struct hf_error err =
@@ -299,7 +338,8 @@ bool hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_ret
         status = delete_points(&c, retention, &err);
     if (work->points_deleted > deleted_before && !deleter->recheck.dry_run)
         state->expired_at_ms = hf_clock_now_ms();
-    c.keeps_expired_files = !hf_mirror_deleter_refresh(deleter, state->expired_at_ms, is_last);
+    c.keeps_expired_files =
+        !hf_mirror_deleter_refresh(deleter, state->expired_at_ms, job->has_ended);
     if (status == HF_OK &&
         (!c.keeps_expired_files || hf_mirror_deleter_is_newer(deleter, expired_before)))
         status = delete_files(&c, &err);

@@ -122,8 +122,9 @@ enum hf_status hf_mirror_grace_apply(const struct hf_mirror_series *s, bool dry_
     }
     find_exclusive_keys(s, exclusive_keys);
     for (size_t i = 0; status == HF_OK && i < *count; i++) {
-        const struct hf_mirror_garbage file = garbage[i];
-        if (needs_grace(&file, exclusive_keys) && json_object_get(released, file.name) == NULL) {
+        struct hf_mirror_garbage file = garbage[i];
+        file.has_had_grace = needs_grace(&file, exclusive_keys);
+        if (file.has_had_grace && json_object_get(released, file.name) == NULL) {
             if (waiting.size + strlen(file.name) + 2 < HF_MIRROR_RECORD_MAX)
                 hf_buf_append_format(&waiting, "%s\n", file.name);
         } else if (!hf_mirror_note_time(file.name, &noted_ms) ||

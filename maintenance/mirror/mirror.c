@@ -43,6 +43,7 @@ struct hf_mirror {
     struct hf_mirror_deleter deleter;
     struct hf_reference_cache *cache;
     struct hf_mirror_twins twins;
+    struct hf_mirror_claimants claimants;
 };
 
 /* One call of hf_mirror_run. */
@@ -138,6 +139,10 @@ enum hf_status hf_mirror_open(const struct hf_mirror_options *options, struct hf
                                                      .detour_arg = m};
     m->others.is_transient = true;
     hf_mirror_teams_init(&m->teams, options->roots, options->hides_names);
+    m->claimants = (struct hf_mirror_claimants){.roots = &m->teams.all,
+                                                .registrations = options->registrations,
+                                                .storages = &m->others,
+                                                .cache = m->cache};
     *out = m;
     m = NULL;
     return HF_OK;
@@ -149,6 +154,7 @@ void hf_mirror_close(struct hf_mirror *m)
         return;
     if (m->deleter.directory != NULL)
         hf_mirror_deleter_release(&m->deleter);
+    hf_mirror_claimants_release(&m->claimants);
     hf_reference_cache_free(m->cache);
     hf_mirror_twins_release(&m->twins);
     hf_mirror_teams_release(&m->teams);
@@ -742,8 +748,8 @@ static void clean(struct run *r)
     }
     const struct hf_mirror_point *newest = hf_mirror_series_newest(&r->series);
     const struct hf_mirror_retention retention = retention_of(r);
-    r->has_garbage = !hf_mirror_clean(&r->series, &retention, &m->deleter, &m->teams,
-                                      r->job->has_ended, r->state);
+    r->has_garbage = !hf_mirror_clean(&r->series, r->job, &retention, &m->deleter, &m->teams,
+                                      &m->claimants, r->state);
     r->needs_repair = newest != hf_mirror_series_newest(&r->series);
     report(r);
 }

@@ -43,6 +43,8 @@ struct hf_mirror_options {
     /* The cleanup keeps what these roots need, and they lead to the files behind wrong paths
      * (maintenance/copy/wrong_paths.h). May be NULL. */
     const struct hf_roots_loader *roots;
+    /* Further storage that is searched for restored jobs (maintenance/mirror/claimants.h). */
+    struct hf_registrations registrations;
     /* May be NULL, and may be shared by mirrors on several threads. */
     struct hf_copy_rate *rate;
     /* The job's team reads its errors, so they name no cluster or path of another namespace. Such a

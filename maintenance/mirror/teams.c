@@ -132,16 +132,28 @@ bool hf_mirror_teams_exclude(const void *arg, const struct hf_root *root)
     return json_object_get(t->borrowers, directory) != NULL;
 }
 
+static void hide_cause(struct hf_mirror_teams *t, struct hf_error *err)
+{
+    t->hidden = *err;
+    hf_error_set(err, HF_UNAVAILABLE,
+                 "expired files are kept, because a job of another cluster may have been restored "
+                 "from them and its checkpoints cannot be read; " SEE_LOG);
+}
+
+void hf_mirror_teams_explain_search(struct hf_mirror_teams *t, const struct hf_error *why,
+                                    struct hf_error *out)
+{
+    hf_error_set(out, HF_UNAVAILABLE, "expired files are kept: %s", why->text);
+    if (t->hides_names)
+        hide_cause(t, out);
+}
+
 void hf_mirror_teams_explain(struct hf_mirror_teams *t, const struct hf_need *need,
                              struct hf_error *out)
 {
     char why[HF_ERROR_TEXT_MAX];
 
     hf_error_set(out, HF_UNAVAILABLE, "%s", hf_need_text(need, why, sizeof why));
-    if (!t->hides_names || need->root == NULL || team_of(t, need->root) == TEAM_OWN)
-        return;
-    t->hidden = *out;
-    hf_error_set(out, HF_UNAVAILABLE,
-                 "expired files are kept, because a job of another cluster may have been restored "
-                 "from them and its checkpoints cannot be read; " SEE_LOG);
+    if (t->hides_names && need->root != NULL && team_of(t, need->root) != TEAM_OWN)
+        hide_cause(t, out);
 }

@@ -40,5 +40,8 @@ bool hf_mirror_teams_exclude(const void *arg, const struct hf_root *root);
 /* Writes why a file with HF_NEED_UNKNOWN is kept, as the job's team may see it. */
 void hf_mirror_teams_explain(struct hf_mirror_teams *teams, const struct hf_need *need,
                              struct hf_error *out);
+/* The same if the search of the source's storage has failed, or has found a job that is starting. */
+void hf_mirror_teams_explain_search(struct hf_mirror_teams *teams, const struct hf_error *why,
+                                    struct hf_error *out);
 
 #endif

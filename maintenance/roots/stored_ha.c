@@ -342,8 +342,10 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     enum hf_status status = keep_job(stored, ha.job, &ha);
     if (status != HF_OK || directory[0] == '\0')
         return status;
-    if (json_object_set_new_nocheck(stored->pointed, hf_uri_parse(directory).path,
-                                    json_string_nocheck(ha.cluster)) != 0)
+    json_auto_t *cluster = json_string_nocheck(ha.cluster);
+    const char *path = hf_uri_parse(directory).path;
+    if (json_object_set_nocheck(stored->pointed, path, cluster) != 0 ||
+        (ha.kind != JOB_GRAPH && json_object_set_nocheck(stored->retained, path, cluster) != 0))
         return HF_NO_MEMORY;
     return owner[0] != '\0' && stored->options.scope_count == 0
                ? keep_job(stored, owner, &ha)

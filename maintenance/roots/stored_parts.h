@@ -39,6 +39,8 @@ struct hf_stored_roots {
     json_t *unexplained_by_flink;
     /* The cluster, by the path of each checkpoint that an unexplained file points to. */
     json_t *pointed;
+    /* The same without the restore paths of job graphs. */
+    json_t *retained;
     /* The cause, by the URIs of the checkpoint directory and of the job's directory. */
     json_t *corrupt;
     struct hf_stored_extent extent;

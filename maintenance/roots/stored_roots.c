@@ -37,10 +37,12 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->unexplained = json_object();
     stored->unexplained_by_flink = json_object();
     stored->pointed = json_object();
+    stored->retained = json_object();
     stored->corrupt = json_object();
     if (stored->unfollowed != NULL && stored->loans != NULL && stored->sums != NULL &&
         stored->known != NULL && stored->unexplained != NULL &&
-        stored->unexplained_by_flink != NULL && stored->pointed != NULL && stored->corrupt != NULL)
+        stored->unexplained_by_flink != NULL && stored->pointed != NULL &&
+        stored->retained != NULL && stored->corrupt != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -66,6 +68,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->unexplained);
     json_object_clear(stored->unexplained_by_flink);
     json_object_clear(stored->pointed);
+    json_object_clear(stored->retained);
     json_object_clear(stored->corrupt);
     stored->extent = (struct hf_stored_extent){.further = 0};
     stored->unread = (struct hf_error){0};
@@ -84,6 +87,7 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->unexplained);
     json_decref(stored->unexplained_by_flink);
     json_decref(stored->pointed);
+    json_decref(stored->retained);
     json_decref(stored->corrupt);
     hf_free(stored);
 }
@@ -450,6 +454,11 @@ const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const 
     return hf_location_spell(HF_BYTES_OF_STRING(checkpoint), spelled)
                ? json_string_value(json_object_get(stored->pointed, hf_uri_parse(spelled).path))
                : NULL;
+}
+
+json_t *hf_stored_roots_retained(const struct hf_stored_roots *stored)
+{
+    return stored->retained;
 }
 
 const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stored,

@@ -124,6 +124,8 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
                                         bool counts_objects);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
+/* {path: cluster ID} of the checkpoints that such clusters retain. It is borrowed. */
+json_t *hf_stored_roots_retained(const struct hf_stored_roots *stored);
 /* Why a directory that a note for this job leads to was not read. NULL: all were. */
 const char *hf_stored_roots_unfollowed(const struct hf_stored_roots *stored, const char *job);
 /* The loans (borrower_notes.h) of all checkpoints that were read since hf_stored_roots_explain. The

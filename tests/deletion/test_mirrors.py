@@ -9,7 +9,7 @@ from pathlib import Path
 from tests.deletion import flink_format, mirror_format
 from tests.deletion.bucket_store import BucketStore
 from tests.deletion.clock import HOUR
-from tests.deletion.ha_store import Pointer
+from tests.deletion.ha_store import GRAPH, Pointer
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 from tests.deletion.storage import Storage, read
@@ -360,13 +360,64 @@ class JobsFromMirrors(MirrorScenario):
 
     def test_the_mirror_keeps_the_files_that_a_job_in_the_source_references(self):
         """As after a restore in LEGACY mode, which leaves the restore point as it is."""
-        shared = self.state_of(self.mirrored(1, self.shared()))[1]
-        restored = self.complete(2, shared, job=f"{self.cp1}/{JOB_B}")
+        files = self.state_of(self.mirrored(1, self.shared()))
+        restored = self.complete(2, *files, job=f"{self.cp1}/{JOB_B}")
         self.complete(2)
         self.holdfast(*self.line())
         self.assert_intact(restored)
         self.check(self.numbers() == [2, 2], "the mirror did not continue")
         self.assert_all_intact()
+
+    def test_the_mirror_keeps_the_files_that_a_job_beside_the_source_references(self):
+        """The mirror is on another storage, and the job's HA service is not named."""
+        self.reset(in_bucket=True)
+        self.to = f"{self.sandbox.work}/volume/mirror"
+        line = ["checkpoints", "mirror", self.uri(self.cp1), self.to, "--keep", "1"]
+        self.complete(1, self.shared(), self.shared())
+        self.prepare(*line)
+        _, used, unused = flink_format.referenced_files(next(Path(self.to).rglob("_metadata")).read_bytes())
+        self.storage.write(f"{self.cp2}/{JOB_B}/chk-2/_metadata", flink_format.metadata(2, used, [used]))
+        for number in 2, 3, 4:
+            self.clock.advance(wall=HOUR)
+            self.checkpoint(self.job, number)
+            self.prepare(*line)
+        self.check([os.path.exists(uri.removeprefix("file:")) for uri in (used, unused)] == [True, False], "the used file must stay, and only that")
+
+    def test_a_restored_job_keeps_its_files_until_its_first_checkpoint(self):
+        """Its HA service is not named, and its first checkpoint takes hours."""
+        for in_bucket, store in (False, self.kubernetes), (True, self.zookeeper):
+            self.reset(in_bucket=in_bucket)
+            self.has_grace_period = True
+            _, used, unused = self.state_of(point := self.mirrored(1, self.shared(), self.shared()))
+            self.mirrored(2)
+            store.add("standby", JOB_B, GRAPH, flink_format.job_graph("standby", claims=self.uri(point)), "0123456789aa")
+            store.add("standby", JOB_B, 1, flink_format.completed_checkpoint(1, self.uri(point), self.clock.now_ms(), True), "0123456789ab")
+            self.clock.advance(wall=2 * HOUR)
+            self.complete(3)
+            result = self.holdfast(*self.line())
+            self.assert_exist(used, unused)
+            self.check((result.code, self.numbers()) == (8, [3]) and "standby" in result.output, "the kept files were not reported")
+            restored = self.complete(2, used, job=f"{self.cp2}/{JOB_B}")
+            self.storage.remove(next(path for path in self.storage.snapshot(self.storage.root) if path.endswith("0123456789ab")))
+            for number in 4, 5:
+                self.clock.advance(wall=HOUR)
+                self.mirrored(number)
+            self.assert_intact(restored)
+            self.assert_deleted(unused)
+
+    def test_the_daemon_keeps_the_files_that_an_unknown_job_on_the_source_storage_references(self):
+        self.to = f"{self.sandbox.work}/volume/mirror"
+        self.sandbox.reset({"mirror.target": self.to, "mirror.keep": "1"}, True)
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        job.complete(1, [job.shared_file(), job.shared_file()])
+        self.daemon.run_timers(5)
+        _, used, unused = flink_format.referenced_files(next(Path(self.to).rglob("_metadata")).read_bytes())
+        self.storage.write(f"{self.cp2}/{JOB_B}/chk-2/_metadata", flink_format.metadata(2, used, [used]))
+        for number in range(2, 6):
+            self.clock.advance(wall=HOUR)
+            job.complete(number)
+            self.daemon.run_timers(5)
+        self.check([os.path.exists(uri.removeprefix("file:")) for uri in (used, unused)] == [True, False], "the used file must stay, and only that")
 
     def test_the_mirror_records_the_names_that_the_daemon_has(self):
         job = PluginJob(self, "orders", JOB_A, self.cp1)

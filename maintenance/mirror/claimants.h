@@ -1,0 +1,37 @@
+/* maintenance/mirror/claimants.h: the jobs on the source's storage that use a mirror's files, although no
+ * HA source lists them. The search is wide, so it runs only when the grace period of shared files has
+ * ended, and serves all jobs on that storage for HF_MIRROR_CLAIMANTS_MS. */
+#ifndef HF_MAINTENANCE_MIRROR_CLAIMANTS_H
+#define HF_MAINTENANCE_MIRROR_CLAIMANTS_H
+
+#include "maintenance/mirror/series.h"
+#include "maintenance/roots/stored_roots.h"
+
+enum { HF_MIRROR_CLAIMANTS_MS = 5 * 60 * 1000, HF_MIRROR_CLAIMANTS_STORAGES = 4 };
+
+struct hf_mirror_claimants {
+    /* Set by the caller, and borrowed. */
+    const struct hf_roots_loader *roots;
+    struct hf_registrations registrations;
+    struct hf_files_by_uri *storages;
+    struct hf_reference_cache *cache;
+
+    /* Private. Each storage has its own search, so that its failures keep no files of other jobs. */
+    struct hf_mirror_search {
+        struct hf_stored_roots *stored;
+        char storage[320];
+        uint64_t began_ms;
+    } searches[HF_MIRROR_CLAIMANTS_STORAGES];
+};
+
+/* Searches around a job's checkpoint directory. *out is valid until the next call.
+ * HF_UNAVAILABLE is also returned if a job has started from an expired restore point of `series`, and
+ * may have no checkpoint yet that shows which files it uses. */
+HF_MUST_USE enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants *claimants,
+                                                      const struct hf_mirror_series *series,
+                                                      const char *directory,
+                                                      struct hf_stored_roots **out,
+                                                      struct hf_error *err);
+void hf_mirror_claimants_release(struct hf_mirror_claimants *claimants);
+
+#endif
