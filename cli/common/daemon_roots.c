@@ -28,6 +28,7 @@ static enum hf_status pages_read(struct hf_cli *cli, struct hf_roots *roots, str
             (next[0] != '\0' && !hf_cli_segment(next, after, sizeof after)))
             return hf_error_set(err, HF_FOREIGN, "the response is not a list of roots");
         json_array_foreach(entries, i, entry) hf_roots_add_json(roots, entry);
+        hf_services_add_id(&roots->services, HF_SERVICE_HOLDFAST, hf_json_text(page, "origin_id"));
         roots->objects =
             json_is_true(json_object_get(page, "objects")) ? HF_OBJECTS_LISTED : HF_OBJECTS_OMITTED;
         if (hf_json_text(page, "incomplete")[0] != '\0')
@@ -38,7 +39,8 @@ static enum hf_status pages_read(struct hf_cli *cli, struct hf_roots *roots, str
     return HF_OK;
 }
 
-/* Only a command that changes something compares the sources with those of earlier runs. */
+/* An older daemon lists no origin. The store's ID also names its ZooKeeper tree, which a command that
+ * records its sources has to recognize. */
 static void identify(struct hf_cli *cli, bool has_answered, struct hf_services *services)
 {
     json_auto_t *about = NULL;
@@ -82,6 +84,7 @@ void hf_cli_daemon_roots(struct hf_cli *cli, struct hf_roots *roots)
     if (listed.not_checked[0] != '\0')
         hf_roots_not_checked(roots, "%s", listed.not_checked);
     roots->source_count += status == HF_OK;
+    hf_services_append(&roots->services, &listed.services);
     identify(cli, status == HF_OK, &roots->services);
     roots->objects = listed.objects;
     hf_roots_release(&listed);

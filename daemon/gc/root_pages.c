@@ -41,7 +41,8 @@ static json_t *message_json(const char *text)
     return text[0] != '\0' ? json_string(mended) : json_null();
 }
 
-static void page_send(struct hf_roots_query *query, const struct hf_root_list *list, size_t from)
+static void page_send(struct hf_service *service, struct hf_roots_query *query,
+                      const struct hf_root_list *list, size_t from)
 {
     const struct hf_roots *roots = &list->roots;
     const char *incomplete = roots->incomplete.status != HF_OK ? roots->incomplete.text : "";
@@ -60,6 +61,10 @@ static void page_send(struct hf_roots_query *query, const struct hf_root_list *l
         json_pack("{s:o, s:b, s:I, s:o, s:o}", "roots", entries, "objects", true, "revision",
                   (json_int_t)list->revision, "incomplete", message_json(incomplete), "not_checked",
                   message_json(roots->not_checked));
+    if (from == 0) {
+        json_auto_t *about = service->ops->status(service);
+        json_object_set(page, "origin_id", json_object_get(about, "origin_id"));
+    }
     if (end < roots->count)
         json_object_set_new(page, "next", json_sprintf("%s-%zu", list->id, end));
     query->done(query, page);
@@ -101,7 +106,7 @@ static void listed(struct hf_root_request *request, enum hf_status status)
     if (status != HF_OK || source == NULL)
         query_fail(query, status != HF_OK ? status : HF_NO_MEMORY, "");
     else
-        page_send(query, source, 0);
+        page_send(first->pages->service, query, source, 0);
     list_release(&list);
 }
 
@@ -117,7 +122,7 @@ static void later_page_send(struct hf_root_pages *pages, struct hf_roots_query *
             strcmp(list->clusters, query->clusters) != 0)
             continue;
         list->used_ms = pages->service->ops->now_ms(pages->service);
-        page_send(query, list, (size_t)from);
+        page_send(pages->service, query, list, (size_t)from);
         return;
     }
     query_fail(query, HF_CONFLICT,
