@@ -98,6 +98,7 @@ static json_t *usage_json(const struct hf_cli *cli, const struct hf_survey *surv
         hf_survey_text_json(
             has_source(cli) && survey->sums[HF_SURVEY_RECLAIMABLE].files > 0 ? command : NULL));
 
+    hf_gc_add_extent(answer, &survey->extent);
     json_object_set_new(answer, "problems", problems_json(cli, survey));
     if (!cli->opt.summary) {
         json_t *directories = json_array();
@@ -272,6 +273,8 @@ static int print_usage(struct hf_cli *cli, struct hf_survey *survey, json_t *res
         print_conclusion(cli, survey, command);
     fflush(cli->out);
     warn_of_problems(cli, survey);
+    if (survey->sums[HF_SURVEY_RECLAIMABLE].files > 0)
+        hf_gc_warn_of_extent(&survey->extent);
     return code != 0 ? code : hf_cli_survey_end(survey);
 }
 

@@ -38,6 +38,7 @@ struct jobs {
     struct job *jobs;
     size_t count;
     struct hf_gc_evidence evidence;
+    struct hf_stored_extent extent;
     json_t *list;
 };
 
@@ -143,6 +144,9 @@ static void judge_job(struct jobs *jobs, struct job *job)
                         : !job->is_known && jobs->cluster != NULL
                             ? "not listed"
                             : states[p.target->sweep.settings.state];
+    /* A later search replaces the extent. */
+    if (jobs->extent.left_out[0] == '\0' && hf_gc_evidence_extent(&jobs->evidence)->root[0] != '\0')
+        jobs->extent = *hf_gc_evidence_extent(&jobs->evidence);
     add_job(jobs, job->id, state, &p,
             status == HF_OK ? hf_gc_plan_obstacle(&p, text, sizeof text) : err.text);
     hf_gc_target_free(p.target);
@@ -197,8 +201,9 @@ int hf_gc_plan_jobs(struct hf_cli *cli, const struct hf_gc_scope *scope)
         judge_job(&jobs, &jobs.jobs[i]);
     if (jobs.evidence.roots.not_checked[0] != '\0')
         hf_cli_warn("not checked: %s", jobs.evidence.roots.not_checked);
+    hf_gc_warn_of_extent(&jobs.extent);
     hf_gc_evidence_release(&jobs.evidence);
-    return hf_cli_list_print(cli, &list, json_pack("{s:o}", "jobs", jobs.list), "jobs",
-                             "no jobs have files in %.300s; deeper directories were not searched",
-                             uri);
+    return hf_cli_list_print(
+        cli, &list, hf_gc_add_extent(json_pack("{s:o}", "jobs", jobs.list), &jobs.extent), "jobs",
+        "no jobs have files in %.300s; deeper directories were not searched", uri);
 }

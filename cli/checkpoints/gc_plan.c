@@ -10,6 +10,7 @@
 #include "cli/common/roots.h"
 #include "maintenance/executor/work_dir.h"
 #include "maintenance/sweep/claims.h"
+#include "maintenance/usage/report.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -106,10 +107,27 @@ static uint64_t count_unlisted(const struct hf_gc_planning *plan)
     return plan->marks.names - plan->count[HF_GC_NAMED];
 }
 
-/* "": no file was unreferenced, so the storage was not searched. */
-static const char *searched_root(const struct hf_gc_cli_plan *p)
+const struct hf_stored_extent *hf_gc_evidence_extent(const struct hf_gc_evidence *evidence)
 {
-    return p->evidence.stored != NULL ? hf_stored_roots_extent(p->evidence.stored)->root : "";
+    static const struct hf_stored_extent none;
+
+    return evidence->stored != NULL ? hf_stored_roots_extent(evidence->stored) : &none;
+}
+
+json_t *hf_gc_add_extent(json_t *object, const struct hf_stored_extent *extent)
+{
+    if (extent->root[0] != '\0')
+        json_object_set_new(object, "searched", hf_survey_text_json(extent->root));
+    if (extent->left_out[0] != '\0')
+        json_object_set_new(object, "not_searched", hf_survey_text_json(extent->left_out));
+    return object;
+}
+
+void hf_gc_warn_of_extent(const struct hf_stored_extent *extent)
+{
+    if (extent->left_out[0] != '\0')
+        hf_cli_warn("not checked: the search for other jobs' checkpoints left out %s",
+                    extent->left_out);
 }
 
 void hf_gc_print_extent(FILE *out, const struct hf_stored_extent *extent)
@@ -151,8 +169,7 @@ static void show_summary_json(struct hf_gc_cli_plan *p)
     if (count_unlisted(&p->plan) > 0)
         json_object_set_new(summary, "referenced_not_found",
                             json_integer((json_int_t)count_unlisted(&p->plan)));
-    if (searched_root(p)[0] != '\0')
-        json_object_set_new(summary, "searched", json_string(searched_root(p)));
+    hf_gc_add_extent(summary, hf_gc_evidence_extent(&p->evidence));
     if (hf_gc_cli_plan_warning(p) != NULL)
         json_object_set_new(summary, "warning", json_string(p->warning));
     fputs("],\n\"summary\": ", out);
@@ -208,8 +225,7 @@ static void show_summary(struct hf_gc_cli_plan *p)
                      "checkpoints read: %" PRIu64 " kept, %" PRIu64 " discarded, %" PRIu64
                      " elsewhere; they reference %" PRIu64 " file(s) here\n",
                      marks->kept, marks->discarded, marks->elsewhere, marks->names);
-    if (p->evidence.stored != NULL)
-        hf_gc_print_extent(out, hf_stored_roots_extent(p->evidence.stored));
+    hf_gc_print_extent(out, hf_gc_evidence_extent(&p->evidence));
     if (count_unlisted(&p->plan) > 0)
         hf_cli_print(
             out,
@@ -275,6 +291,8 @@ void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
         show_summary_json(p);
     else if (p->show)
         show_summary(p);
+    if (!p->show || p->cli->output == HF_CLI_JSON || p->cli->output == HF_CLI_NAME)
+        hf_gc_warn_of_extent(hf_gc_evidence_extent(&p->evidence));
     if (p->plan.count[HF_GC_MAYBE_CLAIMED] > 0)
         hf_cli_warn("%" PRIu64 " file(s) are kept: " HF_CLAIM_NOTE,
                     p->plan.count[HF_GC_MAYBE_CLAIMED]);

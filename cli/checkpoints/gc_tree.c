@@ -15,8 +15,6 @@
 #include "cli/common/space.h"
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/retention/run.h"
-#include "maintenance/roots/borrower_notes.h"
-#include "maintenance/roots/recorded_sources.h"
 #include "maintenance/sweep/claims.h"
 
 #include <inttypes.h>
@@ -184,9 +182,10 @@ static json_t *plan_of(const struct hf_gc_tree *t, bool lists_all_jobs)
         if ((is_job && lists_all_jobs) || directory->sums[HF_SURVEY_RECLAIMABLE].files > 0)
             json_array_append_new(is_job ? jobs : others, entry_of(directory));
     }
-    return json_pack("{s:o, s:o, s:o, s:I}", "jobs", jobs, "others", others, "delete",
-                     sum_of((struct hf_survey_sum){t->planned.files, t->planned.bytes}), "skipped",
-                     (json_int_t)survey->skipped);
+    json_t *plan = json_pack("{s:o, s:o, s:o, s:I}", "jobs", jobs, "others", others, "delete",
+                             sum_of((struct hf_survey_sum){t->planned.files, t->planned.bytes}),
+                             "skipped", (json_int_t)survey->skipped);
+    return hf_gc_add_extent(plan, &survey->extent);
 }
 
 static bool is_job(const json_t *entry)
@@ -274,6 +273,8 @@ static int report_gaps(const struct hf_gc_tree *t)
     if (t->planned.files > 0 && !t->cli->opt.quiet &&
         (t->cli->output == HF_CLI_TABLE || t->cli->output == HF_CLI_WIDE))
         hf_gc_print_extent(t->cli->notes, &t->survey->extent);
+    else if (t->planned.files > 0)
+        hf_gc_warn_of_extent(&t->survey->extent);
     if (t->planned.maybe_claimed > 0)
         hf_cli_warn("%" PRIu64 " file(s) are kept: " HF_CLAIM_NOTE, t->planned.maybe_claimed);
     if (t->planned.left_out > 0)
@@ -391,6 +392,12 @@ static enum hf_status check_done(const struct hf_gc_done *done, struct hf_error 
                                         : "they have changed; run the command again");
 }
 
+static void warn_of_skipped_note(const struct hf_gc_tree *t)
+{
+    if (t->run.skipped_note.status != HF_OK)
+        hf_cli_warn("%s", t->run.skipped_note.text);
+}
+
 static enum hf_status perform(struct hf_gc_tree *t, struct hf_error *err)
 {
     struct hf_gc_store *store = &t->store;
@@ -422,6 +429,7 @@ static enum hf_status perform(struct hf_gc_tree *t, struct hf_error *err)
     if (!cli->opt.quiet && (cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE))
         hf_cli_print(stderr, "Starting run %s.\n", id);
     status = hf_retention_apply(&t->run, &apply, &done, err);
+    warn_of_skipped_note(t);
     if (status == HF_CONFLICT && done.files == 0) {
         hf_gc_plan_unpublish(store, id, &ignored);
         hf_gc_plan_forget(store, id, &ignored);
@@ -432,27 +440,21 @@ static enum hf_status perform(struct hf_gc_tree *t, struct hf_error *err)
     return status == HF_OK ? check_done(&done, err) : status;
 }
 
-static void record_evidence(struct hf_gc_tree *tree, bool has_sources)
+void hf_gc_tree_record_sources(struct hf_gc_tree *tree)
 {
     const struct hf_survey *survey = tree->survey;
     struct hf_error err = {0};
 
-    if (survey->count == 0 || (!has_sources && json_object_size(survey->loans) == 0))
+    if (!hf_retention_has_new_sources(survey) &&
+        (survey->count == 0 || json_object_size(survey->loans) == 0))
         return;
     enum hf_status status = hf_gc_store_open(&tree->store, &err);
-    if (status == HF_OK && has_sources)
-        status = hf_recorded_sources_add(survey->files, survey->path, &survey->services, &err);
     if (status == HF_OK)
-        status =
-            hf_borrower_notes_write(survey->loans, survey->files, survey->uri, survey->path, &err);
+        status = hf_retention_record(&tree->run, survey, &err);
     hf_gc_store_close(&tree->store);
+    warn_of_skipped_note(tree);
     if (status != HF_OK)
         hf_cli_warn("the HA services and claims of %s were not recorded: %s", tree->uri, err.text);
-}
-
-void hf_gc_tree_record_sources(struct hf_gc_tree *tree)
-{
-    record_evidence(tree, !hf_services_are_none(&tree->survey->services));
 }
 
 int hf_gc_tree_perform(struct hf_gc_tree *tree)
@@ -493,7 +495,7 @@ static int run_tree(struct hf_gc_tree *t)
     const int gaps = report_gaps(t);
     if (!hf_gc_tree_describe(t, &sum)) {
         if (!is_preview)
-            record_evidence(t, false);
+            hf_gc_tree_record_sources(t);
         if (!is_table && !is_preview)
             print_run(t, "", &(struct hf_gc_done){0});
     } else if (lacks_apply) {

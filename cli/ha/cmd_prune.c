@@ -101,7 +101,7 @@ static bool confirm(struct pruning *p)
         purged.count += sum->files;
         purged.bytes += sum->bytes;
     }
-    for (size_t i = 0; !has_work && p->cli->opt.yes && !p->cli->opt.dry_run && i < p->count; i++)
+    for (size_t i = 0; !has_work && purged.count == 0 && !p->cli->opt.dry_run && i < p->count; i++)
         hf_gc_tree_record_sources(p->directories[i].tree);
     if (!has_work && purged.count == 0)
         return false;

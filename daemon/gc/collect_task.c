@@ -507,9 +507,6 @@ static enum hf_status unknown_fail(struct hf_collect_task *task, const struct hf
     return unknown.kind == HF_NOT_NEEDED ? HF_OK : need_fail(task, &unknown, 0);
 }
 
-/* Makes the plan, writes it down, and carries it out. Nothing is deleted when a checkpoint's
- * _metadata could not be read, since it may name any file. Discards wait when files that they
- * alone share are too young: a checkpoint under way may still name them. */
 /* The text may name another team's directory, so only the log has it. */
 static void log_left_out(const struct hf_collect_task *task)
 {
@@ -523,9 +520,13 @@ static void log_left_out(const struct hf_collect_task *task)
                 left_out);
 }
 
+/* Makes the plan, writes it down, and carries it out. Nothing is deleted when a checkpoint's
+ * _metadata could not be read, since it may name any file. Discards wait when files that they
+ * alone share are too young: a checkpoint under way may still name them. */
 static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_target *target,
                                  struct hf_gc_planning *p)
 {
+    struct hf_error skipped = {0};
     struct hf_error ignored;
     char id[HF_GC_ID_SIZE];
 
@@ -536,7 +537,10 @@ static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_targ
     snprintf(task->result.plan_id, sizeof task->result.plan_id, "%.25s" HF_COLLECT_PLAN_SUFFIX, id);
     status = hf_gc_planning_store(p, task->result.plan_id, task->result.trash, &task->err);
     if (status == HF_OK)
-        status = hf_gc_review_note_claims(p->target, &task->err);
+        status = hf_gc_review_note_claims(p->target, &skipped, &task->err);
+    if (skipped.status != HF_OK)
+        hf_log_warn("gc.claim_not_recorded", "directory=%s error=%s",
+                    hf_log_quote(target->uri).text, hf_log_quote(skipped.text).text);
     take_counts(task, p);
     task->result.waiting = p->released ? p->waiting : 0;
     if (status == HF_OK && p->marks.unreadable > 0)

@@ -77,7 +77,7 @@ static enum hf_status load_with(struct hf_slot *slot, const struct hf_roots *mor
     hf_roots_wire(&w, out);
     hf_roots_append(out, more);
     hf_config_own_door(slot->config, door, sizeof door);
-    hf_services_add_zookeeper(&out->services, door, slot->config->orphans_zookeeper_root);
+    hf_services_add_own_tree(&out->services, door, slot->config->orphans_zookeeper_root);
     if (out->incomplete.status == HF_OK)
         return HF_OK;
     hf_log_warn("gc.roots_incomplete", "error=%s", out->incomplete.text);

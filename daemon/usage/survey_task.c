@@ -104,7 +104,7 @@ static enum hf_status survey_directory(void *arg, struct hf_survey_options optio
     if (status == HF_OK)
         status = survey_with_roots(task, options, out, err);
     if (status == HF_OK && task->order.directory.has_retention &&
-        (*out)->unread_source.status != HF_OK)
+        task->outcome.error.status == HF_OK)
         task->outcome.error = (*out)->unread_source;
     hf_roots_release(&roots);
     return status;
@@ -116,11 +116,12 @@ static struct hf_retention_age age_of(const struct survey_task *task, uint64_t m
                                       uint64_t *earliest_ms)
 {
     const uint64_t from_ms = task->order.store_made_ms + (ms > HF_DAY ? ms : HF_DAY);
-    const bool is_due = hf_clock_wall_ms() >= from_ms || HF_MUTANT(retention_trusts_a_new_store);
+    const bool has_waited =
+        hf_clock_wall_ms() >= from_ms || HF_MUTANT(retention_trusts_a_new_store);
 
     if (ms > 0 && from_ms < *earliest_ms)
         *earliest_ms = from_ms;
-    return (struct hf_retention_age){ms > 0 && is_due, ms};
+    return (struct hf_retention_age){ms > 0 && has_waited, ms};
 }
 
 static void retention_set(struct survey_task *task)
@@ -153,18 +154,29 @@ static bool has_trash(const struct hf_survey *survey)
     return false;
 }
 
-/* Writes nothing. Returns whether the retention has files to delete, or a trash to check. */
-static bool survey(struct survey_task *task)
+static bool is_due(const struct survey_task *task)
 {
-    const struct hf_retention *retention = &task->run.retention;
+    return task->run.retention.jobs.is_set || task->run.retention.savepoints.is_set;
+}
 
+/* Writes nothing. */
+static void survey(struct survey_task *task)
+{
     hf_survey_free(task->survey);
     task->survey = NULL;
     task->cache = hf_reference_cache_new();
     task->error.status = hf_retention_survey(&task->run, &task->survey, &task->error);
     hf_reference_cache_free(task->cache);
-    return task->survey != NULL && (retention->jobs.is_set || retention->savepoints.is_set) &&
-           (has_garbage(task->survey) || has_trash(task->survey));
+}
+
+/* A retention that still waits records its sources too, unless they have a gap. */
+static bool has_work(const struct survey_task *task)
+{
+    const struct hf_survey *s = task->survey;
+
+    return s != NULL && ((is_due(task) && (has_garbage(s) || has_trash(s))) ||
+                         (task->order.directory.has_retention &&
+                          task->outcome.error.status == HF_OK && hf_retention_has_new_sources(s)));
 }
 
 /* ---------------------------------------------------------------------------- the retention run */
@@ -259,12 +271,16 @@ static enum hf_status retain_in(struct survey_task *task, struct hf_gc_store *st
                                                 .registrations = hf_registrations_of(task->slot)};
     struct hf_error why = {0};
 
-    enum hf_status status = goes_on(task) ? hf_gc_store_open(store, err) : HF_CANCELED;
+    enum hf_status status =
+        goes_on(task) ? hf_retention_check_sources(task->survey, err) : HF_CANCELED;
+    if (status == HF_OK)
+        status = hf_gc_store_open(store, err);
     if (status != HF_OK)
         return status;
-    const enum hf_status purged = trash_purge(task, store, sources, &why);
-    if (has_garbage(task->survey))
-        status = garbage_move(task, store, sources, err);
+    const enum hf_status purged = is_due(task) ? trash_purge(task, store, sources, &why) : HF_OK;
+    status = is_due(task) && has_garbage(task->survey)
+                 ? garbage_move(task, store, sources, err)
+                 : hf_retention_record(&task->run, task->survey, err);
     return status != HF_OK || purged == HF_OK ? status : hf_error_set(err, purged, "%s", why.text);
 }
 
@@ -300,6 +316,14 @@ static void retain(struct survey_task *task)
     outcome->error.status = status;
     hf_reference_cache_free(task->cache);
     (void)collector_pause(task, false, NULL);
+    if (task->run.skipped_note.status != HF_OK)
+        hf_log_warn("gc.claim_not_recorded", "directory=%s error=%s",
+                    hf_log_quote(task->order.directory.uri).text,
+                    hf_log_quote(task->run.skipped_note.text).text);
+    if (outcome->files > 0 && task->survey->extent.left_out[0] != '\0')
+        hf_log_warn("retention.not_searched", "directory=%s cause=%s",
+                    hf_log_quote(task->order.directory.uri).text,
+                    hf_log_quote(task->survey->extent.left_out).text);
     if (outcome->files + outcome->purged > 0)
         hf_log_info("retention.done",
                     "directory=%s plan=%s files=%" PRIu64 " bytes=%" PRIu64 " purged=%" PRIu64,
@@ -358,7 +382,8 @@ static void survey_run(struct hf_slot *slot, struct hf_wire *request, struct hf_
     if (!hf_wire_is_good(request))
         return;
     retention_set(&task);
-    if (survey(&task))
+    survey(&task);
+    if (has_work(&task))
         retain(&task);
     if (task.outcome.files + task.outcome.purged > 0 && goes_on(&task))
         survey(&task);

@@ -47,7 +47,8 @@ static void add_pin(void *arg, const char *job_folder, uint64_t id, enum hf_pin_
                                                       .is_checkpoint_zero = id == 0});
 }
 
-/* The daemon purges only its own runs, which have read the same sources. */
+/* The daemon purges only its own runs. Its retention has compared the sources already, and a sweep of
+ * one job is not bound by them. */
 static enum hf_status check_sources(const struct hf_recheck *r, const struct hf_roots *roots,
                                     struct hf_error *err)
 {
@@ -196,7 +197,9 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
 
 const char *hf_recheck_not_checked(const struct hf_recheck *r)
 {
-    return r->references != NULL ? hf_references_not_checked(r->references) : "";
+    const char *gap = r->references != NULL ? hf_references_not_checked(r->references) : "";
+
+    return gap[0] == '\0' && r->stored != NULL ? hf_stored_roots_extent(r->stored)->left_out : gap;
 }
 
 void hf_recheck_renew(struct hf_recheck *r)

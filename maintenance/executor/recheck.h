@@ -70,7 +70,7 @@ struct hf_recheck {
  * nothing more may be deleted. */
 HF_MUST_USE enum hf_status hf_recheck_file(struct hf_recheck *recheck, const char *path,
                                            struct hf_need *out, struct hf_error *err);
-/* hf_references_not_checked of the last load. */
+/* hf_references_not_checked of the last load, or else what the search of the storage left out. */
 const char *hf_recheck_not_checked(const struct hf_recheck *recheck);
 /* For a recheck that serves many runs: call before each. The roots are loaded again, unless that would
  * take more than a twentieth of the time since their last load. */

@@ -19,7 +19,9 @@
 #include "backends/kubernetes/kubernetes_names.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/uri.h"
 #include "loop/background.h"
+#include "loop/clock.h"
 #include "maintenance/sources/flink_files.h"
 #include "maintenance/storage/concurrent.h"
 
@@ -509,6 +511,42 @@ static void identify_kubernetes(const struct hf_orphans *o, bool asks, struct hf
     hf_services_add_url(services, HF_SERVICE_KUBERNETES, hf_kube_client_server(o->kube));
 }
 
+static uint64_t last_zxid(const struct hf_observation *seen, uint64_t zxid)
+{
+    for (size_t i = 0; i < seen->count; i++) {
+        const struct hf_evidence *e = seen->clusters[i];
+        for (size_t k = 0; e->cluster.backend == HF_EV_ZOOKEEPER && k < e->count_object; k++) {
+            const uint64_t written = strtoull(e->rows_object[k].mzxid, NULL, 10);
+            zxid = written > zxid ? written : zxid;
+        }
+    }
+    return zxid;
+}
+
+/* A forwarded port can lead to any ensemble. The znodes that ZooKeeper creates itself have the zxid 0,
+ * and the name of a daemon's tree already has the ID of its store. */
+static void identify_zookeeper(const struct hf_orphans *o, bool asks,
+                               const struct hf_observation *seen, struct hf_roots *roots)
+{
+    const char *root = hf_orphans_zookeeper_root(&o->settings);
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_zk_node node = {.changed_zxid = 0};
+    struct hf_error err = {0};
+
+    snprintf(path, sizeof path, "%.*s", (int)hf_path_size(root, 1), root);
+    const enum hf_status status = asks && o->settings.zookeeper->remote == NULL
+                                      ? hf_zk_client_read(o->zk, path, &node, &err)
+                                      : HF_NOT_FOUND;
+    const uint64_t zxid = (uint64_t)node.changed_zxid;
+    if (status == HF_OK && zxid != 0)
+        hf_services_add_zookeeper_root(
+            &roots->services, (struct hf_zookeeper_moment){zxid, (uint64_t)node.modified_ms},
+            (struct hf_zookeeper_moment){last_zxid(seen, zxid), hf_clock_wall_ms()});
+    else if (status != HF_OK && status != HF_NOT_FOUND && status != HF_FOREIGN)
+        hf_roots_fail(roots, status, "%s", err.text);
+    hf_services_add_zookeeper(&roots->services, o->settings.zookeeper->hosts, root);
+}
+
 void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, struct hf_roots *roots)
 {
     struct hf_observation seen = {0};
@@ -545,6 +583,8 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
         hf_roots_not_checked(roots, "ZooKeeper (the root %.200s does not exist)",
                              hf_orphans_zookeeper_root(&o->settings));
     hf_observation_add_roots(&seen, roots);
+    if (o->zk != NULL)
+        identify_zookeeper(o, status == HF_OK && is_all, &seen, roots);
     hf_observation_release(&seen);
     if (is_narrow && !widens)
         hf_roots_not_checked(roots, "Kubernetes namespaces other than %s", o->settings.namespace_);
@@ -555,9 +595,6 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
         identify_kubernetes(o,
                             status == HF_OK && is_all && o->files == NULL && (!is_narrow || widens),
                             &roots->services);
-    if (o->zk != NULL)
-        hf_services_add_zookeeper(&roots->services, o->settings.zookeeper->hosts,
-                                  hf_orphans_zookeeper_root(&o->settings));
     if (!is_all)
         hf_roots_reduce_to_ha_files(roots);
 }

@@ -16,6 +16,8 @@ struct hf_retention_run {
     enum hf_status (*survey)(void *arg, struct hf_survey_options options, struct hf_survey **out,
                              struct hf_error *err);
     void *arg;
+    /* Out; initially zero. The first note of a claim that the run was not allowed to write. */
+    struct hf_error skipped_note;
     /* Private; initially zero. The checkpoints that had expired when the plan was made. */
     struct hf_gc_refs expired;
 };
@@ -25,10 +27,18 @@ HF_MUST_USE enum hf_status hf_retention_survey(struct hf_retention_run *run, str
                                                struct hf_error *err);
 
 /* HF_CONFLICT: an earlier run in, above or below the URI has read an HA service that the survey has not
- * (maintenance/roots/recorded_sources.h). hf_retention_apply checks this too, and records the sources
- * of a user's run. */
+ * (maintenance/roots/recorded_sources.h). hf_retention_apply checks this too. */
 HF_MUST_USE enum hf_status hf_retention_check_sources(const struct hf_survey *survey,
                                                       struct hf_error *err);
+
+/* Whether hf_retention_record has sources to record. A directory without any file may be an absent
+ * mount, and gets no record. */
+bool hf_retention_has_new_sources(const struct hf_survey *survey);
+/* Records the survey's sources and claims, while the store is open. hf_retention_apply does this
+ * itself, so it is for a run that has no file to delete. */
+HF_MUST_USE enum hf_status hf_retention_record(struct hf_retention_run *run,
+                                               const struct hf_survey *survey,
+                                               struct hf_error *err);
 
 /* Sets the place of the store, which borrows the survey's storage. `state_dir` is used for remote
  * storage. HF_INVALID: the URI is the directory of one job. */

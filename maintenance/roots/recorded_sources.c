@@ -70,6 +70,27 @@ static enum hf_status create(struct hf_gc_files *files, const struct records *re
     return status == HF_EXISTS ? HF_OK : status;
 }
 
+static bool lacks(const struct records *records, const struct hf_services *services,
+                  enum hf_service_kind kind)
+{
+    return hf_services_has_separate(services, kind) && records->of[kind][0] != IDENTIFIED &&
+           records->of[kind][1] == ABSENT;
+}
+
+bool hf_recorded_sources_lack(struct hf_gc_files *files, const char *directory,
+                              const struct hf_services *services)
+{
+    struct hf_error ignored;
+    struct records records;
+
+    if (hf_services_are_none(services))
+        return false;
+    bool result = list_records(files, directory, strlen(directory), &records, &ignored) != HF_OK;
+    for (int i = 0; i < HF_SERVICE_KINDS; i++)
+        result = result || lacks(&records, services, (enum hf_service_kind)i);
+    return result;
+}
+
 enum hf_status hf_recorded_sources_add(struct hf_gc_files *files, const char *directory,
                                        const struct hf_services *services, struct hf_error *err)
 {
@@ -80,10 +101,9 @@ enum hf_status hf_recorded_sources_add(struct hf_gc_files *files, const char *di
     if (status == HF_OK && hf_services_are_none(services) && !records.has_no_source)
         status = create(files, &records, NO_SOURCE, "", err);
     for (int i = 0; status == HF_OK && i < HF_SERVICE_KINDS; i++) {
-        const enum presence *present = records.of[i];
-        if (services->identities[i][0] == '\0' || present[0] == IDENTIFIED || present[1] != ABSENT)
+        if (!lacks(&records, services, (enum hf_service_kind)i))
             continue;
-        name_of((enum hf_service_kind)i, present[0] == EMPTY, name);
+        name_of((enum hf_service_kind)i, records.of[i][0] == EMPTY, name);
         status = create(files, &records, name, services->identities[i], err);
     }
     return status;

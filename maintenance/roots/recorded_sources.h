@@ -7,6 +7,9 @@
 #include "gc/files.h"
 #include "maintenance/roots/services.h"
 
+/* Whether one of the services may have no record in the directory. */
+bool hf_recorded_sources_lack(struct hf_gc_files *files, const char *directory,
+                              const struct hf_services *services);
 /* Without any service, the directory is still recorded as a root. */
 HF_MUST_USE enum hf_status hf_recorded_sources_add(struct hf_gc_files *files, const char *directory,
                                                    const struct hf_services *services,

@@ -4,11 +4,15 @@
 #include "base/mutant.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define ID "id "
 #define ADDRESS "address "
+#define SEEN "seen "
+#define MOMENT "%" PRIu64 "@%" PRIu64
 
 /* Takes the next line that begins with `key`. A user may have edited the text. */
 static bool next_line(const char **text, const char *key, struct hf_bytes *out)
@@ -102,24 +106,49 @@ void hf_services_add_url(struct hf_services *services, enum hf_service_kind kind
     add_address(services->identities[kind], host, (size_t)(path - host), "", path);
 }
 
-void hf_services_add_zookeeper(struct hf_services *services, const char *hosts, const char *root)
+static void add_quorum(char identity[HF_SERVICE_IDENTITY_SIZE], const char *hosts, const char *root)
 {
     while (*(hosts += strspn(hosts, ", ")) != '\0') {
         const size_t size = strcspn(hosts, ", ");
         const bool lacks_port = strcspn(hosts, ":@") >= size || hosts[size - 1] == ']';
-        add_address(services->identities[HF_SERVICE_ZOOKEEPER], hosts, size,
-                    lacks_port ? ":2181" : "", root);
+        add_address(identity, hosts, size, lacks_port ? ":2181" : "", root);
         hosts += size;
     }
 }
 
+void hf_services_add_zookeeper(struct hf_services *services, const char *hosts, const char *root)
+{
+    add_quorum(services->identities[HF_SERVICE_ZOOKEEPER], hosts, root);
+}
+
+void hf_services_add_zookeeper_root(struct hf_services *services,
+                                    struct hf_zookeeper_moment written,
+                                    struct hf_zookeeper_moment seen)
+{
+    char line[64];
+
+    snprintf(line, sizeof line, MOMENT, written.zxid, written.ms);
+    hf_services_add_id(services, HF_SERVICE_ZOOKEEPER, line);
+    snprintf(line, sizeof line, SEEN MOMENT, seen.zxid, seen.ms);
+    add_line(services->identities[HF_SERVICE_ZOOKEEPER], HF_BYTES_OF_STRING(line));
+}
+
+void hf_services_add_own_tree(struct hf_services *services, const char *host, const char *root)
+{
+    add_quorum(services->own_tree, host, root);
+}
+
+static void add_lines(char identity[HF_SERVICE_IDENTITY_SIZE], const char *text)
+{
+    for (struct hf_bytes line; next_line(&text, "", &line);)
+        add_line(identity, line);
+}
+
 void hf_services_append(struct hf_services *services, const struct hf_services *more)
 {
-    for (size_t i = 0; i < HF_SERVICE_KINDS; i++) {
-        const char *text = more->identities[i];
-        for (struct hf_bytes line; next_line(&text, "", &line);)
-            add_line(services->identities[i], line);
-    }
+    for (size_t i = 0; i < HF_SERVICE_KINDS; i++)
+        add_lines(services->identities[i], more->identities[i]);
+    add_lines(services->own_tree, more->own_tree);
 }
 
 static const char *deciding_key(const char *one, const char *other)
@@ -127,39 +156,85 @@ static const char *deciding_key(const char *one, const char *other)
     return has_key(one, ID) && (has_key(other, ID) || !has_key(one, ADDRESS)) ? ID : ADDRESS;
 }
 
+static bool shares_line(const char *one, const char *other, const char *key)
+{
+    for (struct hf_bytes line; next_line(&one, key, &line);) {
+        if (has_line(other, line))
+            return true;
+    }
+    return false;
+}
+
 /* A daemon lists the roots of its whole ZooKeeper tree. */
 static bool is_tree_of_daemon(const struct hf_services *services, const char *other)
 {
     const char *daemon = services->identities[HF_SERVICE_HOLDFAST];
     char address[HF_SERVICE_IDENTITY_SIZE];
-    struct hf_bytes id;
 
-    if (!next_line(&daemon, ID, &id))
+    for (struct hf_bytes id; next_line(&daemon, ID, &id);) {
+        snprintf(address, sizeof address, ADDRESS "daemon@%.*s", (int)(id.size - strlen(ID)),
+                 (const char *)id.data + strlen(ID));
+        if (has_key(other, address))
+            return true;
+    }
+    return shares_line(services->own_tree, other, ADDRESS);
+}
+
+static bool moment_in(const char *identity, const char *key, struct hf_zookeeper_moment *out)
+{
+    struct hf_bytes line;
+    char *end;
+
+    if (!next_line(&identity, key, &line))
         return false;
-    snprintf(address, sizeof address, ADDRESS "daemon@%.*s", (int)(id.size - strlen(ID)),
-             (const char *)id.data + strlen(ID));
-    return has_key(other, address);
+    out->zxid = strtoull((const char *)line.data + strlen(key), &end, 10);
+    if (*end != '@')
+        return false;
+    out->ms = strtoull(end + 1, NULL, 10);
+    return true;
+}
+
+/* ZooKeeper deletes only an empty znode, so the earlier root has left no job behind. */
+static bool has_later_root(const char *own, const char *other)
+{
+    struct hf_zookeeper_moment written;
+    struct hf_zookeeper_moment seen;
+
+    return shares_line(own, other, ADDRESS) && moment_in(own, ID, &written) &&
+           moment_in(other, SEEN, &seen) && written.zxid > seen.zxid && written.ms >= seen.ms;
+}
+
+bool hf_services_has_separate(const struct hf_services *services, enum hf_service_kind kind)
+{
+    const char *own = services->identities[kind];
+
+    return own[0] != '\0' && !(kind == HF_SERVICE_ZOOKEEPER && is_tree_of_daemon(services, own));
+}
+
+/* The identity that a record of this kind is compared with. */
+static const char *own_of(const struct hf_services *services, enum hf_service_kind kind)
+{
+    const char *own = services->identities[kind];
+
+    return kind == HF_SERVICE_ZOOKEEPER && own[0] == '\0' ? services->own_tree : own;
 }
 
 bool hf_services_include(const struct hf_services *services, enum hf_service_kind kind,
                          const char *other)
 {
-    const char *own = services->identities[kind];
-    const char *key = deciding_key(own, other);
+    const char *own = own_of(services, kind);
 
     if (other[0] == '\0' || HF_MUTANT(services_of_one_kind_are_the_same))
         return own[0] != '\0';
-    for (struct hf_bytes line; next_line(&own, key, &line);) {
-        if (has_line(other, line))
-            return true;
-    }
-    return kind == HF_SERVICE_ZOOKEEPER && is_tree_of_daemon(services, other);
+    return shares_line(own, other, deciding_key(own, other)) ||
+           (kind == HF_SERVICE_ZOOKEEPER &&
+            (has_later_root(own, other) || is_tree_of_daemon(services, other)));
 }
 
 void hf_services_missing_line(const struct hf_services *services, enum hf_service_kind kind,
                               const char *other, char *out, size_t size)
 {
-    const char *own = services->identities[kind];
+    const char *own = own_of(services, kind);
     struct hf_bytes line;
 
     out[0] = '\0';

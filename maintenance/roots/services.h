@@ -5,13 +5,17 @@
  *
  *   id 3f9a…                    what the service calls itself; the same from every host
  *   address zk-0:2181/flink     one way to reach it, without credentials
+ *   seen 4294967890@1767225…    ZooKeeper: a zxid that the ensemble had reached, and when
  *
- * Two identities with IDs are compared by those, because different services can have one address. */
+ * Two identities with IDs are compared by those, because different services can have one address.
+ * ZooKeeper has no ID, so the last write to the root znode serves as one. Flink deletes an empty root,
+ * so a root at the same address that was written after `seen` counts as the same service too. */
 #ifndef HF_MAINTENANCE_ROOTS_SERVICES_H
 #define HF_MAINTENANCE_ROOTS_SERVICES_H
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 enum hf_service_kind {
     HF_SERVICE_HOLDFAST,
@@ -26,6 +30,15 @@ enum { HF_SERVICE_IDENTITY_SIZE = 1024 };
 struct hf_services {
     /* "": no service of this kind. */
     char identities[HF_SERVICE_KINDS][HF_SERVICE_IDENTITY_SIZE];
+    /* In a daemon: the address of its own ZooKeeper-compatible endpoint. It satisfies a record of
+     * ZooKeeper, but is no further service. */
+    char own_tree[HF_SERVICE_IDENTITY_SIZE];
+};
+
+/* A point in the history of a ZooKeeper ensemble. */
+struct hf_zookeeper_moment {
+    uint64_t zxid;
+    uint64_t ms;
 };
 
 bool hf_services_are_none(const struct hf_services *services);
@@ -37,8 +50,14 @@ void hf_services_add_id(struct hf_services *services, enum hf_service_kind kind,
 void hf_services_add_url(struct hf_services *services, enum hf_service_kind kind, const char *url);
 /* `hosts` is a quorum, or the name "daemon@STORE_ID" of a daemon's own tree. */
 void hf_services_add_zookeeper(struct hf_services *services, const char *hosts, const char *root);
+void hf_services_add_zookeeper_root(struct hf_services *services,
+                                    struct hf_zookeeper_moment written,
+                                    struct hf_zookeeper_moment seen);
+void hf_services_add_own_tree(struct hf_services *services, const char *host, const char *root);
 void hf_services_append(struct hf_services *services, const struct hf_services *more);
 
+/* Whether a service of this kind was read that no other one covers. A daemon covers its tree. */
+bool hf_services_has_separate(const struct hf_services *services, enum hf_service_kind kind);
 /* Whether the service with the identity `other` was read. "" stands for any service of the kind. */
 bool hf_services_include(const struct hf_services *services, enum hf_service_kind kind,
                          const char *other);

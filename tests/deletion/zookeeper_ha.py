@@ -66,6 +66,10 @@ class ZooKeeperHa(FlinkHaStore):
             self._remove(f"{ROOT}/{name}")
         self._create(ROOT)
 
+    def delete_root(self) -> None:
+        """As Flink does after its last cluster has ended."""
+        self._remove(ROOT)
+
     def use_endpoint(self) -> None:
         """Until the next reset(), commands reach the tree through the daemon's HTTP API."""
         self.location, self.options = "zookeeper:daemon", ["--zookeeper", "daemon"]

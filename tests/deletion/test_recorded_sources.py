@@ -1,0 +1,172 @@
+"""Every run for all jobs records its HA services, and reports what it could not record or search."""
+import json
+import os
+
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.sandbox import CRON
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.test_evidence import CONFLICT, JOB_C, MONTH, Evidence
+from tests.lib.loopback_http import Response
+
+LEFT_OUT = "teams/green: the symbolic link"
+
+
+class Sources(Evidence):
+    def records(self, directory):
+        return sorted(os.path.basename(path) for path in self.storage.snapshot() if path.startswith(f"{directory}/.holdfast/sources/"))
+
+    def assert_refused(self, text, *options):
+        ended = self.checkpoint(f"{self.cp1}/{JOB_C}", 1)
+        result = self.retain(self.cp1, *options)
+        self.check(result.code == CONFLICT and text in result.output, "it was not refused")
+        self.assert_intact(ended)
+
+    def assert_accepted(self, *options):
+        ended = self.checkpoint(f"{self.cp1}/{JOB_C}", 1)
+        self.retain(self.cp1, *options)
+        self.assert_deleted(ended)
+
+    def json(self, *arguments):
+        output = self.prepare(*arguments, "-o", "json").output
+        return json.JSONDecoder().raw_decode(output, output.index("{"))[0]
+
+
+class DaemonRecords(Sources):
+    def configure(self, more=None):
+        self.sandbox.restart_daemon({
+            "gc.policy": "clean", "gc.interval": "30d", "usage.interval": "1min", "retention.directories": self.uri(self.cp1),
+            "retention.ha-services": "holdfast", "retention.older-than": "30d", **(more or {})})
+
+    def turn(self):
+        """Returns the error of the retention."""
+        self.daemon.run_timers(61)
+        self.storage.snapshot()  # gives the new files their simulated time
+        return self.daemon.get("/v1/usage")["directories"][0]["retention"]["error"]
+
+    @property
+    def with_kubernetes(self):
+        return {"orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig, "orphans.watch": "false", "orphans.interval": "1d"}
+
+    def test_a_retention_that_waits_or_deletes_binds_a_run_without_the_daemon(self):
+        for days, storage in (0, {"door": True}), (40, {"in_bucket": True}):
+            self.sandbox.reset({}, **storage)
+            self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+            self.clock.advance(wall=days * DAY)
+            self.configure()
+            self.assertEqual((self.turn(), self.records(self.cp1)), (None, ["holdfast"]))
+            self.assert_refused("Add --holdfast", "--no-ha")
+            usage = self.json("usage", self.uri(self.cp1), "--holdfast", *MONTH)
+            self.assertEqual((usage["not_checked"], [each["expired"] for each in usage["directories"] if each["job"] == JOB_C]), (None, [True]))
+
+    def test_a_measurement_and_a_source_with_a_gap_record_nothing(self):
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.checkpoint(f"{self.cp2}/{JOB_B}", 1)
+        self.configure({"usage.directories": self.cp2, "orphans.zookeeper.quorum": self.sandbox.quorum(False), "orphans.zookeeper.path.root": "/mistyped"})
+        self.turn()
+        self.assert_deleted(f"{self.cp1}/.holdfast", f"{self.cp2}/.holdfast")
+
+    def test_a_daemon_that_has_lost_a_source_does_not_purge(self):
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.clock.advance(wall=40 * DAY)
+        self.configure(self.with_kubernetes)
+        self.turn()
+        trash = [path for path in self.storage.snapshot() if "/.holdfast/trash/" in path]
+        self.assertEqual((bool(trash), self.records(self.cp1)), (True, ["holdfast", "kubernetes"]))
+        self.clock.advance(wall=8 * DAY)
+        self.configure({"orphans.kubernetes": "false"})
+        self.assertIn("sources/kubernetes", self.turn())
+        self.assert_exist(*trash)
+
+    def test_a_restored_store_is_the_recorded_service_and_an_empty_one_is_not(self):
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.configure()
+        self.turn()
+        for number in range(2):
+            backup, store = f"{self.sandbox.work}/backup-{number}", f"file://{self.sandbox.work}/restored-{number}"
+            self.prepare("backup", backup)
+            self.prepare("restore", backup, "--to", store)
+            self.configure({"store": store})
+        self.clock.advance(wall=40 * DAY)
+        self.assertIsNone(self.turn())
+        self.assert_deleted(f"{self.cp1}/{JOB_A}/chk-1")
+        self.assert_accepted("--holdfast", "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}")
+        self.configure({"store": f"file://{self.sandbox.work}/empty"})
+        kept = self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
+        self.clock.advance(wall=40 * DAY)
+        self.assertIn("another HA service", self.turn())
+        self.assert_intact(kept)
+
+
+class RunsWithoutGarbage(Sources):
+    def test_only_a_run_that_may_change_files_records_its_services(self):
+        for command in ("gc", "run", "--folder"), ("prune",):
+            self.reset()
+            PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
+            options = self.cp1, "--holdfast", *MONTH
+            for read_only in (*command, *options, "--dry-run"), ("gc", "plan", "--folder", *options), ("usage", *options), ("gc", "run", "--folder", *options, *self.zookeeper.options):
+                self.prepare(*read_only)
+            self.assert_deleted(f"{self.cp1}/.holdfast")
+            self.attempt(*command, *options, confirm=False)
+            self.assert_refused("Add --holdfast", "--no-ha")
+
+
+class Ensembles(Sources):
+    """Each metadata store of the daemon stands for an ensemble behind the same forwarded port."""
+
+    def forward_to(self, name):
+        self.sandbox.restart_daemon({"store": f"file://{self.sandbox.work}/{name}"})
+        self.store_job(self.zookeeper, name, JOB_B, self.checkpoint(f"{self.cp2}/{name}/{JOB_B}", 1))
+
+    def test_an_older_or_a_new_ensemble_at_the_same_address_is_another_service(self):
+        self.sandbox.reset(door=True)
+        options = *self.zookeeper.options, "--apply"
+        self.forward_to("older")
+        self.forward_to("recorded")
+        self.assert_accepted(*options)
+        for name in "older", "new":
+            self.forward_to(name)
+            self.assert_refused("another HA service", *options)
+        self.forward_to("recorded")
+        self.assert_accepted("--zookeeper", self.zookeeper.quorum.replace("127.0.0.1", "localhost"), "--apply")
+
+    def test_a_root_that_flink_has_deleted_and_created_again_is_the_same_service(self):
+        self.sandbox.reset(door=True)
+        for _ in range(3):
+            self.store_job(self.zookeeper, "blue", JOB_B, self.checkpoint(f"{self.cp2}/{JOB_B}", 1))
+            self.assert_accepted(*self.zookeeper.options, "--apply")
+            self.zookeeper.delete_root()
+
+
+class Omissions(Sources):
+    def test_a_note_that_may_not_be_written_is_reported(self):
+        self.reset(in_bucket=True)
+        lent = self.lender(self.cp1)
+        self.clock.advance(wall=HOUR)
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 2)
+        green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
+        denial = Response(403, b"<Error><Code>AccessDenied</Code></Error>")
+        self.sandbox.bucket.server.before_request = lambda request: denial if request.method == "PUT" and "/borrowers/" in request.path else None
+        for result in (self.sweep(self.cp1), self.attempt("gc", "run", "--folder", self.uri(self.cp1), "--no-ha", user=CRON), self.retain(self.cp1, "--no-ha")):
+            self.check(result.code == 0 and f"a claim was not recorded. Pass {self.uri(f'{self.cp2}/{JOB_B}')} " in result.output, "the note was skipped silently")
+        self.assert_intact(green)
+
+    def test_every_output_names_what_the_search_left_out(self):
+        job, tree = ("--job-folder", f"{self.cp1}/{JOB_A}", "--ended"), ("--folder", self.cp1, "--no-ha")
+        PluginJob(self, "blue", JOB_B, self.cp1).complete(1)
+        os.makedirs(f"{self.storage.root}/teams")
+        os.symlink(f"{self.sandbox.work}/unmounted", f"{self.storage.root}/teams/green")
+
+        def add_garbage():
+            self.state_file(f"{self.cp1}/{JOB_A}/shared")
+            self.clock.advance(wall=2 * DAY)
+            self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+            self.clock.advance(wall=2 * DAY)
+
+        for command in ("gc", "run", *job), ("gc", "run", *job, "-o", "name"), ("gc", "run", *tree, "--quiet"), ("gc", "plan", "blue"), ("gc", "purge", self.cp1, "--older-than", "0s"):
+            add_garbage()
+            self.assertRegex(self.prepare(*command).output, f"not checked: .*{LEFT_OUT}")
+        for command, part in ((("gc", "plan", *job), lambda whole: whole["summary"]), (("gc", "plan", *tree), dict), (("gc", "plan", "blue"), dict),
+                              (("usage", *tree[1:]), dict), (("gc", "run", *job), dict), (("gc", "run", *tree), dict),
+                              (("prune", *tree[1:], *MONTH, "--yes"), lambda whole: whole["storage"][0])):
+            add_garbage()
+            self.assertIn(LEFT_OUT, part(self.json(*command))["not_searched"])
