@@ -1,7 +1,7 @@
 /* `holdfast gc run` and `holdfast checkpoints delete`: the commands that carry out a GC plan
  * (docs/concepts/gc.md).
  *
- *   1. Find the job's directories and retained checkpoints       gc_target.c
+ *   1. Find the job's directories and retained checkpoints       maintenance/request/request.h
  *   2. Read every _metadata, and classify every file             maintenance/sweep/planning.h
  *   3. Store the plan durably, and ask for confirmation
  *   4. Move or delete each file, with an audit line              maintenance/executor/apply.h */

@@ -190,7 +190,8 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
     /* Only the checkpoint's own files are deleted, so the plan does not depend on the job's
      * retained checkpoints staying in place. */
     target->sweep.listed_count = 0;
-    status = hf_gc_take_ended(cli, target, err);
+    if (cli->opt.ended)
+        status = hf_gc_declare_ended(target, err);
     if (status == HF_OK && is_newest)
         status = check_newest(cli, evidence, c, written_ms, err);
     if (status == HF_OK)

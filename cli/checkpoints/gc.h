@@ -5,45 +5,24 @@
 
 #include "cli/checkpoints/scope.h"
 #include "maintenance/executor/apply.h"
+#include "maintenance/request/request.h"
 #include "maintenance/sweep/planning.h"
 #include "maintenance/sweep/review.h"
 #include "gc/sweep/sweep.h"
 
-/* The roots of all sources that a command names, and what is needed to read their checkpoints. Zeroed
- * at first. It must outlive the targets that are filled from it. */
-struct hf_gc_evidence {
-    struct hf_roots roots;
-    bool is_loaded;
-    struct hf_config *config;
-    struct hf_files_by_uri storages;
-    struct hf_reference_cache *cache;
-    struct hf_stored_roots *stored;
-    /* Set before the first load if it serves the plans of several jobs. */
-    bool is_shared;
-};
-
-/* Sets everything but the roots. */
+/* hf_gc_evidence_prepare with the command's settings. */
 HF_MUST_USE enum hf_status hf_gc_evidence_open(struct hf_cli *cli, const char *directory,
                                                struct hf_gc_evidence *evidence,
                                                struct hf_error *err);
-/* Loads the current roots. Fails if a source cannot be read completely. `directory` is the one that
- * the command is about: if it is mounted here, no remote storage is contacted without --config. */
+/* The same, and loads the roots of the sources that the command names. */
 HF_MUST_USE enum hf_status hf_gc_evidence_load(struct hf_cli *cli, const char *directory,
                                                struct hf_gc_evidence *evidence,
                                                struct hf_error *err);
-void hf_gc_evidence_release(struct hf_gc_evidence *evidence);
 
 /* Finds the job that the scope selects by cluster and job, or by job_folder, and prepares it for a
  * sweep. Loads the evidence unless it is loaded. NULL: err has the cause. Free the result with hf_gc_target_free. */
 struct hf_gc_target *hf_gc_find(struct hf_cli *cli, const struct hf_gc_scope *scope,
                                 struct hf_gc_evidence *evidence, struct hf_error *err);
-
-/* Applies --ended to a filled target. HF_CONFLICT: a source shows that the job is running. */
-HF_MUST_USE enum hf_status hf_gc_take_ended(const struct hf_cli *cli, struct hf_gc_target *target,
-                                            struct hf_error *err);
-/* Adds the directories of --changelog-folder. */
-HF_MUST_USE enum hf_status hf_gc_add_changelog(struct hf_cli *cli, struct hf_gc_target *target,
-                                               struct hf_error *err);
 
 /* The daemon's clusters, if the daemon is a source, and the installation's storage roots. */
 struct hf_registrations hf_gc_registrations(struct hf_cli *cli);
@@ -77,8 +56,5 @@ HF_MUST_USE enum hf_status hf_gc_folder_of_cluster(struct hf_cli *cli, const cha
 HF_MUST_USE enum hf_status hf_gc_folder_of_job(struct hf_cli *cli, const char *cluster,
                                                const char *job, char out[HF_GC_FILES_PATH_MAX],
                                                struct hf_error *err);
-/* Where the job's id begins in "…/<job id>/chk-N"; NULL: the path has another form, as that of a
- * savepoint. */
-const char *hf_gc_job_in(const char *path);
 
 #endif

@@ -107,13 +107,6 @@ static uint64_t count_unlisted(const struct hf_gc_planning *plan)
     return plan->marks.names - plan->count[HF_GC_NAMED];
 }
 
-const struct hf_stored_extent *hf_gc_evidence_extent(const struct hf_gc_evidence *evidence)
-{
-    static const struct hf_stored_extent none;
-
-    return evidence->stored != NULL ? hf_stored_roots_extent(evidence->stored) : &none;
-}
-
 json_t *hf_gc_add_extent(json_t *object, const struct hf_stored_extent *extent)
 {
     if (extent->root[0] != '\0')

@@ -70,8 +70,6 @@ const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p);
 /* Why the plan keeps files that may be garbage: a checkpoint could not be read. "" if all were. */
 const char *hf_gc_plan_obstacle(const struct hf_gc_planning *plan, char *out, size_t size);
 
-/* Empty if no file was unreferenced, so that the storage was not searched. */
-const struct hf_stored_extent *hf_gc_evidence_extent(const struct hf_gc_evidence *evidence);
 /* Prints how wide the search of the storage was, if there was one. */
 void hf_gc_print_extent(FILE *out, const struct hf_stored_extent *extent);
 /* For output without that line: warns if the search has left something out. */

@@ -5,34 +5,6 @@
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 
-#include <string.h>
-
-const char *hf_gc_other_owner(const struct hf_roots *roots, const char *cluster, const char *job)
-{
-    const char *other = NULL;
-
-    for (size_t i = 0; i < roots->count; i++) {
-        const struct hf_root *root = &roots->at[i];
-        if (root->cluster[0] == '\0' || strcmp(root->job, job) != 0)
-            continue;
-        if (strcmp(root->cluster, cluster) == 0)
-            return NULL;
-        other = root->cluster;
-    }
-    return other;
-}
-
-enum hf_status hf_gc_check_owner(const struct hf_roots *roots, const char *cluster, const char *job,
-                                 struct hf_error *err)
-{
-    const char *other = hf_gc_other_owner(roots, cluster, job);
-
-    if (other == NULL)
-        return HF_OK;
-    return hf_error_set(err, HF_NOT_FOUND, "job %s belongs to the cluster %.200s, not to %.200s",
-                        job, other, cluster);
-}
-
 static enum hf_status explain_unknown_job(struct hf_cli *cli, const char *cluster, const char *job,
                                           struct hf_error *err)
 {

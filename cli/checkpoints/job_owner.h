@@ -1,17 +1,9 @@
-/* cli/checkpoints/job_owner.h: determines which cluster a job belongs to. Clusters may share a
- * checkpoint directory, so a job's directory does not show that. */
+/* cli/checkpoints/job_owner.h: queries the daemon for a job, and explains why a cluster lacks it. */
 #ifndef HF_CLI_CHECKPOINTS_JOB_OWNER_H
 #define HF_CLI_CHECKPOINTS_JOB_OWNER_H
 
 #include "cli/common/cli.h"
-#include "maintenance/roots/roots.h"
-
-/* The cluster that has the job, if that is not `cluster`. NULL: `cluster` has the job, or no
- * cluster has it. Clusters are named as in hf_root.cluster. */
-const char *hf_gc_other_owner(const struct hf_roots *roots, const char *cluster, const char *job);
-/* HF_NOT_FOUND if the job belongs to another cluster. */
-HF_MUST_USE enum hf_status hf_gc_check_owner(const struct hf_roots *roots, const char *cluster,
-                                             const char *job, struct hf_error *err);
+#include "maintenance/request/job_owner.h"
 
 /* Queries the daemon for a job of the cluster that the user named. *out_job is the caller's.
  * HF_NOT_FOUND: err names the cluster that has the job, or the directory to use for an ended job. */

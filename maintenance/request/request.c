@@ -1,0 +1,212 @@
+/* The roots of all named sources decide which files are needed. They are loaded before the
+ * directories are listed: a checkpoint that the roots lack is then newer than the roots, and its files
+ * are young or referenced by an older checkpoint. */
+#include "maintenance/request/request.h"
+
+#include "backends/common/json_buf.h"
+#include "maintenance/sweep/target_roots.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { HOUR_MS = 60 * 60 * 1000 };
+
+static enum hf_status add_directories(const struct hf_gc_request *request,
+                                      struct hf_gc_target *target, struct hf_error *err)
+{
+    const struct hf_job_owner *owner = request->owner;
+    struct hf_gc_entry entry;
+
+    if (request->directory == NULL && owner->directory[0] == '\0')
+        return hf_error_set(err, owner->no_directory.status, "%s", owner->no_directory.text);
+    enum hf_status status = request->add_directory(
+        request->arg, target, request->directory != NULL ? request->directory : owner->directory,
+        err);
+    if (status == HF_OK)
+        status = target->sweep.files->ops->stat(target->sweep.files, target->roots[0], &entry, err);
+    for (size_t i = 0; status == HF_OK && i < request->changelog_count; i++)
+        status =
+            request->add_directory(request->arg, target, request->changelog_directories[i], err);
+    for (size_t i = 0; status == HF_OK && i < request->also_count; i++)
+        status = hf_gc_target_also(target, request->also[i], err);
+    return status;
+}
+
+/* ---------------------------------------------------------------------------- the roots */
+
+static bool has_root(const struct hf_roots *roots, const struct hf_root *root)
+{
+    for (size_t i = 0; i < roots->count; i++) {
+        const struct hf_root *other = &roots->at[i];
+        if (other->kind == root->kind && strcmp(other->cluster, root->cluster) == 0 &&
+            strcmp(other->job, root->job) == 0 &&
+            (root->kind != HF_ROOT_BORROWER || strcmp(other->uri, root->uri) == 0))
+            return true;
+    }
+    return false;
+}
+
+/* The loaded roots are the more recent ones, so a job that they contain is left as it is. */
+static void add_missing(struct hf_roots *roots, const struct hf_roots *more)
+{
+    const size_t loaded = roots->count;
+
+    for (size_t i = 0; i < more->count; i++) {
+        if (!has_root(&(struct hf_roots){.at = roots->at, .count = loaded}, &more->at[i]))
+            hf_roots_add(roots, &more->at[i]);
+    }
+    if (more->incomplete.status != HF_OK)
+        hf_roots_fail(roots, more->incomplete.status, "%s", more->incomplete.text);
+}
+
+/* The minimum age is an hour, or a day if neither the owner nor the user gives the job's state.
+ * TaskManagers' files need seven times that, because a checkpoint may reference them hours after they
+ * were written. The storage's clock may differ from this one by as much as the minimum age. */
+static void take_settings(const struct hf_gc_request *request, struct hf_gc_settings *s)
+{
+    const bool is_known = request->owner->state != HF_GC_UNKNOWN || request->is_ended;
+
+    s->state = request->owner->state;
+    s->restarted_ms = request->owner->restarted_ms;
+    s->now_ms = hf_clock_wall_ms();
+    s->min_age_ms = request->has_min_age ? request->min_age_ms : is_known ? HOUR_MS : 24 * HOUR_MS;
+    s->task_owned_age_ms = 7 * s->min_age_ms;
+}
+
+/* Checkpoints whose deletion Flink has begun and not reported as finished. */
+static enum hf_status take_discards(struct hf_gc_target *target, const json_t *discards,
+                                    struct hf_error *err)
+{
+    enum hf_status status = HF_OK;
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(discards, i, entry)
+    {
+        const char *time = hf_json_int(entry, "completed_ms") != 0 ? "completed_ms" : "started_ms";
+        struct hf_gc_discard discard = {.uri = hf_json_text(entry, "pointer"),
+                                        .written_by_ms = (uint64_t)hf_json_int(entry, time)};
+        if (status == HF_OK)
+            status = hf_gc_target_add_discard(target, &discard, err);
+    }
+    return status;
+}
+
+static enum hf_status fill(const struct hf_gc_request *request, struct hf_gc_evidence *evidence,
+                           struct hf_gc_target *target, struct hf_error *err)
+{
+    const struct hf_job_owner *owner = request->owner;
+    const struct hf_gc_target_facts facts = {
+        .roots = &evidence->roots,
+        .source = owner->source,
+        .cluster = owner->source != NULL ? owner->cluster : NULL,
+        .job = owner->job,
+        .registered_uri = owner->directory[0] != '\0' ? owner->directory : NULL,
+        .is_unclaimed = request->is_unclaimed,
+        .stored = evidence->stored,
+        .registrations = evidence->registrations,
+        .storages = &evidence->storages,
+        .cache = evidence->cache,
+    };
+
+    add_missing(&evidence->roots, &owner->roots);
+    /* The daemon has already rejected a job that is not the cluster's. */
+    if (owner->source != NULL && strcmp(owner->source, "holdfast") != 0 &&
+        hf_gc_check_owner(&evidence->roots, owner->cluster, owner->job, err) != HF_OK)
+        return err->status;
+    target->managed = owner->source != NULL;
+    take_settings(request, &target->sweep.settings);
+    enum hf_status status = hf_gc_target_fill(target, &facts, err);
+    if (status == HF_CONFLICT && target->shared_with[0] != '\0')
+        return hf_error_wrap(err, status, "cluster %.200s", target->shared_with);
+    return status == HF_OK ? take_discards(target, owner->discards, err) : status;
+}
+
+/* ---------------------------------------------------------------------------- the user's statements */
+
+/* Evidence that a job writes to the directory outranks --ended. */
+enum hf_status hf_gc_declare_ended(struct hf_gc_target *target, struct hf_error *err)
+{
+    if (target->writer[0] != '\0')
+        return hf_error_set(err, HF_CONFLICT, "--ended: %.300s is still running in this directory",
+                            target->writer);
+    if (target->sweep.settings.state == HF_GC_RUNNING)
+        return hf_error_set(err, HF_CONFLICT, "--ended: the job is still running");
+    target->sweep.settings.state = HF_GC_ENDED;
+    target->is_declared_ended = true;
+    return HF_OK;
+}
+
+/* For take_unlisted, while it lists the folder. */
+struct unlisted {
+    struct hf_gc_target *target;
+    struct hf_error *err;
+};
+
+/* Discards chk-N if it is complete, older than the newest listed checkpoint, old enough, and not
+ * needed by any root. */
+static enum hf_status on_unlisted(void *arg, const struct hf_gc_entry *entry)
+{
+    struct unlisted *unlisted = arg;
+    struct hf_gc_target *t = unlisted->target;
+    const struct hf_gc_settings *s = &t->sweep.settings;
+    char path[HF_GC_FILES_PATH_MAX + 64];
+    struct hf_gc_entry metadata;
+    uint64_t id;
+
+    if (entry->kind != HF_GC_DIRECTORY || !hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &id) ||
+        id >= t->newest_listed)
+        return HF_OK;
+    snprintf(path, sizeof path, "%s/%s/_metadata", t->roots[0], entry->path);
+    enum hf_status status =
+        t->sweep.files->ops->stat(t->sweep.files, path, &metadata, unlisted->err);
+    if (status != HF_OK || metadata.modified_ms + s->min_age_ms > s->begun_ms)
+        return status == HF_NOT_FOUND ? HF_OK : status;
+    hf_gc_path_in(path, NULL, t->uri, entry->path);
+    struct hf_gc_discard discard = {.uri = path, .written_by_ms = s->begun_ms - s->min_age_ms};
+    return hf_gc_target_add_discard(t, &discard, unlisted->err);
+}
+
+/* A complete checkpoint that no source lists may be that of a JobManager that was killed before the
+ * acknowledgement, or one that a user has retained from an earlier run of the job. Both look the same,
+ * so only the user can order its deletion. */
+static enum hf_status take_unlisted(struct hf_gc_target *target, struct hf_error *err)
+{
+    struct unlisted unlisted = {target, err};
+
+    if (!target->managed || target->sweep.settings.state != HF_GC_RUNNING ||
+        target->newest_listed == 0)
+        return hf_error_set(err, HF_INVALID,
+                            "--unlisted requires a running job whose checkpoints the daemon lists");
+    return target->sweep.files->ops->list(target->sweep.files, target->roots[0], false, on_unlisted,
+                                          &unlisted, err);
+}
+
+/* ---------------------------------------------------------------------------- the target */
+
+struct hf_gc_target *hf_gc_request_target(const struct hf_gc_request *request,
+                                          struct hf_gc_evidence *evidence, struct hf_error *err)
+{
+    struct hf_gc_target *target = hf_gc_target_new();
+
+    if (target == NULL) {
+        hf_error_set(err, HF_NO_MEMORY, "out of memory");
+        return NULL;
+    }
+    enum hf_status status = add_directories(request, target, err);
+    if (status == HF_OK && !evidence->is_loaded)
+        status = request->load_evidence(request->arg, target->uri, evidence, err);
+    if (status == HF_OK)
+        status = fill(request, evidence, target, err);
+    if (status == HF_OK && request->is_ended)
+        status = hf_gc_declare_ended(target, err);
+    if (status == HF_OK && request->discards_unlisted)
+        status = take_unlisted(target, err);
+    if (status == HF_OK)
+        status = hf_gc_target_ready(target, err);
+    if (status == HF_OK)
+        return target;
+    hf_gc_target_free(target);
+    err->status = status;
+    return NULL;
+}
