@@ -8,7 +8,7 @@ from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_evidence import CONFLICT, JOB_C, MONTH, Evidence
 from tests.lib.loopback_http import Response
 
-LEFT_OUT = "teams/green: the symbolic link"
+LEFT_OUT = "/teams/green"
 
 
 class Sources(Evidence):
@@ -93,7 +93,7 @@ class DaemonRecords(Sources):
         self.configure({"store": f"file://{self.sandbox.work}/empty"})
         kept = self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
         self.clock.advance(wall=40 * DAY)
-        self.assertIn("another HA service", self.turn())
+        self.assertIn("/.holdfast/sources/holdfast", self.turn())
         self.assert_intact(kept)
 
 
@@ -125,7 +125,7 @@ class Ensembles(Sources):
         self.assert_accepted(*options)
         for name in "older", "new":
             self.forward_to(name)
-            self.assert_refused("another HA service", *options)
+            self.assert_refused("/.holdfast/sources/zookeeper", *options)
         self.forward_to("recorded")
         self.assert_accepted("--zookeeper", self.zookeeper.quorum.replace("127.0.0.1", "localhost"), "--apply")
 
