@@ -48,8 +48,8 @@ def check(work: Path, oracle: Oracle, keeps_objects: bool) -> None:
             path.unlink()
 
         endpoint = ("--endpoint", daemon.url)
+        _expire(savepoint, state, "--no-ha")  # refused once a run has recorded the daemon
         _expire(savepoint, savepoint.parent, *endpoint, "--holdfast")
-        _expire(savepoint, state, "--no-ha")
         recovery, by_path, advised = verify(CLUSTER, UPGRADED, *endpoint), verify(latest), advice_of(UPGRADED, CLUSTER, UPGRADED, *endpoint)
         expected = RESTORABLE if oracle.restore(latest, ROCKSDB).owner == OWNER else NOT_RESTORABLE
         require(by_path.value == expected, f"{latest} as a restore path: {by_path}, but Flink: {expected}")
