@@ -40,6 +40,9 @@ struct hf_blob_entry {
     uint64_t size;
     uint64_t modified_ms; /* when it was written, by the store's clock; 0: not known */
     bool is_archived;     /* in an archive storage class, and not restored */
+    /* The first 8 bytes of the content's MD5; 0: not listed. It may come from an ETag, which only looks
+     * like an MD5 if the object is encrypted with a KMS key. */
+    uint64_t md5;
 };
 
 /* The server's position behind a page of a listing. Opaque to callers, and owned by the request.

@@ -1,5 +1,6 @@
 #include "backends/azure/documents.h"
 
+#include "backends/common/blob_list_window.h"
 #include "backends/cloud/xml.h"
 #include "base/date.h"
 #include "base/text.h"
@@ -105,6 +106,8 @@ static void field_take(struct parse *p, const char *field, const char *text)
         p->has_size = number_parse(text, &p->entry.size);
     } else if (strcmp(field, "Properties/Last-Modified") == 0) {
         p->entry.modified_ms = date_parse(text);
+    } else if (strcmp(field, "Properties/Content-MD5") == 0) {
+        p->entry.md5 = hf_blob_md5_parse(text);
     } else if (strcmp(field, "Properties/AccessTier") == 0) {
         p->entry.is_archived = strcmp(text, "Archive") == 0;
     } else if (strcmp(field, "Properties/ResourceType") == 0 && text[0] != '\0') {

@@ -18,6 +18,7 @@ struct hf_azure_entry {
     uint64_t size;
     uint64_t modified_ms; /* 0: unknown */
     bool is_archived;     /* also while it is being rehydrated */
+    uint64_t md5;         /* as in struct hf_blob_entry */
 };
 
 /* The service limits a name to 1,024 UTF-16 characters. */

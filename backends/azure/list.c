@@ -194,9 +194,9 @@ static bool page_add_cb(void *arg, const struct hf_azure_entry *entry)
     frame->entries = entries;
     char *copy = hf_strdup(name);
     if (copy != NULL)
-        entries[frame->count++] =
-            (struct hf_blob_entry){copy, is_folder ? 0 : entry->size,
-                                   is_folder ? 0 : entry->modified_ms, entry->is_archived};
+        entries[frame->count++] = (struct hf_blob_entry){copy, is_folder ? 0 : entry->size,
+                                                         is_folder ? 0 : entry->modified_ms,
+                                                         entry->is_archived, entry->md5};
     return copy != NULL;
 }
 
@@ -287,6 +287,7 @@ static bool entry_handle(struct hf_object_op *op, struct walk *walk,
     if (!hf_blob_req_add(op->req, entry->name + skipped, entry->size, entry->modified_ms))
         return false;
     hf_blob_req_mark(op->req, entry->is_archived);
+    op->req->entries[op->req->entry_count - 1].md5 = entry->md5;
     return true;
 }
 

@@ -1,6 +1,7 @@
 /* The XML documents of ListObjectsV2 and DeleteObjects. */
 #include "backends/bucket/s3_documents.h"
 
+#include "backends/common/blob_list_window.h"
 #include "base/date.h"
 #include "base/text.h"
 
@@ -13,6 +14,7 @@ struct listing {
     char key[KEY_MAX];
     uint64_t size;
     uint64_t modified_ms;
+    uint64_t md5;
     bool has_key;
     bool is_readable; /* else the key cannot be a name of ours, and is passed over */
     bool has_size;
@@ -26,12 +28,17 @@ struct listing {
  * can be relied on. */
 static bool listing_add(struct listing *listing, struct hf_error *err)
 {
+    struct hf_blob_req *req = listing->page->op->req;
+    const size_t index = req->entry_count;
     bool is_whole = listing->has_key && listing->has_size;
     bool is_added =
         !listing->is_readable ||
         hf_object_page_add(listing->page, listing->key, false, listing->size, listing->modified_ms,
                            listing->is_archived && !listing->is_restored, err);
 
+    if (index < req->entry_count)
+        req->entries[index].md5 = listing->md5;
+    listing->md5 = 0;
     listing->has_key = false;
     listing->has_size = false;
     listing->has_archives |= listing->is_archived;
@@ -99,6 +106,8 @@ static bool listing_take_cb(void *arg, const char *path, const char *text, struc
         listing->is_readable = listing_take_key(listing, text);
     } else if (strcmp(path, "Contents/LastModified") == 0) {
         hf_date_parse(text, &listing->modified_ms);
+    } else if (strcmp(path, "Contents/ETag") == 0) {
+        listing->md5 = hf_blob_md5_parse(text);
     } else if (strcmp(path, "Contents/Size") == 0) {
         listing->has_size = hf_object_number(text, &end, &listing->size) && *end == '\0';
     } else if (strcmp(path, "Contents/StorageClass") == 0) {

@@ -16,13 +16,31 @@ bool hf_blob_req_add(struct hf_blob_req *req, const char *name, uint64_t size, u
     char *copy = hf_strdup(name);
     if (copy == NULL)
         return false;
-    entries[req->entry_count++] = (struct hf_blob_entry){copy, size, modified_ms, false};
+    entries[req->entry_count++] = (struct hf_blob_entry){copy, size, modified_ms, false, 0};
     return true;
 }
 
 void hf_blob_req_mark(struct hf_blob_req *req, bool is_archived)
 {
     req->entries[req->entry_count - 1].is_archived = is_archived;
+}
+
+uint64_t hf_blob_md5_parse(const char *text)
+{
+    enum { MD5_SIZE = 16, HEX_SIZE = 32, BASE64_SIZE = 24 };
+    uint8_t digest[MD5_SIZE];
+    uint64_t md5 = 0;
+
+    text += text[0] == '"';
+    const size_t size = strcspn(text, "\"");
+    if (size == HEX_SIZE && hf_hex_decode(text, size, digest, sizeof digest))
+        memcpy(&md5, digest, sizeof md5);
+    if (size == BASE64_SIZE) {
+        hf_auto_buf struct hf_buf decoded = HF_BUF(BASE64_SIZE);
+        if (hf_base64_decode(&decoded, text) && decoded.size == MD5_SIZE)
+            memcpy(&md5, decoded.data, sizeof md5);
+    }
+    return md5;
 }
 
 bool hf_blob_is_listed(const char *name, const char *prefix, const char *after)
@@ -61,7 +79,7 @@ bool hf_blob_list_window_add(struct hf_blob_list_window *window, const char *nam
     if (copy == NULL)
         return false;
     memmove(entries + at + 1, entries + at, (window->count - at) * sizeof *entries);
-    entries[at] = (struct hf_blob_entry){copy, size, modified_ms, false};
+    entries[at] = (struct hf_blob_entry){copy, size, modified_ms, false, 0};
     window->count++;
     return true;
 }

@@ -17,6 +17,9 @@ HF_MUST_USE bool hf_blob_req_add(struct hf_blob_req *req, const char *name, uint
 /* Sets is_archived in the entry that was added last. */
 void hf_blob_req_mark(struct hf_blob_req *req, bool is_archived);
 
+/* hf_blob_entry.md5 of an MD5 in Base64, or in hexadecimal as in an ETag. 0: the text is neither. */
+uint64_t hf_blob_md5_parse(const char *text);
+
 /* The smallest names of a folder, one more than a page has: so a folder of any size needs bounded
  * memory. Zeroed before its first use. */
 struct hf_blob_list_window {

@@ -110,7 +110,8 @@ static void list_path(struct hf_object_op *op)
     op->http.method = "GET";
     hf_buf_append_format(&op->path, "/storage/v1/b/%s/o", op->store->bucket);
     hf_object_op_ask(op, "maxResults", hf_gcs_looks_for_marker(op) ? "2" : "1000");
-    hf_object_op_ask(op, "fields", "kind,nextPageToken,prefixes,items(name,size,timeCreated)");
+    hf_object_op_ask(op, "fields",
+                     "kind,nextPageToken,prefixes,items(name,size,timeCreated,md5Hash)");
     hf_object_op_ask(op, "prefix", (char *)op->prefix.data);
     if (op->by_folder)
         hf_object_op_ask(op, "delimiter", "/");

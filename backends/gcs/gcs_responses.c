@@ -1,5 +1,6 @@
 /* The meaning of the JSON API's responses, where the rules of backends/bucket/ do not cover it. */
 #include "backends/bucket/multipart.h"
+#include "backends/common/blob_list_window.h"
 #include "backends/common/json_buf.h"
 #include "backends/gcs/gcs_documents.h"
 #include "backends/gcs/gcs_protocol.h"
@@ -42,6 +43,8 @@ enum hf_object_refusal hf_gcs_parse_error(struct hf_object_op *op)
 static bool item_add(struct hf_object_page *page, const json_t *item, struct hf_error *err)
 {
     const char *name = hf_json_text(item, "name");
+    struct hf_blob_req *req = page->op->req;
+    const size_t index = req->entry_count;
     uint64_t created_ms = 0;
     uint64_t size;
 
@@ -50,7 +53,10 @@ static bool item_add(struct hf_object_page *page, const json_t *item, struct hf_
         return false;
     }
     hf_date_parse(hf_json_text(item, "timeCreated"), &created_ms);
-    return hf_object_page_add(page, name, false, size, created_ms, false, err);
+    const bool is_added = hf_object_page_add(page, name, false, size, created_ms, false, err);
+    if (index < req->entry_count)
+        req->entries[index].md5 = hf_blob_md5_parse(hf_json_text(item, "md5Hash"));
+    return is_added;
 }
 
 enum hf_status hf_gcs_parse_page(struct hf_object_op *op, struct hf_object_page *page,

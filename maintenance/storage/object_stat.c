@@ -2,6 +2,7 @@
  * call for them, and because one page describes up to 1,000 files. */
 #include "base/memory.h"
 #include "maintenance/storage/concurrent.h"
+#include "maintenance/storage/object_digests.h"
 #include "maintenance/storage/object_files.h"
 
 #include <stdio.h>
@@ -49,6 +50,9 @@ struct span {
     size_t count;
     /* Of a span that is divided: how many files each part has. */
     size_t part;
+    /* The caller's arrays. */
+    const struct hf_gc_stat *all;
+    uint64_t *md5s;
 };
 
 static const char *name_of(const struct hf_gc_stat *item)
@@ -94,11 +98,13 @@ static size_t span_match(const struct span *span, const struct hf_blob_req *page
         if (at == page->entry_count && page->more && at > 0)
             return i;
         item->status = HF_NOT_FOUND;
-        if (at < page->entry_count && strcmp(page->entries[at].name, name_of(item)) == 0)
-            hf_gc_stat_set(item,
-                           &(struct hf_gc_entry){.size = page->entries[at].size,
-                                                 .modified_ms = page->entries[at].modified_ms,
-                                                 .is_archived = page->entries[at].is_archived});
+        if (at == page->entry_count || strcmp(page->entries[at].name, name_of(item)) != 0)
+            continue;
+        if (span->md5s != NULL)
+            span->md5s[item - span->all] = page->entries[at].md5;
+        hf_gc_stat_set(item, &(struct hf_gc_entry){.size = page->entries[at].size,
+                                                   .modified_ms = page->entries[at].modified_ms,
+                                                   .is_archived = page->entries[at].is_archived});
     }
     return span->count;
 }
@@ -162,15 +168,18 @@ static enum hf_status span_list(struct span *span, struct yield *yield, struct h
 
 static enum hf_status span_stat(struct span span, struct hf_error *err);
 
+static struct span span_part(const struct span *whole, size_t first, size_t count)
+{
+    return (struct span){whole->of, whole->items + first, count, 0, whole->all, whole->md5s};
+}
+
 static enum hf_status part_task(void *arg, size_t index, struct hf_error *err)
 {
     const struct span *whole = arg;
     size_t first = index * whole->part;
     size_t left = whole->count - first;
 
-    return span_stat(
-        (struct span){whole->of, whole->items + first, left < whole->part ? left : whole->part, 0},
-        err);
+    return span_stat(span_part(whole, first, left < whole->part ? left : whole->part), err);
 }
 
 /* Whether two neighbours have a longer common prefix than the whole span. */
@@ -186,7 +195,7 @@ static bool is_same_branch(const struct span *span, size_t second)
 static enum hf_status branch_task(void *arg, size_t index, struct hf_error *err)
 {
     const struct span *whole = arg;
-    struct span span = {whole->of, whole->items + index, 1, 0};
+    struct span span = span_part(whole, index, 1);
 
     if (index > 0 && is_same_branch(whole, index))
         return HF_OK;
@@ -238,7 +247,7 @@ static enum hf_status directory_visit(void *arg, const struct hf_gc_entry *entry
 static enum hf_status directory_task(void *arg, size_t index, struct hf_error *err)
 {
     const struct span *whole = arg;
-    struct span span = {whole->of, whole->items + index, 1, 0};
+    struct span span = span_part(whole, index, 1);
     const char *name = name_of(span.items[0]);
     char prefix[HF_BLOB_PATH_MAX + 1];
 
@@ -257,13 +266,16 @@ static enum hf_status directory_task(void *arg, size_t index, struct hf_error *e
     return status;
 }
 
-enum hf_status hf_object_files_stat_many(struct hf_gc_files *files, struct hf_gc_stat *items,
-                                         size_t count, struct hf_error *err)
+enum hf_status hf_object_files_stat_digests(struct hf_gc_files *files, struct hf_gc_stat *items,
+                                            size_t count, uint64_t *md5s, struct hf_error *err)
 {
     hf_auto_free struct hf_gc_stat **sorted = hf_calloc(count, sizeof *sorted);
-    struct span span = {HF_CONTAINER_OF(files, struct hf_object_files, files), sorted, 0, 0};
+    struct span span = {
+        HF_CONTAINER_OF(files, struct hf_object_files, files), sorted, 0, 0, items, md5s};
     char name[HF_BLOB_PATH_MAX + 1];
 
+    for (size_t i = 0; i < count; i++)
+        items[i] = (struct hf_gc_stat){.path = items[i].path, .status = HF_UNAVAILABLE};
     if (sorted == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory while processing a batch of files");
     for (size_t i = 0; i < count; i++) {
@@ -278,4 +290,10 @@ enum hf_status hf_object_files_stat_many(struct hf_gc_files *files, struct hf_gc
           files->ops->flat ? by_name : by_directory_and_name);
     return files->ops->flat ? span_stat(span, err)
                             : hf_concurrent_each(span.count, directory_task, &span, err);
+}
+
+enum hf_status hf_object_files_stat_many(struct hf_gc_files *files, struct hf_gc_stat *items,
+                                         size_t count, struct hf_error *err)
+{
+    return hf_object_files_stat_digests(files, items, count, NULL, err);
 }

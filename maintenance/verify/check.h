@@ -80,8 +80,8 @@ struct hf_state_files {
     size_t text_bytes;
     /* Requests that have confirmed a missing file, that have failed, and that sought a copy. */
     unsigned misses, failures, copy_probes;
-    /* Files that were reported as archived, read as a sample, and written after `_metadata`. */
-    unsigned archived, samples, rewritten;
+    /* Files that were reported as archived, and read as a sample. */
+    unsigned archived, samples;
     struct hf_error last_failure;
     bool has_copy;
     /* {name: {size, local_name}} of the files for hf_misplaced_find. NULL: none is sought. */

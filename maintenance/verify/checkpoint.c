@@ -321,6 +321,7 @@ static void note_metadata(struct hf_check *c, const char *metadata, uint64_t siz
     struct hf_error ignored;
 
     enum hf_status status = hf_check_stat(c->verifier, metadata, &at, &ignored);
+    c->metadata_ms = status == HF_OK ? at.entry.modified_ms : 0;
     if (status == HF_NOT_FOUND || (status == HF_OK && size != 0 && at.entry.size != size))
         hf_check_note(c,
                       "%.300s %s. %s recovers the job without it, but the checkpoint "

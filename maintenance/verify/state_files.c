@@ -2,8 +2,7 @@
  *
  * The files are collected and sorted first. In remote storage they are then looked up together,
  * so that one page of a listing replaces up to 1,000 requests. One byte is read from the files
- * that the listing calls archived, and from a sample of the others. An object is written atomically, so
- * it can be filled with zeros only if it was replaced: its head is read if it is newer than `_metadata`. */
+ * that the listing calls archived, and from a sample of the others. */
 #include "base/memory.h"
 #include "base/uri.h"
 #include "backends/common/json_buf.h"
@@ -12,7 +11,8 @@
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/mounts.h"
-#include "maintenance/verify/check.h"
+#include "maintenance/storage/object_digests.h"
+#include "maintenance/verify/blank_objects.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -27,8 +27,6 @@ enum {
     COPY_PROBES_MAX = 4,
     /* Files of a checkpoint that are read to test their encryption key. */
     SAMPLES_MAX = 4,
-    /* A copy or an undo can make all files newer than `_metadata`. */
-    REWRITTEN_MAX = 64,
     SAMPLE_AGE_MS = 60 * 60 * 1000,
 };
 
@@ -41,7 +39,7 @@ enum {
     UNREAD = 128,
     ARCHIVED = 256,
     SAMPLE = 512,
-    REWRITTEN = 1024,
+    IN_BUCKET = 1024,
 };
 
 struct hf_needed_file {
@@ -49,6 +47,7 @@ struct hf_needed_file {
     size_t directory_size; /* up to the last slash */
     uint64_t size;         /* at least */
     uint64_t found_size;
+    uint64_t modified_ms, md5; /* with IN_BUCKET */
     unsigned flags;
 };
 
@@ -113,20 +112,12 @@ static bool may_be_sample(uint64_t size, uint64_t modified_ms)
     return size > 0 && modified_ms + SAMPLE_AGE_MS < hf_clock_wall_ms();
 }
 
-/* Flink closes a merged file after it has written `_metadata`. */
-static void note_time(const struct hf_state_files *s, struct hf_needed_file *file,
-                      uint64_t modified_ms)
-{
-    if (s->check->metadata_ms != 0 && modified_ms > s->check->metadata_ms &&
-        (file->flags & (HF_STATE_RAW | UNREAD | SEGMENT)) == 0)
-        file->flags |= REWRITTEN;
-}
-
 /* The files are in one storage. If the lookup fails, they are requested singly, which also reports
  * the cause. */
 static void look_up_files(struct hf_state_files *s, struct hf_needed_file *files, size_t count)
 {
     hf_auto_free struct hf_gc_stat *items = hf_calloc(count, sizeof *items);
+    hf_auto_free uint64_t *md5s = hf_calloc(count, sizeof *md5s);
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_files *storage;
     struct hf_error why;
@@ -134,14 +125,16 @@ static void look_up_files(struct hf_state_files *s, struct hf_needed_file *files
     const struct hf_gc_stat *oldest = NULL;
     const struct hf_gc_stat *newest = NULL;
 
-    for (size_t i = 0; items != NULL && i < count; i++) {
+    for (size_t i = 0; items != NULL && md5s != NULL && i < count; i++) {
         if (is_unknown(&files[i]))
             items[wanted++].path = hf_uri_parse(files[i].uri).path;
     }
-    if (wanted < 2 || s->failures >= FAILURES_MAX ||
-        hf_files_by_uri_find(s->check->verifier->places, files->uri, &storage, path, &why) != HF_OK)
+    if (wanted == 0 || s->failures >= FAILURES_MAX ||
+        hf_files_by_uri_find(s->check->verifier->places, files->uri, &storage, path, &why) !=
+            HF_OK ||
+        (wanted == 1 && !storage->ops->flat))
         return;
-    if (hf_gc_files_stat_many(storage, items, wanted, &why) == HF_UNAVAILABLE) {
+    if (hf_object_files_stat_digests(storage, items, wanted, md5s, &why) == HF_UNAVAILABLE) {
         s->failures++;
         s->last_failure = why;
     }
@@ -167,8 +160,10 @@ static void look_up_files(struct hf_state_files *s, struct hf_needed_file *files
         else if (item == oldest || item == newest)
             files[i].flags |= SAMPLE;
         files[i].found_size = item->size;
+        files[i].modified_ms = item->modified_ms;
+        files[i].md5 = md5s[item - items];
         if (item->status == HF_OK && storage->ops->flat)
-            note_time(s, &files[i], item->modified_ms);
+            files[i].flags |= IN_BUCKET;
     }
 }
 
@@ -300,8 +295,9 @@ static bool request_file(struct hf_state_files *s, struct hf_needed_file *file)
     }
     if (status == HF_OK) {
         file->found_size = at.entry.size;
+        file->modified_ms = at.entry.modified_ms;
         if (is_remote && at.files->ops->flat)
-            note_time(s, file, at.entry.modified_ms);
+            file->flags |= IN_BUCKET;
         if (is_remote && at.entry.is_archived)
             file->flags |= ARCHIVED;
         else if (is_remote && may_be_sample(at.entry.size, at.entry.modified_ms))
@@ -369,27 +365,6 @@ static bool check_readable(struct hf_state_files *s, const struct hf_needed_file
     }
     hf_check_failure(s->check, file->uri, status, &why);
     return false;
-}
-
-/* Returns false after recording a problem. As in check_readable, an auditor need not read state. */
-static bool check_rewritten(struct hf_state_files *s, const struct hf_needed_file *file)
-{
-    struct hf_located at;
-    struct hf_error why;
-    bool is_zero = false;
-
-    if ((file->flags & REWRITTEN) == 0 || s->rewritten++ >= REWRITTEN_MAX)
-        return true;
-    enum hf_status status = hf_check_stat(s->check->verifier, file->uri, &at, &why);
-    if (status == HF_OK)
-        status = read_head(&at, &is_zero, &why);
-    if (status != HF_OK && why.status == HF_FORBIDDEN)
-        return true;
-    if (status != HF_OK)
-        hf_check_failure(s->check, file->uri, status, &why);
-    else if (is_zero)
-        hf_check_problem(s->check, HF_NOT_RESTORABLE, file->uri, "is filled with zeros");
-    return status == HF_OK && !is_zero;
 }
 
 /* The first byte of a changelog file is 1 if it is compressed. Flink then records the size of the
@@ -515,9 +490,16 @@ void hf_state_files_release(struct hf_state_files *s)
 static void check_batch(struct hf_state_files *s)
 {
     json_t *found = s->check->verifier->found;
+    hf_auto_free struct hf_listed_object *objects = hf_calloc(s->count + 1, sizeof *objects);
+    size_t object_count = 0;
 
     if (s->count == 0)
         return;
+    if (objects == NULL) {
+        hf_check_problem(s->check, HF_NOT_CHECKED, "", "out of memory");
+        hf_state_files_release(s);
+        return;
+    }
     sort_and_merge(s);
     for (size_t i = 0; i < s->count; i++) {
         const json_t *size = json_object_get(found, s->at[i].uri);
@@ -529,15 +511,25 @@ static void check_batch(struct hf_state_files *s)
         json_object_clear(found);
     for (size_t i = 0; i < s->count; i++) {
         struct hf_needed_file *file = &s->at[i];
-        if (((file->flags & FOUND) == 0 && !request_file(s, file)) || !check_readable(s, file) ||
-            !check_rewritten(s, file))
+        if (((file->flags & FOUND) == 0 && !request_file(s, file)) || !check_readable(s, file))
             continue;
+        const uint64_t problems = s->check->out->problem_count;
         compare_size(s->check, file);
+        /* Flink closes a merged file after it has written `_metadata`, so its time shows nothing. */
+        if ((file->flags & (IN_BUCKET | HF_STATE_RAW | UNREAD)) == IN_BUCKET &&
+            file->found_size > 0 && s->check->out->problem_count == problems)
+            objects[object_count++] = (struct hf_listed_object){
+                .uri = file->uri,
+                .size = file->found_size,
+                .modified_ms = (file->flags & SEGMENT) == 0 ? file->modified_ms : 0,
+                .md5 = file->md5};
         /* A merged file may still grow. */
         if ((file->flags & SEGMENT) == 0)
             json_object_set_new_nocheck(found, file->uri,
                                         json_integer((json_int_t)file->found_size));
     }
+    if (!hf_check_blank_objects(s->check, objects, object_count))
+        json_object_clear(found);
     count_directories(s);
     hf_state_files_release(s);
 }
@@ -570,7 +562,7 @@ enum hf_status hf_state_files_add(struct hf_state_files *s, const struct hf_stat
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     }
     s->at = at;
-    s->at[s->count++] = (struct hf_needed_file){uri, directory_size_of(uri), size, 0, flags};
+    s->at[s->count++] = (struct hf_needed_file){uri, directory_size_of(uri), size, 0, 0, 0, flags};
     s->text_bytes += strlen(uri);
     return HF_OK;
 }
@@ -584,11 +576,6 @@ void hf_state_files_check(struct hf_state_files *s)
     json_array_foreach(s->check->out->outside, i, entry)
         hf_check_note(s->check, "needs %" JSON_INTEGER_FORMAT " file(s) in %s",
                       hf_json_int(entry, "files"), hf_json_text(entry, "directory"));
-    if (s->rewritten > REWRITTEN_MAX)
-        hf_check_note(s->check,
-                      "%u state files were written after _metadata, as by a copy; only %d of them "
-                      "were checked for zeros",
-                      s->rewritten, REWRITTEN_MAX);
     if (s->elsewhere > 0)
         hf_check_note(s->check, "needs %" PRIu64 " file(s) in further directories", s->elsewhere);
 }

@@ -170,6 +170,8 @@ class Peculiarities:
             self.assertLessEqual(self.server.calls.total(), requests_max, len(needed))
         self.assertIn("shared/8 is missing", self.verify([*names, "shared/8"], code=10))
 
+    test_the_listing_reveals_an_object_of_zeros = buckets.the_listing_reveals_an_object_of_zeros
+
     def test_a_blob_in_the_archive_tier_is_not_restorable(self):
         self.garbage(names := [f"shared/{number}" for number in range(5)])
         self.server.blobs[self.key(self.job / names[2])].tier = "Archive"

@@ -106,6 +106,17 @@ def usage_reports_objects_whose_names_are_not_paths(self):
         self.assertRegex(self.cli(*usage, code=8), "not checked: objects whose names are not valid paths are not counted, such as .*env=prod")
 
 
+def the_listing_reveals_an_object_of_zeros(self):
+    files = [self.file("shared", size=size) for size in (10, 5000, 9000)]
+    command = "checkpoints", "verify", self.uri(self.checkpoint(7, shared=files, age=DAYS)), *self.options()
+    self.cli(*command)
+    written = files[1].stat().st_mtime
+    files[1].write_bytes(bytes(5000))
+    os.utime(files[1], (written, written))
+    self.put(files[1])
+    self.assertIn(f"{files[1].name} is filled with zeros", self.output(*command, code=10))
+
+
 class Tests:
     def test_what_goes_and_what_stays(self):
         named, theirs, own = self.file("shared"), self.file("shared"), self.file("chk-7")
@@ -407,6 +418,7 @@ class OnS3(Tests, InBucket):
 
 class OnOss(Tests, InBucket):
     scheme = alias = "oss"
+    test_the_listing_reveals_an_object_of_zeros = the_listing_reveals_an_object_of_zeros
 
     @classmethod
     def setUpClass(cls):
@@ -497,6 +509,7 @@ class OnGcs(Tests, InBucket):
     """On the strict server, in a bucket with a hierarchical namespace."""
     scheme = alias = "gs"
     many, killed = 600, 200
+    test_the_listing_reveals_an_object_of_zeros = the_listing_reveals_an_object_of_zeros
 
     def setUp(self):
         self.work = self.enterContext(tempfile.TemporaryDirectory(prefix="holdfast-gc-gcs-"))

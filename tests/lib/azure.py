@@ -9,6 +9,7 @@ import base64
 import bisect
 import collections
 import email.utils
+import hashlib
 import hmac
 import http.server
 import json
@@ -336,8 +337,9 @@ class AzureServer:
         blob = self.blobs[name]
         kind = f"<ResourceType>{'directory' if blob.is_folder else 'file'}</ResourceType>" * self.hierarchical
         metadata = "<Metadata><hdi_isfolder>true</hdi_isfolder></Metadata>" * (blob.is_folder and with_metadata)
+        md5 = base64.b64encode(hashlib.md5(blob.body, usedforsecurity=False).digest()).decode() if len(blob.body) <= 1 << 20 else ""  # larger ones have blocks
         return (f"<Blob>{_name(name)}<Properties><Last-Modified>{email.utils.formatdate(blob.written, usegmt=True)}</Last-Modified>"
-                f"{kind}<Content-Length>{len(blob.body)}</Content-Length><AccessTier>{blob.tier}</AccessTier></Properties>{metadata}</Blob>")
+                f"{kind}<Content-Length>{len(blob.body)}</Content-Length><Content-MD5>{md5}</Content-MD5><AccessTier>{blob.tier}</AccessTier></Properties>{metadata}</Blob>")
 
 
 def _name(name: str) -> str:

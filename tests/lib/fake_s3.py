@@ -55,13 +55,16 @@ class MemoryStore(UserDict[str, bytes]):
         super().__init__()
         self.clock = clock  # the source of modification times
         self._modified: dict[str, float] = {}
+        self._etags: dict[str, str] = {}
         self._keys: list[str] = []
         self.attributes: dict[str, str] = {}  # see Stat
+        self.lists_etags = False  # hashing slows down tests with many objects
 
     def __setitem__(self, key: str, data: bytes) -> None:
         if key not in self.data:
             bisect.insort(self._keys, key)
         self._modified[key], self.data[key] = self.clock(), data
+        self._etags.pop(key, None)
 
     def __delitem__(self, key: str) -> None:
         del self.data[key], self._modified[key], self._keys[bisect.bisect_left(self._keys, key)]
@@ -74,7 +77,11 @@ class MemoryStore(UserDict[str, bytes]):
         return self.data.get(key)
 
     def stat(self, bucket: str, key: str) -> Stat | None:
-        return Stat(len(self.data[key]), self._modified[key], self.attributes.get(key, "")) if key in self.data else None
+        if key not in self.data:
+            return None
+        if self.lists_etags and key not in self._etags:
+            self._etags[key] = f"<ETag>{escape(_etag(self.data[key]))}</ETag>"
+        return Stat(len(self.data[key]), self._modified[key], self._etags.get(key, "") + self.attributes.get(key, ""))
 
     def write(self, bucket: str, key: str, data: bytes) -> None:
         self[key] = data

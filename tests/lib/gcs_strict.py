@@ -6,6 +6,7 @@ A request that the real service would reject as malformed is recorded in `violat
 import base64
 import collections
 import datetime
+import hashlib
 import itertools
 import json
 import re
@@ -217,6 +218,7 @@ class StrictGcs(LoopbackServer):
         found = self.objects[name]
         created = datetime.datetime.fromtimestamp(found.created, datetime.timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         return {"kind": "storage#object", "name": name, "size": str(len(found.body)), "generation": str(found.generation), "timeCreated": created,
+                "md5Hash": base64.b64encode(hashlib.md5(found.body, usedforsecurity=False).digest()).decode(),
                 "updated": "2099-01-01T00:00:00.000Z", **({"kmsKeyName": f"{found.key}/cryptoKeyVersions/3"} if found.key else {})}
 
     def _check(self, name, query):

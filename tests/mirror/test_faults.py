@@ -108,6 +108,41 @@ def test_an_object_that_was_replaced_with_zeros_is_found_and_copied_again(site, 
     assert cli("checkpoints", "verify", f"{job}/chk-1", *config)[0] == 10
 
 
+@pytest.mark.parametrize("files", [1, 3])
+def test_an_object_that_was_replaced_in_the_second_of_its_publication_is_found(site, files):
+    job, config = f"s3://flink/checkpoints/{uuid.uuid4().hex}", ("--config", settings_file(site))
+    site.s3.objects.clock, site.s3.objects.lists_etags = lambda now=time.time(): now, True
+    shared = [site.state_file(f"{job}/shared") for _ in range(files)]
+    site.checkpoint(job, 1, shared)
+    assert cli("checkpoints", "mirror", job, "s3://backup/mirror", *config)[0] == 0
+    key, = (key for key in list(site.s3.objects) if key.startswith("backup/") and key.endswith(Path(shared[0]).name))
+    site.s3.objects[key] = bytes(36)
+    code, text = cli("checkpoints", "verify", "s3://backup/mirror", *config)
+    assert code == 10 and f"{key} {messages.ZEROS}" in text, text
+    assert cli("checkpoints", "mirror", job, "s3://backup/mirror", *config)[0] == 0
+    assert cli("checkpoints", "verify", "s3://backup/mirror", *config)[0] == 0
+    site.write(shared[0], bytes(36))
+    site.s3.objects.clock = lambda: time.time() + 60
+    assert cli("checkpoints", "verify", site.checkpoint(job, 2, shared), *config)[0] == 10
+
+
+@pytest.mark.parametrize("etags", ["MD5", "of a KMS key", "absent"])
+def test_every_object_that_is_newer_than_its_metadata_is_checked(site, etags):
+    job, config, objects = f"s3://flink/checkpoints/{uuid.uuid4().hex}", ("--config", settings_file(site)), site.s3.objects
+    objects.clock, objects.lists_etags = lambda: time.time() + 60, etags == "MD5"
+    shared = sorted(site.state_file(f"{job}/shared") for _ in range(100))
+    objects.attributes = {key: f"<ETag>{uuid.uuid4().hex}</ETag>" for key in objects if etags == "of a KMS key"}
+    objects.clock = time.time
+    checkpoint, requests = site.checkpoint(job, 1, shared), []
+    site.s3.server.before_request = requests.append
+    assert cli("checkpoints", "verify", checkpoint, *config)[0] == 0
+    assert (len(requests) < 10) == (etags == "MD5"), len(requests)
+    objects.clock = lambda: time.time() + 60
+    site.write(shared[-1], bytes(36))
+    code, text = cli("checkpoints", "verify", checkpoint, *config)
+    assert code == 10 and f"{shared[-1]} {messages.ZEROS}" in text, text
+
+
 def test_the_daemon_does_not_reuse_an_object_that_was_replaced_with_zeros(site):
     site.start({"mirror.target": "s3://backup/mirror"})
     job = Job(site, "a/orders", "s3://flink/checkpoints")

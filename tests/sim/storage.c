@@ -193,7 +193,7 @@ static void do_list(struct call *call)
         for (struct object *o = sim->storage->buckets[i]; o != NULL; o = o->next) {
             if (!o->gone && strncmp(o->name, call->name, prefix) == 0 &&
                 strcmp(o->name, call->after) > 0)
-                call->entries[count++] = (struct hf_blob_entry){o->name, o->size, 0, false};
+                call->entries[count++] = (struct hf_blob_entry){o->name, o->size, 0, false, 0};
         }
     }
     qsort(call->entries, count, sizeof *call->entries, entry_order);
