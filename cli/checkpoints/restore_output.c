@@ -50,8 +50,9 @@ static json_t *command_of(const struct hf_cli *cli, const struct hf_inventory_jo
 /* A copy without the members that only the selection uses. JSON null for NULL. */
 static json_t *candidate_json(json_t *candidate)
 {
-    static const char *const internal[] = {"origin", "written_ms", "handle", "unread",
-                                           "why",    "warning",    "doubt",  "demoted"};
+    static const char *const internal[] = {"origin",    "written_ms", "handle",         "unread",
+                                           "why",       "warning",    "doubt",          "demoted",
+                                           "displaced", "rival",      "is_rival_higher"};
     json_t *copy = json_copy(candidate);
 
     for (size_t i = 0; i < HF_COUNT_OF(internal); i++)
@@ -76,6 +77,10 @@ static void describe_restore(const struct hf_inventory_job *job, const struct hf
         json_object_set_new(restore, "or_else", candidate_json(s->fallback));
     if (s->verdict == HF_NOT_CHECKED || s->incomplete.status != HF_OK)
         json_object_set_new(restore, "not_checked", json_true());
+    if (s->is_undecided)
+        json_object_set_new(restore, "undecided", json_true());
+    if (json_object_get(s->chosen, "rival") != NULL)
+        json_object_set(restore, "rival", json_object_get(s->chosen, "rival"));
 }
 
 static json_t *notes_of(const struct hf_inventory_job *job, const struct hf_advice *advice)
@@ -140,8 +145,10 @@ json_t *hf_restore_describe(const struct hf_cli *cli, const struct hf_inventory_
     json_array_foreach(s->skipped, i, candidate)
         json_array_append_new(skipped, candidate_json(candidate));
     if (s->verdict == HF_RESTORABLE && s->incomplete.status != HF_OK)
-        json_array_insert_new(warnings, 0,
-                              json_sprintf("a newer checkpoint may exist: %s", s->incomplete.text));
+        json_array_insert_new(
+            warnings, 0,
+            json_sprintf("%s%s", s->is_undecided ? "" : "a newer checkpoint may exist: ",
+                         s->incomplete.text));
     if (requires_claim(s->chosen))
         json_array_append_new(
             warnings,
@@ -165,7 +172,7 @@ json_t *hf_restore_describe(const struct hf_cli *cli, const struct hf_inventory_
             ? json_string("yes: all its files exist")
             : json_sprintf("%s: %s", s->verdict == HF_NOT_CHECKED ? "not seen" : "no",
                            hf_json_text(entry, "reason")));
-    if (s->chosen != NULL)
+    if (s->chosen != NULL && !s->is_undecided)
         json_object_set_new(entry, "command", command_of(cli, job, s->chosen, notes));
     return entry;
 }
@@ -202,7 +209,8 @@ static void print_path(const struct hf_cli *cli, const json_t *entry, const json
     if (hf_json_text(entry, "reason")[0] != '\0')
         hf_cli_warn("job %s: %s: %s", id, hf_json_text(entry, "verdict"),
                     hf_json_text(entry, "reason"));
-    if (json_is_object(from))
+    if (json_is_object(from) &&
+        json_object_get(json_object_get(entry, "restore"), "undecided") == NULL)
         hf_cli_print(cli->out, "%s\n", hf_json_text(from, "path"));
 }
 
@@ -275,6 +283,9 @@ void hf_restore_print(const struct hf_cli *cli, const json_t *entry)
     json_array_foreach(json_object_get(entry, "skipped"), i, each)
         hf_cli_print(cli->out, "skipped   %s, %s: %s\n", name_of(each, name),
                      hf_json_text(each, "verdict"), hf_json_text(each, "reason"));
+    if (json_object_get(restore, "rival") != NULL)
+        hf_cli_print(cli->out, "or        %s, which may be newer\n",
+                     hf_json_text(restore, "rival"));
     if (json_is_object(fallback))
         hf_cli_print(cli->out, "or else   %s, which is older but restorable\n",
                      hf_json_text(fallback, "path"));

@@ -5,6 +5,7 @@
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
+#include "gc/newest.h"
 #include "maintenance/inventory/namesakes.h"
 
 /* The files of -f cannot be read again if they are stdin. */
@@ -37,6 +38,7 @@ static void load(struct hf_restore_peers *p)
         err = why;
     if (err.status != HF_OK)
         hf_cli_warn("whether another cluster has the same job ID was not checked: %s", err.text);
+    p->is_partial = err.status != HF_OK && !reads_stdin(cli);
     hf_roots_append(&p->visitor->is.roots, &roots);
     hf_roots_release(&roots);
 }
@@ -45,8 +47,9 @@ const char *hf_restore_other_cluster(void *arg, const char *job, const char *dir
 {
     struct hf_restore_peers *p = arg;
 
-    (void)job;
     load(p);
+    if (p->is_partial && hf_job_id_is_fixed(job))
+        p->visitor->is.is_incomplete = true;
     const char *other = hf_namesake_among_roots(&p->visitor->is.roots, p->job, directory);
     const struct hf_daemon_namesakes at_daemon = {
         .api = hf_cli_daemon_api(p->visitor->cli),

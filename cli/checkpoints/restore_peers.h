@@ -12,6 +12,8 @@ struct hf_restore_peers {
     /* The job that is being advised. */
     const struct hf_inventory_job *job;
     bool is_loaded;
+    /* A source could not be read, so a cluster with the same job ID may be unknown. */
+    bool is_partial;
     /* The entries of GET /v1/jobs. The caller releases them. */
     json_t *at_daemon;
     char name[HF_RESOURCE_NAME_SIZE];

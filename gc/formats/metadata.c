@@ -17,6 +17,7 @@
 
 #include "base/memory.h"
 #include "gc/formats/java.h"
+#include "gc/formats/state_backends.h"
 
 #include <inttypes.h>
 #include <stddef.h>
@@ -81,6 +82,7 @@ struct utf {
 struct reader {
     const struct hf_metadata_source *source;
     const struct hf_metadata_visitor *visitor;
+    enum hf_status (*backend)(void *arg, struct hf_bytes id); /* may be NULL */
     struct hf_error *err;
     enum hf_status status;
     uint64_t at; /* of the next byte */
@@ -466,7 +468,13 @@ static bool read_list(struct reader *r, enum hf_metadata_role role)
 static bool read_incremental(struct reader *r, uint8_t tag, enum hf_metadata_role own)
 {
     read_number(r, 8); /* checkpoint */
-    skip_utf(r);       /* backend */
+    if (r->backend == NULL) {
+        skip_utf(r);
+    } else {
+        const struct hf_bytes id = read_utf(r, &r->other);
+        if (reader_is_good(r))
+            reader_visited(r, r->backend(r->visitor->arg, id));
+    }
     /* Key groups; since the second version also the size of this checkpoint alone. */
     bytes_skip(r, tag == KEYED_INCREMENTAL_V2 ? 16 : 8);
     read_backend_stream(r, own);
@@ -801,8 +809,9 @@ static bool ends_with_zeros(struct reader *r)
 
 /* *out_damaged: see hf_metadata_is_damaged. May be NULL. */
 static enum hf_status read_from(const struct hf_metadata_source *source,
-                                const struct hf_metadata_visitor *visitor, bool *out_damaged,
-                                struct hf_error *err)
+                                const struct hf_metadata_visitor *visitor,
+                                enum hf_status (*backend)(void *arg, struct hf_bytes id),
+                                bool *out_damaged, struct hf_error *err)
 {
     struct reader *r = hf_malloc(sizeof *r);
 
@@ -811,6 +820,7 @@ static enum hf_status read_from(const struct hf_metadata_source *source,
     memset(r, 0, offsetof(struct reader, path));
     r->source = source;
     r->visitor = visitor;
+    r->backend = backend;
     r->err = err;
     r->path.size = 0;
     r->name.size = 0;
@@ -827,7 +837,15 @@ static enum hf_status read_from(const struct hf_metadata_source *source,
 enum hf_status hf_metadata_read(const struct hf_metadata_source *source,
                                 const struct hf_metadata_visitor *visitor, struct hf_error *err)
 {
-    return read_from(source, visitor, NULL, err);
+    return read_from(source, visitor, NULL, NULL, err);
+}
+
+enum hf_status hf_metadata_read_backends(const struct hf_metadata_source *source,
+                                         const struct hf_metadata_visitor *visitor,
+                                         enum hf_status (*backend)(void *arg, struct hf_bytes id),
+                                         struct hf_error *err)
+{
+    return read_from(source, visitor, backend, NULL, err);
 }
 
 static enum hf_status read_bytes(void *arg, void *out, size_t size, size_t *out_size,
@@ -854,7 +872,7 @@ bool hf_metadata_is_damaged(const struct hf_metadata_source *source, struct hf_e
     const struct hf_metadata_visitor nobody = {0};
     bool damaged = false;
 
-    return read_from(source, &nobody, &damaged, err) != HF_OK && damaged;
+    return read_from(source, &nobody, NULL, &damaged, err) != HF_OK && damaged;
 }
 
 const char *hf_metadata_part_name(enum hf_metadata_part part)

@@ -70,7 +70,9 @@ bool hf_daemon_job_directory(const struct hf_daemon_api *api, const json_t *job,
     json_auto_t *events = events_of(api, path);
     if (directory_in(json_object_get(events, "events"), id, out))
         return true;
+    /* An event that has expired may have shown another directory than the default. */
     if (api->get(api->arg, path, &answer, &ignored) != HF_OK ||
+        (json_object_size(events) > 0 && !hf_history_is_complete(events, answer)) ||
         hf_json_text(answer, "checkpoint_dir")[0] == '\0' ||
         hf_gc_path_in(out, NULL, hf_json_text(answer, "checkpoint_dir"), id) != HF_OK)
         out[0] = '\0';
@@ -128,7 +130,19 @@ static const json_t *cluster_events(struct cluster *c)
 
 static enum hf_run run_of(const struct hf_job_history *history, const json_t *found)
 {
-    return hf_run_of(cluster_events(history->source), history, found, hf_clock_wall_ms());
+    struct cluster *c = history->source;
+
+    return hf_run_of(cluster_events(c), c->about, history, found, hf_clock_wall_ms());
+}
+
+/* The daemon forgets the checkpoints of a job that has ended, so its last run counts. Once the history
+ * has expired, the daemon may also have forgotten another cluster with the same job ID. */
+static enum hf_run run_of_ended(const struct hf_job_history *history, const json_t *found)
+{
+    const json_t *events = json_object_get(cluster_events(history->source), "events");
+
+    (void)found;
+    return events != NULL && json_array_size(events) == 0 ? HF_RUN_UNKNOWN : HF_RUN_LAST;
 }
 
 static const char *state_of(const struct cluster *c, const json_t *stored)
@@ -229,10 +243,11 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
     /* The counter is deleted when the job ends. */
     if (strcmp(state, "ended") == 0)
         job.history.next_id = 0;
-    /* The daemon forgets the checkpoints of a job that has ended, so its last run counts. */
     if (json_array_size(recorded) > 0 ||
         (json_is_object(json_object_get(stored, "graph")) && strcmp(state, "ended") != 0))
         job.history.run_of = run_of;
+    else
+        job.history.run_of = run_of_ended;
     json_auto_t *assumption = assume_directory(c, &job.history, resumed);
     job.history.assumption = json_string_value(assumption);
     job.recovery = read_recovery(c, stored, &recovery) ? &recovery : NULL;

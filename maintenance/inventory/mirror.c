@@ -1,7 +1,6 @@
 /* A job's restore points in a mirror. Their records have everything that the advice needs. */
 #include "backends/common/json_buf.h"
 #include "base/text.h"
-#include "gc/newest.h"
 #include "loop/clock.h"
 #include "maintenance/inventory/inventory.h"
 #include "maintenance/mirror/series.h"
@@ -20,19 +19,32 @@ static const char *state_name(const struct hf_mirror_point *point)
 
 static const char *warning_of(const struct hf_mirror_series *s, const struct hf_mirror_point *point)
 {
-    const struct hf_mirror_point *rival =
-        point == hf_mirror_series_newest(s) ? hf_mirror_series_rival(s) : NULL;
-
-    if (rival != NULL && (uint64_t)hf_json_int(rival->record, "written_ms") >
-                             hf_mirror_point_time(point) + HF_NEWEST_SAME_TIME_MS)
-        return "a restore point with a lower ID has a slightly newer checkpoint. Restore from it "
-               "if the job was started again with the same job ID; --all lists it";
     for (size_t i = 0; i < s->file_count; i++) {
         if (s->files[i].is_claimed && hf_mirror_point_has(point, i))
             return "a job has claimed another restore point, and may delete files that this one "
                    "shares with it";
     }
     return NULL;
+}
+
+/* The path of the restore point that the mirror has kept beside this one, because its checkpoint was
+ * written later (maintenance/mirror/choice.h). NULL: there is none. */
+static json_t *rival_of(const struct hf_inventory *inventory, const struct hf_mirror_series *s,
+                        const struct hf_mirror_point *point)
+{
+    const struct hf_mirror_point *rival = NULL;
+    uint64_t latest_ms = (uint64_t)hf_json_int(point->record, "written_ms");
+
+    latest_ms = latest_ms != 0 ? latest_ms : hf_mirror_point_time(point);
+    for (const struct hf_mirror_point *each = s->points; each < point; each++) {
+        const uint64_t written_ms = (uint64_t)hf_json_int(each->record, "written_ms");
+        if (each->is_visible && written_ms > latest_ms &&
+            (!inventory->has_min_age || written_ms + inventory->min_age_ms <= hf_clock_wall_ms())) {
+            rival = each;
+            latest_ms = written_ms;
+        }
+    }
+    return rival != NULL ? json_sprintf("%s/%s", s->uri, rival->name) : NULL;
 }
 
 static bool is_wanted(const struct hf_inventory *inventory, const struct hf_mirror_point *point,
@@ -65,12 +77,13 @@ static const json_t *list_points(const struct hf_inventory *inventory,
                       (json_int_t)hf_mirror_point_time(point));
         if (point->is_visible && is_wanted(inventory, point, only))
             json_array_append_new(
-                candidates, json_pack("{s:b, s:s, s:s*}", "savepoint", false, "why",
+                candidates, json_pack("{s:b, s:s, s:s*, s:o*}", "savepoint", false, "why",
                                       only != NULL ? "it is the specified restore point"
                                       : inventory->has_min_age
                                           ? "it is the newest restore point of that age"
                                           : "it is the job's newest restore point in the mirror",
-                                      "warning", warning_of(s, point)));
+                                      "warning", warning_of(s, point), "rival",
+                                      only == NULL ? rival_of(inventory, s, point) : NULL));
         json_object_update_missing(json_array_get(candidates, json_array_size(candidates) - 1),
                                    each);
         json_object_set_new(each, "state", json_string(state_name(point)));

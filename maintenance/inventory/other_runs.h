@@ -8,9 +8,11 @@
 
 #include "maintenance/verify/selection.h"
 
-/* response: that of GET …/events, or an empty object. `found` is a checkpoint in the directory of an
- * unfinished job that history->recorded lacks. */
-enum hf_run hf_run_of(const json_t *response, const struct hf_job_history *history,
-                      const json_t *found, uint64_t now_ms);
+/* response: that of GET …/events, or an empty object. cluster: the response for the cluster itself. */
+bool hf_history_is_complete(const json_t *response, const json_t *cluster);
+
+/* `found` is a checkpoint in the directory of an unfinished job that history->recorded lacks. */
+enum hf_run hf_run_of(const json_t *response, const json_t *cluster,
+                      const struct hf_job_history *history, const json_t *found, uint64_t now_ms);
 
 #endif

@@ -2,8 +2,8 @@
 
 #include "backends/common/json_buf.h"
 #include "base/text.h"
-#include "gc/newest.h"
 #include "loop/clock.h"
+#include "maintenance/roots/locations.h"
 #include "maintenance/verify/selection.h"
 
 #include <inttypes.h>
@@ -67,7 +67,7 @@ static void doubt_order(struct hf_mirror_choice *choice, const json_t *found, si
 }
 
 static void find_rival(struct hf_mirror_choice *choice, const json_t *found, size_t chosen,
-                       struct hf_mirror_checkpoint *newest, struct hf_error *doubt)
+                       struct hf_mirror_checkpoint *newest)
 {
     struct hf_mirror_checkpoint latest = *newest;
     struct hf_mirror_checkpoint each;
@@ -81,11 +81,32 @@ static void find_rival(struct hf_mirror_choice *choice, const json_t *found, siz
         *newest = latest;
     if (latest.completed_ms > newest->completed_ms)
         choice->rival = latest;
-    if (latest.completed_ms > newest->completed_ms + HF_NEWEST_SAME_TIME_MS)
+    choice->listed = json_array_size(found);
+}
+
+static struct hf_listed_checkpoint listed(const struct hf_mirror_checkpoint *c)
+{
+    struct hf_listed_checkpoint out = {c->uri, 0, c->completed_ms};
+
+    (void)hf_gc_chk_parse(HF_BYTES_OF_STRING(hf_location_name(c->uri)), &out.id);
+    return out;
+}
+
+enum hf_newer hf_mirror_weigh_rival(const struct hf_mirror_choice *choice,
+                                    struct hf_files_by_uri *source,
+                                    const struct hf_mirror_checkpoint *newest,
+                                    struct hf_error *doubt)
+{
+    const struct hf_checkpoint_pair pair = {hf_text_or(choice->job->id, ""), listed(newest),
+                                            listed(&choice->rival), choice->listed};
+    const enum hf_newer newer = hf_lineage_order(source, &pair);
+
+    if (newer == HF_NEWER_IS_UNKNOWN)
         hf_error_set(doubt, HF_CONFLICT,
                      "%.200s has a lower ID but a slightly newer _metadata, so it is mirrored too. "
                      "If the job was started again, it is the newest checkpoint",
-                     latest.uri);
+                     choice->rival.uri);
+    return newer;
 }
 
 enum hf_status hf_mirror_choose(struct hf_mirror_choice *choice, struct hf_files_by_uri *source,
@@ -108,7 +129,7 @@ enum hf_status hf_mirror_choose(struct hf_mirror_choice *choice, struct hf_files
         if (!take_candidate(choice, entry, out))
             continue;
         doubt_order(choice, found, i, out, doubt);
-        find_rival(choice, found, i, out, doubt);
+        find_rival(choice, found, i, out);
         return HF_OK;
     }
     return hf_error_set(err, HF_NOT_FOUND, "%.300s has no completed checkpoint", directory);

@@ -1,13 +1,14 @@
 /* maintenance/mirror/choice.h: which checkpoint of a job's directory the mirror copies.
  *
  * Among close times, the shared order prefers the higher ID (gc/newest.h). A lower ID that was written
- * later is then either of a job that was started again, or of a directory that is being copied. A command
- * cannot tell which, so it also copies that checkpoint, the rival. The daemon knows that the job has
- * written the directory, and goes by the time alone. */
+ * later is then either of a job that was started again, or of a directory that is being copied. If their
+ * files do not show which, a command also copies that checkpoint, the rival. The daemon knows that the job
+ * has written the directory, and uses the time alone. */
 #ifndef HF_MAINTENANCE_MIRROR_CHOICE_H
 #define HF_MAINTENANCE_MIRROR_CHOICE_H
 
 #include "maintenance/mirror/mirror.h"
+#include "maintenance/verify/lineage.h"
 
 /* Set the first three members, and zero the others. */
 struct hf_mirror_choice {
@@ -18,6 +19,7 @@ struct hf_mirror_choice {
 
     /* Of the last listing. Its URI is "" if there is none. */
     struct hf_mirror_checkpoint rival;
+    size_t listed;
     /* When the latest checkpoint was written that one with a time in the future hides. */
     uint64_t hidden_ms;
 };
@@ -31,5 +33,10 @@ HF_MUST_USE enum hf_status hf_mirror_choose(struct hf_mirror_choice *choice,
                                             struct hf_files_by_uri *source,
                                             struct hf_mirror_checkpoint *out,
                                             struct hf_error *doubt, struct hf_error *err);
+/* Compares the rival with the chosen checkpoint. This reads both, so call it only before a copy. */
+enum hf_newer hf_mirror_weigh_rival(const struct hf_mirror_choice *choice,
+                                    struct hf_files_by_uri *source,
+                                    const struct hf_mirror_checkpoint *newest,
+                                    struct hf_error *doubt);
 
 #endif

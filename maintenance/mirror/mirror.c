@@ -713,11 +713,16 @@ static bool step(struct run *r, struct progress *p)
 }
 
 /* A rival that is not restorable is no alternative. */
-static void copy_rival(struct run *r, uint64_t rank_ms, struct hf_error *outcome)
+static void copy_rival(struct run *r, const struct hf_mirror_checkpoint *newest,
+                       struct hf_error *outcome)
 {
+    const enum hf_newer newer =
+        hf_mirror_weigh_rival(&r->choice, &r->mirror->source, newest, &r->state->work.doubt);
     struct hf_error err = {0};
 
-    r->rank_ms = rank_ms;
+    if (newer == HF_NEWER_IS_HIGHER)
+        return;
+    r->rank_ms = newer == HF_NEWER_IS_UNKNOWN ? newest->completed_ms : 0;
     const enum hf_status status = copy_checkpoint(r, &r->choice.rival, &err);
     if (status != HF_OK && status != HF_GONE && status != HF_CORRUPT && status != HF_FOREIGN)
         hf_error_set(outcome, status, "%s", err.text);
@@ -792,7 +797,7 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
     while (attempts < HF_MIRROR_ATTEMPTS_MAX && step(&r, &p))
         attempts++;
     if (r.choice.rival.uri[0] != '\0' && p.outcome.status == HF_OK && !p.is_settled)
-        copy_rival(&r, p.newest.completed_ms, &p.outcome);
+        copy_rival(&r, &p.newest, &p.outcome);
     if (p.is_settled)
         p.outcome = state->settled_as;
     else if (p.outcome.status == HF_GONE && attempts < HF_MIRROR_ATTEMPTS_MAX &&

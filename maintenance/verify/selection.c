@@ -13,6 +13,7 @@
 #include "loop/clock.h"
 #include "maintenance/storage/mounts.h"
 #include "maintenance/storage/restored_times.h"
+#include "maintenance/verify/lineage.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -191,6 +192,8 @@ struct search {
     /* The newest recorded candidate, or NULL. */
     const json_t *anchor;
     json_int_t tolerance_ms;
+    /* The number of checkpoints in `directory`. */
+    size_t listed;
     /* Why candidates may be missing, such as a directory that could not be listed. */
     struct hf_error unlisted;
     /* Why the file times of the listed candidates may be wrong. */
@@ -354,15 +357,19 @@ static int by_id(const void *a, const void *b)
     return (first < second) - (first > second);
 }
 
-/* Whether a checkpoint has a higher ID than the newest recorded one, but was written before it. */
+/* Whether a checkpoint has a higher ID than the newest recorded one, but was written before it. That
+ * needs no tolerance if both clocks agree, because a copy does not change the time in the HA metadata. */
 static bool is_of_earlier_run(const struct search *s, const json_t *found)
 {
     json_int_t completed_ms = hf_json_int(s->anchor, "completed_ms");
     json_int_t anchor_ms = time_of(s->anchor);
+    const bool has_two_clocks = completed_ms != 0 && hf_json_int(s->anchor, "written_ms") != 0 &&
+                                json_object_get(s->anchor, "warning") == NULL;
 
     if (completed_ms != 0 && completed_ms < anchor_ms)
         anchor_ms = completed_ms;
-    return id_of(found) > id_of(s->anchor) && time_of(found) + s->tolerance_ms < anchor_ms;
+    return id_of(found) > id_of(s->anchor) &&
+           time_of(found) + (has_two_clocks ? 0 : s->tolerance_ms) < anchor_ms;
 }
 
 /* Marks a checkpoint of an unknown run as doubtful. */
@@ -466,6 +473,7 @@ static void add_directory(struct search *s)
         if (!match_recorded(s, found) && !is_foreign(s, found))
             unrecorded[count++] = found;
     }
+    s->listed = json_array_size(all);
     check_counter(s, all);
     if (s->anchor != NULL) {
         merge_by_id(s, unrecorded, count);
@@ -764,6 +772,8 @@ static void report_demoted(const struct search *s, json_t *chosen)
 
 static const char *explanation(const struct search *s, const json_t *chosen)
 {
+    if (json_object_get(chosen, "rival") != NULL)
+        return "it is one of two checkpoints that may be the newest";
     if (json_array_size(s->out->skipped) > 0)
         return "the newer checkpoints were skipped";
     if (has_origin(chosen, "start"))
@@ -801,21 +811,7 @@ static void warn_about(const struct search *s, const json_t *chosen)
                                            (long long)id_of(s->anchor)));
     json_array_foreach(s->candidates, i, other)
     {
-        if (s->anchor != NULL || !has_origin(other, "directory") ||
-            json_object_get(other, "verdict") != NULL || id_of(other) >= id_of(chosen) ||
-            time_of(other) <= time_of(chosen) + HF_NEWEST_SAME_TIME_MS)
-            continue;
-        json_array_append_new(
-            warnings,
-            json_sprintf("%s has a lower ID but a newer _metadata. Restore from it if the "
-                         "job was started again with the same job ID; a copy of the "
-                         "directory also changes the file times",
-                         hf_json_text(other, "path")));
-        break;
-    }
-    json_array_foreach(s->candidates, i, other)
-    {
-        if (s->anchor != NULL || time_of(other) >= time_of(chosen) ||
+        if (s->anchor != NULL || s->out->is_undecided || time_of(other) >= time_of(chosen) ||
             json_object_get(other, "verdict") != NULL || comparable_id(s, other) <= id_of(chosen))
             continue;
         json_array_append_new(warnings,
@@ -826,21 +822,143 @@ static void warn_about(const struct search *s, const json_t *chosen)
     }
 }
 
+/* ------------------------------------------------------------------------- other runs */
+
+static struct hf_listed_checkpoint listed(const json_t *candidate)
+{
+    return (struct hf_listed_checkpoint){hf_json_text(candidate, "path"),
+                                         (uint64_t)id_of(candidate), (uint64_t)time_of(candidate)};
+}
+
+/* The HA metadata orders the newest recorded checkpoint and all before it. */
+static bool may_be_newer(const struct search *s, const json_t *other, const json_t *candidate)
+{
+    struct hf_error why = {0};
+
+    if ((!has_origin(other, "directory") && other != s->anchor) || is_savepoint(other) ||
+        json_object_get(other, "path") == NULL || id_of(other) == id_of(candidate))
+        return false;
+    if (s->anchor != NULL && (id_of(other) < id_of(s->anchor) || id_of(other) > id_of(candidate) ||
+                              time_of(other) <= time_of(candidate)))
+        return false;
+    return !is_doubtful(s, other, &why);
+}
+
+/* Compares a checkpoint that only the listing has ordered with the later candidates. Returns whether
+ * one of them has taken its place. Otherwise sets "rival" if the order is uncertain. */
+static bool gives_way(const struct search *s, size_t index)
+{
+    json_t *candidate = json_array_get(s->candidates, index);
+    bool has_seen_higher = false;
+
+    for (size_t i = index + 1;
+         has_origin(candidate, "directory") && i < json_array_size(s->candidates); i++) {
+        json_t *other = json_array_get(s->candidates, i);
+        const bool is_higher = id_of(other) > id_of(candidate);
+        /* A directory can have the leftovers of many deployments. The last one comes first. */
+        if ((is_higher && has_seen_higher) || !may_be_newer(s, other, candidate))
+            continue;
+        has_seen_higher = has_seen_higher || is_higher;
+        const struct hf_checkpoint_pair pair = {s->job, listed(is_higher ? other : candidate),
+                                                listed(is_higher ? candidate : other), s->listed};
+        const enum hf_newer newer = hf_lineage_order(s->places, &pair);
+        if (newer == (is_higher ? HF_NEWER_IS_LOWER : HF_NEWER_IS_HIGHER))
+            continue;
+        if (newer != HF_NEWER_IS_UNKNOWN && json_object_get(other, "displaced") == NULL) {
+            json_object_set_new(candidate, "displaced", json_true());
+            json_object_del(candidate, "rival");
+            return json_array_insert(s->candidates, index, other) == 0 &&
+                   json_array_remove(s->candidates, i + 1) == 0;
+        }
+        if (json_object_get(candidate, "rival") == NULL) {
+            json_object_set(candidate, "rival", json_object_get(other, "path"));
+            json_object_set_new(candidate, "is_rival_higher", json_boolean(is_higher));
+        }
+    }
+    return false;
+}
+
+/* Whether another run may have written a checkpoint that replaces the job's unrestorable newest one. */
+static bool is_foreign_fallback(const struct search *s, const json_t *chosen)
+{
+    const struct hf_job_history *h = s->history;
+    const json_t *newest;
+    size_t i = 0;
+
+    while ((newest = json_array_get(s->out->skipped, i)) != NULL &&
+           (is_savepoint(newest) || id_of(newest) == 0))
+        i++;
+    if (newest == NULL || is_savepoint(chosen) || has_origin(chosen, "start") ||
+        is_same_path(hf_text_or(h->start, ""), hf_json_text(chosen, "path")))
+        return false;
+    if (id_of(chosen) > id_of(newest))
+        return time_of(chosen) < time_of(newest) &&
+               hf_lineage_order(s->places,
+                                &(struct hf_checkpoint_pair){s->job, listed(chosen), listed(newest),
+                                                             s->listed}) != HF_NEWER_IS_HIGHER;
+    if (!has_origin(chosen, "directory"))
+        return false;
+    const enum hf_run run = h->run_of != NULL ? h->run_of(h, chosen) : HF_RUN_LAST;
+    if (run == HF_RUN_OWN)
+        return false;
+    const enum hf_kinship kinship = hf_lineage_kinship(
+        s->places, &(struct hf_checkpoint_pair){s->job, listed(newest), listed(chosen), s->listed});
+    const bool is_next =
+        (size_t)(id_of(newest) - id_of(chosen)) <= json_array_size(s->out->skipped);
+    if (kinship == HF_UNRELATED || is_next)
+        return kinship == HF_UNRELATED;
+    /* A run that was restored from a checkpoint of this job is related too. */
+    return run == HF_RUN_EARLIER ||
+           (kinship != HF_RELATED && (s->anchor != NULL || hf_job_id_is_fixed(s->job)));
+}
+
+static void check_run(const struct search *s, const json_t *chosen)
+{
+    const char *path = hf_json_text(chosen, "path");
+    const char *rival = hf_json_text(chosen, "rival");
+    const bool is_lower = json_is_true(json_object_get(chosen, "is_rival_higher"));
+    struct hf_selection *out = s->out;
+
+    if (rival[0] != '\0') {
+        json_array_append_new(
+            out->warnings,
+            json_sprintf(
+                "if the job was started again with the same job ID, restore from %s. If it "
+                "was not, a copy has changed the file times; restore from %s",
+                is_lower ? path : rival, is_lower ? rival : path));
+        hf_error_set(&out->incomplete, HF_UNAVAILABLE,
+                     "the IDs and the times of two checkpoints do not show which is the newer one");
+        out->is_undecided = true;
+    } else if (out->incomplete.status == HF_OK && is_foreign_fallback(s, chosen)) {
+        json_array_append_new(
+            out->warnings,
+            json_sprintf("restore from %s only if its age and its state fit this job. Otherwise "
+                         "repair a skipped checkpoint, or restore from a savepoint",
+                         path));
+        hf_error_set(&out->incomplete, HF_UNAVAILABLE,
+                     "checkpoint %lld may be of another run with the same job ID",
+                     (long long)id_of(chosen));
+        out->is_undecided = true;
+    }
+}
+
+/* ------------------------------------------------------------------------- the search */
+
 /* Returns the index after the last candidate that was considered. */
 static size_t choose(const struct search *s)
 {
     struct hf_selection *out = s->out;
-    json_t *candidate;
-    size_t i;
+    size_t i = 0;
 
-    json_array_foreach(s->candidates, i, candidate)
-    {
+    while (i < json_array_size(s->candidates)) {
+        json_t *candidate = json_array_get(s->candidates, i);
         struct hf_error why = {0};
-        while (demote(s, i))
-            candidate = json_array_get(s->candidates, i);
+        if (demote(s, i))
+            continue;
         if (is_doubtful(s, candidate, &why)) {
             read_id(s, candidate);
             skip(s, candidate, HF_NOT_CHECKED, &why);
+            i++;
             continue;
         }
         enum hf_restorability verdict = verify(s, candidate, &why);
@@ -848,8 +966,11 @@ static size_t choose(const struct search *s)
             skip(s, candidate, verdict, &why);
             if (verdict == HF_NOT_CHECKED)
                 return i + 1;
+            i++;
             continue;
         }
+        if (verdict == HF_RESTORABLE && gives_way(s, i))
+            continue;
         /* A declared path can be much older than the checkpoints that could not be listed. */
         if (s->unlisted.status != HF_OK && !has_origin(candidate, "recorded") &&
             !has_origin(candidate, "directory"))
@@ -864,6 +985,8 @@ static size_t choose(const struct search *s)
         out->reason = why;
         report_demoted(s, candidate);
         json_object_set_new(candidate, "why", json_string(explanation(s, candidate)));
+        if (verdict == HF_RESTORABLE)
+            check_run(s, candidate);
         warn_about(s, candidate);
         return i + 1;
     }

@@ -12,6 +12,7 @@
  *   why           replaces the default explanation if the candidate is the newest
  *   warning       reported if the candidate is chosen
  *   doubt         why it may be another job's; it is then skipped as not checked
+ *   rival         the path of a checkpoint with a lower ID that may be newer
  *
  * The result adds "requires_claim" to a checkpoint that Flink refuses in NO_CLAIM mode. */
 #ifndef HF_MAINTENANCE_VERIFY_SELECTION_H
@@ -24,7 +25,15 @@
 enum { HF_SELECTION_FOUND_MAX = 10000 };
 
 /* Which run of a job has written a checkpoint. */
-enum hf_run { HF_RUN_OWN, HF_RUN_OTHER, HF_RUN_UNKNOWN };
+enum hf_run {
+    HF_RUN_OWN,
+    HF_RUN_OTHER,
+    HF_RUN_UNKNOWN,
+    /* An earlier JobManager, of this run or of one before it. */
+    HF_RUN_EARLIER,
+    /* The run that has written the directory's newest checkpoint counts as the job's. */
+    HF_RUN_LAST,
+};
 
 /* What the sources know about a job. Every member may be NULL or 0. */
 struct hf_job_history {
@@ -78,6 +87,8 @@ struct hf_selection {
     json_t *warnings;
     /* Why a newer restorable candidate may exist. HF_OK: none does. */
     struct hf_error incomplete;
+    /* `chosen` may be of another run, so the user must decide. `incomplete` has the choices. */
+    bool is_undecided;
     /* Whether the _metadata of any candidate exists. */
     bool has_metadata;
 };

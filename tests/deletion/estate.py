@@ -85,7 +85,8 @@ class Estate:
         for rank, number in enumerate(job.checkpoints):
             checkpoint = case.checkpoint(job.directory, number, [base, own] if rank == 0 else [base])
             age = 1 + .4 * (2 - rank) if job.history == "copied" else 1 + rank * HOUR
-            os.utime(f"{checkpoint}/_metadata", (case.clock.now() - age,) * 2)
+            for name in ("_metadata",) if job.history == "copied" else os.listdir(checkpoint):
+                os.utime(f"{checkpoint}/{name}", (case.clock.now() - age,) * 2)
         return own
 
     def _store(self, job: Job, own: str) -> None:

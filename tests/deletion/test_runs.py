@@ -1,9 +1,11 @@
 """Several runs of a job write to one directory, so the highest checkpoint ID need not be the current run's."""
 import json
 import os
+import shutil
 
 from tests.deletion.clock import DAY, HOUR
-from tests.deletion.scenario import JOB_A, PluginJob, Scenario
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib import messages
 from tests.lib.failure import require
 
 
@@ -111,7 +113,7 @@ class Adopted(Runs):
         job, = json.JSONDecoder().raw_decode(result.output, result.output.index("{"))[0]["jobs"]
         chosen = job["restore"]["from"]
         self.assertEqual((result.code, chosen and self.storage.path_of(chosen["path"])), (8, advised), self.explain(""))
-        self.check(checkpoint in result.output and "failover history does not show" in result.output, "the doubt is not reported")
+        self.check(checkpoint in result.output and messages.UNKNOWN_RUN in result.output, "the doubt is not reported")
 
     def test_the_history_has_lost_the_election_of_the_cancelled_run(self):
         cancelled = self.cancel_another_run(10)
@@ -119,6 +121,53 @@ class Adopted(Runs):
         for _ in range(101):
             self.resume().suspend()
         self.assert_doubted(cancelled, self.own)
+
+    def assert_no_certain_fallback(self):
+        result = self.holdfast("checkpoints", "restore-advice", "orders", "-q")
+        self.check(result.code == 8 and not any(line.startswith(("/", "file:")) for line in result.output.splitlines()), "another run's checkpoint is advised")
+
+    def test_a_cancelled_run_is_no_fallback_after_the_job_has_resumed(self):
+        self.cancel_another_run(6)
+        self.prepare("clusters", "adopt", "orders")
+        for checkpoint in self.own, self.resume().complete(7):
+            shutil.rmtree(checkpoint, ignore_errors=True)
+        self.assert_no_certain_fallback()
+
+    def test_an_earlier_deployment_is_no_fallback(self):
+        earlier = self.checkpoint(f"{self.cp1}/{JOB_A}", 2)
+        os.utime(f"{earlier}/_metadata", (self.clock.now() - 9 * DAY,) * 2)
+        os.unlink(f"{self.own}/_metadata")
+        self.assert_no_certain_fallback()
+
+    def test_the_history_of_an_adopted_job_without_a_checkpoint_has_expired(self):
+        self.reset()
+        PluginJob(self, "orders", JOB_A, self.cp1).suspend()
+        self.clock.advance(wall=91 * DAY)
+        self.run_daemon_for(2 * HOUR)
+        self.assertEqual(self.json("events", "orders")["events"], [])
+        cancelled = self.cancel_another_run(10)
+        self.prepare("clusters", "adopt", "orders")
+        self.assert_doubted(cancelled)
+
+    def test_the_history_of_another_cluster_with_the_job_id_has_expired(self):
+        for is_registered, reason in (True, messages.OTHER_CLUSTER), (False, messages.UNKNOWN_RUN):
+            self.reset()
+            other = PluginJob(self, "billing", JOB_A, self.cp2)
+            other.register(self.checkpoint(f"{self.cp1}/{JOB_A}", 10))
+            other.suspend()
+            other = PluginJob(self, "billing", JOB_A, self.cp2, submit=False)
+            other.session.call("PUT", f"/leader/job-{JOB_A}", {"leader_session": other.session.leader_session, "address": "jobmaster"})
+            other.cancel(False)
+            if is_registered:
+                PluginJob(self, "billing", JOB_B, self.cp2).suspend()
+            else:
+                PluginJob(self, "orders", JOB_A, self.cp1).cancel(False)
+            self.clock.advance(wall=91 * DAY)
+            self.run_daemon_for(2 * HOUR)
+            if is_registered:
+                PluginJob(self, "orders", JOB_A, self.cp1).cancel(False)
+            result = self.holdfast("checkpoints", "restore-advice", "orders")
+            self.check(result.code == 8 and reason in result.output, "another cluster's checkpoint is advised")
 
     def test_the_adopted_job_has_no_checkpoint(self):
         self.reset()

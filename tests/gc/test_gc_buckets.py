@@ -114,7 +114,7 @@ def the_listing_reveals_an_object_of_zeros(self):
     files[1].write_bytes(bytes(5000))
     os.utime(files[1], (written, written))
     self.put(files[1])
-    self.assertIn(f"{files[1].name} is filled with zeros", self.output(*command, code=10))
+    self.assertIn(f"{files[1].name} {messages.ZEROS}", self.output(*command, code=10))
 
 
 class Tests:

@@ -91,7 +91,8 @@ class Mirrors(Base):
         self.dated(2, 20)
         self.assertEqual([job["copied"] for _ in range(2) for job in self.mirror("--keep", "1")], [True, False])
         self.assertEqual(self.numbers(), [2, 3])
-        self.assertIn("started again", self.cli("checkpoints", "restore-advice", "--folder", self.to))
+        code, output, _ = self.run_cli("restore-advice", "--folder", self.to)
+        self.assertTrue(code == 8 and "started again" in output, output)
         shutil.rmtree(self.job / "chk-3")
         self.assertEqual(([job["checkpoint"] for job in self.mirror("--keep", "1")], self.numbers()), ([2], [2]))
 
@@ -99,7 +100,8 @@ class Mirrors(Base):
         for number, seconds_ago in (20, 50), (17, 45), (18, 40), (19, 35):
             self.dated(number, seconds_ago)
             self.mirror("--keep", "1")
-        self.assertEqual((self.numbers(), self.advice()[0]["restore"]["from"]["id"]), ([19, 20], 20))
+        code, output, _ = self.run_cli("restore-advice", "--folder", self.to, "-o", "json")
+        self.assertEqual((self.numbers(), json.loads(output)["jobs"][0]["restore"]["from"]["id"], code), ([19, 20], 20, 8))
 
     def test_the_next_id_replaces_a_corrupt_checkpoint_of_a_copied_directory(self):
         self.dated(3, 60)
@@ -108,7 +110,8 @@ class Mirrors(Base):
         self.dated(2, 31)
         self.dated(1, 30)
         self.run_cli("mirror", self.dir, self.to)
-        self.assertEqual(self.advice()[0]["restore"]["from"]["id"], 2)
+        code, output, _ = self.run_cli("restore-advice", "--folder", self.to, "-o", "json")
+        self.assertEqual((json.loads(output)["jobs"][0]["restore"]["from"]["id"], code), (2, 8))
 
     def test_a_moved_mirror_gets_a_restore_point_with_its_new_paths(self):
         self.checkpoint(7, shared=[self.file("shared")])

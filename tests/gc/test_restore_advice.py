@@ -1,4 +1,5 @@
 """`checkpoints restore-advice` chooses the newest restorable checkpoint of the job, in a directory that other jobs share."""
+import itertools
 import json
 import os
 import shlex
@@ -8,6 +9,7 @@ import subprocess
 import tempfile
 import time
 import unittest
+import uuid
 from pathlib import Path
 
 from tests.gc.test_gc_cli import metadata
@@ -19,7 +21,6 @@ from tests.rpc.harness import Daemon, JobManager
 
 JOB, OTHER, ZERO, HASHED = "a1b2c3" + "d" * 26, "b" * 32, "0" * 32, "000000006e6b13320000000000000000"
 INVALID, NOT_FOUND, NOT_CHECKED, NOT_RESTORABLE = 2, 4, 8, 10
-OTHER_CLUSTER = "may belong to cluster"
 RESUBMIT = "must be resubmitted with its JAR"
 
 
@@ -38,7 +39,8 @@ class Base(unittest.TestCase):
         directory.mkdir(parents=True, exist_ok=True)
         (directory / "state").write_bytes(b"state")
         (directory / "_metadata").write_bytes(metadata(number, shared=[(f"file:{directory}/state", 5)]))
-        os.utime(directory / "_metadata", (time.time() - 60 * minutes_ago,) * 2)
+        for name in "state", "_metadata":
+            os.utime(directory / name, (time.time() - 60 * minutes_ago,) * 2)
         return directory
 
     def checkpoint(self, job, number, minutes_ago):
@@ -132,11 +134,6 @@ class Directory(Base):
             self.checkpoint(job, 900, 600)
             self.expect([self.dir / job], self.checkpoint(job, 3, 5), warning=f"chk-900 {messages.HIGHER_ID}")
 
-    def test_a_copy_does_not_reorder_the_checkpoints_of_a_random_job_id(self):
-        newest = self.checkpoint(JOB, 10, 5.1)
-        self.checkpoint(JOB, 9, 5)
-        self.expect([self.dir / JOB], newest, warning="chk-9 has a lower ID but a newer _metadata")
-
     def test_a_copied_savepoint_does_not_replace_a_higher_id(self):
         newest, copied = self.savepoint(JOB, 73, 5), self.savepoint(JOB, 11, 1)
         self.expect([self.root, JOB], newest, warning=f"{copied} has a newer _metadata but the lower ID 11", code=NOT_CHECKED)
@@ -154,6 +151,119 @@ class Directory(Base):
         own = [self.write(self.root / name / JOB / "chk-1", 1, 9) for name in "ab"]
         self.savepoint(JOB, 3, 1)
         self.assertEqual(self.run_advice(self.root, JOB, "-q", code=NOT_CHECKED).stdout.split(), list(map(str, own)))
+
+
+class Order(Base):
+    """A job that was started again with its job ID, or a copy of its directory. Times are seconds since `start`."""
+
+    def setUp(self):
+        super().setUp()
+        self.job, self.start = self.dir / JOB, time.time() - 3600
+
+    def date(self, path, second):
+        os.utime(path, (self.start + second,) * 2)
+
+    def take(self, number, second, shared=(), backend=1):
+        """Shared files that do not exist yet are written just before the checkpoint."""
+        paths = [self.job / "shared" / name for name in shared]
+        for path in paths:
+            if not path.exists():
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_bytes(b"state")
+                self.date(path, second - .2)
+        directory = self.job / f"chk-{number}"
+        directory.mkdir(parents=True)
+        data = metadata(number, shared=[(f"file:{path}", 5) for path in paths])
+        (directory / "_metadata").write_bytes(data.replace(str(uuid.UUID(int=1)).encode(), str(uuid.UUID(int=backend)).encode()))
+        self.date(directory / "_metadata", second)
+        return directory
+
+    def assert_advice(self, number):
+        """In the directory and in its mirror. None: the user must choose."""
+        mirror = Path(tempfile.mkdtemp(dir=self.root))
+        self.cli("checkpoints", "mirror", self.job, mirror, "--keep", "1")
+        for directory in self.job, mirror:
+            quiet = self.run_advice(directory, "-q", code=0 if number else NOT_CHECKED)
+            if number:
+                self.assertRegex(quiet.stdout, rf"(chk-{number}|Z-{number}-\w+)\n$")
+                continue
+            job, = self.jobs(directory, code=NOT_CHECKED)
+            self.assertEqual((quiet.stdout, "command" in job), ("", False))
+            for path in job["restore"]["from"]["path"], job["restore"]["rival"]:
+                self.assertIn(f"restore from {path}", quiet.stderr)
+                self.cli("checkpoints", "verify", path)
+
+    def test_a_restart_without_evidence_is_left_to_the_user(self):
+        for second in .5, 1.5, 59:
+            self.take(3, 0)
+            self.take(1, second)
+            self.assert_advice(None)
+            shutil.rmtree(self.job)
+
+    def test_a_restart_with_new_shared_state(self):
+        self.take(9, 0, "ab")
+        self.take(1, 10, "c", backend=2)
+        self.take(2, 20, "cd", backend=2)
+        self.assert_advice(2)
+
+    def test_a_restart_from_an_older_checkpoint_is_no_copy(self):
+        self.take(9, 0, "ab")
+        self.take(6, 30, "ac")
+        self.assert_advice(None)
+
+    def test_a_copy_in_any_order(self):
+        older, newest = self.take(7, 0, "a"), self.take(10, 9, "ab")
+        for order in itertools.permutations([older / "_metadata", newest / "_metadata", self.job / "shared" / "a", self.job / "shared" / "b"]):
+            for index, path in enumerate(order):
+                self.date(path, 5 * index)
+            self.assertEqual(self.run_advice(self.job, "-q").stdout, f"{newest}\n", order)
+        self.assert_advice(10)
+
+    def test_a_copy_of_checkpoints_without_files(self):
+        self.take(10, 0)
+        self.take(9, .01)
+        self.assert_advice(10)
+
+    def test_damage_to_the_previous_checkpoint_is_no_restart(self):
+        newest, damaged = self.take(10, 1, "ab"), self.take(9, 0, "a") / "_metadata"
+        damaged.write_bytes(bytes(200))
+        for second in 30, 600:
+            self.date(damaged, second)
+            self.assertEqual(self.run_advice(self.job, "-q").stdout, f"{newest}\n")
+
+    def test_the_metadata_of_another_job_is_no_other_run(self):
+        older, newest = self.take(9, 0, "a"), self.take(10, 9, "ab")
+        (self.take(77, 9, "c", backend=2) / "_metadata").replace(newest / "_metadata")
+        self.expect([self.job], older, [10])
+
+    def test_a_slow_copy_is_no_restart(self):
+        self.take(10, 0, "ab")
+        self.take(9, 600, "a")
+        self.assertEqual(self.run_advice(self.job, "-q", code=NOT_CHECKED).stdout, "")
+
+    def test_a_copy_of_two_runs_has_lost_their_order(self):
+        paths = self.take(900, 0, "a"), self.take(3, 0, "b", backend=2)
+        for order in paths, paths[::-1]:
+            for index, path in enumerate(order):
+                self.date(path / "_metadata", index / 100)
+            self.assertEqual(self.run_advice(self.job, "-q", code=NOT_CHECKED).stdout, "")
+
+    def test_an_earlier_run_is_no_certain_fallback(self):
+        for earlier in 900, 4, 2:
+            fallback = self.take(earlier, 0, "a")
+            self.take(5, 600, "b", backend=2)
+            (self.job / "shared" / "b").unlink()
+            self.expect([self.job], fallback, [5], warning=messages.OTHER_RUN, code=NOT_CHECKED)
+            self.assertEqual(self.run_advice(self.job, "-q", code=NOT_CHECKED).stdout, "")
+            shutil.rmtree(self.job)
+
+    def test_an_earlier_run_is_no_certain_fallback_in_a_mirror(self):
+        mirror = self.root / "mirror"
+        for number, second, name in (900, 0, "a"), (5, 600, "b"):
+            self.take(number, second, name, backend=number)
+            self.cli("checkpoints", "mirror", self.job, mirror)
+        next(mirror.rglob("b")).unlink()
+        self.assertIn(messages.OTHER_RUN, self.run_advice(mirror, code=NOT_CHECKED).stdout)
 
 
 class OnHoldfast(Base):
@@ -189,7 +299,7 @@ class OnHoldfast(Base):
         own, = self.cluster("orders", JOB, {1: 9})
         self.savepoint(JOB, 3, 1)
         self.ended("billing", JOB, self.root / "elsewhere")
-        self.expect(["orders", "--folder", self.root / "savepoints"], own, [3], warning=f"{OTHER_CLUSTER} default/billing", code=NOT_CHECKED)
+        self.expect(["orders", "--folder", self.root / "savepoints"], own, [3], warning=f"{messages.OTHER_CLUSTER} default/billing", code=NOT_CHECKED)
 
     def test_a_copied_savepoint_does_not_replace_a_recorded_checkpoint(self):
         own, = self.cluster("orders", JOB, {4: 9})
@@ -200,7 +310,7 @@ class OnHoldfast(Base):
         own, = self.cluster("orders", JOB, {31: 9})
         self.checkpoint(JOB, 41, 1)
         self.ended("billing", JOB)
-        self.expect(["orders"], own, [41], warning=f"{OTHER_CLUSTER} default/billing", code=NOT_CHECKED)
+        self.expect(["orders"], own, [41], warning=f"{messages.OTHER_CLUSTER} default/billing", code=NOT_CHECKED)
 
     def test_two_ended_jobs_share_a_directory_but_a_third_does_not(self):
         self.checkpoint(JOB, 41, 1)
@@ -266,7 +376,7 @@ class OnHoldfast(Base):
         self.expect(["orders"], own, warning="chk-900 has a higher ID but is older")
         self.expect(["orders"], self.checkpoint(HASHED, 6, 8), warning="other deployments can write")
         self.cluster("billing", HASHED, {41: 1})
-        job = self.expect(["orders"], own, [41, 6], warning=f"{OTHER_CLUSTER} default/billing", code=NOT_CHECKED)
+        job = self.expect(["orders"], own, [41, 6], warning=f"{messages.OTHER_CLUSTER} default/billing", code=NOT_CHECKED)
         self.assertEqual(job["skipped"][0]["verdict"], "not checked")
 
     def test_the_zero_job_id_is_assumed_to_be_shared(self):
@@ -319,10 +429,16 @@ class OnKubernetes(Base):
         self.expect(["flink/orders"], self.checkpoint(JOB, 9000, 10), warning="IDs from 9 to 9000")
         self.assertIn("has 2 completed checkpoint(s) with higher IDs, up to 9000", self.cli("orphans", "explain", "flink/orders").stdout)
 
+    def test_a_higher_id_just_before_the_recorded_checkpoint_is_of_an_earlier_run(self):
+        self.checkpoint(JOB, 9, 5.5)
+        own = self.checkpoint(JOB, 1, 5)
+        self.save(*self.maps("orders", JOB, own))
+        self.expect(["flink/orders"], own, warning=f"chk-9 {messages.HIGHER_ID}")
+
     def test_another_cluster_with_the_same_job_id(self):
         own = self.checkpoint(JOB, 5, 9)
         self.save(*self.maps("orders", JOB, own), *self.maps("billing", JOB, self.checkpoint(JOB, 8, 1)))
-        self.expect(["flink/orders"], own, [8], warning=f"{OTHER_CLUSTER} flink/billing", code=NOT_CHECKED)
+        self.expect(["flink/orders"], own, [8], warning=f"{messages.OTHER_CLUSTER} flink/billing", code=NOT_CHECKED)
 
     def test_two_flinkdeployments_with_the_same_job_id(self):
         own, orders = self.checkpoint(JOB, 1, 9), self.resource("orders", {"jobId": JOB})
@@ -331,7 +447,7 @@ class OnKubernetes(Base):
         for namespace in ("flink", "prod"):
             billing["metadata"]["namespace"] = namespace
             self.save(orders, billing)
-            self.expect(["flink/orders"], own, [3], warning=f"{OTHER_CLUSTER} {namespace}/billing", code=NOT_CHECKED)
+            self.expect(["flink/orders"], own, [3], warning=f"{messages.OTHER_CLUSTER} {namespace}/billing", code=NOT_CHECKED)
         self.save(orders, self.resource("billing", {"jobId": JOB}))
         self.expect(["flink/orders"], None, [3, 1], code=NOT_CHECKED)
         self.save(self.resource("orders", {"jobId": JOB, "upgradeSavepointPath": f"file:{savepoint}"}), billing)
