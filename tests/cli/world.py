@@ -43,6 +43,7 @@ _VOLATILE = [(re.compile(pattern), token) for pattern, token in (
     (r'(_ms|_us|[rR]evision|epoch|[vV]ersion|fence|zxid|/lock)\\?"?:? *\\?"?\d+', r"\1 N"),
     (r"\b(\d+(\.\d+)? ?(ms|us|s|min|m|h|d))+\b", "TIME"),
     (r"[0-9a-f]{16}-[0-9a-f]{16}", "EPOCH"),
+    (r"\b\d+@\d{13}\b", "ZXID@TIME"),
     (r"(?<=files/)[0-9a-f]{12}(?=-)", "TAG"),
     (r"\d+(?= inodes are free| of \d+ MiB are free)", "N"),
     (r" +", " "))]
