@@ -30,33 +30,6 @@ void hf_import_home_of(const struct hf_cli *cli, const struct hf_ha_place *place
              has_space ? "/" : "", place->cluster + (place->cluster[0] == '/'));
 }
 
-/* Whether two lists with commas have a part in common. */
-static bool have_common_part(const char *a, const char *b)
-{
-    for (; a[0] != '\0'; a += a[0] == ',') {
-        size_t size = strcspn(a, ",");
-        for (const char *at = b; at[0] != '\0'; at += at[0] == ',') {
-            size_t other = strcspn(at, ",");
-            if (other == size && memcmp(a, at, size) == 0)
-                return true;
-            at += other;
-        }
-        a += size;
-    }
-    return false;
-}
-
-bool hf_import_note_is_of(const json_t *note, const struct hf_import_home *home)
-{
-    const char *store = hf_cli_text(note, "store", "?");
-
-    return strcmp(hf_cli_text(note, "backend", ""), home->backend) == 0 &&
-           strcmp(hf_cli_text(note, "cluster", "?"), home->cluster) == 0 &&
-           (strcmp(home->backend, hf_ha_kinds[HF_HA_HOLDFAST]) == 0
-                ? have_common_part(store, home->store)
-                : strcmp(store, home->store) == 0);
-}
-
 bool hf_import_note_has(const char *note, const char *mark)
 {
     char path[HF_GC_FILES_PATH_MAX];

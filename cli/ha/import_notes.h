@@ -4,6 +4,7 @@
 #define HF_CLI_HA_IMPORT_NOTES_H
 
 #include "cli/ha/ha_migration.h"
+#include "maintenance/migrate/import_home.h"
 
 /* Goes through the archives below --state-dir of one kind: "archives" are those of clean-ups and
  * repairs, "imports" the notes. The folder is for closedir, and NULL if there is none. The next
@@ -12,18 +13,8 @@ DIR *hf_archives_open(const struct hf_gc_store *store, const char *kind);
 json_t *hf_archives_next(const struct hf_gc_store *store, const char *kind, DIR *dir,
                          char path[HF_GC_FILES_PATH_MAX], bool *out_undone);
 
-/* The target or the source of an import, as its note records it. */
-struct hf_import_home {
-    const char *backend; /* of hf_ha_kinds */
-    /* The API server, "zookeeper:HOSTS/ROOT", or the endpoints of holdfastd with commas. */
-    char store[4096];
-    /* "namespace/cluster-id"; on ZooKeeper the id alone. */
-    char cluster[1024];
-};
 void hf_import_home_of(const struct hf_cli *cli, const struct hf_ha_place *place,
                        struct hf_import_home *out);
-/* Whether a note is of an import to this cluster. One endpoint of holdfastd in common is enough. */
-bool hf_import_note_is_of(const json_t *note, const struct hf_import_home *home);
 
 /* Marks are empty files in a note:
  *

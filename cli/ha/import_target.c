@@ -58,7 +58,7 @@ enum hf_status hf_import_target_open(struct hf_cli *cli, const struct hf_ha_addr
     m->kube = t->place.kind == HF_HA_KUBERNETES ? o->kube : NULL;
     m->zookeeper = t->place.kind == HF_HA_ZOOKEEPER ? o->zk : NULL;
     hf_import_home_of(cli, &t->place, &t->home);
-    m->store = t->home.store;
+    m->home = &t->home;
     return cli->opt.dry_run ? HF_OK : lock_cluster(t, err);
 }
 

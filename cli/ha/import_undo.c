@@ -13,6 +13,7 @@
 #include "cli/ha/import_source.h"
 #include "cli/ha/import_target.h"
 #include "cli/ha/undo.h"
+#include "maintenance/migrate/import_listing.h"
 #include "maintenance/migrate/import_record.h"
 
 #include <inttypes.h>
@@ -236,6 +237,7 @@ static enum hf_status undo_all(struct undo *u, struct hf_error *err)
                                    "the source was restored, but the target was not deleted; start "
                                    "the cluster in only one of them")
                    : status;
+    hf_import_listing_remove(m);
     status = hf_import_undo_files(m, &roots, err);
     if (status != HF_OK)
         return hf_error_wrap(

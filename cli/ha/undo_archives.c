@@ -9,7 +9,7 @@
 #include "cli/common/settings.h"
 #include "cli/ha/import_notes.h"
 #include "cli/ha/undo.h"
-#include "maintenance/executor/archive_listings.h"
+#include "maintenance/executor/listings.h"
 #include "maintenance/storage/files_folder.h"
 
 #include <pwd.h>
@@ -135,7 +135,8 @@ json_t *hf_undo_archives_elsewhere(const struct hf_cli *cli)
 
     for (size_t i = 0; i < roots->count; i++) {
         if (access_open(cli, &access, &err) != HF_OK ||
-            hf_archive_listings_read(&access.storages, roots->at[i], listings, &err) != HF_OK)
+            hf_listings_read(&access.storages, roots->at[i], HF_LISTING_UNDO, listings, &err) !=
+                HF_OK)
             hf_cli_warn("the archives of other hosts are not listed: %s", err.text);
     }
     access_close(&access);
@@ -179,7 +180,8 @@ static enum hf_status listing_add(struct updating *u, const char *root, json_t *
         status = hf_files_folder_create(path, HF_BYTES_OF_STRING(root), HF_FILES_PRIVATE, err);
     if (status == HF_OK)
         status = access_open(u->cli, &u->access, err);
-    return status == HF_OK ? hf_archive_listing_add(&u->access.storages, root, entry, err) : status;
+    return status == HF_OK ? hf_listing_add(&u->access.storages, root, HF_LISTING_UNDO, entry, err)
+                           : status;
 }
 
 /* Removes the listing of an archive that was undone or deleted. */
@@ -197,8 +199,8 @@ static enum hf_status on_listed(void *arg, const struct hf_gc_entry *entry)
         hf_files_read(hf_files_folder(), path, &root, &err) != HF_OK || !hf_buf_append_u8(&root, 0))
         return HF_OK;
     if (access_open(u->cli, &u->access, &err) == HF_OK &&
-        hf_archive_listing_remove(&u->access.storages, (const char *)root.data, entry->path,
-                                  &err) == HF_OK)
+        hf_listing_remove(&u->access.storages, (const char *)root.data, HF_LISTING_UNDO,
+                          entry->path, &err) == HF_OK)
         (void)unlink(path);
     else
         hf_cli_warn("`holdfast undo` still lists %s on other hosts: %s", entry->path, err.text);

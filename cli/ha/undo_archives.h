@@ -1,5 +1,5 @@
 /* cli/ha/undo_archives.h: lists the archives and import notes in --state-dir, and makes them known to the
- * other users of the context's storage (maintenance/executor/archive_listings.h). */
+ * other users of the context's storage (maintenance/executor/listings.h). */
 #ifndef HF_CLI_HA_UNDO_ARCHIVES_H
 #define HF_CLI_HA_UNDO_ARCHIVES_H
 

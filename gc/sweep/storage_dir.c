@@ -30,11 +30,14 @@ struct hf_storage_dir {
     /* Clusters whose folder has a file that their metadata names, so that the metadata
      * belongs to this folder. */
     struct hf_gc_refs proven;
-    /* The same for checkpoint objects. They prove nothing about Flink's own files, because an import
-     * writes them while the cluster may stay on its earlier HA service. */
+    /* The same for checkpoint objects. They prove nothing about Flink's own files, which the
+     * cluster's earlier HA service may still reference. */
     struct hf_gc_refs proven_objects;
+    /* Clusters whose metadata names an object that an import wrote. It proves nothing at all. */
+    struct hf_gc_refs imported_objects;
     struct hf_job_results results;
-    /* Clusters whose directory has an imported handle file that no metadata references. */
+    /* Clusters whose directory has an imported handle file that no metadata references, or
+     * whose metadata references no other handle file. */
     struct hf_gc_refs imported;
     /* Metadata of an unknown cluster was not understood: it may name any file. */
     bool all_unreadable;
@@ -79,6 +82,7 @@ struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *
     hf_gc_refs_init(&dir->unreadable, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->proven, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->proven_objects, HF_STORAGE_DIR_CLUSTERS_MAX);
+    hf_gc_refs_init(&dir->imported_objects, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->imported, HF_STORAGE_DIR_CLUSTERS_MAX);
     return dir;
 }
@@ -93,6 +97,7 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->unreadable);
     hf_gc_refs_release(&dir->proven);
     hf_gc_refs_release(&dir->proven_objects);
+    hf_gc_refs_release(&dir->imported_objects);
     hf_job_results_release(&dir->results);
     hf_gc_refs_release(&dir->imported);
     hf_free(dir);
@@ -354,6 +359,8 @@ enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_g
         return hf_job_results_note(&dir->results, place.deployment, file->modified_ms);
     if (!is_named(dir, &place))
         return HF_OK;
+    if (place.is_imported && !HF_MUTANT(leftovers_trust_imported_objects))
+        return hf_gc_refs_add(&dir->imported_objects, place.cluster);
     return hf_gc_refs_add(place.form == FORM_OBJECT ? &dir->proven_objects : &dir->proven,
                           place.cluster);
 }
@@ -399,6 +406,10 @@ static enum hf_gc_reason cluster_certainty(const struct hf_storage_dir *dir,
         return HF_GC_HA_ENDED;
     if (!s->sole && hf_gc_refs_has(&dir->imported, cluster) && !HF_MUTANT(leftovers_ignore_imports))
         return HF_GC_HA_IMPORTED;
+    /* The import has also registered the cluster, which may have stayed on another daemon. */
+    if (!s->sole && hf_gc_refs_has(&dir->imported_objects, cluster) &&
+        !hf_gc_refs_has(&dir->proven_objects, cluster))
+        return HF_GC_HA_IMPORTED;
     return s->sole || hf_gc_refs_has(&dir->proven, cluster) ? HF_GC_HA_LEFT : HF_GC_HA_UNPROVEN;
 }
 
@@ -427,6 +438,15 @@ bool hf_storage_dir_is_stray_handle(const struct hf_storage_dir *dir, const stru
 
     return !dir->settings.sole && place.form == FORM_STATE &&
            !hf_gc_refs_has(&dir->names, place.name);
+}
+
+bool hf_storage_dir_is_unproven_handle(const struct hf_storage_dir *dir,
+                                       const struct hf_gc_file *file)
+{
+    struct place place = place_parse(file);
+
+    return !dir->settings.sole && place.form == FORM_STATE && is_named(dir, &place) &&
+           !hf_gc_refs_has(&dir->proven, place.cluster);
 }
 
 bool hf_storage_dir_is_covered(const struct hf_storage_dir *dir, const struct hf_gc_file *file)

@@ -13,8 +13,8 @@
  * Nothing in a file shows whether it is needed. Only HA metadata (ConfigMaps, znodes,
  * Holdfast) does, so without that every file stays. Two clusters may have the same id
  * and, in different stores, different metadata, so it also has to be proven that the
- * metadata belongs to this folder: either a file that it names is there, or a person
- * confirms that no other metadata names files here. A handle that an import wrote and that
+ * metadata belongs to this folder: either a file that it names and that Flink wrote is there, or a
+ * person confirms that no other metadata names files here. A handle that an import wrote and that
  * no metadata references shows that a second HA service uses the cluster's directory.
  *
  * Use: report what HA metadata holds; call hf_storage_dir_show for every file; then ask
@@ -107,10 +107,16 @@ HF_MUST_USE enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir,
 /* Whether the file is a handle that no metadata references. False with `sole`. */
 bool hf_storage_dir_is_stray_handle(const struct hf_storage_dir *dir,
                                     const struct hf_gc_file *file);
+/* Whether the file is a referenced handle that would be the first proof for its cluster. Show it only
+ * if no import wrote it, because the cluster may have stayed on its earlier HA service. False with
+ * `sole`. */
+bool hf_storage_dir_is_unproven_handle(const struct hf_storage_dir *dir,
+                                       const struct hf_gc_file *file);
 /* Whether the metadata appears to be complete for the file's cluster. Call after every file was
  * shown. */
 bool hf_storage_dir_is_covered(const struct hf_storage_dir *dir, const struct hf_gc_file *file);
-/* Reports a stray handle file for which hf_storage_dir_is_imported holds. */
+/* Reports a handle file for which hf_storage_dir_is_imported holds, and that is stray, or unproven
+ * after all others were shown. */
 HF_MUST_USE enum hf_status hf_storage_dir_import(struct hf_storage_dir *dir,
                                                  const struct hf_gc_file *file);
 

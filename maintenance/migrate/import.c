@@ -617,9 +617,10 @@ enum hf_status hf_import_note(const struct hf_import *m, const char *path, json_
 
     if (hf_import_record_path(m, record, err) != HF_OK)
         record[0] = '\0';
-    json_t *more = json_pack("{s:i, s:i, s:s, s:s, s:s, s:O}", "version", HF_ARCHIVE_IMPORT,
-                             "format", HF_IMPORT_NOTE_FORMAT, "flink", m->is_flink_1 ? "1" : "2",
-                             "archive", m->archive.path, "record", record, "plan", m->plan);
+    json_t *more =
+        json_pack("{s:i, s:i, s:s, s:s, s:s, s:s*, s:O}", "version", HF_ARCHIVE_IMPORT, "format",
+                  HF_IMPORT_NOTE_FORMAT, "flink", m->is_flink_1 ? "1" : "2", "archive",
+                  m->archive.path, "record", record, "storage_dir", m->storage, "plan", m->plan);
     enum hf_status status = hf_archive_begin_at(&note, path, err);
 
     snprintf(note.id, sizeof note.id, "%s", strrchr(path, '/') + 1);

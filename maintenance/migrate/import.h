@@ -18,13 +18,14 @@
 #include "backends/zookeeper/zookeeper_client.h"
 #include "maintenance/executor/file_list.h"
 #include "maintenance/migrate/export.h"
+#include "maintenance/migrate/import_home.h"
 #include "gc/orphans/evidence.h"
 #include "gc/formats/uri_rewrite.h"
 
 /* The stores of HA metadata, in the order of --to, --from and --in. */
 enum hf_ha_kind { HF_HA_HOLDFAST, HF_HA_KUBERNETES, HF_HA_ZOOKEEPER, HF_HA_KIND_COUNT };
 
-/* What the notes of other imports mean for an undo. The keys are URIs. */
+/* What the notes and listings of other imports mean for an undo. The keys are URIs. */
 struct hf_import_files {
     json_t *needed;       /* files that other imports need, each with the name of one */
     json_t *needed_below; /* folders with such files */
@@ -59,8 +60,8 @@ struct hf_import {
     /* One of the two is set, except for Holdfast. */
     struct hf_kube_client *kube;
     struct hf_zk_client *zookeeper;
-    /* The server that is written to, as notes name it. */
-    const char *store;
+    /* The cluster that is written to. NULL with is_return. */
+    const struct hf_import_home *home;
     /* For an undo. NULL: none. */
     struct hf_import_files files;
 
@@ -167,7 +168,7 @@ HF_MUST_USE enum hf_status hf_import_verify_target(struct hf_import *m, struct h
 /* Sets `verdicts` for a dry run, after hf_import_check_files. Jobs are "not checked" if the import
  * has yet to write state files. */
 void hf_import_verify_plan(struct hf_import *m);
-/* Writes the files that are missing, and calls hf_import_verify_target. */
+/* Writes the files that are missing and the listing (import_listing.h), and calls hf_import_verify_target. */
 HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
 /* Call afterwards. Leaves a note in each directory that a job references from elsewhere. Returns the
  * first failure, and still writes the other notes. */

@@ -190,7 +190,7 @@ static enum hf_status steps_path(const struct hf_import *m, char out[HF_GC_FILES
                                  struct hf_error *err)
 {
     return is_of_note(m) ? hf_gc_path(out, err, "%s/steps", m->archive.path)
-                         : path_in_archive(m, m->store, ".steps", out, err);
+                         : path_in_archive(m, m->home->store, ".steps", out, err);
 }
 
 enum hf_status hf_import_note_step(const char *note, enum hf_import_step step, struct hf_error *err)

@@ -5,6 +5,7 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "maintenance/migrate/import_listing.h"
 #include "maintenance/migrate/import_record.h"
 #include "maintenance/roots/checkpoint_object.h"
 
@@ -187,6 +188,29 @@ static bool is_object_of_ended_job(const struct hf_import *m, const char *uri)
     return false;
 }
 
+/* Another import may have found the files since the listings were read. */
+static enum hf_status check_again(const struct undo *u, const struct hf_executor_file *files,
+                                  size_t count, struct hf_error *err)
+{
+    struct hf_import *m = u->import;
+    enum hf_status status = hf_import_listings_take(m, err);
+    bool is_needed = false;
+    uint64_t restored;
+
+    for (size_t i = 0; i < count && !is_needed; i++)
+        is_needed = files[i].outcome == HF_EXECUTOR_DONE && is_left(m, files[i].uri);
+    if (status == HF_OK && !is_needed)
+        return HF_OK;
+    if (status == HF_OK)
+        status = hf_error_set(err, HF_CONFLICT,
+                              "another import has begun to use the files, so they are kept");
+    const enum hf_status returned = hf_executor_restore(&u->run, files, count, &restored, err);
+    return returned != HF_OK
+               ? hf_error_wrap(err, returned, "another import may need the files of run %s",
+                               u->run.id)
+               : status;
+}
+
 static enum hf_status trash(const struct undo *u, struct hf_executor_file *files, size_t count,
                             struct hf_error *err)
 {
@@ -196,6 +220,9 @@ static enum hf_status trash(const struct undo *u, struct hf_executor_file *files
     uint64_t changed = 0;
     uint64_t objects = 0;
 
+    if (status == HF_OK && result.files > 0 && !u->run.dry_run &&
+        !HF_MUTANT(migrate_undo_looks_once))
+        status = check_again(u, files, count, err);
     for (size_t i = 0; i < count; i++) {
         u->import->created += files[i].outcome == HF_EXECUTOR_DONE;
         changed += files[i].outcome == HF_EXECUTOR_CHANGED;
@@ -230,6 +257,7 @@ enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_l
         hf_calloc(json_array_size(planned) + 1, sizeof *files);
     json_auto_t *directories = json_array();
     const json_t *file;
+    bool has_listings = false;
     size_t count = 0;
     size_t i;
 
@@ -246,6 +274,10 @@ enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_l
             change = hf_import_record_get(json_object_get(m->files.inherited, uri));
         if (status != HF_OK || !hf_import_is_file(file) || change == HF_IMPORT_FOUND)
             continue;
+        status = has_listings ? HF_OK : hf_import_listings_take(m, err);
+        has_listings = true;
+        if (status != HF_OK)
+            break;
         if (is_left(m, uri)) {
             m->has_left_shared = m->has_left_shared || change == HF_IMPORT_REPLACED_SHARED;
             continue;

@@ -1,19 +1,25 @@
 #include "maintenance/sweep/leftovers.h"
 
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "gc/paths.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/files_by_uri.h"
 
 #include <string.h>
 
+/* Paths relative to the directory. */
+struct handles {
+    char **at;
+    size_t count;
+};
+
 struct scan {
     struct hf_storage_dir *dir;
     struct hf_gc_files *files;
     const char *root;
-    /* The unreferenced handle files, relative to `root`. */
-    char **handles;
-    size_t count;
+    struct handles referenced;
+    struct handles stray;
 };
 
 struct judgement {
@@ -35,15 +41,22 @@ static struct hf_gc_file file_of(const struct hf_gc_entry *entry)
                                entry->kind == HF_GC_DIRECTORY};
 }
 
-static enum hf_status add_handle(struct scan *s, const char *path)
+static enum hf_status handles_add(struct handles *handles, const char *path)
 {
-    char **handles = hf_grow(s->handles, s->count, sizeof *handles);
+    char **at = hf_grow(handles->at, handles->count, sizeof *at);
 
-    if (handles == NULL)
+    if (at == NULL)
         return HF_NO_MEMORY;
-    s->handles = handles;
-    handles[s->count] = hf_strdup(path);
-    return handles[s->count++] != NULL ? HF_OK : HF_NO_MEMORY;
+    handles->at = at;
+    at[handles->count] = hf_strdup(path);
+    return at[handles->count++] != NULL ? HF_OK : HF_NO_MEMORY;
+}
+
+static void handles_release(struct handles *handles)
+{
+    for (size_t i = 0; i < handles->count; i++)
+        hf_free(handles->at[i]);
+    hf_free(handles->at);
 }
 
 static enum hf_status on_shown(void *arg, const struct hf_gc_entry *entry)
@@ -53,26 +66,55 @@ static enum hf_status on_shown(void *arg, const struct hf_gc_entry *entry)
 
     if (is_own(entry))
         return HF_OK;
+    if (entry->kind == HF_GC_FILE && hf_storage_dir_is_unproven_handle(s->dir, &file) &&
+        !HF_MUTANT(leftovers_trust_imported_handles))
+        return handles_add(&s->referenced, entry->path);
     enum hf_status status = hf_storage_dir_show(s->dir, &file);
     if (status == HF_OK && entry->kind == HF_GC_FILE &&
         hf_storage_dir_is_stray_handle(s->dir, &file))
-        status = add_handle(s, entry->path);
+        status = handles_add(&s->stray, entry->path);
     return status;
 }
 
-static enum hf_status check_handle(void *arg, size_t index, struct hf_error *err)
+/* A file that may not be read counts as imported. */
+static enum hf_status read_origin(const struct scan *s, const char *name, bool *out_is_imported,
+                                  struct hf_error *err)
 {
-    struct scan *s = arg;
-    const struct hf_gc_file file = {HF_BYTES_OF_STRING(s->handles[index]), 0, false};
     char path[HF_GC_FILES_PATH_MAX];
     char digest[HF_DIGEST_SIZE];
 
-    if (!hf_storage_dir_is_covered(s->dir, &file))
-        return HF_OK;
-    enum hf_status status = hf_gc_path(path, err, "%s/%s", s->root, s->handles[index]);
+    enum hf_status status = hf_gc_path(path, err, "%s/%s", s->root, name);
     if (status == HF_OK)
         status = hf_files_digest(s->files, path, digest, err);
-    if (status == HF_FORBIDDEN || (status == HF_OK && hf_storage_dir_is_imported(path, digest)))
+    *out_is_imported =
+        status == HF_FORBIDDEN || (status == HF_OK && hf_storage_dir_is_imported(path, digest));
+    return status == HF_FORBIDDEN ? HF_OK : status;
+}
+
+static enum hf_status check_referenced(void *arg, size_t index, struct hf_error *err)
+{
+    struct scan *s = arg;
+    const struct hf_gc_file file = {HF_BYTES_OF_STRING(s->referenced.at[index]), 0, false};
+    bool is_imported;
+
+    if (!hf_storage_dir_is_unproven_handle(s->dir, &file))
+        return HF_OK;
+    enum hf_status status = read_origin(s, s->referenced.at[index], &is_imported, err);
+    if (status == HF_OK && !is_imported)
+        status = hf_storage_dir_show(s->dir, &file);
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+static enum hf_status check_stray(void *arg, size_t index, struct hf_error *err)
+{
+    struct scan *s = arg;
+    const struct hf_gc_file file = {HF_BYTES_OF_STRING(s->stray.at[index]), 0, false};
+    bool is_imported;
+
+    if (!hf_storage_dir_is_covered(s->dir, &file))
+        return HF_OK;
+    enum hf_status status = read_origin(s, s->stray.at[index], &is_imported, err);
+    if (status == HF_OK && is_imported)
         status = hf_storage_dir_import(s->dir, &file);
     return status == HF_NOT_FOUND ? HF_OK : status;
 }
@@ -84,10 +126,16 @@ enum hf_status hf_leftovers_scan(struct hf_storage_dir *dir, struct hf_gc_files 
 
     enum hf_status status = files->ops->list(files, root, true, on_shown, &s, err);
     if (status == HF_OK)
-        status = hf_concurrent_each(s.count, check_handle, &s, err);
-    for (size_t i = 0; i < s.count; i++)
-        hf_free(s.handles[i]);
-    hf_free(s.handles);
+        status = hf_concurrent_each(s.referenced.count, check_referenced, &s, err);
+    for (size_t i = 0; status == HF_OK && i < s.referenced.count; i++) {
+        const struct hf_gc_file file = {HF_BYTES_OF_STRING(s.referenced.at[i]), 0, false};
+        if (hf_storage_dir_is_unproven_handle(dir, &file))
+            status = hf_storage_dir_import(dir, &file);
+    }
+    if (status == HF_OK)
+        status = hf_concurrent_each(s.stray.count, check_stray, &s, err);
+    handles_release(&s.referenced);
+    handles_release(&s.stray);
     return status;
 }
 
