@@ -201,6 +201,16 @@ static bool end_alike(const char *one, const char *other)
     }
 }
 
+/* "files/<key>" in a copy or a mirror. Its files keep the names of their originals. */
+static bool is_directory_of_copy(const char *path)
+{
+    enum { KEY_SIZE_MIN = 16 };
+    const char *key = hf_location_name(path);
+
+    return key - path >= 7 && strncmp(key - 7, "/files/", 7) == 0 && strlen(key) >= KEY_SIZE_MIN &&
+           key[strspn(key, "0123456789abcdef-")] == '\0';
+}
+
 static enum hf_status witness_stat(struct hf_files_by_uri *storages,
                                    const struct hf_location *directory, const char *witness,
                                    struct hf_gc_entry *out)
@@ -282,9 +292,9 @@ enum hf_location_match hf_location_compare(struct hf_files_by_uri *storages,
         (hf_uri_is_remote(here->spelled) && hf_uri_is_remote(other->spelled) &&
          remotes_differ(here->spelled, other->spelled)))
         return HF_LOCATION_DIFFERENT;
-    /* A state file's random name is evidence by itself, whatever the directories are called. */
-    if ((witness == NULL || is_common_name(witness)) && !end_alike(here->spelled, other->spelled) &&
-        !end_alike(here->resolved, other->resolved))
+    /* Except in a copy, a state file's random name is evidence, whatever the directories are called. */
+    if ((witness == NULL || is_common_name(witness) || is_directory_of_copy(other->spelled)) &&
+        !end_alike(here->spelled, other->spelled) && !end_alike(here->resolved, other->resolved))
         return HF_LOCATION_DIFFERENT;
     return witness_differs(storages, here, other, witness) ||
                    is_only_in_other(storages, here, other, witness)

@@ -396,10 +396,12 @@ def _trash_is_referenced(world: World, directory: str) -> bool:
 
 def _collect_ha_directory(world: World, rng: random.Random) -> None:
     # A discard keeps its object. It remains if its checkpoint is pinned, or if its grace period has begun only after the last step.
-    kept = _kept_ha_directories(world) | {f"checkpoints_{each['job']}" for each in world.daemon.get("/v1/gc/jobs")["jobs"] if each["discards"]}
+    kept = _kept_ha_directories(world)
+    of_discards = {os.path.basename(each["object"]) for each in world.daemon.get("/v1/roots")["roots"]}
 
     def garbage() -> list[str]:
-        return sorted(path for path in world.storage.snapshot(world.storage.ha_directory) if is_user_file(path) and path.split("/")[-2] not in kept)
+        return sorted(path for path in world.storage.snapshot(world.storage.ha_directory) if is_user_file(path) and path.split("/")[-2] not in kept
+                      and os.path.basename(path) not in of_discards)
 
     if garbage():
         arguments = ["gc", "run", "--ha-folder", world.storage.uri(world.storage.ha_directory), "--sole", "--delete", *source_options(world.stores)]
