@@ -7,7 +7,8 @@
 #include <inttypes.h>
 
 static enum hf_status undo_run(struct hf_cli *cli, const struct hf_gc_runs *runs,
-                               struct hf_gc_undone *out, struct hf_error *err)
+                               struct hf_files_by_uri *others, struct hf_gc_undone *out,
+                               struct hf_error *err)
 {
     struct hf_gc_store *store = &runs->target->store;
     int code;
@@ -16,7 +17,7 @@ static enum hf_status undo_run(struct hf_cli *cli, const struct hf_gc_runs *runs
     if (status == HF_OK && !cli->opt.dry_run)
         status = hf_gc_store_open(store, err);
     if (status == HF_OK)
-        status = hf_gc_history_undo(store, runs->id,
+        status = hf_gc_history_undo(store, others, runs->id,
                                     cli->opt.dry_run ? HF_GC_COUNT : HF_GC_ESTIMATE, out, err);
     if (status != HF_OK)
         return status;
@@ -28,15 +29,19 @@ static enum hf_status undo_run(struct hf_cli *cli, const struct hf_gc_runs *runs
                                          .never_asks = true};
     if (!hf_cli_confirm(cli, &change, &code))
         return HF_OK; /* a dry run */
-    return hf_gc_history_undo(store, runs->id, HF_GC_PERFORM, out, err);
+    return hf_gc_history_undo(store, others, runs->id, HF_GC_PERFORM, out, err);
 }
 
 int hf_gc_undo(struct hf_cli *cli, const struct hf_gc_runs *runs)
 {
     struct hf_error err = {0};
     struct hf_gc_undone undone = {0};
+    struct hf_gc_evidence evidence = {0};
 
-    enum hf_status status = undo_run(cli, runs, &undone, &err);
+    enum hf_status status = hf_gc_evidence_open(cli, runs->folder, &evidence, &err);
+    if (status == HF_OK)
+        status = undo_run(cli, runs, &evidence.storages, &undone, &err);
+    hf_gc_evidence_release(&evidence);
     if (status != HF_OK)
         return hf_cli_end(status, &err);
     hf_cli_print(cli->out, "%" PRIu64 " file(s) %s\n", undone.files,
@@ -44,9 +49,6 @@ int hf_gc_undo(struct hf_cli *cli, const struct hf_gc_runs *runs)
     if (undone.verdicts.text[HF_UNDO_INCOMPLETE][0] != '\0')
         hf_cli_warn("%s. The checkpoint is not restorable, and this run is not the cause",
                     undone.verdicts.text[HF_UNDO_INCOMPLETE]);
-    if (undone.verdicts.text[HF_UNDO_NOT_CHECKED][0] != '\0')
-        hf_cli_warn("%s. Check it with `holdfast checkpoints verify`",
-                    undone.verdicts.text[HF_UNDO_NOT_CHECKED]);
     status = hf_gc_undone_check(&undone, &err);
     if (status == HF_OK && undone.was_undone)
         hf_cli_warn("run %s was already undone", runs->id);
@@ -87,6 +89,8 @@ const struct hf_cli_command hf_command_gc_undo = {
               {5,
                "not all files could be restored, a restored checkpoint lacks a shared file, "
                "another run holds the lock, or Flink's user is locked out"},
-              {8, "a directory is not mounted here, or Flink's user may be locked out"},
+              {8,
+               "a directory is not mounted here, a restored checkpoint was not checked, or Flink's "
+               "user may be locked out"},
               {10, "a restored checkpoint has a corrupt file"}},
 };

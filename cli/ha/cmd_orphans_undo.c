@@ -7,6 +7,7 @@
 #include "cli/ha/orphans_batch_output.h"
 #include "cli/ha/orphans_output.h"
 #include "cli/ha/undo.h"
+#include "cli/service/trash_check.h"
 
 #include <string.h>
 
@@ -53,9 +54,11 @@ static int restore(struct hf_cli *cli, struct hf_ha_place *place, const char *na
         return code;
     if (hf_orphans_undo(orphans, name, &done, &err) != HF_OK)
         return hf_cli_fail(&err);
-    if (done.not_checked.status != HF_OK)
-        hf_cli_warn("not checked: %s", done.not_checked.text);
-    return hf_cli_orphans_done(cli, orphans, &done, dry ? "would restore" : "restored");
+    code = hf_cli_orphans_done(cli, orphans, &done, dry ? "would restore" : "restored");
+    if (code != 0 || done.not_checked.status == HF_OK)
+        return code;
+    hf_cli_warn("not checked: %s", done.not_checked.text);
+    return hf_cli_undo_not_checked(cli);
 }
 
 /* `target` must outlive the place. */
@@ -230,5 +233,6 @@ const struct hf_cli_command hf_command_orphans_undo = {
     .exits = {{4, "the archive does not exist"},
               {5,
                "the archive is of another server or was already undone, or a name is in use again"},
+              {8, "a directory is not mounted here, or a restored job was not checked"},
               {10, "the archive is corrupt, or a restored job cannot be recovered"}},
 };

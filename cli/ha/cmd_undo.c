@@ -173,7 +173,7 @@ const struct hf_cli_command hf_command_undo = {
                "a name is in use again, the cluster has run since, or the source of an import "
                "cannot recover a job, or Flink's user is locked out"},
               {8,
-               "a directory is not mounted here, a job from the daemon's trash was not checked, or "
+               "a directory is not mounted here, a restored job or checkpoint was not checked, or "
                "Flink's user may be locked out"},
               {10,
                "the archive or a restored checkpoint is corrupt, or a restored job cannot be "

@@ -225,7 +225,7 @@ static void require_originals(const json_t *plan, const json_t *export, json_t *
 }
 
 static enum hf_status check_once(const struct hf_import *m, struct hf_import_source *source,
-                                 const json_t *export, struct hf_error *err)
+                                 const json_t *export, bool *out_is_unchecked, struct hf_error *err)
 {
     json_auto_t *needs = json_array();
     struct hf_error not_checked = {0};
@@ -240,13 +240,15 @@ static enum hf_status check_once(const struct hf_import *m, struct hf_import_sou
     require_originals(m->plan, export, needs);
     if (status == HF_OK)
         status = hf_recovery_check(m->places, needs, &not_checked, err);
-    if (status == HF_OK && not_checked.status != HF_OK)
+    *out_is_unchecked = status == HF_OK && not_checked.status != HF_OK;
+    if (*out_is_unchecked)
         hf_cli_warn("not checked: %s", not_checked.text);
     return status;
 }
 
 enum hf_status hf_import_check_source(const struct hf_import_target *target,
-                                      struct hf_import_source *source, struct hf_error *err)
+                                      struct hf_import_source *source, bool *out_is_unchecked,
+                                      struct hf_error *err)
 {
     const struct hf_import *m = &target->import;
     const json_t *described = json_object_get(m->archive.manifest, "source");
@@ -259,7 +261,7 @@ enum hf_status hf_import_check_source(const struct hf_import_target *target,
             "not checked: the user JARs at the source, because the import's export in "
             "--state-dir no longer exists");
     for (int left = source != NULL ? ATTEMPTS : 1; status == HF_CORRUPT && left > 0; left--)
-        status = check_once(m, source, export, &why);
+        status = check_once(m, source, export, out_is_unchecked, &why);
     if (status != HF_CORRUPT)
         return status == HF_OK ? HF_OK : hf_error_set(err, status, "%s", why.text);
     return hf_error_set(err, HF_CONFLICT,

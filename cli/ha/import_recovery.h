@@ -8,10 +8,11 @@
 
 /* The target's import was opened from a note that has a source. `source` NULL: checks the files that
  * the source referenced at the time of the import, because its HA metadata has yet to be restored or
- * cannot be read. HF_CONFLICT: the target may have the only copy of a job. */
+ * cannot be read. HF_CONFLICT: the target may have the only copy of a job. *out_is_unchecked: it has
+ * warned about a job that it could not check. */
 HF_MUST_USE enum hf_status hf_import_check_source(const struct hf_import_target *target,
                                                   struct hf_import_source *source,
-                                                  struct hf_error *err);
+                                                  bool *out_is_unchecked, struct hf_error *err);
 /* Prints how to proceed after that conflict. */
 void hf_import_print_remedy(const struct hf_import_target *target);
 

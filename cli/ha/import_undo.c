@@ -13,6 +13,7 @@
 #include "cli/ha/import_source.h"
 #include "cli/ha/import_target.h"
 #include "cli/ha/undo.h"
+#include "cli/service/trash_check.h"
 #include "maintenance/migrate/import_listing.h"
 #include "maintenance/migrate/import_record.h"
 
@@ -24,6 +25,7 @@ struct undo {
     /* Open if the import was a move, or if the source of a copy can be read. */
     struct hf_import_source source;
     bool restores_source;
+    bool is_source_unchecked;
     bool is_note;
     char not_checked[HF_ERROR_TEXT_MAX]; /* of the last load of the roots */
     enum hf_import_step step;
@@ -140,7 +142,8 @@ static enum hf_status check_source(struct undo *u, struct hf_error *err)
     if (!has_source(u) || (!u->restores_source && u->target.import.created == 0) ||
         HF_MUTANT(migrate_undo_trusts_source))
         return HF_OK;
-    return hf_import_check_source(&u->target, is_present ? &u->source : NULL, err);
+    return hf_import_check_source(&u->target, is_present ? &u->source : NULL,
+                                  &u->is_source_unchecked, err);
 }
 
 /* The named sources, and the HA stores that the note names. */
@@ -325,7 +328,9 @@ static int undo_run(struct undo *u)
     code = status == HF_OK ? hf_import_target_report(t, result) : hf_cli_fail(&err);
     if (lacks_source)
         hf_import_print_remedy(t);
-    return code;
+    return code == 0 && u->restores_source && u->is_source_unchecked
+               ? hf_cli_undo_not_checked(t->cli)
+               : code;
 }
 
 int hf_cli_import_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *path)

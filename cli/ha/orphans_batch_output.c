@@ -4,6 +4,7 @@
 #include "cli/common/space.h"
 #include "cli/common/table.h"
 #include "cli/ha/orphans_output.h"
+#include "cli/service/trash_check.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -138,6 +139,7 @@ struct totals {
     const char *left_why;
     /* For the exit code. */
     enum hf_status status;
+    bool has_unchecked;
 };
 
 static struct totals totals_of(const struct hf_orphans_batch *batch)
@@ -160,6 +162,7 @@ static struct totals totals_of(const struct hf_orphans_batch *batch)
         if (t.left == 0 && item->left > 0)
             t.left_why = item->note;
         t.left += item->left;
+        t.has_unchecked = t.has_unchecked || item->is_unchecked;
     }
     if (t.status == HF_OK)
         t.status = first_skip;
@@ -230,8 +233,10 @@ static void print_result(FILE *out, const struct hf_orphans_batch *batch, const 
 static int exit_code(struct hf_cli *cli, const struct totals *t, int printed)
 {
     fflush(cli->out);
-    if (printed != 0 || t->status == HF_OK)
+    if (printed != 0)
         return printed;
+    if (t->status == HF_OK)
+        return t->has_unchecked ? hf_cli_undo_not_checked(cli) : 0;
     if (t->skipped + t->failed == 0)
         return hf_cli_refuse(t->status, "a job that was restored cannot be recovered");
     return hf_cli_refuse(t->status, "%" PRIu64 " cluster(s) were skipped, and %" PRIu64 " failed",

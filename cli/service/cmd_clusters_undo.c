@@ -36,19 +36,20 @@ static enum hf_status entry_find(struct hf_cli *cli, const char *id, json_t **ou
                         wanted != NULL ? " of the namespace " : "", wanted != NULL ? wanted : "");
 }
 
-/* Data that returns as a quarantine is not recovered anyway, so the warnings are enough for it. */
-static int verdict_exit(const struct hf_cli *cli, const json_t *answer,
-                        enum hf_restorability verdict)
+static int verdict_exit(struct hf_cli *cli, const json_t *answer, enum hf_restorability verdict)
 {
-    if (verdict == HF_RESTORABLE || json_is_true(json_object_get(answer, "quarantined")) ||
-        json_object_get(answer, "jobs") == NULL /* an older daemon */)
+    if (verdict == HF_RESTORABLE || json_object_get(answer, "jobs") == NULL /* an older daemon */)
         return 0;
+    if (json_is_true(json_object_get(answer, "quarantined")))
+        return hf_cli_refuse(verdict == HF_NOT_CHECKED ? HF_UNAVAILABLE : HF_CORRUPT,
+                             "the HA metadata %s restored as a quarantine, but a job %s before you "
+                             "run `holdfast clusters adopt`",
+                             cli->opt.dry_run ? "would be" : "was",
+                             verdict == HF_NOT_CHECKED
+                                 ? "was not checked. Check that its files exist"
+                                 : "cannot be recovered. Restore its files");
     if (verdict == HF_NOT_CHECKED)
-        return hf_cli_refuse(HF_UNAVAILABLE,
-                             "the HA metadata %s restored, but a job was not checked. Before you "
-                             "start a JobManager, run `holdfast checkpoints verify` on a host that "
-                             "can read the job's files",
-                             cli->opt.dry_run ? "would be" : "was");
+        return hf_cli_undo_not_checked(cli);
     return hf_cli_refuse(HF_CORRUPT,
                          "the HA metadata %s restored, but a job cannot be recovered. Restore its "
                          "files before you start a JobManager, or delete the job with `holdfast "

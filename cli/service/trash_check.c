@@ -54,3 +54,13 @@ enum hf_restorability hf_cli_trash_check(struct hf_cli *cli, const char *id, con
     hf_gc_evidence_release(&storage);
     return worst;
 }
+
+int hf_cli_undo_not_checked(struct hf_cli *cli)
+{
+    fflush(cli->out);
+    return hf_cli_refuse(HF_UNAVAILABLE,
+                         "the HA metadata %s restored, but a job was not checked. Before you "
+                         "start a JobManager, run `holdfast checkpoints verify` on a host that "
+                         "can read the job's files",
+                         cli->opt.dry_run ? "would be" : "was");
+}

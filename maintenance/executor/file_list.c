@@ -417,7 +417,7 @@ static enum hf_status restore_group(void *arg, struct group *group)
     if (status == HF_OK && !r->run->dry_run)
         status = store_open(r->run, &group->store, r->err);
     if (status == HF_OK)
-        status = hf_gc_history_undo(&group->store, r->run->id,
+        status = hf_gc_history_undo(&group->store, r->run->sources.storages, r->run->id,
                                     r->run->dry_run ? HF_GC_COUNT : HF_GC_PERFORM, &undone, r->err);
     r->files += undone.files;
     return status == HF_OK ? hf_gc_undone_check(&undone, r->err) : status;

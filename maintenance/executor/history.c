@@ -114,6 +114,7 @@ enum hf_status hf_gc_history_list(struct hf_gc_store *store, enum hf_gc_history_
 
 struct walk {
     struct hf_gc_store *store;
+    struct hf_files_by_uri *others; /* of an undo; may be NULL */
     struct hf_gc_history run;
     enum hf_gc_history_mode mode;
     bool is_purge;
@@ -442,9 +443,9 @@ static enum hf_status verify_one(void *arg, size_t index, struct hf_error *err)
     if (w->result.verdicts.text[HF_UNDO_MISSING][0] != '\0')
         return HF_OK;
     enum hf_status status = hf_gc_path_in(path, err, w->run.head.roots[0], w->restored[index]);
-    return status == HF_OK
-               ? hf_undo_verdict_add(w->store, path, w->lacks_moved_file, &w->result.verdicts, err)
-               : status;
+    return status == HF_OK ? hf_undo_verdict_add(w->store, w->others, path, w->lacks_moved_file,
+                                                 &w->result.verdicts, err)
+                           : status;
 }
 
 /* Checks the collected checkpoints unless `status` is a failure, and forgets them. */
@@ -502,11 +503,11 @@ static enum hf_status check_owners(const struct walk *w, const char *top)
     return status;
 }
 
-enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
-                                  enum hf_gc_history_mode mode, struct hf_gc_undone *out,
-                                  struct hf_error *err)
+enum hf_status hf_gc_history_undo(struct hf_gc_store *store, struct hf_files_by_uri *others,
+                                  const char *id, enum hf_gc_history_mode mode,
+                                  struct hf_gc_undone *out, struct hf_error *err)
 {
-    struct walk w = {.store = store, .mode = mode, .err = err};
+    struct walk w = {.store = store, .others = others, .mode = mode, .err = err};
     struct hf_nested_directories nested = {0};
     char top[HF_GC_FILES_PATH_MAX];
     const struct hf_lockout_notes notes = {top, owner_note, &w};
@@ -579,6 +580,10 @@ enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone, struct hf_e
         return hf_error_set(err, HF_UNAVAILABLE,
                             "%s. Mount it, or undo its deletion, and repeat this undo",
                             undone->verdicts.text[HF_UNDO_NOT_MOUNTED]);
+    if (undone->verdicts.text[HF_UNDO_NOT_CHECKED][0] != '\0')
+        return hf_error_set(err, HF_UNAVAILABLE,
+                            "not checked: %s. Correct that, and repeat this undo",
+                            undone->verdicts.text[HF_UNDO_NOT_CHECKED]);
     return HF_OK;
 }
 
@@ -636,7 +641,12 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
     if (held->count++ == 0) {
         snprintf(held->id, sizeof held->id, "%s", c->walk->run.id);
         snprintf(held->path, sizeof held->path, "%.*s", (int)sizeof held->path - 1, path);
-        hf_need_text(&need, held->why, sizeof held->why);
+        const size_t used = strlen(hf_need_text(&need, held->why, sizeof held->why));
+        if (need.kind == HF_NEEDED && strcmp(need.root->source, HF_SOURCE_STORAGE) == 0 &&
+            need.root->cluster[0] != '\0')
+            snprintf(held->why + used, sizeof held->why - used,
+                     ". If a crash has left those HA files, delete them first with `holdfast gc "
+                     "run --ha-folder DIR`, and name all HA services");
     }
     return HF_EXISTS;
 }

@@ -60,8 +60,8 @@ struct hf_gc_undone {
     /* Of the restored checkpoints. */
     struct hf_undo_verdicts verdicts;
 };
-/* Fails unless the undo has restored everything. HF_UNDO_INCOMPLETE and HF_UNDO_NOT_CHECKED are no
- * failures. HF_CORRUPT: a restored checkpoint has a corrupt file. */
+/* Fails unless the undo has restored everything. HF_UNDO_INCOMPLETE is no failure. HF_CORRUPT: a
+ * restored checkpoint has a corrupt file. HF_UNAVAILABLE: one was not checked. */
 HF_MUST_USE enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone,
                                               struct hf_error *err);
 
@@ -70,8 +70,10 @@ HF_MUST_USE enum hf_status hf_gc_undone_check(const struct hf_gc_undone *undone,
 HF_MUST_USE enum hf_status hf_gc_history_check(struct hf_gc_store *store, const char *id,
                                                struct hf_error *err);
 /* Moves the files of a plan back from the trash. Also works for an interrupted run, and can be
- * repeated after a failure. It never overwrites a file. Pass the result to hf_gc_undone_check. */
-HF_MUST_USE enum hf_status hf_gc_history_undo(struct hf_gc_store *store, const char *id,
+ * repeated after a failure. It never overwrites a file. `others` opens the further storages that a
+ * restored checkpoint references, and may be NULL. Pass the result to hf_gc_undone_check. */
+HF_MUST_USE enum hf_status hf_gc_history_undo(struct hf_gc_store *store,
+                                              struct hf_files_by_uri *others, const char *id,
                                               enum hf_gc_history_mode mode,
                                               struct hf_gc_undone *out, struct hf_error *err);
 

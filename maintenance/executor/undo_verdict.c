@@ -11,12 +11,26 @@
 /* How the verifier begins the problem of a file that does not exist. */
 #define MISSING "is missing"
 
+static bool is_elsewhere(const void *arg, const char *uri)
+{
+    const struct hf_gc_store *store = arg;
+    char path[HF_GC_FILES_PATH_MAX];
+
+    return !hf_gc_store_is_remote(store) || !hf_files_object_path(store->files, uri, path);
+}
+
 /* The storage may be mounted at another path than Flink's. A checkpoint is therefore also checked in
  * the job directory that it was restored to, and the better result counts. */
-static void verify(const struct hf_gc_store *store, const char *uri, struct hf_verification *out)
+static void verify(const struct hf_gc_store *store, struct hf_files_by_uri *others, const char *uri,
+                   struct hf_verification *out)
 {
     struct hf_gc_files *opened = store->files;
-    struct hf_files_by_uri places = {.open = &opened, .count = hf_gc_store_is_remote(store)};
+    struct hf_files_by_uri places = {
+        .open = &opened,
+        .count = hf_gc_store_is_remote(store),
+        .detour = others != NULL && others->config != NULL ? others : NULL,
+        .takes_detour = is_elsewhere,
+        .detour_arg = store};
     struct hf_verifier *verifier = hf_verifier_new(&places);
     char directory[HF_GC_FILES_PATH_MAX];
     size_t job = strlen(uri);
@@ -115,9 +129,9 @@ static enum hf_status classify(const struct hf_gc_store *store, const struct hf_
     return HF_OK;
 }
 
-enum hf_status hf_undo_verdict_add(const struct hf_gc_store *store, const char *metadata,
-                                   bool lacks_moved_file, struct hf_undo_verdicts *verdicts,
-                                   struct hf_error *err)
+enum hf_status hf_undo_verdict_add(const struct hf_gc_store *store, struct hf_files_by_uri *others,
+                                   const char *metadata, bool lacks_moved_file,
+                                   struct hf_undo_verdicts *verdicts, struct hf_error *err)
 {
     const char *storage = hf_files_object_uri(store->files);
     char uri[HF_GC_FILES_PATH_MAX];
@@ -129,7 +143,7 @@ enum hf_status hf_undo_verdict_add(const struct hf_gc_store *store, const char *
     enum hf_status status = hf_gc_path(uri, err, "%s%s", storage, metadata + (storage[0] != '\0'));
     if (status != HF_OK)
         return status;
-    verify(store, uri, &v);
+    verify(store, others, uri, &v);
     /* Flink may have deleted the checkpoint before the run reached it. */
     if (v.verdict != HF_RESTORABLE && !v.is_metadata_read)
         status = store->files->ops->stat(store->files, metadata, &entry, err);

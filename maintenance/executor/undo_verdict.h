@@ -4,6 +4,7 @@
 #define HF_MAINTENANCE_EXECUTOR_UNDO_VERDICT_H
 
 #include "maintenance/executor/work_dir.h"
+#include "maintenance/storage/files_by_uri.h"
 
 enum hf_undo_fault {
     HF_UNDO_MISSING, /* a file, which another undo may restore */
@@ -12,7 +13,7 @@ enum hf_undo_fault {
      * files is missing and in no trash. */
     HF_UNDO_INCOMPLETE,
     HF_UNDO_NOT_MOUNTED, /* a file's directory, or it was deleted (maintenance/storage/mounts.h) */
-    HF_UNDO_NOT_CHECKED, /* for another reason, such as a file on another remote storage */
+    HF_UNDO_NOT_CHECKED, /* for another reason, such as a storage that is not configured */
     HF_UNDO_FAULT_COUNT
 };
 
@@ -22,10 +23,11 @@ struct hf_undo_verdicts {
 };
 
 /* Verifies the checkpoint whose `_metadata` is at this path of the store's storage, if it exists.
- * Other remote storages are not opened. lacks_moved_file: a file that the run had moved no longer
- * exists, so a missing file is never HF_UNDO_INCOMPLETE. */
+ * `others` opens further remote storages, and may be NULL. lacks_moved_file: a file that the run had
+ * moved no longer exists, so a missing file is never HF_UNDO_INCOMPLETE. */
 HF_MUST_USE enum hf_status hf_undo_verdict_add(const struct hf_gc_store *store,
-                                               const char *metadata, bool lacks_moved_file,
+                                               struct hf_files_by_uri *others, const char *metadata,
+                                               bool lacks_moved_file,
                                                struct hf_undo_verdicts *verdicts,
                                                struct hf_error *err);
 

@@ -302,6 +302,7 @@ static enum hf_status check_item(void *arg, size_t index, struct hf_error *err)
         item->why = *err;
     else if (not_checked.status != HF_OK)
         snprintf(item->note, sizeof item->note, "not checked: %.360s", not_checked.text);
+    item->is_unchecked = not_checked.status != HF_OK;
     hf_archive_release(&c.archive);
     return HF_OK;
 }

@@ -79,7 +79,8 @@ static enum hf_status stat_at(struct hf_located *at, struct hf_error *why)
 enum hf_status hf_check_stat(const struct hf_verifier *verifier, const char *uri,
                              struct hf_located *at, struct hf_error *why)
 {
-    if (verifier->places->config == NULL && verifier->places->count == 0 && hf_uri_is_remote(uri))
+    if (verifier->places->config == NULL && verifier->places->count == 0 &&
+        verifier->places->detour == NULL && hf_uri_is_remote(uri))
         return hf_error_set(
             why, HF_INVALID,
             "its storage is not configured; use --flink-conf FILE or --config FILE");

@@ -353,6 +353,11 @@ class Recovery(ImportScenario):
         self.clock.advance(wall=HOUR)
         return self.undo_id(self.prepare("orphans", "clean", "orders", "--no-rest", *options))
 
+    def clean_all(self):
+        self.prepare("orphans", "list", "--no-rest")
+        self.clock.advance(wall=HOUR)
+        return self.undo_id(self.prepare("orphans", "clean", "--all", "--no-rest"))
+
     def assert_refused(self, note, target):
         result = self.holdfast("undo", note)
         self.check(result.code == 5 and JOB_A in result.output and "To delete" in result.output, "the undo was not refused with the job and a remedy")
@@ -415,6 +420,17 @@ class Recovery(ImportScenario):
         result = self.holdfast("undo", cleanup)
         self.check(result.code == 10 and f"job {JOB_A}" in result.output, "the undo does not report that the job cannot be recovered")
         self.check(self.kubernetes.jobs("orders"), "the HA metadata was not restored")
+
+    def test_undo_that_cannot_read_the_checkpoint(self):
+        undos = (self.clean, self.clean_all, lambda: self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, "--move"))))
+        for remove in undos:
+            self.reset()
+            self.suspended_on_kubernetes_ha()
+            key = remove()
+            with self.storage.hidden(self.cp1):
+                result = self.holdfast("undo", key)
+            self.check(result.code == 8 and messages.JOB_NOT_CHECKED in result.output, "the undo does not report that it has not checked the job")
+            self.assert_recoverable(self.kubernetes)
 
     def test_undo_of_a_cleanup_without_a_claimed_file(self):
         claimed = self.state_file(f"{self.cp1}/{JOB_B}/shared")

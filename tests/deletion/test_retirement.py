@@ -271,18 +271,21 @@ class Jars(Retirement):
         job.suspend()
         key = self.delete()
         with self.storage.hidden(self.cp1):
-            self.refused(8, "a job was not checked", "undo", key, "--dry-run")
+            self.refused(8, messages.JOB_NOT_CHECKED, "undo", key, "--dry-run")
             self.refused(8, messages.METADATA_RESTORED_BUT, "undo", key)
         self.assertEqual(self.recovered(), [JOB_A])
 
-    def test_undo_of_a_discard_warns(self):
+    def test_undo_of_a_discard_verifies_the_jobs(self):
         job, files = self.with_a_jar()
         job.suspend()
         self.stopped(job_id=JOB_B, owner="second")
         self.prepare("clusters", "discard", "orders")
+        self.prepare("undo", *self.trash(), "--dry-run")
+        with self.storage.hidden(self.cp1):
+            self.refused(8, messages.JOB_NOT_CHECKED, "undo", *self.trash(), "--dry-run")
         os.remove(files[0])
         for options in (["--dry-run"], []):
-            self.assertRegex(self.prepare("undo", *self.trash(), *options).output, f"job {JOB_A} {messages.NOT_RESTORABLE}: .*{files[0]}")
+            self.assertRegex(self.refused(10, "as a quarantine", "undo", *self.trash(), *options).output, f"job {JOB_A} {messages.NOT_RESTORABLE}: .*{files[0]}")
 
 
 class Undo(Retirement):

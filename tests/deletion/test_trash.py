@@ -273,11 +273,44 @@ class Trash(TrashScenario):
         codes = [self.holdfast(*command).code for command in (("undo", run), ("checkpoints", "verify", checkpoint), ("undo", run))]
         self.assertEqual(codes, [8] * 3, self.explain("undo and verify disagree"))
 
-    def test_undo_warns_about_a_checkpoint_with_a_file_on_another_storage(self):
+    def test_undo_fails_for_a_checkpoint_with_a_file_on_another_storage(self):
         checkpoint = f"{self.cp1}/{JOB_A}/chk-4"
-        self.storage.write(f"{checkpoint}/_metadata", flink_format.metadata(4, self.uri(self.state_file(checkpoint)), [f"s3://other/cp/{JOB_B}/shared/file"]))
-        output = self.prepare("undo", self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))).output
-        self.check("not checked" in output, "the undo did not warn")
+        self.storage.write(f"{checkpoint}/_metadata", flink_format.metadata(4, self.uri(self.state_file(checkpoint)), [f"unsupported://other/cp/{JOB_B}/shared/file"]))
+        run = self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))
+        for _ in range(2):
+            result = self.holdfast("undo", run)
+            self.check(result.code == 8 and "not checked" in result.output, "the undo did not report the unread storage")
+        self.assert_exist(f"{checkpoint}/_metadata")
+
+    def test_undo_verifies_a_file_on_another_storage_that_is_configured(self):
+        self.reset(in_bucket=True)  # each command then has --config
+        shared = self.state_file(f"{self.cp1}/{JOB_B}/shared")
+        checkpoint = f"{self.sandbox.work}/local/{JOB_A}/chk-4"
+        self.storage.write(f"{checkpoint}/_metadata", flink_format.metadata(4, self.state_file(checkpoint), [self.uri(shared)]))
+        run = self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))
+        self.check(self.holdfast("undo", run).code == 0, "the undo did not read the bucket")
+        os.remove(shared)
+        self.check(self.holdfast("undo", run).code == 5, "the missing file was not reported")
+
+    def test_a_copy_that_has_lost_a_file_does_not_hold_the_original_in_the_trash(self):
+        """A job had claimed the copy, and Flink has deleted the copy but not that job's subsumed checkpoint."""
+        original = self.state_file(f"{self.cp1}/{JOB_A}/shared")
+        self.clock.advance(wall=3 * DAY)
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 4)
+        run = self.undo_id(self.prepare("gc", "run", "--job-folder", f"{self.cp1}/{JOB_A}", "--ended"))
+        self.checkpoint(f"{self.cp2}/{JOB_B}", 9, [f"{self.cp1}/{'c' * 32}/chk-3/files/{'0' * 16}/{os.path.basename(original)}"])
+        self.check(self.holdfast("gc", "purge", run).code == 0, "the trash was kept")
+
+    def test_a_purge_names_the_remedy_for_an_object_that_a_crash_has_left(self):
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 4)
+        run = self.undo_id(self.prepare("checkpoints", "delete", checkpoint, "--ended"))
+        self.storage.write(f"{self.storage.ha_directory}/orders/checkpoints_{JOB_A}/checkpoint-4-{'0' * 12}-1-{'0' * 8}",
+                           flink_format.completed_checkpoint(4, self.uri(checkpoint), self.clock.now_ms(), True))
+        self.clock.advance(wall=8 * DAY)
+        result = self.holdfast("gc", "purge", run)
+        self.check(result.code == 5 and "gc run --ha-folder" in result.output, "the purge did not name the remedy")
+        self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--sole")
+        self.check(self.holdfast("gc", "purge", run).code == 0, "the remedy does not work")
 
     def test_undo_refuses_without_the_mount_of_the_changelog(self):
         volume = f"{self.sandbox.work}/volume"

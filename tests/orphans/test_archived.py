@@ -90,7 +90,8 @@ class Archived(World):
             with self.subTest(version=version, place=each["place"], command=each["command"]):
                 self.put_after(each)
                 manifest = self.unpack(each)
-                self.cli("undo", each["id"], *self.reach(each["place"]), "--yes")
+                # The restored pointers still have the recorded directory, which does not exist here.
+                self.cli("undo", each["id"], *self.reach(each["place"]), "--yes", code=8 if each["command"] == "clean-up" else 0)
                 self.assertEqual(self.objects(each["place"]), each["before"])
                 for file in manifest["files"]:
                     if "kept_as" in file and each["command"] == "clean-up":  # a repair removes none

@@ -222,7 +222,7 @@ class Cleaning(OnKubernetes):
         (self.scratch / "ha").rename(self.scratch / "away")
         done = self.json("clean", "my-app", "--wait", "--yes")
         self.assertEqual((done["objects"], done["files"]), (2, 0))
-        self.run_cli("undo", done["archive"], "--yes")
+        self.assertIn(messages.JOB_NOT_CHECKED, self.run_cli("undo", done["archive"], "--yes", code=8))
         self.assertEqual(len(self.maps()), 3)
 
     def test_what_may_not_be_deleted_is_found_before_anything_goes(self):
