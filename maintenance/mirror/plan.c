@@ -158,6 +158,15 @@ static enum hf_status add_present(struct planning *p, const struct hf_mirror_fil
     return ranges_add(&p->present, range, key);
 }
 
+/* Only the newest restore point is verified before a copy. */
+static bool is_replaced_unchecked(const struct hf_mirror_series *s,
+                                  const struct hf_mirror_file *file,
+                                  const struct hf_mirror_point *point)
+{
+    return s->storage->ops->flat && point->is_visible && point != hf_mirror_series_newest(s) &&
+           file->modified_ms > point->published_ms;
+}
+
 /* A file that no restore point has is never used again, because a cleanup may be deleting it. The
  * newest restore point that has a file is the least likely to be deleted soon. */
 static enum hf_status list_present(struct planning *p)
@@ -172,7 +181,8 @@ static enum hf_status list_present(struct planning *p)
                (s->points[i - 1].record == NULL || !hf_mirror_point_has(&s->points[i - 1], k)))
             i--;
         if (i > 0 && strncmp(file->name, "files/", 6) == 0 && !file->is_directory &&
-            !file->is_unusable && (!file->is_claimed || HF_MUTANT(mirror_reuses_claimed_files)))
+            !is_replaced_unchecked(s, file, &s->points[i - 1]) && !file->is_unusable &&
+            (!file->is_claimed || HF_MUTANT(mirror_reuses_claimed_files)))
             status = add_present(p, file, &s->points[i - 1]);
     }
     ranges_sort(&p->present);
