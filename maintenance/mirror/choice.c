@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "base/text.h"
+#include "gc/newest.h"
 #include "loop/clock.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/verify/selection.h"
@@ -73,14 +74,23 @@ static void find_rival(struct hf_mirror_choice *choice, const json_t *found, siz
     struct hf_mirror_checkpoint each;
 
     for (size_t i = chosen + 1; i < json_array_size(found); i++) {
-        if (take_candidate(choice, json_array_get(found, i), &each) &&
-            each.completed_ms > latest.completed_ms)
+        if (!take_candidate(choice, json_array_get(found, i), &each))
+            continue;
+        if (each.completed_ms > latest.completed_ms)
             latest = each;
+        if (choice->higher.uri[0] == '\0' && hf_json_int(json_array_get(found, i), "id") >
+                                                 hf_json_int(json_array_get(found, chosen), "id"))
+            choice->higher = each;
     }
     if (choice->is_daemon)
         *newest = latest;
     if (latest.completed_ms > newest->completed_ms)
         choice->rival = latest;
+    else if (!choice->is_daemon && choice->higher.uri[0] == '\0' &&
+             chosen + 1 < json_array_size(found) &&
+             take_candidate(choice, json_array_get(found, chosen + 1), &each) &&
+             each.completed_ms + HF_NEWEST_SAME_TIME_MS >= newest->completed_ms)
+        choice->rival = each;
     choice->listed = json_array_size(found);
 }
 
@@ -90,6 +100,19 @@ static struct hf_listed_checkpoint listed(const struct hf_mirror_checkpoint *c)
 
     (void)hf_gc_chk_parse(HF_BYTES_OF_STRING(hf_location_name(c->uri)), &out.id);
     return out;
+}
+
+void hf_mirror_weigh_higher(struct hf_mirror_choice *choice, struct hf_files_by_uri *source,
+                            struct hf_mirror_checkpoint *chosen)
+{
+    if (choice->is_daemon || choice->higher.uri[0] == '\0' || choice->rival.uri[0] != '\0')
+        return;
+    const struct hf_checkpoint_pair pair = {
+        hf_text_or(choice->job->id, ""), listed(&choice->higher), listed(chosen), choice->listed};
+    if (hf_lineage_order(source, &pair) != HF_NEWER_IS_UNKNOWN)
+        return;
+    choice->rival = *chosen;
+    *chosen = choice->higher;
 }
 
 enum hf_newer hf_mirror_weigh_rival(const struct hf_mirror_choice *choice,
@@ -103,7 +126,8 @@ enum hf_newer hf_mirror_weigh_rival(const struct hf_mirror_choice *choice,
 
     if (newer == HF_NEWER_IS_UNKNOWN)
         hf_error_set(doubt, HF_CONFLICT,
-                     "%.200s has a lower ID but a slightly newer _metadata, so it is mirrored too. "
+                     "%.200s has a lower ID but a _metadata that is not clearly older, so it is "
+                     "mirrored too. "
                      "If the job was started again, it is the newest checkpoint",
                      choice->rival.uri);
     return newer;
@@ -118,7 +142,7 @@ enum hf_status hf_mirror_choose(struct hf_mirror_choice *choice, struct hf_files
     const json_t *entry;
     size_t i;
 
-    choice->rival.uri[0] = '\0';
+    choice->rival.uri[0] = choice->higher.uri[0] = '\0';
     const enum hf_status status = hf_checkpoints_in(source, directory, "chk-", found, err);
     if (status != HF_OK)
         return hf_error_wrap(err, status, "cannot list %.300s", directory);

@@ -1,7 +1,7 @@
 /* maintenance/mirror/choice.h: which checkpoint of a job's directory the mirror copies.
  *
  * Among close times, the shared order prefers the higher ID (gc/newest.h). A lower ID that was written
- * later is then either of a job that was started again, or of a directory that is being copied. If their
+ * later, or at about the same time, is then either of a job that was started again, or of a directory that is being copied. If their
  * files do not show which, a command also copies that checkpoint, the rival. The daemon knows that the job
  * has written the directory, and uses the time alone. */
 #ifndef HF_MAINTENANCE_MIRROR_CHOICE_H
@@ -19,6 +19,8 @@ struct hf_mirror_choice {
 
     /* Of the last listing. Its URI is "" if there is none. */
     struct hf_mirror_checkpoint rival;
+    /* The latest checkpoint with a higher ID than the chosen one, or "". */
+    struct hf_mirror_checkpoint higher;
     size_t listed;
     /* When the latest checkpoint was written that one with a time in the future hides. */
     uint64_t hidden_ms;
@@ -33,6 +35,10 @@ HF_MUST_USE enum hf_status hf_mirror_choose(struct hf_mirror_choice *choice,
                                             struct hf_files_by_uri *source,
                                             struct hf_mirror_checkpoint *out,
                                             struct hf_error *doubt, struct hf_error *err);
+/* After a slow copy of a directory, the higher ID may be the newest although it is dated much earlier. In
+ * that case it replaces `chosen`, which becomes the rival. This reads both, so call it only before a copy. */
+void hf_mirror_weigh_higher(struct hf_mirror_choice *choice, struct hf_files_by_uri *source,
+                            struct hf_mirror_checkpoint *chosen);
 /* Compares the rival with the chosen checkpoint. This reads both, so call it only before a copy. */
 enum hf_newer hf_mirror_weigh_rival(const struct hf_mirror_choice *choice,
                                     struct hf_files_by_uri *source,

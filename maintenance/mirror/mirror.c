@@ -542,7 +542,8 @@ static enum hf_status copy_metadata(struct run *r, const struct hf_mirror_checkp
     if (status == HF_OK && record == NULL)
         status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
     if (status == HF_OK && r->rank_ms != 0) {
-        json_object_set(record, "written_ms", json_object_get(record, "completed_ms"));
+        const uint64_t written_ms = c->completed_ms > r->rank_ms ? c->completed_ms : r->rank_ms + 1;
+        json_object_set_new(record, "written_ms", json_integer((json_int_t)written_ms));
         json_object_set_new(record, "completed_ms", json_integer((json_int_t)r->rank_ms));
     }
     if (status == HF_OK && !is_covered(&r->series, record))
@@ -692,6 +693,8 @@ static bool step(struct run *r, struct progress *p)
     identify_round(r, &c, identity);
     p->is_settled = p->newest.uri[0] == '\0' && is_settled(r->state, identity);
     const bool is_tried = !p->is_settled && !hf_mirror_has_failed(&r->choice, &c);
+    if (is_tried && job->acquire == NULL)
+        hf_mirror_weigh_higher(&r->choice, &r->mirror->source, &c);
     if (is_tried)
         status = goes_on(r, 0) ? copy_checkpoint(r, &c, &err)
                                : hf_error_set(&err, HF_CANCELED, "canceled");

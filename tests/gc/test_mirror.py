@@ -8,6 +8,7 @@ import struct
 import subprocess
 import sys
 import time
+import uuid
 from pathlib import Path
 
 from tests.deletion import flink_format, mirror_format
@@ -102,6 +103,30 @@ class Mirrors(Base):
             self.mirror("--keep", "1")
         code, output, _ = self.run_cli("restore-advice", "--folder", self.to, "-o", "json")
         self.assertEqual((self.numbers(), json.loads(output)["jobs"][0]["restore"]["from"]["id"], code), ([19, 20], 20, 8))
+
+    def test_a_slow_copy_of_a_directory_keeps_both_checkpoints(self):
+        """The higher ID arrived first, and the shared file last."""
+        shared = self.dir / JOB / "shared" / str(uuid.uuid4())
+        shared.parent.mkdir(parents=True)
+        shared.write_bytes(shared.name.encode())
+        for number, seconds_ago in (10, 300), (9, 200):
+            self.dated(number, seconds_ago)
+            path = self.dir / JOB / f"chk-{number}" / "_metadata"
+            path.write_bytes(flink_format.metadata(number, f"file:{shared}", [f"file:{shared}"]))
+            os.utime(path, (time.time() - seconds_ago,) * 2)
+        for _ in range(2):
+            self.mirror("--keep", "1")
+            self.assertEqual(sorted(self.numbers()), [9, 10])
+        self.assertEqual([self.run_cli("restore-advice", "--folder", folder)[0] for folder in (self.dir / JOB, self.to)], [8, 8])
+
+    def test_a_quick_copy_of_two_runs_keeps_both_checkpoints(self):
+        for number in 2, 50:
+            self.dated(number, 0)
+            path = self.dir / JOB / f"chk-{number}" / "_metadata"
+            path.write_bytes(metadata(number).replace(str(uuid.UUID(int=1)).encode(), str(uuid.uuid4()).encode()))  # the backend's ID
+            os.utime(path, (1_700_000_000 + number / 1000,) * 2)
+        self.mirror("--keep", "1")
+        self.assertEqual([self.run_cli("restore-advice", "--folder", folder)[0] for folder in (self.dir / JOB, self.to)], [8, 8])
 
     def test_the_next_id_replaces_a_corrupt_checkpoint_of_a_copied_directory(self):
         self.dated(3, 60)
