@@ -8,6 +8,20 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Between the clocks of the source's storage and the mirror's. */
+enum { CLOCK_SKEW_MS = 60 * 60 * 1000 };
+
+static void on_unread(void *arg, uint64_t modified_ms, const struct hf_error *why)
+{
+    struct hf_mirror_search *search = arg;
+    const uint64_t ms = modified_ms != 0 ? modified_ms : hf_clock_wall_ms();
+
+    if (ms < search->unread_ms)
+        return;
+    search->unread_ms = ms;
+    search->unread = *why;
+}
+
 static void search_release(struct hf_mirror_search *search)
 {
     hf_stored_roots_free(search->stored);
@@ -24,7 +38,9 @@ static enum hf_status search_begin(struct hf_mirror_claimants *c, struct hf_mirr
                                                         .cache = c->cache,
                                                         .has_no_misplaced_files = true,
                                                         .registrations = c->registrations,
-                                                        .is_shared = true});
+                                                        .is_shared = true,
+                                                        .on_unread = on_unread,
+                                                        .arg = search});
     enum hf_status status = search->stored != NULL
                                 ? c->roots->load(c->roots->arg, &roots, err)
                                 : hf_error_set(err, HF_NO_MEMORY, "out of memory");
@@ -81,15 +97,31 @@ static enum hf_status check_starting_jobs(const struct hf_stored_roots *stored,
                 err, HF_UNAVAILABLE,
                 "a job of the cluster %.60s was restored from the expired restore point %.64s, and "
                 "may use its files. If that cluster no longer exists, delete its HA files with "
-                "`holdfast gc run --ha-folder DIR --ended-cluster %.60s`",
+                "`holdfast gc run --ha-folder DIR --ended-cluster %.60s` and an HA source, such as "
+                "--holdfast",
                 json_string_value(cluster), name, json_string_value(cluster));
     }
     return HF_OK;
 }
 
+/* If the directory of a namespace is a symbolic link, jobs may be beside the mirror or the link's target. */
+static enum hf_status search_around_link(const struct hf_mirror_claimants *c,
+                                         struct hf_stored_roots *stored,
+                                         const struct hf_mirror_series *series,
+                                         struct hf_error *err)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = hf_stored_roots_search(stored, c->mirror, HF_STORED_JOBS, err);
+
+    if (status != HF_OK || !series->storage->ops->resolve(series->storage, series->path, parent))
+        return status;
+    hf_location_parent(parent, parent);
+    return hf_stored_roots_search(stored, parent, HF_STORED_JOBS, err);
+}
+
 enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants *c,
                                           const struct hf_mirror_series *series,
-                                          const char *directory, struct hf_stored_roots **out,
+                                          const char *directory, struct hf_mirror_search **out,
                                           struct hf_error *err)
 {
     struct hf_mirror_search *search = search_of(c, directory);
@@ -97,8 +129,29 @@ enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants *c,
 
     if (status == HF_OK)
         status = hf_stored_roots_search(search->stored, directory, HF_STORED_JOB, err);
-    *out = search->stored;
+    if (status == HF_OK && hf_uri_local_path(c->mirror) != NULL)
+        status = search_around_link(c, search->stored, series, err);
+    *out = search;
     return status == HF_OK ? check_starting_jobs(search->stored, series, err) : status;
+}
+
+/* A checkpoint cannot reference a file that was copied later. Another team's archived checkpoints therefore
+ * do not stop the cleanup. */
+struct hf_need hf_mirror_search_find(const struct hf_mirror_search *search,
+                                     const struct hf_mirror_series *series, const char *name)
+{
+    static const struct hf_root unread = {
+        .uri = "", .source = HF_SOURCE_STORAGE, .cluster = "", .job = ""};
+    const struct hf_mirror_file *file = hf_mirror_series_file(series, name);
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (file == NULL || hf_gc_path_in(path, NULL, series->path, name) != HF_OK)
+        return (struct hf_need){HF_NEED_UNKNOWN, NULL, "the path of a file is too long"};
+    const struct hf_need need = hf_stored_roots_find(search->stored, series->uri, path, NULL);
+    return need.kind == HF_NOT_NEEDED && search->unread_ms != 0 &&
+                   file->modified_ms <= search->unread_ms + CLOCK_SKEW_MS
+               ? (struct hf_need){HF_NEED_UNKNOWN, &unread, search->unread.text}
+               : need;
 }
 
 void hf_mirror_claimants_release(struct hf_mirror_claimants *c)

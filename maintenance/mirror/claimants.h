@@ -15,12 +15,16 @@ struct hf_mirror_claimants {
     struct hf_registrations registrations;
     struct hf_files_by_uri *storages;
     struct hf_reference_cache *cache;
+    const char *mirror; /* its URI */
 
     /* Private. Each storage has its own search, so that its failures keep no files of other jobs. */
     struct hf_mirror_search {
         struct hf_stored_roots *stored;
         char storage[320];
         uint64_t began_ms;
+        /* The latest checkpoint that could not be read, such as an archived one. */
+        uint64_t unread_ms;
+        struct hf_error unread;
     } searches[HF_MIRROR_CLAIMANTS_STORAGES];
 };
 
@@ -30,8 +34,11 @@ struct hf_mirror_claimants {
 HF_MUST_USE enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants *claimants,
                                                       const struct hf_mirror_series *series,
                                                       const char *directory,
-                                                      struct hf_stored_roots **out,
+                                                      struct hf_mirror_search **out,
                                                       struct hf_error *err);
+/* The result is valid until the next search. */
+struct hf_need hf_mirror_search_find(const struct hf_mirror_search *search,
+                                     const struct hf_mirror_series *series, const char *name);
 void hf_mirror_claimants_release(struct hf_mirror_claimants *claimants);
 
 #endif

@@ -218,25 +218,21 @@ static enum hf_status on_name(void *arg, const struct hf_gc_entry *entry)
 }
 
 /* Removes the shared files that a job on the source's storage uses, or may use, from `garbage`. */
-static enum hf_status spare_claimed(struct cleaning *c, struct hf_mirror_garbage *garbage,
-                                    size_t *count, struct hf_error *err)
+static void spare_claimed(struct cleaning *c, struct hf_mirror_garbage *garbage, size_t *count)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_stored_roots *stored = NULL;
+    struct hf_mirror_search *search = NULL;
     struct hf_error why = {0};
     size_t kept = 0;
 
     for (size_t i = 0; i < *count; i++) {
         struct hf_need need = {HF_NOT_NEEDED, NULL, ""};
         if (garbage[i].has_had_grace && !HF_MUTANT(mirror_ignores_source_storage)) {
-            if (stored == NULL && why.status == HF_OK)
+            if (search == NULL)
                 why.status = hf_mirror_claimants_search(c->claimants, c->series, c->directory,
-                                                        &stored, &why);
+                                                        &search, &why);
             if (why.status != HF_OK)
                 continue;
-            if (hf_gc_path_in(path, err, c->series->path, garbage[i].name) != HF_OK)
-                return err->status;
-            need = hf_stored_roots_find(stored, c->series->uri, path, NULL);
+            need = hf_mirror_search_find(search, c->series, garbage[i].name);
         }
         if (need.kind == HF_NEED_UNKNOWN)
             on_unknown(c, &need);
@@ -246,7 +242,6 @@ static enum hf_status spare_claimed(struct cleaning *c, struct hf_mirror_garbage
     if (why.status != HF_OK)
         hf_mirror_teams_explain_search(c->teams, &why, &c->work->cleanup);
     *count = kept;
-    return HF_OK;
 }
 
 static enum hf_status delete_garbage(struct cleaning *c, struct hf_mirror_garbage *garbage,
@@ -262,7 +257,7 @@ static enum hf_status delete_garbage(struct cleaning *c, struct hf_mirror_garbag
         return status == HF_EXISTS ? HF_OK : status;
     status = hf_mirror_grace_apply(s, c->deleter->recheck.dry_run, garbage, &count, err);
     if (status == HF_OK)
-        status = spare_claimed(c, garbage, &count, err);
+        spare_claimed(c, garbage, &count);
     if (status != HF_OK || count == 0)
         return status;
     status = hf_mirror_delete_files(c->deleter, s->path, garbage, count, on_unknown, c, err);

@@ -142,7 +142,8 @@ enum hf_status hf_mirror_open(const struct hf_mirror_options *options, struct hf
     m->claimants = (struct hf_mirror_claimants){.roots = &m->teams.all,
                                                 .registrations = options->registrations,
                                                 .storages = &m->others,
-                                                .cache = m->cache};
+                                                .cache = m->cache,
+                                                .mirror = m->canonical};
     *out = m;
     m = NULL;
     return HF_OK;

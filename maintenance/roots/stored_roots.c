@@ -458,7 +458,7 @@ const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const 
 
 json_t *hf_stored_roots_retained(const struct hf_stored_roots *stored)
 {
-    return stored->retained;
+    return stored->unread.status == HF_OK ? stored->retained : stored->pointed;
 }
 
 const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stored,

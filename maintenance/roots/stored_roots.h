@@ -27,6 +27,9 @@ struct hf_stored_options {
     struct hf_registrations registrations;
     /* The instance serves the sweeps of several jobs. */
     bool is_shared;
+    /* May be NULL. It takes over a `_metadata` that the storage fails to return for another reason than a
+     * missing permission, which then neither fails a search nor makes files unknown. */
+    void (*on_unread)(void *arg, uint64_t modified_ms, const struct hf_error *why);
 };
 
 /* NULL: no memory. */
@@ -124,7 +127,8 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
                                         bool counts_objects);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
-/* {path: cluster ID} of the checkpoints that such clusters retain. It is borrowed. */
+/* {path: cluster ID} of the checkpoints that such clusters retain. If an HA file was not read, it also has
+ * the restore paths of their job graphs. It is borrowed. */
 json_t *hf_stored_roots_retained(const struct hf_stored_roots *stored);
 /* Why a directory that a note for this job leads to was not read. NULL: all were. */
 const char *hf_stored_roots_unfollowed(const struct hf_stored_roots *stored, const char *job);

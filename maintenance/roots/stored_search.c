@@ -142,6 +142,12 @@ static enum hf_status on_checkpoint(void *arg, const char *folder,
     char uri[HF_GC_FILES_PATH_MAX];
 
     enum hf_status status = hf_stored_read(s->stored, one, err);
+    if (status == HF_UNAVAILABLE && s->stored->options.on_unread != NULL &&
+        !hf_storage_is_denial(err)) {
+        s->stored->options.on_unread(s->stored->options.arg, checkpoint->modified_ms, err);
+        *err = (struct hf_error){0};
+        return HF_OK;
+    }
     if (status != HF_CORRUPT && status != HF_INVALID && status != HF_FOREIGN)
         return status;
     if (!hf_stored_uri(s->uri, folder, uri) ||

@@ -405,6 +405,33 @@ class JobsFromMirrors(MirrorScenario):
             self.assert_intact(restored)
             self.assert_deleted(unused)
 
+    def test_a_restored_job_with_a_corrupt_ha_file_keeps_its_files(self):
+        shared = self.state_of(point := self.mirrored(1, self.shared()))[1]
+        self.has_grace_period = True
+        self.mirrored(2)
+        self.kubernetes.add("standby", JOB_B, GRAPH, flink_format.job_graph("standby", claims=self.uri(point)), "0123456789aa")
+        self.kubernetes.add("standby", JOB_B, 1, flink_format.completed_checkpoint(1, self.uri(point), self.clock.now_ms(), True)[:-20], "0123456789ab")
+        self.clock.advance(wall=HOUR)
+        self.complete(3)
+        self.check(self.holdfast(*self.line()).code == 8, "the kept files were not reported")
+        self.assert_exist(shared)
+
+    def test_a_job_beside_the_mirror_keeps_the_files_of_a_linked_namespace(self):
+        work = Path(self.sandbox.work)
+        self.to = f"{work}/site/mirror"
+        Path(self.to).mkdir(parents=True)
+        (work / "volume/deep/prod").mkdir(parents=True)
+        Path(self.to, "prod").symlink_to(work / "volume/deep/prod")
+        for number in 1, 2, 3:
+            self.clock.advance(wall=HOUR)
+            self.checkpoint(self.job, number, [self.shared()])
+            self.prepare("checkpoints", "mirror", self.cp1, self.to, "--keep", "1", "--cluster-id", "prod/a")
+            if number == 1:
+                used = flink_format.referenced_files(next((work / "volume").rglob("_metadata")).read_bytes())[1]
+                (restored := work / f"site/checkpoints/{JOB_B}/chk-2").mkdir(parents=True)
+                (restored / "_metadata").write_bytes(flink_format.metadata(2, used, [used]))
+        self.check(os.path.exists(used.removeprefix("file:")), "the used file was deleted")
+
     def test_the_daemon_keeps_the_files_that_an_unknown_job_on_the_source_storage_references(self):
         self.to = f"{self.sandbox.work}/volume/mirror"
         self.sandbox.reset({"mirror.target": self.to, "mirror.keep": "1"}, True)

@@ -157,6 +157,34 @@ def test_the_daemon_does_not_reuse_an_object_that_was_replaced_with_zeros(site):
     assert key.encode() not in newest
 
 
+def test_a_replaced_object_of_an_older_restore_point_is_not_reused(site):
+    job = f"s3://flink/checkpoints/{uuid.uuid4().hex}"
+    shared = site.state_file(f"{job}/shared")
+    for number, files in (1, [shared]), (2, []), (3, [shared]):
+        key = replace_with_zeros(site, shared) if number == 3 else ""
+        site.checkpoint(job, number, files)
+        assert cli("checkpoints", "mirror", job, "s3://backup/mirror", "--config", settings_file(site))[0] == 0
+    newest, = (data for name, data in list(site.s3.objects.items()) if re.search("point-[^-]*-3-.*/_metadata$", name))
+    assert key.encode() not in newest
+
+
+@pytest.mark.parametrize("days_old", [0, 30])
+def test_an_archived_checkpoint_on_the_source_keeps_only_older_files(site, days_old):
+    job = f"s3://flink/a/checkpoints/{uuid.uuid4().hex}"
+    site.s3.objects.clock = lambda: time.time() - days_old * 86400
+    archived = site.checkpoint(f"s3://flink/b/checkpoints/{uuid.uuid4().hex}", 1).removeprefix("s3:/") + "/_metadata"
+    site.s3.objects.clock = time.time
+    site.s3.server.before_request = lambda request: fake_s3.error(403, "InvalidObjectState") if request.method == "GET" and request.path == archived else None
+    shared = site.state_file(f"{job}/shared")
+    for number in 1, 2:
+        for note, data in mirror_format.expired_notes(list(site.s3.objects)).items():
+            site.s3.objects[note] = data
+        site.checkpoint(job, number, [shared] * (number == 1))
+        code, text = cli("checkpoints", "mirror", job, "s3://backup/mirror", "--keep", "1", "--config", settings_file(site))
+    is_kept = any(key.startswith("backup/") and key.endswith(Path(shared).name) for key in site.s3.objects)
+    assert (code, is_kept) == ((0, False) if days_old else (8, True)), text
+
+
 def test_a_job_that_is_restored_while_its_restore_point_expires_keeps_the_files(site):
     original, restored = (f"s3://flink/checkpoints/{digit * 32}" for digit in "12")
     mirror = "checkpoints", "mirror", "s3://flink/checkpoints", "s3://backup/mirror", "--keep", "1", "--config", settings_file(site)
