@@ -5,6 +5,7 @@
 
 #include "backends/common/json_buf.h"
 #include "maintenance/sweep/target_roots.h"
+#include "maintenance/sweep/unlisted.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -137,51 +138,6 @@ enum hf_status hf_gc_declare_ended(struct hf_gc_target *target, struct hf_error 
     return HF_OK;
 }
 
-/* For take_unlisted, while it lists the folder. */
-struct unlisted {
-    struct hf_gc_target *target;
-    struct hf_error *err;
-};
-
-/* Discards chk-N if it is complete, older than the newest listed checkpoint, old enough, and not
- * needed by any root. */
-static enum hf_status on_unlisted(void *arg, const struct hf_gc_entry *entry)
-{
-    struct unlisted *unlisted = arg;
-    struct hf_gc_target *t = unlisted->target;
-    const struct hf_gc_settings *s = &t->sweep.settings;
-    char path[HF_GC_FILES_PATH_MAX + 64];
-    struct hf_gc_entry metadata;
-    uint64_t id;
-
-    if (entry->kind != HF_GC_DIRECTORY || !hf_gc_chk_parse(HF_BYTES_OF_STRING(entry->path), &id) ||
-        id >= t->newest_listed)
-        return HF_OK;
-    snprintf(path, sizeof path, "%s/%s/_metadata", t->roots[0], entry->path);
-    enum hf_status status =
-        t->sweep.files->ops->stat(t->sweep.files, path, &metadata, unlisted->err);
-    if (status != HF_OK || metadata.modified_ms + s->min_age_ms > s->begun_ms)
-        return status == HF_NOT_FOUND ? HF_OK : status;
-    hf_gc_path_in(path, NULL, t->uri, entry->path);
-    struct hf_gc_discard discard = {.uri = path, .written_by_ms = s->begun_ms - s->min_age_ms};
-    return hf_gc_target_add_discard(t, &discard, unlisted->err);
-}
-
-/* A complete checkpoint that no source lists may be that of a JobManager that was killed before the
- * acknowledgement, or one that a user has retained from an earlier run of the job. Both look the same,
- * so only the user can order its deletion. */
-static enum hf_status take_unlisted(struct hf_gc_target *target, struct hf_error *err)
-{
-    struct unlisted unlisted = {target, err};
-
-    if (!target->managed || target->sweep.settings.state != HF_GC_RUNNING ||
-        target->newest_listed == 0)
-        return hf_error_set(err, HF_INVALID,
-                            "--unlisted requires a running job whose checkpoints the daemon lists");
-    return target->sweep.files->ops->list(target->sweep.files, target->roots[0], false, on_unlisted,
-                                          &unlisted, err);
-}
-
 /* ---------------------------------------------------------------------------- the target */
 
 struct hf_gc_target *hf_gc_request_target(const struct hf_gc_request *request,
@@ -201,7 +157,7 @@ struct hf_gc_target *hf_gc_request_target(const struct hf_gc_request *request,
     if (status == HF_OK && request->is_ended)
         status = hf_gc_declare_ended(target, err);
     if (status == HF_OK && request->discards_unlisted)
-        status = take_unlisted(target, err);
+        status = hf_gc_discard_unlisted(target, err);
     if (status == HF_OK)
         status = hf_gc_target_ready(target, err);
     if (status == HF_OK)

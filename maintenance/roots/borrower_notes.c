@@ -12,13 +12,19 @@
 
 /* ---------------------------------------------------------------------------- loans */
 
+/* A note with any other text could not be followed, and would keep the lender's files forever. */
+static bool is_followable(const char *borrower)
+{
+    return borrower[0] == '/' || hf_uri_is_remote(borrower);
+}
+
 /* A job's changelog is in a directory of its own, with the job's name. */
 bool hf_loan_set_add(json_t *loans, const char *borrower, const char *file)
 {
     char lender[HF_GC_FILES_PATH_MAX];
     size_t at = strlen(file);
 
-    if (loans == NULL || !hf_gc_path_job(HF_BYTES_OF_STRING(file), &at))
+    if (loans == NULL || !is_followable(borrower) || !hf_gc_path_job(HF_BYTES_OF_STRING(file), &at))
         return true;
     snprintf(lender, sizeof lender, "%.*s", (int)(at + HF_GC_JOB_SIZE), file);
     const bool is_neighbour =
@@ -229,7 +235,7 @@ static enum hf_status read_note(struct hf_gc_files *files, const char *directory
     if (status == HF_NOT_FOUND)
         return HF_OK;
     if (status != HF_OK || !hf_bytes_text(hf_buf_bytes(&content), text, sizeof text) ||
-        (text[0] != '/' && !hf_uri_is_remote(text)))
+        !is_followable(text))
         text[0] = '\0';
     if (strlen(name) > HF_GC_JOB_SIZE)
         memcpy(job, name, HF_GC_JOB_SIZE);

@@ -11,8 +11,8 @@
 
 #include <jansson.h>
 
-/* Both are results of hf_location_spell. Ignores a `file` that is in no job's directory. `loans` may
- * be NULL. False: no memory. */
+/* Both are results of hf_location_spell. Ignores a `file` that is in no job's directory, and a
+ * `borrower` that is no absolute path or URI. `loans` may be NULL. False: no memory. */
 HF_MUST_USE bool hf_loan_set_add(json_t *loans, const char *borrower, const char *file);
 
 /* Writes a note for each lender at or below the directory `uri`, which is `path` on `files`, and

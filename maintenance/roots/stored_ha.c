@@ -1,6 +1,7 @@
 /* A file in high-availability.storageDir is explained if a source shows its cluster running with that
  * directory, lists its job in that cluster, or points to the file. Any other file may belong to an HA
- * service that was not named, so it keeps its job and the checkpoint that it points to. */
+ * service that was not named, so it keeps its job, the checkpoint that it points to, and the files
+ * that this checkpoint borrows. */
 #include "maintenance/roots/stored_parts.h"
 
 #include "base/memory.h"
@@ -9,6 +10,7 @@
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
 #include "gc/sweep/storage_dir.h"
+#include "maintenance/roots/root_reader.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/denial.h"
 #include "maintenance/storage/file_source.h"
@@ -17,7 +19,6 @@
 #include <string.h>
 
 enum { NAME_SIZE = 256, KEY_SIZE = 3 * NAME_SIZE };
-enum { HA_FILE_SIZE_MIN = 256, JAVA_STREAM_FIRST_BYTE = 0xac };
 
 /* What the path of an HA file, or of the directory of a job's JARs or objects, shows. */
 struct ha_path {
@@ -27,6 +28,8 @@ struct ha_path {
     const char *name;
     /* The URI or path up to the cluster's name. */
     struct hf_bytes directory;
+    /* From the content: its checkpoint references files outside its job's directory. */
+    bool borrows;
 };
 
 static bool take_job(struct hf_bytes name, const char *prefix, struct ha_path *out)
@@ -198,21 +201,59 @@ static enum hf_status skip_blob(void *arg, const struct hf_blob_key *key, struct
     return HF_OK;
 }
 
-/* Adds the job's ID, and writes the checkpoint or restore path. The cache has both, each with a NUL:
- * these files have random names and never change. */
+/* The deepest directory that contains all state files of a checkpoint. */
+struct common_directory {
+    bool has_file;
+    char uri[HF_GC_FILES_PATH_MAX];
+};
+
+static enum hf_status narrow(void *arg, const struct hf_state_file *file, struct hf_error *err)
+{
+    struct common_directory *common = arg;
+    size_t size = 0;
+
+    (void)err;
+    if (!common->has_file)
+        snprintf(common->uri, sizeof common->uri, "%s", file->uri);
+    common->has_file = true;
+    while (common->uri[size] != '\0' && common->uri[size] == file->uri[size])
+        size++;
+    while (size > 0 && common->uri[size - 1] != '/')
+        size--;
+    common->uri[size] = '\0';
+    return HF_OK;
+}
+
+static bool is_outside_home(const struct common_directory *common, const char *pointer)
+{
+    char spelled[HF_GC_FILES_PATH_MAX];
+    char home[HF_GC_FILES_PATH_MAX];
+
+    if (!common->has_file)
+        return false;
+    if (pointer[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(pointer), spelled))
+        return true;
+    hf_root_home(spelled, home);
+    return !hf_location_spell(HF_BYTES_OF_STRING(common->uri), spelled) ||
+           (strcmp(spelled, home) != 0 && !hf_path_is_below(spelled, home));
+}
+
+/* Adds the job's ID and `borrows`, and writes the checkpoint or restore path. The cache has all three,
+ * because these files have random names and never change. */
 static enum hf_status read_pointer(struct hf_stored_roots *stored, const char *uri,
                                    struct ha_path *ha, char out[HF_GC_FILES_PATH_MAX],
                                    struct hf_error *err)
 {
-    struct hf_completed_file completed = {.file = NULL};
+    struct common_directory common = {.has_file = false};
+    struct hf_completed_file completed = {.file = narrow, .arg = &common};
     struct hf_graph_file graph = {.blob = skip_blob};
     struct hf_gc_ref key = hf_gc_ref_of(HF_BYTES_OF_STRING(uri));
     char texts[sizeof ha->job + HF_GC_FILES_PATH_MAX] = "";
     struct hf_file_source file;
     struct hf_bytes cached;
-    uint64_t unused;
+    uint64_t borrows;
 
-    if (!hf_reference_cache_get(stored->options.cache, key, &unused, &cached)) {
+    if (!hf_reference_cache_get(stored->options.cache, key, &borrows, &cached)) {
         enum hf_status status = hf_file_source_open(&file, stored->options.storages, uri, 0, err);
         if (status != HF_OK)
             return status;
@@ -225,8 +266,10 @@ static enum hf_status read_pointer(struct hf_stored_roots *stored, const char *u
         const char *pointer = ha->kind == JOB_GRAPH ? graph.restore_path : completed.directory;
         memcpy(texts + sizeof ha->job, pointer, strlen(pointer) + 1);
         cached = (struct hf_bytes){(const uint8_t *)texts, sizeof ha->job + strlen(pointer) + 1};
-        hf_reference_cache_put(stored->options.cache, key, 0, cached);
+        borrows = is_outside_home(&common, pointer);
+        hf_reference_cache_put(stored->options.cache, key, borrows, cached);
     }
+    ha->borrows = borrows != 0;
     if (ha->job[0] == '\0')
         memcpy(ha->job, cached.data, sizeof ha->job);
     memcpy(out, cached.data + sizeof ha->job, cached.size - sizeof ha->job);
@@ -263,6 +306,69 @@ static enum hf_status keep_snapshot(struct hf_stored_roots *stored, const char *
     return HF_OK;
 }
 
+struct borrowing {
+    struct hf_stored_roots *stored;
+    struct hf_root root;
+    char home[HF_GC_FILES_PATH_MAX];
+};
+
+static enum hf_status keep_if_borrowed(void *arg, const struct hf_state_file *file,
+                                       struct hf_error *err)
+{
+    const struct borrowing *b = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (!hf_location_spell(HF_BYTES_OF_STRING(file->uri), uri))
+        return hf_error_set(err, HF_TOO_LARGE, "a path in it is too long");
+    if (b->home[0] == '\0' || !hf_path_is_below(uri, b->home))
+        hf_reference_index_add_file(hf_stored_index(b->stored), &b->root, uri);
+    return HF_OK;
+}
+
+/* The checkpoint's directory may be outside the search, but the HA file lists the same state files. Few
+ * jobs borrow files, so a second read costs less than holding the paths of the first. */
+static void keep_borrowed_files(struct hf_stored_roots *stored, const char *uri,
+                                const char *directory, const char *cluster)
+{
+    struct borrowing b = {.stored = stored,
+                          .root = {.uri = hf_text_or(directory, uri),
+                                   .source = HF_SOURCE_STORAGE,
+                                   .cluster = cluster,
+                                   .job = ""}};
+    struct hf_completed_file completed = {.file = keep_if_borrowed, .arg = &b};
+    struct hf_file_source file;
+    struct hf_error why = {0};
+
+    if (directory[0] != '\0')
+        hf_root_home(directory, b.home);
+    enum hf_status status = hf_file_source_open(&file, stored->options.storages, uri, 0, &why);
+    if (status == HF_OK) {
+        status = hf_completed_file_read(&file.source, &completed, &why);
+        hf_file_source_close(&file);
+    }
+    why.status = status;
+    if (status != HF_OK && status != HF_NOT_FOUND)
+        hf_stored_note_failure(stored, uri, &why);
+}
+
+static bool note_pointer(struct hf_stored_roots *stored, const struct ha_path *ha,
+                         const char *directory, const char *owner)
+{
+    json_auto_t *cluster = json_string_nocheck(ha->cluster);
+
+    if (json_object_set_nocheck(stored->pointed, directory, cluster) != 0)
+        return false;
+    if (ha->kind != JOB_GRAPH)
+        return json_object_set_nocheck(stored->retained, hf_uri_parse(directory).path, cluster) ==
+               0;
+    if (owner[0] == '\0')
+        return true;
+    if (json_object_get(stored->restored, owner) == NULL)
+        json_object_set_new_nocheck(stored->restored, owner, json_object());
+    return json_object_set_new_nocheck(json_object_get(stored->restored, owner), directory,
+                                       json_true()) == 0;
+}
+
 static bool is_in_configured_root(const struct hf_stored_roots *stored, const char *uri)
 {
     const char *root;
@@ -276,22 +382,11 @@ static bool is_in_configured_root(const struct hf_stored_roots *stored, const ch
     return false;
 }
 
-/* A truncated file still begins as a Java stream or with zeros, and an overwritten one keeps its size. */
-static bool is_not_flinks(struct hf_stored_roots *stored, const char *uri)
-{
-    hf_auto_buf struct hf_buf content = HF_BUF(HA_FILE_SIZE_MIN - 1);
-    struct hf_error ignored;
-
-    return hf_files_by_uri_read(stored->options.storages, uri, &content, &ignored) == HF_OK &&
-           content.size > 0 && content.data[0] != JAVA_STREAM_FIRST_BYTE && content.data[0] != 0;
-}
-
 /* Only the content shows which job such a file belongs to. */
 static void note_unattributed(struct hf_stored_roots *stored, const struct ha_path *ha,
                               const char *uri, const struct hf_error *why)
 {
-    if (stored->unread.status != HF_OK || HF_MUTANT(stored_skips_unread_ha_files) ||
-        (why->status == HF_CORRUPT && is_not_flinks(stored, uri)))
+    if (stored->unread.status != HF_OK || HF_MUTANT(stored_skips_unread_ha_files))
         return;
     if (why->status == HF_CORRUPT)
         hf_error_set(
@@ -339,13 +434,12 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
         memcpy(ha.job, owner, sizeof owner);
     if (!is_unexplained(stored, &ha))
         return HF_OK;
+    if (ha.borrows)
+        keep_borrowed_files(stored, uri, directory, ha.cluster);
     enum hf_status status = keep_job(stored, ha.job, &ha);
     if (status != HF_OK || directory[0] == '\0')
         return status;
-    json_auto_t *cluster = json_string_nocheck(ha.cluster);
-    const char *path = hf_uri_parse(directory).path;
-    if (json_object_set_nocheck(stored->pointed, path, cluster) != 0 ||
-        (ha.kind != JOB_GRAPH && json_object_set_nocheck(stored->retained, path, cluster) != 0))
+    if (!note_pointer(stored, &ha, directory, owner))
         return HF_NO_MEMORY;
     return owner[0] != '\0' && stored->options.scope_count == 0
                ? keep_job(stored, owner, &ha)

@@ -37,9 +37,11 @@ struct hf_stored_roots {
     json_t *unexplained;
     /* The same without the checkpoint objects. */
     json_t *unexplained_by_flink;
-    /* The cluster, by the path of each checkpoint that an unexplained file points to. */
+    /* The cluster, by the URI of each checkpoint that an unexplained file points to. */
     json_t *pointed;
-    /* The same without the restore paths of job graphs. */
+    /* The restore paths of unexplained job graphs, as {job ID in the path: {URI: true}}. */
+    json_t *restored;
+    /* The same by path, and without the restore paths of job graphs. */
     json_t *retained;
     /* The cause, by the URIs of the checkpoint directory and of the job's directory. */
     json_t *corrupt;

@@ -37,12 +37,13 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->unexplained = json_object();
     stored->unexplained_by_flink = json_object();
     stored->pointed = json_object();
+    stored->restored = json_object();
     stored->retained = json_object();
     stored->corrupt = json_object();
     if (stored->unfollowed != NULL && stored->loans != NULL && stored->sums != NULL &&
         stored->known != NULL && stored->unexplained != NULL &&
         stored->unexplained_by_flink != NULL && stored->pointed != NULL &&
-        stored->retained != NULL && stored->corrupt != NULL)
+        stored->restored != NULL && stored->retained != NULL && stored->corrupt != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -68,6 +69,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->unexplained);
     json_object_clear(stored->unexplained_by_flink);
     json_object_clear(stored->pointed);
+    json_object_clear(stored->restored);
     json_object_clear(stored->retained);
     json_object_clear(stored->corrupt);
     stored->extent = (struct hf_stored_extent){.further = 0};
@@ -87,6 +89,7 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->unexplained);
     json_decref(stored->unexplained_by_flink);
     json_decref(stored->pointed);
+    json_decref(stored->restored);
     json_decref(stored->retained);
     json_decref(stored->corrupt);
     hf_free(stored);
@@ -271,6 +274,17 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
     return status == HF_OK && next != NULL ? next->handle(next->arg, handle) : status;
 }
 
+/* One HDFS can have several names. If these are two file systems, the job appends to no file in the
+ * other one, and needs only the files that it references there. */
+static bool is_own_on_other_authority(const struct parsing *p, const char *directory)
+{
+    const struct hf_uri inner = hf_uri_parse(directory);
+    const struct hf_uri home = hf_uri_parse(p->home.spelled);
+
+    return !p->counts_own_files && strcmp(inner.scheme, "hdfs") == 0 &&
+           strcmp(home.scheme, "hdfs") == 0 && is_state_directory_of(inner.path, home.path);
+}
+
 /* In a job's own directory, gc/sweep/plan.h decides which merged files are in use. */
 static enum hf_status on_merged_directory(void *arg, struct hf_bytes path, bool shared)
 {
@@ -280,7 +294,8 @@ static enum hf_status on_merged_directory(void *arg, struct hf_bytes path, bool 
 
     if (!hf_location_spell(path, uri))
         return HF_INVALID;
-    if (p->stored->options.scope_count == 0 && !is_own(p, uri)) {
+    if (p->stored->options.scope_count == 0 && !is_own(p, uri) &&
+        !is_own_on_other_authority(p, uri)) {
         p->has_foreign_files = true;
         if (p->index != NULL)
             hf_reference_index_add_tree(p->index, &p->root, uri);
@@ -447,18 +462,63 @@ json_t *hf_stored_roots_loans(const struct hf_stored_roots *stored)
     return stored->loans;
 }
 
+/* Whether the parent of `checkpoint` may be `directory`, under any of its names. */
+static bool may_be_in(const struct hf_stored_roots *stored, const char *checkpoint,
+                      const char *directory)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+    struct hf_location here = {0};
+    struct hf_location other = {0};
+
+    hf_location_parent(checkpoint, parent);
+    const bool result =
+        !hf_location_init(&here, directory) || !hf_location_init(&other, parent) ||
+        strcmp(hf_uri_parse(here.spelled).path, hf_uri_parse(other.spelled).path) == 0 ||
+        hf_location_compare(stored->options.storages, &here, &other, NULL) != HF_LOCATION_DIFFERENT;
+    hf_location_release(&here);
+    hf_location_release(&other);
+    return result;
+}
+
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint)
 {
     char spelled[HF_GC_FILES_PATH_MAX];
+    char parent[HF_GC_FILES_PATH_MAX];
+    const char *uri;
+    json_t *cluster;
 
-    return hf_location_spell(HF_BYTES_OF_STRING(checkpoint), spelled)
-               ? json_string_value(json_object_get(stored->pointed, hf_uri_parse(spelled).path))
-               : NULL;
+    if (!hf_location_spell(HF_BYTES_OF_STRING(checkpoint), spelled))
+        return NULL;
+    hf_location_parent(spelled, parent);
+    json_object_foreach(stored->pointed, uri, cluster)
+    {
+        if (strcmp(hf_location_name(uri), hf_location_name(spelled)) == 0 &&
+            may_be_in(stored, uri, parent))
+            return json_string_value(cluster);
+    }
+    return NULL;
 }
 
 json_t *hf_stored_roots_retained(const struct hf_stored_roots *stored)
 {
     return stored->unread.status == HF_OK ? stored->retained : stored->pointed;
+}
+
+bool hf_stored_roots_has_lost_restore_path(const struct hf_stored_roots *stored, const char *job,
+                                           const char *job_uri,
+                                           const struct hf_gc_checkpoints *kept)
+{
+    const char *uri;
+    json_t *unused;
+    uint64_t id;
+
+    json_object_foreach(json_object_get(stored->restored, job), uri, unused)
+    {
+        if (hf_gc_chk_parse(HF_BYTES_OF_STRING(hf_location_name(uri)), &id) &&
+            hf_gc_checkpoints_find(kept, id) == NULL && may_be_in(stored, uri, job_uri))
+            return true;
+    }
+    return false;
 }
 
 const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stored,

@@ -130,6 +130,11 @@ const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const 
 /* {path: cluster ID} of the checkpoints that such clusters retain. If an HA file was not read, it also has
  * the restore paths of their job graphs. It is borrowed. */
 json_t *hf_stored_roots_retained(const struct hf_stored_roots *stored);
+/* Whether the job graph of such a cluster has a restore path in this job's directory that is not among
+ * the `kept` checkpoints. */
+bool hf_stored_roots_has_lost_restore_path(const struct hf_stored_roots *stored, const char *job,
+                                           const char *job_uri,
+                                           const struct hf_gc_checkpoints *kept);
 /* Why a directory that a note for this job leads to was not read. NULL: all were. */
 const char *hf_stored_roots_unfollowed(const struct hf_stored_roots *stored, const char *job);
 /* The loans (borrower_notes.h) of all checkpoints that were read since hf_stored_roots_explain. The

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "base/text.h"
 #include "base/uri.h"
+#include "maintenance/inventory/tree/names.h"
 #include "maintenance/inventory/tree/storage_search.h"
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/recorded_sources.h"
@@ -60,13 +61,24 @@ static bool set_has(const struct searching *s, const struct hf_gc_refs *set, con
            hf_gc_refs_has(set, HF_BYTES_OF_STRING(uri));
 }
 
-static bool is_searched(const struct searching *s, const char *directory)
+/* Whether the walker may leave out a directory of this name, as one that has no checkpoints. */
+static bool may_be_left_out(const char *name)
+{
+    const struct hf_bytes bytes = HF_BYTES_OF_STRING(name);
+    uint64_t id;
+
+    return hf_job_part_of(bytes, &id) != HF_PART_NONE || hf_name_is_result_store(bytes) ||
+           hf_name_is_series(bytes) || strcmp(name, ".holdfast") == 0;
+}
+
+/* `is_certain`: a search from above counts only if it cannot have left the directory out. */
+static bool is_searched(const struct searching *s, const char *directory, bool is_certain)
 {
     char path[HF_GC_FILES_PATH_MAX];
 
     snprintf(path, sizeof path, "%s", directory);
     while (!set_has(s, &s->stored->searched, path)) {
-        if (!go_up(path))
+        if (!go_up(path) || (is_certain && may_be_left_out(strchr(path, '\0') + 1)))
             return false;
     }
     return true;
@@ -280,7 +292,7 @@ static void report_link(const struct searching *s, const char *path)
     struct stat st;
 
     if (files->ops->resolve(files, path, target)) {
-        if (is_searched(s, target))
+        if (is_searched(s, target, false))
             return;
         hf_error_set(&why, HF_FORBIDDEN,
                      "%.250s: the symbolic link leads to its parent directory %.150s", path,
@@ -416,7 +428,7 @@ static enum hf_status add_known(struct searching *s, const char *uri, bool is_on
         searching_init(there, s->stored, uri, files);
     /* A search from above may have left it out. */
     const bool is_doubtful = is_on_any_storage && s->stored->extent.left_out[0] != '\0';
-    const bool is_new = (is_doubtful || !is_searched(there, path)) && enters(there, path);
+    const bool is_new = (is_doubtful || !is_searched(there, path, true)) && enters(there, path);
     enum hf_status status = is_new ? add(there, path, err) : HF_OK;
     s->stored->extent.further += is_new && !there->is_given_denied;
     if (is_new && there->is_given_denied && is_on_any_storage)
@@ -573,6 +585,51 @@ static enum hf_status follow_notes(const struct searching *s, const char *job, s
 
 /* ---------------------------------------------------------------------------- the search */
 
+struct nested {
+    const char *job;
+    /* The paths of the directories, each with a NUL. */
+    struct hf_buf found;
+};
+
+/* Takes the parent of each checkpoint in a state directory, where its successors will be too. */
+static enum hf_status on_own_file(void *arg, const struct hf_gc_entry *entry)
+{
+    struct nested *nested = arg;
+    const struct hf_bytes top = {(const uint8_t *)entry->path, strcspn(entry->path, "/")};
+    char path[HF_GC_FILES_PATH_MAX];
+    uint64_t id;
+
+    if (strcmp(hf_location_name(entry->path), "_metadata") == 0 &&
+        hf_job_part_of(top, &id) >= HF_PART_STATE &&
+        hf_gc_path_in(path, NULL, nested->job, entry->path) == HF_OK && go_up(path) && go_up(path))
+        hf_buf_append(&nested->found, path, strlen(path) + 1);
+    return nested->found.failed;
+}
+
+/* The walker skips state directories, because listing all of them would cost as much as a survey. */
+static enum hf_status add_in_state_directories(struct searching *s, const char *job,
+                                               struct hf_error *err)
+{
+    struct hf_gc_files *files = s->search.files;
+    struct nested nested = {job, HF_BUF(SIZE_MAX / 2)};
+    struct hf_error why = {0};
+
+    if (!hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(job))))
+        return HF_OK;
+    enum hf_status status = files->ops->list(files, job, true, on_own_file, &nested, &why);
+    if (status == HF_NOT_FOUND)
+        status = HF_OK;
+    if (status != HF_OK)
+        hf_error_set(err, status, "%s", hf_text_or(why.text, hf_status_text(status)));
+    for (size_t at = 0; status == HF_OK && at < nested.found.size;) {
+        const char *path = (const char *)nested.found.data + at;
+        status = hf_gc_search_add(&s->search, path, true, err);
+        at += strlen(path) + 1;
+    }
+    hf_buf_release(&nested.found);
+    return status;
+}
+
 static enum hf_status add_near(struct searching *s, const char *near, enum hf_stored_start start,
                                struct hf_error *err)
 {
@@ -593,7 +650,7 @@ static bool is_covered(const struct searching *s, const char *near, enum hf_stor
 
     return start == HF_STORED_JOB && stored->extent.left_out[0] == '\0' &&
            (set_has(s, &stored->searched, near) ||
-            (hf_uri_is_remote(s->uri) && is_searched(s, near)));
+            (hf_uri_is_remote(s->uri) && is_searched(s, near, true)));
 }
 
 static enum hf_status search(struct hf_stored_roots *stored, const char *uri,
@@ -626,8 +683,10 @@ static enum hf_status search(struct hf_stored_roots *stored, const char *uri,
         }
         status = follow_notes(&s, is_job ? hf_location_name(own) : NULL, err);
     }
-    if (status != HF_OK || (is_covered(&s, near, start) && is_within(own, near)))
+    if (status != HF_OK)
         return status;
+    if (is_covered(&s, near, start) && is_within(own, near))
+        return searching_end(&s, add_in_state_directories(&s, own, err), err);
     status = start != HF_STORED_NEIGHBOURS ? take_registrations(stored, err) : HF_OK;
     if (status == HF_OK)
         status = add_near(&s, near, start, err);
@@ -637,6 +696,8 @@ static enum hf_status search(struct hf_stored_roots *stored, const char *uri,
         s.search.own = own;
         status = hf_gc_search_add(&s.search, own, true, err);
     }
+    if (status == HF_OK && start == HF_STORED_JOB)
+        status = add_in_state_directories(&s, own, err);
     /* If the job's directory is a symbolic link, other jobs are beside its target too. */
     if (status == HF_OK && is_job && !is_within(own, near) &&
         !HF_MUTANT(references_skip_jobs_beside_link_target)) {

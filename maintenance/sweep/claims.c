@@ -20,6 +20,15 @@ bool hf_claim_is_recorded(const struct hf_root *root, const char *job_uri)
     return is_same;
 }
 
+uint64_t hf_claim_idle_since(const struct hf_gc_sweep *sweep)
+{
+    const struct hf_gc_settings *s = &sweep->settings;
+
+    if (s->state == HF_GC_ENDED)
+        return UINT64_MAX;
+    return sweep->listed_count > 0 || s->now_ms < s->min_age_ms ? 0 : s->now_ms - s->min_age_ms;
+}
+
 /* ---------------------------------------------------------------------------- removals */
 
 struct reading {

@@ -30,11 +30,9 @@ struct hf_gc_needs {
     struct hf_references *sharers;
     struct hf_error sharers_error;
 
-    /* The job's own checkpoints: how many are kept, and the sum for hf_stored_roots_expect. */
-    uint64_t kept_count;
+    /* The job's own checkpoints: those that are kept, and the sum for hf_stored_roots_expect. */
+    struct hf_gc_checkpoints kept;
     uint64_t own_sum;
-    /* When the latest kept one was written. */
-    uint64_t kept_ms;
     /* The names of the directories of merged files that those use which no source lists. */
     struct hf_gc_refs unlisted_merged;
     struct hf_stored_roots *stored;
@@ -47,6 +45,7 @@ struct hf_gc_needs {
     uint64_t needed_count;
 
     /* For storage_review.h */
+    uint64_t idle_since_ms;
     bool is_unclaimed;
     bool has_recorded_claim;
     struct hf_claim_evidence claims;

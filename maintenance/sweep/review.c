@@ -18,6 +18,7 @@ void hf_gc_needs_free(struct hf_gc_needs *needs)
     hf_location_release(&needs->registered);
     hf_roots_release(&needs->unknown_copy);
     hf_gc_refs_release(&needs->unlisted_merged);
+    hf_free(needs->kept.list);
     hf_free(needs->limits);
     hf_free(needs);
 }
@@ -154,9 +155,10 @@ enum hf_status hf_gc_review_read(void *arg, const char *folder,
     if (checkpoint != NULL)
         needs->own_sum += hf_stored_checkpoint_sum(checkpoint->id);
     if (checkpoint != NULL && !is_discarded) {
-        needs->kept_count++;
-        if (needs->kept_ms < checkpoint->modified_ms)
-            needs->kept_ms = checkpoint->modified_ms;
+        const enum hf_status status = hf_gc_checkpoints_add(&needs->kept, checkpoint);
+        if (status != HF_OK)
+            return status;
+        needs->idle_since_ms = hf_claim_idle_since(&target->sweep);
         if (!hf_gc_ids_have(target->sweep.listed, target->sweep.listed_count, checkpoint->id))
             one.next = &unlisted;
     }
@@ -311,9 +313,8 @@ static enum hf_gc_reason review_on_storage(struct hf_gc_target *target, size_t r
         .job = target->sweep.settings.job,
         .state = target->sweep.settings.state,
         .is_claim_excluded = needs->is_unclaimed || needs->has_recorded_claim,
-        .has_ended = target->sweep.settings.state == HF_GC_ENDED && !target->is_declared_ended,
-        .has_checkpoint = needs->kept_count > 0,
-        .checkpoint_ms = needs->kept_ms,
+        .kept = needs->kept,
+        .idle_since_ms = needs->idle_since_ms,
         .removals = &removals,
         .store = &target->store,
         .each_file = list_again,

@@ -54,6 +54,40 @@ static bool is_claimable(const struct hf_gc_entry *entry)
            !HF_MUTANT(gc_vanished_checkpoint_is_no_claim);
 }
 
+static uint64_t latest_checkpoint_ms(const struct hf_storage_review *review)
+{
+    uint64_t latest = 0;
+
+    for (size_t i = 0; i < review->kept.count; i++) {
+        if (latest < review->kept.list[i].modified_ms)
+            latest = review->kept.list[i].modified_ms;
+    }
+    return latest;
+}
+
+static bool is_earlier(const struct hf_gc_checkpoint *one, const struct hf_gc_checkpoint *other)
+{
+    return one->modified_ms != other->modified_ms ? one->modified_ms < other->modified_ms
+                                                  : one->id < other->id;
+}
+
+/* Whether a file of this time follows a kept checkpoint whose successor is missing. Flink subsumes the
+ * oldest checkpoint first, so that successor was aborted or claimed. */
+static bool is_of_missing_checkpoint(const struct hf_storage_review *review, uint64_t modified_ms)
+{
+    const struct hf_gc_checkpoint *before = NULL;
+    const struct hf_gc_checkpoint *after = NULL;
+
+    for (size_t i = 0; i < review->kept.count; i++) {
+        const struct hf_gc_checkpoint *one = &review->kept.list[i];
+        if (one->modified_ms < modified_ms && (before == NULL || is_earlier(before, one)))
+            before = one;
+        if (one->modified_ms >= modified_ms && (after == NULL || is_earlier(one, after)))
+            after = one;
+    }
+    return before != NULL && (after == NULL || after->id != before->id + 1);
+}
+
 /* A job that uses the changelog may only have the same ID, so it is no claimant of the other files. The
  * job's own checkpoints explain the use of a file that is not later than they are. */
 static enum hf_status find_claimant(void *arg, size_t root, const struct hf_gc_entry *entry,
@@ -64,10 +98,11 @@ static enum hf_status find_claimant(void *arg, size_t root, const struct hf_gc_e
 
     if (!is_claimable(entry))
         return HF_OK;
-    const bool is_later = entry->modified_ms > review->checkpoint_ms;
+    const bool is_later = entry->modified_ms > latest_checkpoint_ms(review);
     if ((reason != HF_GC_NAMED || !is_later) && need_of(review, root, entry).kind != HF_NEEDED) {
         if (reason != HF_GC_NAMED && entry->modified_ms > claims->unreferenced_ms &&
-            hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))))
+            hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))) &&
+            is_of_missing_checkpoint(review, entry->modified_ms))
             claims->unreferenced_ms = entry->modified_ms;
         return HF_OK;
     }
@@ -78,34 +113,47 @@ static enum hf_status find_claimant(void *arg, size_t root, const struct hf_gc_e
     return HF_EXISTS;
 }
 
-/* Beside a kept checkpoint, only a file that was written after it shows that a later one is gone. That
- * one may also have been the first to reference an earlier merged or task-owned file. */
-static bool may_be_claimed(struct hf_storage_review *review, size_t root,
-                           const struct hf_gc_entry *entry)
+static const struct hf_claim_evidence *evidence_of(struct hf_storage_review *review)
 {
     struct hf_claim_evidence *claims = &review->claims;
 
+    if (claims->is_known)
+        return claims;
+    review->each_file(review->arg, find_claimant, review);
+    claims->is_known = true;
+    if (!claims->has_state_claimant && (review->kept.count == 0 || claims->unreferenced_ms > 0))
+        claims->removed = hf_removals_find(review->removals, review->files, review->store,
+                                           review->directories[0]);
+    return claims;
+}
+
+/* Beside kept checkpoints, a restore path or a file of a missing checkpoint shows that one is gone. That
+ * one may also have been the first to reference an earlier merged or task-owned file. A file can have
+ * the same time as the checkpoint before it, because a bucket records seconds. */
+static bool may_be_claimed(struct hf_storage_review *review, size_t root,
+                           const struct hf_gc_entry *entry)
+{
+    const bool has_checkpoint = review->kept.count > 0;
+
     if (review->is_claim_excluded || !is_claimable(entry))
         return false;
-    if (review->has_checkpoint &&
-        (!review->has_ended || HF_MUTANT(gc_earlier_checkpoint_excludes_claim) ||
-         (is_plain(entry) && entry->modified_ms < review->checkpoint_ms)))
+    if (has_checkpoint && (latest_checkpoint_ms(review) > review->idle_since_ms ||
+                           HF_MUTANT(gc_earlier_checkpoint_excludes_claim)))
         return false;
-    if (!claims->is_known) {
-        review->each_file(review->arg, find_claimant, review);
-        claims->is_known = true;
-        if (!claims->has_state_claimant &&
-            (!review->has_checkpoint || claims->unreferenced_ms > review->checkpoint_ms))
-            claims->removed = hf_removals_find(review->removals, review->files, review->store,
-                                               review->directories[0]);
-    }
+    const bool is_restored =
+        has_checkpoint && hf_stored_roots_has_lost_restore_path(review->stored, review->job,
+                                                                review->job_uri, &review->kept);
+    if (has_checkpoint && !is_restored && is_plain(entry) &&
+        !is_of_missing_checkpoint(review, entry->modified_ms) &&
+        !is_of_missing_checkpoint(review, entry->modified_ms + 1))
+        return false;
+    const struct hf_claim_evidence *claims = evidence_of(review);
     if (claims->has_state_claimant ||
         (claims->has_changelog_claimant && hf_is_changelog_file(root, entry->path)))
         return false;
-    if (!review->has_checkpoint)
+    if (!has_checkpoint)
         return entry->modified_ms > claims->removed.last_run_ms;
-    return claims->unreferenced_ms > review->checkpoint_ms &&
-           claims->unreferenced_ms > claims->removed.checkpoint_ms;
+    return is_restored || claims->unreferenced_ms > claims->removed.checkpoint_ms;
 }
 
 /* ---------------------------------------------------------------------------- the rules */

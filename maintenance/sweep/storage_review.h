@@ -5,7 +5,7 @@
  * 1. A checkpoint in another directory references it.
  * 2. A checkpoint that could not be read may reference it.
  * 3. HA files that no source explains show another job with this ID, which may still write it.
- * 4. The job's last checkpoint is gone, so an unknown job may have claimed it (claims.h).
+ * 4. A checkpoint that the job may have retained is gone, so an unknown job may have claimed it (claims.h).
  *
  * The caller searches the storage first. A sweep does that at its first unreferenced file, and a survey
  * once for all jobs. */
@@ -29,11 +29,10 @@ struct hf_storage_review {
     /* Rule 4 does not apply: the job's checkpoints expire, the daemon has recorded the claimant, or the
      * user states that there is none. */
     bool is_claim_excluded;
-    /* Whether the job keeps a checkpoint, and when the latest was written. */
-    bool has_checkpoint;
-    uint64_t checkpoint_ms;
-    /* The HA sources show that the job has ended. With a checkpoint, rule 4 applies only then. */
-    bool has_ended;
+    /* The checkpoints that the job keeps, in any order. */
+    struct hf_gc_checkpoints kept;
+    /* Rule 4 does not apply if one of those was written later. See hf_claim_idle_since. */
+    uint64_t idle_since_ms;
     /* For rule 4. `store` may be NULL. */
     struct hf_removals *removals;
     struct hf_gc_store *store;
@@ -46,7 +45,7 @@ struct hf_storage_review {
         bool is_known;
         bool has_state_claimant;
         bool has_changelog_claimant;
-        /* When the latest unreferenced state file was written. */
+        /* When the latest unreferenced state file of a missing checkpoint was written. */
         uint64_t unreferenced_ms;
         struct hf_removal removed;
     } claims;

@@ -2,6 +2,7 @@
  * (maintenance/sweep/storage_review.h). */
 #include "maintenance/usage/links.h"
 
+#include "base/memory.h"
 #include "base/text.h"
 #include "maintenance/sweep/storage_review.h"
 
@@ -107,17 +108,20 @@ static void review_job(struct hf_surveying *s, struct hf_surveyed *d, struct hf_
         .state = d->planned_state,
         .is_claim_excluded = (d->is.checkpoint_count > 0 && d->is.is_expired) ||
                              s->options->is_unclaimed || has_recorded_claim(s, d->is.job, uri),
-        .has_checkpoint = d->is.checkpoint_count > 0,
-        .has_ended = d->is.state == HF_SURVEY_ENDED,
+        .idle_since_ms = d->is.state == HF_SURVEY_ENDED ? UINT64_MAX : d->idle_since_ms,
         .removals = removals,
         .each_file = each_file,
         .arg = &r};
     for (size_t i = 0; i < d->is.checkpoint_count; i++) {
-        if (r.review.checkpoint_ms < d->is.checkpoints[i].modified_ms)
-            r.review.checkpoint_ms = d->is.checkpoints[i].modified_ms;
+        const struct hf_survey_checkpoint *one = &d->is.checkpoints[i];
+        if (hf_gc_checkpoints_add(
+                &r.review.kept, &(struct hf_gc_checkpoint){one->id, one->size, one->modified_ms}) !=
+            HF_OK)
+            d->is_blocked = true;
     }
     for (; r.root < HF_COUNT_OF(r.parts) && r.parts[r.root] != NULL; r.root++)
         hf_records_each(&r.parts[r.root]->records, review_file, &r);
+    hf_free(r.review.kept.list);
 }
 
 /* Below the URI, the listing has shown every `.holdfast`. */

@@ -9,6 +9,7 @@
 #include "maintenance/roots/root_index.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/files_folder.h"
+#include "maintenance/sweep/claims.h"
 #include "maintenance/sweep/review.h"
 
 #include <inttypes.h>
@@ -82,6 +83,7 @@ static enum hf_status target_fill(struct sweeping *w, struct job *job, struct hf
                            : d->is_expired         ? HF_SURVEY_HOUR_MS
                                                    : HF_SURVEY_DAY_MS;
     settings->task_owned_age_ms = 7 * settings->min_age_ms;
+    job->d->idle_since_ms = hf_claim_idle_since(&job->target->sweep);
     return status;
 }
 

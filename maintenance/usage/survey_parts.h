@@ -27,6 +27,8 @@ struct hf_surveyed {
     bool has_namesake;
     /* The state in which its plan has judged the files. */
     enum hf_gc_state planned_state;
+    /* See hf_claim_idle_since. */
+    uint64_t idle_since_ms;
     /* One of its own checkpoints could not be read. */
     bool is_blocked;
     /* The listing lacks a file of its newest checkpoint. */

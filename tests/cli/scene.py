@@ -35,7 +35,8 @@ class Scene:
         os.utime(path, (time.time() - age,) * 2)
         return path
 
-    def state(self, directory, age=30 * DAYS):
+    def state(self, directory, age=30 * DAYS + 60):
+        """By default it precedes the checkpoints, so it belongs to no later one."""
         return self.file(directory / str(uuid.uuid4()), age=age)
 
     def checkpoint(self, job_directory, number):
@@ -191,7 +192,7 @@ class Scene:
         for cluster in ("reachable", "zoo"):
             self.state(self.checkpoints / names[f"{cluster}_job"] / "shared")
         for cluster in ("orders", "legacy", "zoo", "unknown"):
-            self.ha_file(cluster, "completedCheckpoint")
+            self.ha_file(cluster, "completedCheckpoint", completed_checkpoint(1, f"file:{self.checkpoints}/{'9' * 32}/chk-1"))
 
     def archives(self):
         names = self.world.names

@@ -32,7 +32,8 @@ class OlderData(Scenario):
         return text
 
     def unpack(self, files: Mapping[str, str]) -> None:
-        for path, text in files.items():
+        """A fixture has no modification times. Each _metadata is written after the state files, as Flink writes it."""
+        for path, text in sorted(files.items(), key=lambda each: each[0].endswith("/_metadata")):
             self.storage.write(f"{self.sandbox.work}/{path}", (text if path.startswith("store/") else self.localize(text)).encode("latin-1"))
 
     def load(self, case: Mapping[str, Any], name: str, settings: Mapping[str, str] | None = None) -> None:

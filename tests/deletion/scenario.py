@@ -134,8 +134,11 @@ class Scenario(unittest.TestCase):
     # Files and jobs
 
     def state_file(self, directory: str) -> str:
+        """A shared file precedes the checkpoints that the case writes at about the same time. Advance the clock to write one of a later checkpoint."""
         name = str(uuid.uuid4())
         self.storage.write(f"{directory}/{name}", name.encode())
+        if {"shared", "taskowned", "dstl"} & set(directory.split("/")[-2:]):
+            os.utime(f"{directory}/{name}", (self.clock.now() - 30,) * 2)
         return f"{directory}/{name}"
 
     def checkpoint(self, job_directory: str, number: int, shared: Sequence[str] = (), name: str = "") -> str:

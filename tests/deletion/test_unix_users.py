@@ -260,8 +260,8 @@ class Users(Tree):
     def test_users_share_a_directory_with_the_sticky_bit(self):
         for first in (FLINK, 0):
             self.reset()
+            garbage = [self.state_file(f"{self.cp1}/{job}/shared") for job in (JOB_A, JOB_B)]
             jobs = {first: self.ended_job(), OPERATOR: self.ended_job(job=JOB_B)}
-            garbage = [self.state_file(f"{job}/shared") for job in jobs.values()]
             self.clock.advance(wall=2 * DAY)
             for user, job in jobs.items():
                 give(job, user or FLINK, user or FLINK)

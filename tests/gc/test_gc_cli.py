@@ -66,8 +66,8 @@ class Base(unittest.TestCase):
         kept.start()
         self.addCleanup(kept.stop)
 
-    def file(self, place, size=10, age=30 * DAYS, name=None, job=None):
-        """A file as Flink names them, `age` seconds old."""
+    def file(self, place, size=10, age=30 * DAYS + 60, name=None, job=None):
+        """A file as Flink names them, `age` seconds old. By default it precedes the checkpoints, so it belongs to no later one."""
         path = (job or self.job) / place / (name or str(uuid.uuid4()))
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(os.urandom(size))
@@ -155,7 +155,8 @@ class Folders(Base):
                                             self.file("chk-8"))
         theirs, foreign = self.file("taskowned"), self.file("shared", name="notes")
         before = self.tree()
-        reasons, summary = self.plan()
+        self.assertEqual(self.plan()[0][self.relative(theirs)], "MAYBE_CLAIMED")  # the young file may be of a claimed checkpoint
+        reasons, summary = self.plan("--unclaimed")
         self.assertEqual(reasons, {self.relative(path): reason for path, reason in {
             named: "NAMED", private: "NAMED", own: "NAMED", self.job / "chk-7" / "_metadata": "METADATA",
             garbage: "UNNAMED", young: "YOUNG", aborted: "ABORTED", pending: "PENDING", theirs: "UNNAMED",
@@ -163,7 +164,7 @@ class Folders(Base):
         self.assertEqual(summary["delete"], {"files": 3, "bytes": 30})
         self.assertEqual(self.tree(), before)
         self.assertFalse((self.dir / ".holdfast").exists())
-        listed = self.gc("plan", "-o", "name").split()
+        listed = self.gc("plan", "--unclaimed", "-o", "name").split()
         self.assertEqual(set(listed), {str(garbage), str(aborted), str(theirs)})
 
     def test_without_yes_nothing_goes(self):

@@ -157,7 +157,8 @@ class Neighbours:
         self._stopped = threading.Event()
         for number, offset in NEWER.items():
             directory.checkpoint(UNREFERENCED_JOB, number, time.time() + offset)
-        directory.write(f"ha/{cluster}-old/completedCheckpoint0123456789ab", b"of an earlier deployment", time.time() - 30 * 86400)
+        leftover = completed_checkpoint(1, f"{directory.uri}/checkpoints/{'9' * 32}/chk-1")
+        directory.write(f"ha/{cluster}-old/completedCheckpoint0123456789ab", leftover, time.time() - 30 * 86400)
         self._watch_files(f"checkpoints/{UNREFERENCED_JOB}", f"ha/{cluster}-old")
 
     def watch(self, what: str, read: Callable[[], object]) -> None:

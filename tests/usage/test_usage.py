@@ -19,7 +19,7 @@ EXPIRE = ("--no-ha", "--older-than", "7d")
 
 
 class Tree(Base):
-    def put(self, path, size=10, age=30 * DAYS):
+    def put(self, path, size=10, age=30 * DAYS + 60):
         place, name = os.path.split(path)
         return self.file(place, size, age, name, job=self.dir)
 

@@ -1,0 +1,193 @@
+"""Jobs that no named source lists, and whose checkpoints the search of the storage does not reach."""
+import os
+import shutil
+
+from tests.deletion import flink_format
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.sandbox import CRON
+from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob
+from tests.deletion.test_evidence import CONFLICT, JOB_C, MONTH, UNAVAILABLE, Evidence
+from tests.lib.failure import require
+
+
+class DistantClaims(Evidence):
+    def commands(self, directory):
+        """A sweep without a known end, a sweep with a declared end, a run for all jobs, and a retention that expires none."""
+        job = f"{directory}/{JOB_A}"
+        return (job,), (job, "--ended"), ("--folder", directory, "--no-ha"), ("--folder", directory, "--no-ha", *MONTH)
+
+    def collect(self, *arguments):
+        self.clock.advance(wall=2 * DAY)
+        result = self.attempt("gc", "run", *arguments, user=CRON)
+        require(result.code == 0, self.explain("the run failed"))
+        return result
+
+    def later(self, job_directory, number):
+        """Writes a checkpoint with a new shared file. Returns both."""
+        self.clock.advance(wall=HOUR)
+        shared = self.state_file(f"{job_directory}/shared")
+        return self.checkpoint(job_directory, number, [shared]), shared
+
+
+class MissingCheckpoints(DistantClaims):
+    def claim(self, numbers, claimed):
+        """Returns the claimant's checkpoint, the claimed file, and a file that precedes all checkpoints."""
+        garbage = self.state_file(f"{self.deep}/{JOB_A}/shared")
+        checkpoint, lent = [self.later(f"{self.deep}/{JOB_A}", number) for number in numbers][claimed]
+        shutil.rmtree(checkpoint)
+        return self.checkpoint(f"{self.cp2}/{JOB_B}", 9, [lent]), lent, garbage
+
+    def assert_kept_until_released(self, numbers, claimed):
+        for command in self.commands(self.deep):
+            self.reset()
+            green, lent, garbage = self.claim(numbers, claimed)
+            self.check("--unclaimed" in self.collect(*command).output, "the output names no remedy")
+            self.assert_intact(green)
+            self.assert_deleted(garbage)
+            self.collect(*command, "--unclaimed")
+            self.assert_deleted(lent)
+
+    def test_a_missing_last_checkpoint_shows_a_claim_without_a_known_end(self):
+        self.assert_kept_until_released((3, 4), 1)
+
+    def test_a_gap_between_two_checkpoints_shows_a_claim(self):
+        self.assert_kept_until_released((3, 4, 5), 1)
+
+    def test_the_last_checkpoint_of_an_earlier_run_with_the_same_id_may_be_claimed(self):
+        self.assert_kept_until_released((3, 4, 1), 1)
+
+    def test_a_file_between_consecutive_checkpoints_is_garbage(self):
+        self.later(f"{self.deep}/{JOB_A}", 3)
+        self.clock.advance(wall=HOUR)
+        garbage = self.state_file(f"{self.deep}/{JOB_A}/shared")
+        self.later(f"{self.deep}/{JOB_A}", 4)
+        self.sweep(self.deep)
+        self.assert_deleted(garbage)
+
+    def test_a_gap_is_no_claim_while_the_job_completes_checkpoints(self):
+        job = f"{self.deep}/{JOB_A}"
+        self.later(job, 3)
+        subsumed, garbage = self.later(job, 4)
+        shutil.rmtree(subsumed)
+        self.clock.advance(wall=2 * DAY)
+        self.later(job, 5)
+        self.attempt("gc", "run", job, user=CRON)
+        self.assert_deleted(garbage)
+
+
+class HaFilesOfClaimants(DistantClaims):
+    """The claimed checkpoint was the lender's oldest, so its directory shows nothing. The claimant's HA files are in the search."""
+
+    def setUp(self):
+        super().setUp()
+        self.cluster = f"{self.storage.root}/teams/a/ha/green"
+
+    def claim(self):
+        garbage = self.state_file(f"{self.deep}/{JOB_A}/shared")
+        claimed, lent = self.later(f"{self.deep}/{JOB_A}", 3)
+        self.later(f"{self.deep}/{JOB_A}", 4)
+        shutil.rmtree(claimed)
+        return claimed, self.checkpoint(f"{self.cp2}/{JOB_B}", 5, [lent]), garbage
+
+    def test_an_ha_file_keeps_the_files_that_its_checkpoint_borrows(self):
+        for name in ("completedCheckpoint0123456789ab", f"checkpoints_{JOB_B}/checkpoint-5-0123456789ab-1-0123abcd"):
+            for command in self.commands(self.deep):
+                self.reset()
+                _, green, garbage = self.claim()
+                files = [self.uri(path) for path in self.storage.checkpoint_files(green)[1:]]
+                self.storage.write(f"{self.cluster}/{name}", flink_format.completed_checkpoint(5, self.uri(green), self.clock.now_ms(), True, files=files))
+                self.collect(*command)
+                self.assert_intact(green)
+                self.assert_deleted(garbage)
+
+    def test_a_job_graph_whose_restore_path_is_gone_shows_a_claim(self):
+        for root, command in zip((self.storage.root, self.storage.link) * 2, self.commands(self.deep)):
+            self.reset()
+            claimed, green, _ = self.claim()
+            self.storage.write(f"{self.cluster}/submittedJobGraph0123456789ab", flink_format.job_graph("green", claims=self.uri(claimed.replace(self.storage.root, root))))
+            self.collect(*command)
+            self.assert_intact(green)
+
+    def test_a_short_ha_file_of_other_data_may_belong_to_any_job(self):
+        self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        for path in self.storage.snapshot(self.storage.ha_directory):
+            self.storage.write(path, b"<Error>SlowDown</Error>")
+        self.assertEqual(self.retain(self.cp1, *self.kubernetes.options, "--apply").code, UNAVAILABLE)
+        self.assert_intact(stopped)
+
+
+class NestedClaimants(DistantClaims):
+    def test_a_claimant_in_a_state_directory_of_the_lender_is_found(self):
+        for part, command in zip(("shared", "taskowned", "dstl", "shared/op_1"), self.commands(self.cp1)):
+            self.reset()
+            green = self.checkpoint(f"{self.cp1}/{JOB_A}/{part}/next/{JOB_B}", 3, [self.lender(self.cp1)])
+            self.collect(*command)
+            self.assert_intact(green)
+
+    def test_a_storage_root_in_a_directory_that_the_search_skips_is_read(self):
+        for part, command in zip(("shared", "taskowned", "dstl", "job-result-store"), self.commands(self.cp1)):
+            for top in (self.cp1, self.cp2):
+                self.reset()
+                self.checkpoint(f"{top}/{JOB_C}", 1)
+                green = self.checkpoint(f"{top}/{JOB_C}/{part}/next/{JOB_B}", 3, [self.lender(self.cp1)])
+                self.collect(*command, "--storage", f"{top}/{JOB_C}/{part}/next")
+                self.assert_intact(green)
+
+    def test_a_registered_directory_in_a_state_directory_is_read(self):
+        self.reset(in_bucket=True)
+        self.checkpoint(f"{self.cp2}/{JOB_C}", 1)
+        nested = f"{self.cp2}/{JOB_C}/shared/next"
+        PluginJob(self, "green", JOB_B, nested, submit=False)
+        green = self.checkpoint(f"{nested}/{JOB_B}", 3, [self.lender(self.cp1)])
+        self.sweep(self.cp1, "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}")
+        self.assert_intact(green)
+
+
+class Namesakes(DistantClaims):
+    def running_namesake(self, directory):
+        job = PluginJob(self, "blue", FIXED_ID, directory)
+        self.wait(2 * HOUR)
+        job.complete(6, [job.shared_file()])
+
+    def test_unlisted_keeps_a_checkpoint_that_unexplained_ha_files_point_to(self):
+        for in_bucket, root in ((False, self.storage.root), (False, self.storage.link), (True, self.storage.root)):
+            self.reset(in_bucket=in_bucket)
+            stopped, _ = self.later(f"{self.cp1}/{FIXED_ID}", 4)
+            unlisted, _ = self.later(f"{self.cp1}/{FIXED_ID}", 5)
+            self.store_job(self.kubernetes, "green", FIXED_ID, stopped.replace(self.storage.root, root))
+            self.running_namesake(self.cp1)
+            result = self.holdfast("gc", "run", "blue", FIXED_ID, "--unlisted")
+            self.check(result.code == CONFLICT and "cluster green" in result.output, "the cluster is not named")
+            self.assert_intact(stopped)
+            self.kubernetes.drop("green")
+            shutil.rmtree(f"{self.storage.ha_directory}/green")
+            self.prepare("gc", "run", "blue", FIXED_ID, "--unlisted")
+            self.assert_deleted(stopped, unlisted)
+
+    def test_unlisted_applies_only_to_the_directory_that_the_job_writes_to(self):
+        other, _ = self.later(f"{self.cp1}/{FIXED_ID}", 4)
+        self.running_namesake(self.cp2)
+        self.assertEqual(self.holdfast("gc", "run", "blue", FIXED_ID, "--job-folder", os.path.dirname(other), "--unlisted").code, CONFLICT)
+        self.assert_intact(other)
+
+
+class NotesThatLeadNowhere(DistantClaims):
+    def test_an_import_into_the_daemon_leaves_no_empty_note(self):
+        job = PluginJob(self, "green", JOB_A, self.cp1)
+        job.complete(2)
+        job.suspend()
+        self.storage.write(f"{self.cp1}/.holdfast/audit", b"")
+        self.prepare("import", "--from", "holdfast", "--to", self.kubernetes.location, "--cluster-id", "green", "--storage-dir", self.storage.ha_directory, "--move")
+        self.prepare("import", "--from", self.kubernetes.location, "--to", "holdfast", "--cluster-id", "green", "--move")
+        self.check(all(self.storage.snapshot(f"{self.cp1}/.holdfast/borrowers").values()), "a note is empty")
+
+    def test_a_job_does_not_hold_its_own_merged_files_under_another_name_of_hdfs(self):
+        self.sandbox.reset({}, in_hdfs=True)
+        job = f"{self.cp1}/{JOB_A}"
+        merged = f"{job}/shared/job_{JOB_A}_op_1"
+        used, garbage = self.state_file(merged), self.state_file(merged)
+        self.storage.write(f"{job}/chk-1/_metadata", flink_format.metadata(1, self.uri(self.state_file(f"{job}/chk-1")), [self.uri(used)], self.uri(merged)))
+        self.storage.write(f"{self.cp1}/.holdfast/borrowers/{JOB_A}.{'1' * 32}", f"hdfs://namenode:8020/cp1/{JOB_A}".encode())
+        self.sweep(self.cp1)
+        self.assert_intact(f"{job}/chk-1")
+        self.assert_deleted(garbage)
