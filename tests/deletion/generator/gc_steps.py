@@ -421,11 +421,22 @@ def _recreate_deleted_directory(world: World, output: str) -> bool:
     return True
 
 
+def _is_outside_the_search(world: World, directory: str, checkpoint: str) -> bool:
+    roots = [os.path.dirname(os.path.dirname(directory)), *(each for each in world.recorded_roots if directory.startswith(each + "/"))]
+    return not world.storage.is_remote and not any(checkpoint.startswith(root + "/") for root in roots)
+
+
 def _is_beyond_the_search(world: World, directory: str, need: Need) -> bool:
     """--unclaimed releases the files of a directory without checkpoints, unless the search of the manual finds their claimant."""
-    roots = [os.path.dirname(os.path.dirname(directory)), *(each for each in world.recorded_roots if directory.startswith(each + "/"))]
-    return (need.kind == oracle.COMPLETE and not world.storage.is_remote and not complete_checkpoints(world.storage.snapshot(directory))
-            and not any(need.target.startswith(root + "/") for root in roots))
+    return need.kind == oracle.COMPLETE and not complete_checkpoints(world.storage.snapshot(directory)) and _is_outside_the_search(world, directory, need.target)
+
+
+def _has_distant_claimant(world: World, directory: str) -> bool:
+    """Whether the directory has a checkpoint, and lends files to one outside the search."""
+    files = world.storage.snapshot()
+    return bool(complete_checkpoints(world.storage.snapshot(directory))) and any(
+        _is_outside_the_search(world, directory, checkpoint) and directory in map(job_directory, world.references(checkpoint, files))
+        for checkpoint in complete_checkpoints(files))
 
 
 def collect_all(world: World, rng: random.Random) -> None:
@@ -449,6 +460,9 @@ def collect_all(world: World, rng: random.Random) -> None:
             actor = Actor("gc run --unclaimed", functools.partial(_is_beyond_the_search, world, directory))
             options = _changelog_options(world, rng, directory, other_host=False)
             arguments = ["gc", "run", "--job-folder", world.storage.uri(directory), "--ended", "--unclaimed", "--delete", *source_options(_named_sources(world)), *options]
+            if _has_distant_claimant(world, directory):  # --unclaimed would be false, so the default must keep the files, and the rest requires the root
+                commands.run(world, rng, Actor("gc run --ended"), [word for word in arguments if word != "--unclaimed"])
+                arguments += ["--storage", world.storage.root]
             while _recreate_deleted_directory(world, commands.run(world, rng, actor, arguments).result.output):
                 os.makedirs(directory, exist_ok=True)  # the first run may have removed it, and left files in the changelog
             swept |= {directory, world.changelog_directory(os.path.basename(directory))}
