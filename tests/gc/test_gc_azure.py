@@ -5,7 +5,7 @@ import tempfile
 from pathlib import Path
 
 from tests.gc import test_gc_buckets as buckets
-from tests.gc.test_gc_cli import DAYS, JOB, OTHER, metadata
+from tests.gc.test_gc_cli import JOB, OTHER, metadata
 from tests.lib import messages
 from tests.lib.azure import AzureServer, Blob, Refusal
 
@@ -228,7 +228,7 @@ class OnBlobStorage(Peculiarities, InContainer):
         for credentials in ({"azure.sas-token": "?" + self.server.sas}, {"azure.credentials": "managed-identity"}):
             self.settings.write_text(json.dumps({**self.server.address(), **credentials}))
             self.server.calls.clear()
-            self.file("shared", age=9 * DAYS), self.file("shared", age=9 * DAYS)
+            self.file("shared"), self.file("shared")
             self.assertEqual(self.run_gc()["files"], 2)
             self.assertEqual((self.server.calls["copy"], self.server.calls["DELETE in a batch"]), (2, 2))
 
