@@ -133,12 +133,12 @@ class Scenario(unittest.TestCase):
 
     # Files and jobs
 
-    def state_file(self, directory: str) -> str:
-        """A shared file precedes the checkpoints that the case writes at about the same time. Advance the clock to write one of a later checkpoint."""
+    def state_file(self, directory: str, age: int = 30) -> str:
+        """A shared file is `age` seconds old, so by default it precedes the checkpoints that the case writes at about the same time."""
         name = str(uuid.uuid4())
         self.storage.write(f"{directory}/{name}", name.encode())
         if {"shared", "taskowned", "dstl"} & set(directory.split("/")[-2:]):
-            os.utime(f"{directory}/{name}", (self.clock.now() - 30,) * 2)
+            os.utime(f"{directory}/{name}", (self.clock.now() - age,) * 2)
         return f"{directory}/{name}"
 
     def checkpoint(self, job_directory: str, number: int, shared: Sequence[str] = (), name: str = "") -> str:

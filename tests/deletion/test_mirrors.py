@@ -26,7 +26,7 @@ class MirrorScenario(Scenario):
         self.to, self.job = f"{self.storage.root}/mirror", f"{self.cp1}/{JOB_A}"
 
     def shared(self):
-        return self.state_file(f"{self.job}/shared")
+        return self.state_file(f"{self.job}/shared", age=0)
 
     def complete(self, number, *shared, job=None):
         self.clock.advance(wall=1)
