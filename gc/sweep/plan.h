@@ -104,7 +104,7 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
     X(NO_TIME, UNCERTAIN, "its age is unknown")                                                    \
     X(NO_CHECKPOINT, UNCERTAIN,                                                                    \
       "no completed checkpoint to compare with, and the job may be running")                       \
-    X(MAYBE_CLAIMED, UNCERTAIN, "its last checkpoint is gone, so a job may have claimed it")       \
+    X(MAYBE_CLAIMED, UNCERTAIN, "one of its checkpoints is gone, so a job may have claimed it")    \
     X(HA_UNEXPLAINED, UNCERTAIN, "a job with this ID may run on an HA service that was not named") \
     X(DISCARDED, DELETE, "its checkpoint is discarded")                                            \
     X(RELEASED, DELETE, "shared, but referenced only by discarded checkpoints")                    \
