@@ -65,6 +65,23 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
     return HF_OK;
 }
 
+/* Flink never uses the name of a shared file twice. */
+static enum hf_status on_restored_entry(void *arg, const struct hf_gc_plan_entry *entry)
+{
+    const struct reading *r = arg;
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (!entry->is_file || entry->root > 0 ||
+        !hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))) ||
+        hf_gc_path_in(path, NULL, r->run->head.roots[0], entry->path) != HF_OK)
+        return HF_OK;
+    const uint64_t known_ms = time_of(r->removals->original_times, path);
+    if (known_ms == 0 || entry->modified_ms < known_ms)
+        json_object_set_new_nocheck(r->removals->original_times, path,
+                                    json_integer((json_int_t)entry->modified_ms));
+    return HF_OK;
+}
+
 static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
 {
     struct reading *r = arg;
@@ -74,6 +91,8 @@ static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
     r->run = run;
     if (!run->marks.undone)
         (void)!hf_gc_plan_read(r->store, run->id, &head, on_entry, r, &ignored);
+    else if (r->store->files->ops->flat)
+        (void)!hf_gc_plan_read(r->store, run->id, &head, on_restored_entry, r, &ignored);
     return HF_OK;
 }
 
@@ -99,6 +118,7 @@ struct hf_removal hf_removals_find(struct hf_removals *removals, struct hf_gc_fi
         removals->read = json_object();
         removals->run_times = json_object();
         removals->checkpoint_times = json_object();
+        removals->original_times = json_object();
     }
     if (above == NULL || hf_gc_path(path, NULL, "%s", job_path) != HF_OK)
         return (struct hf_removal){0};
@@ -116,10 +136,24 @@ struct hf_removal hf_removals_find(struct hf_removals *removals, struct hf_gc_fi
                                time_of(removals->checkpoint_times, job_path)};
 }
 
+uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char *job_path,
+                                 const struct hf_gc_entry *entry)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    const uint64_t ms = json_object_size(removals->original_times) > 0 &&
+                                hf_gc_path_in(path, NULL, job_path, entry->path) == HF_OK
+                            ? time_of(removals->original_times, path)
+                            : 0;
+
+    return ms != 0 ? ms : entry->modified_ms;
+}
+
 void hf_removals_release(struct hf_removals *removals)
 {
     json_decref(removals->read);
     json_decref(removals->run_times);
     json_decref(removals->checkpoint_times);
-    removals->read = removals->run_times = removals->checkpoint_times = NULL;
+    json_decref(removals->original_times);
+    removals->read = removals->run_times = removals->checkpoint_times = removals->original_times =
+        NULL;
 }

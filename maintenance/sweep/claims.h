@@ -38,10 +38,16 @@ struct hf_removals {
     json_t *read;
     json_t *run_times;
     json_t *checkpoint_times;
+    /* Read-only: the earlier time of each file that an undo has restored in a bucket, by its path. */
+    json_t *original_times;
 };
 /* Reads the plans of `store`, which may be NULL, and those in all directories above. */
 struct hf_removal hf_removals_find(struct hf_removals *removals, struct hf_gc_files *files,
                                    struct hf_gc_store *store, const char *job_path);
+/* A bucket gives a restored file a new time. Returns the time that an undone run has recorded for it, or
+ * else its own. Only the plans that hf_removals_find has read count. */
+uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char *job_path,
+                                 const struct hf_gc_entry *entry);
 void hf_removals_release(struct hf_removals *removals);
 
 #endif

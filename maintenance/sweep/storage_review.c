@@ -98,12 +98,15 @@ static enum hf_status find_claimant(void *arg, size_t root, const struct hf_gc_e
 
     if (!is_claimable(entry))
         return HF_OK;
-    const bool is_later = entry->modified_ms > latest_checkpoint_ms(review);
+    const uint64_t written_ms =
+        root == 0 ? hf_removals_original_ms(review->removals, review->directories[0], entry)
+                  : entry->modified_ms;
+    const bool is_later = written_ms > latest_checkpoint_ms(review);
     if ((reason != HF_GC_NAMED || !is_later) && need_of(review, root, entry).kind != HF_NEEDED) {
-        if (reason != HF_GC_NAMED && entry->modified_ms > claims->unreferenced_ms &&
+        if (reason != HF_GC_NAMED && written_ms > claims->unreferenced_ms &&
             hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))) &&
-            is_of_missing_checkpoint(review, entry->modified_ms))
-            claims->unreferenced_ms = entry->modified_ms;
+            is_of_missing_checkpoint(review, written_ms))
+            claims->unreferenced_ms = written_ms;
         return HF_OK;
     }
     claims->has_changelog_claimant = true;
@@ -124,6 +127,12 @@ static const struct hf_claim_evidence *evidence_of(struct hf_storage_review *rev
     if (!claims->has_state_claimant && (review->kept.count == 0 || claims->unreferenced_ms > 0))
         claims->removed = hf_removals_find(review->removals, review->files, review->store,
                                            review->directories[0]);
+    /* Only the plans show which files have their times from an undo. */
+    if (!claims->has_state_claimant && claims->unreferenced_ms > 0 &&
+        json_object_size(review->removals->original_times) > 0) {
+        claims->unreferenced_ms = 0;
+        review->each_file(review->arg, find_claimant, review);
+    }
     return claims;
 }
 
