@@ -16,9 +16,9 @@ struct hf_id hf_origin_of(struct hf_keyspace ks, const struct hf_id *store_id)
 
 bool hf_origin_keep(struct hf_keyspace *ks, const struct hf_id *store_id, uint64_t revision)
 {
-    static const struct hf_session_id nobody;
+    static const struct hf_session_id no_session;
     const struct hf_id origin = hf_origin_of(*ks, store_id);
 
     return hf_keyspace_put(ks, ORIGIN_KEY, (struct hf_bytes){origin.bytes, sizeof origin.bytes},
-                           nobody, revision);
+                           no_session, revision);
 }

@@ -869,10 +869,10 @@ struct hf_metadata_source hf_metadata_source_of(struct hf_bytes *left)
 
 bool hf_metadata_is_damaged(const struct hf_metadata_source *source, struct hf_error *err)
 {
-    const struct hf_metadata_visitor nobody = {0};
+    const struct hf_metadata_visitor no_visitor = {0};
     bool damaged = false;
 
-    return read_from(source, &nobody, NULL, &damaged, err) != HF_OK && damaged;
+    return read_from(source, &no_visitor, NULL, &damaged, err) != HF_OK && damaged;
 }
 
 const char *hf_metadata_part_name(enum hf_metadata_part part)
