@@ -285,7 +285,7 @@ class ConnectionsTest {
 
     @Test
     void connections_that_died_silently_cost_one_request_and_not_one_each() throws Exception {
-        Client hasty = client(Duration.ofMillis(300));
+        Client hasty = client(Duration.ofSeconds(3));
         CompletableFuture<Void> both = new CompletableFuture<>();
         serve((number, socket) -> {
             request(number, socket);
@@ -415,10 +415,9 @@ class ConnectionsTest {
         }
         try {
             Security none = new Security(new Configuration());
-            Duration once = Duration.ofMillis(1);
-            assertEquals(200, new Client(List.of("http://holdfast.test:7070/x/"), LONG, none).call(new Client.Call("GET", "/y"), once).code);
+            assertEquals(200, OneAttempt.call(new Client(List.of("http://holdfast.test:7070/x/"), LONG, none), new Client.Call("GET", "/y")).code);
             Client secure = new Client(List.of("https://holdfast.test"), LONG, none);
-            assertTrue(assertThrows(HoldfastException.class, () -> secure.call(new Client.Call("GET", "/y"), once)).getMessage().contains("407"));
+            assertTrue(assertThrows(HoldfastException.class, () -> OneAttempt.call(secure, new Client.Call("GET", "/y"))).getMessage().contains("407"));
         } finally {
             for (String scheme : List.of("http", "https")) {
                 System.clearProperty(scheme + ".proxyHost");

@@ -27,7 +27,6 @@ import java.util.concurrent.TimeUnit;
 /** A proxy or gateway responds in the daemon's place, or retries a request on its own. */
 @Timeout(120)
 class ForeignResponsesTest extends Leading {
-    private static final Duration ONCE = Duration.ofMillis(1);
     private static final Duration LONG = Duration.ofSeconds(30);
     /** The headers of a stream, and then nothing. */
     private static final String SILENT = "200 silent";
@@ -85,14 +84,8 @@ class ForeignResponsesTest extends Leading {
         return new Client.Call("POST", cluster.path + "/jobs/" + JOB + "/checkpoints").json(Client.object());
     }
 
-    /** With the time for one attempt only; on a busy machine that attempt may time out, and is repeated. */
     private HoldfastException failure(Client.Call call) {
-        for (;;) {
-            HoldfastException e = assertThrows(HoldfastException.class, () -> client(proxyUrl()).call(call, ONCE), response);
-            if (e.getCause() == null) {
-                return e;
-            }
-        }
+        return assertThrows(HoldfastException.class, () -> OneAttempt.call(client(proxyUrl()), call), response);
     }
 
     @Test
