@@ -4,6 +4,7 @@
 #include "base/uri.h"
 #include "cli/checkpoints/copy_access.h"
 #include "cli/checkpoints/gc.h"
+#include "cli/checkpoints/gc_plan.h"
 #include "cli/checkpoints/mirror_jobs.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
@@ -25,6 +26,8 @@ struct mirroring {
     bool has_copied;
     bool is_misused;   /* the search has failed with HF_INVALID */
     uint64_t reported; /* as in struct hf_cli_mirrored, for the search */
+    /* The omission of the search for restored jobs that was last reported. */
+    struct hf_stored_extent extent;
 };
 
 static bool on_progress(void *arg, uint64_t bytes, uint64_t total)
@@ -118,6 +121,10 @@ static enum hf_status mirror_job(struct mirroring *m, size_t index, json_t *entr
     if (work->doubt.status == HF_CONFLICT && work->has_published && !mirrored->has_doubted)
         hf_cli_warn("%s", work->doubt.text);
     mirrored->has_doubted |= work->doubt.status == HF_CONFLICT && work->has_published;
+    if (work->not_searched[0] != '\0' && strcmp(work->not_searched, m->extent.left_out) != 0) {
+        hf_text_copy(m->extent.left_out, sizeof m->extent.left_out, work->not_searched);
+        hf_gc_warn_of_extent(&m->extent);
+    }
     if (m->cli->opt.follow && !work->has_published &&
         work->points_deleted + work->files_deleted == 0)
         return status;
@@ -125,6 +132,8 @@ static enum hf_status mirror_job(struct mirroring *m, size_t index, json_t *entr
     json_object_update_new(
         entry, json_pack("{s:s?, s:s?}", "cluster", hf_text_or(job.cluster, NULL), "name",
                          hf_text_or(job.name, NULL)));
+    if (work->not_searched[0] != '\0')
+        hf_gc_add_extent(entry, &m->extent);
     if (m->cli->output != HF_CLI_JSON && !m->cli->opt.quiet)
         print_job(m->cli, entry, (long long)work->published_id);
     json_array_append_new(entries, entry);

@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "loop/clock.h"
 #include "maintenance/mirror/grace.h"
 #include "maintenance/mirror/inspection.h"
@@ -238,6 +239,9 @@ static void spare_claimed(struct cleaning *c, struct hf_mirror_garbage *garbage,
             on_unknown(c, &need);
         if (need.kind == HF_NOT_NEEDED)
             garbage[kept++] = garbage[i];
+        if (need.kind == HF_NOT_NEEDED && garbage[i].has_had_grace && search != NULL)
+            hf_text_copy(c->work->not_searched, sizeof c->work->not_searched,
+                         hf_stored_roots_extent(search->stored)->left_out);
     }
     if (why.status != HF_OK)
         hf_mirror_teams_explain_search(c->teams, &why, &c->work->cleanup);

@@ -44,6 +44,8 @@ struct hf_mirror {
     struct hf_reference_cache *cache;
     struct hf_mirror_twins twins;
     struct hf_mirror_claimants claimants;
+    /* When an omission of the search is next logged. */
+    uint64_t log_omission_at_ms;
 };
 
 /* One call of hf_mirror_run. */
@@ -777,6 +779,18 @@ static void log_hidden(const struct run *r)
                 hf_log_quote(cause->text).text);
 }
 
+static void log_omission(const struct run *r)
+{
+    const char *cause = r->state->work.not_searched;
+    const uint64_t now_ms = hf_clock_now_ms();
+
+    if (cause[0] == '\0' || !r->mirror->options.is_daemon || now_ms < r->mirror->log_omission_at_ms)
+        return;
+    r->mirror->log_omission_at_ms = now_ms + HF_MIRROR_RECHECK_MS;
+    hf_log_warn("mirror.not_searched", "directory=%s cause=%s",
+                hf_log_quote(r->job->directory).text, hf_log_quote(cause).text);
+}
+
 enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *job,
                              struct hf_mirror_state *state, struct hf_error *err)
 {
@@ -828,6 +842,7 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
     if (r.needs_repair || (json_object_size(faults) > 0 && !state->work.has_published))
         state->verify_at_ms = 0;
     log_hidden(&r);
+    log_omission(&r);
     m->teams.cluster = m->teams.series = NULL;
     hf_mirror_series_release(&r.series);
     hf_files_by_uri_trim(&m->source, IDLE_STORAGES_MAX);

@@ -111,6 +111,9 @@ struct hf_mirror_state {
         uint64_t points_deleted, files_deleted, bytes_deleted;
         /* Why the cleanup failed, or kept files that may be unused. The call still succeeds. */
         struct hf_error cleanup;
+        /* The first thing that the search for restored jobs could not read before it released
+         * files; "": nothing. It can name another team's path. */
+        char not_searched[HF_ERROR_TEXT_MAX];
         /* Why a listing may not have found the newest checkpoint. HF_UNAVAILABLE: a checkpoint
          * is newer than the newest copy. HF_CONFLICT: that is only possible. */
         struct hf_error doubt;

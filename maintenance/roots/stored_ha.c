@@ -386,20 +386,30 @@ static bool is_in_configured_root(const struct hf_stored_roots *stored, const ch
 static void note_unattributed(struct hf_stored_roots *stored, const struct ha_path *ha,
                               const char *uri, const struct hf_error *why)
 {
-    if (stored->unread.status != HF_OK || HF_MUTANT(stored_skips_unread_ha_files))
+    struct hf_error cause = {0};
+    struct hf_gc_entry entry;
+
+    if (HF_MUTANT(stored_skips_unread_ha_files))
         return;
     if (why->status == HF_CORRUPT)
         hf_error_set(
-            &stored->unread, HF_UNAVAILABLE,
+            &cause, HF_UNAVAILABLE,
             "the HA file %.250s is corrupt, and may belong to any job. Name the HA service "
             "of cluster %.60s, or delete its files with `holdfast gc run --ha-folder DIR "
             "--ended-cluster %.60s`",
             uri, ha->cluster, ha->cluster);
     else
-        hf_error_set(&stored->unread, HF_UNAVAILABLE,
+        hf_error_set(&cause, HF_UNAVAILABLE,
                      "%.300s. This HA file may belong to any job. Allow reading it, or use "
                      "credentials that may not list its directory",
                      why->text);
+    if (stored->unread.status == HF_OK)
+        stored->unread = cause;
+    if (why->status == HF_CORRUPT && stored->options.on_unread != NULL) {
+        const bool has_time =
+            hf_files_by_uri_look(stored->options.storages, uri, &entry, NULL) == HF_OK;
+        stored->options.on_unread(stored->options.arg, has_time ? entry.modified_ms : 0, &cause);
+    }
 }
 
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri, bool is_required)

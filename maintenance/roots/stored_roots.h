@@ -28,7 +28,8 @@ struct hf_stored_options {
     /* The instance serves the sweeps of several jobs. */
     bool is_shared;
     /* May be NULL. It takes over a `_metadata` that the storage fails to return for another reason than a
-     * missing permission, which then neither fails a search nor makes files unknown. */
+     * missing permission, which then neither fails a search nor makes files unknown. It is also called for a
+     * corrupt HA file that no source explains. A time of 0 is unknown. */
     void (*on_unread)(void *arg, uint64_t modified_ms, const struct hf_error *why);
 };
 

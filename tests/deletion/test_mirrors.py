@@ -416,6 +416,36 @@ class JobsFromMirrors(MirrorScenario):
         self.check(self.holdfast(*self.line()).code == 8, "the kept files were not reported")
         self.assert_exist(shared)
 
+    def test_a_corrupt_ha_file_keeps_only_the_files_that_it_may_reference(self):
+        """The job's cluster has no other HA file."""
+        older = self.state_of(point := self.mirrored(1, self.shared()))[1]
+        self.kubernetes.add("standby", JOB_B, 1, flink_format.completed_checkpoint(1, self.uri(point), self.clock.now_ms(), True)[:-20], "0123456789ab")
+        self.clock.advance(wall=2 * HOUR)
+        newer = self.state_of(self.mirrored(2, self.shared(), keep=2))[1]
+        self.has_grace_period = True
+        for number in 3, 4:
+            self.clock.advance(wall=HOUR)
+            self.complete(number)
+            result = self.holdfast(*self.line())
+        self.check(result.code == 8 and "0123456789ab" in result.output, "the kept files were not reported")
+        self.assert_exist(older)
+        self.assert_deleted(newer)
+
+    def test_the_mirror_names_what_its_search_left_out(self):
+        self.to = f"{self.sandbox.work}/volume/mirror"
+        self.sandbox.reset({"mirror.target": self.to, "mirror.keep": "1"}, False)
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        os.symlink(f"{self.sandbox.work}/unmounted", f"{self.storage.root}/green")
+        line = ["checkpoints", "mirror", self.cp1, f"{self.sandbox.work}/second/mirror", "--keep", "1", "-o", "json"]
+        for number in range(1, 5):
+            self.clock.advance(wall=HOUR)
+            job.complete(number, [job.shared_file()])
+            self.daemon.run_timers(5)
+            result = self.prepare(*line)
+        self.assertRegex(result.output, "not checked: .*/green")
+        self.assertRegex(result.output, '"not_searched": ".*/green')
+        self.assertRegex(read(self.daemon.log).decode(), "mirror.not_searched .*/green")
+
     def test_a_job_beside_the_mirror_keeps_the_files_of_a_linked_namespace(self):
         work = Path(self.sandbox.work)
         self.to = f"{work}/site/mirror"
