@@ -3,7 +3,8 @@
  *
  * IDs start again when a job ID is reused, so the time of the `_metadata` decides. Times that are close
  * do not order checkpoints, because clocks differ and a copy or an undo writes files in any order.
- * Among those, the ID decides. HA metadata needs no such rule: Flink recovers from its highest ID. */
+ * Among those, the ID decides, unless the files show otherwise (maintenance/verify/lineage.h). HA metadata
+ * needs no such rule: Flink recovers from its highest ID. */
 #ifndef HF_GC_NEWEST_H
 #define HF_GC_NEWEST_H
 

@@ -9,6 +9,7 @@
 #include "cli/common/roots.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/restored_times.h"
+#include "maintenance/verify/selection.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -79,7 +80,8 @@ static enum hf_status check_newest(struct hf_cli *cli, struct hf_gc_evidence *ev
         return HF_OK;
     return hf_error_set(err, HF_CONFLICT,
                         "chk-%" PRIu64
-                        " is the newest checkpoint in the directory, and its job may "
+                        " is the newest checkpoint in the directory, or may be the newest "
+                        "restorable one, and its job may "
                         "still need it; name the job's HA service with %s--kubernetes or "
                         "--zookeeper, or use --ended if the job has ended",
                         c->id, hf_cli_daemon_is_source(cli) ? "" : "--endpoint, ");
@@ -192,6 +194,9 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
     target->sweep.listed_count = 0;
     if (cli->opt.ended)
         status = hf_gc_declare_ended(target, err);
+    if (status == HF_OK && !is_newest && written_ms != 0 && target->writer[0] == '\0' &&
+        !cli->opt.ended && !hf_ha_sources_given(cli))
+        is_newest = hf_selection_names(&evidence->storages, c->job, target->uri, c->id);
     if (status == HF_OK && is_newest)
         status = check_newest(cli, evidence, c, written_ms, err);
     if (status == HF_OK)

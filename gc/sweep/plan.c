@@ -289,8 +289,12 @@ struct hf_gc_checkpoints *hf_gc_plan_checkpoints(struct hf_gc_plan *plan)
     return &plan->written;
 }
 
-enum hf_status hf_gc_plan_order(struct hf_gc_plan *plan)
+enum hf_status hf_gc_plan_order(struct hf_gc_plan *plan, uint64_t newest)
 {
+    if (newest != 0) {
+        plan->marks.newest = newest;
+        return HF_OK;
+    }
     return plan->written.count == 0 ||
                    hf_gc_checkpoints_newest(&plan->written, plan->settings.job, &plan->marks.newest)
                ? HF_OK

@@ -168,9 +168,9 @@ HF_MUST_USE enum hf_status hf_gc_plan_written(struct hf_gc_plan *plan,
                                               const struct hf_gc_checkpoint *checkpoint);
 /* Those checkpoints. Before they are ordered, the caller corrects the times that an undo has changed. */
 struct hf_gc_checkpoints *hf_gc_plan_checkpoints(struct hf_gc_plan *plan);
-/* Call after the marks. Finds the newest of those checkpoints by gc/newest.h, because an earlier run may
- * have left a higher ID. HF_NO_MEMORY. */
-HF_MUST_USE enum hf_status hf_gc_plan_order(struct hf_gc_plan *plan);
+/* Call after the marks, with the ID of the newest of those checkpoints, because an earlier run may have
+ * left a higher ID. 0: gc/newest.h decides. HF_NO_MEMORY. */
+HF_MUST_USE enum hf_status hf_gc_plan_order(struct hf_gc_plan *plan, uint64_t newest);
 /* Whether this checkpoint of the job was marked as kept. */
 bool hf_gc_plan_keeps(const struct hf_gc_plan *plan, uint64_t id);
 /* Marks a checkpoint whose discard is recorded and whose `_metadata` is gone already:

@@ -231,6 +231,7 @@ static enum hf_status mark_folder(struct marking *m, const char *root, struct hf
 static enum hf_status mark_own(struct marking *m)
 {
     struct hf_gc_sweep *sweep = m->sweep;
+    uint64_t newest = 0;
     enum hf_status status =
         sweep->listed_count > 0 ? mark_listed(m) : mark_folder(m, sweep->roots[0], sweep->found);
 
@@ -239,10 +240,10 @@ static enum hf_status mark_own(struct marking *m)
     for (size_t i = 0; status == HF_OK && i < sweep->also_count; i++)
         status = mark_also(m, sweep->also[i]);
     /* A discard follows each commit, and deletes only the files of checkpoints that it names. */
-    if (status == HF_OK && sweep->found == NULL && sweep->review.date != NULL)
-        status = sweep->review.date(sweep->files, sweep->roots[0], hf_gc_plan_checkpoints(m->plan),
-                                    m->err);
-    return status == HF_OK ? hf_gc_plan_order(m->plan) : status;
+    if (status == HF_OK && sweep->found == NULL && sweep->review.order != NULL)
+        status = sweep->review.order(sweep->review.arg, hf_gc_plan_checkpoints(m->plan), &newest,
+                                     m->err);
+    return status == HF_OK ? hf_gc_plan_order(m->plan, newest) : status;
 }
 
 /* The names are the reason why there is no room for more. */

@@ -17,9 +17,9 @@ enum { HF_GC_ROOTS_MAX = 8 };
 
 /* Lets the caller keep more than the plan does. Each function may be NULL. */
 struct hf_gc_review {
-    /* Corrects the times by which the kept checkpoints in the job's directory are ordered. */
-    enum hf_status (*date)(struct hf_gc_files *files, const char *job,
-                           struct hf_gc_checkpoints *checkpoints, struct hf_error *err);
+    /* Finds the newest of the kept checkpoints in the job's directory, and corrects their times. */
+    enum hf_status (*order)(void *arg, struct hf_gc_checkpoints *checkpoints, uint64_t *out_newest,
+                            struct hf_error *err);
     /* False: this checkpoint only has the number of a discarded one, and is kept. */
     bool (*is_discarded)(void *arg, const struct hf_gc_checkpoint *checkpoint);
     /* Replaces hf_gc_metadata_read_linked for each checkpoint. `checkpoint` is NULL for one that

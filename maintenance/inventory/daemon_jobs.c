@@ -142,7 +142,7 @@ static enum hf_run run_of_ended(const struct hf_job_history *history, const json
     const json_t *events = json_object_get(cluster_events(history->source), "events");
 
     (void)found;
-    return events != NULL && json_array_size(events) == 0 ? HF_RUN_UNKNOWN : HF_RUN_LAST;
+    return events != NULL && json_array_size(events) == 0 ? HF_RUN_UNKNOWN : HF_RUN_ASSUMED;
 }
 
 static const char *state_of(const struct cluster *c, const json_t *stored)

@@ -115,15 +115,16 @@ enum hf_status hf_inventory_of_mirror(struct hf_inventory *inventory, const char
     char named[HF_GC_JOB_SIZE + 1];
     job_id_of(uri, named);
     const char *id = names != NULL ? hf_json_text(names, "id") : named;
-    struct hf_inventory_job job = {.history = {.job = id, .recorded = candidates},
-                                   .state = "mirrored",
-                                   .name = hf_json_text(names, "name"),
-                                   .shown_cluster = hf_json_text(names, "cluster"),
-                                   .found_in = uri,
-                                   .original = hf_json_text(names, "directory"),
-                                   .restore_points = points,
-                                   .flink_version = hf_json_text(names, "flink_version"),
-                                   .resource = json_object_get(names, "resource")};
+    struct hf_inventory_job job = {
+        .history = {.job = id, .recorded = candidates, .spans_runs = true},
+        .state = "mirrored",
+        .name = hf_json_text(names, "name"),
+        .shown_cluster = hf_json_text(names, "cluster"),
+        .found_in = uri,
+        .original = hf_json_text(names, "directory"),
+        .restore_points = points,
+        .flink_version = hf_json_text(names, "flink_version"),
+        .resource = json_object_get(names, "resource")};
 
     if (status == HF_OK && !hf_text_is_utf8(uri))
         status = hf_error_set(err, HF_INVALID, "its name is not UTF-8");

@@ -107,7 +107,7 @@ static enum hf_run run_of_older(const json_t *response, const struct hf_job_hist
                                 const json_t *found, uint64_t now_ms)
 {
     const json_int_t found_ms = hf_json_int(found, "written_ms");
-    enum hf_run run = is_complete_since(response, found_ms, now_ms) ? HF_RUN_OWN : HF_RUN_EARLIER;
+    enum hf_run run = is_complete_since(response, found_ms, now_ms) ? HF_RUN_OWN : HF_RUN_ASSUMED;
     json_int_t next_ms = 0;
     const json_t *each;
     size_t i;
@@ -127,7 +127,7 @@ static enum hf_run run_of_older(const json_t *response, const struct hf_job_hist
             hf_json_int(each, "checkpoint") < hf_json_int(found, "id"))
             return HF_RUN_UNKNOWN;
         if (starts_job_manager(each))
-            run = HF_RUN_EARLIER;
+            run = HF_RUN_ASSUMED;
     }
     return run;
 }

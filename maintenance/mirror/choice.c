@@ -81,16 +81,13 @@ static void find_rival(struct hf_mirror_choice *choice, const json_t *found, siz
         if (choice->higher.uri[0] == '\0' && hf_json_int(json_array_get(found, i), "id") >
                                                  hf_json_int(json_array_get(found, chosen), "id"))
             choice->higher = each;
+        if (!choice->is_daemon)
+            json_array_append(choice->others, json_array_get(found, i));
     }
     if (choice->is_daemon)
         *newest = latest;
     if (latest.completed_ms > newest->completed_ms)
         choice->rival = latest;
-    else if (!choice->is_daemon && choice->higher.uri[0] == '\0' &&
-             chosen + 1 < json_array_size(found) &&
-             take_candidate(choice, json_array_get(found, chosen + 1), &each) &&
-             each.completed_ms + HF_NEWEST_SAME_TIME_MS >= newest->completed_ms)
-        choice->rival = each;
     choice->listed = json_array_size(found);
 }
 
@@ -115,15 +112,26 @@ void hf_mirror_weigh_higher(struct hf_mirror_choice *choice, struct hf_files_by_
     *chosen = choice->higher;
 }
 
-enum hf_newer hf_mirror_weigh_rival(const struct hf_mirror_choice *choice,
-                                    struct hf_files_by_uri *source,
-                                    const struct hf_mirror_checkpoint *newest,
-                                    struct hf_error *doubt)
+static enum hf_newer weigh(const struct hf_mirror_choice *choice, struct hf_files_by_uri *source,
+                           const struct hf_mirror_checkpoint *newest)
 {
     const struct hf_checkpoint_pair pair = {hf_text_or(choice->job->id, ""), listed(newest),
                                             listed(&choice->rival), choice->listed};
-    const enum hf_newer newer = hf_lineage_order(source, &pair);
 
+    return pair.lower.id < pair.higher.id ? hf_lineage_order(source, &pair) : HF_NEWER_IS_HIGHER;
+}
+
+enum hf_newer hf_mirror_weigh_rival(struct hf_mirror_choice *choice, struct hf_files_by_uri *source,
+                                    const struct hf_mirror_checkpoint *newest,
+                                    struct hf_error *doubt)
+{
+    enum hf_newer newer =
+        choice->rival.uri[0] != '\0' ? weigh(choice, source, newest) : HF_NEWER_IS_HIGHER;
+
+    for (size_t i = 0; newer == HF_NEWER_IS_HIGHER && i < json_array_size(choice->others); i++) {
+        if (take_candidate(choice, json_array_get(choice->others, i), &choice->rival))
+            newer = weigh(choice, source, newest);
+    }
     if (newer == HF_NEWER_IS_UNKNOWN)
         hf_error_set(doubt, HF_CONFLICT,
                      "%.200s has a lower ID but a _metadata that is not clearly older, so it is "
@@ -143,6 +151,7 @@ enum hf_status hf_mirror_choose(struct hf_mirror_choice *choice, struct hf_files
     size_t i;
 
     choice->rival.uri[0] = choice->higher.uri[0] = '\0';
+    json_array_clear(choice->others);
     const enum hf_status status = hf_checkpoints_in(source, directory, "chk-", found, err);
     if (status != HF_OK)
         return hf_error_wrap(err, status, "cannot list %.300s", directory);

@@ -10,12 +10,14 @@
 #include "maintenance/mirror/mirror.h"
 #include "maintenance/verify/lineage.h"
 
-/* Set the first three members, and zero the others. */
+/* Set the first four members, and zero the others. */
 struct hf_mirror_choice {
     const struct hf_mirror_job *job;
     bool is_daemon;
     /* {identity: true} of the checkpoints that could not be copied, which are skipped. */
     json_t *failed;
+    /* An array, which receives the checkpoints that are listed after the chosen one. */
+    json_t *others;
 
     /* Of the last listing. Its URI is "" if there is none. */
     struct hf_mirror_checkpoint rival;
@@ -39,9 +41,9 @@ HF_MUST_USE enum hf_status hf_mirror_choose(struct hf_mirror_choice *choice,
  * that case it replaces `chosen`, which becomes the rival. This reads both, so call it only before a copy. */
 void hf_mirror_weigh_higher(struct hf_mirror_choice *choice, struct hf_files_by_uri *source,
                             struct hf_mirror_checkpoint *chosen);
-/* Compares the rival with the chosen checkpoint. This reads both, so call it only before a copy. */
-enum hf_newer hf_mirror_weigh_rival(const struct hf_mirror_choice *choice,
-                                    struct hf_files_by_uri *source,
+/* Compares the chosen checkpoint with the rival and then with the others. The first that may be newer
+ * becomes the rival. This can read them, so call it only before a copy. */
+enum hf_newer hf_mirror_weigh_rival(struct hf_mirror_choice *choice, struct hf_files_by_uri *source,
                                     const struct hf_mirror_checkpoint *newest,
                                     struct hf_error *doubt);
 

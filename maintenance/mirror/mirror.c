@@ -795,12 +795,15 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
                              struct hf_mirror_state *state, struct hf_error *err)
 {
     json_auto_t *failed = json_object();
+    json_auto_t *others = json_array();
     json_auto_t *faults = json_object();
-    struct run r = {.mirror = m,
-                    .job = job,
-                    .state = state,
-                    .faults = faults,
-                    .choice = {.job = job, .is_daemon = m->options.is_daemon, .failed = failed}};
+    struct run r = {
+        .mirror = m,
+        .job = job,
+        .state = state,
+        .faults = faults,
+        .choice = {
+            .job = job, .is_daemon = m->options.is_daemon, .failed = failed, .others = others}};
     struct progress p = {0};
     struct hf_error ignored;
     size_t attempts = 0;
@@ -814,7 +817,7 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
     m->teams.hidden = (struct hf_error){0};
     while (attempts < HF_MIRROR_ATTEMPTS_MAX && step(&r, &p))
         attempts++;
-    if (r.choice.rival.uri[0] != '\0' && p.outcome.status == HF_OK && !p.is_settled)
+    if (p.outcome.status == HF_OK && !p.is_settled)
         copy_rival(&r, &p.newest, &p.outcome);
     if (p.is_settled)
         p.outcome = state->settled_as;

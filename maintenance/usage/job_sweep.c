@@ -10,6 +10,7 @@
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/sweep/claims.h"
+#include "maintenance/sweep/order.h"
 #include "maintenance/sweep/review.h"
 
 #include <inttypes.h>
@@ -130,15 +131,27 @@ static enum hf_status discard_checkpoints(struct job *job, struct hf_error *err)
     return HF_OK;
 }
 
+/* The ID of the newest checkpoint if it may have been committed after the roots were read, or 0. */
+static uint64_t successor(const struct job *job, bool is_marked)
+{
+    const struct hf_survey_checkpoint *listed = job->d->is.newest;
+    const struct hf_gc_checkpoint *marked = hf_gc_checkpoints_find(
+        hf_gc_plan_checkpoints(job->plan), hf_gc_plan_marks(job->plan).newest);
+    struct hf_gc_checkpoint newest = {0};
+
+    if (is_marked && marked != NULL)
+        newest = *marked;
+    else if (!is_marked && listed != NULL)
+        newest = (struct hf_gc_checkpoint){.id = listed->id, .modified_ms = listed->written_ms};
+    return newest.modified_ms + HF_SURVEY_HOUR_MS > job->s->is.now_ms ? newest.id : 0;
+}
+
 /* The first retained checkpoint that neither exists nor has a successor; 0: none. Before the marks,
  * the listing decides. */
 static uint64_t missing_checkpoint(const struct job *job, bool is_marked)
 {
     const struct hf_gc_sweep *sweep = &job->target->sweep;
-    const struct hf_survey_checkpoint *listed = job->d->is.newest;
-    const uint64_t newest = is_marked        ? hf_gc_plan_marks(job->plan).newest
-                            : listed != NULL ? listed->id
-                                             : 0;
+    const uint64_t newest = successor(job, is_marked);
 
     for (size_t i = 0; i < sweep->listed_count; i++) {
         const uint64_t id = sweep->listed[i];
@@ -171,7 +184,10 @@ static enum hf_status mark(struct job *job, struct hf_error *err)
         if (listed != NULL && listed->modified_ms == kept->list[i].modified_ms)
             kept->list[i].modified_ms = listed->written_ms;
     }
-    if (status == HF_OK && hf_gc_plan_order(job->plan) != HF_OK)
+    uint64_t newest = 0;
+    if (status == HF_OK)
+        status = hf_gc_target_newest(job->target, kept, &newest, err);
+    if (status == HF_OK && hf_gc_plan_order(job->plan, newest) != HF_OK)
         status = hf_surveying_no_memory(err);
     const uint64_t missing = missing_checkpoint(job, true);
     if (status == HF_OK && missing != 0 && !job->d->is_blocked) {

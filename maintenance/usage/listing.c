@@ -1,12 +1,12 @@
 /* Sorts the entries of one listing into directories. The entries come in any order, so a directory
  * whose kind is not certain is resolved at the end. */
-#include "gc/newest.h"
 #include "maintenance/storage/restored_times.h"
 #include "maintenance/usage/survey_parts.h"
 
 #include "gc/sweep/job_results.h"
 #include "maintenance/usage/layout.h"
 #include "maintenance/usage/problems.h"
+#include "maintenance/verify/lineage.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -285,23 +285,29 @@ static enum hf_status date_checkpoints(void *arg, size_t index, struct hf_error 
                : status;
 }
 
-/* False: no memory. */
-static bool rank_checkpoints(struct hf_survey_directory *d)
+static enum hf_status rank_checkpoints(void *arg, size_t index, struct hf_error *err)
 {
+    const struct hf_survey *survey = arg;
+    struct hf_survey_directory *d = survey->directories[index];
+    char uri[HF_GC_FILES_PATH_MAX];
+
     d->newest = d->checkpoint_count > 0 ? d->checkpoints : NULL;
     if (d->checkpoint_count < 2)
-        return true;
+        return HF_OK;
     hf_auto_free struct hf_dated_checkpoint *dated = hf_calloc(d->checkpoint_count, sizeof *dated);
     if (dated == NULL)
-        return false;
+        return hf_surveying_no_memory(err);
     for (size_t i = 0; i < d->checkpoint_count; i++)
         dated[i] =
             (struct hf_dated_checkpoint){d->checkpoints[i].id, d->checkpoints[i].written_ms, i};
-    hf_sort_newest_first(d->job, dated, d->checkpoint_count);
+    hf_lineage_sort(
+        &(struct hf_lineage_directory){survey->storages, d->job, hf_survey_uri(survey, d, uri),
+                                       d->checkpoint_count},
+        dated);
     for (size_t i = 0; i < d->checkpoint_count; i++)
         d->checkpoints[dated[i].index].rank = (uint32_t)i;
     d->newest = &d->checkpoints[dated[0].index];
-    return true;
+    return HF_OK;
 }
 
 /* Sets what the path and the whole content show. False: no memory. */
@@ -329,7 +335,7 @@ static bool describe(struct hf_surveying *s, struct hf_surveyed *d)
             id[cluster.size] = '\0';
         d->is.cluster = hf_surveying_text(s, id);
     }
-    return d->is.cluster != NULL && rank_checkpoints(&d->is);
+    return d->is.cluster != NULL;
 }
 
 /* A changelog belongs to a job if their ID is unique. Unrelated applications share the ID of zeros. */
@@ -371,5 +377,5 @@ enum hf_status hf_survey_list(struct hf_surveying *s, bool keeps_files, struct h
         return hf_surveying_no_memory(err);
     qsort((void *)s->jobs, s->job_count, sizeof *s->jobs, by_job);
     pair_namesakes(s);
-    return HF_OK;
+    return hf_gc_files_each(s->is.files, s->is.count, rank_checkpoints, &s->is, err);
 }

@@ -2,10 +2,10 @@
 
 #include "base/memory.h"
 #include "gc/formats/state_backends.h"
-#include "gc/newest.h"
 #include "maintenance/storage/file_source.h"
 #include "maintenance/verify/verifier.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 enum {
@@ -13,6 +13,8 @@ enum {
     START_MS_MIN = 100,
     /* Flink's shortest checkpoint interval. */
     INTERVAL_MS_MIN = 10,
+    /* A higher ID that is later by more than this counts as the newer one without a read. */
+    COPY_MS_MAX = 60 * 60 * 1000,
 };
 
 struct profile {
@@ -206,6 +208,11 @@ static bool are_neighbours(const struct hf_checkpoint_pair *pair)
     return pair->higher.id - pair->lower.id < pair->count;
 }
 
+static bool seem_one_run(const struct hf_checkpoint_pair *pair, enum hf_kinship kinship)
+{
+    return kinship == HF_RELATED || (kinship == HF_KINSHIP_UNKNOWN && are_neighbours(pair));
+}
+
 /* Whether Flink cannot have written the files at these times, in one run or in two. */
 static bool is_copy(const struct hf_checkpoint_pair *pair, const struct profile *higher,
                     const struct profile *lower)
@@ -214,14 +221,44 @@ static bool is_copy(const struct hf_checkpoint_pair *pair, const struct profile 
     const uint64_t lower_ms = pair->lower.written_ms;
     const bool has_seconds = higher->storage != NULL && higher->storage->ops->flat &&
                              higher_ms % 1000 == 0 && lower_ms % 1000 == 0;
+    const uint64_t start_ms = has_seconds ? 1000 : START_MS_MIN;
 
     if (has_file_after(higher, NULL, higher_ms) || has_file_after(lower, NULL, lower_ms))
+        return true;
+    /* A new state backend starts after the last checkpoint of the previous one. */
+    if (lower_ms <= higher_ms && kinship_of(higher, lower) == HF_UNRELATED &&
+        (higher_ms - lower_ms <= start_ms || count_between(higher->shared, NULL, 1, lower_ms) > 0))
         return true;
     if (lower_ms <= higher_ms)
         return pair->higher.id - pair->lower.id >
                (higher_ms - lower_ms + (has_seconds ? 1000 : INTERVAL_MS_MIN)) / INTERVAL_MS_MIN;
-    return lower_ms - higher_ms <= (has_seconds ? 1000 : START_MS_MIN) ||
+    return lower_ms - higher_ms <= start_ms ||
            (higher_ms > 0 && count_between(lower->exclusive, NULL, 1, higher_ms - 1) > 0);
+}
+
+static enum hf_status stop_at_later_file(void *arg, const struct hf_gc_entry *entry)
+{
+    return entry->kind == HF_GC_FILE && entry->modified_ms > *(const uint64_t *)arg &&
+                   strcmp(entry->path, "_metadata") != 0
+               ? HF_EXISTS
+               : HF_OK;
+}
+
+/* The damage to a `_metadata` may have changed its time, but not that of the files beside it. */
+static enum hf_newer judge_lost(struct hf_files_by_uri *places,
+                                const struct hf_checkpoint_pair *pair)
+{
+    uint64_t higher_ms = pair->higher.written_ms;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error ignored;
+
+    return pair->lower.written_ms > higher_ms &&
+                   hf_files_by_uri_find(places, pair->lower.uri, &files, path, &ignored) == HF_OK &&
+                   files->ops->list(files, path, false, stop_at_later_file, &higher_ms, &ignored) ==
+                       HF_EXISTS
+               ? HF_NEWER_IS_UNKNOWN
+               : HF_NEWER_IS_HIGHER;
 }
 
 static enum hf_newer judge(const struct hf_checkpoint_pair *pair, const struct profile *higher,
@@ -236,16 +273,11 @@ static enum hf_newer judge(const struct hf_checkpoint_pair *pair, const struct p
                               count_between(lower->shared, NULL, 1, higher_ms) == shared &&
                               count_own(lower->inlined, higher->inlined) == 0;
 
-    /* The damage to a `_metadata` may have changed its time. */
-    if (lower->is_lost && are_neighbours(pair))
-        return HF_NEWER_IS_HIGHER;
     if (lower_ms > higher_ms + hf_newest_tolerance_ms(pair->job))
         return is_continued || has_file_after(higher, lower->shared, lower_ms) ? HF_NEWER_IS_UNKNOWN
                                                                                : HF_NEWER_IS_LOWER;
     if (is_copy(pair, higher, lower))
-        return kinship == HF_RELATED || (kinship == HF_KINSHIP_UNKNOWN && are_neighbours(pair))
-                   ? HF_NEWER_IS_HIGHER
-                   : HF_NEWER_IS_UNKNOWN;
+        return seem_one_run(pair, kinship) ? HF_NEWER_IS_HIGHER : HF_NEWER_IS_UNKNOWN;
     if (lower_ms <= higher_ms || is_continued)
         return HF_NEWER_IS_HIGHER;
     /* A copy writes the one directory of shared files before or after the checkpoints. */
@@ -259,18 +291,100 @@ static enum hf_newer judge(const struct hf_checkpoint_pair *pair, const struct p
 enum hf_newer hf_lineage_order(struct hf_files_by_uri *places,
                                const struct hf_checkpoint_pair *pair)
 {
+    const uint64_t close_ms = are_neighbours(pair) ? HF_NEWEST_SAME_TIME_MS : COPY_MS_MAX;
+    enum hf_newer newer = HF_NEWER_IS_HIGHER;
     struct profile higher;
     struct profile lower;
 
-    if (pair->lower.written_ms + HF_NEWEST_SAME_TIME_MS < pair->higher.written_ms ||
-        (pair->lower.written_ms <= pair->higher.written_ms && are_neighbours(pair)))
-        return HF_NEWER_IS_HIGHER;
+    if (pair->lower.written_ms + close_ms < pair->higher.written_ms)
+        return newer;
     profile_read(places, &pair->higher, &higher);
     profile_read(places, &pair->lower, &lower);
-    profile_date(places, &higher, pair->higher.written_ms);
-    profile_date(places, &lower, pair->lower.written_ms);
-    const enum hf_newer newer = judge(pair, &higher, &lower);
+    const enum hf_kinship kinship = kinship_of(&higher, &lower);
+    if (lower.is_lost && are_neighbours(pair)) {
+        newer = judge_lost(places, pair);
+    } else if (pair->lower.written_ms > pair->higher.written_ms || !seem_one_run(pair, kinship)) {
+        profile_date(places, &higher, pair->higher.written_ms);
+        profile_date(places, &lower, pair->lower.written_ms);
+        newer = judge(pair, &higher, &lower);
+    }
     profile_release(&higher);
     profile_release(&lower);
     return newer;
+}
+
+/* ---------------------------------------------------------------------------- a directory */
+
+static struct hf_checkpoint_pair pair_of(const struct hf_lineage_directory *d,
+                                         const struct hf_dated_checkpoint *one,
+                                         const struct hf_dated_checkpoint *other)
+{
+    const struct hf_dated_checkpoint *higher = one->id > other->id ? one : other;
+    const struct hf_dated_checkpoint *lower = higher == one ? other : one;
+
+    return (struct hf_checkpoint_pair){d->job,
+                                       {NULL, higher->id, higher->written_ms},
+                                       {NULL, lower->id, lower->written_ms},
+                                       d->count};
+}
+
+/* A `_metadata` outside a chk-N has the ID 0. */
+static enum hf_newer order_in(const struct hf_lineage_directory *d, struct hf_checkpoint_pair pair)
+{
+    const int size = (int)hf_path_size(d->uri, 0);
+    char higher[HF_GC_FILES_PATH_MAX];
+    char lower[HF_GC_FILES_PATH_MAX];
+
+    if (pair.lower.id == 0 ||
+        hf_gc_path(higher, NULL, "%.*s/chk-%" PRIu64, size, d->uri, pair.higher.id) != HF_OK ||
+        hf_gc_path(lower, NULL, "%.*s/chk-%" PRIu64, size, d->uri, pair.lower.id) != HF_OK)
+        return HF_NEWER_IS_UNKNOWN;
+    pair.higher.uri = higher;
+    pair.lower.uri = lower;
+    return hf_lineage_order(d->places, &pair);
+}
+
+/* Other evidence can make the order of the listing uncertain, but never reverses it. */
+static bool may_be_reversed(const struct hf_checkpoint_pair *pair)
+{
+    const uint64_t higher_ms = pair->higher.written_ms;
+
+    return pair->lower.written_ms > higher_ms &&
+           (pair->lower.written_ms <= higher_ms + hf_newest_tolerance_ms(pair->job) ||
+            are_neighbours(pair));
+}
+
+/* Moves each checkpoint that is newer than the one at `at` to that place. Returns whether there was one. */
+static bool settle(const struct hf_lineage_directory *d, struct hf_dated_checkpoint *all, size_t at)
+{
+    bool has_moved = false;
+
+    for (size_t i = at + 1; i < d->count; i++) {
+        const struct hf_dated_checkpoint other = all[i];
+        const struct hf_checkpoint_pair pair = pair_of(d, &all[at], &other);
+        if (!may_be_reversed(&pair) ||
+            order_in(d, pair) != (other.id > all[at].id ? HF_NEWER_IS_HIGHER : HF_NEWER_IS_LOWER))
+            continue;
+        memmove(&all[at + 1], &all[at], (i - at) * sizeof *all);
+        all[at] = other;
+        has_moved = true;
+    }
+    return has_moved;
+}
+
+void hf_lineage_sort(const struct hf_lineage_directory *d, struct hf_dated_checkpoint *all)
+{
+    size_t at = 0;
+
+    hf_sort_newest_first(d->job, all, d->count);
+    while (settle(d, all, at))
+        at++;
+}
+
+bool hf_lineage_is_undecided(const struct hf_lineage_directory *d,
+                             const struct hf_dated_checkpoint *one,
+                             const struct hf_dated_checkpoint *other)
+{
+    return one->id != 0 && other->id != 0 &&
+           order_in(d, pair_of(d, one, other)) == HF_NEWER_IS_UNKNOWN;
 }

@@ -7,6 +7,7 @@
 #ifndef HF_MAINTENANCE_VERIFY_LINEAGE_H
 #define HF_MAINTENANCE_VERIFY_LINEAGE_H
 
+#include "gc/newest.h"
 #include "maintenance/storage/files_by_uri.h"
 
 struct hf_listed_checkpoint {
@@ -32,5 +33,19 @@ enum hf_newer hf_lineage_order(struct hf_files_by_uri *places,
 enum hf_kinship { HF_KINSHIP_UNKNOWN, HF_RELATED, HF_UNRELATED };
 enum hf_kinship hf_lineage_kinship(struct hf_files_by_uri *places,
                                    const struct hf_checkpoint_pair *pair);
+
+struct hf_lineage_directory {
+    struct hf_files_by_uri *places;
+    const char *job;
+    const char *uri;
+    /* The number of its checkpoints. */
+    size_t count;
+};
+/* Sorts by gc/newest.h, and corrects the first places by hf_lineage_order. It reads nothing unless a lower
+ * ID has the later time, and their times or IDs are close. */
+void hf_lineage_sort(const struct hf_lineage_directory *directory, struct hf_dated_checkpoint *all);
+bool hf_lineage_is_undecided(const struct hf_lineage_directory *directory,
+                             const struct hf_dated_checkpoint *one,
+                             const struct hf_dated_checkpoint *other);
 
 #endif

@@ -888,7 +888,7 @@ static bool is_foreign_fallback(const struct search *s, const json_t *chosen)
     while ((newest = json_array_get(s->out->skipped, i)) != NULL &&
            (is_savepoint(newest) || id_of(newest) == 0))
         i++;
-    if (newest == NULL || is_savepoint(chosen) || has_origin(chosen, "start") ||
+    if (newest == NULL || has_origin(chosen, "start") ||
         is_same_path(hf_text_or(h->start, ""), hf_json_text(chosen, "path")))
         return false;
     if (id_of(chosen) > id_of(newest))
@@ -896,20 +896,16 @@ static bool is_foreign_fallback(const struct search *s, const json_t *chosen)
                hf_lineage_order(s->places,
                                 &(struct hf_checkpoint_pair){s->job, listed(chosen), listed(newest),
                                                              s->listed}) != HF_NEWER_IS_HIGHER;
-    if (!has_origin(chosen, "directory"))
+    const bool is_unrecorded = has_origin(chosen, "directory");
+    if (is_savepoint(chosen) || (!is_unrecorded && !h->spans_runs) ||
+        (h->run_of != NULL && h->run_of(h, chosen) == HF_RUN_OWN))
         return false;
-    const enum hf_run run = h->run_of != NULL ? h->run_of(h, chosen) : HF_RUN_LAST;
-    if (run == HF_RUN_OWN)
-        return false;
-    const enum hf_kinship kinship = hf_lineage_kinship(
-        s->places, &(struct hf_checkpoint_pair){s->job, listed(newest), listed(chosen), s->listed});
-    const bool is_next =
-        (size_t)(id_of(newest) - id_of(chosen)) <= json_array_size(s->out->skipped);
-    if (kinship == HF_UNRELATED || is_next)
-        return kinship == HF_UNRELATED;
-    /* A run that was restored from a checkpoint of this job is related too. */
-    return run == HF_RUN_EARLIER ||
-           (kinship != HF_RELATED && (s->anchor != NULL || hf_job_id_is_fixed(s->job)));
+    /* Shared state does not close a gap, because a run that was restored from this job has it too. */
+    if (is_unrecorded && (size_t)(id_of(newest) - id_of(chosen)) > json_array_size(s->out->skipped))
+        return true;
+    return hf_lineage_kinship(s->places, &(struct hf_checkpoint_pair){s->job, listed(newest),
+                                                                      listed(chosen), s->listed}) ==
+           HF_UNRELATED;
 }
 
 static void check_run(const struct search *s, const json_t *chosen)
@@ -936,8 +932,8 @@ static void check_run(const struct search *s, const json_t *chosen)
                          "repair a skipped checkpoint, or restore from a savepoint",
                          path));
         hf_error_set(&out->incomplete, HF_UNAVAILABLE,
-                     "checkpoint %lld may be of another run with the same job ID",
-                     (long long)id_of(chosen));
+                     "%s %lld may be of another run with the same job ID",
+                     is_savepoint(chosen) ? "savepoint" : "checkpoint", (long long)id_of(chosen));
         out->is_undecided = true;
     }
 }
@@ -1075,4 +1071,20 @@ void hf_selection_release(struct hf_selection *selection)
     json_decref(selection->skipped);
     json_decref(selection->warnings);
     *selection = (struct hf_selection){0};
+}
+
+bool hf_selection_names(struct hf_files_by_uri *places, const char *job, const char *directory,
+                        uint64_t id)
+{
+    struct hf_selection s;
+    uint64_t rival_id;
+
+    hf_select_checkpoint(places, &(struct hf_job_history){.job = job, .directory = directory}, &s);
+    const char *rival = strrchr(hf_json_text(s.chosen, "rival"), '/');
+    const bool is_named =
+        id_of(s.chosen) == (json_int_t)id || id_of(s.fallback) == (json_int_t)id ||
+        (rival != NULL && hf_gc_chk_parse(HF_BYTES_OF_STRING(rival + 1), &rival_id) &&
+         rival_id == id);
+    hf_selection_release(&s);
+    return is_named;
 }

@@ -29,10 +29,8 @@ enum hf_run {
     HF_RUN_OWN,
     HF_RUN_OTHER,
     HF_RUN_UNKNOWN,
-    /* An earlier JobManager, of this run or of one before it. */
-    HF_RUN_EARLIER,
-    /* The run that has written the directory's newest checkpoint counts as the job's. */
-    HF_RUN_LAST,
+    /* Nothing shows the run. The checkpoint counts as the job's, unless the files contradict that. */
+    HF_RUN_ASSUMED,
 };
 
 /* What the sources know about a job. Every member may be NULL or 0. */
@@ -40,6 +38,8 @@ struct hf_job_history {
     const char *job;
     /* The candidates that the job's HA metadata or observed history lists, newest first. */
     json_t *recorded;
+    /* They may be of several runs, as the restore points in a mirror. */
+    bool spans_runs;
     /* Further candidates of the job in any order, such as those in an operator's status. */
     json_t *declared;
     /* The path that the job was started from, which is the last resort. */
@@ -96,6 +96,9 @@ struct hf_selection {
 void hf_select_checkpoint(struct hf_files_by_uri *places, const struct hf_job_history *history,
                           struct hf_selection *out);
 void hf_selection_release(struct hf_selection *selection);
+/* Whether the selection for a job's directory alone names this checkpoint, also as an alternative. */
+bool hf_selection_names(struct hf_files_by_uri *places, const char *job, const char *directory,
+                        uint64_t id);
 
 /* Appends a candidate for each directory directly below `directory` that has a _metadata and whose
  * name begins with `prefix`. "written_ms" is the time of the _metadata. HF_NOT_FOUND: a local

@@ -338,6 +338,53 @@ class States(Agreement):
         self.assertEqual(self.daemon_rows()[JOB_A], "unknown")
 
 
+class Drivers(Agreement):
+    """A sweep of one job and a survey of a tree read the job's checkpoints separately."""
+
+    def setUp(self):
+        super().setUp()
+        self.directory = f"{self.cp1}/{JOB_A}"
+
+    def deleted(self, *options):
+        """The number of files by the plan of each driver. A refusal deletes nothing."""
+        scopes = ("--job-folder", self.directory), ("--folder", self.cp1)
+        return [0 if self.holdfast("gc", "plan", *scope, *options).code == CONFLICT else self.json("gc", "plan", *scope, *options)["delete"]["files"]
+                for scope in scopes]
+
+    def test_a_restart_within_the_tolerance(self):
+        """Checkpoint 3 is pending, although checkpoint 9 of the earlier run is listed first."""
+        self.checkpoint(self.directory, 9, [self.state_file(f"{self.directory}/shared")])
+        self.clock.advance(wall=40)
+        path = self.checkpoint(self.directory, 2, [self.state_file(f"{self.directory}/shared")]) + "/_metadata"
+        with open(path, "rb") as file:
+            self.storage.write(path, file.read().replace(b"backend", b"another"))
+        for number in 1, 3:
+            self.state_file(f"{self.directory}/chk-{number}")
+        self.clock.advance(wall=2 * DAY)
+        PluginJob(self, "orders", JOB_A, self.cp1)
+        self.assertEqual(self.json("checkpoints", "restore-advice", self.directory)["jobs"][0]["restore"]["from"]["id"], 2)
+        for scope in ("orders",), ("--folder", self.cp1, "--holdfast"):
+            self.assertEqual([(each["newest"], each["delete"]["files"]) for each in self.json("gc", "plan", *scope)["jobs"]], [(2, 1)])
+
+    def test_an_old_checkpoint_does_not_explain_a_missing_retained_one(self):
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        shared = job.shared_file()
+        self.clock.advance(wall=2 * DAY)
+        os.unlink(f"{job.complete(6, [shared])}/_metadata")
+        self.checkpoint(self.directory, 8)
+        self.clock.advance(wall=2 * DAY)
+        self.assertEqual(self.deleted("--holdfast"), [0, 0])
+
+    def test_a_checkpoint_behind_a_symbolic_link_keeps_its_files(self):
+        _, shared = (self.state_file(f"{self.directory}/shared") for _ in range(2))
+        self.clock.advance(wall=2 * DAY)
+        self.checkpoint(self.directory, 8)
+        linked = self.checkpoint(self.directory, 9, [shared])
+        os.symlink(shutil.move(linked, self.enterContext(tempfile.TemporaryDirectory())), linked)
+        self.clock.advance(wall=2 * DAY)
+        self.assertEqual(self.deleted(), [1, 1])
+
+
 class Purges(Agreement):
     def test_a_purge_keeps_the_file_that_usage_finds_missing(self):
         """Green has claimed a file of blue, and is not visible while blue is swept."""

@@ -20,7 +20,7 @@ from tests.orphans.test_migration import completed_checkpoint, plan
 from tests.rpc.harness import Daemon, JobManager
 
 JOB, OTHER, ZERO, HASHED = "a1b2c3" + "d" * 26, "b" * 32, "0" * 32, "000000006e6b13320000000000000000"
-INVALID, NOT_FOUND, NOT_CHECKED, NOT_RESTORABLE = 2, 4, 8, 10
+INVALID, NOT_FOUND, CONFLICT, NOT_CHECKED, NOT_RESTORABLE = 2, 4, 5, 8, 10
 RESUBMIT = "must be resubmitted with its JAR"
 
 
@@ -178,8 +178,19 @@ class Order(Base):
         self.date(directory / "_metadata", second)
         return directory
 
+    def assert_agreement(self):
+        """The other commands name the checkpoint of the advice, and none of its choices is deleted without --ended."""
+        listed = self.cli("checkpoints", "list", self.job, "-q")
+        restore = self.jobs(self.job, code=NOT_CHECKED if listed.stderr else 0)[0]["restore"]
+        self.assertEqual(listed.stdout.split()[0], restore["from"]["path"])
+        plans = json.loads(self.cli("gc", "plan", "--folder", self.dir, "-o", "json").stdout)["jobs"]
+        self.assertEqual([each["newest"] for each in plans if each["job"] == JOB], [restore["from"]["id"]])
+        for path in filter(None, (restore["from"]["path"], restore.get("rival"))):
+            self.cli("checkpoints", "delete", path, "--yes", code=CONFLICT)
+
     def assert_advice(self, number):
         """In the directory and in its mirror. None: the user must choose."""
+        self.assert_agreement()
         mirror = Path(tempfile.mkdtemp(dir=self.root))
         self.cli("checkpoints", "mirror", self.job, mirror, "--keep", "1")
         for directory in self.job, mirror:
@@ -248,6 +259,58 @@ class Order(Base):
                 self.date(path / "_metadata", index / 100)
             self.assertEqual(self.run_advice(self.job, "-q", code=NOT_CHECKED).stdout, "")
 
+    def test_each_order_of_a_copy_of_two_runs_is_undecided(self):
+        """A copy writes one directory after the other."""
+        for earlier, step in (900, 30), (4, .5):
+            parts = [[self.take(earlier, 0, "a") / "_metadata"], [self.take(3, 0, "b", backend=2) / "_metadata"], list((self.job / "shared").iterdir())]
+            for order in itertools.permutations(parts):
+                for index, part in enumerate(order):
+                    for path in part:
+                        self.date(path, step * index)
+                with self.subTest(order=order):
+                    self.assert_advice(None)
+            shutil.rmtree(self.job)
+
+    def test_a_copy_of_two_runs_with_several_checkpoints_each(self):
+        paths = self.take(2, 0, "b", backend=2), self.take(3, 0, "b", backend=2), self.take(900, 0, "a"), self.take(899, 0, "a")
+        for index, path in enumerate(paths):
+            self.date(path / "_metadata", 5 * index)
+        self.assert_advice(None)
+
+    def test_a_later_run_with_a_higher_id_is_no_copy(self):
+        for number, second in (4, 1.5), (900, 600):
+            self.take(3, 0, "a")
+            self.take(number, second, "b", backend=2)
+            self.assert_advice(number)
+            shutil.rmtree(self.job)
+
+    def test_a_corrupt_checkpoint_with_later_files_may_be_of_a_later_run(self):
+        earlier, damaged = self.take(6, 0, "a"), self.take(5, 600, "b", backend=2)
+        for name in "state", "_metadata":
+            (damaged / name).write_bytes(bytes(200))
+            self.date(damaged / name, 600)
+        self.expect([self.job], earlier, [5], warning=messages.OTHER_RUN, code=NOT_CHECKED)
+
+    def test_a_gap_in_the_ids_makes_a_fallback_uncertain(self):
+        """The later run was restored from a checkpoint before the fallback."""
+        fallback, newest = self.take(6, 0, "ab"), self.take(9, 600, "ac")
+        for damage in (self.job / "shared" / "c").unlink, lambda: (newest / "_metadata").write_bytes(bytes(200)):
+            damage()
+            self.expect([self.job], fallback, [9], warning=messages.OTHER_RUN, code=NOT_CHECKED)
+
+    def test_a_savepoint_of_an_earlier_run_is_no_certain_fallback(self):
+        earlier = self.savepoint(JOB, 900, 600)
+        self.take(5, 0, "a")
+        (self.job / "shared" / "a").unlink()
+        self.expect([self.root, JOB], earlier, [5], warning=messages.OTHER_RUN, code=NOT_CHECKED)
+
+    def test_the_fallback_is_not_deleted_without_ended(self):
+        oldest, fallback, _ = self.take(3, 0, "a"), self.take(4, 10, "a"), self.take(5, 20, "ab")
+        (self.job / "shared" / "b").unlink()
+        self.cli("checkpoints", "delete", fallback, "--yes", code=CONFLICT)
+        self.cli("checkpoints", "delete", oldest, "--yes")
+        self.cli("checkpoints", "delete", fallback, "--yes", "--ended")
+
     def test_an_earlier_run_is_no_certain_fallback(self):
         for earlier in 900, 4, 2:
             fallback = self.take(earlier, 0, "a")
@@ -258,12 +321,14 @@ class Order(Base):
             shutil.rmtree(self.job)
 
     def test_an_earlier_run_is_no_certain_fallback_in_a_mirror(self):
-        mirror = self.root / "mirror"
-        for number, second, name in (900, 0, "a"), (5, 600, "b"):
-            self.take(number, second, name, backend=number)
-            self.cli("checkpoints", "mirror", self.job, mirror)
-        next(mirror.rglob("b")).unlink()
-        self.assertIn(messages.OTHER_RUN, self.run_advice(mirror, code=NOT_CHECKED).stdout)
+        for earlier in 900, 2:
+            mirror = self.root / f"mirror{earlier}"
+            for number, second, name in (earlier, 0, "a"), (5, 600, "b"):
+                self.take(number, second, name, backend=number)
+                self.cli("checkpoints", "mirror", self.job, mirror)
+            next(mirror.rglob("b")).unlink()
+            self.assertIn(messages.OTHER_RUN, self.run_advice(mirror, code=NOT_CHECKED).stdout)
+            shutil.rmtree(self.job)
 
 
 class OnHoldfast(Base):
