@@ -35,6 +35,7 @@ enum {
     X(NO_LEADER, "no-leader", OF_REPLICA, 60, "No Holdfast replica is the leader")                 \
     X(STORE_UNREACHABLE, "store-unreachable", OF_REPLICA, 30, "The metadata store is unreachable") \
     X(STORE_FULL, "store-full", OF_REPLICA, 0, "The metadata store is full")                       \
+    X(STORE_NOT_ATOMIC, "store-not-atomic", OF_REPLICA, 0, "The metadata store is unsafe")         \
     X(ELECTION_AWAY, "election-away", OF_REPLICA, 60, "The election backend is unreachable")       \
     X(CERTIFICATE, "certificate-expiring", OF_REPLICA, 0, "A TLS certificate is expiring")         \
     X(TASK_PROCESS, "task-process-failing", OF_REPLICA, 0, "A background task process has failed") \

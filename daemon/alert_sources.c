@@ -150,6 +150,12 @@ static void look_at_store(struct hf_alert_sources *s, uint64_t now)
     hf_alerts_set(s->in.alerts, s->is_full, HF_ALERT_STORE_FULL, NULL, HF_ALERT_CRITICAL,
                   "The metadata store (%.100s) is out of space, so checkpoints cannot be committed",
                   s->in.config->store);
+    hf_alerts_set(s->in.alerts, s->in.is_store_not_atomic, HF_ALERT_STORE_NOT_ATOMIC, NULL,
+                  HF_ALERT_CRITICAL,
+                  "The server of the metadata store (%.100s) lets concurrent puts overwrite each "
+                  "other, so a change of leader can lose HA metadata. Move the store to another "
+                  "server with `holdfast store copy`",
+                  s->in.config->store);
 }
 
 /* A warning before the certificate ends, critical once it has: then clients refuse to

@@ -12,6 +12,8 @@
 #ifndef HF_DAEMON_ALERT_SOURCES_H
 #define HF_DAEMON_ALERT_SOURCES_H
 
+#include <stdbool.h>
+
 struct hf_alert_sources;
 
 /* The parts of the daemon that the sources read. Alerts are raised through `alerts`. */
@@ -28,6 +30,7 @@ struct hf_alert_inputs {
     struct hf_scanner *scanner;
     const struct hf_security *security;
     const struct hf_zookeeper_port *door; /* NULL: none */
+    bool is_store_not_atomic;             /* see store_start.h */
 };
 
 /* Copies `inputs`. The parts must live until the last call of hf_alert_sources_tick.

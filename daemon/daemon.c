@@ -125,6 +125,7 @@ static enum hf_status start_workers(struct hf_daemon *d, const char **what, stru
         .scanner = d->scanner,
         .security = d->security,
         .door = d->door,
+        .is_store_not_atomic = d->store.is_not_atomic,
     };
     d->alert_sources = hf_alert_sources_new(&inputs);
     return d->alert_sources != NULL ? HF_OK : no_memory(err);

@@ -63,17 +63,43 @@ static void guard_asked(void *arg, enum hf_status status, const struct hf_error 
         s->done(s, HF_OK);
 }
 
-/* New names behave. Buckets are asked about an old name, too. */
-static void new_names_probed(void *arg, enum hf_status status, const struct hf_error *err)
+/* Buckets are asked about an old name, too. */
+static void guard_ask(struct hf_store_start *s)
 {
-    struct hf_store_start *s = arg;
-
-    if (!has_passed(s, status, err))
-        return;
     if (hf_blob_guard_is_due(s->guard))
         hf_blob_guard_ask(s->guard, &s->wait, guard_asked, s);
     else
         s->done(s, HF_OK);
+}
+
+/* The marker does not show that a store is in use, because a start that was refused has written it. */
+static void log_listed(struct hf_blob_req *req, enum hf_status status)
+{
+    struct hf_store_start *s = req->arg;
+
+    status = status_of(s, status);
+    if (status != HF_OK) {
+        start_failed(s, status, "%s", req->error.text);
+    } else if (req->entry_count == 0) {
+        s->done(s, HF_INVALID);
+    } else {
+        s->is_not_atomic = true;
+        hf_log_error("store.not_atomic", "store=%s error=%s", hf_log_quote(s->url).text,
+                     hf_log_quote(s->error).text);
+        guard_ask(s);
+    }
+}
+
+static void new_names_probed(void *arg, enum hf_status status, const struct hf_error *err)
+{
+    struct hf_store_start *s = arg;
+
+    if (status_of(s, status) == HF_CONFLICT) {
+        snprintf(s->error, sizeof s->error, "%s", err->text);
+        hf_blob_list(s->blob, &s->req, "log/", "", log_listed);
+    } else if (has_passed(s, status, err)) {
+        guard_ask(s);
+    }
 }
 
 /* Whichever replica wrote the mark, it is read next. */

@@ -4,7 +4,8 @@
  *   probe   puts, reads and lists under new names behave as the log needs (backends/common/blob_probe.h)
  *   guard   a bucket refuses a second put of the mark, an old name (backends/common/blob_guard.h)
  *
- * The first failure ends the start. In a place that is not empty and has no mark nothing is
+ * The first failure ends the start, except that a bucket that already has a log is served although
+ * its concurrent puts are not atomic: a refusal would stop every job. In a place that is not empty and has no mark nothing is
  * changed.
  */
 #ifndef HF_DAEMON_STORE_START_H
@@ -27,6 +28,7 @@ struct hf_store_start {
     uint64_t made_ms;                    /* when it was new and empty; wall */
     struct hf_blob_guard *guard;         /* for the log's writes: hf_replica_guard */
     char error[HF_STORE_START_TEXT_MAX]; /* after a failure: names the place and the remedy */
+    bool is_not_atomic;                  /* after HF_OK: concurrent puts have both succeeded */
     /* internal */
     struct hf_blob *blob;
     const char *url;

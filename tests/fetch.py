@@ -73,6 +73,7 @@ SUPPLIES = {supply.name: supply for supply in (
     Supply("flink-azure-2.3", "Flink's file system for wasb://", [partial(maven.azure_plugin, maven.FLINK_LINES["2.3"])]),
     Supply("flink-home", "Flink's distribution, with its scripts", [flink_home.original], ("java", "venv")),
     Supply("java-11", "the JDK for Flink 1.13; requires micromamba", [programs.java_11], ()),
+    Supply("minio", "an S3 server with pools of drives; requires micromamba", [programs.minio], ()),
     Supply("junit", "runs Java tests", [probes.junit]),
     Supply("itcases", "Flink's checkpointing and State Processor API ITCases", [maven.itcases_lib]),
     Supply("operator", "the resources of the Flink Kubernetes Operator", [maven.operator_jar]),

@@ -4,6 +4,7 @@
  * again with other names. */
 #include "backends/common/blob_probe.h"
 
+#include "backends/common/blob_pairs.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "loop/clock.h"
@@ -123,6 +124,14 @@ static void probe_broken(struct probe *probe, const char *promise)
                "records would be lost, so Holdfast cannot use this store");
 }
 
+static void probe_not_atomic(struct probe *probe)
+{
+    probe_note(probe, probe->blob->is_object_store ? HF_CONFLICT : HF_INVALID,
+               "more than one concurrent put of the same object succeeded",
+               "two leaders could overwrite each other's records. Use a server with atomic "
+               "conditional writes; MinIO has them only with a single pool");
+}
+
 /* Notes a refusal that the network can cause as well: a put that was sent twice is refused because
  * of its own first copy. If that is the first failure, the probe is repeated. */
 static void probe_refused(struct probe *probe, const char *promise)
@@ -186,6 +195,17 @@ static void probe_judge(struct probe *probe, enum hf_status status)
         probe_broken(probe, steps[probe->step].promise);
 }
 
+static void probe_pairs_cb(void *arg, bool have_both_succeeded)
+{
+    struct probe *probe = arg;
+
+    if (have_both_succeeded)
+        probe_not_atomic(probe);
+    if (probe->blob->is_closing)
+        probe_note(probe, HF_CANCELED, "the store was closed", "");
+    probe_end(probe);
+}
+
 /* After a failure the names are cleaned up before the end; the last steps have removed them
  * already. A store that was closed meanwhile takes no more calls, and has not kept all promises. */
 static void probe_advance(struct probe *probe)
@@ -194,8 +214,11 @@ static void probe_advance(struct probe *probe)
 
     if (probe->blob->is_closing)
         probe_note(probe, HF_CANCELED, "the store was closed", "");
-    if (probe->blob->is_closing || next == HF_COUNT_OF(steps) ||
-        (next == STEPS_CLEANING && probe->status == HF_OK))
+    const bool has_passed = next == STEPS_CLEANING && probe->status == HF_OK;
+    /* Many servers implement the S3 API. Each other API has one implementation. */
+    if (has_passed && strcmp(probe->blob->ops->scheme, "s3") == 0)
+        hf_blob_pairs_race(probe->blob, probe->prefix, probe_pairs_cb, probe);
+    else if (has_passed || probe->blob->is_closing || next == HF_COUNT_OF(steps))
         probe_end(probe);
     else
         probe_start(probe, probe->status != HF_OK && next < STEPS_CLEANING ? STEPS_CLEANING : next);
@@ -217,7 +240,7 @@ static void probe_racer_cb(struct hf_blob_req *req, enum hf_status status)
     /* A throttled racer has lost. The read that follows shows that it did not write. */
     if (!req->throttled && probe_answered(probe, req, status, HF_EXISTS) && status == HF_OK) {
         if (probe->winner >= 0)
-            probe_broken(probe, "more than one concurrent put of the same object succeeded");
+            probe_not_atomic(probe);
         probe->winner = (int)(racer - probe->racers);
     }
     if (--probe->racers_under_way > 0)

@@ -12,12 +12,14 @@
 
 #include "store/blob.h"
 
-/* HF_OK: the promises were kept. HF_INVALID: one was broken, err says which. Else the status with
+/* HF_OK: the promises were kept. HF_INVALID: one was broken, err says which. HF_CONFLICT: the
+ * only known fault of this object store is that concurrent puts both succeed. Else the status with
  * which the store failed to answer. err is valid during the call only. */
 typedef void (*hf_blob_probe_cb)(void *arg, enum hf_status status, const struct hf_error *err);
 
 /* Puts twice, races 16 puts for one name, reads, lists and removes, under names below
- * probe/ that are removed again. Works with any backend; the callback runs on the loop.
+ * probe/ that are removed again. On S3, it also races pairs (blob_pairs.h). Works with any
+ * backend; the callback runs on the loop.
  *
  * A failure that a bad network can cause as well is probed again, five times in all. The names are
  * random: several replicas may probe one store at a time, and what a killed one left does no harm.

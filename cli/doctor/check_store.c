@@ -83,8 +83,7 @@ static void tell_clock(struct hf_doctor *d, const struct hf_store_trial *trial)
                         trial->before_ms, trial->after_ms);
 }
 
-/* HF_INVALID means that the store took a second put of the same name: such a
- * store must never be used. Other errors say nothing about the promise. */
+/* HF_INVALID and HF_CONFLICT show a store that must not be used. Other errors prove nothing. */
 static void tell_promises(struct hf_doctor *d, const struct hf_store_trial *trial)
 {
     const struct hf_trial_result *result = &trial->steps[HF_TRIAL_PROMISES];
@@ -96,7 +95,7 @@ static void tell_promises(struct hf_doctor *d, const struct hf_store_trial *tria
                      "exactly one of 16 concurrent puts succeeds, and a second put is rejected");
     else
         hf_doctor_fail(d, "store.probe",
-                       result->status == HF_INVALID
+                       result->status == HF_INVALID || result->status == HF_CONFLICT
                            ? "use a store that enforces put-if-absent (docs/concepts/stores.md)"
                            : "correct the cause in the message, then repeat the check",
                        "%s", result->error.text);

@@ -21,6 +21,7 @@ from tests.lib.gcs import GcsEmulator
 from tests.lib.gcs_strict import StrictGcs
 from tests.lib.httpfs import HttpFs, allow
 from tests.lib.kerberos import Kdc
+from tests.lib.minio import Minio
 from tests.lib.oss import OssServer
 from tests.lib.paths import BUILD, CRITERION
 from tests.lib.rig import main_guard
@@ -44,6 +45,15 @@ def s3_server(work):
     try:
         server.start()
         yield server.environment()
+    finally:
+        server.stop()
+
+
+@contextlib.contextmanager
+def minio_server(work):
+    server = Minio(work)
+    try:
+        yield server.start().environment()
     finally:
         server.stop()
 
@@ -166,6 +176,7 @@ STORES = {
     "memory": ("test_contract", "blob_memory", nothing),
     "file": ("test_contract", "blob_file*", nothing),
     "s3": ("test_contract_s3", "blob_s3", s3_server),
+    "minio": ("test_contract_s3", "blob_s3", minio_server),
     "oss": ("test_contract_oss", "blob_oss*", oss_server),
     "gcs": ("test_contract_gcs", "blob_gcs", gcs_emulator),
     "gcs-strict": ("test_contract_gcs", "blob_gcs", gcs_strict),

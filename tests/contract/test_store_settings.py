@@ -3,6 +3,7 @@
 
 A real S3 server and a real HDFS; and a small fake for what no real server can be made to do: to break its promises.
 """
+import json
 import os
 import re
 import subprocess
@@ -12,6 +13,7 @@ import unittest
 from pathlib import Path
 
 from tests.lib import http, httpfs, messages, s3_faults
+from tests.lib.failure import wait_until
 from tests.lib.hdfs import Hdfs
 from tests.lib.holdfastd import Holdfastd
 from tests.lib.paths import BUILD
@@ -70,7 +72,7 @@ class StoreTest(unittest.TestCase):
                 daemon.stop()
 
     def check_metrics(self, scheme, metrics):
-        """The probe alone makes 19 creates, of which 2 are done."""
+        """The probe alone makes at least 18 creates, of which 2 succeed."""
         def of(call, status):
             return metrics[f'holdfast_store_calls_total{{store="{scheme}",call="{call}",status="{status}"}}']
         self.assertGreaterEqual(of("create", "OK"), 3)
@@ -184,6 +186,34 @@ class BrokenPromises(FakeTest):
 
     def test_a_server_that_lets_racers_through(self):
         self.refused_with(s3_faults.checks_before_it_waits, "more than one concurrent put")
+
+    def test_a_server_whose_puts_rarely_both_succeed_is_refused_unless_the_store_is_in_use(self):
+        with FaultyS3(s3_faults.locks_each_pool_separately) as server, tempfile.TemporaryDirectory(dir=self.work) as work:
+            for _ in range(2):  # the first start leaves the store's marker
+                self.refused(self.settings(server), "single pool")
+            server.repair()
+            self.metrics(self.settings(server))
+            server.fault = s3_faults.locks_each_pool_separately
+            daemon = Holdfastd(work, place=Settings(self.settings(server)))
+            try:
+                daemon.start()
+                wait_until(lambda: [alert["severity"] for alert in daemon.get("/v1/alerts")["alerts"] if alert["rule"] == "store-not-atomic"] == ["critical"],
+                           BOUND_S, "the alert")
+            finally:
+                daemon.stop()
+            self.assertEqual([key for key in server.objects if "/probe/" in key], [])
+
+    def test_a_store_moves_to_the_same_uri_on_another_server_but_not_to_another_name_of_its_own(self):
+        def copy(source, target):
+            for name, settings in ("from", source), ("to", target):
+                (self.work / name).write_text(json.dumps(settings))
+            return subprocess.run([BUILD / "cli/holdfast", "store", "copy", "--config", self.work / "from", "--to-config", self.work / "to", "--yes"],
+                                  capture_output=True, check=False).returncode
+        with FaultyS3() as old, FaultyS3() as new:
+            self.metrics(settings := self.settings(old))
+            self.assertEqual(copy(settings, {**settings, "s3.endpoint": old.endpoint.replace("127.0.0.1", "localhost")}), 2)
+            self.assertEqual(copy(settings, self.settings(new)), 0)
+            self.assertEqual(set(new.objects), set(old.objects))
 
     def test_a_server_that_knows_no_conditions(self):
         self.refused_with(s3_faults.knows_no_conditions, "does not support conditional puts")

@@ -64,3 +64,7 @@ def promtool() -> Path:
 def java_11() -> Path:
     """For Flink up to 1.14, whose ZooKeeper client finds no server on Java 14 and later."""
     return conda.program("java-11", "openjdk=11", "java")
+
+
+def minio() -> Path:
+    return conda.program("minio-2025.01.20", "minio-server=2025.01.20.14.49.07", "minio")

@@ -60,6 +60,12 @@ def checks_before_it_waits(s3: FaultyS3, request: Request) -> None:
         s3.has_two_racers.wait(_RACE_TIMEOUT_S)
 
 
+def locks_each_pool_separately(s3: FaultyS3, request: Request) -> None:
+    """As MinIO with several pools: one race of many puts has a single winner, but some pairs of puts both succeed."""
+    if "-pair-0-3" in target_of(request)[1]:
+        request.headers.pop(_CONDITION, None)
+
+
 def knows_no_conditions(_: FaultyS3, request: Request) -> Response | None:
     return error(501, "NotImplemented", "A header you provided implies functionality that is not implemented") if _CONDITION in request.headers else None
 
