@@ -402,11 +402,12 @@ static enum hf_status check_separate(const struct hf_store_copy *copy, struct hf
 {
     char from[HF_CONFIG_TEXT_MAX + HF_URI_AUTHORITY_SIZE];
     char to[sizeof from];
-    bool are_comparable = strcmp(server_of(copy->from), server_of(copy->to)) == 0 &&
+    const bool is_same_server = strcmp(server_of(copy->from), server_of(copy->to)) == 0;
+    bool are_comparable = is_same_server &&
                           hf_uri_canonical(copy->from->store, from, sizeof from) &&
                           hf_uri_canonical(copy->to->store, to, sizeof to);
 
-    if (strcmp(copy->from->store, copy->to->store) == 0 ||
+    if ((is_same_server && strcmp(copy->from->store, copy->to->store) == 0) ||
         (are_comparable && strcmp(from, to) == 0))
         return hf_error_set(err, HF_INVALID, "the source and the destination are both %.300s",
                             copy->to->store);
@@ -417,6 +418,20 @@ static enum hf_status check_separate(const struct hf_store_copy *copy, struct hf
                             "directory or prefix outside it",
                             copy->to->store, copy->from->store);
     return HF_OK;
+}
+
+/* Two endpoints can be names of one server. Only a missing marker shows that they are not. */
+static enum hf_status check_same_uri(struct copying *c, struct hf_error *err)
+{
+    if (strcmp(c->from.name, c->to.name) != 0)
+        return HF_OK;
+    enum hf_status status = read_piece(c, &c->to, HF_STORE_META_NAME, 0, err);
+    if (status == HF_OK)
+        return hf_error_set(err, HF_INVALID,
+                            "%.300s is already a store at both endpoints, which may be the same "
+                            "server; choose an empty destination",
+                            c->to.name);
+    return status == HF_NOT_FOUND ? HF_OK : status;
 }
 
 static enum hf_status run(struct hf_store_copy *copy, enum mode mode, struct hf_error *err)
@@ -434,6 +449,8 @@ static enum hf_status run(struct hf_store_copy *copy, enum mode mode, struct hf_
     enum hf_status status = side_open(c, &c->from, copy->from, err);
     if (status == HF_OK)
         status = side_open(c, &c->to, copy->to, err);
+    if (status == HF_OK)
+        status = check_same_uri(c, err);
     if (status == HF_OK)
         status = check_and_count(c, err);
     if (status == HF_OK)
