@@ -79,6 +79,7 @@ SUPPLIES = {supply.name: supply for supply in (
     Supply("operator", "the resources of the Flink Kubernetes Operator", [maven.operator_jar]),
     Supply("kafka", "a Kafka broker, Flink's connector, and jobs that use it", [kafka.broker_jar, kafka.jobs_jar], ("java", "venv")),
     Supply("hadoop", "an HDFS", [maven.hadoop_lib]),
+    Supply("yarn", "YARN's ResourceManager", [maven.yarn_lib]),
     Supply("kdc", "a Kerberos KDC", [maven.kdc_lib]),
     Supply("fips", "a FIPS provider for the plugin's TLS", [partial(maven.fips_jar, name) for name in maven.FIPS_JARS]),
     *(Supply(f"suite-{name}", f"the tests of {name} that use ZooKeeper", [partial(maven.suite_lib, name), probes.junit])

@@ -297,7 +297,7 @@ static enum hf_status namenodes_parse(struct hf_hdfs *hdfs, const char *text, st
 
 /* The GSS library reads both variables from the environment. A credentials cache that the user has
  * set stays. Only the first call writes, because other threads may read the environment later. */
-static void environment_set(const struct hf_config *config)
+void hf_hdfs_environment_set(const struct hf_config *config)
 {
     const char *keytab = getenv("KRB5_CLIENT_KTNAME");
 
@@ -375,7 +375,7 @@ static enum hf_status settings_take(struct hf_hdfs *hdfs, const char *url,
         if (stat(keytab, &st) != 0)
             return hf_error_set(err, HF_INVALID, "hdfs.kerberos.keytab: '%.300s' cannot be read",
                                 keytab);
-        environment_set(config);
+        hf_hdfs_environment_set(config);
     }
     hdfs->request_ms = config->hdfs_timeout;
     hdfs->retries.tried_ms = config->hdfs_retry_time;
@@ -483,7 +483,7 @@ const struct hf_backend hf_backend_hdfs = {
     .list_folder = hf_hdfs_list_folder,
     .access = hf_hdfs_access,
     .server = least_namenode,
-    .prepare = environment_set,
+    .prepare = hf_hdfs_environment_set,
     .permissions = {.create = "write access to the directory" FOR_HDFS_USER,
                     .read = "read access to the files" FOR_HDFS_USER,
                     .list = "read access to the directory" FOR_HDFS_USER,

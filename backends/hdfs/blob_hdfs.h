@@ -33,6 +33,9 @@ HF_MUST_USE enum hf_status hf_blob_hdfs_open(struct hf_blob **out_blob, uv_loop_
                                              const char *url, bool plain,
                                              const struct hf_config *config, struct hf_error *err);
 
+/* The `prepare` of backends/common/backend.h. */
+void hf_hdfs_environment_set(const struct hf_config *config);
+
 /* The `rename` of backends/common/backend.h. Counts as a create in the metrics. */
 void hf_blob_hdfs_move(struct hf_blob *blob, struct hf_blob_req *req, const char *from,
                        const char *to, bool overwrites, hf_blob_cb cb);

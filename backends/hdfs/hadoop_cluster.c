@@ -162,6 +162,52 @@ enum hf_status hf_hadoop_namenodes(const struct hf_hadoop_conf *conf, const char
     return HF_OK;
 }
 
+/* `suffix` is ".<id>" for a member of an HA group. False: `out` is too short. */
+static bool resource_manager_add(const struct hf_hadoop_conf *conf, const char *suffix,
+                                 char out[HF_CONFIG_TEXT_MAX])
+{
+    char value[HF_HADOOP_VALUE_SIZE];
+    const size_t used = strlen(out);
+
+    hf_hadoop_get(conf, value, "yarn.http.policy");
+    const bool is_https = strcasecmp(value, "HTTPS_ONLY") == 0;
+    hf_hadoop_get(conf, value, "yarn.resourcemanager.webapp.%saddress%s", is_https ? "https." : "",
+                  suffix);
+    const struct address web = address_of(value);
+    hf_hadoop_get(conf, value, "yarn.resourcemanager.hostname%s", suffix);
+    if (is_wildcard(value))
+        hf_hadoop_get(conf, value, "yarn.resourcemanager.address%s", suffix);
+    const struct address host = is_wildcard(web.host) ? address_of(value) : web;
+    return is_wildcard(host.host) ||
+           (size_t)snprintf(out + used, HF_CONFIG_TEXT_MAX - used, "%s%s://%s:%s",
+                            used > 0 ? "," : "", is_https ? "https" : "http", host.host,
+                            hf_text_or(web.port, is_https ? "8090" : "8088")) <
+               HF_CONFIG_TEXT_MAX - used;
+}
+
+enum hf_status hf_hadoop_resource_managers(const struct hf_hadoop_conf *conf,
+                                           char out[HF_CONFIG_TEXT_MAX], struct hf_error *err)
+{
+    char ids[HF_HADOOP_VALUE_SIZE];
+    char suffix[NAME_SIZE + 1] = ".";
+    bool fits = true;
+
+    out[0] = '\0';
+    hf_hadoop_get(conf, ids, "yarn.resourcemanager.ha.enabled");
+    if (strcasecmp(ids, "true") == 0 &&
+        hf_hadoop_get(conf, ids, "yarn.resourcemanager.ha.rm-ids")) {
+        for (const char *list = ids; fits && next_name(&list, suffix + 1);)
+            fits = resource_manager_add(conf, suffix, out);
+    } else {
+        fits = resource_manager_add(conf, "", out);
+    }
+    if (!fits)
+        return hf_error_set(err, HF_INVALID, "%.200s names too many ResourceManagers",
+                            conf->directory);
+    return out[0] != '\0' ? HF_OK
+                          : hf_error_set(err, HF_NOT_FOUND, "no ResourceManager is configured");
+}
+
 bool hf_hadoop_uses_kerberos(const struct hf_hadoop_conf *conf)
 {
     char value[HF_HADOOP_VALUE_SIZE];

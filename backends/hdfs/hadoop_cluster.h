@@ -1,5 +1,5 @@
-/* backends/hdfs/hadoop_cluster.h: finds the WebHDFS addresses behind the authority of an hdfs:// URI
- * in Hadoop's configuration. */
+/* backends/hdfs/hadoop_cluster.h: finds the web addresses of NameNodes and ResourceManagers in Hadoop's
+ * configuration. */
 #ifndef HF_BACKENDS_HDFS_HADOOP_CLUSTER_H
 #define HF_BACKENDS_HDFS_HADOOP_CLUSTER_H
 
@@ -12,6 +12,12 @@
 HF_MUST_USE enum hf_status hf_hadoop_namenodes(const struct hf_hadoop_conf *conf,
                                                const char *authority, char out[HF_CONFIG_TEXT_MAX],
                                                struct hf_error *err);
+
+/* Writes URLs, separated by commas. HF_NOT_FOUND: none is configured; Hadoop's default, this host, is not
+ * assumed. */
+HF_MUST_USE enum hf_status hf_hadoop_resource_managers(const struct hf_hadoop_conf *conf,
+                                                       char out[HF_CONFIG_TEXT_MAX],
+                                                       struct hf_error *err);
 
 bool hf_hadoop_uses_kerberos(const struct hf_hadoop_conf *conf);
 

@@ -247,7 +247,8 @@ static void directory_find(struct hf_hadoop_conf *conf, const struct hf_config *
 enum hf_status hf_hadoop_conf_load(struct hf_hadoop_conf *conf, const struct hf_config *config,
                                    struct hf_error *err)
 {
-    static const char *const files[] = {"core-site.xml", "hdfs-site.xml"};
+    const char *const files[] = {"core-site.xml",
+                                 conf->is_for_yarn ? "yarn-site.xml" : "hdfs-site.xml"};
     hf_auto_free char *overrides = hf_strdup(config->hadoop_properties);
     bool has_memory = overrides != NULL;
     struct hf_error why;

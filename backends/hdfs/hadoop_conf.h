@@ -1,4 +1,4 @@
-/* backends/hdfs/hadoop_conf.h: reads the properties of core-site.xml and hdfs-site.xml. */
+/* backends/hdfs/hadoop_conf.h: reads the properties of core-site.xml, hdfs-site.xml and yarn-site.xml. */
 #ifndef HF_BACKENDS_HDFS_HADOOP_CONF_H
 #define HF_BACKENDS_HDFS_HADOOP_CONF_H
 
@@ -15,6 +15,8 @@ enum {
 
 /* Zeroed before its first use. */
 struct hf_hadoop_conf {
+    /* Set by the caller: read yarn-site.xml in the place of hdfs-site.xml. */
+    bool is_for_yarn;
     /* "": there is none, and xi:include is an error. */
     char directory[HF_CONFIG_TEXT_MAX];
     json_t *values; /* by name, with variables not yet expanded */

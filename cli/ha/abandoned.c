@@ -7,6 +7,7 @@
 #include "cli/common/job_names.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
+#include "gc/orphans/cluster_path.h"
 #include "loop/clock.h"
 
 #include <string.h>
@@ -257,7 +258,7 @@ static void place_decide(const struct hf_abandoned_scan *scan, const json_t *clu
         evidence->cluster.place = HF_EV_ON_KUBERNETES;
     else if (scan->cli->opt.standalone && scan->cli->opt.holdfast)
         evidence->cluster.place = HF_EV_STANDALONE;
-    else
+    else if (!hf_cluster_path_is_yarn(evidence->cluster.id))
         hf_evidence_fail(evidence, HF_EV_DOMAIN_WORKLOADS, "no owner is known",
                          "if nothing restarts its JobManagers, use --holdfast --standalone");
     if (has_owner && scan->stock->kube == NULL)
@@ -337,6 +338,9 @@ enum hf_status hf_abandoned_open(struct hf_abandoned_scan *scan, struct hf_cli *
 {
     const struct hf_orphans_settings settings = {.observe = observe,
                                                  .observe_arg = scan,
+                                                 .config = stock->settings.config,
+                                                 .standalone = cli->opt.standalone,
+                                                 .are_named = stock->settings.are_named,
                                                  .namespace_ = stock->settings.namespace_,
                                                  .state_dir = scan->state_dir,
                                                  .min_age_ms = stock->settings.min_age_ms,

@@ -119,6 +119,7 @@ enum hf_status hf_ha_place_open(struct hf_cli *cli, const struct hf_ha_address *
         p->kind == HF_HA_KUBERNETES && !address->namespace_is_given && s->file_count == 0;
     s->requires_zookeeper_root = false; /* an import creates it */
     s->standalone = !s->kubernetes;
+    s->are_named = true;
     s->cluster = p->cluster;
     s->storage = address->storage;
     s->reads_all = true;

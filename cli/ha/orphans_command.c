@@ -36,6 +36,7 @@ static enum hf_status command_open(struct hf_orphans_command *c, struct hf_error
     if (s->storage == NULL)
         s->storage = cli->opt.ha_folder;
     s->standalone = cli->opt.standalone;
+    s->are_named = cli->arg_count > 0;
     s->keeps_files = cli->opt.keep_files;
     s->needed = hf_import_files_needed;
     s->more_roots = hf_cli_other_sources_loader(cli);

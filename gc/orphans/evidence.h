@@ -76,7 +76,7 @@ enum {
 #define HF_EVIDENCE_PLACES(X)                                               \
     X(PLACE_UNKNOWN, "unknown")                                             \
     X(ON_KUBERNETES, "kubernetes") /* workloads, pods and resources tell */ \
-    X(STANDALONE, "standalone")    /* processes that nobody lists, YARN's too: only leaders tell */
+    X(STANDALONE, "standalone")    /* hosts, where only leaders tell, or YARN */
 
 /* Flink's deployment modes. They differ in one way that matters here: an application
  * with HA has a job whose id follows from the cluster-id, so that the next application
@@ -130,13 +130,14 @@ enum {
     X(SHORT, "short")           /* there, with fewer bytes than the pointer says */         \
     X(CORRUPT, "corrupt")       /* there, but not a serialized Java object */
 
-/* Kinds of Kubernetes workloads that can start JobManagers. */
-#define HF_EVIDENCE_WORKLOADS(X)   \
-    X(DEPLOYMENT, "Deployment")    \
-    X(STATEFUL_SET, "StatefulSet") \
-    X(BATCH_JOB, "Job")            \
-    X(WORKLOAD_OTHER, "other")     \
-    X(DEPLOYMENT_CONFIG, "DeploymentConfig") /* of OpenShift */
+/* Kinds of workloads that can start JobManagers. */
+#define HF_EVIDENCE_WORKLOADS(X)                                \
+    X(DEPLOYMENT, "Deployment")                                 \
+    X(STATEFUL_SET, "StatefulSet")                              \
+    X(BATCH_JOB, "Job")                                         \
+    X(WORKLOAD_OTHER, "other")                                  \
+    X(DEPLOYMENT_CONFIG, "DeploymentConfig") /* of OpenShift */ \
+    X(YARN_APPLICATION, "YARN application")  /* that has not ended */
 
 /* The process in a workload or pod. TaskManagers alone do not make a cluster live, but
  * they keep its metadata. */

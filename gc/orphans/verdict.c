@@ -19,6 +19,7 @@
 #include "gc/orphans/verdict_parts.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/orphans/cluster_path.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -81,7 +82,10 @@ static void look_at_workload(struct hf_verdict_judge *judge, const struct hf_ev_
     if (workload->kept_for[0] != '\0')
         hf_verdict_show(judge, HF_VERDICT_FOR_KEPT, "%s %s is marked to be kept: %s", kind,
                         workload->name, workload->kept_for);
-    if (workload->component == HF_EV_TASK_MANAGER && workload->wanted > 0)
+    if (workload->kind == HF_EV_YARN_APPLICATION)
+        hf_verdict_show(judge, HF_VERDICT_FOR_WANTED, "the YARN application '%s' has not ended",
+                        workload->name);
+    else if (workload->component == HF_EV_TASK_MANAGER && workload->wanted > 0)
         hf_verdict_show(judge, HF_VERDICT_FOR_TASK_MANAGERS, "TaskManager %s %s exists", kind,
                         workload->name);
     else if (workload->ready > 0)
@@ -270,7 +274,13 @@ static void look_at_what_is_not_known(struct hf_verdict_judge *judge)
         hf_verdict_show(judge, HF_VERDICT_FOR_FAILED, "%s: %s: %s",
                         hf_evidence_domain_name(failure->domain), failure->what, failure->why);
     }
-    if (evidence->cluster.place == HF_EV_PLACE_UNKNOWN)
+    if (evidence->cluster.place == HF_EV_PLACE_UNKNOWN &&
+        hf_cluster_path_is_yarn(evidence->cluster.id))
+        hf_verdict_show(
+            judge, HF_VERDICT_FOR_PLACE,
+            "no ResourceManager has confirmed the end of its last YARN application; set "
+            "HADOOP_CONF_DIR, or if it has ended, name the cluster with --standalone");
+    else if (evidence->cluster.place == HF_EV_PLACE_UNKNOWN)
         hf_verdict_show(
             judge, HF_VERDICT_FOR_PLACE,
             "it is unknown where its JobManagers would run, so its owner cannot be determined");

@@ -12,6 +12,7 @@
 #include "maintenance/sources/flink_kubernetes.h"
 #include "maintenance/sources/flink_operator.h"
 #include "maintenance/sources/flink_rest.h"
+#include "maintenance/sources/flink_yarn.h"
 #include "maintenance/sources/ha_roots.h"
 #include "maintenance/sources/flink_zookeeper.h"
 #include "backends/common/json_buf.h"
@@ -423,6 +424,8 @@ static enum hf_status observe(struct hf_orphans *o, struct hf_error *err)
                                                : observe_sources(o, &pass, err);
     if (s->only != NULL)
         hf_observation_retain(&o->found, is_selected, s->only);
+    if (status == HF_OK && o->files == NULL)
+        hf_flink_yarn_observe(s->config, s->standalone && s->are_named, &o->found);
     if (status == HF_OK && !s->skips_rest)
         status = hf_flink_rest_observe(s->keeps_away, &o->found, err);
     if (status == HF_OK && (defers_files || s->reads != NULL))

@@ -44,6 +44,9 @@ struct hf_orphans_settings {
     /* For ZooKeeper: a cluster that has neither a session nor an owner on Kubernetes counts as
      * stopped. Without this and without Kubernetes, every such cluster is UNKNOWN. */
     bool standalone;
+    /* The user has named the clusters. Only then does `standalone` apply to a YARN application that no
+     * ResourceManager knows. */
+    bool are_named;
     /* Only this cluster-id; NULL: all of them. */
     const char *cluster;
     /* Only the clusters whose names (hf_orphans_name) are keys of this object; NULL: all. */

@@ -54,6 +54,11 @@ def hadoop_lib():
     return _lib("hadoop", FIXTURE.parent / "hadoop" / "pom.xml", "Hadoop")
 
 
+def yarn_lib():
+    """The directory with all JARs of a ResourceManager, downloaded on first use."""
+    return _lib("yarn", FIXTURE.parent / "yarn" / "pom.xml", "YARN")
+
+
 def kdc_lib():
     """The folder with all jars of a Kerberos KDC, downloaded on first use."""
     return _lib("kdc", FIXTURE.parent / "kdc" / "pom.xml", "a Kerberos KDC")
