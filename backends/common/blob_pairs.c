@@ -7,6 +7,8 @@
 
 /* The series run concurrently, on the connections that the probe's race has opened. */
 enum { SERIES = 8, PAIRS_IN_SERIES = 8 };
+/* MinIO closes a connection after a rejected put without notice, so the next put on it can fail. */
+enum { FAILURES_MAX = 3 };
 
 struct series {
     struct pairs *pairs;
@@ -15,7 +17,7 @@ struct series {
     unsigned begun;
     unsigned in_flight;
     unsigned succeeded;
-    bool has_failed;
+    unsigned failures;
 };
 
 struct pairs {
@@ -46,7 +48,7 @@ static void on_removed(struct hf_blob_req *req, enum hf_status status)
 {
     struct series *s = req->arg;
 
-    if (status != HF_OK || s->has_failed || s->begun == PAIRS_IN_SERIES ||
+    if (status != HF_OK || s->failures >= FAILURES_MAX || s->begun == PAIRS_IN_SERIES ||
         s->pairs->have_both_succeeded || s->pairs->blob->is_closing)
         series_end(s);
     else
@@ -58,7 +60,7 @@ static void on_put(struct hf_blob_req *req, enum hf_status status)
     struct series *s = req->arg;
 
     s->succeeded += status == HF_OK;
-    s->has_failed |= status != HF_OK && status != HF_EXISTS;
+    s->failures += status != HF_OK && status != HF_EXISTS;
     if (--s->in_flight > 0)
         return;
     s->pairs->have_both_succeeded |= s->succeeded > 1;

@@ -9,7 +9,7 @@
 #include "store/blob.h"
 
 /* Called once, on the loop. The names, which begin with `prefix`, are removed again. A failed request
- * proves nothing, and ends its series of pairs. Without memory the process ends. */
+ * proves nothing, and repeated failures end the race early. Without memory the process ends. */
 void hf_blob_pairs_race(struct hf_blob *blob, const char *prefix,
                         void (*done)(void *arg, bool have_both_succeeded), void *arg);
 
