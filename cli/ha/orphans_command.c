@@ -122,8 +122,10 @@ enum hf_status hf_orphans_command_wait(struct hf_orphans_command *c, struct hf_e
     enum hf_status status = HF_OK;
     bool waits = c->cli->opt.wait;
 
-    while (status == HF_OK && waits && again_ms(c) > hf_clock_wall_ms()) {
-        uint64_t left_s = (again_ms(c) - hf_clock_wall_ms() + 999) / 1000;
+    /* A verdict is dated at the start of its scan, so a slow scan can end after the wait has. */
+    while (status == HF_OK && waits && again_ms(c) != 0) {
+        const uint64_t now_ms = hf_clock_wall_ms();
+        const uint64_t left_s = again_ms(c) > now_ms ? (again_ms(c) - now_ms + 999) / 1000 : 0;
         hf_cli_print(stderr, "holdfast: first scan complete; scanning again in %" PRIu64 " s\n",
                      left_s);
         sleep_until(again_ms(c));
