@@ -24,6 +24,7 @@ def write_site(path: Path, values: Mapping[str, object]) -> None:
 
 class ResourceManager:
     def __init__(self, work: Path, is_standby: bool = False) -> None:
+        self._state = "STANDBY" if is_standby else "ACTIVE"
         suffixes = (".own", ".other") if is_standby else ("",)
         site = {f"{PREFIX}{key}{suffix}": f"127.0.0.1:{free_port()}" for key in _ADDRESSES for suffix in suffixes}
         self.address = site[f"{PREFIX}webapp.address{suffixes[0]}"]
@@ -43,7 +44,7 @@ class ResourceManager:
 
     def _is_started(self) -> bool:
         code, response = self._call("GET", "info")
-        return code == 200 and isinstance(response, dict) and response["clusterInfo"]["state"] == "STARTED"
+        return code == 200 and isinstance(response, dict) and response["clusterInfo"]["haState"] == self._state
 
     def stop(self) -> None:
         self._process.stop()

@@ -5,13 +5,15 @@ import tempfile
 from pathlib import Path
 from unittest import mock
 
+from tests.lib.failure import wait_until
 from tests.lib.leftovers import Leftovers
 from tests.lib.loopback_http import Response, Server
 from tests.lib.ports import free_port
 from tests.lib.yarn import PREFIX, ResourceManager, write_site
 from tests.lib.zookeeper import ZooKeeper
 from tests.lib.zookeeper_client import Client
-from tests.orphans.base import CONFLICT, Base
+from tests.orphans.base import BOUND_S, CONFLICT, Base
+from tests.rpc.harness import Daemon, JobManager
 
 FOREIGN = "application_1700000000000_0042"
 ORPHANED = "leftover-would-revive"
@@ -51,7 +53,7 @@ class OnYarn(Base):
         return self.done("clean", cluster, *options, "--wait", "--yes", code=CONFLICT).stdout
 
     def remaining(self):
-        return {path[len(self.root):].split("/")[1] for path in self.client.tree(self.root) if path != self.root}
+        return set(self.client.children(self.root))
 
     def test_an_application_that_waits_for_a_container_is_kept_until_it_is_killed(self):
         waiting, custom, killed = (self.with_metadata(self.yarn.submit(*each)) for each in (["orders"], ["audit", "Streaming"], ["old"]))
@@ -64,6 +66,28 @@ class OnYarn(Base):
         self.yarn.kill(waiting)
         self.run_cli("clean", waiting, "--wait", "--yes")
         self.assertEqual(self.remaining(), {custom, FOREIGN})
+
+    def test_the_daemons_policy_removes_only_ended_applications(self):
+        waiting, killed = (self.with_metadata(self.yarn.submit(name)) for name in ("orders", "old"))
+        self.yarn.kill(killed)
+        self.with_metadata(FOREIGN)
+        with Daemon(**{"orphans.zookeeper.quorum": f"127.0.0.1:{self.zookeeper.port}", "orphans.zookeeper.path.root": self.root, "orphans.policy": "quarantine",
+                       "orphans.state-dir": self.state, "orphans.interval": "1s", "orphans.min-age": "1s", "orphans.rest": "off"}):
+            wait_until(lambda: killed not in self.remaining(), BOUND_S, "the policy")
+        self.assertEqual(self.remaining(), {waiting, FOREIGN})
+
+    def test_a_cluster_on_the_plugin_is_abandoned_only_after_its_application_has_ended(self):
+        waiting, killed = self.yarn.submit("orders"), self.yarn.submit("old")
+        self.yarn.kill(killed)
+        with Daemon() as daemon:
+            for cluster in waiting, killed, FOREIGN:
+                manager = JobManager(daemon, cluster).wait_granted()
+                self.assertEqual(manager.commit("a" * 32, 1)[0], 200)
+                daemon.call("DELETE", f"{manager.base}/sessions/{manager.sid}")
+            self.access = lambda: ["--holdfast", "--endpoint", f"http://127.0.0.1:{daemon.port}"]
+            found = self.json("list", "--all", "--wait")["clusters"]
+            self.assertEqual({each["cluster"]: each["orphan"] or each["verdict"] for each in found},
+                             {waiting: "starting", killed: True, FOREIGN: "unknown"}, found)
 
     def test_an_unknown_application_is_cleaned_only_by_name(self):
         for cluster, addresses in (FOREIGN, [self.yarn.address]), (FOREIGN + "1", []):
