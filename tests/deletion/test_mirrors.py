@@ -3,6 +3,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import shutil
 from pathlib import Path
 
@@ -404,6 +405,21 @@ class JobsFromMirrors(MirrorScenario):
                 self.mirrored(number)
             self.assert_intact(restored)
             self.assert_deleted(unused)
+
+    def test_the_suggested_command_releases_the_files_of_a_deleted_cluster(self):
+        self.has_grace_period = True
+        _, used = self.state_of(point := self.mirrored(1, self.shared()))
+        self.mirrored(2)
+        handle = f"{self.storage.ha_directory}/standby/completedCheckpoint0123456789ab"
+        self.storage.write(handle, flink_format.completed_checkpoint(1, self.uri(point), self.clock.now_ms(), True))
+        self.clock.advance(wall=25 * HOUR)
+        suggested = re.search(r"`holdfast (gc run .*?)`", self.holdfast(*self.line()).output)
+        self.check(suggested and os.path.exists(used), "no command was suggested")
+        self.check(self.attempt(*suggested[1].replace("DIR", self.storage.ha_directory).split()).code == 0, "the suggested command failed")
+        for number in 3, 4:
+            self.clock.advance(wall=HOUR)
+            self.mirrored(number)
+        self.assert_deleted(handle, used)
 
     def test_a_restored_job_with_a_corrupt_ha_file_keeps_its_files(self):
         shared = self.state_of(point := self.mirrored(1, self.shared()))[1]

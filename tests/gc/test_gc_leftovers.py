@@ -53,10 +53,8 @@ class WithoutEvidence(Leftovers):
         put = {self.state(): "HA_NOT_READ", self.blob("job_" + JOB): "HA_NOT_READ", self.put("c1/notes"): "FOREIGN",
                self.put(f"job-result-store/c1/{JOB}.json"): "HA_RESULT"}
         self.assertEqual(self.reasons(), put)
-        self.assertEqual(self.reasons("--sole"), put)
-        ended = self.reasons("--ended-cluster", "c1")
-        self.assertEqual(set(ended.values()), {"HA_NOT_READ", "FOREIGN"})
-        self.assertEqual(self.run_ha("--ended-cluster", "c1")["planned"], 0)
+        self.ha("plan", "--sole", code=2)
+        self.ha("run", "--yes", "--ended-cluster", "c1", code=2)
 
     def test_it_is_about_no_job(self):
         self.ha("plan", "--job-folder", self.dir / JOB, code=2)
