@@ -477,6 +477,6 @@ const struct hf_cli_command hf_command_import = {
                   "Move a cluster from ZooKeeper HA to Holdfast"}},
     .exits = {{4, "the archive or the source cluster does not exist"},
               {5, "the cluster may be running, or the target has other HA state"},
-              {8, "--undo has restored the source of a move, but a job was not checked"},
+              {8, "--undo has finished, but a job at the import's source was not checked"},
               {10, "the archive is corrupt"}},
 };

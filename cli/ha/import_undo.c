@@ -142,8 +142,10 @@ static enum hf_status check_source(struct undo *u, struct hf_error *err)
     if (!has_source(u) || (!u->restores_source && u->target.import.created == 0) ||
         HF_MUTANT(migrate_undo_trusts_source))
         return HF_OK;
-    return hf_import_check_source(&u->target, is_present ? &u->source : NULL,
-                                  &u->is_source_unchecked, err);
+    const enum hf_status status = hf_import_check_source(&u->target, is_present ? &u->source : NULL,
+                                                         &u->is_source_unchecked, err);
+    u->is_source_unchecked = u->is_source_unchecked || (!u->restores_source && !is_present);
+    return status;
 }
 
 /* The named sources, and the HA stores that the note names. */
@@ -328,9 +330,16 @@ static int undo_run(struct undo *u)
     code = status == HF_OK ? hf_import_target_report(t, result) : hf_cli_fail(&err);
     if (lacks_source)
         hf_import_print_remedy(t);
-    return code == 0 && u->restores_source && u->is_source_unchecked
-               ? hf_cli_undo_not_checked(t->cli)
-               : code;
+    if (code != 0 || !u->is_source_unchecked)
+        return code;
+    if (u->restores_source)
+        return hf_cli_undo_not_checked(t->cli);
+    fflush(t->cli->out);
+    return hf_cli_refuse(HF_UNAVAILABLE,
+                         "the import %s undone, but its source was not checked. Before you start "
+                         "the cluster there, run `holdfast checkpoints verify` on a host that can "
+                         "read the source and the jobs' files",
+                         t->cli->opt.dry_run ? "would be" : "was");
 }
 
 int hf_cli_import_undo(struct hf_cli *cli, const struct hf_ha_address *address, const char *path)

@@ -32,6 +32,11 @@ static const char *cluster_path(const struct hf_import *m, const char *uri)
     return found;
 }
 
+bool hf_import_is_ha_file(const struct hf_import *m, const char *uri)
+{
+    return cluster_path(m, uri) != NULL;
+}
+
 /* Earlier notes do not record the directory. False: it is unknown. */
 static bool find_storage(const struct hf_import *m, char out[HF_GC_FILES_PATH_MAX])
 {

@@ -1,5 +1,6 @@
 /* Reverts the files of an import through the executor: it restores each replaced _metadata, and
- * moves each created file to the trash. */
+ * moves each created file to the trash. The import's HA files are moved first, so that any HA file that
+ * still points to a copied checkpoint is of another import. */
 #include "maintenance/migrate/import.h"
 
 #include "backends/common/json_buf.h"
@@ -8,6 +9,7 @@
 #include "maintenance/migrate/import_listing.h"
 #include "maintenance/migrate/import_record.h"
 #include "maintenance/roots/checkpoint_object.h"
+#include "maintenance/roots/locations.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,6 +22,11 @@ struct undo {
     const struct hf_roots_loader *sources;
     struct hf_roots_loader loader;
     struct hf_executor_run run;
+    /* The search for the HA files of other imports; NULL until a file requires it. */
+    struct hf_stored_roots *stored;
+    bool has_listings;
+    /* Such a file points to one of the import's checkpoints. */
+    bool is_referenced;
 };
 
 /* ------------------------------------------------------------------------------ the roots */
@@ -108,6 +115,82 @@ static bool is_left(struct hf_import *m, const char *uri)
     if (who != NULL && m->left++ == 0)
         snprintf(m->left_to, sizeof m->left_to, "%s", who);
     return who != NULL;
+}
+
+/* The source's pointer has the same job and number, and its directory may have been moved here. A
+ * possible match therefore counts only if the checkpoint exists under that name. */
+static bool is_same_checkpoint(struct hf_files_by_uri *places, const char *checkpoint,
+                               const char *uri)
+{
+    char metadata[HF_GC_FILES_PATH_MAX];
+    struct hf_location here = {0};
+    struct hf_location other = {0};
+    struct hf_gc_entry entry;
+
+    const enum hf_location_match match =
+        hf_location_init(&here, checkpoint) && hf_location_init(&other, uri)
+            ? hf_location_compare(places, &here, &other, "_metadata")
+            : HF_LOCATION_SAME;
+    hf_location_release(&here);
+    hf_location_release(&other);
+    return match == HF_LOCATION_SAME ||
+           (match == HF_LOCATION_PERHAPS &&
+            hf_gc_path_in(metadata, NULL, uri, "_metadata") == HF_OK &&
+            hf_files_by_uri_look(places, metadata, &entry, NULL) == HF_OK);
+}
+
+static const char *cluster_pointing_to(const struct undo *u, const char *checkpoint)
+{
+    const char *uri;
+    json_t *cluster;
+
+    json_object_foreach(hf_stored_roots_pointers(u->stored), uri, cluster)
+    {
+        if (strcmp(hf_location_name(uri), hf_location_name(checkpoint)) == 0 &&
+            is_same_checkpoint(u->import->places, checkpoint, uri))
+            return json_string_value(cluster);
+    }
+    return NULL;
+}
+
+static enum hf_status find_pointer(void *arg, const json_t *job, const char *checkpoint,
+                                   struct hf_error *err)
+{
+    struct undo *u = arg;
+    struct hf_import *m = u->import;
+    char directory[HF_GC_FILES_PATH_MAX];
+    char parent[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+
+    (void)job;
+    if (u->is_referenced ||
+        hf_files_by_uri_look(m->places, checkpoint, &entry, NULL) == HF_INVALID ||
+        !hf_location_spell(HF_BYTES_OF_STRING(checkpoint), directory))
+        return HF_OK;
+    hf_location_parent(directory, parent);
+    const enum hf_status status = hf_stored_roots_search(u->stored, parent, HF_STORED_JOB, err);
+    const char *cluster = cluster_pointing_to(u, directory);
+    u->is_referenced = status == HF_OK && cluster != NULL;
+    if (u->is_referenced && m->left == 0)
+        snprintf(m->left_to, sizeof m->left_to, "HA files of cluster %.100s point to %.300s",
+                 cluster, checkpoint);
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+/* An import with another high-availability.storageDir has its listing there, and an older version has
+ * none. It has the same cluster and job IDs, so no source may explain its files. */
+static enum hf_status search_ha_files(struct undo *u, struct hf_error *err)
+{
+    if (u->stored != NULL || u->run.dry_run)
+        return HF_OK;
+    u->stored = hf_stored_roots_new(&(struct hf_stored_options){.storages = u->import->places});
+    if (u->stored == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while undoing the import");
+    hf_stored_roots_explain(u->stored, &(struct hf_roots){0});
+    const enum hf_status status = hf_import_each_checkpoint(u->import->plan, find_pointer, u, err);
+    return status == HF_OK
+               ? HF_OK
+               : hf_error_wrap(err, status, "cannot check whether another import needs the files");
 }
 
 static enum hf_status still_needed(const struct hf_executor_result *result, struct hf_error *err)
@@ -237,55 +320,52 @@ static enum hf_status trash(const struct undo *u, struct hf_executor_file *files
                        " checkpoint object(s) of ended jobs are kept for the daemon's trash; "
                        "`holdfast gc run --ha-folder` deletes them later",
                        objects);
-    u->import->changed = changed;
+    u->import->changed += changed;
     return status;
 }
 
-enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_loader *sources,
-                                    struct hf_error *err)
+/* Reverts either the files in high-availability.storageDir, or all others. */
+static enum hf_status undo_part(struct undo *u, bool takes_ha_files, struct hf_error *err)
 {
+    struct hf_import *m = u->import;
     const json_t *planned = json_object_get(m->plan, "files");
-    char id[HF_GC_ID_SIZE];
-    struct undo u = {.import = m,
-                     .sources = sources,
-                     .loader = {load_roots, &u},
-                     .run = {.id = id,
-                             .reason = "import-undo",
-                             .sources = {.roots = &u.loader, .storages = m->places, .cache = NULL},
-                             .dry_run = sources == NULL}};
     hf_auto_free struct hf_executor_file *files =
         hf_calloc(json_array_size(planned) + 1, sizeof *files);
     json_auto_t *directories = json_array();
+    enum hf_status status = HF_OK;
     const json_t *file;
-    bool has_listings = false;
     size_t count = 0;
     size_t i;
 
     if (files == NULL || directories == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory while undoing the import");
-    enum hf_status status = hf_import_record_mark(m, err);
-    hf_gc_store_id(id);
-    m->left = 0;
     json_array_foreach(planned, i, file)
     {
         const char *uri = hf_json_text(file, "uri");
         enum hf_import_change change = hf_import_record_get(file);
         if (change == HF_IMPORT_FOUND)
             change = hf_import_record_get(json_object_get(m->files.inherited, uri));
-        if (status != HF_OK || !hf_import_is_file(file) || change == HF_IMPORT_FOUND)
+        if (status != HF_OK || !hf_import_is_file(file) || change == HF_IMPORT_FOUND ||
+            hf_import_is_ha_file(m, uri) != takes_ha_files)
             continue;
-        status = has_listings ? HF_OK : hf_import_listings_take(m, err);
-        has_listings = true;
+        status = u->has_listings ? HF_OK : hf_import_listings_take(m, err);
+        u->has_listings = true;
         if (status != HF_OK)
             break;
         if (is_left(m, uri)) {
             m->has_left_shared = m->has_left_shared || change == HF_IMPORT_REPLACED_SHARED;
             continue;
         }
+        if (!takes_ha_files && change != HF_IMPORT_REPLACED_SHARED) {
+            status = search_ha_files(u, err);
+            m->left += u->is_referenced;
+            if (status != HF_OK || u->is_referenced)
+                continue;
+        }
         if (change != HF_IMPORT_MADE) {
             json_auto_t *replaced = json_deep_copy(file);
             hf_import_record_set(replaced, change);
-            status = HF_MUTANT(migrate_undo_keeps_rewrite) ? HF_OK : revert(&u, replaced, err);
+            status = HF_MUTANT(migrate_undo_keeps_rewrite) ? HF_OK : revert(u, replaced, err);
             continue;
         }
         json_auto_t *directory = storage_of(m, uri);
@@ -295,5 +375,27 @@ enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_l
                                                    .directory = json_string_value(directory),
                                                    .digest = hf_json_text(file, "sha256")};
     }
-    return status == HF_OK ? trash(&u, files, count, err) : status;
+    return status == HF_OK ? trash(u, files, count, err) : status;
+}
+
+enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_loader *sources,
+                                    struct hf_error *err)
+{
+    char id[HF_GC_ID_SIZE];
+    struct undo u = {.import = m,
+                     .sources = sources,
+                     .loader = {load_roots, &u},
+                     .run = {.id = id,
+                             .reason = "import-undo",
+                             .sources = {.roots = &u.loader, .storages = m->places, .cache = NULL},
+                             .dry_run = sources == NULL}};
+    enum hf_status status = hf_import_record_mark(m, err);
+
+    m->left = m->changed = 0;
+    for (int part = 0; status == HF_OK && part < 2; part++) {
+        hf_gc_store_id(id);
+        status = undo_part(&u, part == 0, err);
+    }
+    hf_stored_roots_free(u.stored);
+    return status;
 }

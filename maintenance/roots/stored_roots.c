@@ -499,6 +499,11 @@ const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const 
     return NULL;
 }
 
+json_t *hf_stored_roots_pointers(const struct hf_stored_roots *stored)
+{
+    return stored->pointed;
+}
+
 json_t *hf_stored_roots_retained(const struct hf_stored_roots *stored)
 {
     return stored->unread.status == HF_OK ? stored->retained : stored->pointed;

@@ -128,6 +128,8 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
                                         bool counts_objects);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
+/* {URI: cluster ID} of all directories that such HA files point to. It is borrowed. */
+json_t *hf_stored_roots_pointers(const struct hf_stored_roots *stored);
 /* {path: cluster ID} of the checkpoints that such clusters retain. If an HA file was not read, it also has
  * the restore paths of their job graphs. It is borrowed. */
 json_t *hf_stored_roots_retained(const struct hf_stored_roots *stored);

@@ -9,6 +9,7 @@ from tests.deletion.scenario import JOB_A, JOB_B
 from tests.deletion.test_imports import ImportScenario
 from tests.lib import messages
 from tests.lib.failure import require
+from tests.lib.loopback_http import Response
 
 
 class SharedImports(ImportScenario):
@@ -55,6 +56,16 @@ class Undo(SharedImports):
         self.as_bob(*self.import_(self.zookeeper, self.kubernetes))
         self.assert_kept(note)
 
+    def test_the_other_import_has_another_storage_directory(self):
+        """The last directory is outside the search, and only the import's note leads to it."""
+        for storage, directory in ({}, f"{self.storage.root}/ha2"), ({"in_bucket": True}, f"{self.storage.root}/ha2"), ({}, f"{self.sandbox.work}/elsewhere/ha"):
+            self.sandbox.reset({}, **storage)
+            note = self.first_import(*self.copy_to_cp2())
+            self.as_bob(*self.import_(self.zookeeper, self.kubernetes, "--storage-dir", self.uri(directory)))
+            copies = self.copies()
+            self.check(messages.FILES_OF_OTHER_IMPORT in self.succeed("undo", note).output, "the kept files were not reported")
+            self.assert_exist(*copies)
+
     def test_undo_deletes_the_files_once_the_other_import_is_undone(self):
         note = self.first_import()
         files = self.ha_files(self.zookeeper)
@@ -69,6 +80,14 @@ class Undo(SharedImports):
         self.sandbox.invalidate()
         self.assert_exist(*self.ha_files(self.kubernetes))
         self.assert_kept(note)
+
+    def test_the_undo_of_a_copy_fails_if_its_source_cannot_be_read(self):
+        self.suspended_on_kubernetes_ha()
+        note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.zookeeper)))
+        self.kubernetes.api.server.before_request = lambda request: Response(403, b"{}")
+        self.addCleanup(setattr, self.kubernetes.api.server, "before_request", None)
+        result = self.attempt("undo", note)
+        self.check(result.code == 8 and "its source was not checked" in result.output and not self.zookeeper.jobs("orders"), "the undo did not report the source")
 
     def test_undo_with_a_corrupt_listing_changes_nothing(self):
         note = self.first_import()
