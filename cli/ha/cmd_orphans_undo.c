@@ -55,6 +55,8 @@ static int restore(struct hf_cli *cli, struct hf_ha_place *place, const char *na
     if (hf_orphans_undo(orphans, name, &done, &err) != HF_OK)
         return hf_cli_fail(&err);
     code = hf_cli_orphans_done(cli, orphans, &done, dry ? "would restore" : "restored");
+    if (done.still_broken.status != HF_OK)
+        hf_cli_warn("%s", done.still_broken.text);
     if (code != 0 || done.not_checked.status == HF_OK)
         return code;
     hf_cli_warn("not checked: %s", done.not_checked.text);

@@ -24,6 +24,7 @@
 #include "cli/ha/undo.h"
 #include "cli/ha/orphans_output.h"
 #include "maintenance/migrate/repair.h"
+#include "maintenance/orphans/recovery.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -361,6 +362,24 @@ static enum hf_status look_at_repaired(struct command *c, const json_t *manifest
         store, hf_ha_place_scope(c->cli, &c->place, name));
 }
 
+static void check_restored(struct command *c)
+{
+    struct hf_orphans *o = &c->place.sources->orphans;
+    const char *namespace_ = c->place.kind == HF_HA_KUBERNETES ? o->settings.namespace_ : "";
+    struct hf_error why = {0};
+
+    if (hf_orphans_observe(o, &why) != HF_OK) {
+        hf_cli_warn("the restored HA metadata may still be broken; not checked: %s", why.text);
+        return;
+    }
+    c->evidence = hf_observation_find(&o->found, namespace_, c->place.cluster);
+    why.status = HF_OK;
+    if (c->evidence != NULL)
+        hf_recovery_check_broken(&o->places, c->evidence, &why);
+    if (why.status != HF_OK)
+        hf_cli_warn("%s", why.text);
+}
+
 /* The cluster has to rest again: a JobManager reads its pointers at its start
  * only, so one that runs would not see those that come back. */
 static int repair_undo(struct command *c, const char *archive)
@@ -388,6 +407,8 @@ static int repair_undo(struct command *c, const char *archive)
         status = hf_repair_undo(&c->repair, archive, &err);
     if (status != HF_OK)
         return hf_cli_fail(&err);
+    if (!dry)
+        check_restored(c);
     return print_repairs(c, dry ? "would restore" : "restored", c->repair.cleanup.objects,
                          cli->output == HF_CLI_JSON ? c->repair.repairs : NULL, "");
 }

@@ -38,7 +38,7 @@ static enum hf_status entry_find(struct hf_cli *cli, const char *id, json_t **ou
 
 static int verdict_exit(struct hf_cli *cli, const json_t *answer, enum hf_restorability verdict)
 {
-    if (verdict == HF_RESTORABLE || json_object_get(answer, "jobs") == NULL /* an older daemon */)
+    if (verdict == HF_RESTORABLE)
         return 0;
     if (json_is_true(json_object_get(answer, "quarantined")))
         return hf_cli_refuse(verdict == HF_NOT_CHECKED ? HF_UNAVAILABLE : HF_CORRUPT,

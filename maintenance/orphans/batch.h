@@ -33,6 +33,8 @@ struct hf_batch_item {
     bool is_resumed;
     /* This or an interrupted clean-up has deleted HA metadata of the cluster. */
     bool has_deleted;
+    /* An earlier undo has restored it, and it has not changed since. */
+    bool is_as_restored;
     /* An undo has restored it, and could not check a job. */
     bool is_unchecked;
     /* What was deleted or restored. Until then, what is expected. */

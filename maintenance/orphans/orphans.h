@@ -181,6 +181,8 @@ struct hf_orphans_done {
     char left_why[384];
     /* Why an undo could not check that a job can be recovered. HF_OK: it could. */
     struct hf_error not_checked;
+    /* What the check has found in a cluster that had a broken pointer before its clean-up. */
+    struct hf_error still_broken;
     /* It finished a clean-up that was cut short. */
     bool resumed;
     /* It has failed after it had deleted HA metadata. */

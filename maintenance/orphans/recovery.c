@@ -211,3 +211,20 @@ enum hf_status hf_recovery_check(struct hf_files_by_uri *places, const json_t *n
     hf_verifier_free(verifier);
     return status;
 }
+
+void hf_recovery_check_broken(struct hf_files_by_uri *places, const struct hf_evidence *evidence,
+                              struct hf_error *warning)
+{
+    json_auto_t *needs = json_array();
+    struct hf_error not_checked = {0};
+    struct hf_error why = {0};
+
+    if (hf_recovery_add_observed(places, evidence, needs, &not_checked) == HF_OK &&
+        hf_recovery_check(places, needs, &not_checked, &why) != HF_OK)
+        hf_error_set(warning, HF_CORRUPT, "the restored HA metadata is still broken: %.440s",
+                     why.text);
+    else if (not_checked.status != HF_OK)
+        hf_error_set(warning, not_checked.status,
+                     "the restored HA metadata may still be broken; not checked: %.420s",
+                     not_checked.text);
+}

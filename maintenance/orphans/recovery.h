@@ -38,5 +38,9 @@ bool hf_recovery_is_jar_of(const char *name, const char *id);
  * receives the reason if an item that is not required could not be checked. */
 HF_MUST_USE enum hf_status hf_recovery_check(struct hf_files_by_uri *places, const json_t *needs,
                                              struct hf_error *not_checked, struct hf_error *err);
+/* For HA metadata that was broken before the operation that is undone, so that a fault is no failure of
+ * the undo. Sets `warning` unless all jobs can be recovered. */
+void hf_recovery_check_broken(struct hf_files_by_uri *places, const struct hf_evidence *evidence,
+                              struct hf_error *warning);
 
 #endif

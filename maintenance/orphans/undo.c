@@ -139,21 +139,26 @@ static enum hf_status check_unused(struct hf_orphans *o, const struct hf_cleanup
 }
 
 /* The archive contains neither checkpoints nor user JARs, so they may have been deleted since the
- * clean-up. Only with these verdicts was no pointer broken before. */
+ * clean-up. No JobManager recovers a job from a harmless leftover. */
 static enum hf_status check_restored(struct hf_orphans *o, const struct hf_cleanup *c,
                                      struct view *view, struct hf_error *not_checked,
-                                     struct hf_error *err)
+                                     struct hf_error *still_broken, struct hf_error *err)
 {
+    const char *verdict = hf_json_text(c->archive.manifest, "verdict");
     struct hf_evidence *evidence = NULL;
     json_auto_t *needs = json_array();
     struct hf_error why = {0};
     enum hf_status status = HF_OK;
 
-    if (strncmp(hf_json_text(c->archive.manifest, "verdict"), "leftover-would-", 15) != 0)
+    if (strcmp(verdict, hf_verdict_name(HF_VERDICT_LEFTOVER_HARMLESS)) == 0)
         return HF_OK;
     enum hf_status observed = observe_archived(o, c, view, &evidence, &why);
     if (evidence != NULL)
         hf_orphans_read_pointers(o, evidence);
+    if (evidence != NULL && strcmp(verdict, hf_verdict_name(HF_VERDICT_BROKEN_POINTER)) == 0) {
+        hf_recovery_check_broken(&o->places, evidence, still_broken);
+        return HF_OK;
+    }
     if (observed != HF_OK ||
         (evidence != NULL && hf_recovery_add_observed(&o->places, evidence, needs, &why) != HF_OK))
         hf_error_set(not_checked, why.status, "whether the jobs can be recovered: %.400s",
@@ -193,7 +198,7 @@ enum hf_status hf_orphans_undo(struct hf_orphans *o, const char *name, struct hf
             status = restore(o, &c, &view, err);
         view_clear(&view);
         if (status == HF_OK && !c.look_only)
-            status = check_restored(o, &c, &view, &done->not_checked, err);
+            status = check_restored(o, &c, &view, &done->not_checked, &done->still_broken, err);
         hf_orphans_tell(done, &c);
         hf_archive_release(&c.archive);
     }
@@ -249,8 +254,9 @@ static void restore_item(struct hf_orphans *o, struct hf_batch_item *item, struc
     hf_archive_release(&c.archive);
 }
 
-/* An earlier undo has restored this cluster, so a failure is only a note. */
-static void check_owners(struct hf_orphans *o, struct hf_batch_item *item)
+/* An earlier undo has restored this cluster, so a failure is only a note. If the cluster has changed
+ * since, it no longer depends on the archive. */
+static void check_earlier_undo(struct hf_orphans *o, struct hf_batch_item *item)
 {
     struct hf_cleanup c = {0};
     struct hf_error why = {0};
@@ -259,6 +265,8 @@ static void check_owners(struct hf_orphans *o, struct hf_batch_item *item)
         hf_cleanup_check_owners(&c, &why) != HF_OK)
         snprintf(item->note, sizeof item->note, "not checked: the owners of the files: %.340s",
                  why.text);
+    c.look_only = true;
+    item->is_as_restored = c.archive.manifest != NULL && hf_cleanup_undo(&c, &why) != HF_CONFLICT;
     hf_archive_release(&c.archive);
 }
 
@@ -269,7 +277,7 @@ static void restore_items(struct hf_orphans *o, struct hf_orphans_batch *batch)
     for (size_t i = 0; i < batch->count; i++) {
         hf_orphans_batch_progress(batch, "Restoring clusters", i);
         if (batch->items[i].outcome == HF_BATCH_DONE_BEFORE && !o->settings.look_only)
-            check_owners(o, &batch->items[i]);
+            check_earlier_undo(o, &batch->items[i]);
         if (batch->items[i].outcome != HF_BATCH_PLANNED)
             continue;
         if (hf_clock_now_ms() >= view.expires_ms && !HF_MUTANT(batch_undo_looks_once))
@@ -293,15 +301,18 @@ static enum hf_status check_item(void *arg, size_t index, struct hf_error *err)
     struct hf_batch_item *item = &k->batch->items[index];
     struct hf_cleanup c = {0};
     struct hf_error not_checked = {0};
+    struct hf_error still_broken = {0};
 
     hf_orphans_batch_progress(k->batch, "Verifying clusters", index);
-    if (item->outcome != HF_BATCH_DONE)
+    if (item->outcome != HF_BATCH_DONE && !item->is_as_restored)
         return HF_OK;
     if (hf_orphans_batch_open(k->orphans, item, &c, &not_checked) == HF_OK &&
-        check_restored(k->orphans, &c, &k->view, &not_checked, err) != HF_OK)
+        check_restored(k->orphans, &c, &k->view, &not_checked, &still_broken, err) != HF_OK)
         item->why = *err;
     else if (not_checked.status != HF_OK)
         snprintf(item->note, sizeof item->note, "not checked: %.360s", not_checked.text);
+    else if (still_broken.status != HF_OK)
+        snprintf(item->note, sizeof item->note, "%.380s", still_broken.text);
     item->is_unchecked = not_checked.status != HF_OK;
     hf_archive_release(&c.archive);
     return HF_OK;

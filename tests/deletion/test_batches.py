@@ -371,6 +371,27 @@ class Batches(Scenario):
         self.holdfast("orphans", "undo", batch, "--yes")
         self.assert_kept("b")
 
+    def test_a_repeated_undo_verifies_the_clusters_that_have_not_changed(self):
+        for store in self.kubernetes, self.zookeeper:
+            self.reset()
+            self.orphans(store, ["a", "b"])
+            batch = self.undo_id(self.clean())
+            shutil.rmtree(self.checkpoints["a"])
+            for _ in range(2):
+                self.assert_code(self.holdfast("undo", batch), CORRUPT)
+            store.drop("a")
+            self.assert_code(self.holdfast("undo", batch), 0)
+
+    def test_the_undo_of_a_broken_cluster_reports_that_it_is_still_broken(self):
+        for name in "a", "--all":
+            self.reset()
+            self.orphans(names=["a"])
+            os.remove(self.files["a"][1])
+            self.prepare("orphans", "list", *self.options)
+            self.clock.advance(wall=HOUR)
+            result = self.holdfast("undo", self.undo_id(self.clean(name)))
+            self.check(result.code == 0 and "is still broken" in result.output, "the broken pointer was not reported")
+
     def test_a_long_undo_skips_a_cluster_id_that_is_used_again(self):
         self.orphans()
         batch = self.undo_id(self.clean())

@@ -132,7 +132,7 @@ class Commands(TreeScenario):
         before = dict(self.zookeeper.entries("orders"))
         archive = self.json("repair", *TREE, "--cluster-id", "orders")["archive"]
         self.assertEqual([each.number for each in self.zookeeper.jobs("orders")[JOB_A].checkpoints], [1])
-        self.succeed("undo", archive)
+        self.assertIn("is still broken", self.succeed("undo", archive).output)
         self.assertEqual(self.zookeeper.entries("orders"), before)
 
     def test_the_default_root_is_the_daemons(self):

@@ -9,6 +9,7 @@ from tests.deletion.clock import DAY, HOUR
 from tests.deletion.daemon import cluster_path
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib import messages, recovery_files
+from tests.lib.loopback_http import Response, Server
 from tests.rpc.harness import Daemon
 
 ORDERS = cluster_path("orders")
@@ -164,6 +165,18 @@ class Deletion(Retirement):
         restored = self.daemon.get(f"{ORDERS}/quarantines")["quarantines"]
         self.assertEqual([(each["id"], each["jobs"][0]["next_id"]) for each in restored], [(quarantine, 2)])
         self.assertEqual((self.trash(), self.daemon.get(ORDERS)["owner"]), ({}, "second"))
+
+    def test_an_older_daemon_leaves_the_undo_unchecked(self):
+        def as_older_daemon(request):
+            status, body = self.daemon.call(request.method, request.path)
+            body.pop("jobs", None)
+            return Response(status, json.dumps(body).encode(), {"content-type": "application/json"})
+
+        self.stopped()
+        older = Server(as_older_daemon)
+        self.addCleanup(older.close)
+        self.refused(8, "too old", "clusters", "undo", self.delete(), "--endpoint", older.url)
+        self.assertEqual(self.recovered(), [JOB_A])
 
     def test_deletions_of_one_job_id_that_expire_together(self):
         for number in range(1, 9):
