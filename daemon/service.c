@@ -11,7 +11,6 @@
 #include "daemon/gc/same_id_jobs.h"
 #include "loop/clock.h"
 #include "store/catalog_deletion.h"
-#include "store/origin.h"
 
 #include <string.h>
 #include <sys/resource.h>
@@ -149,11 +148,6 @@ static json_t *service_status(struct hf_service *service)
         (json_int_t)stats.proofs, "snapshots", (json_int_t)stats.snapshots, "records_removed",
         (json_int_t)stats.records_removed, "queue", (json_int_t)stats.queue, "memory_peak_bytes",
         (json_int_t)usage.ru_maxrss * 1024);
-    if (d->leads) {
-        const struct hf_id origin = hf_origin_of(ks, &d->store.id);
-        hf_hex_encode(origin.bytes, sizeof origin.bytes, store_id);
-        json_object_set_new(status, "origin_id", json_string(store_id));
-    }
     if (service_leader_ip(service) != NULL)
         json_object_set_new(status, "leader_ip", json_string(service_leader_ip(service)));
     struct hf_probe_counts probes = hf_daemon_probes(d);

@@ -2386,7 +2386,7 @@ paths:
                         self_contained: {type: boolean}
                       additionalProperties: true
                   objects: {type: boolean}
-                  origin_id: {type: string}
+                  store_id: {type: string}
                   revision: {type: integer}
                   incomplete: {type: string, nullable: true}
                   not_checked: {type: string, nullable: true}
@@ -3633,7 +3633,6 @@ paths:
                   store: {type: string}
                   store_id: {type: string}
                   scoped: {type: boolean, description: Present if the client can access only some clusters. The field clusters then counts only those.}
-                  origin_id: {type: string, description: 'On the leader: store_id, or that of the original store after a restore.'}
                   store_made_ms: {type: integer, description: When the metadata store was created.}
                   store_error: {type: string, nullable: true, description: The error of the last failed request to the metadata store.}
                   election: {type: string}

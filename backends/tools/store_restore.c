@@ -15,7 +15,6 @@
 #include "backends/registry.h"
 #include "base/memory.h"
 #include "loop/clock.h"
-#include "store/origin.h"
 #include "znode/restore.h"
 
 #include <string.h>
@@ -186,8 +185,7 @@ static enum hf_status pieces_write(struct restoring *r, struct hf_snapshot_encod
 static bool state_make(const struct restoring *r, struct hf_keyspace *out)
 {
     struct hf_keyspace ks = hf_keyspace_ref(r->restore->backup->ks);
-    bool is_made = hf_origin_keep(&ks, &r->restore->backup->head.store_id, r->from.revision) &&
-                   hf_znode_restored(&ks, &r->from) && hf_restored_state(ks, &r->from, out);
+    bool is_made = hf_znode_restored(&ks, &r->from) && hf_restored_state(ks, &r->from, out);
 
     hf_keyspace_unref(ks);
     return is_made;

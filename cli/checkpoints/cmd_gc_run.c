@@ -111,6 +111,24 @@ static bool print_progress(void *arg, const struct hf_gc_done *done)
     return true;
 }
 
+/* The plan for --ha-folder needs no evidence, but the checks before a deletion do. */
+static enum hf_status load_evidence(struct hf_gc_cli_plan *p, struct hf_error *err)
+{
+    return p->evidence.is_loaded
+               ? HF_OK
+               : hf_gc_evidence_load(p->cli, p->plan.target->uri, &p->evidence, err);
+}
+
+static enum hf_status check_sources(struct hf_gc_cli_plan *p, struct hf_error *err)
+{
+    if (hf_gc_planning_sum(p->plan.count, HF_GC_DELETE) == 0)
+        return HF_OK;
+    const enum hf_status status = load_evidence(p, err);
+    return status == HF_OK
+               ? hf_gc_check_recorded_sources(p->plan.target, &p->evidence.roots.services, err)
+               : status;
+}
+
 /* Prints the plan without storing it, for --dry-run or a missing --apply. */
 static enum hf_status preview(struct hf_gc_cli_plan *p, int *out_code, struct hf_error *err)
 {
@@ -119,6 +137,9 @@ static enum hf_status preview(struct hf_gc_cli_plan *p, int *out_code, struct hf
     if (status != HF_OK)
         return status;
     hf_gc_cli_plan_summary(p);
+    status = check_sources(p, err);
+    if (status != HF_OK)
+        return status;
     uint64_t planned = hf_gc_planning_sum(p->plan.count, HF_GC_DELETE);
     if (p->cli->opt.dry_run) {
         (void)!confirm(p, planned, out_code);
@@ -140,18 +161,17 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
     char id[HF_GC_ID_SIZE];
 
     enum hf_status status = hf_gc_store_open(&p->plan.target->store, err);
-    if (status != HF_OK)
-        return status;
-    /* The executor's last check uses the evidence's storages. */
-    if (!p->evidence.is_loaded)
-        status = hf_gc_evidence_load(p->cli, p->plan.target->uri, &p->evidence, err);
+    if (status == HF_OK)
+        status = load_evidence(p, err);
     if (status != HF_OK)
         return status;
     hf_gc_store_id(id);
     p->show = !p->cli->opt.yes;
     status = hf_gc_planning_store(&p->plan, id, trash, err);
-    if (status == HF_OK)
+    if (status == HF_OK) {
         hf_gc_cli_plan_summary(p);
+        status = check_sources(p, err);
+    }
     const struct hf_gc_target *target = p->plan.target; /* the planning may have replaced it */
     uint64_t planned = hf_gc_planning_sum(p->plan.count, HF_GC_DELETE);
     const bool is_confirmed = status == HF_OK && (planned == 0 || confirm(p, planned, out_code));
@@ -335,7 +355,8 @@ const struct hf_cli_command hf_command_gc_run = {
         {{4, "the cluster, job or directory does not exist"},
          {5,
           "planned files were kept, another run holds the lock, another cluster uses the job's "
-          "directory, or there is evidence against --ended or --no-ha"},
+          "directory, a recorded HA service is not named, or there is evidence against --ended or "
+          "--no-ha"},
          {8, "a source or a retained checkpoint cannot be read, so files were kept"},
          {10, "a _metadata file is corrupt, so nothing was deleted"}},
 };
@@ -365,7 +386,7 @@ const struct hf_cli_command hf_command_checkpoints_delete = {
                   "Show the files, and ask for confirmation"}},
     .exits = {{4, "the cluster, job or checkpoint does not exist"},
               {5,
-               "the checkpoint is pinned, retained or the newest of its job, or another run holds "
-               "the lock"},
+               "the checkpoint is pinned, retained or the newest of its job, a recorded HA service "
+               "is not named, or another run holds the lock"},
               {8, "a source cannot be read"}},
 };

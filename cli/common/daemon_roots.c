@@ -28,7 +28,7 @@ static enum hf_status pages_read(struct hf_cli *cli, struct hf_roots *roots, str
             (next[0] != '\0' && !hf_cli_segment(next, after, sizeof after)))
             return hf_error_set(err, HF_FOREIGN, "the response is not a list of roots");
         json_array_foreach(entries, i, entry) hf_roots_add_json(roots, entry);
-        hf_services_add_id(&roots->services, HF_SERVICE_HOLDFAST, hf_json_text(page, "origin_id"));
+        hf_services_add_id(&roots->services, HF_SERVICE_HOLDFAST, hf_json_text(page, "store_id"));
         roots->objects =
             json_is_true(json_object_get(page, "objects")) ? HF_OBJECTS_LISTED : HF_OBJECTS_OMITTED;
         if (hf_json_text(page, "incomplete")[0] != '\0')
@@ -39,14 +39,14 @@ static enum hf_status pages_read(struct hf_cli *cli, struct hf_roots *roots, str
     return HF_OK;
 }
 
-/* An older daemon lists no origin. The store's ID also names its ZooKeeper tree, which a command that
- * records its sources has to recognize. */
+/* An older daemon does not list its store's ID with the roots. */
 static void identify(struct hf_cli *cli, bool has_answered, struct hf_services *services)
 {
     json_auto_t *about = NULL;
     struct hf_error ignored;
 
     if (has_answered && cli->command->changes &&
+        services->identities[HF_SERVICE_HOLDFAST][0] == '\0' &&
         hf_cli_get(cli, "/v1/status", &about, &ignored) == HF_OK)
         hf_services_add_id(services, HF_SERVICE_HOLDFAST, hf_json_text(about, "store_id"));
     for (size_t i = 0; i < cli->endpoint_count; i++)

@@ -51,6 +51,7 @@ static bool roots_load(struct hf_collect_task *task)
     task->status = shared->loader.load(shared->loader.arg, &roots, &task->err);
     if (task->status == HF_OK) {
         hf_stored_roots_explain(shared->stored, &roots);
+        shared->services = roots.services;
         shared->roots = hf_root_index_new(&roots);
     }
     if (task->status == HF_OK && shared->roots == NULL)

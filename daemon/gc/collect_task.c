@@ -15,6 +15,7 @@
 #include "daemon/gc/root_loader.h"
 #include "maintenance/executor/apply.h"
 #include "maintenance/executor/history.h"
+#include "maintenance/request/request.h"
 #include "maintenance/sweep/planning.h"
 #include "loop/clock.h"
 #include "store/clusters.h"
@@ -547,6 +548,8 @@ static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_targ
         status = hf_error_set(&task->err, HF_CORRUPT, "nothing is deleted: %.400s",
                               target->sweep.unreadable.text);
     bool discards = task->what == HF_COLLECT_DISCARDS;
+    if (status == HF_OK && task->result.to_go > 0 && !discards)
+        status = hf_gc_check_recorded_sources(target, &task->shared->services, &task->err);
     bool runs =
         status == HF_OK && task->result.to_go > 0 && !(discards && task->result.waiting > 0);
     if (runs)
@@ -580,6 +583,18 @@ static enum hf_status empty_trash(struct hf_collect_task *task, struct hf_gc_tar
                         "`holdfast gc undo %s --folder %.*s`",
                         purge.needed.id, purge.needed.id,
                         (int)(strrchr(task->root, '/') - task->root), task->root);
+}
+
+/* The record of an HA service may be outside the cluster's directories. */
+static enum hf_status hide_record(struct hf_collect_task *task, enum hf_status status)
+{
+    if (status == HF_OK || !task->hides_names ||
+        strstr(task->err.text, "/.holdfast/sources/") == NULL)
+        return status;
+    hf_log_warn("gc.not_checked", "job=%s cause=%s", task->id, task->err.text);
+    return hf_error_set(&task->err, status,
+                        "not checked: the storage has recorded an HA service that the daemon does "
+                        "not read; the daemon's log has the cause (gc.not_checked)");
 }
 
 /* The marks are there; the files are judged now. */
@@ -621,7 +636,7 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
     log_left_out(task);
     if (status == HF_OK)
         status = empty_trash(task, target);
-    return status == HF_OK ? unknown_fail(task, target) : status;
+    return status == HF_OK ? unknown_fail(task, target) : hide_record(task, status);
 }
 
 /* After a failure no deletion is struck off, whatever was finished: the next task finds out. */

@@ -43,6 +43,7 @@ struct hf_collect_shared {
     char state_dir[HF_CONFIG_TEXT_MAX]; /* for the plans and audit logs of buckets */
     struct hf_roots_loader loader;
     struct hf_root_index *roots; /* of the last load for marks; may be NULL */
+    struct hf_services services; /* of that load */
     /* The bucket of the current task, or NULL. It stays open between tasks, because opening one may
      * fetch credentials. */
     struct hf_gc_files *bucket;

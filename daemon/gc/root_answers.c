@@ -48,11 +48,8 @@ static void roots_listed(struct hf_root_request *request, enum hf_status status)
     struct answer *a = HF_CONTAINER_OF(request, struct answer, request);
     struct hf_service *service = a->answers->service;
     json_auto_t *about = status == HF_OK ? service->ops->status(service) : NULL;
-    const char *origin = json_string_value(json_object_get(about, "origin_id"));
     const char *id = json_string_value(json_object_get(about, "store_id"));
 
-    if (origin != NULL)
-        hf_services_add_id(&request->roots.services, HF_SERVICE_HOLDFAST, origin);
     if (id != NULL)
         hf_services_add_id(&request->roots.services, HF_SERVICE_HOLDFAST, id);
     answer_write(a, status == HF_OK && id == NULL ? HF_NO_MEMORY : status, roots_write);

@@ -63,7 +63,7 @@ static void page_send(struct hf_service *service, struct hf_roots_query *query,
                   message_json(roots->not_checked));
     if (from == 0) {
         json_auto_t *about = service->ops->status(service);
-        json_object_set(page, "origin_id", json_object_get(about, "origin_id"));
+        json_object_set(page, "store_id", json_object_get(about, "store_id"));
     }
     if (end < roots->count)
         json_object_set_new(page, "next", json_sprintf("%s-%zu", list->id, end));

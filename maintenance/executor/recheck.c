@@ -47,14 +47,13 @@ static void add_pin(void *arg, const char *job_folder, uint64_t id, enum hf_pin_
                                                       .is_checkpoint_zero = id == 0});
 }
 
-/* The daemon purges only its own runs. Its retention has compared the sources already, and a sweep of
- * one job is not bound by them. */
+/* A run compares the sources before its confirmation, and a purge compares them here. */
 static enum hf_status check_sources(const struct hf_recheck *r, const struct hf_roots *roots,
                                     struct hf_error *err)
 {
     char directory[HF_GC_FILES_PATH_MAX];
 
-    if (!r->is_for_trash || r->store->guarded || roots->incomplete.status != HF_OK)
+    if (!r->is_for_trash || roots->incomplete.status != HF_OK)
         return HF_OK;
     snprintf(directory, sizeof directory, "%s", r->store->home);
     *strrchr(directory, '/') = '\0';

@@ -4,6 +4,7 @@
 #include "maintenance/request/request.h"
 
 #include "backends/common/json_buf.h"
+#include "maintenance/roots/recorded_sources.h"
 #include "maintenance/sweep/target_roots.h"
 #include "maintenance/sweep/unlisted.h"
 
@@ -165,4 +166,16 @@ struct hf_gc_target *hf_gc_request_target(const struct hf_gc_request *request,
     hf_gc_target_free(target);
     err->status = status;
     return NULL;
+}
+
+enum hf_status hf_gc_check_recorded_sources(const struct hf_gc_target *target,
+                                            const struct hf_services *services,
+                                            struct hf_error *err)
+{
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < target->sweep.root_count; i++)
+        status = hf_recorded_sources_check(target->sweep.files, target->uri, target->roots[i], true,
+                                           services, err);
+    return status;
 }

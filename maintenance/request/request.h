@@ -40,4 +40,10 @@ struct hf_gc_target *hf_gc_request_target(const struct hf_gc_request *request,
 /* Applies --ended to a filled target. HF_CONFLICT: a source shows that the job is running. */
 HF_MUST_USE enum hf_status hf_gc_declare_ended(struct hf_gc_target *target, struct hf_error *err);
 
+/* Call before a run deletes files. HF_CONFLICT: one of the target's directories, or a directory above
+ * it, has recorded an HA service that is not among `services` (maintenance/roots/recorded_sources.h). */
+HF_MUST_USE enum hf_status hf_gc_check_recorded_sources(const struct hf_gc_target *target,
+                                                        const struct hf_services *services,
+                                                        struct hf_error *err);
+
 #endif

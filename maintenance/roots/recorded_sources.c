@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "base/uri.h"
 #include "gc/paths.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/denial.h"
 #include "maintenance/storage/files_by_uri.h"
 
@@ -133,7 +134,7 @@ static enum hf_status refuse(const char *uri, const char *path, enum hf_service_
                             name, recorded, line, storage, path);
     return hf_error_set(err, HF_CONFLICT,
                         "an earlier run has read the HA service %s%s%s, and this one does not. Add "
-                        "--%s, or list it in retention.ha-services for the daemon. If no job here "
+                        "--%s, or add it to the daemon's orphans.* settings. If no job here "
                         "uses it any more, delete %.100s%s",
                         name, recorded[0] != '\0' ? " at " : "", recorded, name, storage, path);
 }
@@ -172,6 +173,8 @@ enum hf_status hf_recorded_sources_check(struct hf_gc_files *files, const char *
                                          const struct hf_services *services, struct hf_error *err)
 {
     const size_t whole = strlen(directory);
+    /* A record can only keep files, so it also counts outside a cluster's directories. */
+    const struct hf_confinement *confinement = hf_confinement_set(NULL);
     enum hf_status status = HF_OK;
 
     for (size_t size = includes_parents ? 0 : whole; status == HF_OK && size <= whole; size++) {
@@ -181,13 +184,14 @@ enum hf_status hf_recorded_sources_check(struct hf_gc_files *files, const char *
             continue;
         const enum hf_status listed = list_records(files, directory, size, &records, &why);
         if (listed != HF_OK && !hf_storage_is_denial(&why) && size == whole)
-            return hf_error_set(err, listed, "%s", why.text);
+            status = hf_error_set(err, listed, "%s", why.text);
         for (int i = 0; status == HF_OK && i < 2 * HF_SERVICE_KINDS; i++) {
             if (records.of[i / 2][i % 2] != ABSENT)
                 status = check_record(files, uri, &records, (enum hf_service_kind)(i / 2), i % 2,
                                       services, err);
         }
     }
+    hf_confinement_set(confinement);
     return status;
 }
 

@@ -360,7 +360,7 @@ class UnexplainedHaFiles(Evidence):
             self.check(result.code == UNAVAILABLE and "--ended-cluster billing" in result.output, "no remedy is shown")
             self.assertEqual(self.attempt("checkpoints", "delete", stopped, *self.kubernetes.options).code, UNAVAILABLE)
             self.assert_intact(stopped)
-        run = self.undo_id(self.prepare("checkpoints", "delete", stopped, "--ended"))
+        run = self.undo_id(self.prepare("checkpoints", "delete", stopped, "--ended", *self.kubernetes.options, "--apply"))
         self.assertEqual(self.attempt("gc", "purge", run, *self.kubernetes.options).code, UNAVAILABLE)
 
     def test_a_corrupt_leftover_of_a_listed_cluster_does_not_stop_a_retention(self):

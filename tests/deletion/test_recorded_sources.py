@@ -1,10 +1,14 @@
 """Every run for all jobs records its HA services, and reports what it could not record or search."""
 import json
 import os
+import re
 
 from tests.deletion.clock import DAY, HOUR
+from tests.deletion.daemon import cluster_path
+from tests.deletion.programs import USAGE_ERROR
 from tests.deletion.sandbox import CRON
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.storage import read
 from tests.deletion.test_evidence import CONFLICT, JOB_C, MONTH, Evidence
 from tests.lib.loopback_http import Response
 
@@ -77,24 +81,88 @@ class DaemonRecords(Sources):
         self.assertIn("sources/kubernetes", self.turn())
         self.assert_exist(*trash)
 
-    def test_a_restored_store_is_the_recorded_service_and_an_empty_one_is_not(self):
+    def test_a_restored_store_is_another_service_until_the_user_states_otherwise(self):
+        """The original may still run beside it, with jobs that the backup lacks."""
         self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
         self.configure()
         self.turn()
-        for number in range(2):
-            backup, store = f"{self.sandbox.work}/backup-{number}", f"file://{self.sandbox.work}/restored-{number}"
-            self.prepare("backup", backup)
-            self.prepare("restore", backup, "--to", store)
-            self.configure({"store": store})
+        backup, store = f"{self.sandbox.work}/backup", f"file://{self.sandbox.work}/restored"
+        self.prepare("backup", backup)
+        self.prepare("restore", backup, "--to", store)
+        self.configure({"store": store})
         self.clock.advance(wall=40 * DAY)
-        self.assertIsNone(self.turn())
-        self.assert_deleted(f"{self.cp1}/{JOB_A}/chk-1")
-        self.assert_accepted("--holdfast", "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}")
-        self.configure({"store": f"file://{self.sandbox.work}/empty"})
-        kept = self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
-        self.clock.advance(wall=40 * DAY)
-        self.assertIn("/.holdfast/sources/holdfast", self.turn())
-        self.assert_intact(kept)
+        line, record = re.search(r'add the line "(.*)" to (\S+)\. ', self.turn()).groups()
+        options = "--holdfast", "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}"
+        self.assert_refused(line, *options)
+        self.assert_intact(f"{self.cp1}/{JOB_A}/chk-1")
+        self.storage.write(record, read(record) + line.encode())
+        self.assert_accepted(*options)
+
+
+class OneJob(Sources):
+    def record_kubernetes(self, directory):
+        self.prepare("gc", "run", "--folder", self.uri(directory), "--holdfast", *self.kubernetes.options, "--apply")
+
+    def test_every_deletion_requires_the_recorded_services(self):
+        for storage, recorded in ({}, self.cp1), ({"in_bucket": True}, self.storage.root), ({"in_hdfs": True}, self.cp1):
+            self.sandbox.reset({}, **storage)
+            job, garbage = f"{self.cp1}/{JOB_A}", self.lender(self.cp1)
+            self.record_kubernetes(recorded)
+            self.clock.advance(wall=2 * DAY)
+            sweep = "gc", "run", "--job-folder", self.uri(job), "--ended"
+            for command in sweep, (*sweep, "--dry-run"), (*sweep, "--delete"), ("checkpoints", "delete", self.uri(f"{job}/chk-1"), "--ended"):
+                result = self.attempt(*command)
+                self.check(result.code == CONFLICT and "Add --kubernetes" in result.output, "it was not refused")
+            self.assert_exist(garbage, f"{job}/chk-1/_metadata")
+            self.assertEqual(self.json("gc", "status", "--job-folder", self.uri(job))["plans"], [])
+            self.prepare("gc", "plan", *sweep[2:])
+            self.prepare(*sweep, *self.kubernetes.options, "--apply")
+            self.assert_deleted(garbage)
+
+    def test_a_cluster_is_not_declared_ended_without_a_recorded_service(self):
+        self.store_job(self.kubernetes, "billing", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        self.record_kubernetes(self.storage.root)
+        files = list(self.storage.snapshot(self.storage.ha_directory))
+        self.clock.advance(wall=2 * DAY)
+        for option in ("--ended-cluster", "billing"), ("--sole",):
+            self.assertEqual(self.attempt("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", *option).code, CONFLICT)
+        self.assert_exist(*files)
+
+    def test_the_daemon_neither_sweeps_nor_purges_without_a_recorded_service(self):
+        def sweep():
+            self.daemon.run_timers(2, rounds=2)
+            self.daemon.call("POST", f"{path}/run", {})
+            self.daemon.run_timers(1)
+            return json.dumps(self.daemon.get(path))
+
+        self.reset("clean", interval="30d")
+        job, path = PluginJob(self, "blue", JOB_A, self.cp1), f"{cluster_path('blue')}/jobs/{JOB_A}/gc"
+        job.complete(1, [job.shared_file()])
+        job.shared_file()
+        job.complete_later(2)
+        first = sweep()
+        trash = [each for each in self.storage.snapshot() if "/.holdfast/trash/" in each]
+        self.storage.write(record := f"{self.storage.root}/.holdfast/sources/kubernetes", b"")
+        self.clock.advance(wall=8 * DAY)
+        self.check(trash, f"the sweep moved nothing: {first}")
+        self.assertIn(record, sweep())
+        garbage = job.shared_file()
+        job.complete_later(3)
+        self.assertIn(record, sweep())
+        self.assert_exist(garbage, *trash)
+        self.storage.remove(record)
+        sweep()
+        self.assert_deleted(garbage, *trash)
+
+
+class NoSource(Sources):
+    def test_ha_files_are_not_swept_without_a_source(self):
+        jar = self.jar("billing", f"job_{JOB_A}")
+        self.clock.advance(wall=2 * DAY)
+        for words in ("run",), ("run", "--ended-cluster", "billing"), ("plan", "--ended-cluster", "billing"), ("plan", "--sole"):
+            result = self.attempt("gc", *words, "--ha-folder", self.storage.ha_directory)
+            self.check(result.code == USAGE_ERROR and "--holdfast" in result.output, "it was not refused")
+        self.assert_exist(jar)
 
 
 class RunsWithoutGarbage(Sources):

@@ -240,6 +240,14 @@ def failover(world: World, rng: random.Random) -> None:
         world.counts["replicas: files removed after a former leader resumed"] += len(_watch(world, "a former leader", replicas.resume).removed_user_files)
 
 
+def _record_restored_store(world: World) -> None:
+    """The administrator follows the manual, and states that the restored store has replaced the recorded one."""
+    for path, data in list(world.storage.snapshot().items()):
+        if path.endswith("/.holdfast/sources/holdfast"):
+            world.log(f"the administrator adds the store's ID to {path}")
+            world.storage.write(path, data + f"id {world.daemon.get('/v1/status')['store_id']}\n".encode())
+
+
 def metadata_store(world: World, rng: random.Random) -> None:
     """Takes a backup, restores one, copies the metadata store, or kills the daemon."""
     action, backup = rng.choice(["backup", "restore", "store copy", "kill"]), f"{world.sandbox.work}/backup"
@@ -277,5 +285,7 @@ def metadata_store(world: World, rng: random.Random) -> None:
         world.known_to_daemon.clear()
     oracle.check(world, actor, before, change := Change())
     daemon_mirror.check(world, before, change)
+    if action == "restore":
+        _record_restored_store(world)
     if is_outdated:
         world.abandoned |= {("holdfast", cluster.name) for cluster in world.clusters if cluster.store is not world.daemon}

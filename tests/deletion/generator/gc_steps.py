@@ -34,10 +34,10 @@ def source_options(stores: list[HaStore]) -> list[str]:
     return [word for store in stores for word in store.options] + ["--apply"] * any(isinstance(store, FlinkHaStore) for store in stores)
 
 
-def _named_sources(world: World, rng: random.Random | None = None) -> list[HaStore]:
-    """The external HA sources that the administrator names; without `rng`, all. The daemon is named by HOLDFAST_ENDPOINT."""
+def _named_sources(world: World, rng: random.Random) -> list[HaStore]:
+    """The external HA sources that the administrator names. The daemon is named by HOLDFAST_ENDPOINT."""
     stores: list[HaStore] = [world.kubernetes, world.zookeeper] if world.has("flink-ha") or world.has("forgets") else []
-    return [store for store in stores if not (rng and world.has("forgets") and rng.random() < .6)]
+    return [store for store in stores if not (world.has("forgets") and rng.random() < .6)]
 
 
 def _choose_user(world: World, rng: random.Random, sources: list[HaStore]) -> str:
@@ -459,7 +459,7 @@ def collect_all(world: World, rng: random.Random) -> None:
         if os.path.basename(directory) in garbage_ids:
             actor = Actor("gc run --unclaimed", functools.partial(_is_beyond_the_search, world, directory))
             options = _changelog_options(world, rng, directory, other_host=False)
-            arguments = ["gc", "run", "--job-folder", world.storage.uri(directory), "--ended", "--unclaimed", "--delete", *source_options(_named_sources(world)), *options]
+            arguments = ["gc", "run", "--job-folder", world.storage.uri(directory), "--ended", "--unclaimed", "--delete", *source_options(world.stores[1:]), *options]
             if _has_distant_claimant(world, directory):  # --unclaimed would be false, so the default must keep the files, and the rest requires the root
                 commands.run(world, rng, Actor("gc run --ended"), [word for word in arguments if word != "--unclaimed"])
                 arguments += ["--storage", world.storage.root]
