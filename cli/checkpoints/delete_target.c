@@ -1,205 +1,61 @@
 #include "cli/checkpoints/delete_target.h"
 
-#include "base/memory.h"
-#include "base/mutant.h"
-#include "base/text.h"
 #include "cli/common/client.h"
+#include "cli/common/daemon_api.h"
 #include "cli/common/ha_sources.h"
-#include "cli/common/output.h"
 #include "cli/common/roots.h"
-#include "maintenance/roots/locations.h"
-#include "maintenance/storage/restored_times.h"
-#include "maintenance/verify/selection.h"
-
-#include <inttypes.h>
-#include <string.h>
-
-static bool is_job_directory(struct hf_gc_evidence *evidence, const struct hf_cli_checkpoint *c,
-                             const char *checkpoint_dir)
-{
-    char uri[HF_GC_FILES_PATH_MAX];
-    struct hf_location registered = {0};
-    struct hf_location here = {0};
-
-    bool is_same =
-        hf_gc_path_in(uri, NULL, checkpoint_dir, c->job) == HF_OK &&
-        hf_location_init(&registered, uri) && hf_location_init(&here, c->target->uri) &&
-        hf_location_compare(&evidence->storages, &here, &registered, NULL) == HF_LOCATION_SAME;
-    hf_location_release(&registered);
-    hf_location_release(&here);
-    return is_same;
-}
 
 bool hf_gc_has_ended_on_daemon(struct hf_cli *cli, struct hf_gc_evidence *evidence,
                                const struct hf_cli_checkpoint *c)
 {
+    const struct hf_daemon_api api = hf_cli_daemon_api(cli);
     json_auto_t *answer = NULL;
     struct hf_error ignored;
-    const json_t *cluster;
-    size_t i;
 
-    if (!hf_cli_daemon_is_source(cli) ||
-        hf_cli_get_all(cli, "/v1/clusters", &answer, &ignored) != HF_OK)
-        return false;
-    json_array_foreach(json_object_get(answer, "clusters"), i, cluster)
-    {
-        char name[HF_CLI_PATH_MAX];
-        char path[HF_CLI_PATH_MAX];
-        json_auto_t *job = NULL;
-        snprintf(name, sizeof name, "%s/%s", hf_cli_text(cluster, "namespace", ""),
-                 hf_cli_text(cluster, "cluster", ""));
-        if (is_job_directory(evidence, c, hf_cli_text(cluster, "checkpoint_dir", "")) &&
-            hf_cli_cluster_path(cli, name, path, sizeof path) &&
-            hf_cli_get_at(cli, &job, &ignored, "%s/jobs/%s", path, c->job) == HF_OK &&
-            strcmp(hf_cli_text(job, "state", ""), "ended") == 0)
-            return true;
-    }
-    return false;
+    return hf_cli_daemon_is_source(cli) &&
+           hf_cli_get_all(cli, "/v1/clusters", &answer, &ignored) == HF_OK &&
+           hf_daemon_has_seen_end(&api, json_object_get(answer, "clusters"), &evidence->storages,
+                                  c->job, c->target->uri);
 }
 
-/* A job is restored from its newest checkpoint, so the absence of a root is not enough to delete
- * that: the job may use an HA service that the command does not name, or none. written_ms: 0 if the
- * checkpoint is not complete. */
-static enum hf_status check_newest(struct hf_cli *cli, struct hf_gc_evidence *evidence,
-                                   const struct hf_cli_checkpoint *c, uint64_t written_ms,
-                                   struct hf_error *err)
-{
-    const struct hf_gc_target *target = c->target;
+struct deleting {
+    struct hf_cli *cli;
+    struct hf_gc_evidence *evidence;
+    const struct hf_cli_checkpoint *checkpoint;
+};
 
-    if (target->writer[0] != '\0') {
-        if (written_ms != 0 && written_ms + HF_GC_COMMIT_MS < target->sweep.settings.now_ms)
-            return HF_OK;
-        return hf_error_set(err, HF_CONFLICT,
-                            "chk-%" PRIu64
-                            " is the newest checkpoint in the directory, and %.300s may be about "
-                            "to retain it; retry after the job's next checkpoint",
-                            c->id, target->writer);
-    }
-    if (cli->opt.ended || hf_ha_sources_given(cli) || hf_gc_has_ended_on_daemon(cli, evidence, c) ||
-        HF_MUTANT(delete_takes_the_newest))
-        return HF_OK;
-    return hf_error_set(err, HF_CONFLICT,
-                        "chk-%" PRIu64
-                        " is the newest checkpoint in the directory, or may be the newest "
-                        "restorable one, and its job may "
-                        "still need it; name the job's HA service with %s--kubernetes or "
-                        "--zookeeper, or use --ended if the job has ended",
-                        c->id, hf_cli_daemon_is_source(cli) ? "" : "--endpoint, ");
+static enum hf_status load_evidence(void *arg, const char *directory,
+                                    struct hf_gc_evidence *evidence, struct hf_error *err)
+{
+    const struct deleting *d = arg;
+
+    return hf_gc_evidence_load(d->cli, directory, evidence, err);
 }
 
-/* A run continues with the IDs after its newest checkpoint. A deletion also spares the highest ID and
- * the checkpoint that was written last, because either may be the newest if the times mislead. */
-static bool may_be_newest(const struct hf_gc_checkpoints *there, const char *job, uint64_t id)
+static bool has_ended(void *arg)
 {
-    const struct hf_gc_checkpoint *own = hf_gc_checkpoints_find(there, id);
-    bool is_highest = true;
-    bool is_last = own != NULL;
-    uint64_t newest;
+    const struct deleting *d = arg;
 
-    for (size_t i = 0; i < there->count; i++) {
-        const struct hf_gc_checkpoint *each = &there->list[i];
-        is_highest = is_highest && each->id <= id;
-        is_last = is_last && (each->modified_ms < own->modified_ms ||
-                              (each->modified_ms == own->modified_ms && each->id <= id));
-    }
-    return is_highest || is_last || !hf_gc_checkpoints_newest(there, job, &newest) ||
-           id == newest || (id > newest && own == NULL);
-}
-
-/* HA files that no named source explains may be those of a stopped job. */
-static enum hf_status check_unexplained(struct hf_cli *cli, struct hf_gc_evidence *evidence,
-                                        const struct hf_cli_checkpoint *c, struct hf_error *err)
-{
-    if (cli->opt.ended || c->target->writer[0] != '\0' || evidence->stored == NULL)
-        return HF_OK;
-    enum hf_status status =
-        hf_stored_roots_search(evidence->stored, c->target->uri, HF_STORED_JOB, err);
-    const char *cluster = hf_stored_roots_pointer(evidence->stored, c->uri);
-    const char *unread = hf_text_or(hf_stored_roots_unread(evidence->stored),
-                                    hf_stored_roots_unfollowed(evidence->stored, c->job));
-    if (status != HF_OK || (cluster == NULL && unread == NULL) ||
-        hf_gc_has_ended_on_daemon(cli, evidence, c))
-        return status;
-    if (cluster == NULL)
-        return hf_error_set(err, HF_UNAVAILABLE, "%.450s. If the job has ended, use --ended",
-                            unread);
-    return hf_error_set(
-        err, HF_CONFLICT,
-        "cluster %.200s has HA files that point to this checkpoint, and that no "
-        "named HA service explains. Name its service, or use --ended if the job has ended",
-        cluster);
-}
-
-static enum hf_status look(const struct hf_cli_checkpoint *c, uint64_t *out_written_ms,
-                           bool *out_is_newest, struct hf_error *err)
-{
-    struct hf_gc_checkpoints there = {0};
-    struct hf_gc_entry entry;
-
-    enum hf_status status =
-        hf_gc_checkpoints_list(c->files, c->target->roots[0], NULL, &there, err);
-    const struct hf_gc_checkpoint *own = hf_gc_checkpoints_find(&there, c->id);
-    *out_written_ms = own != NULL ? own->modified_ms : 0;
-    c->target->removes_last = own != NULL && there.count == 1;
-    if (status == HF_OK)
-        status = hf_restored_times_apply(c->files, c->target->roots[0], &there, err);
-    *out_is_newest = may_be_newest(&there, c->job, c->id);
-    if (status == HF_OK && own == NULL)
-        status = c->files->ops->stat(c->files, c->folder, &entry, err);
-    hf_free(there.list);
-    return status == HF_NOT_FOUND ? hf_error_set(err, status, "%.400s does not exist", c->uri)
-                                  : status;
+    return hf_gc_has_ended_on_daemon(d->cli, d->evidence, d->checkpoint);
 }
 
 enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint *c,
                                    struct hf_gc_evidence *evidence, bool *out_is_complete,
                                    struct hf_error *err)
 {
-    struct hf_gc_target *target = c->target;
-    char uri[HF_GC_FILES_PATH_MAX];
-    char why[2 * HF_ERROR_TEXT_MAX];
-    struct hf_gc_discard discard = {.uri = uri};
-    struct hf_gc_target_facts facts = {
-        .roots = &evidence->roots,
-        .discards = &discard,
-        .discard_count = 1,
-        .goal = HF_GC_DELETE_CHECKPOINT,
-        .registrations = hf_gc_registrations(cli),
-        .storages = &evidence->storages,
+    const struct hf_deletion_request request = {
+        .target = c->target,
+        .job = c->job,
+        .id = c->id,
+        .uri = c->uri,
+        .folder = c->folder,
+        .is_ended = cli->opt.ended,
+        .names_daemon = hf_cli_daemon_is_source(cli),
+        .names_stock_ha = hf_ha_sources_given(cli),
+        .load_evidence = load_evidence,
+        .has_ended_on_daemon = has_ended,
+        .arg = &(struct deleting){cli, evidence, c},
     };
-    uint64_t written_ms = 0;
-    bool is_newest = true;
 
-    target->sweep.settings.now_ms = hf_clock_wall_ms();
-    enum hf_status status = hf_gc_path(uri, err, "%s/chk-%" PRIu64, target->uri, c->id);
-    if (status == HF_OK)
-        status = look(c, &written_ms, &is_newest, err);
-    *out_is_complete = written_ms != 0;
-    if (status == HF_OK)
-        status = hf_gc_evidence_load(cli, target->uri, evidence, err);
-    facts.stored = evidence->stored;
-    if (status == HF_OK)
-        status = hf_gc_target_fill(target, &facts, err);
-    if (status != HF_OK)
-        return status;
-    if (discard.result == HF_GC_DISCARD_ELSEWHERE)
-        return hf_error_set(err, HF_INVALID, "'%.400s' is not a normalized checkpoint path",
-                            c->uri);
-    if (discard.result == HF_GC_DISCARD_HELD)
-        return hf_error_set(err, discard.need.kind == HF_NEEDED ? HF_CONFLICT : HF_UNAVAILABLE,
-                            "cannot delete chk-%" PRIu64 ": %s", c->id,
-                            hf_need_text(&discard.need, why, sizeof why));
-    /* Only the checkpoint's own files are deleted, so the plan does not depend on the job's
-     * retained checkpoints staying in place. */
-    target->sweep.listed_count = 0;
-    if (cli->opt.ended)
-        status = hf_gc_declare_ended(target, err);
-    if (status == HF_OK && !is_newest && written_ms != 0 && target->writer[0] == '\0' &&
-        !cli->opt.ended && !hf_ha_sources_given(cli))
-        is_newest = hf_selection_names(&evidence->storages, c->job, target->uri, c->id);
-    if (status == HF_OK && is_newest)
-        status = check_newest(cli, evidence, c, written_ms, err);
-    if (status == HF_OK)
-        status = check_unexplained(cli, evidence, c, err);
-    return status == HF_OK ? hf_gc_target_ready(target, err) : status;
+    return hf_deletion_prepare(&request, evidence, out_is_complete, err);
 }

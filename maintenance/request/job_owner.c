@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "maintenance/sources/ha_roots.h"
+#include "maintenance/roots/locations.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -161,6 +162,41 @@ void hf_daemon_registrations_visit(const struct hf_daemon_api *api, const json_t
         if (directory[0] != '\0')
             visit(arg, directory, job != NULL && has_had_job(api, cluster, job));
     }
+}
+
+static bool is_job_directory(struct hf_files_by_uri *storages, const char *checkpoint_dir,
+                             const char *job, const char *job_uri)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_location registered = {0};
+    struct hf_location here = {0};
+
+    bool is_same = hf_gc_path_in(uri, NULL, checkpoint_dir, job) == HF_OK &&
+                   hf_location_init(&registered, uri) && hf_location_init(&here, job_uri) &&
+                   hf_location_compare(storages, &here, &registered, NULL) == HF_LOCATION_SAME;
+    hf_location_release(&registered);
+    hf_location_release(&here);
+    return is_same;
+}
+
+bool hf_daemon_has_seen_end(const struct hf_daemon_api *api, const json_t *clusters,
+                            struct hf_files_by_uri *storages, const char *job, const char *job_uri)
+{
+    char path[HF_DAEMON_PATH_MAX];
+    struct hf_error ignored;
+    const json_t *cluster;
+    size_t i;
+
+    json_array_foreach(clusters, i, cluster)
+    {
+        json_auto_t *answer = NULL;
+        if (is_job_directory(storages, hf_json_text(cluster, "checkpoint_dir"), job, job_uri) &&
+            api->cluster_path(api->arg, cluster, path, sizeof path) &&
+            hf_daemon_get(api, &answer, &ignored, "%s/jobs/%s", path, job) == HF_OK &&
+            strcmp(hf_json_text(answer, "state"), "ended") == 0)
+            return true;
+    }
+    return false;
 }
 
 /* ---------------------------------------------------------------------------- stock Flink */

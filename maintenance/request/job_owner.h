@@ -60,6 +60,11 @@ HF_MUST_USE enum hf_status hf_gc_check_owner(const struct hf_roots *roots, const
 void hf_daemon_registrations_visit(const struct hf_daemon_api *api, const json_t *clusters,
                                    const char *job, hf_registration_visit visit, void *arg);
 
+/* Whether one of the daemon's `clusters` has recorded the end of the job that wrote to the directory
+ * `job_uri`. */
+bool hf_daemon_has_seen_end(const struct hf_daemon_api *api, const json_t *clusters,
+                            struct hf_files_by_uri *storages, const char *job, const char *job_uri);
+
 /* Where the job's ID begins in "…/<job ID>/chk-N". NULL: the path has another form, as that of a
  * savepoint. */
 const char *hf_gc_job_in(const char *path);
