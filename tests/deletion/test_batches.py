@@ -390,7 +390,7 @@ class Batches(Scenario):
             self.prepare("orphans", "list", *self.options)
             self.clock.advance(wall=HOUR)
             result = self.holdfast("undo", self.undo_id(self.clean(name)))
-            self.check(result.code == 0 and "is still broken" in result.output, "the broken pointer was not reported")
+            self.check(result.code == 0 and messages.STILL_BROKEN in result.output, "the broken pointer was not reported")
 
     def test_a_long_undo_skips_a_cluster_id_that_is_used_again(self):
         self.orphans()

@@ -5,6 +5,7 @@ import shutil
 
 from tests.deletion.clock import DAY
 from tests.deletion.ha_store import COUNTER
+from tests.lib import messages
 from tests.lib.loopback_http import Response, Server
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_imports import ImportScenario
@@ -132,7 +133,7 @@ class Commands(TreeScenario):
         before = dict(self.zookeeper.entries("orders"))
         archive = self.json("repair", *TREE, "--cluster-id", "orders")["archive"]
         self.assertEqual([each.number for each in self.zookeeper.jobs("orders")[JOB_A].checkpoints], [1])
-        self.assertIn("is still broken", self.succeed("undo", archive).output)
+        self.assertIn(messages.STILL_BROKEN, self.succeed("undo", archive).output)
         self.assertEqual(self.zookeeper.entries("orders"), before)
 
     def test_the_default_root_is_the_daemons(self):

@@ -1,7 +1,6 @@
 """Every run for all jobs records its HA services, and reports what it could not record or search."""
 import json
 import os
-import re
 
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.daemon import cluster_path
@@ -91,7 +90,8 @@ class DaemonRecords(Sources):
         self.prepare("restore", backup, "--to", store)
         self.configure({"store": store})
         self.clock.advance(wall=40 * DAY)
-        line, record = re.search(r'add the line "(.*)" to (\S+)\. ', self.turn()).groups()
+        line, record = f"id {self.daemon.get('/v1/status')['store_id']}", f"{self.cp1}/.holdfast/sources/holdfast"
+        self.assertIn(record, self.turn())
         options = "--holdfast", "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}"
         self.assert_refused(line, *options)
         self.assert_intact(f"{self.cp1}/{JOB_A}/chk-1")
