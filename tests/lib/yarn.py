@@ -3,6 +3,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 from tests.lib import http, maven
 from tests.lib.failure import require, wait_until
@@ -35,8 +36,9 @@ class ResourceManager:
         self._process = Process("ResourceManager", [java(), *_JVM, f"-Djava.io.tmpdir={work}", "-cp", f"{work}:{maven.yarn_lib()}/*",
                                                     "org.apache.hadoop.yarn.server.resourcemanager.ResourceManager"], work / "resourcemanager.log")
 
-    def _call(self, method: str, path: str, body: object = None) -> tuple[int, dict]:
-        return http.call(method, f"http://{self.address}/ws/v1/cluster/{path}?user.name=flink", body, timeout=60)
+    def _call(self, method: str, path: str, body: object = None) -> tuple[int, Any]:
+        code, response = http.call(method, f"http://{self.address}/ws/v1/cluster/{path}?user.name=flink", body, timeout=60)
+        return code, response
 
     def start(self) -> None:
         self._process.start()
