@@ -157,7 +157,6 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
 {
     bool trash = !p->cli->opt.delete_;
     struct hf_gc_done done = {0};
-    struct hf_error skipped = {0};
     char id[HF_GC_ID_SIZE];
 
     enum hf_status status = hf_gc_store_open(&p->plan.target->store, err);
@@ -176,9 +175,7 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
     uint64_t planned = hf_gc_planning_sum(p->plan.count, HF_GC_DELETE);
     const bool is_confirmed = status == HF_OK && (planned == 0 || confirm(p, planned, out_code));
     if (is_confirmed)
-        status = hf_gc_review_note_claims(target, &skipped, err);
-    if (skipped.status != HF_OK)
-        hf_cli_warn("%s", skipped.text);
+        status = hf_gc_review_note_claims(target, err);
     if (status != HF_OK || planned == 0 || !is_confirmed) {
         forget_plan(p, id);
         if (status == HF_OK && !p->show)

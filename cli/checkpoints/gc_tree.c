@@ -392,12 +392,6 @@ static enum hf_status check_done(const struct hf_gc_done *done, struct hf_error 
                                         : "they have changed; run the command again");
 }
 
-static void warn_of_skipped_note(const struct hf_gc_tree *t)
-{
-    if (t->run.skipped_note.status != HF_OK)
-        hf_cli_warn("%s", t->run.skipped_note.text);
-}
-
 static enum hf_status perform(struct hf_gc_tree *t, struct hf_error *err)
 {
     struct hf_gc_store *store = &t->store;
@@ -429,7 +423,6 @@ static enum hf_status perform(struct hf_gc_tree *t, struct hf_error *err)
     if (!cli->opt.quiet && (cli->output == HF_CLI_TABLE || cli->output == HF_CLI_WIDE))
         hf_cli_print(stderr, "Starting run %s.\n", id);
     status = hf_retention_apply(&t->run, &apply, &done, err);
-    warn_of_skipped_note(t);
     if (status == HF_CONFLICT && done.files == 0) {
         hf_gc_plan_unpublish(store, id, &ignored);
         hf_gc_plan_forget(store, id, &ignored);
@@ -440,31 +433,31 @@ static enum hf_status perform(struct hf_gc_tree *t, struct hf_error *err)
     return status == HF_OK ? check_done(&done, err) : status;
 }
 
-void hf_gc_tree_record_sources(struct hf_gc_tree *tree)
+int hf_gc_tree_record_sources(struct hf_gc_tree *tree)
 {
     const struct hf_survey *survey = tree->survey;
     struct hf_error err = {0};
 
     if (!hf_retention_has_new_sources(survey) &&
         (survey->count == 0 || json_object_size(survey->loans) == 0))
-        return;
+        return 0;
     enum hf_status status = hf_gc_store_open(&tree->store, &err);
     if (status == HF_OK)
-        status = hf_retention_record(&tree->run, survey, &err);
+        status = hf_retention_record(survey, &err);
     hf_gc_store_close(&tree->store);
-    warn_of_skipped_note(tree);
-    if (status != HF_OK)
-        hf_cli_warn("the HA services and claims of %s were not recorded: %s", tree->uri, err.text);
+    if (status != HF_OK && json_object_size(survey->loans) == 0) {
+        hf_cli_warn("the HA services of %s were not recorded: %s", tree->uri, err.text);
+        return 0;
+    }
+    return hf_cli_end(status, &err);
 }
 
 int hf_gc_tree_perform(struct hf_gc_tree *tree)
 {
     struct hf_error err = {0};
 
-    if (tree->planned.files + tree->planned.empty_directories == 0) {
-        hf_gc_tree_record_sources(tree);
-        return 0;
-    }
+    if (tree->planned.files + tree->planned.empty_directories == 0)
+        return hf_gc_tree_record_sources(tree);
     enum hf_status status = perform(tree, &err);
     hf_gc_store_close(&tree->store);
     fflush(tree->cli->out);
@@ -494,8 +487,8 @@ static int run_tree(struct hf_gc_tree *t)
     fflush(cli->out);
     const int gaps = report_gaps(t);
     if (!hf_gc_tree_describe(t, &sum)) {
-        if (!is_preview)
-            hf_gc_tree_record_sources(t);
+        if (!is_preview && code == 0)
+            code = hf_gc_tree_record_sources(t);
         if (!is_table && !is_preview)
             print_run(t, "", &(struct hf_gc_done){0});
     } else if (lacks_apply) {

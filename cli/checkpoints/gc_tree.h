@@ -36,7 +36,8 @@ int hf_gc_tree_perform(struct hf_gc_tree *tree);
 /* The result of the run, or else the plan, as a new reference. */
 json_t *hf_gc_tree_json(const struct hf_gc_tree *tree);
 void hf_gc_tree_close(struct hf_gc_tree *tree); /* accepts NULL */
-/* For a run without files to delete, so that a later run with fewer sources is refused. */
-void hf_gc_tree_record_sources(struct hf_gc_tree *tree);
+/* For a run without files to delete, so that a later run with fewer sources is refused. Returns the
+ * exit code. */
+int hf_gc_tree_record_sources(struct hf_gc_tree *tree);
 
 #endif

@@ -102,7 +102,7 @@ static bool confirm(struct pruning *p)
         purged.bytes += sum->bytes;
     }
     for (size_t i = 0; !has_work && purged.count == 0 && !p->cli->opt.dry_run && i < p->count; i++)
-        hf_gc_tree_record_sources(p->directories[i].tree);
+        note_code(p, hf_gc_tree_record_sources(p->directories[i].tree));
     if (!has_work && purged.count == 0)
         return false;
     snprintf(scope, sizeof scope, "%zu directories", p->count);

@@ -527,7 +527,6 @@ static void log_left_out(const struct hf_collect_task *task)
 static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_target *target,
                                  struct hf_gc_planning *p)
 {
-    struct hf_error skipped = {0};
     struct hf_error ignored;
     char id[HF_GC_ID_SIZE];
 
@@ -538,10 +537,7 @@ static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_targ
     snprintf(task->result.plan_id, sizeof task->result.plan_id, "%.25s" HF_COLLECT_PLAN_SUFFIX, id);
     status = hf_gc_planning_store(p, task->result.plan_id, task->result.trash, &task->err);
     if (status == HF_OK)
-        status = hf_gc_review_note_claims(p->target, &skipped, &task->err);
-    if (skipped.status != HF_OK)
-        hf_log_warn("gc.claim_not_recorded", "directory=%s error=%s",
-                    hf_log_quote(target->uri).text, hf_log_quote(skipped.text).text);
+        status = hf_gc_review_note_claims(p->target, &task->err);
     take_counts(task, p);
     task->result.waiting = p->released ? p->waiting : 0;
     if (status == HF_OK && p->marks.unreadable > 0)

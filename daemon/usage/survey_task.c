@@ -278,9 +278,8 @@ static enum hf_status retain_in(struct survey_task *task, struct hf_gc_store *st
     if (status != HF_OK)
         return status;
     const enum hf_status purged = is_due(task) ? trash_purge(task, store, sources, &why) : HF_OK;
-    status = is_due(task) && has_garbage(task->survey)
-                 ? garbage_move(task, store, sources, err)
-                 : hf_retention_record(&task->run, task->survey, err);
+    status = is_due(task) && has_garbage(task->survey) ? garbage_move(task, store, sources, err)
+                                                       : hf_retention_record(task->survey, err);
     return status != HF_OK || purged == HF_OK ? status : hf_error_set(err, purged, "%s", why.text);
 }
 
@@ -316,10 +315,6 @@ static void retain(struct survey_task *task)
     outcome->error.status = status;
     hf_reference_cache_free(task->cache);
     (void)collector_pause(task, false, NULL);
-    if (task->run.skipped_note.status != HF_OK)
-        hf_log_warn("gc.claim_not_recorded", "directory=%s error=%s",
-                    hf_log_quote(task->order.directory.uri).text,
-                    hf_log_quote(task->run.skipped_note.text).text);
     if (outcome->files > 0 && task->survey->extent.left_out[0] != '\0')
         hf_log_warn("retention.not_searched", "directory=%s cause=%s",
                     hf_log_quote(task->order.directory.uri).text,

@@ -44,8 +44,8 @@ bool hf_retention_has_new_sources(const struct hf_survey *survey)
            hf_recorded_sources_lack(survey->files, survey->path, &survey->services);
 }
 
-static enum hf_status record(struct hf_retention_run *run, const struct hf_survey *survey,
-                             bool with_sources, struct hf_error *err)
+static enum hf_status record(const struct hf_survey *survey, bool with_sources,
+                             struct hf_error *err)
 {
     enum hf_status status =
         with_sources ? hf_recorded_sources_add(survey->files, survey->path, &survey->services, err)
@@ -53,14 +53,12 @@ static enum hf_status record(struct hf_retention_run *run, const struct hf_surve
 
     if (status != HF_OK)
         return hf_error_wrap(err, status, "cannot record the HA services");
-    return hf_borrower_notes_write(survey->loans, survey->files, survey->uri, survey->path,
-                                   &run->skipped_note, err);
+    return hf_borrower_notes_write(survey->loans, survey->files, survey->uri, survey->path, err);
 }
 
-enum hf_status hf_retention_record(struct hf_retention_run *run, const struct hf_survey *survey,
-                                   struct hf_error *err)
+enum hf_status hf_retention_record(const struct hf_survey *survey, struct hf_error *err)
 {
-    return record(run, survey, !hf_services_are_none(&survey->services), err);
+    return record(survey, !hf_services_are_none(&survey->services), err);
 }
 
 static enum hf_status survey_with(struct hf_retention_run *run, struct hf_survey_options options,
@@ -344,7 +342,7 @@ static enum hf_status survey_again(struct applying *a, struct hf_error *err)
         return status;
     status = hf_retention_check_sources(survey, err);
     if (status == HF_OK)
-        status = record(a->run, survey, !a->has_surveyed, err);
+        status = record(survey, !a->has_surveyed, err);
     if (status != HF_OK) {
         hf_survey_free(survey);
         return status;

@@ -16,8 +16,6 @@ struct hf_retention_run {
     enum hf_status (*survey)(void *arg, struct hf_survey_options options, struct hf_survey **out,
                              struct hf_error *err);
     void *arg;
-    /* Out; initially zero. The first note of a claim that the run was not allowed to write. */
-    struct hf_error skipped_note;
     /* Private; initially zero. The checkpoints that had expired when the plan was made. */
     struct hf_gc_refs expired;
 };
@@ -36,8 +34,7 @@ HF_MUST_USE enum hf_status hf_retention_check_sources(const struct hf_survey *su
 bool hf_retention_has_new_sources(const struct hf_survey *survey);
 /* Records the survey's sources and claims, while the store is open. hf_retention_apply does this
  * itself, so it is for a run that has no file to delete. */
-HF_MUST_USE enum hf_status hf_retention_record(struct hf_retention_run *run,
-                                               const struct hf_survey *survey,
+HF_MUST_USE enum hf_status hf_retention_record(const struct hf_survey *survey,
                                                struct hf_error *err);
 
 /* Sets the place of the store, which borrows the survey's storage. `state_dir` is used for remote

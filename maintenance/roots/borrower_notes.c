@@ -3,7 +3,6 @@
 #include "base/mutant.h"
 #include "base/uri.h"
 #include "maintenance/roots/locations.h"
-#include "maintenance/storage/denial.h"
 #include "maintenance/storage/files_folder.h"
 
 #include <stdio.h>
@@ -154,7 +153,7 @@ static enum hf_status path_of(const char *lender, const struct hf_location *dire
 }
 
 static enum hf_status note_lender(struct hf_gc_files *files, const char *lender, const char *path,
-                                  json_t *borrowers, struct hf_error *skipped, struct hf_error *err)
+                                  json_t *borrowers, struct hf_error *err)
 {
     const char *borrower;
     json_t *unused;
@@ -165,21 +164,17 @@ static enum hf_status note_lender(struct hf_gc_files *files, const char *lender,
         why.status = is_beside(lender, borrower) || HF_MUTANT(claims_leave_no_note)
                          ? HF_OK
                          : write_note(files, path, borrower, false, &why);
-        if (why.status != HF_OK && !hf_storage_is_denial(&why))
-            return hf_error_set(err, why.status, "cannot record a claim: %s", why.text);
-        if (why.status != HF_OK && skipped->status == HF_OK)
-            hf_error_set(
-                skipped, why.status,
-                "a claim was not recorded. Pass %.150s to later runs with --also, or allow "
-                "writing to " HF_BORROWER_NOTES ": %.250s",
-                borrower, why.text);
+        if (why.status != HF_OK)
+            return hf_error_set(err, why.status,
+                                "cannot record the claim of %.150s, which protects its files from "
+                                "later runs. Allow writing to " HF_BORROWER_NOTES ": %.250s",
+                                borrower, why.text);
     }
     return HF_OK;
 }
 
 enum hf_status hf_borrower_notes_write(json_t *loans, struct hf_gc_files *files, const char *uri,
-                                       const char *path, struct hf_error *skipped,
-                                       struct hf_error *err)
+                                       const char *path, struct hf_error *err)
 {
     char lender_path[HF_GC_FILES_PATH_MAX];
     struct hf_location directory;
@@ -200,7 +195,7 @@ enum hf_status hf_borrower_notes_write(json_t *loans, struct hf_gc_files *files,
             continue;
         }
         if (status == HF_OK)
-            status = note_lender(files, lender, lender_path, borrowers, skipped, err);
+            status = note_lender(files, lender, lender_path, borrowers, err);
         if (status != HF_OK)
             break;
         json_object_del(loans, lender);

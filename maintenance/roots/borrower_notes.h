@@ -16,11 +16,10 @@
 HF_MUST_USE bool hf_loan_set_add(json_t *loans, const char *borrower, const char *file);
 
 /* Writes a note for each lender at or below the directory `uri`, which is `path` on `files`, and
- * removes it from `loans`. A missing permission is no failure: the first one sets `skipped`, which the
- * caller must report. */
+ * removes it from `loans`. After a failure the run must stop, because a later one could miss the claim. */
 HF_MUST_USE enum hf_status hf_borrower_notes_write(json_t *loans, struct hf_gc_files *files,
                                                    const char *uri, const char *path,
-                                                   struct hf_error *skipped, struct hf_error *err);
+                                                   struct hf_error *err);
 
 /* HF_OK also if the note exists. The daemon cannot use a mounted `.holdfast` of another user, so
  * without `may_create` only root creates one. Other users write to the nearest one above. */

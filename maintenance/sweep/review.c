@@ -389,15 +389,14 @@ enum hf_gc_reason hf_gc_review_file(void *arg, size_t root, const struct hf_gc_e
     return reason;
 }
 
-enum hf_status hf_gc_review_note_claims(const struct hf_gc_target *target, struct hf_error *skipped,
-                                        struct hf_error *err)
+enum hf_status hf_gc_review_note_claims(const struct hf_gc_target *target, struct hf_error *err)
 {
     const struct hf_gc_needs *needs = target->needs;
 
     if (needs == NULL || needs->stored == NULL || needs->goal != HF_GC_SWEEP)
         return HF_OK;
     return hf_borrower_notes_write(hf_stored_roots_loans(needs->stored), target->sweep.files,
-                                   target->uri, target->roots[0], skipped, err);
+                                   target->uri, target->roots[0], err);
 }
 
 enum hf_status hf_gc_review_end(struct hf_gc_target *target, struct hf_gc_marks *marks,

@@ -21,7 +21,7 @@ HF_MUST_USE enum hf_status hf_gc_review_end(struct hf_gc_target *target, struct 
 /* Leaves a note for each claim on the job's files that the review has seen (borrower_notes.h). Call while
  * the target's store is open. */
 HF_MUST_USE enum hf_status hf_gc_review_note_claims(const struct hf_gc_target *target,
-                                                    struct hf_error *skipped, struct hf_error *err);
+                                                    struct hf_error *err);
 
 /* target->needs may be moved to another target of the same directories, which then judges files in
  * the same way. */

@@ -206,7 +206,7 @@ class Ensembles(Sources):
 
 
 class Omissions(Sources):
-    def test_a_note_that_may_not_be_written_is_reported(self):
+    def test_a_run_that_may_not_write_a_note_fails(self):
         self.reset(in_bucket=True)
         lent = self.lender(self.cp1)
         self.clock.advance(wall=HOUR)
@@ -214,9 +214,11 @@ class Omissions(Sources):
         green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
         denial = Response(403, b"<Error><Code>AccessDenied</Code></Error>")
         self.sandbox.bucket.server.before_request = lambda request: denial if request.method == "PUT" and "/borrowers/" in request.path else None
-        for result in (self.sweep(self.cp1), self.attempt("gc", "run", "--folder", self.uri(self.cp1), "--no-ha", user=CRON), self.retain(self.cp1, "--no-ha")):
-            self.check(result.code == 0 and f"a claim was not recorded. Pass {self.uri(f'{self.cp2}/{JOB_B}')} " in result.output, "the note was skipped silently")
+        for result in (self.sweep(self.cp1), self.attempt("gc", "run", "--folder", self.uri(self.cp1), "--no-ha", user=CRON),
+                       self.attempt("prune", self.uri(self.cp1), "--no-ha", "--older-than", "30d", user=CRON), self.retain(self.cp1, "--no-ha")):
+            self.check(result.code != 0 and f"cannot record the claim of {self.uri(f'{self.cp2}/{JOB_B}')}," in result.output, "the run continued without its note")
         self.assert_intact(green)
+        self.assert_exist(f"{self.cp1}/{JOB_A}/chk-2/_metadata")
 
     def test_every_output_names_what_the_search_left_out(self):
         job, tree = ("--job-folder", f"{self.cp1}/{JOB_A}", "--ended"), ("--folder", self.cp1, "--no-ha")
