@@ -585,51 +585,6 @@ static enum hf_status follow_notes(const struct searching *s, const char *job, s
 
 /* ---------------------------------------------------------------------------- the search */
 
-struct nested {
-    const char *job;
-    /* The paths of the directories, each with a NUL. */
-    struct hf_buf found;
-};
-
-/* Takes the parent of each checkpoint in a state directory, where its successors will be too. */
-static enum hf_status on_own_file(void *arg, const struct hf_gc_entry *entry)
-{
-    struct nested *nested = arg;
-    const struct hf_bytes top = {(const uint8_t *)entry->path, strcspn(entry->path, "/")};
-    char path[HF_GC_FILES_PATH_MAX];
-    uint64_t id;
-
-    if (strcmp(hf_location_name(entry->path), "_metadata") == 0 &&
-        hf_job_part_of(top, &id) >= HF_PART_STATE &&
-        hf_gc_path_in(path, NULL, nested->job, entry->path) == HF_OK && go_up(path) && go_up(path))
-        hf_buf_append(&nested->found, path, strlen(path) + 1);
-    return nested->found.failed;
-}
-
-/* The walker skips state directories, because listing all of them would cost as much as a survey. */
-static enum hf_status add_in_state_directories(struct searching *s, const char *job,
-                                               struct hf_error *err)
-{
-    struct hf_gc_files *files = s->search.files;
-    struct nested nested = {job, HF_BUF(SIZE_MAX / 2)};
-    struct hf_error why = {0};
-
-    if (!hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(job))))
-        return HF_OK;
-    enum hf_status status = files->ops->list(files, job, true, on_own_file, &nested, &why);
-    if (status == HF_NOT_FOUND)
-        status = HF_OK;
-    if (status != HF_OK)
-        hf_error_set(err, status, "%s", hf_text_or(why.text, hf_status_text(status)));
-    for (size_t at = 0; status == HF_OK && at < nested.found.size;) {
-        const char *path = (const char *)nested.found.data + at;
-        status = hf_gc_search_add(&s->search, path, true, err);
-        at += strlen(path) + 1;
-    }
-    hf_buf_release(&nested.found);
-    return status;
-}
-
 static enum hf_status add_near(struct searching *s, const char *near, enum hf_stored_start start,
                                struct hf_error *err)
 {
@@ -686,7 +641,7 @@ static enum hf_status search(struct hf_stored_roots *stored, const char *uri,
     if (status != HF_OK)
         return status;
     if (is_covered(&s, near, start) && is_within(own, near))
-        return searching_end(&s, add_in_state_directories(&s, own, err), err);
+        return searching_end(&s, HF_OK, err);
     status = start != HF_STORED_NEIGHBOURS ? take_registrations(stored, err) : HF_OK;
     if (status == HF_OK)
         status = add_near(&s, near, start, err);
@@ -696,8 +651,6 @@ static enum hf_status search(struct hf_stored_roots *stored, const char *uri,
         s.search.own = own;
         status = hf_gc_search_add(&s.search, own, true, err);
     }
-    if (status == HF_OK && start == HF_STORED_JOB)
-        status = add_in_state_directories(&s, own, err);
     /* If the job's directory is a symbolic link, other jobs are beside its target too. */
     if (status == HF_OK && is_job && !is_within(own, near) &&
         !HF_MUTANT(references_skip_jobs_beside_link_target)) {

@@ -30,6 +30,8 @@ struct visit {
     bool has_jobs;
     bool has_metadata;
     bool has_state_file;
+    /* In a bucket: the job's state directories were listed, and have no `_metadata`. */
+    bool has_only_state;
     struct hf_gc_checkpoint metadata;
     /* The subdirectories and links, each as its kind, its name and a NUL. */
     struct hf_buf below;
@@ -157,7 +159,7 @@ static enum hf_status remember(struct visit *v, enum hf_gc_kind kind, const char
     return stop(v, v->below.failed);
 }
 
-/* The first state file ends the listing of a job's shared/ or taskowned/. */
+/* With HF_TREE_DIRECTORIES, the first state file ends the listing of a job's shared/ or taskowned/. */
 static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
 {
     struct visit *v = arg;
@@ -187,8 +189,8 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
         v->has_metadata = true;
         v->metadata = (struct hf_gc_checkpoint){0, entry->size, entry->modified_ms};
     }
-    v->has_state_file =
-        v->node->part == HF_PART_STATE && v->node->is_in_named_job && hf_gc_is_uuid(name);
+    v->has_state_file = w->goal == HF_TREE_DIRECTORIES && v->node->part == HF_PART_STATE &&
+                        v->node->is_in_named_job && hf_gc_is_uuid(name);
     if (report(v, *entry, path_with(v, entry->path)) != HF_OK)
         return v->stop;
     return v->has_state_file ? HF_EXISTS : HF_OK;
@@ -204,16 +206,19 @@ static enum hf_status list_entries(struct visit *v)
     return v->has_state_file ? v->stop : status;
 }
 
-/* A file at any depth below a chk-N. */
+/* A file at any depth below a subdirectory. */
 static enum hf_status on_within(void *arg, const struct hf_gc_entry *entry)
 {
     struct visit *v = arg;
     const size_t size = strcspn(entry->path, "/");
     struct hf_gc_checkpoint one = {.size = entry->size, .modified_ms = entry->modified_ms};
 
-    if (entry->path[size] != '/' ||
-        !hf_gc_chk_parse((struct hf_bytes){(const uint8_t *)entry->path, size}, &one.id))
+    if (entry->path[size] != '/')
         return HF_OK;
+    if (!hf_gc_chk_parse((struct hf_bytes){(const uint8_t *)entry->path, size}, &one.id)) {
+        v->has_only_state = v->has_only_state && strcmp(name_of(entry->path), "_metadata") != 0;
+        return v->w->go_on == NULL || v->w->go_on(v->w->arg) ? HF_OK : stop(v, HF_CANCELED);
+    }
     const char *below = entry->path + size + 1;
     if (strchr(below, '/') == NULL)
         return strcmp(below, "_metadata") == 0 ? hf_gc_checkpoints_add(&v->d.checkpoints, &one)
@@ -249,10 +254,13 @@ static enum hf_status list_checkpoints(struct visit *v)
     const char *name;
     uint64_t id;
 
-    if (files->ops->list_within != NULL)
-        return files->ops->list_within(files, v->node->path, "chk-",
+    if (files->ops->list_within != NULL) {
+        v->has_only_state =
+            v->w->goal == HF_TREE_REFERENCES && v->node->is_deep && v->node->is_named_job;
+        return files->ops->list_within(files, v->node->path, v->has_only_state ? "" : "chk-",
                                        needs_only_checkpoints(v) ? "_metadata" : NULL, on_within, v,
                                        &v->why);
+    }
     for (size_t at = 0; (name = next_below(v, &at, &kind)) != NULL;) {
         if (!hf_gc_chk_parse(HF_BYTES_OF_STRING(name), &id))
             continue;
@@ -303,28 +311,32 @@ static bool may_have_subdirectories(const struct visit *v, uint64_t id)
 }
 
 /* The one rule for where a checkpoint can be. ForSt and file merging create op_* and job_* in shared/,
- * and a copy has its state in files/. */
+ * and a copy has its state in files/. A checkpoint directory can be configured inside a state
+ * directory, so the search before a deletion leaves out only those that a listing has cleared. */
 static bool may_have_checkpoints(const struct visit *v, const char *name, enum hf_job_part part,
                                  uint64_t id)
 {
     const struct hf_bytes bytes = HF_BYTES_OF_STRING(name);
-    const bool trusts_names = v->w->goal == HF_TREE_REFERENCES;
+    const bool is_for_references = v->w->goal == HF_TREE_REFERENCES;
     const char *parent = name_of(v->node->path);
 
-    if (!v->node->is_deep && (v->d.is_added ? !is_job(name) : trusts_names))
+    if (!v->node->is_deep && (v->d.is_added ? !is_job(name) : is_for_references))
         return false;
     if (part == HF_PART_CHECKPOINT)
         return may_have_subdirectories(v, id);
+    if (part != HF_PART_NONE && is_for_references)
+        return !v->has_only_state;
     if (part == HF_PART_STATE)
         return v->d.checkpoints.count == 0 || !v->node->is_named_job;
     if (part == HF_PART_CHANGELOG)
         return !v->node->is_named_job;
-    if (v->node->part == HF_PART_STATE && (begins(name, "op_") || begins(name, "job_")))
+    if (!is_for_references && v->node->part == HF_PART_STATE &&
+        (begins(name, "op_") || begins(name, "job_")))
         return false;
     if (v->has_metadata && strcmp(name, "files") == 0 &&
         (begins(parent, "chk-") || begins(parent, "savepoint-")))
         return false;
-    if (trusts_names && (strcmp(name, ".holdfast") == 0 || hf_name_is_result_store(bytes)))
+    if (is_for_references && (strcmp(name, ".holdfast") == 0 || hf_name_is_result_store(bytes)))
         return false;
     return !hf_name_is_series(bytes) &&
            !(strcmp(parent, ".holdfast") == 0 && hf_name_is_in_work_dir(bytes));

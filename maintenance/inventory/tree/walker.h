@@ -15,8 +15,8 @@ enum hf_tree_goal {
     /* Every directory that may have checkpoints. It does not enter the trash, mirrors, or the
      * directories of a job's state files. */
     HF_TREE_DIRECTORIES,
-    /* The same for the search that precedes each deletion. It enters no `.holdfast` and no result
-     * store, and follows symbolic links. */
+    /* The search that precedes each deletion. It also enters the directories of state files, but no
+     * `.holdfast` and no result store, and follows symbolic links. */
     HF_TREE_REFERENCES,
 };
 
