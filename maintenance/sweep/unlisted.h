@@ -10,8 +10,9 @@
 /* Adds a discard for each such checkpoint that is older than the newest listed one, is old enough, and
  * is not needed by a root. Call after hf_gc_target_fill.
  *
- * HF_INVALID: the job is not running. HF_CONFLICT: it writes to another directory, or HA files that no
- * source explains point to such a checkpoint. HF_UNAVAILABLE: HA files that could not be read may. */
+ * HF_INVALID: the job is not running. HF_CONFLICT: it writes to another directory, such a checkpoint has
+ * other operators, or HA files that no source explains point to it. HF_UNAVAILABLE: HA files that could
+ * not be read may. */
 HF_MUST_USE enum hf_status hf_gc_discard_unlisted(struct hf_gc_target *target,
                                                   struct hf_error *err);
 
