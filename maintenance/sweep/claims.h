@@ -1,6 +1,6 @@
 /* maintenance/sweep/claims.h: Flink deletes a claimed checkpoint when it is subsumed, and leaves the
  * shared files that the claiming job still uses. Shared files of a checkpoint that is missing from its
- * job's directory are therefore evidence of a claim, unless the claimant is known or Holdfast has removed that
+ * job's directory are therefore evidence of a claim, unless its claimant is known or Holdfast has removed that
  * checkpoint itself. The GC plans show the latter. storage_review.c applies this rule. */
 #ifndef HF_MAINTENANCE_SWEEP_CLAIMS_H
 #define HF_MAINTENANCE_SWEEP_CLAIMS_H

@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "base/uri.h"
 #include "gc/sweep/linked_files.h"
 #include "maintenance/roots/borrower_notes.h"
@@ -285,18 +286,21 @@ static enum hf_status on_listed(void *arg, const struct hf_gc_entry *entry)
     return l->visit(l->arg, l->root, entry, is_needed ? HF_GC_NAMED : HF_GC_UNNAMED);
 }
 
-/* A sweep does not keep its listing. */
+/* A sweep does not keep its listing. An incomplete one could hide a claim, so it fails the plan. */
 static void list_again(void *arg, hf_gc_judged visit, void *visit_arg)
 {
     const struct hf_gc_target *target = arg;
     struct hf_gc_files *files = target->sweep.files;
     struct listing l = {target, 0, visit, visit_arg};
-    struct hf_error ignored;
 
-    while (l.root < target->sweep.root_count && search_storage(target, l.root, true) &&
-           files->ops->list(files, target->roots[l.root], true, on_listed, &l, &ignored) !=
-               HF_EXISTS)
-        l.root++;
+    for (; l.root < target->sweep.root_count && search_storage(target, l.root, true); l.root++) {
+        struct hf_error why = {0};
+        const enum hf_status status =
+            files->ops->list(files, target->roots[l.root], true, on_listed, &l, &why);
+        if (status != HF_OK && status != HF_NOT_FOUND)
+            hf_error_set(&target->needs->search_error, status, "%s",
+                         hf_text_or(why.text, hf_status_text(status)));
+    }
 }
 
 static enum hf_gc_reason review_on_storage(struct hf_gc_target *target, size_t root,
@@ -305,21 +309,21 @@ static enum hf_gc_reason review_on_storage(struct hf_gc_target *target, size_t r
 {
     struct hf_gc_needs *needs = target->needs;
     struct hf_removals removals = {.arg = NULL};
-    struct hf_storage_review review = {
-        .stored = needs->stored,
-        .files = target->sweep.files,
-        .job_uri = target->uri,
-        .directories = target->sweep.roots,
-        .job = target->sweep.settings.job,
-        .state = target->sweep.settings.state,
-        .is_claim_excluded = needs->is_unclaimed || needs->has_recorded_claim,
-        .kept = needs->kept,
-        .idle_since_ms = needs->idle_since_ms,
-        .removals = &removals,
-        .store = &target->store,
-        .each_file = list_again,
-        .arg = target,
-        .claims = needs->claims};
+    struct hf_storage_review review = {.stored = needs->stored,
+                                       .files = target->sweep.files,
+                                       .job_uri = target->uri,
+                                       .directories = target->sweep.roots,
+                                       .job = target->sweep.settings.job,
+                                       .state = target->sweep.settings.state,
+                                       .is_claim_excluded = needs->is_unclaimed,
+                                       .has_recorded_claim = needs->has_recorded_claim,
+                                       .kept = needs->kept,
+                                       .idle_since_ms = needs->idle_since_ms,
+                                       .removals = &removals,
+                                       .store = &target->store,
+                                       .each_file = list_again,
+                                       .arg = target,
+                                       .claims = needs->claims};
     const bool is_wide = needs->goal < HF_GC_DISCARD_EXCLUSIVE || reason != HF_GC_DISCARDED ||
                          hf_is_changelog_file(root, entry->path);
 

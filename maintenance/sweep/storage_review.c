@@ -71,8 +71,15 @@ static bool is_earlier(const struct hf_gc_checkpoint *one, const struct hf_gc_ch
                                                   : one->id < other->id;
 }
 
+static bool is_active(const struct hf_storage_review *review)
+{
+    return review->kept.count > 0 && (latest_checkpoint_ms(review) > review->idle_since_ms ||
+                                      HF_MUTANT(gc_earlier_checkpoint_excludes_claim));
+}
+
 /* Whether a file of this time follows a kept checkpoint whose successor is missing. Flink subsumes the
- * oldest checkpoint first, so that successor was aborted or claimed. */
+ * oldest checkpoint first, so that successor was aborted or claimed. The checkpoints of an active job
+ * cannot be claimed, but those of an earlier run can, whose end shows where the IDs start again. */
 static bool is_of_missing_checkpoint(const struct hf_storage_review *review, uint64_t modified_ms)
 {
     const struct hf_gc_checkpoint *before = NULL;
@@ -85,12 +92,41 @@ static bool is_of_missing_checkpoint(const struct hf_storage_review *review, uin
         if (one->modified_ms >= modified_ms && (after == NULL || is_earlier(one, after)))
             after = one;
     }
-    return before != NULL && (after == NULL || after->id != before->id + 1);
+    if (before == NULL)
+        return review->kept.count == 0;
+    if (is_active(review))
+        return after != NULL && after->id < before->id;
+    return after == NULL || after->id != before->id + 1;
+}
+
+/* Flink's default checkpoint timeout, within which the files of one checkpoint are written. */
+enum { CHECKPOINT_MS = 10 * 60 * 1000 };
+
+/* A claimant explains one missing checkpoint: the one with the latest file that the claimant uses.
+ * Another job may have claimed any other. The daemon's record has no time, and stands for the last. */
+static bool is_explained(const struct hf_storage_review *review, uint64_t modified_ms)
+{
+    const uint64_t claimed_ms = review->claims.claimed_ms;
+
+    if (review->has_recorded_claim && modified_ms > latest_checkpoint_ms(review))
+        return true;
+    for (size_t i = 0; i < review->kept.count; i++) {
+        const uint64_t kept_ms = review->kept.list[i].modified_ms;
+        if ((modified_ms > kept_ms) != (claimed_ms > kept_ms))
+            return false;
+    }
+    return claimed_ms > 0 && modified_ms <= claimed_ms + CHECKPOINT_MS;
+}
+
+static void raise_to(uint64_t *latest_ms, uint64_t ms)
+{
+    if (*latest_ms < ms)
+        *latest_ms = ms;
 }
 
 /* A job that uses the changelog may only have the same ID, so it is no claimant of the other files. The
  * job's own checkpoints explain the use of a file that is not later than they are. */
-static enum hf_status find_claimant(void *arg, size_t root, const struct hf_gc_entry *entry,
+static enum hf_status take_evidence(void *arg, size_t root, const struct hf_gc_entry *entry,
                                     enum hf_gc_reason reason)
 {
     struct hf_storage_review *review = arg;
@@ -98,22 +134,21 @@ static enum hf_status find_claimant(void *arg, size_t root, const struct hf_gc_e
 
     if (!is_claimable(entry))
         return HF_OK;
+    const bool is_changelog = hf_is_changelog_file(root, entry->path);
     const uint64_t written_ms =
         root == 0 ? hf_removals_original_ms(review->removals, review->directories[0], entry)
                   : entry->modified_ms;
     const bool is_later = written_ms > latest_checkpoint_ms(review);
-    if ((reason != HF_GC_NAMED || !is_later) && need_of(review, root, entry).kind != HF_NEEDED) {
-        if (reason != HF_GC_NAMED && written_ms > claims->unreferenced_ms &&
-            hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))) &&
-            is_of_missing_checkpoint(review, written_ms))
-            claims->unreferenced_ms = written_ms;
-        return HF_OK;
+    if ((reason == HF_GC_NAMED && is_later) || need_of(review, root, entry).kind == HF_NEEDED) {
+        claims->has_changelog_claimant = true;
+        if (!is_changelog || HF_MUTANT(gc_namesake_is_a_claimant))
+            raise_to(&claims->claimed_ms, written_ms);
+    } else if (reason != HF_GC_NAMED &&
+               hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))) &&
+               is_of_missing_checkpoint(review, written_ms) && !is_explained(review, written_ms)) {
+        raise_to(&claims->unreferenced_ms, written_ms);
     }
-    claims->has_changelog_claimant = true;
-    if (hf_is_changelog_file(root, entry->path) && !HF_MUTANT(gc_namesake_is_a_claimant))
-        return HF_OK;
-    claims->has_state_claimant = true;
-    return HF_EXISTS;
+    return HF_OK;
 }
 
 static const struct hf_claim_evidence *evidence_of(struct hf_storage_review *review)
@@ -122,17 +157,21 @@ static const struct hf_claim_evidence *evidence_of(struct hf_storage_review *rev
 
     if (claims->is_known)
         return claims;
-    review->each_file(review->arg, find_claimant, review);
-    claims->is_known = true;
-    if (!claims->has_state_claimant && (review->kept.count == 0 || claims->unreferenced_ms > 0))
+    review->each_file(review->arg, take_evidence, review);
+    if (review->kept.count == 0 || claims->unreferenced_ms > 0)
         claims->removed = hf_removals_find(review->removals, review->files, review->store,
                                            review->directories[0]);
     /* Only the plans show which files have their times from an undo. */
-    if (!claims->has_state_claimant && claims->unreferenced_ms > 0 &&
-        json_object_size(review->removals->original_times) > 0) {
-        claims->unreferenced_ms = 0;
-        review->each_file(review->arg, find_claimant, review);
+    if (json_object_size(review->removals->original_times) > 0) {
+        claims->claimed_ms = claims->unreferenced_ms = 0;
+        review->each_file(review->arg, take_evidence, review);
     }
+    /* Only the finished listing shows what the claimants explain. */
+    if (claims->claimed_ms > 0 && claims->unreferenced_ms > 0) {
+        claims->unreferenced_ms = 0;
+        review->each_file(review->arg, take_evidence, review);
+    }
+    claims->is_known = true;
     return claims;
 }
 
@@ -140,29 +179,32 @@ static const struct hf_claim_evidence *evidence_of(struct hf_storage_review *rev
  * one may also have been the first to reference an earlier merged or task-owned file. A file can have
  * the same time as the checkpoint before it, because a bucket records seconds. */
 static bool may_be_claimed(struct hf_storage_review *review, size_t root,
-                           const struct hf_gc_entry *entry)
+                           const struct hf_gc_entry *entry, enum hf_gc_reason reason)
 {
     const bool has_checkpoint = review->kept.count > 0;
+    const bool is_idle = !is_active(review);
 
-    if (review->is_claim_excluded || !is_claimable(entry))
+    if (review->is_claim_excluded || !is_claimable(entry) || (!is_idle && reason == HF_GC_RELEASED))
         return false;
-    if (has_checkpoint && (latest_checkpoint_ms(review) > review->idle_since_ms ||
-                           HF_MUTANT(gc_earlier_checkpoint_excludes_claim)))
+    if (!has_checkpoint && review->has_recorded_claim)
         return false;
-    const bool is_restored =
-        has_checkpoint && hf_stored_roots_has_lost_restore_path(review->stored, review->job,
-                                                                review->job_uri, &review->kept);
-    if (has_checkpoint && !is_restored && is_plain(entry) &&
-        !is_of_missing_checkpoint(review, entry->modified_ms) &&
+    if (has_checkpoint && is_idle &&
+        hf_stored_roots_has_lost_restore_path(review->stored, review->job, review->job_uri,
+                                              &review->kept))
+        return true;
+    if ((is_plain(entry) || !is_idle) && !is_of_missing_checkpoint(review, entry->modified_ms) &&
         !is_of_missing_checkpoint(review, entry->modified_ms + 1))
         return false;
     const struct hf_claim_evidence *claims = evidence_of(review);
-    if (claims->has_state_claimant ||
-        (claims->has_changelog_claimant && hf_is_changelog_file(root, entry->path)))
+    if (is_plain(entry) && is_explained(review, entry->modified_ms))
         return false;
-    if (!has_checkpoint)
-        return entry->modified_ms > claims->removed.last_run_ms;
-    return is_restored || claims->unreferenced_ms > claims->removed.checkpoint_ms;
+    if (claims->claimed_ms == 0 && claims->has_changelog_claimant &&
+        hf_is_changelog_file(root, entry->path))
+        return false;
+    if (has_checkpoint)
+        return claims->unreferenced_ms > claims->removed.checkpoint_ms;
+    return (claims->claimed_ms > 0 ? claims->unreferenced_ms : entry->modified_ms) >
+           claims->removed.last_run_ms;
 }
 
 /* ---------------------------------------------------------------------------- the rules */
@@ -185,5 +227,5 @@ enum hf_gc_reason hf_storage_review_file(struct hf_storage_review *review, size_
         return reason;
     if (may_be_in_use(review, entry))
         return HF_GC_HA_UNEXPLAINED;
-    return may_be_claimed(review, root, entry) ? HF_GC_MAYBE_CLAIMED : reason;
+    return may_be_claimed(review, root, entry, reason) ? HF_GC_MAYBE_CLAIMED : reason;
 }

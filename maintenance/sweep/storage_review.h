@@ -26,12 +26,13 @@ struct hf_storage_review {
     /* The job's ID and state. */
     const char *job;
     enum hf_gc_state state;
-    /* Rule 4 does not apply: the job's checkpoints expire, the daemon has recorded the claimant, or the
-     * user states that there is none. */
+    /* Rule 4 does not apply: the job's checkpoints expire, or the user states that there is no claimant. */
     bool is_claim_excluded;
+    /* The daemon has recorded a job that was restored from this one, in any claim mode. */
+    bool has_recorded_claim;
     /* The checkpoints that the job keeps, in any order. */
     struct hf_gc_checkpoints kept;
-    /* Rule 4 does not apply if one of those was written later. See hf_claim_idle_since. */
+    /* The job is active if one of those was written later. See hf_claim_idle_since. */
     uint64_t idle_since_ms;
     /* For rule 4. `store` may be NULL. */
     struct hf_removals *removals;
@@ -43,9 +44,10 @@ struct hf_storage_review {
     /* Private, and zeroed at first. */
     struct hf_claim_evidence {
         bool is_known;
-        bool has_state_claimant;
         bool has_changelog_claimant;
-        /* When the latest unreferenced state file of a missing checkpoint was written. */
+        /* When the latest state file that a claimant uses was written. 0: none was found. */
+        uint64_t claimed_ms;
+        /* The same for the unreferenced files of missing checkpoints that no claimant explains. */
         uint64_t unreferenced_ms;
         struct hf_removal removed;
     } claims;

@@ -106,8 +106,9 @@ static void review_job(struct hf_surveying *s, struct hf_surveyed *d, struct hf_
         .directories = directories,
         .job = d->is.job,
         .state = d->planned_state,
-        .is_claim_excluded = (d->is.checkpoint_count > 0 && d->is.is_expired) ||
-                             s->options->is_unclaimed || has_recorded_claim(s, d->is.job, uri),
+        .is_claim_excluded =
+            (d->is.checkpoint_count > 0 && d->is.is_expired) || s->options->is_unclaimed,
+        .has_recorded_claim = has_recorded_claim(s, d->is.job, uri),
         .idle_since_ms = d->is.state == HF_SURVEY_ENDED ? UINT64_MAX : d->idle_since_ms,
         .removals = removals,
         .each_file = each_file,

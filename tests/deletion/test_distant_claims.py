@@ -1,13 +1,16 @@
 """Jobs that no named source lists, and whose checkpoints the search of the storage does not reach."""
+import itertools
 import os
 import shutil
 
 from tests.deletion import flink_format
-from tests.deletion.clock import DAY, HOUR
+from tests.deletion.clock import DAY, HOUR, MINUTE
 from tests.deletion.sandbox import CRON
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob
+from tests.deletion.storage import read
 from tests.deletion.test_evidence import CONFLICT, JOB_C, MONTH, UNAVAILABLE, Evidence
 from tests.lib.failure import require
+from tests.lib.loopback_http import Response
 
 
 class DistantClaims(Evidence):
@@ -56,6 +59,36 @@ class MissingCheckpoints(DistantClaims):
     def test_the_last_checkpoint_of_an_earlier_run_with_the_same_id_may_be_claimed(self):
         self.assert_kept_until_released((3, 4, 1), 1)
 
+    def test_the_last_checkpoint_of_an_earlier_run_may_be_claimed_while_its_id_is_active_again(self):
+        green, _, garbage = self.claim((3, 4), 1)
+        job = PluginJob(self, "blue", JOB_A, self.deep)
+        self.wait(2 * DAY)
+        job.complete(1, [job.shared_file()])
+        for command in (("blue", JOB_A), ("--folder", self.deep, "--holdfast")):
+            self.prepare("gc", "run", *command)
+        self.assert_intact(green)
+        self.assert_deleted(garbage)
+
+    def test_no_failed_listing_hides_a_missing_checkpoint(self):
+        self.reset(in_bucket=True)
+        self.later(f"{self.cp1}/{JOB_A}", 3)
+        claimed, lent = self.later(f"{self.cp1}/{JOB_A}", 4)
+        shutil.rmtree(claimed)
+        for failing in itertools.count(1):
+            seen = []
+
+            def refuse(request, seen=seen, failing=failing):
+                if request.query.get("prefix") != f"cp1/{JOB_A}/":
+                    return None
+                seen.append(request)
+                return Response(403, b"<Error><Code>AccessDenied</Code></Error>") if len(seen) == failing else None
+
+            self.sandbox.bucket.server.before_request = refuse
+            self.sweep(self.cp1)
+            self.assert_exist(lent)
+            if len(seen) < failing:
+                break
+
     def test_a_file_between_consecutive_checkpoints_is_garbage(self):
         self.later(f"{self.deep}/{JOB_A}", 3)
         self.clock.advance(wall=HOUR)
@@ -73,6 +106,50 @@ class MissingCheckpoints(DistantClaims):
         self.later(job, 5)
         self.attempt("gc", "run", job, user=CRON)
         self.assert_deleted(garbage)
+
+
+class SecondClaimants(DistantClaims):
+    """One claimant is beside the lender, and the other is outside the search."""
+
+    def test_a_claimant_explains_only_the_checkpoint_that_it_has_claimed(self):
+        unknown, ended, tree, _ = self.commands(self.deep)
+        for numbers, found, distant, command in (((3, 4), 0, 1, ended), ((3, 1), 0, 1, ended), ((2, 3, 4, 5), 3, 1, unknown), ((2, 3, 4, 5), 1, 3, tree)):
+            self.reset()
+            written = [self.later(f"{self.deep}/{JOB_A}", number) for number in numbers]
+            garbage = self.state_file(f"{self.deep}/{JOB_A}/shared", age=(len(numbers) - 1 - found) * HOUR + 10 * MINUTE)
+            claimants = [self.checkpoint(directory, 9, [written[index][1]]) for directory, index in ((f"{self.deep}/{JOB_C}", found), (f"{self.cp2}/{JOB_B}", distant))]
+            for index in (found, distant):
+                shutil.rmtree(written[index][0])
+            self.collect(*command)
+            for checkpoint in claimants:
+                self.assert_intact(checkpoint)
+            self.assert_deleted(garbage)
+
+    def test_a_recorded_claim_explains_the_files_of_an_aborted_checkpoint(self):
+        for job, command in ((JOB_A, ("blue", JOB_A)), (JOB_B, ("--folder", self.storage.root, "--holdfast", *MONTH))):
+            self.reset()
+            blue = PluginJob(self, "blue", JOB_A, self.cp1)
+            claimed = blue.complete(1, [lent := blue.shared_file()])
+            blue.cancel()
+            self.clock.advance(wall=HOUR)
+            aborted = blue.shared_file()
+            green = PluginJob(self, "green", job, self.cp2).claim(claimed, lent)
+            self.clock.advance(wall=40 * DAY)
+            self.prepare("gc", "run", *command)
+            self.assert_intact(green)
+            self.assert_deleted(aborted)
+
+    def test_a_recorded_claim_does_not_explain_a_gap(self):
+        blue = PluginJob(self, "blue", JOB_A, self.deep)
+        _, (gap, lent), _, (last, shared) = (self.later(blue.directory, number) for number in (2, 3, 4, 5))
+        blue.register(last)
+        blue.cancel()
+        PluginJob(self, "red", JOB_C, self.deep).claim(last, shared)
+        green = self.checkpoint(f"{self.cp2}/{JOB_B}", 9, [lent])
+        shutil.rmtree(gap)
+        self.clock.advance(wall=2 * DAY)
+        self.prepare("gc", "run", "blue", JOB_A)
+        self.assert_intact(green)
 
 
 class HaFilesOfClaimants(DistantClaims):
@@ -124,6 +201,18 @@ class NestedClaimants(DistantClaims):
             self.collect(*command)
             self.assert_intact(green)
 
+    def test_a_claimant_in_a_state_directory_of_a_third_job_is_found(self):
+        parts = ("shared/next", "taskowned", "dstl/next", "shared/op_1/db")
+        for storage, index in itertools.product(({}, {"in_bucket": True}, {"in_hdfs": True}), range(len(parts))):
+            self.sandbox.reset({}, **storage)
+            third = f"{self.cp2}/{JOB_C}"
+            self.checkpoint(third, 1, [self.state_file(f"{third}/shared")])
+            if index % 2:
+                shutil.rmtree(f"{third}/chk-1")
+            green = self.checkpoint(f"{third}/{parts[index]}/{JOB_B}", 3, [self.lender(self.cp1)])
+            self.collect(*self.commands(self.uri(self.cp1))[index])
+            self.assert_intact(green)
+
     def test_a_storage_root_in_a_directory_that_the_search_skips_is_read(self):
         for part, command in zip(("shared", "taskowned", "dstl", "job-result-store"), self.commands(self.cp1)):
             for top in (self.cp1, self.cp2):
@@ -163,6 +252,21 @@ class Namesakes(DistantClaims):
             shutil.rmtree(f"{self.storage.ha_directory}/green")
             self.prepare("gc", "run", "blue", FIXED_ID, "--unlisted")
             self.assert_deleted(stopped, unlisted)
+
+    def test_unlisted_keeps_a_checkpoint_with_other_operators(self):
+        for in_bucket in (False, True):
+            self.reset(in_bucket=in_bucket)
+            other, _ = self.later(f"{self.cp1}/{FIXED_ID}", 4)
+            unlisted, _ = self.later(f"{self.cp1}/{FIXED_ID}", 5)
+            data = read(f"{other}/_metadata")
+            self.storage.write(f"{other}/_metadata", data[:24] + b"another operator" + data[40:])
+            self.running_namesake(self.cp1)
+            result = self.holdfast("gc", "run", "blue", FIXED_ID, "--unlisted")
+            self.check(result.code == CONFLICT and "chk-4 has other operators" in result.output, "the run was not refused")
+            self.assert_intact(other)
+            self.prepare("checkpoints", "delete", self.uri(other))
+            self.prepare("gc", "run", "blue", FIXED_ID, "--unlisted")
+            self.assert_deleted(other, unlisted)
 
     def test_unlisted_applies_only_to_the_directory_that_the_job_writes_to(self):
         other, _ = self.later(f"{self.cp1}/{FIXED_ID}", 4)
