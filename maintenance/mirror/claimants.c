@@ -98,8 +98,7 @@ static enum hf_status check_starting_jobs(const struct hf_stored_roots *stored,
                 "a job of the cluster %.60s was restored from the expired restore point %.64s, and "
                 "may use its files. If that cluster no longer exists, delete its HA files with "
                 "`holdfast gc run --ha-folder DIR --ended-cluster %.60s --holdfast` once they are "
-                "a "
-                "day old. For other HA services, use --kubernetes -A or --zookeeper, and --apply",
+                "a day old. For other HA services, use --kubernetes -A or --zookeeper, and --apply",
                 json_string_value(cluster), name, json_string_value(cluster));
     }
     return HF_OK;

@@ -396,7 +396,7 @@ static void note_unattributed(struct hf_stored_roots *stored, const struct ha_pa
             &cause, HF_UNAVAILABLE,
             "the HA file %.250s is corrupt, and may belong to any job. Name the HA service "
             "of cluster %.60s, or delete its files with `holdfast gc run --ha-folder DIR "
-            "--ended-cluster %.60s`",
+            "--ended-cluster %.60s` and an HA source",
             uri, ha->cluster, ha->cluster);
     else
         hf_error_set(&cause, HF_UNAVAILABLE,
