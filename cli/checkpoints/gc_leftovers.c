@@ -357,7 +357,9 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
         return hf_error_set(
             err, HF_INVALID,
             "--ha-folder covers all clusters in the directory; omit CLUSTER, JOB and --job-folder");
-    if (!s->looked && (cli->command->changes || s->sole || cli->opt.ended_cluster != NULL))
+    /* `prune --no-ha` deletes no HA files, and its retention decides whether they refute the option. */
+    if (!s->looked && !cli->opt.no_ha &&
+        (cli->command->changes || s->sole || cli->opt.ended_cluster != NULL))
         return hf_error_set(err, HF_INVALID,
                             "only HA metadata shows which files in --ha-folder are needed. Name "
                             "each HA service that uses the directory: --holdfast, --kubernetes -A "

@@ -78,6 +78,12 @@ class Prune(Installation):
         self.clock.advance(wall=40 * DAY)
         self.assertEqual(self.shell(f"holdfast prune {self.root} --older-than 30d --no-ha --yes").code, 5)
 
+    def test_ha_files_refute_the_statement_that_there_is_no_ha_service(self):
+        jar, ended = self.jar("orders", "job_" + "e" * 32), self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.clock.advance(wall=40 * DAY)
+        self.assertEqual(self.shell(f"holdfast prune {self.root} {MONTH} --no-ha --yes").code, 5)
+        self.assert_exist(jar, f"{ended}/_metadata")
+
     def test_it_requires_the_ha_services_and_a_storage(self):
         self.fill()
         self.assertEqual(self.shell(f"holdfast prune {MONTH} --no-ha --yes").code, USAGE_ERROR)
