@@ -195,17 +195,6 @@ static void probe_judge(struct probe *probe, enum hf_status status)
         probe_broken(probe, steps[probe->step].promise);
 }
 
-static void probe_pairs_cb(void *arg, bool have_both_succeeded)
-{
-    struct probe *probe = arg;
-
-    if (have_both_succeeded)
-        probe_not_atomic(probe);
-    if (probe->blob->is_closing)
-        probe_note(probe, HF_CANCELED, "the store was closed", "");
-    probe_end(probe);
-}
-
 /* After a failure the names are cleaned up before the end; the last steps have removed them
  * already. A store that was closed meanwhile takes no more calls, and has not kept all promises. */
 static void probe_advance(struct probe *probe)
@@ -214,22 +203,41 @@ static void probe_advance(struct probe *probe)
 
     if (probe->blob->is_closing)
         probe_note(probe, HF_CANCELED, "the store was closed", "");
-    const bool has_passed = next == STEPS_CLEANING && probe->status == HF_OK;
-    /* Many servers implement the S3 API. Each other API has one implementation. */
-    if (has_passed && strcmp(probe->blob->ops->scheme, "s3") == 0)
-        hf_blob_pairs_race(probe->blob, probe->prefix, probe_pairs_cb, probe);
-    else if (has_passed || probe->blob->is_closing || next == HF_COUNT_OF(steps))
+    if (probe->blob->is_closing || next == HF_COUNT_OF(steps) ||
+        (next == STEPS_CLEANING && probe->status == HF_OK))
         probe_end(probe);
     else
         probe_start(probe, probe->status != HF_OK && next < STEPS_CLEANING ? STEPS_CLEANING : next);
 }
 
+static void probe_pairs_cb(void *arg, bool have_both_succeeded)
+{
+    if (have_both_succeeded)
+        probe_not_atomic(arg);
+    probe_advance(arg);
+}
+
+/* Many servers implement the S3 API, and each other API has one implementation. The probe's objects must
+ * still exist: on versitygw 1.8, two puts can both succeed while deletions empty their directory. */
+static bool probe_races_pairs(const struct probe *probe)
+{
+    return steps[probe->step].ask == ASK_LIST && steps[probe->step].text != NULL &&
+           probe->status == HF_OK && !probe->blob->is_closing &&
+           strcmp(probe->blob->ops->scheme, "s3") == 0;
+}
+
 static void probe_step_cb(struct hf_blob_req *req, enum hf_status status)
 {
     struct probe *probe = HF_CONTAINER_OF(req, struct probe, req);
+    char prefix[sizeof probe->prefix];
 
     probe_judge(probe, status);
-    probe_advance(probe);
+    if (!probe_races_pairs(probe)) {
+        probe_advance(probe);
+        return;
+    }
+    snprintf(prefix, sizeof prefix, "probe/pairs-%.40s", probe->prefix + strlen("probe/"));
+    hf_blob_pairs_race(probe->blob, prefix, probe_pairs_cb, probe);
 }
 
 static void probe_racer_cb(struct hf_blob_req *req, enum hf_status status)
