@@ -51,9 +51,10 @@ enum {
     X(MIRROR_BEHIND, "mirror-behind", OF_ALL, 0, "The mirror of a job is behind")                  \
     X(CHECKPOINT_OLD, "checkpoint-old", OF_ALL, 0, "The latest checkpoint is too old")             \
     X(CHECKPOINT_SLOW, "checkpoint-slow", OF_ALL, 0, "Checkpoints are slow")                       \
-    X(CHECKPOINT_FAILING, "checkpoint-failing", OF_ALL, 0, "Checkpoints are failing")              \
+    X(CHECKPOINT_FAILING, "checkpoint-failing", OF_ALL, 60, "Checkpoints are failing")             \
     X(JOB_RESTARTING, "job-restarting", OF_ALL, 0, "A job restarts repeatedly")                    \
     X(JOB_FAILED, "job-failed", OF_ALL, 0, "A job has failed")                                     \
+    X(STARTED_EMPTY, "job-started-empty", OF_ALL, 0, "A job has started without its state")        \
     X(CLUSTER_SILENT, "cluster-silent", OF_ALL, 60, "A cluster's REST endpoint is unreachable")    \
     X(GC_FAILING, "gc-failing", OF_ALL, 0, "Garbage collection of a job is failing")               \
     X(DISCARDS_STUCK, "discards-stuck", OF_ALL, 0, "Checkpoint deletions are overdue")             \

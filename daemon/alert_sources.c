@@ -16,18 +16,16 @@
 #include "daemon/candidate.h"
 #include "daemon/capacity.h"
 #include "daemon/gc/collector.h"
-#include "daemon/monitor/observer.h"
+#include "daemon/monitor/job_alerts.h"
 #include "daemon/orphans/scanner.h"
 #include "daemon/security.h"
 #include "loop/background.h"
 #include "loop/clock.h"
-#include "rpc/jobs/job_view.h"
 #include "store/clusters.h"
 #include "store/events.h"
 #include "store/flapping.h"
 
 #include <inttypes.h>
-#include <search.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -37,20 +35,8 @@ enum {
     ROUND_MS = 2000,        /* least time between the beginnings of two rounds over all clusters */
     ROUND_PAUSE_FACTOR = 4, /* the pause after a round is at least this many times its duration */
     ROUND_PAUSE_MAX_MS = 30 * 1000,
-    STUCK_MS = 30 * 1000,   /* no call to the storage has ended for so long */
-    BUCKETS = 30,           /* parts of alerts.window in which lost sessions are counted */
-    AGE_MS_MIN = 60 * 1000, /* no checkpoint counts as old before */
-};
-
-/* A job's newest checkpoint seen, and the interval in which they come. */
-struct tracked {
-    uint64_t key; /* hash of cluster and job */
-    uint64_t id;
-    uint64_t completed_ms;
-    uint64_t seen_ms; /* when this run of the job was first met, by the wall clock */
-    uint64_t gap_ms;  /* mean time between checkpoints; 0: not known yet */
-    uint64_t round;   /* in which the job was last met */
-    LIST_ENTRY(tracked) link;
+    STUCK_MS = 30 * 1000, /* no call to the storage has ended for so long */
+    BUCKETS = 30,         /* parts of alerts.window in which lost sessions are counted */
 };
 
 struct hf_alert_sources {
@@ -69,15 +55,12 @@ struct hf_alert_sources {
      * for. */
     uint64_t lost[BUCKETS];
     uint64_t lost_at[BUCKETS];
-    void *index; /* tsearch; the same as `tracked` */
-    LIST_HEAD(, tracked) tracked;
+    struct hf_job_alerts *jobs;
     /* The round over all clusters: `at` is the cluster that was looked at last. */
     struct hf_slices slices;
-    enum { ROUND_OVER, ROUND_CLUSTERS, ROUND_OBSERVED, ROUND_HISTORIES, ROUND_TRACKED } part;
-    uint64_t round;
+    enum { ROUND_OVER, ROUND_QUOTAS, ROUND_JOBS, ROUND_HISTORIES } part;
     uint64_t round_at_ms; /* when the current round began, or the next one begins */
     struct hf_cluster_ref at;
-    struct tracked *next_tracked;
 };
 
 /* Whether this leader may clear a condition that is counted since the lead began. An alert that
@@ -245,42 +228,6 @@ static void look_at_sessions(struct hf_alert_sources *s, uint64_t now)
                       s->in.config->alerts_window / 1000);
 }
 
-static int by_key(const void *a, const void *b)
-{
-    const struct tracked *one = a;
-    const struct tracked *other = b;
-
-    return (one->key > other->key) - (one->key < other->key);
-}
-
-/* Finds or adds the entry of a job. NULL: no memory. Two jobs with
- * the same hash would share an interval, which costs an alert that comes early or late. */
-static struct tracked *tracked_get(struct hf_alert_sources *s, const char *cluster, const char *job)
-{
-    const struct tracked key = {
-        .key = hf_text_hash(hf_text_hash(HF_TEXT_HASH, cluster, strlen(cluster) + 1), job,
-                            strlen(job))};
-    struct tracked *const *found = tfind(&key, &s->index, by_key);
-
-    if (found != NULL)
-        return *found;
-    struct tracked *t = hf_memdup(&key, sizeof key);
-    if (t == NULL || tsearch(t, &s->index, by_key) == NULL) {
-        hf_free(t);
-        return NULL;
-    }
-    LIST_INSERT_HEAD(&s->tracked, t, link);
-    return t;
-}
-
-static void tracked_free(void *arg)
-{
-    struct tracked *t = arg;
-
-    LIST_REMOVE(t, link);
-    hf_free(t);
-}
-
 /* Looks at the next cluster's failover history. False: there are no more. */
 static bool histories_step(struct hf_alert_sources *s)
 {
@@ -299,189 +246,7 @@ static bool histories_step(struct hf_alert_sources *s)
     return true;
 }
 
-/* ---------------------------------------------------------------------------- checkpoints */
-
-/* Learns from the checkpoints that are seen in which interval they come. A longer gap counts at
- * once, a shorter one bit by bit (a quarter each time), so that a job that is slow now and then
- * raises no alert. A restored snapshot has no completion time, and a lower ID belongs to a new run,
- * so the measurement begins again after both. */
-static struct tracked track(struct hf_alert_sources *s, const char *cluster_path, const char *job,
-                            const struct hf_checkpoint_info *newest, uint64_t wall_ms)
-{
-    struct tracked *slot = tracked_get(s, cluster_path, job);
-
-    if (slot == NULL)
-        return (struct tracked){.gap_ms = 0};
-    if (slot->round == 0 || newest->id < slot->id ||
-        (newest->id != slot->id && (slot->completed_ms == 0 || newest->completed_ms == 0))) {
-        slot->id = newest->id;
-        slot->completed_ms = newest->completed_ms;
-        slot->seen_ms = wall_ms;
-        slot->gap_ms = 0;
-    }
-    slot->round = s->round;
-    if (newest->id > slot->id && newest->completed_ms > slot->completed_ms) {
-        uint64_t gap_ms = (newest->completed_ms - slot->completed_ms) / (newest->id - slot->id);
-        uint64_t before_ms = slot->gap_ms - slot->gap_ms / 4;
-        slot->gap_ms = gap_ms > before_ms ? gap_ms : before_ms;
-        slot->id = newest->id;
-        slot->completed_ms = newest->completed_ms;
-    }
-    return *slot;
-}
-
-/* Raises checkpoint-old when the newest checkpoint is older than alerts.checkpoint-intervals
- * times the learned interval, but not before AGE_MS_MIN (or alerts.checkpoint-age, if that is
- * shorter). While the interval is not known, alerts.checkpoint-age counts. */
-static void look_at_job(struct hf_alert_sources *s, struct hf_keyspace ks, const char *cluster_path,
-                        const char *job, uint64_t led_ms)
-{
-    const struct hf_config *c = s->in.config;
-    struct hf_checkpoint_info newest;
-    const struct hf_alert_labels labels = {.path = cluster_path, .job = job};
-
-    /* Savepoints are made by people, not by the interval. */
-    if (hf_checkpoints_of(ks, cluster_path, job, false, &newest) == 0)
-        return;
-    uint64_t wall = hf_clock_wall_ms();
-    struct tracked tracked = track(s, cluster_path, job, &newest, wall);
-    uint64_t gap_ms = tracked.gap_ms;
-    bool is_restored = newest.completed_ms == 0;
-    uint64_t limit_ms = c->alerts_checkpoint_age;
-    if (gap_ms > 0 && gap_ms < UINT64_MAX / 1000) {
-        limit_ms = gap_ms * c->alerts_checkpoint_intervals;
-        if (limit_ms < AGE_MS_MIN && limit_ms < c->alerts_checkpoint_age)
-            limit_ms =
-                AGE_MS_MIN < c->alerts_checkpoint_age ? AGE_MS_MIN : c->alerts_checkpoint_age;
-    }
-    /* After a failover the job has to start first, so its time begins with the new
-     * JobManager's lead. */
-    uint64_t from_ms = is_restored ? tracked.seen_ms : newest.completed_ms;
-    from_ms = from_ms > led_ms ? from_ms : led_ms;
-    bool old = wall > from_ms && wall - from_ms > limit_ms;
-    const struct hf_alert *told = hf_alerts_find(s->in.alerts, HF_ALERT_CHECKPOINT_OLD, &labels);
-    /* A new leader does not know the interval yet. An alert that is firing stays until a
-     * checkpoint has come since it was raised. */
-    if (!old && told != NULL && told->state == HF_ALERT_FIRING && gap_ms == 0 &&
-        newest.completed_ms < told->since_ms)
-        old = true;
-    if (old && is_restored)
-        hf_alerts_set(s->in.alerts, true, HF_ALERT_CHECKPOINT_OLD, &labels, HF_ALERT_WARNING,
-                      "No checkpoint has completed since the restore from snapshot %" PRIu64
-                      "; the limit is %" PRIu64 " s",
-                      newest.id, limit_ms / 1000);
-    else if (old)
-        hf_alerts_set(s->in.alerts, true, HF_ALERT_CHECKPOINT_OLD, &labels, HF_ALERT_WARNING,
-                      "Checkpoint %" PRIu64 " completed %" PRIu64 " s ago; %s%" PRIu64 " s",
-                      newest.id, (wall - newest.completed_ms) / 1000,
-                      gap_ms > 0 ? "the usual interval is " : "the limit is ",
-                      (gap_ms > 0 ? gap_ms : limit_ms) / 1000);
-}
-
-/* Raises application-two-jobs if `job` runs next to `first`, the first running job found in the
- * same application cluster. A stored graph is not enough: a job runs once its JobMaster has
- * published an address. The jobs of a Flink 2.3 multi-job application count as one. */
-static void look_at_application_job(struct hf_alert_sources *s, struct hf_keyspace ks,
-                                    const char *path, const char *job, char first[HF_JOB_ID_SIZE])
-{
-    struct hf_address_info address;
-    char component[HF_JOB_ID_SIZE + 4];
-    char names[2][HF_JOB_NAME_SIZE];
-    char shown[2][HF_ALERT_NAME_SIZE];
-
-    snprintf(component, sizeof component, "job-%.32s", job);
-    if (!hf_address_get(ks, path, component, &address))
-        return;
-    if (first[0] == '\0')
-        snprintf(first, HF_JOB_ID_SIZE, "%.32s", job);
-    if (strcmp(first, job) == 0 || hf_job_ids_are_related(first, job))
-        return;
-    hf_job_name_get(s->in.service, ks, path, first, names[0]);
-    hf_job_name_get(s->in.service, ks, path, job, names[1]);
-    hf_alerts_set(
-        s->in.alerts, true, HF_ALERT_APPLICATION_TWO_JOBS, &(struct hf_alert_labels){.path = path},
-        HF_ALERT_CRITICAL,
-        "Jobs %s (%s) and %.32s (%s) both run in this application cluster and may write to "
-        "the same sinks. Cancel the job that does not belong to the current deployment",
-        first, hf_alert_job_name(shown[0], hf_text_or(names[0], "name unknown")), job,
-        hf_alert_job_name(shown[1], hf_text_or(names[1], "name unknown")));
-}
-
-/* Appends the job's name to a list. False: the name is not known, or does not fit. */
-static bool name_append(const struct hf_job_cluster *cluster, const char *job, char *list,
-                        size_t size)
-{
-    char name[HF_JOB_NAME_SIZE];
-    char shown[HF_ALERT_NAME_SIZE];
-    size_t used = strlen(list);
-
-    hf_job_name_get(cluster->service, cluster->ks, cluster->ref.path, job, name);
-    if (name[0] == '\0' || used + strlen(hf_alert_job_name(shown, name)) + sizeof ", " > size)
-        return false;
-    snprintf(list + used, size - used, "%s%s", used > 0 ? ", " : ": ", shown);
-    return true;
-}
-
-static void look_at_cluster(struct hf_alert_sources *s, struct hf_keyspace ks, const char *path)
-{
-    struct hf_cluster_ref ref;
-    struct hf_job_cluster cluster;
-    struct hf_leader_info leader = {0};
-    struct hf_deployment_info deployment;
-    struct hf_walk walk;
-    char first[HF_JOB_ID_SIZE] = "";
-    char names[256] = "";
-    char more[48] = "";
-    size_t without_leader = 0;
-    size_t named = 0;
-
-    snprintf(ref.path, sizeof ref.path, "%s", path);
-    hf_job_cluster_init(&cluster, s->in.service, ks, HF_SOURCE_PLUGIN, &ref);
-    bool is_application =
-        hf_leader_get(ks, path, &leader) && hf_deployment_get(ks, &ref, &deployment);
-    hf_walk_init(&walk, ks, path, "/graphs/");
-    while (hf_walk_step(&walk)) {
-        if (!hf_job_id_is_valid(walk.rest))
-            continue;
-        enum hf_job_status status = hf_job_status_get(&cluster, walk.rest);
-        if (status == HF_STATUS_NO_LEADER || status == HF_STATUS_STOPPED ||
-            (status == HF_STATUS_QUARANTINED && !cluster.is_led)) {
-            without_leader++;
-            named += name_append(&cluster, walk.rest, names, sizeof names);
-        } else if (status == HF_STATUS_RUNNING) {
-            look_at_job(s, ks, path, walk.rest, leader.granted_ms);
-            if (is_application)
-                look_at_application_job(s, ks, path, walk.rest, first);
-        }
-    }
-    if (named > 0 && named < without_leader)
-        snprintf(more, sizeof more, " and %zu more", without_leader - named);
-    /* An eviction or an upgrade whose new pod never starts looks like a suspension. */
-    if (without_leader > 0 && cluster.is_stopped)
-        hf_alerts_set(
-            s->in.alerts, true, HF_ALERT_CLUSTER_NO_LEADER, &(struct hf_alert_labels){.path = path},
-            HF_ALERT_INFO,
-            "The JobManager has shut down in order with %zu unfinished job(s)%s%s. This "
-            "is expected while the FlinkDeployment is suspended. Otherwise check its pods",
-            without_leader, names, more);
-    else if (without_leader > 0)
-        hf_alerts_set(s->in.alerts, true, HF_ALERT_CLUSTER_NO_LEADER,
-                      &(struct hf_alert_labels){.path = path}, HF_ALERT_CRITICAL,
-                      "The cluster has %zu unfinished job(s) and no leading JobManager%s%s. If the "
-                      "cluster is retired, run `holdfast clusters delete`",
-                      without_leader, names, more);
-}
-
-/* The conditions under which look_at_cluster and look_at_job come to a finding. */
-static bool is_judged_here(struct hf_keyspace ks, const struct hf_cluster_ref *ref, const char *job)
-{
-    struct hf_checkpoint_info newest;
-    struct hf_leader_info leader;
-
-    return hf_leader_get(ks, ref->path, &leader) &&
-           hf_job_state_get(ks, ref, job) == HF_JOB_RUNNING &&
-           hf_checkpoints_of(ks, ref->path, job, false, &newest) > 0;
-}
+/* ---------------------------------------------------------------------------- quotas */
 
 /* Raises quota-near for each quota of a namespace; path NULL: of the whole installation. */
 static void look_at_quotas(struct hf_alert_sources *s, struct hf_keyspace ks, const char *path)
@@ -526,14 +291,16 @@ static void look_at_capacity(struct hf_alert_sources *s)
 }
 
 static const enum hf_alert_rule round_rules[] = {
-    HF_ALERT_JOBMANAGER_FLAPPING, HF_ALERT_CLUSTER_NO_LEADER, HF_ALERT_APPLICATION_TWO_JOBS,
-    HF_ALERT_CHECKPOINT_OLD, HF_ALERT_QUOTA};
+    HF_ALERT_JOBMANAGER_FLAPPING,  HF_ALERT_CLUSTER_NO_LEADER,
+    HF_ALERT_APPLICATION_TWO_JOBS, HF_ALERT_CHECKPOINT_OLD,
+    HF_ALERT_CHECKPOINT_FAILING,   HF_ALERT_JOB_FAILED,
+    HF_ALERT_STARTED_EMPTY,        HF_ALERT_QUOTA};
 
 static void round_begin(struct hf_alert_sources *s, uint64_t now)
 {
     s->round_at_ms = now;
-    s->part = ROUND_CLUSTERS;
-    s->round++;
+    s->part = ROUND_QUOTAS;
+    hf_job_alerts_begin(s->jobs);
     s->at.path[0] = '\0';
     for (size_t i = 0; i < HF_COUNT_OF(round_rules); i++)
         hf_alerts_begin(s->in.alerts, round_rules[i]);
@@ -555,29 +322,14 @@ static void round_end(struct hf_alert_sources *s)
     s->part = ROUND_OVER;
 }
 
-static bool clusters_step(struct hf_alert_sources *s)
+static bool quotas_step(struct hf_alert_sources *s)
 {
     struct hf_keyspace ks = s->in.service->ops->confirmed(s->in.service, NULL);
-    struct hf_cluster_ref before = s->at;
 
-    if (!hf_cluster_next(ks, &s->at))
+    if (!hf_namespace_next(ks, &s->at))
         return false;
-    if (!hf_bytes_equal(hf_cluster_namespace(s->at.path), hf_cluster_namespace(before.path)))
-        look_at_quotas(s, ks, s->at.path);
-    look_at_cluster(s, ks, s->at.path);
+    look_at_quotas(s, ks, s->at.path);
     return true;
-}
-
-/* A job is forgotten when two rounds have not met it. */
-static void tracked_step(struct hf_alert_sources *s)
-{
-    struct tracked *t = s->next_tracked;
-
-    s->next_tracked = LIST_NEXT(t, link);
-    if (t->round + 2 >= s->round)
-        return;
-    tdelete(t, &s->index, by_key);
-    tracked_free(t);
 }
 
 static bool round_step(struct hf_slices *slices)
@@ -586,24 +338,15 @@ static bool round_step(struct hf_slices *slices)
 
     if (!s->in.service->ops->leads(s->in.service)) {
         s->part = ROUND_OVER;
-    } else if (s->part == ROUND_CLUSTERS) {
-        if (!clusters_step(s)) {
-            s->part = ROUND_OBSERVED;
-            s->at.path[0] = '\0';
-        }
-    } else if (s->part == ROUND_OBSERVED) {
-        if (!hf_observer_alert_old(s->in.observer, &s->at, is_judged_here)) {
+    } else if (s->part == ROUND_QUOTAS) {
+        if (!quotas_step(s))
+            s->part = ROUND_JOBS;
+    } else if (s->part == ROUND_JOBS) {
+        if (!hf_job_alerts_step(s->jobs)) {
             s->part = ROUND_HISTORIES;
             s->at.path[0] = '\0';
         }
-    } else if (s->part == ROUND_HISTORIES) {
-        if (!histories_step(s)) {
-            s->part = ROUND_TRACKED;
-            s->next_tracked = LIST_FIRST(&s->tracked);
-        }
-    } else if (s->next_tracked != NULL) {
-        tracked_step(s);
-    } else {
+    } else if (!histories_step(s)) {
         round_end(s);
     }
     return s->part != ROUND_OVER;
@@ -707,13 +450,14 @@ void hf_alert_sources_stop(struct hf_alert_sources *s)
         return;
     hf_slices_stop(&s->slices);
     s->part = ROUND_OVER;
-    tdestroy(s->index, tracked_free);
-    s->index = NULL;
+    hf_job_alerts_forget(s->jobs);
 }
 
 void hf_alert_sources_free(struct hf_alert_sources *s)
 {
     hf_alert_sources_stop(s);
+    if (s != NULL)
+        hf_job_alerts_free(s->jobs);
     hf_free(s);
 }
 
@@ -732,6 +476,11 @@ struct hf_alert_sources *hf_alert_sources_new(const struct hf_alert_inputs *inpu
 
     if (s == NULL)
         return NULL;
+    s->jobs = hf_job_alerts_new(inputs->service, inputs->alerts, inputs->observer);
+    if (s->jobs == NULL) {
+        hf_free(s);
+        return NULL;
+    }
     s->in = *inputs;
     s->slices.step = round_step;
     s->moved_ms = hf_clock_now_ms();

@@ -2,12 +2,11 @@
  * cleared through daemon/monitor/alerts.h.
  *
  *   every replica    storage, leader, lease, certificate, task processes
- *   the leader only  leader changes, lost sessions, changes of JobManagers, running jobs without
- *                    new checkpoints, quotas, garbage collection, orphaned HA metadata
+ *   the leader only  leader changes, lost sessions, changes of JobManagers, jobs, quotas, garbage
+ *                    collection, orphaned HA metadata
  *
- * Conditions of observed clusters come from daemon/monitor/observer_report.c, those of garbage
- * collection from daemon/gc/collector_status.c. What each rule means to an operator is in
- * docs/operations/alerts.md.
+ * Conditions of jobs come from daemon/monitor/job_alerts.c, those of garbage collection from
+ * daemon/gc/collector_status.c. What each rule means to an operator is in docs/operations/alerts.md.
  */
 #ifndef HF_DAEMON_ALERT_SOURCES_H
 #define HF_DAEMON_ALERT_SOURCES_H

@@ -1,4 +1,4 @@
-/* Five kinds of things to remove, each in its own way. All of it is done by the leader only,
+/* Six kinds of things to remove, each in its own way. All of it is done by the leader only,
  * and all of it may be repeated without harm.
  *
  *   payloads   hf_purger_kick finds tombstones in the durable state -> remove their objects side
@@ -7,6 +7,7 @@
  *   trash      each entry when it is older than trash.keep, in a transaction of its own
  *   clusters   once a minute, from tick to tick CLUSTERS_MAX of them, until all were looked at
  *   events     once an hour the expired ones, and at any tick the oldest beyond the total size
+ *   runs       once an hour the expired ones, and once a minute those beyond the total size
  *
  * The order for payloads matters: a tombstone that went first would leave an object that
  * nothing names.
@@ -16,6 +17,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "daemon/common/internal_txn.h"
+#include "rpc/jobs/run_view.h"
 #include "store/clusters.h"
 #include "store/events.h"
 #include "store/tombstones.h"
@@ -61,6 +63,9 @@ struct hf_purger {
     struct hf_internal_txn payload_txn;
     bool trims_events;
     struct hf_events_trim trim;
+    uint64_t runs_ms; /* when the last trim of the runs began, or the first tick */
+    bool trims_runs;
+    struct hf_runs_trim runs;
 };
 
 struct hf_purger *hf_purger_new(struct hf_service *service)
@@ -319,15 +324,21 @@ static void purge_results(struct hf_purger *p, uint64_t now)
     purge_submit(p, &txn);
 }
 
-/* Events count toward no quota, so their limit also follows the memory that limit.state allows. */
+/* Events and runs count toward no quota, so their limits also follow the memory that limit.state
+ * allows. Returns an eighth of that memory, in bytes of keys and values, or at most `bytes_max`. */
+static uint64_t history_bytes_max(const struct hf_purger *p, struct hf_weight history,
+                                  uint64_t bytes_max)
+{
+    uint64_t share = p->service->quotas.all.state / 8 *
+                     (1 + history.bytes * 1000 / (hf_weight_memory(history) + 1)) / 1000;
+
+    return share > 0 && share < bytes_max ? share : bytes_max;
+}
+
 static void purge_events(struct hf_purger *p, uint64_t now)
 {
     struct hf_keyspace ks = p->service->ops->pending(p->service);
-    struct hf_weight events = hf_events_weight(ks);
-    /* An eighth of the memory, in bytes of keys and values. */
-    uint64_t share = p->service->quotas.all.state / 8 *
-                     (1 + events.bytes * 1000 / (hf_weight_memory(events) + 1)) / 1000;
-    uint64_t bytes_max = share > 0 && share < HF_EVENTS_BYTES_MAX ? share : HF_EVENTS_BYTES_MAX;
+    uint64_t bytes_max = history_bytes_max(p, hf_events_weight(ks), HF_EVENTS_BYTES_MAX);
     struct hf_txn txn;
 
     if (!p->trims_events) {
@@ -339,6 +350,33 @@ static void purge_events(struct hf_purger *p, uint64_t now)
     }
     hf_txn_init(&txn);
     p->trims_events = hf_events_trim_step(&p->trim, ks, p->service->ops->wall_ms(p->service), &txn);
+    purge_submit(p, &txn);
+}
+
+static bool job_exists(void *service, struct hf_keyspace ks, const struct hf_cluster_ref *cluster,
+                       const struct hf_job_run *run)
+{
+    return hf_run_job_exists(service, ks, cluster, run);
+}
+
+static void purge_runs(struct hf_purger *p, uint64_t now)
+{
+    struct hf_keyspace ks = p->service->ops->pending(p->service);
+    struct hf_weight runs = hf_runs_weight(ks);
+    uint64_t bytes_max = history_bytes_max(p, runs, HF_RUNS_BYTES_MAX);
+    struct hf_txn txn;
+
+    if (p->runs_ms == 0)
+        p->runs_ms = now;
+    if (!p->trims_runs) {
+        if (now < p->runs_ms + (runs.bytes > bytes_max ? EVERY_MS : EVENTS_EVERY_MS))
+            return;
+        p->runs_ms = now;
+        p->runs =
+            (struct hf_runs_trim){.bytes_max = bytes_max, .exists = job_exists, .arg = p->service};
+    }
+    hf_txn_init(&txn);
+    p->trims_runs = hf_runs_trim_step(&p->runs, ks, p->service->ops->wall_ms(p->service), &txn);
     purge_submit(p, &txn);
 }
 
@@ -361,4 +399,6 @@ void hf_purger_tick(struct hf_purger *p)
     if (purger_leads(p))
         purge_results(p, now);
     purge_events(p, now);
+    if (purger_leads(p))
+        purge_runs(p, now);
 }

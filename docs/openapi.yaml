@@ -1885,6 +1885,7 @@ paths:
       - {name: namespace, in: query, schema: {type: string}, description: Return only jobs in this namespace.}
       - {name: cluster, in: query, schema: {type: string}, description: Return only jobs of clusters with this ID.}
       - {name: id, in: query, schema: {type: string}, description: Return only jobs with this ID.}
+      - {name: failed, in: query, schema: {type: boolean}, description: Also return jobs that have failed recently and have no HA metadata left.}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -1908,7 +1909,9 @@ paths:
                         state: {type: string}
                         health: {type: string, enum: [critical, warning, not checked, healthy, inactive]}
                         health_reason: {type: string, nullable: true}
-                        ha: {type: string, enum: [holdfast, zookeeper, observed]}
+                        ha: {type: string, enum: [holdfast, zookeeper, observed, none]}
+                        result: {type: string, nullable: true, enum: [finished, canceled, failed, unknown, null]}
+                        cause: {type: string, nullable: true}
                         holder: {type: string, nullable: true}
                         recovery: {type: object, nullable: true}
                         graph: {type: object, nullable: true}
@@ -1967,6 +1970,57 @@ paths:
                             times_ms: {type: array, items: {type: integer}}
                             last_ms: {type: integer, nullable: true}
                       additionalProperties: true
+                additionalProperties: true
+        default:
+          description: An error. The status field identifies the cause.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Error'}
+  /v1/runs:
+    get:
+      summary: List the runs of jobs, newest first
+      parameters:
+      - {name: limit, in: query, schema: {type: integer}, description: Maximum number of entries. The default is 500.}
+      - {name: after, in: query, schema: {type: string}, description: The value of next from the previous page.}
+      - {name: namespace, in: query, schema: {type: string}, description: Return only runs in this namespace.}
+      - {name: cluster, in: query, schema: {type: string}, description: Return only runs of clusters with this ID.}
+      - {name: job, in: query, schema: {type: string}, description: Return only runs with this job ID.}
+      - {name: name, in: query, schema: {type: string}, description: Return only runs with this job name.}
+      responses:
+        '200':
+          description: Success. Any write is durable.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [runs]
+                properties:
+                  runs:
+                    type: array
+                    items:
+                      type: object
+                      required: [cluster, job_id, name, namespace, status]
+                      properties:
+                        namespace: {type: string}
+                        cluster: {type: string}
+                        job_id: {type: string}
+                        ha: {type: string, enum: [holdfast, zookeeper, observed]}
+                        status: {type: string, enum: [running, finished, canceled, failed, suspended, unknown]}
+                        name: {type: string, nullable: true}
+                        cause: {type: string, nullable: true}
+                        restored_from: {type: string, nullable: true}
+                        previous_job_id: {type: string, nullable: true}
+                        checkpoint_dir: {type: string, nullable: true}
+                        savepoint_dir: {type: string, nullable: true}
+                        flink_version: {type: string, nullable: true}
+                        started_at: {type: integer, nullable: true}
+                        ended_at: {type: integer, nullable: true}
+                        started_empty: {type: boolean, nullable: true}
+                        unused_state: {type: object, nullable: true}
+                        last_checkpoint: {type: object, nullable: true, required: [id, path, time], properties: {id: {type: integer}, path: {type: string, nullable: true}, time: {type: integer, nullable: true}}}
+                        last_savepoint: {type: object, nullable: true, required: [id, path, time], properties: {id: {type: integer}, path: {type: string, nullable: true}, time: {type: integer, nullable: true}}}
+                      additionalProperties: true
+                  next: {type: string}
                 additionalProperties: true
         default:
           description: An error. The status field identifies the cause.

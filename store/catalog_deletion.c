@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "store/catalog_parts.h"
 #include "store/quota.h"
+#include "store/runs.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -406,6 +407,7 @@ enum hf_status hf_catalog_delete(struct hf_edit e, const char *job, const char *
         ended_payloads_drop(e, job);
     data_move(e, e.ref->path, set_key(id).text, job);
     entry_put(e, job, id, wall_ms);
+    hf_runs_notices_delete(e.ks, e.ref->path, job, e.txn);
     return hf_catalog_finish(e);
 }
 

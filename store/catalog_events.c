@@ -46,15 +46,21 @@ static bool address_get(struct hf_edit e, const char *job, struct hf_entry *out)
     return hf_key_get(e.ks, hf_key_of(e.ref->path, "/leaders/" JOB_MASTER "%s", job).text, out);
 }
 
-void hf_catalog_publish_events(struct hf_edit e, const char *component, uint64_t wall_ms)
+const char *hf_component_job(const char *component)
+{
+    const size_t size = strlen(JOB_MASTER);
+
+    return strncmp(component, JOB_MASTER, size) == 0 && hf_job_id_is_valid(component + size)
+               ? component + size
+               : NULL;
+}
+
+void hf_catalog_publish_events(struct hf_edit e, const char *job, uint64_t wall_ms)
 {
     struct hf_payload_info graph;
     struct hf_entry address;
 
-    if (strncmp(component, JOB_MASTER, strlen(JOB_MASTER)) != 0)
-        return;
-    const char *job = component + strlen(JOB_MASTER);
-    if (!hf_job_id_is_valid(job) || address_get(e, job, &address))
+    if (address_get(e, job, &address))
         return;
     struct hf_event event = {.time_ms = wall_ms, .subject = HF_BYTES_OF_STRING(job)};
     uint64_t active = hf_counter_revision(e, job);

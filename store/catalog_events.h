@@ -6,9 +6,11 @@
 
 #include "store/catalog.h"
 
+/* The job ID in the name of a JobMaster's component. NULL: it is another component. */
+const char *hf_component_job(const char *component);
 /* After hf_catalog_publish. A JobMaster publishes its address once it has loaded the job's
  * checkpoints and quarantined the unreadable ones, so the list shows what the job resumes from. */
-void hf_catalog_publish_events(struct hf_edit e, const char *component, uint64_t wall_ms);
+void hf_catalog_publish_events(struct hf_edit e, const char *job, uint64_t wall_ms);
 /* After hf_catalog_commit. */
 void hf_catalog_commit_events(struct hf_edit e, const char *job,
                               const struct hf_checkpoint_info *checkpoint, uint64_t wall_ms);

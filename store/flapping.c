@@ -59,7 +59,8 @@ bool hf_flapping_has_ended_in_order(struct hf_keyspace ks, const char *cluster_p
     while (hf_events_walk_next(&walk, &event)) {
         if (event.type == HF_EVENT_LEADER_LOST) {
             term_end(last, &event, elected_ms);
-            is_in_order = hf_bytes_equal(event.detail, HF_BYTES_OF_STRING("closed")) &&
+            is_in_order = last[0].is_orderly &&
+                          !hf_bytes_equal(event.detail, HF_BYTES_OF_STRING("manual")) &&
                           !(is_retry && last[0].is_short);
         } else {
             elected_ms = event.time_ms;

@@ -12,6 +12,7 @@
 #include "store/catalog_parts.h"
 #include "store/clusters.h"
 #include "store/events.h"
+#include "store/runs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -58,7 +59,8 @@ static struct hf_weight weight_of_namespace(struct hf_keyspace ks, const char *c
 
 struct hf_weight hf_quota_weight(struct hf_keyspace ks)
 {
-    return hf_weight_less(weight_below(ks, ""), hf_events_weight(ks));
+    return hf_weight_less(hf_weight_less(weight_below(ks, ""), hf_events_weight(ks)),
+                          hf_runs_weight(ks));
 }
 
 static void uses_of(struct hf_weight weight, const struct hf_quota *quota,

@@ -62,7 +62,7 @@ const cluster = {
   leader: true,
   async load([ns, name]) {
     const path = clusterPath(ns, name);
-    const [one, jobs, leader, history, leaders] = await Promise.all([ask(path), ask(path + '/jobs'), ask(path + '/leader'), ask(path + '/events'),
+    const [one, jobs, leader, history, leaders] = await Promise.all([ask(path), ask(path + '/jobs?failed=true'), ask(path + '/leader'), ask(path + '/events'),
       ask(`/v1/leaders?namespace=${filterText(ns)}&cluster=${filterText(name)}`)]);
     return { one, jobs: jobs.jobs, leader, history, granted: leaders.leaders.find(l => l.namespace === ns && l.cluster === name) };
   },
@@ -159,24 +159,29 @@ function recoveryCard(one) {
 const job = {
   leader: true,
   async load([ns, name, id]) {
-    const { jobs: [one] } = await ask(`/v1/jobs?namespace=${filterText(ns)}&cluster=${filterText(name)}&id=${filterText(id)}`);
-    if (!one) return { ns, name, id };
+    const [{ jobs: [one] }, runs] = await Promise.all([
+      ask(`/v1/jobs?failed=true&namespace=${filterText(ns)}&cluster=${filterText(name)}&id=${filterText(id)}`), runsLoad(ns, name, id)]);
+    if (!one) return { ns, name, id, runs };
     // A job in server mode has a name only if it is also observed.
     const [history, stored, seen] = await Promise.all([askIfKnown(clusterPath(ns, name) + '/events'), one.ha === 'holdfast' && storedLoad(ns, name, id),
-      one.ha !== 'holdfast' && one.name !== null && askIfKnown(`${clusterPath(ns, name)}/jobs/${quoted(id)}/observed?limit=500`)]);
-    return { ns, name, id, one, history, stored, seen };
+      one.ha !== 'holdfast' && one.ha !== 'none' && one.name !== null && askIfKnown(`${clusterPath(ns, name)}/jobs/${quoted(id)}/observed?limit=500`)]);
+    return { ns, name, id, one, runs, history, stored, seen };
   },
-  draw({ ns, name, id, one, history, stored, seen }) {
+  draw({ ns, name, id, one, runs, history, stored, seen }) {
     const jobsLink = h('a', { href: '#/' }, 'Jobs');
-    if (!one) return [head(h('code', null, id), `The cluster ${ns}/${name} has no job with this ID.`, { crumbs: jobsLink })];
+    const last = runs.find(run => run.job_id === id);
+    if (!one && !last) return [head(h('code', null, id), `The cluster ${ns}/${name} has no job with this ID.`, { crumbs: jobsLink })];
+    if (!one) return [head(jobName({ id, name: last.name }), `The cluster ${ns}/${name} no longer has this job.`, { crumbs: jobsLink }), runsCard(runs, id)];
     return [
       head(jobName(one), [one.name && [h('code', null, id), ' · '], one.state, ' · ',
         latestText(one)],
       { crumbs: [jobsLink, ' / ', jobCluster(one)], aside: healthPill(one) }),
-      isIll(one) && h('p', { class: 'notice ' + HEALTHS[one.health], id: 'problem' }, sentence(one.health_reason), one.graph?.quarantined && `: ${one.graph.quarantined}`),
+      isIll(one) && h('p', { class: 'notice ' + HEALTHS[one.health], id: 'problem' }, sentence(one.health_reason), one.graph?.quarantined && `: ${one.graph.quarantined}`,
+        one.cause && `: ${visible(one.cause)}`),
       h('div', { class: 'cols top-aligned' }, recoveryCard(one), timelineCard(history, one, { id })),
       stored && storedCards(one, stored),
       seen && observedCards(seen),
+      runsCard(runs, id),
     ];
   },
 };

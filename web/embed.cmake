@@ -6,7 +6,7 @@
 cmake_minimum_required(VERSION 3.25)
 
 # In this order, the scripts form app.js. They share one scope.
-set(scripts theme dom format api parts plots timeline jobs clusters observed service usage mirror app)
+set(scripts theme dom format api parts plots timeline runs jobs clusters observed service usage mirror app)
 
 set(app.js "'use strict';\n")
 foreach(script IN LISTS scripts)

@@ -10,7 +10,7 @@ const healthPill = job => h('span', { class: 'pill ' + HEALTHS[job.health], titl
 const healthCell = job => [healthPill(job), isIll(job) && h('div', { class: 'soft clamp', title: job.health_reason }, sentence(job.health_reason))];
 
 function jobCluster(job) {
-  const link = job.ha === 'holdfast' ? clusterLink : job.ha === 'observed' || job.name ? observedLink : null;
+  const link = job.ha === 'holdfast' ? clusterLink : job.ha === 'observed' || (job.name && job.ha !== 'none') ? observedLink : null;
   return link ? h('a', { href: link(job.namespace, job.cluster) }, named(job)) : named(job);
 }
 

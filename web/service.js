@@ -66,7 +66,7 @@ function alertsCard(alerts) {
     list.length > shown.length && note(`${group(list.length - shown.length)} more. To see all alerts, run `, h('code', null, 'holdfast alerts list')));
 }
 
-const OF_OBSERVED = new Set(['checkpoint-slow', 'checkpoint-failing', 'job-restarting', 'job-failed', 'cluster-silent']);
+const OF_OBSERVED = new Set(['checkpoint-slow', 'job-restarting', 'cluster-silent']);
 const OF_ORPHANS = new Set(['orphans-found', 'zombie-pair']);
 const alertPlace = a => h('a', { href: OF_ORPHANS.has(a.rule) ? '#/orphans'
   : (OF_OBSERVED.has(a.rule) ? observedLink : clusterLink)(a.namespace, a.cluster, a.job) }, named(a));

@@ -2,6 +2,7 @@
 
 #include "store/events.h"
 #include "store/observed.h"
+#include "store/runs.h"
 #include "znode/flink_paths.h"
 #include "znode/storage_format.h"
 
@@ -203,6 +204,57 @@ static void address_written(struct history *h, struct hf_bytes path,
     hf_events_job_started(h->before, h->ref.path, event, counter_revision(h, job), h->txn);
 }
 
+/* False: the job ID is malformed. */
+static bool run_edit_init(const struct history *h, const struct hf_flink_path *job,
+                          struct hf_run_edit *out, char out_id[HF_JOB_ID_SIZE])
+{
+    *out = (struct hf_run_edit){
+        .ks = h->before, .cluster_path = h->ref.path, .txn = h->txn, .wall_ms = h->author->wall_ms};
+    return hf_bytes_text(job->id, out_id, HF_JOB_ID_SIZE);
+}
+
+/* The znodes do not show how a job ends. Flink deletes its graph in every case. */
+static void graph_changed(struct history *h, const struct hf_flink_path *job, bool is_created)
+{
+    struct hf_znode_node counter;
+    struct hf_run_edit edit;
+    char id[HF_JOB_ID_SIZE];
+
+    if (!run_edit_init(h, job, &edit, id))
+        return;
+    if (is_created) {
+        hf_runs_begin(&edit, id, HF_RUN_OF_ZOOKEEPER, 0);
+        edit.run.flags.has_graph = edit.run.flags.is_start_known = true;
+        edit.run.attempts_from =
+            hf_flink_node_get(h->before, job, HF_FLINK_COUNTER, &counter) ? counter.puts : 1;
+        hf_runs_save(&edit);
+    } else if (hf_runs_open(&edit, id) && edit.run.source != HF_RUN_OF_PLUGIN) {
+        hf_runs_abandon(&edit, id);
+    }
+}
+
+/* Flink adds a restored snapshot before it first sets the job's counter. */
+static void checkpoint_record(struct history *h, const struct hf_flink_path *job, uint64_t number)
+{
+    struct hf_znode_node counter;
+    struct hf_run_edit edit;
+    char id[HF_JOB_ID_SIZE];
+
+    if (!run_edit_init(h, job, &edit, id))
+        return;
+    if (!hf_flink_node_get(h->before, job, HF_FLINK_COUNTER, &counter))
+        counter.puts = 0;
+    if (!hf_runs_open(&edit, id) || edit.run.source == HF_RUN_OF_PLUGIN)
+        hf_runs_begin(&edit, id, HF_RUN_OF_ZOOKEEPER, 0);
+    edit.run.source = HF_RUN_OF_ZOOKEEPER;
+    edit.run.attempts_from = counter.puts + (counter.puts == 1);
+    if (counter.puts == 1)
+        hf_runs_restored(&edit, (struct hf_bytes){0});
+    else
+        hf_runs_checkpoint(&edit, (struct hf_run_snapshot){.id = number, .time_ms = edit.wall_ms});
+    hf_runs_save(&edit);
+}
+
 static void checkpoint_created(struct history *h, struct hf_bytes path,
                                const struct hf_flink_path *job)
 {
@@ -212,6 +264,7 @@ static void checkpoint_created(struct history *h, struct hf_bytes path,
 
     if (id < 0)
         return;
+    checkpoint_record(h, job, (uint64_t)id);
     /* The adaptive scheduler adds the snapshot of the restore path after the address is published.
      * It cannot be the job's own checkpoint, because the job has not used its counter yet. */
     if (hf_znode_counts_get(h->before, hf_znode_parent(path)).children == 0 &&
@@ -245,6 +298,9 @@ void hf_znode_history_add(struct hf_znode_write *write, struct hf_keyspace pendi
         } else if (change.type == HF_ZNODE_CREATED &&
                    job_match(&h, change.path, HF_FLINK_CHECKPOINT, &job)) {
             checkpoint_created(&h, change.path, &job);
+        } else if ((change.type == HF_ZNODE_CREATED || change.type == HF_ZNODE_DELETED) &&
+                   job_match(&h, change.path, HF_FLINK_JOB_GRAPH, &job)) {
+            graph_changed(&h, &job, change.type == HF_ZNODE_CREATED);
         }
     }
     hf_keyspace_unref(h.after);

@@ -1,12 +1,13 @@
-/* znode/history.h: derives the events (store/events.h) of stock Flink clusters from their znodes.
- * Pure.
+/* znode/history.h: derives the events (store/events.h) and runs (store/runs.h) of stock Flink
+ * clusters from their znodes. Pure.
  *
  *   another session is first in the cluster's latch   leader-lost, leader-elected
  *   a job's address is written                        job-resumed, from the newest checkpoint that
  *                                                     the session has locked
- *   a checkpoint node is created                      checkpoint-completed
+ *   a checkpoint node is created                      checkpoint-completed, the run's last checkpoint
+ *   a job graph's node is created or deleted          a run begins or ends
  *
- * The events join the write's transaction and are stored outside the tree, so responses, zxids and
+ * Both join the write's transaction and are stored outside the tree, so responses, zxids and
  * watches stay the same. */
 #ifndef HF_ZNODE_HISTORY_H
 #define HF_ZNODE_HISTORY_H

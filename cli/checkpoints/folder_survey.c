@@ -7,20 +7,24 @@
 
 #include <string.h>
 
-/* The texts point into `answer`, which gets the clusters' full names. NULL: no memory. */
-static struct hf_survey_known_job *known_jobs(json_t *answer, size_t *out_count)
+/* The texts point into the lists, which get the clusters' full names. NULL: no memory. */
+static struct hf_survey_known_job *known_jobs(json_t *jobs, json_t *runs, size_t *out_count)
 {
-    json_t *jobs = json_object_get(answer, "jobs");
-    struct hf_survey_known_job *known = hf_calloc(json_array_size(jobs) + 1, sizeof *known);
+    size_t job_count = json_array_size(jobs);
+    size_t count = job_count + json_array_size(runs);
+    struct hf_survey_known_job *known = hf_calloc(count + 1, sizeof *known);
     char cluster[HF_CLI_CELL_SIZE];
 
-    *out_count = known != NULL ? json_array_size(jobs) : 0;
+    *out_count = known != NULL ? count : 0;
     for (size_t i = 0; i < *out_count; i++) {
-        json_t *job = json_array_get(jobs, i);
+        bool is_run = i >= job_count;
+        json_t *job = is_run ? json_array_get(runs, i - job_count) : json_array_get(jobs, i);
         json_object_set_new(job, "full_name", json_string(hf_cli_cluster_cell(job, cluster)));
-        known[i] = (struct hf_survey_known_job){.job = hf_cli_text(job, "id", ""),
-                                                .cluster = hf_cli_text(job, "full_name", ""),
-                                                .name = hf_cli_text(job, "name", "")};
+        known[i] =
+            (struct hf_survey_known_job){.job = hf_cli_text(job, is_run ? "job_id" : "id", ""),
+                                         .cluster = hf_cli_text(job, "full_name", ""),
+                                         .name = hf_cli_text(job, "name", ""),
+                                         .is_name_only = is_run};
         hf_survey_known_job_set_state(&known[i], hf_cli_text(job, "state", "unknown"),
                                       json_is_string(json_object_get(job, "holder")) ||
                                           strcmp(hf_cli_text(job, "ha", ""), "observed") == 0);
@@ -33,6 +37,8 @@ enum hf_status hf_cli_survey(struct hf_cli *cli, struct hf_survey_options option
                              struct hf_error *err)
 {
     json_auto_t *answer = NULL;
+    json_auto_t *runs = NULL;
+    struct hf_error ignored;
     enum hf_status status =
         evidence->is_loaded ? HF_OK : hf_gc_evidence_load(cli, options.uri, evidence, err);
 
@@ -40,7 +46,11 @@ enum hf_status hf_cli_survey(struct hf_cli *cli, struct hf_survey_options option
         status = hf_cli_get_all(cli, "/v1/jobs", &answer, err);
     if (status != HF_OK)
         return status;
-    hf_auto_free struct hf_survey_known_job *known = known_jobs(answer, &options.known_count);
+    /* The runs supply only names, and an older daemon has none. */
+    if (answer != NULL && hf_cli_get_all(cli, "/v1/runs?limit=5000", &runs, &ignored) != HF_OK)
+        runs = NULL;
+    hf_auto_free struct hf_survey_known_job *known = known_jobs(
+        json_object_get(answer, "jobs"), json_object_get(runs, "runs"), &options.known_count);
     if (known == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     options.known = known;

@@ -178,13 +178,14 @@ enum hf_status hf_cli_job_expect_absent(struct hf_cli *cli, const char *path, co
     return HF_OK;
 }
 
-enum hf_status hf_cli_jobs_get(struct hf_cli *cli, const char *namespace_, const char *cluster,
-                               json_t **out_jobs, struct hf_error *err)
+static enum hf_status jobs_get(struct hf_cli *cli, const char *query, const char *namespace_,
+                               const char *cluster, json_t **out_jobs, struct hf_error *err)
 {
-    char path[HF_CLI_PATH_MAX] = "/v1/jobs?limit=5000";
+    char path[HF_CLI_PATH_MAX];
     const char *const filters[][2] = {{"&namespace=", namespace_}, {"&cluster=", cluster}};
     json_auto_t *answer = NULL;
 
+    snprintf(path, sizeof path, "/v1/jobs?limit=5000%s", query);
     for (size_t i = 0; i < HF_COUNT_OF(filters); i++) {
         bool fits =
             filters[i][1] == NULL || hf_percent_encode(path, sizeof path, filters[i][0], "&=");
@@ -199,6 +200,19 @@ enum hf_status hf_cli_jobs_get(struct hf_cli *cli, const char *namespace_, const
     if (status == HF_OK)
         *out_jobs = json_incref(json_object_get(answer, "jobs"));
     return status;
+}
+
+enum hf_status hf_cli_jobs_get(struct hf_cli *cli, const char *namespace_, const char *cluster,
+                               json_t **out_jobs, struct hf_error *err)
+{
+    return jobs_get(cli, "", namespace_, cluster, out_jobs, err);
+}
+
+enum hf_status hf_cli_jobs_get_with_failed(struct hf_cli *cli, const char *namespace_,
+                                           const char *cluster, json_t **out_jobs,
+                                           struct hf_error *err)
+{
+    return jobs_get(cli, "&failed=true", namespace_, cluster, out_jobs, err);
 }
 
 json_t *hf_cli_unregistered_jobs(struct hf_cli *cli, const char *cluster)

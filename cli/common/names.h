@@ -62,6 +62,10 @@ HF_MUST_USE enum hf_status hf_cli_leader_of(struct hf_cli *cli, const char *clus
 HF_MUST_USE enum hf_status hf_cli_jobs_get(struct hf_cli *cli, const char *namespace_,
                                            const char *cluster, json_t **out_jobs,
                                            struct hf_error *err);
+/* For display: also the jobs that have failed recently and have no HA metadata left. */
+HF_MUST_USE enum hf_status hf_cli_jobs_get_with_failed(struct hf_cli *cli, const char *namespace_,
+                                                       const char *cluster, json_t **out_jobs,
+                                                       struct hf_error *err);
 /* New reference: the jobs of a cluster that is observed or uses the ZooKeeper-compatible endpoint.
  * NULL: the daemon lists none. */
 json_t *hf_cli_unregistered_jobs(struct hf_cli *cli, const char *cluster);

@@ -22,7 +22,7 @@ static enum hf_status add_jobs(struct hf_cli *cli, const json_t *cluster, json_t
 
     if (!hf_cli_entry_path(cli, cluster, path, sizeof path))
         return HF_OK; /* the daemon sends no such name */
-    enum hf_status status = hf_cli_get_at(cli, &answer, err, "%s/jobs", path);
+    enum hf_status status = hf_cli_get_at(cli, &answer, err, "%s/jobs?failed=true", path);
     if (status != HF_OK)
         return status == HF_NOT_FOUND ? HF_OK : status; /* it has gone meanwhile */
     json_array_foreach(json_object_get(answer, "jobs"), i, job)
@@ -44,23 +44,28 @@ static enum hf_status jobs_of_cluster(struct hf_cli *cli, const char *name, json
                                       struct hf_error *err)
 {
     json_auto_t *cluster = NULL;
+    struct hf_cli_cluster parsed;
+    struct hf_error ignored;
 
     enum hf_status status = hf_cli_get_cluster(cli, name, &cluster, err);
     if (status == HF_OK) {
         *out_list = json_array();
         return add_jobs(cli, cluster, *out_list, err);
     }
-    if (status == HF_NOT_FOUND)
-        *out_list = hf_cli_unregistered_jobs(cli, name);
-    return *out_list != NULL ? HF_OK : status;
+    if (status == HF_NOT_FOUND && hf_cli_cluster_parse(cli, name, &parsed) &&
+        hf_cli_jobs_get_with_failed(cli, parsed.namespace_, parsed.id, out_list, &ignored) ==
+            HF_OK &&
+        json_array_size(*out_list) > 0)
+        return HF_OK;
+    return status;
 }
 
 static enum hf_status jobs_of_all(struct hf_cli *cli, json_t **out_list, struct hf_error *err)
 {
     json_auto_t *answer = NULL;
 
-    enum hf_status status =
-        hf_cli_jobs_get(cli, cli->opt.all_namespaces ? NULL : cli->namespace_, NULL, out_list, err);
+    enum hf_status status = hf_cli_jobs_get_with_failed(
+        cli, cli->opt.all_namespaces ? NULL : cli->namespace_, NULL, out_list, err);
     if (status != HF_NOT_FOUND)
         return status;
     /* An older daemon lists jobs only by cluster. */
@@ -93,12 +98,18 @@ static const char *note_cell(const json_t *job, char *out)
 {
     const char *why = hf_cli_text(json_object_get(job, "graph"), "quarantined", NULL);
     const char *health = hf_cli_text(job, "health", "");
+    const char *result = hf_cli_text(job, "result", "unknown");
+    const char *cause = hf_cli_text(job, "cause", NULL);
+    bool is_ill = strcmp(health, "critical") == 0 || strcmp(health, "warning") == 0;
 
-    if (why == NULL)
-        return strcmp(health, "critical") == 0 || strcmp(health, "warning") == 0
-                   ? hf_cli_text(job, "health_reason", "")
-                   : "";
-    snprintf(out, HF_CLI_CELL_SIZE, "quarantined: %s", why);
+    if (why != NULL)
+        snprintf(out, HF_CLI_CELL_SIZE, "quarantined: %s", why);
+    else if (cause != NULL)
+        snprintf(out, HF_CLI_CELL_SIZE, "%s: %s", result, cause);
+    else if (is_ill)
+        return hf_cli_text(job, "health_reason", "");
+    else
+        return strcmp(result, "unknown") != 0 ? result : "";
     return out;
 }
 
@@ -109,6 +120,7 @@ static const struct hf_cli_key keys[] = {
      "failed, "
      "unknown"},
     {"health", "critical, warning, not checked, healthy, inactive"},
+    {"result", "finished, canceled, failed, unknown"},
     {0}};
 
 static const struct hf_cli_list jobs = {
@@ -168,7 +180,8 @@ const struct hf_cli_command hf_command_jobs = {
     .description =
         "Lists the jobs on the plugin, on the ZooKeeper-compatible endpoint in server mode, and of "
         "observed clusters. HEALTH combines the state, the latest restorability check and the "
-        "firing alerts. NOTE shows why a job is not healthy. NEXT is the ID of the next "
+        "firing alerts. NOTE shows why a job is not healthy, or how it has ended. NEXT is the ID "
+        "of the next "
         "checkpoint. DISCARDS counts subsumed checkpoints whose files are not deleted yet.",
     .run = run_jobs,
     .options = HF_CLI_DAEMON HF_CLI_LIST "namespace all-namespaces",

@@ -531,6 +531,34 @@ json_t *hf_alerts_report(const struct hf_alerts *alerts)
                      "alerts", list);
 }
 
+/* Prometheus cannot derive these conditions from the other metrics. */
+static void job_alerts_print(const struct hf_alerts *alerts, const char *clusters,
+                             struct hf_buf *out)
+{
+    const struct hf_alert *alert;
+    char ns[2 * HF_ALERT_LABEL_MAX + 1];
+    char cluster[2 * HF_ALERT_LABEL_MAX + 1];
+    char labels[1024];
+
+    hf_metric_head(out, "holdfast_job_alert",
+                   "1 for each firing built-in alert job-failed, job-started-empty or "
+                   "checkpoint-failing, and for each critical cluster-without-leader. Silenced "
+                   "alerts are omitted.");
+    for (size_t i = 0; (alert = hf_alert_at(alerts->engine, i)) != NULL; i++) {
+        enum hf_alert_rule rule = alert->id.rule;
+        if ((rule != HF_ALERT_JOB_FAILED && rule != HF_ALERT_STARTED_EMPTY &&
+             rule != HF_ALERT_CHECKPOINT_FAILING && rule != HF_ALERT_CLUSTER_NO_LEADER) ||
+            alert->state != HF_ALERT_FIRING || alert->severity == HF_ALERT_INFO ||
+            alert->silenced || !hf_clusters_fit(clusters, alert->id.ns, alert->id.cluster))
+            continue;
+        snprintf(labels, sizeof labels,
+                 "rule=\"%s\",flink_namespace=\"%s\",flink_cluster=\"%s\",flink_job=\"%.32s\"",
+                 hf_alert_rules[rule].name, hf_metric_label(alert->id.ns, ns, sizeof ns),
+                 hf_metric_label(alert->id.cluster, cluster, sizeof cluster), alert->id.job);
+        hf_metric_value(out, "holdfast_job_alert", labels, 1, false);
+    }
+}
+
 void hf_alerts_metrics(const struct hf_alerts *alerts, const char *clusters, struct hf_buf *out)
 {
     uint64_t firing[HF_ALERT_SEVERITIES] = {0};
@@ -546,6 +574,7 @@ void hf_alerts_metrics(const struct hf_alerts *alerts, const char *clusters, str
     for (int s = 0; s < HF_ALERT_SEVERITIES; s++)
         hf_metric_sample(out, "holdfast_alerts_firing", "severity",
                          hf_alert_severity_name((enum hf_alert_severity)s), firing[s]);
+    job_alerts_print(alerts, clusters, out);
     hf_metric(out, "holdfast_alerts_dropped_total",
               "Number of built-in alerts dropped because the limit of active alerts was reached.",
               hf_alert_dropped(alerts->engine));

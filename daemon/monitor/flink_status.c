@@ -285,6 +285,23 @@ static uint64_t history_of(const char *text)
     return number < HF_OBSERVED_ENTRIES_MAX ? number : HF_OBSERVED_ENTRIES_MAX;
 }
 
+enum { UID_SIZE = 36 };
+
+/* The reference is a list of maps, in a syntax that depends on the Flink version. */
+static uint64_t owner_of(const char *reference)
+{
+    const char *uid = reference;
+
+    if (strstr(reference, "FlinkDeployment") == NULL)
+        return 0;
+    for (size_t size; *uid != '\0'; uid += size > 0 ? size : 1) {
+        size = strspn(uid, "0123456789abcdef-");
+        if (size == UID_SIZE)
+            break;
+    }
+    return hf_text_hash(HF_TEXT_HASH, uid, strnlen(uid, UID_SIZE));
+}
+
 bool hf_flink_rest_config_parse(struct hf_bytes body, struct hf_flink_rest_config *out)
 {
     json_auto_t *answer = json_parse(body);
@@ -294,6 +311,7 @@ bool hf_flink_rest_config_parse(struct hf_bytes body, struct hf_flink_rest_confi
     size_t i;
 
     out->history = HISTORY_DEFAULT;
+    out->owner = 0;
     json_array_foreach(answer, i, row)
     {
         const char *key = hf_json_text(row, "key");
@@ -304,6 +322,8 @@ bool hf_flink_rest_config_parse(struct hf_bytes body, struct hf_flink_rest_confi
             cache = value;
         else if (strcmp(key, "web.checkpoints.history") == 0)
             out->history = history_of(value);
+        else if (strcmp(key, "kubernetes.jobmanager.owner.reference") == 0)
+            out->owner = owner_of(value);
     }
     /* Without rest.cache.checkpoint-statistics.timeout, Flink uses the value of
      * web.refresh-interval. */

@@ -81,6 +81,7 @@ struct hf_flink_rest_config {
     uint64_t history;
     /* Greatest age of an answer about checkpoints: the JobManager caches it for this time. */
     uint64_t stale_ms;
+    uint64_t owner; /* a hash of the UID of the FlinkDeployment; 0: there is none */
 };
 bool hf_flink_rest_config_parse(struct hf_bytes body, struct hf_flink_rest_config *out);
 

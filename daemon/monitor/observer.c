@@ -20,6 +20,7 @@
 #include "daemon/common/internal_txn.h"
 #include "loop/clock.h"
 #include "rpc/json.h"
+#include "store/observed_runs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -146,6 +147,22 @@ static uint64_t limit_of(const struct hf_observer *o)
     return share < o->config->observe_history_cluster ? share : o->config->observe_history_cluster;
 }
 
+static struct hf_observer_job *job_find(const struct hf_observer_cluster *c, const char *id)
+{
+    for (size_t i = 0; i < c->job_count; i++) {
+        if (strcmp(c->jobs[i]->id, id) == 0)
+            return c->jobs[i];
+    }
+    return NULL;
+}
+
+static bool is_listed(const struct hf_run_edit *edit, const char *id)
+{
+    const struct hf_observer_job *job = job_find(edit->arg, id);
+
+    return job != NULL && job->missing_since == 0 && !hf_observed_state_is_final(job->state);
+}
+
 /* Merges a look into the store and drops what is over the limit, in one transaction. The job
  * takes over what the report shows of the record. */
 static void job_record(struct hf_observer_cluster *c, struct hf_observer_job *job,
@@ -166,6 +183,14 @@ static void job_record(struct hf_observer_cluster *c, struct hf_observer_job *jo
         hf_txn_release(&txn);
         return;
     }
+    struct hf_run_edit edit = {.ks = ks,
+                               .cluster_path = c->ref.path,
+                               .txn = &txn,
+                               .wall_ms = look->at_ms,
+                               .exists = is_listed,
+                               .arg = c};
+    if (txn.op_count > 0)
+        hf_observed_runs_merge(&edit, job->id, look, c->rest.owner, c->version);
     if (merged.missed > 0 || merged.maybe_missed > 0)
         hf_log_warn("observe.missed",
                     "namespace=%s cluster=%s job=%s missed=%" PRIu64 " maybe=%" PRIu64, c->ns,
@@ -195,15 +220,6 @@ static struct hf_observed_look look_of(const struct hf_observer_job *job, const 
 }
 
 /* ------------------------------------------------------------------------------- jobs */
-
-static struct hf_observer_job *job_find(const struct hf_observer_cluster *c, const char *id)
-{
-    for (size_t i = 0; i < c->job_count; i++) {
-        if (strcmp(c->jobs[i]->id, id) == 0)
-            return c->jobs[i];
-    }
-    return NULL;
-}
 
 /* NULL: no memory, or the cluster has too many jobs. A job whose end is recorded, perhaps by
  * an earlier leader, is not asked for again. */

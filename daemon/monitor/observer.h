@@ -49,11 +49,11 @@ bool hf_observer_lag(const struct hf_observer *o, const char *cluster_path, cons
 typedef bool (*hf_observer_skips)(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
                                   const char *job);
 /* Moves `ref` to the next observed cluster; an empty path begins. False: there is none. Raises
- * checkpoint-old for its jobs, except those for which `skips` returns true because the caller
- * checks them against the store. Call this within a round of that rule (hf_alerts_begin). All other
- * conditions are raised and cleared after each answer. */
-bool hf_observer_alert_old(const struct hf_observer *observer, struct hf_cluster_ref *ref,
-                           hf_observer_skips skips);
+ * checkpoint-failing and checkpoint-old for its jobs. The latter is omitted where `skips` returns
+ * true, because the caller checks the age against the store. Call this within a round of both rules
+ * (hf_alerts_begin). All other conditions are raised and cleared after each answer. */
+bool hf_observer_alert_checkpoints(const struct hf_observer *observer, struct hf_cluster_ref *ref,
+                                   hf_observer_skips skips);
 /* Appends Prometheus text. clusters: patterns as in hf_identity; jobs of other clusters get
  * no series. */
 void hf_observer_metrics(const struct hf_observer *observer, const char *clusters,

@@ -50,13 +50,24 @@ static void alert_age(const struct hf_observer *o, const struct hf_observer_clus
                       job->id_newest, age / 1000, job->config.interval_ms / 1000);
 }
 
+static void alert_failures(const struct hf_observer *o, const struct hf_observer_cluster *c,
+                           const struct hf_observer_job *job)
+{
+    const struct hf_alert_labels labels = {
+        .ns = c->ns, .cluster = c->name, .job = job->id, .job_name = name_of(job)};
+
+    if (job->failures_in_a_row >= o->config->alerts_checkpoint_failures)
+        hf_alerts_set(o->alerts, true, HF_ALERT_CHECKPOINT_FAILING, &labels, HF_ALERT_WARNING,
+                      "%" PRIu64 " consecutive checkpoints failed", job->failures_in_a_row);
+}
+
 /* When a cluster does not answer, its checkpoints get older here though it may make new ones.
- * So its jobs are left out: cluster-silent is raised for the cluster. Clusters that were
- * found through Holdfast are left out as well, since daemon/alert_sources.c judges them from
- * the store. A cluster on Holdfast may also be named in observe.clusters; then each of its
+ * So their age is not checked: cluster-silent is raised for the cluster. Neither is it in clusters
+ * that were found through Holdfast, since daemon/monitor/job_alerts.c judges them from the
+ * store. A cluster on Holdfast may also be named in observe.clusters; then each of its
  * jobs is judged by one of the two. */
-bool hf_observer_alert_old(const struct hf_observer *o, struct hf_cluster_ref *ref,
-                           hf_observer_skips skips)
+bool hf_observer_alert_checkpoints(const struct hf_observer *o, struct hf_cluster_ref *ref,
+                                   hf_observer_skips skips)
 {
     struct hf_keyspace ks = o->service->ops->confirmed(o->service, NULL);
     bool is;
@@ -66,20 +77,20 @@ bool hf_observer_alert_old(const struct hf_observer *o, struct hf_cluster_ref *r
         return false;
     const struct hf_observer_cluster *c = o->clusters[at + is];
     *ref = c->ref;
-    if (c->failures > 0 || strcmp(c->source, "holdfast") == 0)
-        return true;
+    bool checks_age = c->failures == 0 && strcmp(c->source, "holdfast") != 0;
     for (size_t k = 0; k < c->job_count; k++) {
         const struct hf_observer_job *job = c->jobs[k];
-        if (job->was_seen && !hf_observed_state_is_final(job->state) &&
-            !skips(ks, &c->ref, job->id))
+        if (!job->was_seen || hf_observed_state_is_final(job->state))
+            continue;
+        alert_failures(o, c, job);
+        if (checks_age && !skips(ks, &c->ref, job->id))
             alert_age(o, c, job);
     }
     return true;
 }
 
-/* Three of the conditions end with the job; job-failed stays until the job is started again
- * or forgotten. `enough` is bounded, since more restarts than are remembered could never be
- * counted. */
+/* The conditions end with the job. `enough` is bounded, since more restarts than are remembered
+ * could never be counted. */
 void hf_observer_alert_job(struct hf_observer_cluster *c, const struct hf_observer_job *job)
 {
     const struct hf_config *config = c->observer->config;
@@ -95,14 +106,9 @@ void hf_observer_alert_job(struct hf_observer_cluster *c, const struct hf_observ
     hf_alerts_set(alerts, runs && job->took_ms > config->alerts_checkpoint_duration,
                   HF_ALERT_CHECKPOINT_SLOW, &labels, HF_ALERT_WARNING,
                   "checkpoint %" PRIu64 " took %" PRIu64 " s", job->id_newest, job->took_ms / 1000);
-    hf_alerts_set(alerts, runs && job->failures_in_a_row >= config->alerts_checkpoint_failures,
-                  HF_ALERT_CHECKPOINT_FAILING, &labels, HF_ALERT_WARNING,
-                  "%" PRIu64 " consecutive checkpoints failed", job->failures_in_a_row);
     hf_alerts_set(alerts, runs && restarts >= enough, HF_ALERT_JOB_RESTARTING, &labels,
                   HF_ALERT_WARNING, "restarted %zu times within %" PRIu64 " s", restarts,
                   config->alerts_window / 1000);
-    hf_alerts_set(alerts, strcmp(job->state, "FAILED") == 0, HF_ALERT_JOB_FAILED, &labels,
-                  HF_ALERT_CRITICAL, "the job has failed and will not restart");
 }
 
 void hf_observer_alert_cluster(struct hf_observer_cluster *c)
@@ -116,8 +122,7 @@ void hf_observer_alert_cluster(struct hf_observer_cluster *c)
 void hf_observer_alert_no_more(struct hf_observer_cluster *c, const struct hf_observer_job *job)
 {
     static const enum hf_alert_rule rules[] = {HF_ALERT_CHECKPOINT_OLD, HF_ALERT_CHECKPOINT_SLOW,
-                                               HF_ALERT_CHECKPOINT_FAILING, HF_ALERT_JOB_RESTARTING,
-                                               HF_ALERT_JOB_FAILED};
+                                               HF_ALERT_JOB_RESTARTING};
     const struct hf_alert_labels labels = {
         .ns = c->ns, .cluster = c->name, .job = job != NULL ? job->id : NULL};
 

@@ -179,8 +179,8 @@ uint64_t hf_observer_overdue_ms(const struct hf_observer *o);
 /* How long the observer's transactions may wait for another record of the log. */
 uint64_t hf_observer_write_delay_ms(const struct hf_observer *o);
 
-/* Raises or clears what the job's last answer shows: checkpoint-slow, checkpoint-failing,
- * job-restarting, job-failed. Call this after every such answer. */
+/* Raises or clears what the job's last answer shows: checkpoint-slow and job-restarting.
+ * Call this after every such answer. */
 void hf_observer_alert_job(struct hf_observer_cluster *cluster, const struct hf_observer_job *job);
 /* Raises cluster-silent while the cluster does not answer, and clears it when it does. Call this
  * after each list of its jobs, also one that failed. */

@@ -12,6 +12,7 @@ struct answer {
     struct hf_slices slices;
     struct hf_question *question;
     struct hf_job_walk walk;
+    struct hf_walk runs; /* follows the jobs */
 };
 
 static bool job_wire(struct hf_wire *w, struct hf_survey_known_job *job)
@@ -24,6 +25,7 @@ static bool job_wire(struct hf_wire *w, struct hf_survey_known_job *job)
     hf_wire_borrowed(w, &job->job);
     hf_wire_borrowed(w, &job->cluster);
     hf_wire_borrowed(w, &job->name);
+    HF_WIRE(w, job->is_name_only);
     HF_WIRE(w, job->has_ended);
     HF_WIRE(w, job->state);
     return hf_wire_is_good(w);
@@ -46,6 +48,25 @@ static void job_write(struct hf_wire *w, const struct hf_job_walk *walk)
     job_wire(w, &job);
 }
 
+/* False: there are no more ended runs. */
+static bool run_write(struct hf_wire *w, struct hf_walk *runs)
+{
+    struct hf_cluster_ref ref;
+    struct hf_job_run run;
+    char name[HF_JOB_NAME_SIZE];
+
+    if (!hf_walk_step(runs))
+        return false;
+    if (hf_runs_decode(&runs->entry, &ref, &run) && run.name.size > 0 &&
+        hf_bytes_text(run.name, name, sizeof name)) {
+        const struct hf_cluster_label cluster = hf_cluster_label(ref.path);
+        job_wire(w,
+                 &(struct hf_survey_known_job){
+                     .job = run.job, .cluster = cluster.text, .name = name, .is_name_only = true});
+    }
+    return true;
+}
+
 static bool answer_step(struct hf_slices *slices)
 {
     struct answer *a = HF_CONTAINER_OF(slices, struct answer, slices);
@@ -54,7 +75,7 @@ static bool answer_step(struct hf_slices *slices)
 
     if (step == HF_JOB_FOUND)
         job_write(&a->question->reply, &a->walk);
-    if (step != HF_JOBS_ENDED)
+    if (step != HF_JOBS_ENDED || (leads && run_write(&a->question->reply, &a->runs)))
         return true;
     job_wire(&a->question->reply, NULL);
     if (!leads)
@@ -78,6 +99,7 @@ void hf_known_jobs_answer(uv_loop_t *loop, struct hf_service *service, struct hf
     a->walk = (struct hf_job_walk){.service = service,
                                    .ks = hf_keyspace_ref(service->ops->confirmed(service, NULL)),
                                    .clusters = "*"};
+    hf_runs_walk(&a->runs, a->walk.ks, true, "");
     hf_slices_start(&a->slices, loop);
 }
 

@@ -90,12 +90,34 @@ groups:
           summary: "A replaced JobManager keeps sending writes to {{ $labels.job }}"
           description: "All its writes are rejected. `holdfast leaders` shows the current leader. Stop the previous leader."
       - alert: HoldfastJobWithoutLeader
-        expr: max by (job) (holdfast_jobs_by_state{state="no leader"}) > 0
+        # A job in per-job mode has the state "no graph", so only the built-in alert shows it.
+        expr: >
+          max by (job) (holdfast_jobs_by_state{state="no leader"}) > 0
+          or max by (job) (sum by (job, instance) (holdfast_job_alert{rule="cluster-without-leader"})) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} unfinished Flink jobs of {{ $labels.job }} have no leading JobManager"
-          description: "These jobs do not run. `holdfast jobs -A -l 'state=no leader'` lists them."
+          description: "These jobs do not run. `holdfast jobs -A -l health=critical` lists them."
+      - alert: HoldfastJobFailed
+        # The window bridges a change of the leading replica.
+        expr: max by (job, flink_namespace, flink_cluster, flink_job) (max_over_time(holdfast_job_alert{rule="job-failed"}[2m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Job {{ $labels.flink_job }} of {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }} has failed and will not restart"
+          description: "`holdfast jobs {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }}` shows the cause."
+      - alert: HoldfastJobStartedEmpty
+        expr: max by (job, flink_namespace, flink_cluster, flink_job) (max_over_time(holdfast_job_alert{rule="job-started-empty"}[2m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Job {{ $labels.flink_job }} of {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }} has started without the state of its previous run"
+          description: "`holdfast alerts list` shows the path of that state."
+      - alert: HoldfastCheckpointsFailing
+        expr: max by (job, flink_namespace, flink_cluster, flink_job) (max_over_time(holdfast_job_alert{rule="checkpoint-failing"}[2m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The checkpoints of job {{ $labels.flink_job }} of {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }} do not complete"
+          description: "The JobManager's log has the cause."
       - alert: HoldfastProbesUnreachable
         expr: sum by (job) (holdfast_jobmanager_probes{state="unreachable"}) > 0
         for: 10m

@@ -285,6 +285,12 @@ static void take_known(struct hf_surveying *s, const struct hf_survey_known_job 
     for (; i < s->job_count && strcmp(s->jobs[i]->is.job, known->job) == 0; i++) {
         struct hf_survey_directory *d = &s->jobs[i]->is;
         bool is_unique = !s->jobs[i]->has_namesake || s->jobs[i]->partner != NULL;
+        if (known->is_name_only) {
+            if (d->name[0] == '\0' &&
+                (d->cluster[0] == '\0' ? is_unique : strcmp(d->cluster, known->cluster) == 0))
+                d->name = hf_text_or(hf_surveying_text(s, known->name), "");
+            continue;
+        }
         if (d->state == HF_SURVEY_ENDED && !known->has_ended)
             d->state = is_unique ? known->state : HF_SURVEY_UNKNOWN;
         if (d->cluster[0] == '\0' && is_unique)

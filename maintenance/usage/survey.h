@@ -166,6 +166,8 @@ struct hf_survey_known_job {
     const char *job;
     const char *cluster;
     const char *name;
+    /* It comes from the record of a run, and only names a directory that has no other name. */
+    bool is_name_only;
     bool has_ended;
     /* Of a job that has not ended. */
     enum hf_survey_state state;

@@ -21,7 +21,7 @@ const char *hf_job_status_name(enum hf_job_status status)
 
 const char *hf_job_source_name(enum hf_job_source source)
 {
-    static const char *const names[HF_JOB_SOURCES] = {"holdfast", "zookeeper", "observed"};
+    static const char *const names[HF_JOB_SOURCES] = {"holdfast", "zookeeper", "observed", "none"};
 
     return names[source];
 }
@@ -34,7 +34,19 @@ const char *hf_job_health_name(enum hf_job_health health)
     return names[health];
 }
 
+const char *hf_job_result_name(enum hf_run_status status)
+{
+    static const char *const names[] = {NULL, "finished", "canceled", "failed", "unknown"};
+
+    return names[status];
+}
+
 /* ---------------------------------------------------------------------------- clusters */
+
+static uint64_t wall_ms(const struct hf_job_cluster *c)
+{
+    return c->service->ops->wall_ms(c->service);
+}
 
 void hf_job_cluster_init(struct hf_job_cluster *out, struct hf_service *service,
                          struct hf_keyspace ks, enum hf_job_source source,
@@ -55,7 +67,9 @@ void hf_job_cluster_init(struct hf_job_cluster *out, struct hf_service *service,
     } else if (source == HF_SOURCE_ZOOKEEPER) {
         out->is_led =
             hf_zookeeper_leader(ks, service->config, out->name, out->holder, sizeof out->holder);
-    } else {
+        out->is_stopped = !out->is_led && hf_runs_have_operator(ks, ref->path) &&
+                          hf_flapping_has_ended_in_order(ks, ref->path);
+    } else if (source == HF_SOURCE_OBSERVED) {
         json_auto_t *live = service->ops->observed(service, ref->path);
         out->is_led = json_is_true(json_object_get(live, "answers"));
     }
@@ -132,7 +146,10 @@ bool hf_job_cluster_next(const struct hf_job_cluster *c, char id[HF_JOB_ID_SIZE]
     char prefix[HF_KEY_SIZE_MAX + 1];
     char best[HF_JOB_ID_SIZE] = "";
 
-    for (size_t i = 0; c->source == HF_SOURCE_PLUGIN && i < HF_COUNT_OF(plugin_parts); i++) {
+    if (c->source == HF_SOURCE_RUN)
+        return hf_runs_notice_next(c->ks, c->ref.path, HF_NOTICE_FAILED, wall_ms(c), id);
+    for (size_t i = 0;
+         c->source == HF_SOURCE_PLUGIN && i < HF_COUNT_OF(plugin_parts) - c->skips_results; i++) {
         snprintf(prefix, sizeof prefix, "%s%s", c->ref.path, plugin_parts[i]);
         id_find(c->ks, prefix, id, best);
     }
@@ -152,6 +169,8 @@ bool hf_job_cluster_has(const struct hf_job_cluster *c, const char *id)
 
     if (!hf_job_id_is_valid(id))
         return false;
+    if (c->source == HF_SOURCE_RUN)
+        return hf_runs_notice_is(c->ks, c->ref.path, id, HF_NOTICE_FAILED, wall_ms(c));
     /* The text just before `id` in the order of keys. */
     memcpy(found, id, sizeof found);
     found[sizeof found - 2]--;
@@ -199,6 +218,8 @@ enum hf_job_status hf_job_status_get(const struct hf_job_cluster *c, const char 
 {
     if (c->source == HF_SOURCE_OBSERVED)
         return observed_status(c, id);
+    if (c->source == HF_SOURCE_RUN)
+        return HF_STATUS_FAILED;
     switch (c->source == HF_SOURCE_PLUGIN ? hf_job_state_get(c->ks, &c->ref, id)
                                           : znode_state(c, id)) {
     case HF_JOB_RUNNING:
@@ -215,6 +236,33 @@ enum hf_job_status hf_job_status_get(const struct hf_job_cluster *c, const char 
         break;
     }
     return HF_STATUS_NO_GRAPH;
+}
+
+bool hf_job_lacks_leader(const struct hf_job_cluster *c, const char *id, enum hf_job_status status)
+{
+    struct hf_checkpoint_info newest;
+
+    if (status == HF_STATUS_NO_LEADER || status == HF_STATUS_STOPPED)
+        return true;
+    if (c->is_led || status != HF_STATUS_NO_GRAPH)
+        return !c->is_led && status == HF_STATUS_QUARANTINED;
+    return c->source == HF_SOURCE_PLUGIN
+               ? hf_checkpoints_of(c->ks, c->ref.path, id, true, &newest) > 0
+               : has_znode(c, id, HF_FLINK_CHECKPOINTS);
+}
+
+/* Stock Flink writes its counter for each checkpoint. The newest one may still be in progress. */
+uint64_t hf_job_failed_checkpoints(const struct hf_job_cluster *c, const char *id)
+{
+    struct hf_job_run run;
+
+    if (!hf_runs_newest(c->ks, c->ref.path, id, &run) || run.status != HF_RUN_OPEN ||
+        run.flags.is_not_periodic)
+        return 0;
+    if (c->source != HF_SOURCE_ZOOKEEPER || run.attempts_from == 0)
+        return run.attempts;
+    uint64_t writes = hf_zookeeper_counter_writes(c->ks, c->service->config, c->name, id);
+    return writes > run.attempts_from ? writes - run.attempts_from - 1 : 0;
 }
 
 /* ---------------------------------------------------------------------------- health */
@@ -240,7 +288,15 @@ static const char *quarantine_cause(const struct hf_job_view *view)
 
 static void health_of_status(struct hf_job_view *view)
 {
-    switch (view->status) {
+    const struct hf_job_cluster *c = view->cluster;
+    enum hf_job_status status = view->status;
+
+    if (view->result == HF_RUN_FAILED &&
+        hf_runs_notice_is(c->ks, c->ref.path, view->id, HF_NOTICE_FAILED, wall_ms(c)))
+        status = HF_STATUS_FAILED;
+    else if (status == HF_STATUS_NO_GRAPH && hf_job_lacks_leader(c, view->id, status))
+        status = c->is_stopped ? HF_STATUS_STOPPED : HF_STATUS_NO_LEADER;
+    switch (status) {
     case HF_STATUS_NO_LEADER:
         health_note(view, HF_HEALTH_CRITICAL, "No JobManager leads the cluster");
         break;
@@ -312,6 +368,7 @@ bool hf_job_name_get(struct hf_service *service, struct hf_keyspace ks, const ch
     struct hf_cluster_ref ref;
     struct hf_payload_info graph;
     struct hf_observed_job observed;
+    struct hf_job_run run;
     const char *name = "";
 
     snprintf(ref.path, sizeof ref.path, "%s", cluster_path);
@@ -321,14 +378,23 @@ bool hf_job_name_get(struct hf_service *service, struct hf_keyspace ks, const ch
     if ((name == NULL || name[0] == '\0') && hf_observed_job_get(ks, &ref, id, &observed))
         name = observed.name;
     hf_text_copy(out, HF_JOB_NAME_SIZE, name != NULL ? name : "");
+    if (out[0] == '\0' && hf_runs_newest(ks, cluster_path, id, &run) && run.name.size > 0)
+        return hf_bytes_text(run.name, out, HF_JOB_NAME_SIZE);
     return name != NULL;
 }
 
 void hf_job_view_init(struct hf_job_view *out, const struct hf_job_cluster *c, const char *id)
 {
     const struct hf_service_ops *ops = c->service->ops;
+    struct hf_job_run run;
 
     *out = (struct hf_job_view){.cluster = c, .status = hf_job_status_get(c, id)};
+    if ((out->status == HF_STATUS_ENDING || out->status == HF_STATUS_ENDED ||
+         out->status == HF_STATUS_FAILED) &&
+        hf_runs_newest(c->ks, c->ref.path, id, &run)) {
+        out->result = run.status;
+        out->cause = run.cause;
+    }
     hf_text_copy(out->id, sizeof out->id, id);
     out->is_name_unread = !hf_job_name_get(c->service, c->ks, c->ref.path, id, out->name);
     if (ops->recovery != NULL)
@@ -387,7 +453,7 @@ static json_t *checkpoints_json(const struct hf_job_cluster *c, const char *id,
 {
     struct hf_observed_job job;
 
-    if (c->source != HF_SOURCE_OBSERVED) {
+    if (c->source == HF_SOURCE_PLUGIN || c->source == HF_SOURCE_ZOOKEEPER) {
         uint64_t count =
             c->source == HF_SOURCE_PLUGIN
                 ? hf_checkpoints_of(c->ks, c->ref.path, id, true, out_newest)
@@ -423,6 +489,10 @@ json_t *hf_job_view_json(const struct hf_job_view *view)
         number_or_null(newest.completed_ms), "next_id",
         number_or_null(is_stored ? hf_counter_get(c->ks, &c->ref, view->id) : 0), "discards",
         is_stored ? discards_json(c, view->id, &in_use) : json_null());
+    json_object_set_new(
+        job, "result",
+        view->result != HF_RUN_OPEN ? json_string(hf_job_result_name(view->result)) : json_null());
+    json_object_set_new(job, "cause", hf_json_bytes(view->cause));
     if (in_use > 0)
         json_object_set_new(job, "discards_in_use", json_integer(in_use));
     if (view->is_name_unread)

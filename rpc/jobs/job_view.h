@@ -4,9 +4,16 @@
 #define HF_RPC_JOBS_JOB_VIEW_H
 
 #include "rpc/service.h"
+#include "store/runs.h"
 
 /* How the daemon knows a job. Lists have the jobs in this order. */
-enum hf_job_source { HF_SOURCE_PLUGIN, HF_SOURCE_ZOOKEEPER, HF_SOURCE_OBSERVED, HF_JOB_SOURCES };
+enum hf_job_source {
+    HF_SOURCE_PLUGIN,
+    HF_SOURCE_ZOOKEEPER,
+    HF_SOURCE_OBSERVED,
+    HF_SOURCE_RUN, /* it has failed recently, and Flink has deleted its HA metadata */
+    HF_JOB_SOURCES
+};
 
 /* For display only. Deletions depend on the stored state (hf_job_state_get), in which a job without
  * a leader has not ended. Released clients delete files of a job whose state is "ended". */
@@ -38,6 +45,8 @@ enum hf_job_health {
 const char *hf_job_source_name(enum hf_job_source source);
 const char *hf_job_status_name(enum hf_job_status status);
 const char *hf_job_health_name(enum hf_job_health health);
+/* "finished", "canceled", "failed" or "unknown". NULL for HF_RUN_OPEN. */
+const char *hf_job_result_name(enum hf_run_status status);
 
 /* What the jobs of one cluster share. Borrows the keyspace. */
 struct hf_job_cluster {
@@ -52,6 +61,8 @@ struct hf_job_cluster {
     /* The operator runs the cluster, and its last leader has shut down as in a suspension. */
     bool is_stopped;
     char holder[256]; /* the leader; "": none or unknown */
+    /* The caller may set this to omit the jobs that have nothing but a result. */
+    bool skips_results;
 };
 /* `ref` may be that of a quarantine, whose jobs have no leader. */
 void hf_job_cluster_init(struct hf_job_cluster *out, struct hf_service *service,
@@ -62,6 +73,13 @@ bool hf_job_cluster_next(const struct hf_job_cluster *cluster, char id[HF_JOB_ID
 bool hf_job_cluster_has(const struct hf_job_cluster *cluster, const char *id);
 
 enum hf_job_status hf_job_status_get(const struct hf_job_cluster *cluster, const char *id);
+/* Whether the job is unfinished and no JobManager leads its cluster. A job in per-job mode has
+ * checkpoints but no graph. */
+bool hf_job_lacks_leader(const struct hf_job_cluster *cluster, const char *id,
+                         enum hf_job_status status);
+/* The checkpoints that a running job is known to have triggered in vain since its last completed
+ * one. Savepoints count too. 0 for an observed job. */
+uint64_t hf_job_failed_checkpoints(const struct hf_job_cluster *cluster, const char *id);
 
 struct hf_job_view {
     const struct hf_job_cluster *cluster;
@@ -72,6 +90,9 @@ struct hf_job_view {
     enum hf_job_health health;
     const char *health_reason; /* "" for a healthy or inactive job; lives as long as the view */
     json_t *recovery;          /* may be NULL */
+    /* How the job has ended. HF_RUN_OPEN: it has not, or there is no record. */
+    enum hf_run_status result;
+    struct hf_bytes cause; /* borrowed from the keyspace */
 };
 void hf_job_view_init(struct hf_job_view *out, const struct hf_job_cluster *cluster,
                       const char *id);

@@ -52,6 +52,8 @@ static bool cluster_next(struct hf_job_walk *walk)
     walk->has_range = true;
     if (walk->source == HF_SOURCE_ZOOKEEPER)
         return zookeeper_next(walk);
+    if (walk->source == HF_SOURCE_RUN)
+        return walk->includes_failed && hf_runs_notice_cluster_next(walk->ks, &walk->ref);
     return hf_cluster_range_next(
         &walk->range, walk->source == HF_SOURCE_PLUGIN ? hf_cluster_next : hf_observed_next,
         walk->ks, &walk->ref);
@@ -67,34 +69,40 @@ static bool job_next(struct hf_job_walk *walk)
     return true;
 }
 
-/* Whether an observed job also has HA metadata here, and was therefore listed before. */
+/* Whether the job has no HA metadata in its source, and an earlier source has listed it. */
 static bool is_repeated(const struct hf_job_walk *walk)
 {
-    if (walk->source != HF_SOURCE_OBSERVED)
+    if (walk->source < HF_SOURCE_OBSERVED)
         return false;
     struct hf_job_cluster other = walk->cluster;
-    other.source = HF_SOURCE_PLUGIN;
-    if (hf_job_cluster_has(&other, walk->id))
-        return true;
-    other.source = HF_SOURCE_ZOOKEEPER;
-    return strcmp(other.ns, "default") == 0 && hf_job_cluster_has(&other, walk->id);
+    for (other.source = HF_SOURCE_PLUGIN; other.source < walk->source; other.source++) {
+        if ((other.source != HF_SOURCE_ZOOKEEPER || strcmp(other.ns, "default") == 0) &&
+            hf_job_cluster_has(&other, walk->id))
+            return true;
+    }
+    return false;
 }
 
-enum hf_job_step hf_job_walk_step(struct hf_job_walk *walk)
+enum hf_job_step hf_job_walk_cluster_step(struct hf_job_walk *walk)
 {
-    if (walk->source == HF_JOB_SOURCES)
-        return HF_JOBS_ENDED;
-    if (walk->is_in_cluster && job_next(walk))
-        return is_repeated(walk) ? HF_JOB_NOT_YET : HF_JOB_FOUND;
     walk->id[0] = '\0';
     walk->is_in_cluster = false;
+    if (walk->source == HF_JOB_SOURCES)
+        return HF_JOBS_ENDED;
     if (cluster_next(walk)) {
         cluster_enter(walk);
     } else {
         walk->source++;
         walk->ref.path[0] = '\0';
     }
-    return HF_JOB_NOT_YET;
+    return walk->is_in_cluster ? HF_JOB_FOUND : HF_JOB_NOT_YET;
+}
+
+enum hf_job_step hf_job_walk_step(struct hf_job_walk *walk)
+{
+    if (walk->is_in_cluster && job_next(walk))
+        return is_repeated(walk) ? HF_JOB_NOT_YET : HF_JOB_FOUND;
+    return hf_job_walk_cluster_step(walk) == HF_JOBS_ENDED ? HF_JOBS_ENDED : HF_JOB_NOT_YET;
 }
 
 /* "<source><job><namespace> <cluster>", with the names as they are encoded in the path. A query

@@ -43,6 +43,19 @@ bool hf_zookeeper_job_has(struct hf_keyspace ks, const struct hf_config *config,
     return path.size > 0 && (kind != HF_FLINK_JOB_ADDRESS || node.data.size > 0);
 }
 
+uint64_t hf_zookeeper_counter_writes(struct hf_keyspace ks, const struct hf_config *config,
+                                     const char *cluster, const char *job)
+{
+    char base[HF_ZNODE_PATH_MAX + 1];
+    struct hf_znode_node node;
+    struct hf_flink_path of;
+
+    return hf_flink_path_init(&of, config->orphans_zookeeper_root, cluster, job, base) &&
+                   hf_flink_node_get(ks, &of, HF_FLINK_COUNTER, &node)
+               ? node.puts
+               : 0;
+}
+
 bool hf_zookeeper_leader(struct hf_keyspace ks, const struct hf_config *config, const char *cluster,
                          char *out, size_t size)
 {

@@ -15,6 +15,10 @@ bool hf_zookeeper_jobs_prefix(const struct hf_config *config, const char *cluste
 bool hf_zookeeper_job_has(struct hf_keyspace ks, const struct hf_config *config,
                           const char *cluster, const char *job, enum hf_flink_znode kind);
 
+/* How often the job's checkpoint counter has been written, including its creation. */
+uint64_t hf_zookeeper_counter_writes(struct hf_keyspace ks, const struct hf_config *config,
+                                     const char *cluster, const char *job);
+
 /* Whether a JobManager leads. `out` receives its REST address, or "". */
 bool hf_zookeeper_leader(struct hf_keyspace ks, const struct hf_config *config, const char *cluster,
                          char *out, size_t size);

@@ -42,7 +42,6 @@ static json_t *time_since(uint64_t from_ms, const struct hf_event *event)
     return json_integer(event->time_ms > from_ms ? (json_int_t)(event->time_ms - from_ms) : 0);
 }
 
-/* Names are not stored, so a job that has been cleaned up has none. */
 static json_t *job_name(struct hf_call *call, struct hf_bytes job)
 {
     char id[HF_JOB_ID_SIZE];

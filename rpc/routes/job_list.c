@@ -56,15 +56,30 @@ struct cluster_jobs {
     struct hf_job_cluster cluster;
     char id[HF_JOB_ID_SIZE];
     int rank;
+    bool includes_failed;
 };
+
+/* Follows the ranks. */
+static bool failed_step(struct hf_sliced_call *sliced)
+{
+    struct cluster_jobs *c = HF_CONTAINER_OF(sliced, struct cluster_jobs, sliced);
+    struct hf_job_cluster failed = c->cluster;
+
+    failed.source = HF_SOURCE_RUN;
+    if (!c->includes_failed || !hf_job_cluster_next(&failed, c->id))
+        return false;
+    if (!hf_job_cluster_has(&c->cluster, c->id))
+        hf_sliced_item(sliced, job_json(&failed, c->id));
+    return true;
+}
 
 static bool cluster_jobs_step(struct hf_sliced_call *sliced)
 {
     struct cluster_jobs *c = HF_CONTAINER_OF(sliced, struct cluster_jobs, sliced);
 
     if (!hf_job_cluster_next(&c->cluster, c->id))
-        return ++c->rank < RANKS;
-    if (job_rank(&c->cluster, c->id) == c->rank)
+        sliced->step = ++c->rank < RANKS ? cluster_jobs_step : failed_step;
+    else if (job_rank(&c->cluster, c->id) == c->rank)
         hf_sliced_item(sliced, job_json(&c->cluster, c->id));
     return true;
 }
@@ -76,6 +91,7 @@ void hf_handler_jobs(struct hf_call *call)
     if (c == NULL)
         return;
     hf_job_cluster_init(&c->cluster, call->service, c->sliced.ks, HF_SOURCE_PLUGIN, &call->ref);
+    c->includes_failed = hf_call_query_true(call, "failed");
     hf_sliced_list(&c->sliced, "jobs");
     hf_sliced_run(&c->sliced);
 }
@@ -133,7 +149,8 @@ void hf_handler_all_jobs(struct hf_call *call)
                                    .clusters = call->who.clusters,
                                    .ns = p->ns,
                                    .name = p->cluster,
-                                   .job = p->id};
+                                   .job = p->id,
+                                   .includes_failed = hf_call_query_true(call, "failed")};
     if (!hf_call_query(call, "after", p->marker, sizeof p->marker))
         p->marker[0] = '\0';
     if (p->marker[0] != '\0' && !hf_job_walk_resume(&p->walk, p->marker)) {

@@ -309,7 +309,8 @@ void hf_handler_job_summary(struct hf_call *call)
     s->walk = (struct hf_job_walk){.service = call->service,
                                    .ks = s->sliced.ks,
                                    .clusters = call->who.clusters,
-                                   .ns = s->query.ns};
+                                   .ns = s->query.ns,
+                                   .includes_failed = true};
     s->rows.precedes = row_precedes;
     s->sliced.release = rows_release;
     hf_sliced_run(&s->sliced);

@@ -9,6 +9,7 @@
 
 #include "base/memory.h"
 #include "rpc/guard.h"
+#include "rpc/routes/run_facts.h"
 #include "rpc/rpc_state.h"
 #include "rpc/sliced_call.h"
 #include "store/borrowed_files.h"
@@ -105,23 +106,29 @@ static bool text_is(const json_t *object, const char *key, const char *text)
     return value != NULL && strcmp(value, text) == 0;
 }
 
-/* Flink's CheckpointProperties, as far as retention depends on them. The whole object is stored
- * as well, and given back as it was. */
-static void commit_properties(const json_t *properties, struct hf_checkpoint_info *out)
+static bool is_discarded_on(const json_t *properties, const char *event)
 {
     size_t i;
     json_t *when;
 
+    json_array_foreach(json_object_get(properties, "discard_on"), i, when)
+    {
+        const char *text = json_string_value(when);
+        if (text != NULL && strcmp(text, event) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Flink's CheckpointProperties, as far as retention depends on them. The whole object is stored
+ * as well, and given back as it was. */
+static void commit_properties(const json_t *properties, struct hf_checkpoint_info *out)
+{
     out->is_savepoint = !text_is(properties, "type", "CHECKPOINT");
     const char *after = json_string_value(json_object_get(properties, "post_action"));
     /* Stop-with-savepoint. CheckpointSubsumeHelper treats it differently from other savepoints. */
     out->is_synchronous = out->is_savepoint && after != NULL && strcmp(after, "NONE") != 0;
-    json_array_foreach(json_object_get(properties, "discard_on"), i, when)
-    {
-        const char *text = json_string_value(when);
-        if (text != NULL && strcmp(text, "subsumed") == 0)
-            out->discard_on_subsume = true;
-    }
+    out->discard_on_subsume = is_discarded_on(properties, "subsumed");
 }
 
 static struct hf_bytes bytes_of(const char *text)
@@ -183,6 +190,18 @@ static bool commit_may_use(struct hf_call *call, const char *uri)
     return hf_guard_folder(call, uri);
 }
 
+static void commit_record(struct hf_call *call, const struct hf_checkpoint_info *checkpoint,
+                          const json_t *properties)
+{
+    struct hf_run_facts facts;
+    json_auto_t *header = hf_run_facts_read(call, call->params[2], &facts);
+
+    hf_catalog_commit_events(hf_call_edit(call), facts.job, checkpoint, facts.wall_ms);
+    hf_catalog_runs_committed(hf_call_edit(call), &facts, checkpoint,
+                              !is_discarded_on(properties, "canceled"),
+                              !is_discarded_on(properties, "failed"));
+}
+
 /* A completed checkpoint: one request and one transaction for the new entry, retention, finished
  * discards and the reservation of ids. */
 void hf_handler_checkpoint_commit(struct hf_call *call)
@@ -232,8 +251,7 @@ void hf_handler_checkpoint_commit(struct hf_call *call)
                                           .is_savepoint = commit.checkpoint.is_savepoint};
         status = hf_catalog_commit(hf_call_edit(call), call->params[2], &commit, result);
         if (status == HF_OK && call->txn.op_count > 0)
-            hf_catalog_commit_events(hf_call_edit(call), call->params[2], &commit.checkpoint,
-                                     call->service->ops->wall_ms(call->service));
+            commit_record(call, &commit.checkpoint, t.properties);
         answer = commit_answer(result);
     }
     /* The status is still HF_NO_MEMORY if there was none for the result or the properties. */
@@ -435,6 +453,11 @@ void hf_handler_counter_reserve(struct hf_call *call)
         return;
     enum hf_status status = hf_catalog_counter_reserve(hf_call_edit(call), call->params[2],
                                                        (uint64_t)count, &from, &to);
+    if (status == HF_OK) {
+        struct hf_run_facts facts;
+        json_auto_t *header = hf_run_facts_read(call, call->params[2], &facts);
+        hf_catalog_runs_reserved(hf_call_edit(call), &facts, from, (uint64_t)count);
+    }
     hf_call_commit(call, status,
                    json_pack("{s:I, s:I}", "from", (json_int_t)from, "to", (json_int_t)to));
 }
@@ -481,6 +504,12 @@ void hf_handler_result_put(struct hf_call *call)
     if (text != NULL)
         status = hf_catalog_result_put(hf_call_edit(call), call->kind, call->params[2],
                                        HF_BYTES_OF_STRING(text));
+    if (status == HF_OK && call->txn.op_count > 0 && strcmp(call->kind, "results") == 0) {
+        char cause[HF_RUNS_TEXT_MAX + 1];
+        struct hf_run_facts facts;
+        json_auto_t *header = hf_run_facts_read(call, call->params[2], &facts);
+        hf_catalog_runs_ended(hf_call_edit(call), &facts, hf_run_result_read(result, cause), cause);
+    }
     hf_call_commit(call, status, json_object());
 }
 
@@ -555,6 +584,9 @@ void hf_handler_job_clean(struct hf_call *call)
     enum hf_status status =
         hf_catalog_job_clean(hf_call_edit(call), call->params[2], hf_call_query_true(call, "trash"),
                              trash, call->service->ops->wall_ms(call->service), &removed, &trashed);
+    if (status == HF_OK)
+        hf_catalog_runs_cleaned(hf_call_edit(call), call->params[2],
+                                call->service->ops->wall_ms(call->service));
     hf_call_commit(call, status,
                    json_pack("{s:b, s:s?}", "removed", removed, "trash", trashed ? trash : NULL));
 }

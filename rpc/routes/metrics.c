@@ -71,7 +71,8 @@ void hf_handler_metrics(struct hf_call *call)
     s->cursor = (struct hf_metrics_cursor){.ks = ks, .clusters = clusters};
     s->checkpoints = (struct hf_job_metrics){
         .ks = ks, .clusters = clusters, .series_max = service->config->metrics_jobs};
-    s->walk = (struct hf_job_walk){.service = service, .ks = ks, .clusters = clusters};
+    s->walk = (struct hf_job_walk){
+        .service = service, .ks = ks, .clusters = clusters, .includes_failed = true};
     s->sliced.content_type = "text/plain; version=0.0.4; charset=utf-8";
     s->sliced.release = scrape_release;
     hf_sliced_run(&s->sliced);

@@ -7,6 +7,7 @@
 
 #include "rpc/routes/cluster_list.h"
 #include "store/observed.h"
+#include "store/runs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -193,7 +194,9 @@ void hf_handler_observed_forget(struct hf_call *call)
     struct hf_observed_cluster cluster;
     bool known = hf_observed_cluster_get(hf_call_pending(call), &call->ref, &cluster);
 
-    if (known)
+    if (known) {
         hf_observed_forget(&call->ref, &call->txn);
+        hf_runs_notices_delete(hf_call_pending(call), call->ref.path, "", &call->txn);
+    }
     hf_call_commit(call, hf_txn_status(&call->txn), json_pack("{s:b}", "removed", known));
 }

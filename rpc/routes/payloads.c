@@ -16,6 +16,7 @@
 #include "rpc/routes/handlers.h"
 
 #include "base/memory.h"
+#include "rpc/routes/run_facts.h"
 #include "store/trash_payloads.h"
 
 #include <inttypes.h>
@@ -191,10 +192,15 @@ static void upload_committed(struct hf_blob_req *req, enum hf_status status)
                        "the payload could not be stored: %s", req->error.text);
         return;
     }
-    hf_call_commit(call,
-                   hf_catalog_payload_put(hf_call_edit(call), call->kind, call->params[2],
-                                          t->condition, t->revision, &t->payload),
-                   NULL);
+    hf_json_begin();
+    status = hf_catalog_payload_put(hf_call_edit(call), call->kind, call->params[2], t->condition,
+                                    t->revision, &t->payload);
+    if (status == HF_OK && call->txn.op_count > 0 && strcmp(call->kind, "graphs") == 0) {
+        struct hf_run_facts facts;
+        json_auto_t *header = hf_run_facts_read(call, call->params[2], &facts);
+        hf_catalog_runs_graph(hf_call_edit(call), &facts);
+    }
+    hf_call_commit(call, status, NULL);
 }
 
 /* A piece is in the store: goes on with what has arrived meanwhile. */

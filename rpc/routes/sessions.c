@@ -16,6 +16,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "rpc/guard.h"
+#include "rpc/routes/run_facts.h"
 #include "rpc/streams.h"
 #include "rpc/liveness.h"
 #include "rpc/rpc_state.h"
@@ -418,9 +419,13 @@ void hf_handler_leader_put(struct hf_call *call)
         return;
     }
     enum hf_status status = hf_catalog_publish(hf_call_edit(call), call->params[2], &address);
-    if (status == HF_OK)
-        hf_catalog_publish_events(hf_call_edit(call), call->params[2],
-                                  call->service->ops->wall_ms(call->service));
+    const char *job = hf_component_job(call->params[2]);
+    if (status == HF_OK && job != NULL && call->txn.op_count > 0) {
+        struct hf_run_facts facts;
+        json_auto_t *header = hf_run_facts_read(call, job, &facts);
+        hf_catalog_publish_events(hf_call_edit(call), job, facts.wall_ms);
+        hf_catalog_runs_started(hf_call_edit(call), &facts);
+    }
     call->then = address_written;
     hf_call_commit(call, status, json_object());
 }

@@ -135,6 +135,30 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="HoldfastJobWithoutLeader", alertstate="firing"}) or vector(0)', eval_time: 11m, exp_samples: [{labels: '{}', value: 0}]}
       - {expr: 'count(ALERTS{alertname="HoldfastJobWithoutLeader", alertstate="firing"}) or vector(0)', eval_time: 15m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: HoldfastJobFailed
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_job_alert{job="holdfast", instance="a", rule="job-failed", flink_namespace="n", flink_cluster="c", flink_job="j"}', values: '_x5 1x4 stale'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="HoldfastJobFailed", alertstate="firing"}) or vector(0)', eval_time: 4m, exp_samples: [{labels: '{}', value: 0}]}
+      - {expr: 'count(ALERTS{alertname="HoldfastJobFailed", alertstate="firing"}) or vector(0)', eval_time: 8m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'count(ALERTS{alertname="HoldfastJobFailed", alertstate="firing"}) or vector(0)', eval_time: 15m, exp_samples: [{labels: '{}', value: 0}]}
+  - name: HoldfastJobStartedEmpty
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_job_alert{job="holdfast", instance="a", rule="job-started-empty", flink_namespace="n", flink_cluster="c", flink_job="j"}', values: '_x5 1x4 stale'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="HoldfastJobStartedEmpty", alertstate="firing"}) or vector(0)', eval_time: 4m, exp_samples: [{labels: '{}', value: 0}]}
+      - {expr: 'count(ALERTS{alertname="HoldfastJobStartedEmpty", alertstate="firing"}) or vector(0)', eval_time: 8m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'count(ALERTS{alertname="HoldfastJobStartedEmpty", alertstate="firing"}) or vector(0)', eval_time: 15m, exp_samples: [{labels: '{}', value: 0}]}
+  - name: HoldfastCheckpointsFailing
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_job_alert{job="holdfast", instance="a", rule="checkpoint-failing", flink_namespace="n", flink_cluster="c", flink_job="j"}', values: '_x5 1x4 stale'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="HoldfastCheckpointsFailing", alertstate="firing"}) or vector(0)', eval_time: 4m, exp_samples: [{labels: '{}', value: 0}]}
+      - {expr: 'count(ALERTS{alertname="HoldfastCheckpointsFailing", alertstate="firing"}) or vector(0)', eval_time: 8m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'count(ALERTS{alertname="HoldfastCheckpointsFailing", alertstate="firing"}) or vector(0)', eval_time: 15m, exp_samples: [{labels: '{}', value: 0}]}
   - name: HoldfastProbesUnreachable
     interval: 1m
     input_series:

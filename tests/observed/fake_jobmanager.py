@@ -13,6 +13,7 @@ class FakeJobManager:
         self.jobs = {}
         self.fault = None
         self.history = 10
+        self.options = {}  # further entries of Flink's configuration
         self.version = "1.20.5"
         self.stale_ms = 200  # for so long it keeps what it has said of checkpoints
         self.asked = {}  # path -> times
@@ -85,7 +86,8 @@ class FakeJobManager:
             return 200, {"flink-version": self.version}
         if path == "/jobmanager/config":
             return 200, [{"key": "web.checkpoints.history", "value": str(self.history)},
-                         {"key": "rest.cache.checkpoint-statistics.timeout", "value": f"{self.stale_ms} ms"}]
+                         {"key": "rest.cache.checkpoint-statistics.timeout", "value": f"{self.stale_ms} ms"},
+                         *({"key": key, "value": value} for key, value in self.options.items())]
         if path == "/jobs/overview":
             return 200, {"jobs": [job.row() for job in self.jobs.values()]}
         found = re.fullmatch(r"/jobs/([0-9a-f]{32})/(checkpoints|checkpoints/config|metrics\?get=numRestarts)", path)

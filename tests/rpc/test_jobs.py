@@ -40,7 +40,7 @@ class Proxy(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.requests.append(self.path)
         code, answer, headers = self.daemon.call("GET", "/v1/absent" if self.is_old and self.path.startswith("/v1/jobs") else self.path)
-        if self.is_old and self.path.endswith("/jobs") and code == 200:
+        if self.is_old and self.path.partition("?")[0].endswith("/jobs") and code == 200:
             answer["jobs"] = [{**{key: job[key] for key in ("id", "graph", "checkpoints", "latest", "next_id", "discards")},
                                "state": job["state"].replace("no leader", "running")} for job in answer["jobs"]]
         self.send_response_only(code)
@@ -174,7 +174,7 @@ class Jobs(unittest.TestCase):
         self.named()
         port, requests = self.proxy()
         self.assertEqual({job["name"] for job in json.loads(self.cli("jobs", "-A", "-o", "json", port=port))["jobs"]}, {f"job{n}" for n in range(20)})
-        self.assertEqual(requests, ["/v1/jobs?limit=5000"])
+        self.assertEqual(requests, ["/v1/jobs?limit=5000&failed=true"])
 
     def test_a_name_is_a_job_argument_if_it_is_unambiguous(self):
         self.begin()

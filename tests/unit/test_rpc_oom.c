@@ -585,6 +585,7 @@ static const struct row admin_rows[] = {
      {"POST /v1/clusters/default/d/sessions " SESSION("03")}},
     {"GET /v1/jobs", "GET /v1/jobs?limit=1 ", {0}},
     {"GET /v1/jobs/summary", "GET /v1/jobs/summary?sort=cluster ", {PAYLOAD("graphs")}},
+    {"GET /v1/runs", "GET /v1/runs ", {COMMITTED("1"), PAYLOAD("graphs")}},
     {"GET /v1/leaders", "GET /v1/leaders ", {0}},
     {"GET /v1/trash", "GET /v1/trash ", {COMMITTED("1"), PAYLOAD("graphs"), "DELETE " JOB " "}},
     {"POST /v1/trash/{id}/restore",
