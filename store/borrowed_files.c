@@ -92,15 +92,28 @@ static void files_lend(struct hf_keyspace ks, const char *job, const char *borro
     hf_txn_put(txn, key, HF_BYTES_OF_STRING("1"));
 }
 
-void hf_borrowed_note(struct hf_keyspace ks, const char *job, struct hf_bytes pointer,
-                      struct hf_txn *txn)
+/* Flink does not reuse the files of a snapshot that it restored in NO_CLAIM mode. The properties
+ * are compact JSON. */
+static bool is_unclaimed(const struct hf_checkpoint_info *checkpoint)
 {
+    static const char field[] = "\"unclaimed\":true";
+    struct hf_bytes json = checkpoint->properties;
+
+    return json.size > 0 && memmem(json.data, json.size, field, sizeof field - 1) != NULL;
+}
+
+void hf_borrowed_note(struct hf_keyspace ks, const char *job,
+                      const struct hf_checkpoint_info *checkpoint, struct hf_txn *txn)
+{
+    const struct hf_bytes pointer = checkpoint->pointer;
     char of[HF_JOB_ID_SIZE];
     char key[PAIR_SIZE];
     struct hf_bytes root;
     struct hf_bytes known;
     struct hf_walk walk;
 
+    if (is_unclaimed(checkpoint) && !HF_MUTANT(trial_restore_is_a_loan))
+        return;
     if (!job_of(pointer, of, &root)) {
         if (!is_flat(pointer, &root) || HF_MUTANT(loan_needs_job_directory))
             return;
@@ -123,16 +136,6 @@ void hf_borrowed_note(struct hf_keyspace ks, const char *job, struct hf_bytes po
         if (!hf_value_get(ks, key, root_fields, &known) || !hf_bytes_equal(known, root))
             put_root(txn, key, root);
     }
-}
-
-/* Flink does not reuse the files of a snapshot that it restored in NO_CLAIM mode. The properties
- * are compact JSON. */
-static bool is_unclaimed(const struct hf_checkpoint_info *checkpoint)
-{
-    static const char field[] = "\"unclaimed\":true";
-    struct hf_bytes json = checkpoint->properties;
-
-    return json.size > 0 && memmem(json.data, json.size, field, sizeof field - 1) != NULL;
 }
 
 /* A first checkpoint whose ID the job did not reserve may be a restored or imported one. */

@@ -10,12 +10,12 @@
 
 #include "store/catalog.h"
 
-/* Call when a job adds a checkpoint to its list. Records a loan if `pointer` lies in another job's
- * folder, and where the job keeps its own checkpoints if it lies in its own. Loans of that other
- * job are passed on, since its checkpoint may name files of jobs that it was started from.
- * Savepoints belong to no job and change nothing. */
-void hf_borrowed_note(struct hf_keyspace ks, const char *job, struct hf_bytes pointer,
-                      struct hf_txn *txn);
+/* Call when a job adds a checkpoint to its list. Records a loan if the checkpoint is in another job's
+ * directory, and the job's directory if it is in its own. The loans of that other job are passed
+ * on, because its checkpoint may reference files of the jobs that it was restored from. Savepoints
+ * belong to no job, and a restore in NO_CLAIM mode reuses no file, so neither is a loan. */
+void hf_borrowed_note(struct hf_keyspace ks, const char *job,
+                      const struct hf_checkpoint_info *checkpoint, struct hf_txn *txn);
 
 /* Call before a checkpoint is added to the list below `data`, the prefix of the job's keys. Marks
  * the job if the checkpoint shows that the job may use files outside its own directory. Also

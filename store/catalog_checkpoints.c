@@ -308,7 +308,7 @@ enum hf_status hf_catalog_commit(struct hf_edit e, const char *job, const struct
                                 "checkpoint %" PRIu64 " exists with different content", id);
         if (!is_there) {
             hf_value_put(e.txn, key.text, hf_checkpoint_fields, &commit->checkpoint, hf_nobody);
-            hf_borrowed_note(e.ks, job, commit->checkpoint.pointer, e.txn);
+            hf_borrowed_note(e.ks, job, &commit->checkpoint, e.txn);
             hf_restored_note(e.ks, hf_key_of(e.ref->path, "/jobs/%s", job).text,
                              hf_counter_get(e.ks, e.ref, job), &commit->checkpoint, e.txn);
         }
