@@ -48,12 +48,18 @@ def yield_processor() -> None:
         os.sched_setscheduler(int(thread), os.SCHED_IDLE, os.sched_param(0))
 
 
+def copied_jobs(target: Path, number: int) -> int:
+    """Reads the target, because polling the API would load the daemon in only one of the two runs."""
+    return len({path.parents[1] for path in target.glob(f"*/mirror-*/point-*Z-{number}-*/_metadata")})
+
+
 def measure(options: argparse.Namespace, mirrors: bool, seconds: float) -> dict[str, float]:
     """With the mirror, each round lasts until all jobs have been copied. Without it, the rounds take `seconds` in all."""
     start, size = flink_format.inline_metadata(1, options.metadata_mib << 20)
     with sites.running() as site:
+        target = options.target or site.work / "mirror"
         site.start({"log.level": "warn", "verify.interval": "5min",
-                    **({"mirror.target": options.target or site.work / "mirror", "mirror.clusters": "team*/*", "mirror.keep": 1} if mirrors else {})})
+                    **({"mirror.target": target, "mirror.clusters": "team*/*", "mirror.keep": 1} if mirrors else {})})
         jobs = [Job(site, f"team{index}/orders", f"s3://team-{index}/checkpoints") for index in range(options.jobs)]
         near, far = multiprocessing.Pipe()
         multiprocessing.get_context("fork").Process(target=time_commits, args=(Job(site, "timed/orders", f"{site.work}/timed"), far), daemon=True).start()
@@ -67,7 +73,7 @@ def measure(options: argparse.Namespace, mirrors: bool, seconds: float) -> dict[
         for number in range(1, options.rounds + 1):
             checkpoint_all(site, jobs, start.ljust(size, b"\0"))
             time.sleep(max(0.0, began + seconds * number / options.rounds - time.monotonic()))
-            while mirrors and sum((each["copy"] or {}).get("checkpoint") == number for each in site.get("/v1/mirror/jobs?limit=1000")["jobs"]) < len(jobs):
+            while mirrors and copied_jobs(target, number) < len(jobs):
                 assert time.monotonic() < began + 280, site.daemon.log_text()[-2000:]
                 time.sleep(0.5)
         ended.set()
