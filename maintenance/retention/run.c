@@ -9,6 +9,7 @@
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/executor/plan_readers.h"
 #include "maintenance/roots/borrower_notes.h"
+#include "maintenance/roots/distant_loans.h"
 #include "maintenance/roots/recorded_sources.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/sweep/target.h"
@@ -53,7 +54,9 @@ static enum hf_status record(const struct hf_survey *survey, bool with_sources,
 
     if (status != HF_OK)
         return hf_error_wrap(err, status, "cannot record the HA services");
-    return hf_borrower_notes_write(survey->loans, survey->files, survey->uri, survey->path, err);
+    status = hf_borrower_notes_write(survey->loans, survey->files, survey->uri, survey->path, err);
+    hf_distant_loans_note(survey->loans, survey->storages, survey->uri);
+    return status;
 }
 
 enum hf_status hf_retention_record(const struct hf_survey *survey, struct hf_error *err)

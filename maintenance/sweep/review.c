@@ -6,6 +6,7 @@
 #include "base/uri.h"
 #include "gc/sweep/linked_files.h"
 #include "maintenance/roots/borrower_notes.h"
+#include "maintenance/roots/distant_loans.h"
 
 #include <string.h>
 
@@ -399,8 +400,9 @@ enum hf_status hf_gc_review_note_claims(const struct hf_gc_target *target, struc
 
     if (needs == NULL || needs->stored == NULL || needs->goal != HF_GC_SWEEP)
         return HF_OK;
-    return hf_borrower_notes_write(hf_stored_roots_loans(needs->stored), target->sweep.files,
-                                   target->uri, target->roots[0], err);
+    json_t *loans = hf_stored_roots_loans(needs->stored);
+    hf_distant_loans_note(loans, needs->storages, target->uri);
+    return hf_borrower_notes_write(loans, target->sweep.files, target->uri, target->roots[0], err);
 }
 
 enum hf_status hf_gc_review_end(struct hf_gc_target *target, struct hf_gc_marks *marks,

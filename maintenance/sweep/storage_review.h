@@ -28,7 +28,7 @@ struct hf_storage_review {
     enum hf_gc_state state;
     /* Rule 4 does not apply: the job's checkpoints expire, or the user states that there is no claimant. */
     bool is_claim_excluded;
-    /* The daemon has recorded a job that was restored from this one, in any claim mode. */
+    /* The daemon has recorded a job that was restored from this one, and reuses its files. */
     bool has_recorded_claim;
     /* The checkpoints that the job keeps, in any order. */
     struct hf_gc_checkpoints kept;

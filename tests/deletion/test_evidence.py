@@ -227,6 +227,16 @@ class Claims(Evidence):
         self.sweep(self.deep, "--unclaimed")
         self.assert_deleted(*lent)
 
+    def test_a_trial_without_a_claim_does_not_explain_a_vanished_checkpoint(self):
+        claimed = self.checkpoint(f"{self.deep}/{JOB_A}", 2, [lent := self.state_file(f"{self.deep}/{JOB_A}/shared")])
+        trial = PluginJob(self, "trial", JOB_C, self.deep)
+        trial.register(claimed, claimed=False)
+        trial.complete(3)
+        green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
+        shutil.rmtree(claimed)
+        self.sweep(self.deep, "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}")
+        self.assert_intact(green)
+
     def test_the_deletion_of_the_newest_checkpoint_releases_its_files(self):
         self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
         self.clock.advance(wall=HOUR)
@@ -301,6 +311,18 @@ class Notes(Evidence):
             self.sweep(self.deep, "--unclaimed")
             self.assert_intact(green)
             self.assert_deleted(garbage)
+
+    def test_a_run_in_the_claimants_directory_leaves_a_note_with_the_lender(self):
+        for scope in ("--job-folder", f"{self.cp2}/{JOB_B}", "--ended"), ("--folder", self.cp2, "--no-ha"):
+            self.reset()
+            green = self.claim(self.deep)
+            os.mkdir(f"{self.deep}/.holdfast")
+            self.clock.advance(wall=2 * DAY)
+            self.prepare("gc", "run", *scope, "--dry-run")
+            self.assert_deleted(f"{self.deep}/.holdfast/borrowers")
+            self.prepare("gc", "run", *scope)
+            self.sweep(self.deep)
+            self.assert_intact(green)
 
     def test_a_plan_leaves_no_note(self):
         self.claim(self.deep)
