@@ -13,7 +13,6 @@
 #include "gc/sweep/checkpoints.h"
 #include "maintenance/sources/ha_roots.h"
 #include "maintenance/storage/concurrent.h"
-#include "maintenance/verify/lineage.h"
 #include "maintenance/verify/verifier.h"
 
 #include <inttypes.h>
@@ -131,25 +130,6 @@ static uint64_t *listed_times(const struct hf_survey_directory *d)
     return times;
 }
 
-static void warn_if_undecided(const struct catalogue *cat, const struct hf_survey_directory *d,
-                              const char *uri)
-{
-    const struct hf_lineage_directory directory = {cat->survey->storages, d->job, uri,
-                                                   d->checkpoint_count};
-
-    for (size_t i = d->checkpoint_count; i-- > 0;) {
-        const struct hf_dated_checkpoint newest = {d->newest->id, d->newest->written_ms, 0};
-        const struct hf_dated_checkpoint other = {d->checkpoints[i].id,
-                                                  d->checkpoints[i].written_ms, 0};
-        if (other.id == newest.id || !hf_lineage_is_undecided(&directory, &newest, &other))
-            continue;
-        hf_cli_warn("%.300s: the files do not show whether checkpoint %" PRIu64 " or %" PRIu64
-                    " is the newest; `holdfast checkpoints restore-advice` explains the choice",
-                    uri, newest.id, other.id);
-        return;
-    }
-}
-
 /* A checkpoint that cannot be read is listed with the error as its state. */
 static void add_directory(struct catalogue *cat, const struct hf_survey_directory *d)
 {
@@ -158,7 +138,8 @@ static void add_directory(struct catalogue *cat, const struct hf_survey_director
     hf_auto_free uint64_t *times = listed_times(d);
 
     hf_survey_path(cat->survey, d, folder);
-    warn_if_undecided(cat, d, hf_survey_uri(cat->survey, d, uri));
+    hf_survey_uri(cat->survey, d, uri);
+    hf_cli_survey_check_order(cat->survey, d);
     for (size_t i = 0; i < d->checkpoint_count; i++) {
         const struct hf_survey_checkpoint *found = &d->checkpoints[i];
         struct hf_cli_checkpoint c = {.files = cat->survey->files};

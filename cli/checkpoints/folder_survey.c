@@ -4,7 +4,9 @@
 #include "cli/common/client.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
+#include "maintenance/verify/lineage.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 /* The texts point into the lists, which get the clusters' full names. NULL: no memory. */
@@ -56,10 +58,35 @@ enum hf_status hf_cli_survey(struct hf_cli *cli, struct hf_survey_options option
     options.known = known;
     options.storages = &evidence->storages;
     options.roots = &evidence->roots;
+    options.loader = hf_cli_roots_loader(cli);
     options.cache = evidence->cache;
     options.is_unclaimed = cli->opt.unclaimed;
     options.registrations = hf_gc_registrations(cli);
     return hf_survey_run(&options, out, err);
+}
+
+void hf_cli_warn_of_order(const char *uri, uint64_t newest_id, uint64_t rival_id)
+{
+    hf_cli_warn("%.300s: the files do not show whether checkpoint %" PRIu64 " or %" PRIu64
+                " is the newest; `holdfast checkpoints restore-advice` explains the choice",
+                uri, newest_id, rival_id);
+}
+
+void hf_cli_survey_check_order(const struct hf_survey *survey, const struct hf_survey_directory *d)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    const struct hf_lineage_directory directory = {
+        survey->storages, d->job, hf_survey_uri(survey, d, uri), d->checkpoint_count};
+
+    for (size_t i = d->checkpoint_count; i-- > 0;) {
+        const struct hf_dated_checkpoint newest = {d->newest->id, d->newest->written_ms, 0};
+        const struct hf_dated_checkpoint other = {d->checkpoints[i].id,
+                                                  d->checkpoints[i].written_ms, 0};
+        if (other.id != newest.id && hf_lineage_is_undecided(&directory, &newest, &other)) {
+            hf_cli_warn_of_order(uri, newest.id, other.id);
+            return;
+        }
+    }
 }
 
 int hf_cli_survey_end(const struct hf_survey *survey)

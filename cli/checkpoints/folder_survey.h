@@ -13,6 +13,11 @@ HF_MUST_USE enum hf_status hf_cli_survey(struct hf_cli *cli, struct hf_survey_op
                                          struct hf_gc_evidence *evidence, struct hf_survey **out,
                                          struct hf_error *err);
 
+/* Warns that the files do not show which of two checkpoints is the newest. */
+void hf_cli_warn_of_order(const char *uri, uint64_t newest_id, uint64_t rival_id);
+/* Does so if that holds for the directory. It may read its checkpoints. */
+void hf_cli_survey_check_order(const struct hf_survey *survey, const struct hf_survey_directory *d);
+
 /* Call after the output. Reports what was not checked, and returns the exit code: that of
  * HF_UNAVAILABLE if the survey skipped anything, and otherwise 0. */
 int hf_cli_survey_end(const struct hf_survey *survey);

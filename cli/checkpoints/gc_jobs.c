@@ -8,6 +8,7 @@
  * NOTE, and the others go on. */
 #include "base/memory.h"
 #include "base/uri.h"
+#include "cli/checkpoints/folder_survey.h"
 #include "cli/checkpoints/gc_plan.h"
 #include "cli/checkpoints/job_owner.h"
 #include "cli/common/client.h"
@@ -138,8 +139,12 @@ static void judge_job(struct jobs *jobs, struct job *job)
         jobs->evidence.is_loaded = jobs->evidence.is_loaded && tries == 0;
         hf_gc_target_free(p.target);
         p = (struct hf_gc_planning){.target = find_one(jobs, job, &err)};
+        if (p.target != NULL)
+            p.target->checks_order = true;
         status = p.target != NULL ? hf_gc_planning_make(&p, &err) : HF_INVALID;
     }
+    if (status == HF_OK && p.target->rival_id != 0)
+        hf_cli_warn_of_order(p.target->uri, p.marks.newest, p.target->rival_id);
     const char *state = p.target == NULL ? "-"
                         : !job->is_known && jobs->cluster != NULL
                             ? "not listed"

@@ -305,6 +305,10 @@ int hf_gc_plan_tree(struct hf_cli *cli, const char *uri)
                          t.planned.files, hf_cli_bytes((json_int_t)t.planned.bytes, bytes),
                          count_expired(t.survey, HF_SURVEY_JOB),
                          count_expired(t.survey, HF_SURVEY_SAVEPOINT));
+        for (size_t i = 0; i < t.survey->count; i++) {
+            if (t.survey->directories[i]->kind == HF_SURVEY_JOB)
+                hf_cli_survey_check_order(t.survey, t.survey->directories[i]);
+        }
         (void)report_gaps(&t); /* as for one job, an obstacle does not fail a plan */
     }
     tree_close(&t);

@@ -37,9 +37,9 @@ static bool apply_goes_on(void *arg, const struct hf_gc_done *done)
 
 /* ---------------------------------------------------------------------------- the survey */
 
-static enum hf_status roots_load(struct survey_task *task, struct hf_roots *out,
-                                 struct hf_error *err)
+static enum hf_status roots_load(void *arg, struct hf_roots *out, struct hf_error *err)
 {
+    const struct survey_task *task = arg;
     const struct hf_roots_loader loader = hf_root_loader_of(task->slot);
 
     hf_root_loader_forget();
@@ -100,6 +100,7 @@ static enum hf_status survey_directory(void *arg, struct hf_survey_options optio
         coverage_check(&roots, &task->outcome.error) != HF_OK)
         task->run.retention = (struct hf_retention){0};
     options.roots = &roots;
+    options.loader = (struct hf_roots_loader){roots_load, task};
     options.check_sources = options.is_for_deletion ? NULL : hf_retention_check_sources;
     if (status == HF_OK)
         status = survey_with_roots(task, options, out, err);

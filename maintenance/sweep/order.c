@@ -5,7 +5,7 @@
 #include "maintenance/sweep/needs.h"
 #include "maintenance/verify/lineage.h"
 
-enum hf_status hf_gc_target_newest(const struct hf_gc_target *target,
+enum hf_status hf_gc_target_newest(struct hf_gc_target *target,
                                    const struct hf_gc_checkpoints *checkpoints, uint64_t *out_id,
                                    struct hf_error *err)
 {
@@ -24,6 +24,12 @@ enum hf_status hf_gc_target_newest(const struct hf_gc_target *target,
                                                 checkpoints->list[i].modified_ms, i};
     hf_lineage_sort(&directory, dated);
     *out_id = dated[0].id;
+    target->rival_id = 0;
+    for (size_t i = 1; target->checks_order && target->rival_id == 0 && i < checkpoints->count;
+         i++) {
+        if (hf_lineage_is_undecided(&directory, &dated[0], &dated[i]))
+            target->rival_id = dated[i].id;
+    }
     return HF_OK;
 }
 

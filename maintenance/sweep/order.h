@@ -5,7 +5,7 @@
 #include "maintenance/sweep/target.h"
 
 /* By maintenance/verify/lineage.h, with the times that the checkpoints have. 0: there is none. */
-HF_MUST_USE enum hf_status hf_gc_target_newest(const struct hf_gc_target *target,
+HF_MUST_USE enum hf_status hf_gc_target_newest(struct hf_gc_target *target,
                                                const struct hf_gc_checkpoints *checkpoints,
                                                uint64_t *out_id, struct hf_error *err);
 /* For struct hf_gc_review. It first corrects the times that an undo has changed. */

@@ -27,6 +27,9 @@ struct hf_gc_target {
     /* The catalog knows the job. */
     bool managed;
     uint64_t newest_listed;
+    /* With `checks_order`, a plan finds a checkpoint that may be newer than its newest; 0: none. */
+    bool checks_order;
+    uint64_t rival_id;
     uint64_t *discards;
     size_t discard_count;
     /* What the roots need here (target_roots.h). Owned; NULL until the target is filled. */

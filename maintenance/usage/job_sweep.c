@@ -3,9 +3,11 @@
  * references. job_review.c then applies the evidence on the storage. */
 #include "maintenance/usage/links.h"
 
+#include "base/mutant.h"
 #include "base/text.h"
 #include "base/uri.h"
 #include "maintenance/executor/pins.h"
+#include "maintenance/roots/locations.h"
 #include "maintenance/roots/root_index.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/files_folder.h"
@@ -114,6 +116,8 @@ static enum hf_status discard_checkpoints(struct job *job, struct hf_error *err)
         struct hf_survey_checkpoint *checkpoint = &d->checkpoints[i];
         struct hf_gc_discard discard = {.uri = uri, .result = HF_GC_DISCARD_ELSEWHERE};
         bool has_pin = false;
+        if (checkpoint->is_linked)
+            continue;
         enum hf_status status = is_pinned(job, checkpoint->id, &has_pin, err);
         if (status == HF_OK)
             status = hf_gc_path(uri, err, "%s/chk-%" PRIu64, job->target->uri, checkpoint->id);
@@ -162,10 +166,22 @@ static uint64_t missing_checkpoint(const struct job *job, bool is_marked)
     return 0;
 }
 
+static void block_for_missing(struct hf_surveying *s, struct hf_surveyed *d, uint64_t id)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_error why;
+
+    hf_error_set(&why, HF_CONFLICT, "%.300s: the retained checkpoint %" PRIu64 " does not exist",
+                 hf_survey_uri(&s->is, &d->is, uri), id);
+    hf_surveying_skip(s, why.text, false);
+    d->is_blocked = true;
+    d->is.note = hf_text_or(hf_surveying_text(s, why.text), "");
+}
+
 static enum hf_status mark(struct job *job, struct hf_error *err)
 {
+    const struct hf_gc_sweep *sweep = &job->target->sweep;
     struct hf_survey_directory *d = &job->d->is;
-    struct hf_error why;
 
     job->plan = hf_gc_plan_new(&job->target->sweep.settings);
     if (job->plan == NULL)
@@ -190,13 +206,12 @@ static enum hf_status mark(struct job *job, struct hf_error *err)
     if (status == HF_OK && hf_gc_plan_order(job->plan, newest) != HF_OK)
         status = hf_surveying_no_memory(err);
     const uint64_t missing = missing_checkpoint(job, true);
-    if (status == HF_OK && missing != 0 && !job->d->is_blocked) {
-        hf_error_set(&why, HF_CONFLICT,
-                     "%.300s: the retained checkpoint %" PRIu64 " does not exist", job->target->uri,
-                     missing);
-        hf_surveying_skip(job->s, why.text, false);
-        job->d->is_blocked = true;
-        d->note = hf_text_or(hf_surveying_text(job->s, why.text), "");
+    if (status == HF_OK && missing != 0 && !job->d->is_blocked)
+        block_for_missing(job->s, job->d, missing);
+    for (size_t i = 0; i < sweep->listed_count && !job->d->is_blocked; i++) {
+        if (sweep->listed[i] > job->d->subsumed_id &&
+            !hf_gc_plan_keeps(job->plan, sweep->listed[i]))
+            job->d->subsumed_id = sweep->listed[i];
     }
     return status;
 }
@@ -289,6 +304,55 @@ static enum hf_status sweep_job(void *arg, size_t index, struct hf_error *err)
     return status;
 }
 
+static bool is_retained(struct hf_surveying *s, const struct hf_surveyed *d,
+                        const struct hf_root *root)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_location here = {0};
+    struct hf_location other = {0};
+
+    if (root->checkpoint != d->subsumed_id || root->kind != HF_ROOT_CHECKPOINT ||
+        root->state != HF_ROOT_ACTIVE || !hf_location_spell(HF_BYTES_OF_STRING(root->uri), uri))
+        return false;
+    hf_location_parent(uri, uri);
+    if (strcmp(hf_location_name(uri), d->is.job) != 0)
+        return false;
+    const bool result =
+        !hf_location_init(&other, uri) ||
+        !hf_location_init(&here, hf_survey_uri(&s->is, &d->is, uri)) ||
+        hf_location_compare(s->options->storages, &here, &other, NULL) != HF_LOCATION_DIFFERENT;
+    hf_location_release(&here);
+    hf_location_release(&other);
+    return result;
+}
+
+/* Flink removes a checkpoint from the HA store before it deletes the files. If a missing one is still
+ * retained after the listing, the checkpoint with the higher ID is of another run. */
+static enum hf_status confirm_successors(struct hf_surveying *s, struct hf_error *err)
+{
+    const struct hf_roots_loader *loader = &s->options->loader;
+    struct hf_roots roots = {0};
+    enum hf_status status = HF_OK;
+    bool is_loaded = false;
+
+    for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
+        struct hf_surveyed *d = s->jobs[i];
+        if (d->subsumed_id == 0 || HF_MUTANT(survey_trusts_successor))
+            continue;
+        if (!is_loaded)
+            status = loader->load(loader->arg, &roots, err);
+        is_loaded = true;
+        if (status == HF_OK && roots.incomplete.status != HF_OK)
+            status = hf_error_set(err, roots.incomplete.status, "%s", roots.incomplete.text);
+        for (size_t k = 0; status == HF_OK && k < roots.count && !d->is_blocked; k++) {
+            if (is_retained(s, d, &roots.at[k]))
+                block_for_missing(s, d, d->subsumed_id);
+        }
+    }
+    hf_roots_release(&roots);
+    return status;
+}
+
 /* The index reads all roots at its second use, which must not overlap with another use. */
 static void index_prepare(struct sweeping *w)
 {
@@ -323,5 +387,5 @@ enum hf_status hf_survey_sweep_jobs(struct hf_surveying *s, struct hf_error *err
     enum hf_status status = hf_concurrent_each(s->job_count, sweep_job, &w, err);
     memcpy(s->is.not_checked, w.unchecked.not_checked, sizeof s->is.not_checked);
     hf_root_index_free(w.index);
-    return status;
+    return status == HF_OK ? confirm_successors(s, err) : status;
 }

@@ -131,6 +131,35 @@ static enum hf_status link_take(struct listing *l, const char *path)
     return hf_surveying_follow(s, path, target) ? HF_OK : hf_surveying_no_memory(&l->err);
 }
 
+/* A sweep reads a chk-N that is a symbolic link as one of the job's checkpoints. */
+static enum hf_status linked_checkpoint_take(struct listing *l, const char *link)
+{
+    struct hf_gc_files *files = l->s->is.files;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+    struct hf_error ignored;
+
+    if (hf_gc_path_in(path, NULL, link, "_metadata") != HF_OK)
+        return HF_OK;
+    const struct hf_layout layout = hf_layout_of(HF_BYTES_OF_STRING(path), l->top, false);
+    if (layout.kind != HF_SURVEY_JOB || !layout.is_metadata ||
+        files->ops->stat(files, path, &entry, &ignored) != HF_OK)
+        return HF_OK;
+    const size_t skip = l->top + (layout.size > l->top);
+    enum hf_status status = directory_select(
+        l, HF_SURVEY_JOB, (struct hf_bytes){(const uint8_t *)path + skip, layout.size - skip});
+    if (status == HF_OK)
+        status = checkpoint_add(l, layout.id, &entry);
+    if (status != HF_OK)
+        return status;
+    struct hf_surveyed *d = l->last;
+    d->is.checkpoints[d->is.checkpoint_count - 1].is_linked = true;
+    d->is_certain = d->has_state = true;
+    if (entry.modified_ms > d->is.last_write_ms)
+        d->is.last_write_ms = entry.modified_ms;
+    return HF_OK;
+}
+
 static enum hf_status record_add(struct listing *l, const struct hf_gc_entry *entry, size_t size)
 {
     struct hf_records *records = &l->last->records;
@@ -186,6 +215,8 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
         status = link_take(l, entry->path);
     if (status == HF_OK && l->keeps_files && layout.kind < HF_SURVEY_TRASH)
         status = record_add(l, entry, layout.size);
+    if (status == HF_OK && entry->kind == HF_GC_OTHER && !l->s->options->skips_state)
+        status = linked_checkpoint_take(l, entry->path);
     return status;
 }
 

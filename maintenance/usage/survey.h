@@ -82,6 +82,8 @@ struct hf_survey_checkpoint {
     uint32_t rank;
     /* Its job has expired, and no root or pin holds it. */
     bool is_discarded;
+    /* chk-N is a symbolic link, so its files are not listed and it does not expire. */
+    bool is_linked;
 };
 
 /* No text is NULL; "" means unknown. Texts are untrusted, and need not be UTF-8. */
@@ -158,7 +160,8 @@ struct hf_survey {
 
 #define HF_SURVEY_UNEXPLAINED                                                                     \
     "cluster %.200s has HA files that no named HA service explains. Name its service, or remove " \
-    "the files with `holdfast gc run --ha-folder DIR --ended-cluster ID` if the cluster has ended"
+    "the files with `holdfast gc run --ha-folder DIR --ended-cluster ID` and your HA sources if " \
+    "the cluster has ended"
 
 /* A job that the daemon knows. Roots have no job names, do not show whether a JobManager runs, and
  * do not include an ended job. */
@@ -182,6 +185,8 @@ struct hf_survey_options {
     struct hf_files_by_uri *storages;
     /* Loaded before the call. NULL: no source. Incomplete roots fail the survey. */
     const struct hf_roots *roots;
+    /* Loads them again if a retained checkpoint seems to have been subsumed. Required with `roots`. */
+    struct hf_roots_loader loader;
     /* The user states that no HA service knows the jobs, which then count as ended. */
     bool is_without_ha;
     /* The user states that no job has claimed a checkpoint that is gone (maintenance/sweep/claims.h). */

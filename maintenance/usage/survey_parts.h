@@ -29,6 +29,8 @@ struct hf_surveyed {
     enum hf_gc_state planned_state;
     /* See hf_claim_idle_since. */
     uint64_t idle_since_ms;
+    /* The highest retained checkpoint that is missing, but has a successor; 0: none. */
+    uint64_t subsumed_id;
     /* One of its own checkpoints could not be read. */
     bool is_blocked;
     /* The listing lacks a file of its newest checkpoint. */

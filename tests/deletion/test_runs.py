@@ -54,6 +54,35 @@ class Restarted(Runs):
         self.check("the retained checkpoint 2 does not exist" in self.holdfast("gc", "plan", "--folder", self.cp1, "--holdfast", "-o", "json").output,
                    "the missing checkpoint is not reported")
 
+    def test_a_recent_checkpoint_of_another_run_does_not_replace_a_missing_one(self):
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        shared = job.shared_file()
+        self.clock.advance(wall=2 * DAY)
+        os.unlink(f"{job.complete(2, [shared])}/_metadata")
+        self.checkpoint(self.directory, 10)
+        result = self.attempt("gc", "run", "--folder", self.cp1, "--holdfast")
+        self.assert_exist(shared)
+        self.check(result.code != 0 and "the retained checkpoint 2 does not exist" in result.output, "the missing checkpoint is not reported")
+
+
+class Linked(Runs):
+    def test_a_checkpoint_behind_a_link_is_the_newest_for_every_command(self):
+        directory = f"{self.cp1}/{JOB_A}"
+        for target in f"{self.storage.root}/moved", f"{self.cp1}/moved", f"{directory}/moved":
+            self.reset()
+            self.checkpoint(directory, 1)
+            self.clock.advance(wall=HOUR)
+            linked = self.checkpoint(directory, 2, [self.state_file(f"{directory}/shared")])
+            os.rename(linked, target)
+            os.symlink(target, linked)
+            self.clock.advance(wall=40 * DAY)
+            output = self.attempt("gc", "plan", "--folder", self.cp1, "--no-ha", "-o", "json").output
+            jobs = json.JSONDecoder().raw_decode(output[output.index("{"):])[0]["jobs"]
+            self.assertEqual([job["newest"] for job in jobs], [2], self.explain("the plan shows another checkpoint"))
+            for options in (), ("--older-than", "30d"):
+                self.attempt("gc", "run", "--folder", self.cp1, "--no-ha", "--unclaimed", *options)
+                self.assert_intact(linked)
+
 
 class Adopted(Runs):
     def setUp(self):

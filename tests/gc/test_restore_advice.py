@@ -259,6 +259,13 @@ class Order(Base):
                 self.date(path / "_metadata", index / 100)
             self.assertEqual(self.run_advice(self.job, "-q", code=NOT_CHECKED).stdout, "")
 
+    def test_a_list_and_a_plan_warn_of_an_undecided_order(self):
+        for index, path in enumerate((self.take(900, 0, "a"), self.take(3, 0, "b", backend=2))):
+            self.date(path / "_metadata", index / 100)
+        plan = "gc", "plan", "--folder", self.job.parent
+        for command in ("checkpoints", "list", self.job), plan, (*plan, "--ended"):
+            self.assertIn("do not show whether checkpoint", self.cli(*command).stderr)
+
     def test_each_order_of_a_copy_of_two_runs_is_undecided(self):
         """A copy writes one directory after the other."""
         for earlier, step in (900, 30), (4, .5):
