@@ -118,6 +118,15 @@ def fill_deployments(daemon):
         must(daemon.call("POST", path, {"plan": daemon.get(path)["plan"]}, BY_HAND))
 
 
+def fill_runs(daemon):
+    """A failed job with a name."""
+    manager = lead(daemon, "failed")
+    facts = base64.b64encode(b'{"graph": {"name": "orders"}}').decode()
+    must(manager.call("PUT", f"/graphs/{TOMBSTONE}", b"graph", {"Content-Type": "application/octet-stream", "Holdfast-Run": facts}))
+    must(manager.commit(TOMBSTONE, 1))
+    must(manager.call("PUT", f"/results/{TOMBSTONE}", {"result": {"application-status": "FAILED"}}))
+
+
 def fill_znodes(port):
     """The session stays open."""
     client = wait_until(lambda: connect(port), BOUND_S, "the ZooKeeper-compatible endpoint")
@@ -226,6 +235,8 @@ def _record(release):
         fill_loans(daemon)
         if release.includes("7e4af6a"):
             fill_deployments(daemon)
+        if "`/runs/" in release.format_page():
+            fill_runs(daemon)
         paths = observe(daemon, flink, ["orders", "absent"])
         common = {"version": release.version, "commit": release.commit}
         if release.includes("524e789"):

@@ -19,7 +19,7 @@ from tests.e2e.restorability_flink import Oracle
 from tests.lib.failure import Failure
 from tests.lib.holdfastd import Holdfastd
 from tests.lifecycle.history import CHANGES, CLEANUPS, History
-from tests.lifecycle.services import CLUSTER, Service
+from tests.lifecycle.services import CLUSTER, Plugin, Service
 
 READ, WRITE, FAIL, FINISH = range(4)  # as in Commands.java
 KEYS = 8  # each round overwrites keys 0 to 7, and writes 8 more that no later round touches
@@ -507,6 +507,7 @@ class Run:
             if history.adaptive:
                 self._call("checkpoint-until-end", job)
             self._await_end(job, "FINISHED")
+        self._check_record(successor[0] if successor else None)
         # The plugin cannot tell this failure from a failed recovery, which must not delete state.
         is_kept = history.end == "fail" and job.is_from_metadata and history.has_directory
         self.counts["failures that keep their checkpoints after a recovery from _metadata"] += is_kept
@@ -518,6 +519,16 @@ class Run:
             raise Problem("leak", f"{left[0]} remains although the job retains no checkpoint")
         self._check_files("files")
         return successor
+
+    def _check_record(self, savepoint: str | None) -> None:
+        """The plugin finds Flink's savepoints only after its JobManager has completed a checkpoint."""
+        if not isinstance(self.service, Plugin):
+            return
+        run = self.service.newest_run(self.job.id)
+        status = {"cancel": "canceled", "fail": "failed"}.get(self.history.end, "finished")
+        is_savepoint_wrong = savepoint and self.history.steps[-1:] == ("checkpoint",) and (run["last_savepoint"] or {}).get("path") != savepoint
+        if run["status"] != status or not run["name"] or bool(run["cause"]) != (status == "failed") or is_savepoint_wrong:
+            raise Problem("record", f"the job has ended as {status}, with the savepoint {savepoint}, but its record is {run}")
 
     def _restore_successor(self, path: str, state: State) -> None:
         successor = _new_job("successor", self.job.operators, self.job.backend, self.job.parallelism)

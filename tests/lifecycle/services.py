@@ -4,6 +4,7 @@ from __future__ import annotations
 import os
 import subprocess
 from pathlib import Path
+from typing import Any
 
 from tests.lib.failure import require
 from tests.lib.holdfastd import Holdfastd
@@ -52,6 +53,9 @@ class Plugin(Service):
     def delete_cluster(self) -> None:
         done = self.cli("clusters", "delete", CLUSTER, "--yes", *self.cluster_source)
         require(done.returncode == 0, f"clusters delete exited with code {done.returncode}: {done.stderr}")
+
+    def newest_run(self, job: str) -> Any:
+        return self._daemon.call("GET", f"/v1/runs?job={job}")[1]["runs"][0]
 
     def close(self) -> None:
         self._daemon.stop()

@@ -263,6 +263,11 @@ class Jobs(Case):
         self.assertIn("holdfast events fraud/card-scoring", text)
         self.assertIn(f"holdfast checkpoints restore-advice fraud/card-scoring {job}", self.browser.wait_text("passed the check", "#recovery"))
 
+    def test_a_job_shows_its_runs(self):
+        _, job, path = self.one_job()
+        self.open(path)
+        self.assertRegex(self.browser.wait_text("running", "#runs"), rf"(?s){job[:8]}\s+running.*checkpoint 32.*chk-32")
+
     def test_a_job_that_is_not_restorable_says_why(self):
         self.open(self.one_job("analytics/clickstream-sessions")[2])
         self.assertIn("chk-30/state is missing", self.browser.wait_text("not restorable", "#recovery"))

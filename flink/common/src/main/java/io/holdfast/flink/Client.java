@@ -88,6 +88,8 @@ final class Client {
         Leadership fence;
         /** The caller obeys "keep_from" in the response to a commit. */
         boolean acceptsHolds;
+        /** From {@link RunFacts}, or null. */
+        private String run;
         /** A whole request went out, and its answer was lost: it may have been carried out. */
         boolean isInDoubt;
         /** The daemon has refused an attempt. */
@@ -116,6 +118,11 @@ final class Client {
             return this;
         }
 
+        Call run(String facts) {
+            run = facts;
+            return this;
+        }
+
         Call fenced(Leadership leadership) {
             fence = leadership;
             return this;
@@ -138,6 +145,7 @@ final class Client {
                 "Holdfast-Fence", fence == null ? null : Long.toString(fence.fence),
                 "Holdfast-If", condition,
                 "Holdfast-Holds", acceptsHolds ? "1" : null,
+                "Holdfast-Run", run,
                 "Holdfast-Digest", digest
             };
         }

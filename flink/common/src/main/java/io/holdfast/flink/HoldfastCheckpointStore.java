@@ -65,6 +65,7 @@ final class HoldfastCheckpointStore implements CompletedCheckpointStore {
     public CompletedCheckpoint addCheckpointAndSubsumeOldestOne(
             CompletedCheckpoint checkpoint, CheckpointsCleaner cleaner, Runnable postCleanup) throws Exception {
         Preconditions.checkState(!isShutDown, "The checkpoint store has been shut down.");
+        job.facts.watch(postCleanup);
         tracker.hold();
         try {
             handLeftoversOver(cleaner);
@@ -98,6 +99,7 @@ final class HoldfastCheckpointStore implements CompletedCheckpointStore {
     @Override
     public void shutdown(JobStatus status, CheckpointsCleaner cleaner) throws Exception {
         isShutDown = true;
+        job.facts.stopWatching();
         if (job.isUnproven && status == JobStatus.FAILED) {
             flinks.shutdown(JobStatus.SUSPENDED, cleaner); /* deletes nothing */
             return;

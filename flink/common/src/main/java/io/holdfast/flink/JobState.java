@@ -28,6 +28,7 @@ final class JobState implements CheckpointIDCounter {
     final JobID job;
     final Leadership fence;
     final Discards discards = new Discards();
+    final RunFacts facts = new RunFacts();
     final CheckpointReader reader;
     final CheckpointObjects objects;
     /**
@@ -83,7 +84,7 @@ final class JobState implements CheckpointIDCounter {
     }
 
     JsonNode commit(ObjectNode body, long id) throws IOException {
-        Client.Call call = new Client.Call("POST", path("/checkpoints")).json(body).fenced(fence);
+        Client.Call call = new Client.Call("POST", path("/checkpoints")).json(body).run(facts.ofSavepoint()).fenced(fence);
         call.acceptsHolds = true;
         return cluster.write(call, cluster.checkpointTimeout(), "checkpoint " + id + " of job " + job).json();
     }

@@ -92,12 +92,13 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
         }
     }
 
-    private void put(String name, byte[] bytes, String condition) throws Exception {
+    private void put(String name, byte[] bytes, String condition, String facts) throws Exception {
         read.remove(name);
         try {
             cluster.write(
                     new Client.Call("PUT", path(name))
                             .payload(bytes, condition, digest(bytes))
+                            .run(facts)
                             .fenced(fence()),
                     WRITE_TIME,
                     kind + "/" + name);
@@ -125,7 +126,8 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
                     + "start from other state, submit it with a new job ID. Reason: " + quarantined.asText());
         }
         /* An unreadable payload counts as absent, so that a new submission replaces it. */
-        put(name, InstantiationUtil.serializeObject(state), quarantined.isTextual() ? "any" : "absent");
+        put(name, InstantiationUtil.serializeObject(state), quarantined.isTextual() ? "any" : "absent",
+                kind.equals(GRAPHS) ? RunFacts.ofGraph(state, cluster.configuration) : null);
         setAside.remove(name);
         if (kind.equals("graphs") && cluster.isApplication()) {
             cluster.recovery.submitted(name);
@@ -136,7 +138,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
     @Override
     public void replace(String name, StringResourceVersion version, T state) throws Exception {
         put(name, InstantiationUtil.serializeObject(state),
-                version.isExisting() ? "revision=" + version.getValue() : "absent");
+                version.isExisting() ? "revision=" + version.getValue() : "absent", null);
     }
 
     private JsonNode info(String path) throws IOException {
@@ -291,7 +293,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
         if (!info.hasNonNull("quarantined")) {
             return false;
         }
-        put(name, download(name).body, "revision=" + info.path("revision").asLong());
+        put(name, download(name).body, "revision=" + info.path("revision").asLong(), null);
         LOG.info("Holdfast: {} {} can be read again and is recovered", kind, name);
         return true;
     }

@@ -79,6 +79,15 @@ public final class Recovery {
         return job(id);
     }
 
+    /** The job's latest savepoint, as {@link RunFacts} describes it, or null. */
+    String savepointOf(String id) {
+        JobState job;
+        synchronized (this) {
+            job = jobs.get(JobID.fromHexString(id));
+        }
+        return job == null ? null : job.facts.ofSavepoint();
+    }
+
     void submitted(String job) throws HoldfastException {
         job(JobID.fromHexString(job)).isUnproven = true;
     }

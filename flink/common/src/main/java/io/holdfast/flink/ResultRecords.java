@@ -90,7 +90,8 @@ public final class ResultRecords<T> {
     }
 
     private void put(String id, ObjectNode result) throws IOException {
-        write(new Client.Call("PUT", path(id)).json(Client.object().set("result", result)), "result " + id);
+        String savepoint = kind.equals("results") ? cluster.recovery.savepointOf(id) : null;
+        write(new Client.Call("PUT", path(id)).json(Client.object().set("result", result)).run(savepoint), "result " + id);
     }
 
     private static ObjectNode shortened(ObjectNode whole) {
