@@ -252,8 +252,8 @@ static size_t digits_copy(const char *text, char out[ID_SIZE + 1])
 }
 
 /* Counts the jobs that have this name, or whose ID begins with `prefix`, and copies the last one's
- * ID. */
-static size_t jobs_match(const json_t *jobs, const char *name, const char *prefix,
+ * ID. Without `with_ended`, the names of ended jobs do not count. */
+static size_t jobs_match(const json_t *jobs, const char *name, const char *prefix, bool with_ended,
                          char out[ID_SIZE + 1])
 {
     size_t found = 0;
@@ -264,7 +264,8 @@ static size_t jobs_match(const json_t *jobs, const char *name, const char *prefi
     {
         const char *id = hf_cli_text(job, "id", "");
         if ((prefix[0] != '\0' && strncmp(id, prefix, strlen(prefix)) == 0) ||
-            (name[0] != '\0' && strcmp(hf_cli_text(job, "name", ""), name) == 0)) {
+            (name[0] != '\0' && strcmp(hf_cli_text(job, "name", ""), name) == 0 &&
+             (with_ended || strcmp(hf_cli_text(job, "state", ""), "ended") != 0))) {
             snprintf(out, ID_SIZE + 1, "%s", id);
             found++;
         }
@@ -293,14 +294,16 @@ enum hf_status hf_cli_job_complete(struct hf_cli *cli, const char *cluster, cons
     json_t *stored = json_object_get(answer, "jobs");
     json_auto_t *jobs =
         json_array_size(stored) > 0 ? json_incref(stored) : hf_cli_unregistered_jobs(cli, cluster);
-    size_t by_id = jobs_match(jobs, "", prefix, whole);
+    size_t by_id = jobs_match(jobs, "", prefix, false, whole);
     if (by_id > 1)
         return hf_error_set(err, HF_INVALID,
                             "the IDs of %zu jobs in %s begin with '%s'; use a longer prefix", by_id,
                             cluster, *job);
     /* A name that is not known could hide a second job of the same name. */
     json_array_foreach(stored, i, entry) hf_cli_job_name_fill(cli, path, entry, true);
-    size_t found = jobs_match(jobs, *job, prefix, whole);
+    size_t found = jobs_match(jobs, *job, prefix, false, whole);
+    if (found == 0)
+        found = jobs_match(jobs, *job, prefix, true, whole);
     if (found > 1)
         return hf_error_set(err, HF_INVALID,
                             "'%s' matches %zu jobs in %s; use a job ID from `holdfast jobs %s`",

@@ -240,6 +240,14 @@ class Plugin(Case):
         self.assertCountEqual(self.alerts(), [("cluster-without-leader", "per-job", "")])
         self.assertEqual([(job["state"], job["health"]) for job in self.get("/v1/jobs?cluster=per-job")["jobs"]], [("no graph", "critical")])
 
+    def test_a_name_still_selects_the_job_that_runs(self):
+        flink = self.flink()
+        flink.submit(A, "orders")
+        flink.end(A, "CANCELED")
+        flink.submit(B, "orders")
+        path = flink.checkpoint(B)
+        self.assertIn(path, self.cli("checkpoints", "shop", "orders", "-o", "json"))
+
     def test_an_old_plugin_has_runs_too(self):
         flink = self.flink()
         flink.is_old = True
