@@ -19,6 +19,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
 
 struct hf_gc_tree {
     struct hf_cli *cli;
@@ -65,18 +66,47 @@ static void add_checkpoints(const struct hf_survey *survey,
     }
 }
 
+enum { ALSO_LINKS_MAX = 8 };
+
+/* `depth` counts the symbolic links that have led to the URI. */
+static enum hf_status add_tree(struct hf_gc_evidence *evidence, const char *uri, json_t *seen,
+                               int depth, struct hf_error *err)
+{
+    const struct hf_survey_options options = {.uri = uri, .storages = &evidence->storages};
+    struct hf_survey *survey = NULL;
+    struct stat st;
+
+    if (json_object_get(seen, uri) != NULL ||
+        (depth > 0 && stat(uri, &st) == 0 && !S_ISDIR(st.st_mode)))
+        return HF_OK;
+    if (depth > ALSO_LINKS_MAX)
+        return hf_error_set(err, HF_TOO_LARGE, "--also: more than %d symbolic links lead to %.300s",
+                            ALSO_LINKS_MAX, uri);
+    json_object_set_new_nocheck(seen, uri, json_true());
+    enum hf_status status = hf_survey_find(&options, &survey, err);
+    if (status != HF_OK)
+        return status;
+    if (survey->skipped > survey->skipped_links)
+        status = hf_error_set(err, HF_UNAVAILABLE,
+                              "--also: %.200s was not read completely. Allow reading all of it, or "
+                              "pass its readable subdirectories: %.250s",
+                              uri, survey->skipped_why);
+    for (size_t i = 0; status == HF_OK && i < survey->count; i++)
+        add_checkpoints(survey, survey->directories[i], &evidence->roots);
+    for (size_t i = 0; status == HF_OK && i < survey->linked_count; i++)
+        status = add_tree(evidence, survey->linked[i], seen, depth + 1, err);
+    hf_survey_free(survey);
+    return status;
+}
+
 /* A value of --also without any checkpoint is probably mistyped. */
 static enum hf_status add_also(struct hf_gc_evidence *evidence, const char *uri,
                                struct hf_error *err)
 {
-    const struct hf_survey_options options = {.uri = uri, .storages = &evidence->storages};
     const size_t before = evidence->roots.count;
-    struct hf_survey *survey = NULL;
+    json_auto_t *seen = json_object();
 
-    enum hf_status status = hf_survey_find(&options, &survey, err);
-    for (size_t i = 0; status == HF_OK && i < survey->count; i++)
-        add_checkpoints(survey, survey->directories[i], &evidence->roots);
-    hf_survey_free(survey);
+    const enum hf_status status = add_tree(evidence, uri, seen, 0, err);
     if (status == HF_OK && evidence->roots.count == before)
         return hf_error_set(err, HF_NOT_FOUND, "--also: %.300s has no checkpoint or savepoint",
                             uri);

@@ -472,8 +472,8 @@ static enum hf_status read_linked(struct hf_surveying *s, struct hf_error *err)
 {
     enum hf_status status = HF_OK;
 
-    for (size_t i = 0; status == HF_OK && i < s->linked_count; i++) {
-        status = read_new(s, s->linked[i], err);
+    for (size_t i = 0; status == HF_OK && i < s->is.linked_count; i++) {
+        status = read_new(s, s->is.linked[i], err);
         if (status != HF_OK && status != HF_NO_MEMORY && status != HF_CANCELED) {
             hf_surveying_skip(s, err->text, true);
             status = HF_OK;

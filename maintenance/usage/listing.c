@@ -128,6 +128,7 @@ static enum hf_status link_take(struct listing *l, const char *path)
     hf_error_set(&why, HF_UNAVAILABLE, "%.200s is a symbolic link to %.200s, which is not counted",
                  path, target);
     hf_surveying_skip(s, why.text, false);
+    s->is.skipped_links++;
     return hf_surveying_follow(s, path, target) ? HF_OK : hf_surveying_no_memory(&l->err);
 }
 

@@ -212,7 +212,7 @@ void hf_survey_free(struct hf_survey *survey)
     hf_free((void *)survey->directories);
     hf_free((void *)s->texts);
     hf_free((void *)s->jobs);
-    hf_free((void *)s->linked);
+    hf_free((void *)s->is.linked);
     hf_free(s);
 }
 

@@ -144,6 +144,10 @@ struct hf_survey {
     struct hf_survey_sum sums[HF_SURVEY_CLASS_COUNT];
     /* How many directories and checkpoints were skipped or unreadable, and the first cause. */
     size_t skipped;
+    /* Of those, the symbolic links that lead out of the URI's directory, and their targets. */
+    size_t skipped_links;
+    const char **linked;
+    size_t linked_count;
     char skipped_why[HF_ERROR_TEXT_MAX];
     /* What the sources do not cover (hf_roots.not_checked, hf_references_not_checked). */
     char not_checked[HF_ERROR_TEXT_MAX];
@@ -160,8 +164,8 @@ struct hf_survey {
 
 #define HF_SURVEY_UNEXPLAINED                                                                     \
     "cluster %.200s has HA files that no named HA service explains. Name its service, or remove " \
-    "the files with `holdfast gc run --ha-folder DIR --ended-cluster ID` and your HA sources if " \
-    "the cluster has ended"
+    "the files with `holdfast gc run --ha-folder DIR --ended-cluster ID` and your HA sources "    \
+    "(--sole if the ID is in use again)"
 
 /* A job that the daemon knows. Roots have no job names, do not show whether a JobManager runs, and
  * do not include an ended job. */

@@ -68,17 +68,17 @@ bool hf_surveying_follow(struct hf_surveying *s, const char *path, const char *t
             hf_surveying_skip(s, why.text, true);
         return true;
     }
-    for (size_t i = 0; i < s->linked_count; i++) {
-        if (hf_surveying_below(s->linked[i], target) != NULL)
+    for (size_t i = 0; i < s->is.linked_count; i++) {
+        if (hf_surveying_below(s->is.linked[i], target) != NULL)
             return true;
     }
     const char *copy = hf_surveying_text(s, target);
     const char **linked =
-        copy != NULL ? hf_grow((void *)s->linked, s->linked_count, sizeof *linked) : NULL;
+        copy != NULL ? hf_grow((void *)s->is.linked, s->is.linked_count, sizeof *linked) : NULL;
     if (linked == NULL)
         return false;
-    s->linked = linked;
-    linked[s->linked_count++] = copy;
+    s->is.linked = linked;
+    linked[s->is.linked_count++] = copy;
     return true;
 }
 

@@ -74,9 +74,6 @@ struct hf_surveying {
     size_t job_count;
     /* "<parent>/<job>.chk-N" of each pin, as a path on the storage. */
     struct hf_gc_refs pins;
-    /* The targets of symbolic links to directories outside the URI. */
-    const char **linked;
-    size_t linked_count;
     /* Why nothing may be deleted anywhere; NULL: no such reason. */
     const char *blocked;
 
