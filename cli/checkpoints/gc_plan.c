@@ -286,6 +286,12 @@ void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
         show_summary(p);
     if (!p->show || p->cli->output == HF_CLI_JSON || p->cli->output == HF_CLI_NAME)
         hf_gc_warn_of_extent(hf_gc_evidence_extent(&p->evidence));
+    if (p->plan.count[HF_GC_HA_OTHER_JOB] > 0)
+        hf_cli_warn("%" PRIu64
+                    " file(s) are kept because their directory has a job graph that no "
+                    "named HA service references. Name that job's service, or pass --sole if its "
+                    "HA metadata was deleted",
+                    p->plan.count[HF_GC_HA_OTHER_JOB]);
     if (p->plan.count[HF_GC_MAYBE_CLAIMED] > 0)
         hf_cli_warn("%" PRIu64 " file(s) are kept: " HF_CLAIM_NOTE,
                     p->plan.count[HF_GC_MAYBE_CLAIMED]);

@@ -39,6 +39,8 @@ struct hf_storage_dir {
     /* Clusters whose directory has an imported handle file that no metadata references, or
      * whose metadata references no other handle file. */
     struct hf_gc_refs imported;
+    /* Clusters whose directory has a job graph that no metadata references. */
+    struct hf_gc_refs with_other_job;
     /* Metadata of an unknown cluster was not understood: it may name any file. */
     bool all_unreadable;
 };
@@ -84,6 +86,7 @@ struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *
     hf_gc_refs_init(&dir->proven_objects, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->imported_objects, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->imported, HF_STORAGE_DIR_CLUSTERS_MAX);
+    hf_gc_refs_init(&dir->with_other_job, HF_STORAGE_DIR_CLUSTERS_MAX);
     return dir;
 }
 
@@ -100,6 +103,7 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->imported_objects);
     hf_job_results_release(&dir->results);
     hf_gc_refs_release(&dir->imported);
+    hf_gc_refs_release(&dir->with_other_job);
     hf_free(dir);
 }
 
@@ -378,6 +382,11 @@ enum hf_status hf_storage_dir_import(struct hf_storage_dir *dir, const struct hf
     return hf_gc_refs_add(&dir->imported, place_parse(file).cluster);
 }
 
+enum hf_status hf_storage_dir_other_job(struct hf_storage_dir *dir, const struct hf_gc_file *file)
+{
+    return hf_gc_refs_add(&dir->with_other_job, place_parse(file).cluster);
+}
+
 enum hf_status hf_storage_dir_check(const struct hf_storage_dir *dir, struct hf_error *err)
 {
     if (dir->ended.size > 0 && hf_gc_refs_has(&dir->alive, dir->ended))
@@ -410,6 +419,8 @@ static enum hf_gc_reason cluster_certainty(const struct hf_storage_dir *dir,
     if (!s->sole && hf_gc_refs_has(&dir->imported_objects, cluster) &&
         !hf_gc_refs_has(&dir->proven_objects, cluster))
         return HF_GC_HA_IMPORTED;
+    if (hf_gc_refs_has(&dir->with_other_job, cluster) && !HF_MUTANT(leftovers_ignore_other_jobs))
+        return HF_GC_HA_OTHER_JOB;
     return s->sole || hf_gc_refs_has(&dir->proven, cluster) ? HF_GC_HA_LEFT : HF_GC_HA_UNPROVEN;
 }
 
@@ -457,6 +468,15 @@ bool hf_storage_dir_is_covered(const struct hf_storage_dir *dir, const struct hf
 static bool is_old(const struct hf_storage_dir_settings *s, uint64_t modified_ms)
 {
     return modified_ms <= s->now_ms && s->now_ms - modified_ms >= s->min_age_ms;
+}
+
+bool hf_storage_dir_is_old_graph(const struct hf_storage_dir *dir, const struct hf_gc_file *file)
+{
+    struct hf_bytes name = place_parse(file).name;
+
+    return (take_prefix(&name, "submittedJobGraph") ||
+            take_prefix(&name, "submittedExecutionPlan")) &&
+           is_old(&dir->settings, file->modified_ms);
 }
 
 /* Whether an empty folder may go. Folders of a running cluster stay: its BLOB server

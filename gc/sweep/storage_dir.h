@@ -120,6 +120,13 @@ bool hf_storage_dir_is_covered(const struct hf_storage_dir *dir, const struct hf
 HF_MUST_USE enum hf_status hf_storage_dir_import(struct hf_storage_dir *dir,
                                                  const struct hf_gc_file *file);
 
+/* Whether the file is named like a job graph, and is too old to be of a submission in progress. */
+bool hf_storage_dir_is_old_graph(const struct hf_storage_dir *dir, const struct hf_gc_file *file);
+/* Reports such a file that is stray and valid. Flink deletes the graph when a job ends, so the job's HA
+ * metadata was either deleted by hand, or is on a service that was not read. */
+HF_MUST_USE enum hf_status hf_storage_dir_other_job(struct hf_storage_dir *dir,
+                                                    const struct hf_gc_file *file);
+
 /* Whether a file may go. Call after every file was shown. Answers one of the HA_…
  * reasons of gc/sweep/plan.h, or FOREIGN, NO_TIME, FOLDER or EMPTY. */
 enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,

@@ -2,8 +2,10 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/formats/ha_files.h"
 #include "gc/paths.h"
 #include "maintenance/storage/concurrent.h"
+#include "maintenance/storage/file_source.h"
 #include "maintenance/storage/files_by_uri.h"
 
 #include <string.h>
@@ -20,6 +22,7 @@ struct scan {
     const char *root;
     struct handles referenced;
     struct handles stray;
+    struct handles stray_graphs;
 };
 
 struct judgement {
@@ -70,10 +73,12 @@ static enum hf_status on_shown(void *arg, const struct hf_gc_entry *entry)
         !HF_MUTANT(leftovers_trust_imported_handles))
         return handles_add(&s->referenced, entry->path);
     enum hf_status status = hf_storage_dir_show(s->dir, &file);
-    if (status == HF_OK && entry->kind == HF_GC_FILE &&
-        hf_storage_dir_is_stray_handle(s->dir, &file))
-        status = handles_add(&s->stray, entry->path);
-    return status;
+    if (status != HF_OK || entry->kind != HF_GC_FILE ||
+        !hf_storage_dir_is_stray_handle(s->dir, &file))
+        return status;
+    if (hf_storage_dir_is_old_graph(s->dir, &file))
+        status = handles_add(&s->stray_graphs, entry->path);
+    return status == HF_OK ? handles_add(&s->stray, entry->path) : status;
 }
 
 /* A file that may not be read counts as imported. */
@@ -119,6 +124,40 @@ static enum hf_status check_stray(void *arg, size_t index, struct hf_error *err)
     return status == HF_NOT_FOUND ? HF_OK : status;
 }
 
+static enum hf_status skip_blob(void *arg, const struct hf_blob_key *key, struct hf_error *err)
+{
+    (void)arg;
+    (void)key;
+    (void)err;
+    return HF_OK;
+}
+
+/* No job can be recovered from a corrupt graph, which a crash during the write leaves. */
+static enum hf_status check_stray_graph(void *arg, size_t index, struct hf_error *err)
+{
+    struct scan *s = arg;
+    const struct hf_gc_file file = {HF_BYTES_OF_STRING(s->stray_graphs.at[index]), 0, false};
+    struct hf_graph_file graph = {.blob = skip_blob};
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_file_source source;
+    struct hf_error why = {0};
+
+    if (!hf_storage_dir_is_covered(s->dir, &file))
+        return HF_OK;
+    enum hf_status status = hf_gc_path(path, &why, "%s/%s", s->root, s->stray_graphs.at[index]);
+    if (status == HF_OK)
+        status = hf_file_source_open_at(&source, s->files, path, 0, &why);
+    if (status == HF_OK) {
+        status = hf_graph_file_read(&source.source, &graph, &why);
+        hf_file_source_close(&source);
+        if (status != HF_OK && status != HF_NO_MEMORY && !source.failed)
+            return HF_OK;
+    }
+    if (status == HF_OK)
+        return hf_storage_dir_other_job(s->dir, &file);
+    return status == HF_NOT_FOUND ? HF_OK : hf_error_set(err, status, "%s", why.text);
+}
+
 enum hf_status hf_leftovers_scan(struct hf_storage_dir *dir, struct hf_gc_files *files,
                                  const char *root, struct hf_error *err)
 {
@@ -134,6 +173,9 @@ enum hf_status hf_leftovers_scan(struct hf_storage_dir *dir, struct hf_gc_files 
     }
     if (status == HF_OK)
         status = hf_concurrent_each(s.stray.count, check_stray, &s, err);
+    if (status == HF_OK)
+        status = hf_concurrent_each(s.stray_graphs.count, check_stray_graph, &s, err);
+    handles_release(&s.stray_graphs);
     handles_release(&s.referenced);
     handles_release(&s.stray);
     return status;

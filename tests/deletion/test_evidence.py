@@ -289,6 +289,39 @@ class Claims(Evidence):
         self.assertEqual({job["job"]: job["delete"]["files"] for job in jobs}, {JOB_A: 1, JOB_C: 0}, self.explain("wrong plan"))
 
 
+class Operators(Evidence):
+    def test_a_cluster_with_the_same_id_on_an_unnamed_service_keeps_its_ha_files(self):
+        stopped = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.store_job(self.zookeeper, "orders", JOB_A, stopped)
+        jar = self.jar("orders", f"job_{JOB_A}")
+        self.store_job(self.kubernetes, "orders", JOB_B, self.checkpoint(f"{self.cp2}/{JOB_B}", 1))
+        sweep = "gc", "run", "--ha-folder", self.storage.ha_directory, "--kubernetes", "-A", "--apply"
+        for command in [("prune", self.storage.root, *MONTH, "--kubernetes", "-A", "--yes")] * 2 + [sweep]:
+            self.clock.advance(wall=40 * DAY)
+            output = self.prepare(*command).output
+            self.assert_exist(jar)
+            self.assert_intact(stopped)
+        self.assertIn("--sole", output)
+        self.prepare(*sweep, "--sole")
+        self.assert_deleted(jar)
+
+    def test_also_follows_symbolic_links(self):
+        linked, of_linked_job = (self.checkpoint(f"{self.cp1}/{job}", 1) for job in (JOB_A, JOB_B))
+        kept = f"{self.sandbox.work}/kept"
+        self.checkpoint(f"{kept}/{JOB_C}", 1)
+        os.symlink(linked, f"{kept}/before-upgrade")
+        os.symlink(os.path.dirname(of_linked_job), f"{kept}/job")
+        os.symlink(f"{linked}/_metadata", f"{kept}/file")
+        self.check(self.retain(self.cp1, "--no-ha", "--also", kept).code == 0, "the run failed")
+        self.assert_intact(linked)
+        self.assert_intact(of_linked_job)
+
+    def test_an_age_that_may_mean_months_is_rejected(self):
+        for command in ("gc", "run", "--no-ha", "--savepoints-older-than"), ("gc", "purge", "--older-than"):
+            result = self.attempt(*command, "6M", "--folder", self.cp1)
+            self.check(result.code == 2 and "180d" in result.output, "6M was accepted")
+
+
 class Notes(Evidence):
     """The lender retains an earlier checkpoint, so only the claimant's checkpoint shows the claim."""
 

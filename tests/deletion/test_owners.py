@@ -70,6 +70,15 @@ class StorageDirectory(Scenario):
         self.sweep("--holdfast")
         self.assert_exist(*files)
 
+    def test_a_checkpoint_handle_outdates_a_registration(self):
+        PluginJob(self, "orders", JOB_A, self.cp1).suspend()
+        self.clock.advance(wall=HOUR)
+        self.store_job(self.zookeeper, "orders", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+        job = self.zookeeper.jobs("orders")[JOB_B]
+        self.storage.remove(job.graph_file)
+        self.sweep("--holdfast")
+        self.assert_exist(job.checkpoints[0].handle_file)
+
     def test_control_jar_of_a_stopped_cluster_that_has_not_moved(self):
         PluginJob(self, "orders", JOB_A, self.cp1).suspend()
         needed, garbage = self.jar("orders", f"job_{JOB_A}"), self.jar("orders", f"job_{JOB_B}")

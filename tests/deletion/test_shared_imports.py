@@ -116,6 +116,14 @@ class Sweep(SharedImports):
             self.sweep(*target.options, "--apply", "--sole")
             self.assert_deleted(*files)
 
+    def test_an_imported_handle_does_not_show_that_the_target_is_the_only_source(self):
+        self.suspended_on(self.kubernetes)
+        graph, handle = self.ha_files(self.kubernetes)
+        self.prepare(*self.import_(self.kubernetes, self.zookeeper))
+        self.storage.remove(graph)
+        self.sweep(*self.zookeeper.options, "--apply")
+        self.assert_exist(handle)
+
     def test_an_imported_object_does_not_show_that_the_daemon_is_the_only_source(self):
         """The source is another daemon, whose plugin has written an object and the JAR of a later job."""
         self.suspended_on_kubernetes_ha()
@@ -127,10 +135,13 @@ class Sweep(SharedImports):
         self.sweep("--holdfast", "--sole")
         self.assert_deleted(other, jar)
 
-    def test_the_files_of_the_source_are_deleted_after_the_job_has_run_at_the_target(self):
+    def test_the_files_of_the_source_are_kept_after_the_job_has_run_at_the_target(self):
         self.suspended_on_kubernetes_ha()
         files = self.ha_files(self.kubernetes)
         self.prepare(*self.import_(self.kubernetes, self.zookeeper))
         self.zookeeper.add("orders", JOB_A, 2, self.storage.snapshot()[files[1]], "2" * 12)
         self.sweep(*self.zookeeper.options, "--apply")
+        self.assert_exist(*files)
+        self.kubernetes.drop("orders")
+        self.sweep(*self.zookeeper.options, "--apply", "--sole")
         self.assert_deleted(*files)
