@@ -8,9 +8,12 @@
 
 #include "store/blob.h"
 
-/* Called once, on the loop. The names, which begin with `prefix`, are removed again. A failed request
- * proves nothing, and repeated failures end the race early. Without memory the process ends. */
-void hf_blob_pairs_race(struct hf_blob *blob, const char *prefix,
-                        void (*done)(void *arg, bool have_both_succeeded), void *arg);
+/* HF_OK: exactly one put of each of 64 pairs succeeded. HF_CONFLICT: both puts of a pair succeeded.
+ * Any other status: too many requests failed, and `error` describes one of them. */
+typedef void (*hf_blob_pairs_cb)(void *arg, enum hf_status status, const char *error);
+
+/* `done` is called once, on the loop. The names, which begin with `prefix`, are removed again. A pair
+ * with a failed put proves nothing, and is replaced by another. Without memory the process ends. */
+void hf_blob_pairs_race(struct hf_blob *blob, const char *prefix, hf_blob_pairs_cb done, void *arg);
 
 #endif

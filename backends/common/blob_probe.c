@@ -210,10 +210,12 @@ static void probe_advance(struct probe *probe)
         probe_start(probe, probe->status != HF_OK && next < STEPS_CLEANING ? STEPS_CLEANING : next);
 }
 
-static void probe_pairs_cb(void *arg, bool have_both_succeeded)
+static void probe_pairs_cb(void *arg, enum hf_status status, const char *error)
 {
-    if (have_both_succeeded)
+    if (status == HF_CONFLICT)
         probe_not_atomic(arg);
+    else if (status != HF_OK)
+        probe_note(arg, status, "too many requests failed to test concurrent puts", error);
     probe_advance(arg);
 }
 

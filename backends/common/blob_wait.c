@@ -1,5 +1,6 @@
 #include "backends/common/blob_wait.h"
 
+#include "backends/common/blob_probe.h"
 #include "base/text.h"
 #include "loop/wait.h"
 
@@ -19,6 +20,23 @@ enum hf_status hf_blob_wait(uv_loop_t *loop, struct hf_blob_waited *call, struct
     if (status != HF_OK)
         hf_error_set(err, status, "%s", hf_text_or(call->req.error.text, hf_status_text(status)));
     return status;
+}
+
+static void probed_cb(void *arg, enum hf_status status, const struct hf_error *err)
+{
+    struct hf_blob_waited *call = arg;
+
+    if (err != NULL)
+        call->req.error = *err;
+    hf_blob_waited_cb(&call->req, status);
+}
+
+enum hf_status hf_blob_probe_wait(uv_loop_t *loop, struct hf_blob *blob, struct hf_error *err)
+{
+    struct hf_blob_waited call = {0};
+
+    hf_blob_probe(blob, probed_cb, &call);
+    return hf_blob_wait(loop, &call, err);
 }
 
 enum hf_status hf_blob_hash_wait(uv_loop_t *loop, struct hf_blob *blob, struct hf_blob_waited *call,

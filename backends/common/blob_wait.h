@@ -32,6 +32,10 @@ HF_MUST_USE enum hf_status hf_blob_hash_wait(uv_loop_t *loop, struct hf_blob *bl
                                              struct hf_blob_waited *call, const char *name,
                                              struct hf_hash *out_hash, struct hf_error *err);
 
+/* Runs hf_blob_probe to its end. */
+HF_MUST_USE enum hf_status hf_blob_probe_wait(uv_loop_t *loop, struct hf_blob *blob,
+                                              struct hf_error *err);
+
 /* Closes the store, on which no call may be under way, and then its loop. NULL: it could not be
  * opened, and what was made of it still has to end. */
 void hf_blob_loop_close(uv_loop_t *loop, struct hf_blob *blob);

@@ -2,9 +2,10 @@
  *
  *   1. read the mark of `from`: without one it is no store
  *   2. each object of `to` has to exist in `from`, so nothing of another store gets mixed in
- *   3. count, for the progress
- *   4. copy each object with a create, read it back and compare the bytes
- *   5. copy the mark: a daemon starts only where it finds one
+ *   3. count, for the progress, while `to` has a test object that must not appear in `from`
+ *   4. probe `to` as the daemon does, which would open the copy even on an unsafe server
+ *   5. copy each object with a create, read it back and compare the bytes
+ *   6. copy the mark: a daemon starts only where it finds one
  *
  * Objects up to PIECE go through SLOTS, 32 at a time; larger ones go alone, piece by piece, and are
  * compared by hash. An object that exists with the same bytes is left as it is, which is how a
@@ -17,6 +18,7 @@
 #include "base/hash.h"
 #include "base/memory.h"
 #include "base/uri.h"
+#include "loop/clock.h"
 #include "store/record.h"
 
 #include <stdio.h>
@@ -56,6 +58,7 @@ struct copying {
     uv_loop_t loop;
     struct side from;
     struct side to;
+    char witness[48]; /* the name of the test object in `to`; "": there is none */
 };
 
 /* ---------------------------------------------------------------------------- calls that wait */
@@ -241,6 +244,22 @@ static bool is_copied(const char *name)
            strcmp(name, HF_BLOB_GUARD_FOUND_NAME) != 0; /* speaks of the old server */
 }
 
+static enum hf_status overlap_error(const struct copying *c, bool is_same, struct hf_error *err)
+{
+    if (is_same)
+        return hf_error_set(err, HF_INVALID, "the source and the destination are both %.300s",
+                            c->to.name);
+    return hf_error_set(err, HF_INVALID,
+                        "the destination %.200s is inside the source %.200s; choose a "
+                        "directory or prefix outside it",
+                        c->to.name, c->from.name);
+}
+
+static bool is_witness(const struct copying *c, const char *name)
+{
+    return c->witness[0] != '\0' && strstr(name, c->witness) != NULL;
+}
+
 typedef enum hf_status (*visit_fn)(struct copying *c, const struct hf_blob_entry *entry,
                                    struct hf_error *err);
 
@@ -261,7 +280,9 @@ static enum hf_status for_each(struct copying *c, struct side *side, visit_fn vi
             hf_error_wrap(err, status, "%.200s: list", side->name);
         count = status == HF_OK ? list->entry_count : 0;
         for (size_t i = 0; i < count && status == HF_OK; i++) {
-            if (is_copied(list->entries[i].name))
+            if (side == &c->from && is_witness(c, list->entries[i].name))
+                status = overlap_error(c, strcmp(list->entries[i].name, c->witness) == 0, err);
+            else if (is_copied(list->entries[i].name))
                 status = visit(c, &list->entries[i], err);
         }
         if (count > 0)
@@ -335,6 +356,24 @@ static enum hf_status plan_all(struct copying *c, struct hf_error *err)
     return status;
 }
 
+/* Two hosts, mounts or bucket names can be names of one location, and only a write proves that. */
+static enum hf_status count_with_witness(struct copying *c, struct hf_error *err)
+{
+    struct side *to = &c->to;
+    char hex[33];
+
+    hf_random_hex(hex, 16);
+    snprintf(c->witness, sizeof c->witness, "probe/copy-%s", hex);
+    hf_blob_create(to->blob, &to->call.req, c->witness, HF_BYTES_OF_STRING("copy"),
+                   hf_blob_waited_cb);
+    enum hf_status status = wait_for(c, to, &to->call, c->witness, err);
+    if (status == HF_OK || status == HF_EXISTS)
+        status = for_each(c, &c->from, count_one, err);
+    hf_blob_remove(to->blob, &to->call.req, c->witness, hf_blob_waited_cb);
+    (void)!hf_blob_wait(&c->loop, &to->call, NULL);
+    return status;
+}
+
 static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
 {
     enum hf_status status = read_piece(c, &c->from, HF_STORE_META_NAME, 0, err);
@@ -347,15 +386,19 @@ static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
     if (status == HF_OK)
         status = for_each(c, &c->to, expect_ours, err);
     if (status == HF_OK)
-        status = for_each(c, &c->from, count_one, err);
+        status =
+            c->mode == COPY ? count_with_witness(c, err) : for_each(c, &c->from, count_one, err);
     c->copy->all++; /* the mark */
     return status;
 }
 
 static enum hf_status copy_all(struct copying *c, struct hf_error *err)
 {
-    enum hf_status status = for_each(c, &c->from, copy_one, err);
+    enum hf_status status = hf_blob_probe_wait(&c->loop, c->to.blob, err);
 
+    if (status != HF_OK)
+        return hf_error_wrap(err, status, "%.200s", c->to.name);
+    status = for_each(c, &c->from, copy_one, err);
     if (status == HF_OK)
         status = slots_copy(c, err);
     if (status == HF_OK)
@@ -374,7 +417,6 @@ static enum hf_status side_open(struct copying *c, struct side *side,
                                                .plain = c->mode != COPY,
                                                .config = config};
 
-    side->name = config->store;
     return hf_registry_blob_open(&side->blob, &c->loop, config->store, &options, err);
 }
 
@@ -397,33 +439,29 @@ static const char *server_of(const struct hf_config *config)
     return "";
 }
 
-/* A destination that contains the source is rejected later, because it is not empty. */
-static enum hf_status check_separate(const struct hf_store_copy *copy, struct hf_error *err)
+enum overlap { APART, SAME, INSIDE };
+
+/* By the URIs alone. A destination that contains the source is rejected later, because it is not
+ * empty. */
+static enum overlap overlap_of(const struct copying *c)
 {
     char from[HF_CONFIG_TEXT_MAX + HF_URI_AUTHORITY_SIZE];
     char to[sizeof from];
-    const bool is_same_server = strcmp(server_of(copy->from), server_of(copy->to)) == 0;
-    bool are_comparable = is_same_server &&
-                          hf_uri_canonical(copy->from->store, from, sizeof from) &&
-                          hf_uri_canonical(copy->to->store, to, sizeof to);
 
-    if ((is_same_server && strcmp(copy->from->store, copy->to->store) == 0) ||
-        (are_comparable && strcmp(from, to) == 0))
-        return hf_error_set(err, HF_INVALID, "the source and the destination are both %.300s",
-                            copy->to->store);
-    if (are_comparable && strncmp(to, from, strlen(from)) == 0 && to[strlen(from)] == '/' &&
-        !hf_uri_has_dot_segment(to + strlen(from)))
-        return hf_error_set(err, HF_INVALID,
-                            "the destination %.200s is inside the source %.200s; choose a "
-                            "directory or prefix outside it",
-                            copy->to->store, copy->from->store);
-    return HF_OK;
+    if (!hf_uri_canonical(c->from.name, from, sizeof from) ||
+        !hf_uri_canonical(c->to.name, to, sizeof to) || strncmp(to, from, strlen(from)) != 0)
+        return APART;
+    const char *rest = to + strlen(from);
+    return rest[0] == '\0'                                   ? SAME
+           : rest[0] == '/' && !hf_uri_has_dot_segment(rest) ? INSIDE
+                                                             : APART;
 }
 
-/* Two endpoints can be names of one server. Only a missing marker shows that they are not. */
+/* Two endpoints can be names of one server. Without a write, only a missing marker shows that they
+ * are not. */
 static enum hf_status check_same_uri(struct copying *c, struct hf_error *err)
 {
-    if (strcmp(c->from.name, c->to.name) != 0)
+    if (overlap_of(c) != SAME)
         return HF_OK;
     enum hf_status status = read_piece(c, &c->to, HF_STORE_META_NAME, 0, err);
     if (status == HF_OK)
@@ -436,13 +474,15 @@ static enum hf_status check_same_uri(struct copying *c, struct hf_error *err)
 
 static enum hf_status run(struct hf_store_copy *copy, enum mode mode, struct hf_error *err)
 {
-    if (check_separate(copy, err) != HF_OK)
-        return HF_INVALID;
     hf_auto_free struct copying *c = hf_calloc(1, sizeof *c);
     if (c == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory while copying the store");
     c->copy = copy;
     c->mode = mode;
+    c->from.name = copy->from->store;
+    c->to.name = copy->to->store;
+    if (overlap_of(c) != APART && strcmp(server_of(copy->from), server_of(copy->to)) == 0)
+        return overlap_error(c, overlap_of(c) == SAME, err);
     if (uv_loop_init(&c->loop) != 0)
         return hf_error_set(err, HF_LIMIT, "too many open files");
     copy->all = copy->copied = copy->copied_bytes = copy->there = 0;

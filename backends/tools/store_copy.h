@@ -28,14 +28,14 @@ struct hf_store_copy {
  * copy. A copy that failed can be started again, and continues.
  *
  * No daemon may run on either store: a folder is locked meanwhile, a bucket cannot be.
- *   HF_INVALID     both settings name the same store
+ *   HF_INVALID     `to` is `from` or is inside it, or has failed the probe (blob_probe.h)
  *   HF_NOT_FOUND   `from` is no store of Holdfast
  *   HF_EXISTS      `to` holds something else
  *   HF_CORRUPT     an object is read back with other bytes than were written
- *   HF_CONFLICT    `from` has changed meanwhile
+ *   HF_CONFLICT    `from` has changed meanwhile, or concurrent puts both succeed on `to`
  * Any other status comes from one of the stores. */
 HF_MUST_USE enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err);
-/* Makes the checks of hf_store_copy and counts what it would copy, without writing to either store.
+/* Makes the checks of hf_store_copy that need no write, and counts what it would copy.
  * compares: also compare the objects that `to` has already, and count them as `there`. */
 HF_MUST_USE enum hf_status hf_store_copy_plan(struct hf_store_copy *copy, bool compares,
                                               struct hf_error *err);

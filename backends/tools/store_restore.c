@@ -374,8 +374,12 @@ static enum hf_status blob_open(struct restoring *r, struct hf_error *err)
 
 static enum hf_status store_write(struct restoring *r, struct hf_error *err)
 {
-    enum hf_status status = payloads_write(r, err);
+    enum hf_status status =
+        r->blob->is_object_store ? hf_blob_probe_wait(&r->loop, r->blob, err) : HF_OK;
 
+    if (status != HF_OK)
+        return hf_error_wrap(err, status, "%.200s", r->restore->to->store);
+    status = payloads_write(r, err);
     if (status == HF_OK)
         status = expect_no_mark(r, err); /* that may have taken long */
     if (status == HF_OK)

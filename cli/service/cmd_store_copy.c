@@ -94,7 +94,7 @@ const struct hf_cli_command hf_command_store_copy = {
                  {"store copy --from file:///var/lib/holdfast --to file:///mnt/copy --dry-run",
                   "Check both stores and count the objects"}},
     .exits = {{4, "the source is not a Holdfast store"},
-              {5, "a store is in use, or the target contains other data"},
+              {5, "a store is in use, the target contains other data, or its puts are not atomic"},
               {8, "a store is unavailable"},
               {10, "an object was read back with different content"}},
 };

@@ -203,17 +203,45 @@ class BrokenPromises(FakeTest):
                 daemon.stop()
             self.assertEqual([key for key in server.objects if "/probe/" in key], [])
 
+    def test_failed_pairs_of_puts_prove_nothing(self):
+        self.refused_with(s3_faults.fails_pairs(1000), "too many requests failed", "InternalError")
+        self.refused_with(s3_faults.fails_pairs(24, s3_faults.locks_each_pool_separately), "single pool")
+        with FaultyS3(s3_faults.fails_pairs(24)) as server:
+            self.metrics(self.settings(server))
+
+    def write_store(self, target, *command):
+        (self.work / "to").write_text(json.dumps(target))
+        return subprocess.run([BUILD / "cli/holdfast", *command, "--to-config", self.work / "to", "--yes"], capture_output=True, text=True, check=False)
+
+    def copy(self, source, target, *more):
+        (self.work / "from").write_text(json.dumps(source))
+        return self.write_store(target, "store", "copy", "--config", self.work / "from", *more)
+
     def test_a_store_moves_to_the_same_uri_on_another_server_but_not_to_another_name_of_its_own(self):
-        def copy(source, target):
-            for name, settings in ("from", source), ("to", target):
-                (self.work / name).write_text(json.dumps(settings))
-            return subprocess.run([BUILD / "cli/holdfast", "store", "copy", "--config", self.work / "from", "--to-config", self.work / "to", "--yes"],
-                                  capture_output=True, check=False).returncode
         with FaultyS3() as old, FaultyS3() as new:
             self.metrics(settings := self.settings(old))
-            self.assertEqual(copy(settings, {**settings, "s3.endpoint": old.endpoint.replace("127.0.0.1", "localhost")}), 2)
-            self.assertEqual(copy(settings, self.settings(new)), 0)
-            self.assertEqual(set(new.objects), set(old.objects))
+            before, store = set(old.objects), settings["store"]
+            alias = {**settings, "s3.endpoint": old.endpoint.replace("127.0.0.1", "localhost")}
+            # The server has the same objects under every bucket name.
+            for uri, *more in ([store], [store + "/", "--dry-run"], [store.replace("s3:", "s3a:")], [store + "/inside"], [store.replace("://", "://alias-")]):
+                done = self.copy(settings, {**alias, "store": uri}, *more)
+                self.assertEqual((done.returncode, set(old.objects)), (2, before), (uri, done.stderr))
+            self.assertEqual(self.copy(settings, self.settings(new)).returncode, 0)
+            self.assertEqual(set(new.objects), before)
+
+    def test_a_store_is_neither_copied_nor_restored_to_an_unsafe_server(self):
+        with FaultyS3() as old, tempfile.TemporaryDirectory(dir=self.work) as work:
+            daemon = Holdfastd(work, place=Settings(self.settings(old)))
+            try:
+                daemon.start()
+                subprocess.run([BUILD / "cli/holdfast", "backup", f"{work}/backup", "--endpoint", daemon.url], capture_output=True, check=True)
+            finally:
+                daemon.stop()
+            for fault, code in (s3_faults.locks_each_pool_separately, 5), (s3_faults.ignores_the_condition, 2):
+                with FaultyS3(fault) as new:
+                    for done in self.copy(self.settings(old), self.settings(new)), self.write_store(self.settings(new), "restore", f"{work}/backup"):
+                        self.assertEqual((done.returncode, dict(new.objects)), (code, {}), done.stderr)
+                        self.assertIn("store probe", done.stderr)
 
     def test_a_server_that_knows_no_conditions(self):
         self.refused_with(s3_faults.knows_no_conditions, "does not support conditional puts")

@@ -154,7 +154,7 @@ class StoreCopy(unittest.TestCase):
         place = self.s3.work / "store" / self.s3.bucket / "cut"
         with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as child:
             # Stopped in the middle: a few objects are there, the mark is not.
-            while child.poll() is None and not any(files for _, _, files in os.walk(place)):
+            while child.poll() is None and not any(files for folder, _, files in os.walk(place) if not folder.endswith("probe")):
                 time.sleep(0.001)
             child.send_signal(signal.SIGKILL)
         whole = (place / "meta" / "store").exists()

@@ -62,8 +62,18 @@ def checks_before_it_waits(s3: FaultyS3, request: Request) -> None:
 
 def locks_each_pool_separately(s3: FaultyS3, request: Request) -> None:
     """As MinIO with several pools: one race of many puts has a single winner, but some pairs of puts both succeed."""
-    if "-pair-0-3" in target_of(request)[1]:
+    if target_of(request)[1].endswith("-pair-63"):
         request.headers.pop(_CONDITION, None)
+
+
+def fails_pairs(count: int, then: Fault | None = None) -> Fault:
+    """The puts of the first `count` pairs of each startup probe fail."""
+    def fault(s3: FaultyS3, request: Request) -> Response | None:
+        _, is_pair, number = target_of(request)[1].rpartition("-pair-")
+        if is_pair and request.method == "PUT" and int(number) < count:
+            return error(500, "InternalError")
+        return then(s3, request) if then else None
+    return fault
 
 
 def knows_no_conditions(_: FaultyS3, request: Request) -> Response | None:
