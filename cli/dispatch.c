@@ -129,7 +129,7 @@ static int run_line(struct hf_cli *cli, int argc, char **argv, bool check_only)
         return 0;
     }
     if (help > 0 || line_has(&line, "help")) {
-        hf_cli_help(cli, line.words + help, line.word_count - help);
+        hf_cli_help(cli, line.words + help, line.word_count - help, line_has(&line, "all"));
         return 0;
     }
     if (check_only && line_has(&line, "flink-conf")) /* stands in for the file */

@@ -2,6 +2,7 @@
 
 #include "base/install_path.h"
 #include "base/roff.h"
+#include "cli/commands.h"
 #include "cli/common/command.h"
 #include "cli/common/output.h"
 
@@ -11,6 +12,9 @@
 
 /* Columns of --help, which fits any terminal. */
 enum { WIDTH = 80, TEXT_AT = 30, EXIT_AT = 7, EXIT_CODES = 128 };
+/* The column of the summaries of the everyday commands, and the longest list of options that is not
+ * divided. */
+enum { SUMMARY_AT = 22, UNDIVIDED_MAX = 8 };
 
 /* The exit codes of base/status.h. */
 static const char exit_codes[] =
@@ -159,21 +163,60 @@ static void option_entry(const struct page *page, const struct hf_cli_command *c
 }
 
 /* Connection options are described once, in the list of global options. */
-static void print_options(const struct page *page, const struct hf_cli_command *command)
+static bool is_listed(const struct hf_cli_command *command, const struct hf_cli_option *option)
 {
-    bool first = true;
+    bool is_global =
+        hf_cli_has_word(HF_CLI_DAEMON "help version", option->name) && !command->without_context;
 
+    return !is_global && option->letter != 'h' && option->letter != 'v' &&
+           hf_cli_command_takes(command, option);
+}
+
+/* A command's examples show which of its own options are the usual ones. */
+static bool is_common(const struct hf_cli_command *command, const struct hf_cli_option *option)
+{
+    const char letter[] = {'-', option->letter, '\0'};
+    char name[64];
+
+    snprintf(name, sizeof name, "--%s", option->name);
+    for (const struct hf_cli_example *example = command->examples; example->line != NULL;
+         example++) {
+        if (hf_cli_has_word(example->line, name) ||
+            (option->letter != 0 && hf_cli_has_word(example->line, letter)))
+            return true;
+    }
+    return hf_cli_has_word("namespace all-namespaces output yes dry-run flink-conf", option->name);
+}
+
+enum selection { ALL_OPTIONS, COMMON_OPTIONS, OTHER_OPTIONS };
+
+static void print_selection(const struct page *page, const struct hf_cli_command *command,
+                            enum selection selection, const char *title)
+{
     for (const struct hf_cli_option *option = hf_cli_options; option->name != NULL; option++) {
-        bool is_global = hf_cli_has_word(HF_CLI_DAEMON "help version", option->name) &&
-                         !command->without_context;
-        if (is_global || option->letter == 'h' || option->letter == 'v' ||
-            !hf_cli_command_takes(command, option))
+        if (!is_listed(command, option) ||
+            (selection != ALL_OPTIONS &&
+             is_common(command, option) != (selection == COMMON_OPTIONS)))
             continue;
-        if (first)
-            list_title(page, "Options:");
-        first = false;
+        if (title != NULL)
+            list_title(page, title);
+        title = NULL;
         option_entry(page, command, option);
     }
+}
+
+static void print_options(const struct page *page, const struct hf_cli_command *command)
+{
+    size_t count = 0;
+
+    for (const struct hf_cli_option *option = hf_cli_options; option->name != NULL; option++)
+        count += is_listed(command, option);
+    if (page->form != TEXT || count <= UNDIVIDED_MAX) {
+        print_selection(page, command, ALL_OPTIONS, "Options:");
+        return;
+    }
+    print_selection(page, command, COMMON_OPTIONS, "Common options:");
+    print_selection(page, command, OTHER_OPTIONS, "Other options:");
 }
 
 static void print_global_options(const struct page *page)
@@ -263,23 +306,70 @@ static void print_command(const struct page *page, const struct hf_cli_command *
     print_exits(page, command);
 }
 
-static void print_overview(const struct page *page, const struct hf_cli_command *const *commands)
+static bool is_everyday(const struct hf_cli_command *command)
+{
+    for (const struct hf_cli_group *group = hf_cli_groups; group->title != NULL; group++) {
+        for (const char *const *name = group->names; *name != NULL; name++) {
+            if (strcmp(*name, command->name) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+static void print_groups(const struct page *page, const struct hf_cli_command *const *commands)
+{
+    for (const struct hf_cli_group *group = hf_cli_groups; group->title != NULL; group++) {
+        hf_cli_print(page->out, "\n%s:\n", group->title);
+        for (const char *const *name = group->names; *name != NULL; name++) {
+            for (const struct hf_cli_command *const *row = commands; *row != NULL; row++) {
+                if (strcmp((*row)->name, *name) == 0)
+                    entry(page, *name, (*row)->summary, SUMMARY_AT);
+            }
+        }
+    }
+}
+
+static void print_rest(const struct page *page, const struct hf_cli_command *const *commands)
+{
+    char text[128];
+
+    list_title(page, "Other commands:");
+    for (const struct hf_cli_command *const *row = commands; *row != NULL; row++) {
+        if (!is_everyday(*row) && hf_cli_replacement(*row) == NULL)
+            entry(page, (*row)->name, (*row)->summary, SUMMARY_AT);
+    }
+    list_title(page, "Old spellings, which keep working:");
+    for (const struct hf_cli_command *const *row = commands; *row != NULL; row++) {
+        if (hf_cli_replacement(*row) == NULL)
+            continue;
+        snprintf(text, sizeof text, "Use `%s`", hf_cli_replacement(*row));
+        entry(page, (*row)->name, text, SUMMARY_AT);
+    }
+    list_title(page, "Global options:");
+    print_global_options(page);
+    paragraph(page, exit_codes);
+}
+
+static void print_overview(const struct page *page, const struct hf_cli_command *const *commands,
+                           bool with_all)
 {
     char text[PATH_MAX];
 
     hf_cli_print(page->out,
                  "holdfast: inspect and operate a Holdfast installation\n\n"
-                 "Usage: %s [OPTIONS] COMMAND [ARGUMENTS]\n\nCommands:\n",
+                 "Usage: %s [OPTIONS] COMMAND [ARGUMENTS]\n",
                  program_name());
-    for (; *commands != NULL; commands++)
-        entry(page, (*commands)->name, (*commands)->summary, TEXT_AT);
-    list_title(page, "Global options:");
-    print_global_options(page);
+    print_groups(page, commands);
+    if (with_all)
+        print_rest(page, commands);
     paragraph(page, introduction);
-    snprintf(text, sizeof text, "`%s COMMAND --help` shows a command's options and examples.",
-             program_name());
-    paragraph(page, text);
-    paragraph(page, exit_codes);
+    hf_cli_print(page->out, "\n`%s COMMAND --help` shows a command's options and examples.\n",
+                 program_name());
+    if (!with_all)
+        hf_cli_print(page->out,
+                     "`%s --help --all` shows all commands, global options and exit codes.\n",
+                     program_name());
     hf_cli_print(page->out, "\n" HF_MANUAL_NOTE, hf_manual_index("holdfast", text));
 }
 
@@ -311,7 +401,7 @@ static void print_verb(const struct page *page, const struct hf_cli_command *con
     paragraph(page, line);
 }
 
-void hf_cli_help(const struct hf_cli *cli, const char *const *words, size_t count)
+void hf_cli_help(const struct hf_cli *cli, const char *const *words, size_t count, bool with_all)
 {
     const struct page page = {cli->out, TEXT};
     const struct hf_cli_command *const *rows = cli->commands;
@@ -323,11 +413,15 @@ void hf_cli_help(const struct hf_cli *cli, const char *const *words, size_t coun
         rows++;
     while (rows[siblings] != NULL && hf_cli_command_is_sibling(rows[siblings], rows[0]))
         siblings++;
-    if (siblings == 0) {
-        print_overview(&page, cli->commands);
-    } else if (siblings == 1 || used == 2) {
-        print_command(&page, used == 2 ? command : rows[0]);
-        hf_cli_print(page.out, "\n`%s --help` shows the global options.\n", program_name());
+    if (siblings == 0)
+        command = count > 0 && hf_cli_commands_of_word(words[0], &command, 1) == 1 ? command : NULL;
+    else if (used != 2)
+        command = siblings == 1 ? rows[0] : NULL;
+    if (command != NULL) {
+        print_command(&page, command);
+        hf_cli_print(page.out, "\n`%s --help --all` shows the global options.\n", program_name());
+    } else if (siblings == 0) {
+        print_overview(&page, cli->commands, with_all);
     } else {
         print_verb(&page, rows, siblings);
     }
@@ -352,7 +446,7 @@ static int run_manual(struct hf_cli *cli)
         paragraph(&page, introduction);
         fputs(".SH COMMANDS\n", page.out);
     } else {
-        print_overview(&page, cli->commands);
+        print_overview(&page, cli->commands, true);
     }
     for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++) {
         if (page.form == TEXT)

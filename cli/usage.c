@@ -3,6 +3,7 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/uri.h"
+#include "cli/commands.h"
 #include "cli/common/command.h"
 #include "cli/common/contexts.h"
 #include "cli/common/flink_access.h"
@@ -105,28 +106,39 @@ static bool list_subcommands(const struct hf_cli *cli, const char *verb, char ou
     return out[0] != '\0';
 }
 
-/* Suggests the verb that follows, as in `get clusters`, or else the nearest in spelling. */
+/* Suggests the verb that follows, as in `get clusters`; else the commands with this subcommand, as for
+ * `verify`; else the verb that is nearest in spelling. */
 static enum hf_status unknown_verb(const struct hf_cli *cli, const struct hf_cli_line *line,
                                    struct hf_error *err)
 {
     const char *typed = line->words[0];
     struct hf_text_near near = {.typed = typed, .distance = strlen(typed) < 3 ? strlen(typed) : 3};
-    char suggestion[64] = "";
+    const struct hf_cli_command *owners[8];
+    const size_t count = hf_cli_commands_of_word(typed, owners, HF_COUNT_OF(owners));
+    char suggestion[NAMES_SIZE] = "";
     char verb[32];
 
+    for (size_t i = 0; i < count && i < HF_COUNT_OF(owners); i++)
+        append(suggestion, "' or '", "", owners[i]->name);
     for (const struct hf_cli_command *const *row = cli->commands; *row != NULL; row++) {
         const char *name = (*row)->name;
         hf_cli_next_word(&name, verb, sizeof verb);
-        bool follows = line->word_count > 1 && hf_cli_command_has_verb(*row, line->words[1]);
+        bool follows =
+            line->word_count > 1 && count != 1 && hf_cli_command_has_verb(*row, line->words[1]);
         near.word = NULL;
         hf_text_near(&near, verb);
-        if (follows || near.word != NULL)
-            snprintf(suggestion, sizeof suggestion, " (did you mean '%s'?)", verb);
+        if (follows || (count == 0 && near.word != NULL))
+            hf_text_copy(suggestion, sizeof suggestion, verb);
         if (follows)
             break;
     }
-    return hf_error_set(err, HF_INVALID, "unknown command '%.200s'%s; see `holdfast --help`", typed,
-                        suggestion);
+    if (suggestion[0] == '\0')
+        return hf_error_set(err, HF_INVALID, "unknown command '%.200s'; see `holdfast --help`",
+                            typed);
+    return hf_error_set(
+        err, HF_INVALID, "unknown command '%.100s' (did you mean '%s'?); %s", typed, suggestion,
+        strcmp(typed, "mirror") == 0 ? "`holdfast doctor --only mirror` checks the daemon's mirror"
+                                     : "see `holdfast --help`");
 }
 
 static enum hf_status unknown_command(const struct hf_cli *cli, const struct hf_cli_line *line,

@@ -150,13 +150,13 @@ class Typed(unittest.TestCase):
             leader.stream.close()
 
     def test_each_command_has_help_and_a_section_in_the_manual(self):
-        overview, manual = self.cli("--help"), self.cli("manual").replace("\\-", "-")
+        overview, manual = self.cli("--help", "--all"), self.cli("manual").replace("\\-", "-")
         common = re.findall(r"(?m)^  (?:-\w, )?--([\w-]+)", overview)
         sections = [re.sub(r"[][]", "", line) + " " for line in manual.splitlines() if line.startswith(".SS ")]
         for command in json.loads(self.cli("__commands"))["commands"]:
             name = command["name"]
             with self.subTest(command=name):
-                self.assertRegex(overview, rf"(?m)^  {name}(  |$)")
+                self.assertEqual(len(re.findall(rf"(?m)^  {name}(?:  |$)", overview)), 1)
                 self.assertTrue([line for line in sections if line.startswith(f".SS {name} ")])
                 text = self.cli(*name.split(), "--help")
                 own = re.findall(r"(?m)^  (?:-\w, )?--([\w-]+)", text.split("Examples:")[0])
@@ -167,6 +167,25 @@ class Typed(unittest.TestCase):
                     self.assertTrue(example.startswith(name.split()[0]), example)
                     self.assertLessEqual(set(re.findall(r" --([\w-]+)", example)), set(command["options"]), example)
                 self.assertLessEqual(max(len(line) for line in text.splitlines()[1:] if not line.startswith("  holdfast ")), 80, text)
+
+    def test_help_starts_with_the_everyday_commands_and_options(self):
+        short, everything = self.cli("--help"), self.cli("help", "--all")
+        groups = {title: re.findall(r"(?m)^  (\w+(?: \w+)?)  ", rows) for title, rows in re.findall(r"(?m)^(\w.*):\n((?:  .*\n)+)", short)}
+        commands = {command["name"] for command in json.loads(self.cli("__commands"))["commands"]}
+        self.assertEqual([len(names) for names in groups.values()], [5, 4 + ("recover" in commands), 6, 5, 4], groups)
+        self.assertLess(short.count("\n"), 70)
+        self.assertIn("--help --all", short)
+        self.assertNotIn("gc undo", short)
+        self.assertRegex(everything.split("Old spellings")[1], r"(?m)^  gc undo +Use `undo`")
+        common, other = self.cli("prune", "--help").split("Common options:")[1].split("Other options:")
+        self.assertTrue("  --older-than" in common and "  --dry-run" in common and "  --zookeeper-root" in other, common)
+
+    def test_a_subcommand_without_its_verb_leads_to_the_command(self):
+        for word in "verify", "mirror", "pin":
+            self.assertIn(f"{messages.DID_YOU_MEAN} 'checkpoints {word}'?", self.cli(word, "checkpoints", code=2))
+            self.assertEqual(self.cli(word, "--help"), self.cli("checkpoints", word, "--help"))
+        self.assertIn("'checkpoints copy' or 'store copy'?", self.cli("copy", code=2))
+        self.assertIn(f"{messages.DID_YOU_MEAN} 'jobs'?", self.cli("list", "jobs", code=2))
 
     def test_the_help_of_doctor_has_its_exit_codes(self):
         codes = dict(re.findall(r"(?m)^  (\d+) +(.*)", self.cli("doctor", "--help").split("Exit codes:")[1]))
